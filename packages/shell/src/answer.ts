@@ -2,21 +2,21 @@ import { RingtideError } from "@ringtide/common";
 import type { Write } from "./format.ts";
 import { out } from "./output.ts";
 
-/** Takes the answer of one statement and shows it. */
+/** The destination for the output of one statement: standard output, a file or a pager. */
 export interface Answer {
   write: Write;
-  /** Aborts when the reader has left the answer. The statement can then end. */
+  /** Aborts when the user quits the pager, so that the statement can be canceled. */
   readonly left: AbortSignal;
-  /** Call after the last text. Resolves when everything was shown; with true when a pager showed it. */
+  /** Call after the last write. Resolves once everything is shown, with true if a pager showed it. */
   end(): Promise<boolean>;
 }
 
-/** The error of a statement that the user has ended. */
+/** Returns the error for a statement that the user canceled. */
 export function interruption(): RingtideError {
   return new RingtideError("QUERY_CANCELLED", "interrupted");
 }
 
-/** Writes the answer to standard output unchanged. */
+/** Writes the output to standard output unchanged. */
 export function plainAnswer(): Answer {
   return { write: out, left: new AbortController().signal, end: () => Promise.resolve(false) };
 }

@@ -3,10 +3,10 @@ import { RingtideError } from "@ringtide/common";
 import { findStatements } from "@ringtide/sql";
 import { type Position, runStatement, type ShellOptions } from "./statement.ts";
 
-/** Longer than any node accepts: the end of the statement must be missing. */
+/** Longer than any node accepts, so a statement of this length must be unterminated. */
 const MAX_STATEMENT_LENGTH = 16 * 1024 * 1024;
 
-/** Number of statements that ran, and of those that failed. */
+/** The number of statements that ran, and how many of them failed. */
 export interface BatchOutcome {
   readonly run: number;
   readonly failed: number;
@@ -14,7 +14,7 @@ export interface BatchOutcome {
 
 /**
  * Runs the statements of a text that arrives in pieces. Stops when the signal aborts, and at the first failure unless
- * `keepGoing`. The last statement needs no semicolon. SQL_SYNTAX when a statement has no end.
+ * `keepGoing` is set. The last statement needs no semicolon. Throws SQL_SYNTAX for an unterminated statement.
  */
 export async function runBatch(
   session: Session,
@@ -40,7 +40,7 @@ interface Placed {
   readonly start: Position;
 }
 
-/** Looks for statements in whole lines only: half of a comment might not be recognised as a comment. */
+/** Splits only complete lines into statements, because a partial comment might not be recognized as a comment. */
 async function* statementsOf(pieces: AsyncIterable<string>): AsyncGenerator<Placed> {
   let text = "";
   let start: Position = { line: 1, column: 1 };
@@ -56,7 +56,7 @@ async function* statementsOf(pieces: AsyncIterable<string>): AsyncGenerator<Plac
     if (text.length > MAX_STATEMENT_LENGTH) {
       throw new RingtideError(
         "SQL_SYNTAX",
-        `the input goes on for ${text.length} characters without the end of a statement: a semicolon or a closing quote is missing`,
+        `no end of statement within ${text.length} characters: a semicolon or a closing quote is missing`,
       );
     }
   }
@@ -79,7 +79,7 @@ function* placed(
   }
 }
 
-/** The position after a text that begins at the given position. */
+/** Advances a position over a text. */
 function moved({ line, column }: Position, text: string): Position {
   const lines = text.split("\n");
   const last = lines.at(-1) ?? "";

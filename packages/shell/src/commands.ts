@@ -1,20 +1,18 @@
-/** The action for a line that begins with a backslash. */
+/** A parsed backslash command. */
 export type Command =
   | { readonly kind: "help" | "leave" }
   | { readonly kind: "run"; readonly sql: string }
   /** Show the series at and below a path. */
   | { readonly kind: "describe"; readonly path: string }
-  /** Undefined: plot the last query. */
+  /** Without `sql`, plots the last query. */
   | { readonly kind: "plot"; readonly sql: string | undefined }
-  /** `rest`: how the file is read, or the query whose rows it gets. */
+  /** `rest` holds the import flags, or the query to export. */
   | { readonly kind: "import" | "export"; readonly file: string; readonly rest: string }
-  /** Undefined: switch to the other state. */
+  /** Without `isOn`, toggles the pager. */
   | { readonly kind: "pager"; readonly isOn: boolean | undefined }
   | { readonly kind: "unknown"; readonly message: string };
 
-/**
- * For each command, the beginning of the statement that its arguments continue. Tab completes the arguments with it.
- */
+/** Maps each command to the SQL prefix that its arguments continue, for tab completion. */
 export const COMMANDS: ReadonlyMap<string, string> = new Map([
   ["\\?", ""],
   ["\\d", "SHOW TIMESERIES "],
@@ -27,23 +25,24 @@ export const COMMANDS: ReadonlyMap<string, string> = new Map([
   ["\\q", ""],
 ]);
 
-export const HELP = `Statements end with a semicolon. Tab completes keywords and paths. Ctrl-C cancels what runs, or what is typed.
-  SELECT LAST * FROM root.x;          the newest values below a path
-  SELECT * FROM root.x LIMIT 10;      the first rows
-The language: docs/sql.md
+export const HELP = `End each statement with a semicolon. Tab completes keywords and paths. Ctrl-C cancels a statement or the input.
+  SELECT LAST * FROM root.x;          show the latest values below a path
+  SELECT * FROM root.x LIMIT 10;      show the first rows
+SQL reference: docs/sql.md
 
-Short forms, on one line and without a semicolon:
-  \\l [PATH]         databases (storage groups)
-  \\dd [PATH]        devices
-  \\d PATH           the series of a device, or below a path; without a path: devices
-  \\plot SELECT ...  draws the answer; alone: that of the last SELECT
+Commands (on one line, without a semicolon):
+  \\l [PATH]         list databases (storage groups)
+  \\dd [PATH]        list devices
+  \\d [PATH]         list the series below a path; without a path, list devices
+  \\plot [SELECT ...]
+                    plot a query; by default, the last one
   \\import FILE [INTO DEVICE] [FLAGS]
-                    imports a CSV file: docs/csv.md
+                    import a CSV file; see docs/csv.md
   \\export FILE [--for-spreadsheets] SELECT ...
-                    writes the answer to a CSV file
-  \\pager [on|off]   whether long answers go through a pager
-  \\?                this text; also: help
-  \\q                leaves; also: exit, quit, Ctrl-D
+                    write the result to a CSV file
+  \\pager [on|off]   turn the pager for long results on or off
+  \\?                show this help (also: help)
+  \\q                quit (also: exit, quit, Ctrl-D)
 `;
 
 /** Parses a line that begins with a backslash. */
@@ -71,17 +70,17 @@ export function commandOf(line: string): Command {
     case "\\pager":
       if (rest === "") return { kind: "pager", isOn: undefined };
       if (rest === "on" || rest === "off") return { kind: "pager", isOn: rest === "on" };
-      return { kind: "unknown", message: `\\pager takes on or off, not '${rest}'` };
+      return { kind: "unknown", message: `\\pager expects on or off, not '${rest}'` };
     default:
-      return { kind: "unknown", message: `${name} is no command; \\? lists them` };
+      return { kind: "unknown", message: `unknown command ${name}; type \\? for help` };
   }
 }
 
-/** A name with blanks stands in quotes. */
+/** A file name with spaces must be quoted. */
 function fileCommand(kind: "import" | "export", text: string): Command {
   const [, single, double, bare, rest = ""] = /^(?:'([^']+)'|"([^"]+)"|(\S+))\s*(.*)$/s.exec(text) ?? [];
   const file = single ?? double ?? bare;
   const isWhole = kind === "import" || (rest !== "" && !/^select$/i.test(bare ?? ""));
   if (file !== undefined && isWhole) return { kind, file, rest };
-  return { kind: "unknown", message: `write \\${kind} FILE ${kind === "import" ? "[INTO DEVICE]" : "SELECT ..."}` };
+  return { kind: "unknown", message: `usage: \\${kind} FILE ${kind === "import" ? "[INTO DEVICE]" : "SELECT ..."}` };
 }

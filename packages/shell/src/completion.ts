@@ -11,7 +11,7 @@ const TIMEOUT_MS = 2000;
 type Complete = (line: string, done: (error: Error | null, result: [string[], string]) => void) => void;
 
 /**
- * Completes keywords from the grammar, and paths by asking the node. `before` returns the earlier lines of the
+ * Completes keywords from the grammar, and paths by querying the node. `before` returns the earlier lines of the
  * statement.
  */
 export function completer(session: Session, before: () => string): Complete {
@@ -26,12 +26,12 @@ export function completer(session: Session, before: () => string): Complete {
     if (!path && !word.startsWith("root")) return done(null, [matching, word]);
     childPaths(session, word).then(
       (paths) => done(null, [[...matching, ...paths], word]),
-      () => done(null, [matching, word]), // the node does not answer: complete only keywords
+      () => done(null, [matching, word]), // the query failed: complete only keywords
     );
   };
 }
 
-/** The statement for which a short form stands. Undefined while the name of the short form is being typed. */
+/** Expands a backslash command to its SQL. Returns undefined while the command name is still being typed. */
 function statementOf(typed: string): string | undefined {
   const end = typed.search(/\s/);
   return end < 0 ? undefined : `${COMMANDS.get(typed.slice(0, end)) ?? ""}${typed.slice(end).trimStart()}`;
@@ -49,7 +49,7 @@ async function childPaths(session: Session, word: string): Promise<string[]> {
     if (column === undefined) continue;
     for (let row = 0; row < batch.rows && found.length < MAX_PATHS; row++) {
       const path = String(valueAt(column, row));
-      // A name may contain characters that the terminal would obey.
+      // Skip names with control characters, which the terminal would interpret.
       if (path.startsWith(word) && path === printable(path)) found.push(path);
     }
   }

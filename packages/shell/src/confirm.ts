@@ -3,13 +3,13 @@ import { asRingtideError, splitSeries } from "@ringtide/common";
 import { type ParseOptions, parse, type Statement } from "@ringtide/sql";
 import { valueAt } from "@ringtide/tsfile";
 
-/** Number of series among which a second device is looked for. */
+/** How many series are checked for a second device. */
 const SERIES_LOOKED_AT = 1000;
 const TIMEOUT_MS = 5000;
 
 /**
- * A question to ask before a statement that deletes everything of several devices. Undefined for all other statements.
- * The paths of a DELETE include everything below them, so a short path can delete a lot.
+ * Returns the confirmation prompt for a statement that deletes all data of several devices or of many series, and
+ * undefined for any other. A path in a DELETE includes everything below it, so a short path can delete a lot.
  */
 export async function questionBefore(
   session: Session,
@@ -24,10 +24,10 @@ export async function questionBefore(
     const { series, devices } = await sizeOf(session, deletion.paths, signal);
     if (devices < 2 && series <= SERIES_LOOKED_AT) return undefined;
     const count = `${series.toLocaleString("en-US")} series at and below ${below}`;
-    return `This deletes ${deletion.isData ? `every point of ${count}` : `${count} with every point`}. Go on? [y/N] `;
+    return `This deletes ${deletion.isData ? `every point of ${count}` : `${count} and all their points`}. Continue? [y/N] `;
   } catch (error) {
     signal.throwIfAborted();
-    return `This deletes all at and below ${below}; how much that is cannot be told (${asRingtideError(error).code}). Go on? [y/N] `;
+    return `This deletes everything at and below ${below}; the series could not be counted (${asRingtideError(error).code}). Continue? [y/N] `;
   }
 }
 

@@ -19,7 +19,7 @@ import yargs from "yargs";
 import type { Command } from "./commands.ts";
 import { runStatement, type ShellOptions } from "./statement.ts";
 
-/* \import and \export. */
+/* The \import and \export commands. */
 
 /** Runs the command and prints its outcome, or its error. */
 export async function runCsvCommand(
@@ -60,10 +60,10 @@ async function exportTo(path: string, text: string, options: ShellOptions, runni
     print: async (result) => (await exportRows(result, { ...parts, quotes: "doubled", progress, signal })).rows,
   });
   if (isWritten && hasFormulas && !forSpreadsheets && flag === undefined && options.isExact !== true)
-    options.say(`${FORMULA_NOTE}. Write the flag between the file and the query\n`);
+    options.say(`${FORMULA_NOTE}. Put the flag between the file name and the query\n`);
 }
 
-/** Of `INTO root.plant.d1 --dates dmy`. */
+/** Parses the arguments of \import, such as `INTO root.plant.d1 --dates dmy`. */
 function optionsOf(text: string, { style }: ShellOptions): ReadOptions {
   const words = (text.match(/(?:'[^']*'|"[^"]*"|`[^`]*`|\S)+/g) ?? []).map((word) =>
     /^into$/i.test(word) ? "--into" : word.replace(/^(["'])(.*)\1$/, "$2"),
@@ -77,7 +77,7 @@ function optionsOf(text: string, { style }: ShellOptions): ReadOptions {
       .strict()
       .fail(false)
       .parseSync();
-    // The shell shows times in UTC too, unless it was given a zone.
+    // UTC is only the shell's display default, so it does not count as a zone that the user chose.
     return readOptionsOf({ ...flags, zone: flags.zone ?? (style.zone === "UTC" ? undefined : style.zone) });
   } catch (error) {
     if (error instanceof RingtideError || !(error instanceof Error)) throw error;

@@ -4,8 +4,8 @@ import type { Value } from "@ringtide/tsfile";
 import type { Printer, RowStyle } from "./printer.ts";
 
 /**
- * CSV by RFC 4180, with a line of names. Null is an empty field; an empty text is "". At a terminal, control characters
- * are escaped.
+ * Prints RFC 4180 CSV with a header line. Null is an empty field, and an empty string is "". Control characters are
+ * escaped at a terminal.
  */
 export function csvPrinter(
   header: readonly string[],
@@ -16,7 +16,7 @@ export function csvPrinter(
   const field = (value: Value | null, column: number): string => {
     if (value === null) return "";
     const text = textOf(value);
-    // Only texts and names come from users. Times and numbers are no formulas.
+    // Only strings and names come from users. Times and numbers cannot be formulas.
     const isOurs = typeof value !== "string" || (hasTime && column === 0);
     const safe = isOurs ? text : withoutFormulas(text);
     if (safe !== text) onFormula();

@@ -4,10 +4,7 @@ import { type Column, type ColumnBatch, columnFromValues, DataType, valueAt } fr
 import { printRows } from "./format.ts";
 import type { Print } from "./statement.ts";
 
-/**
- * Prints the answer of SHOW TIMESERIES for people: names and types, below the path that was asked for. CSV and JSON
- * stay unchanged.
- */
+/** Prints SHOW TIMESERIES for \d: only types, and names relative to `path`. CSV and JSON are unchanged. */
 export function seriesPrinter(path: string): Print {
   return async (result, style, write, signal) => {
     if (style.format !== "table") return printRows(result, style, write, signal);

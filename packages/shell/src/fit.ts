@@ -1,9 +1,9 @@
-/** A line that points at a place in the line above. */
+/** Matches a line of carets that points into the line above. */
 const POINTER = /^ *\^+$/;
 
 /**
- * Fits messages to a terminal of `width` columns. Breaks lines between words. Of a long line with a pointer below it,
- * shows only the part around the pointer.
+ * Wraps messages at word boundaries for a terminal of `width` columns. A long line with carets below it is cropped
+ * around the carets instead.
  */
 export function fitted(text: string, width: number): string {
   const lines = text.split("\n");

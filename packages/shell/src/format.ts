@@ -8,17 +8,17 @@ import { csvPrinter } from "./csv.ts";
 import type { Printer, RowStyle } from "./printer.ts";
 import { tablePrinter } from "./table.ts";
 
-/** Number of rows between two turns of the main loop, in which the shell can notice Ctrl-C. */
+/** Rows per event loop iteration. The shell notices Ctrl-C only between iterations. */
 const ROWS_A_TURN = 1000;
-/** Number of characters that are written at once. */
+/** How many characters are buffered before a write. */
 const CHARACTERS_A_WRITE = 64 * 1024;
 
-/** Takes text, and resolves when there is room for more. Rejects with the signal's reason when the signal aborts. */
+/** Writes text, and resolves when more can be written. Rejects with the signal's reason if the signal aborts. */
 export type Write = (text: string, signal: AbortSignal) => Promise<void>;
 
 /**
- * Prints the rows of a result as they arrive, and no faster than they are taken. Returns their number. Prints nothing
- * for statements without an answer. Throws the signal's reason when the signal aborts.
+ * Streams the rows of a result, with backpressure, and returns their number. Prints nothing for a statement without a
+ * result set. Throws the signal's reason if the signal aborts.
  */
 export async function printRows(
   result: ResultRows,
@@ -75,7 +75,7 @@ function printerOf(
   }
 }
 
-/** A DATE as a day, and a TIMESTAMP like the time of a row. */
+/** Formats a DATE as a calendar date, and a TIMESTAMP like the time of a row. */
 function asMeant(value: Value | null, type: string | undefined, style: RowStyle): Value | null {
   if (value === null) return null;
   if (type === "DATE") return dateText(Number(value));
@@ -87,8 +87,8 @@ function timeOf(time: bigint, style: RowStyle): Value {
 }
 
 /**
- * Prints each row as a JSON object. Times are ticks. Integers beyond 2^53, NaN and infinities are strings. `printable`
- * escapes further characters, in a way that means the same in JSON.
+ * Prints each row as a JSON object. Times are ticks. Integers beyond 2^53, NaN and infinities are strings. The escapes
+ * that `printable` adds are valid JSON.
  */
 function jsonPrinter(header: readonly string[], write: (text: string) => void): Printer {
   return {

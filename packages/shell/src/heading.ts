@@ -1,8 +1,7 @@
 import { PathPattern } from "@ringtide/common";
 
-/** The heading of a table. */
 export interface Heading {
-  /** The path that all columns share. Undefined when names are complete. */
+  /** The path prefix that all columns share, or undefined if the names are not shortened. */
   readonly path: string | undefined;
   readonly names: readonly string[];
 }
@@ -10,13 +9,13 @@ export interface Heading {
 /** Splits `root.a.b` or `avg(root.a.b)` into the text before the path, and the path. */
 const SERIES = /^([a-z_]+\()?(root\..+?)\)?$/;
 
-/** Takes the shared path out of the column names: long paths leave little room for values. */
+/** Removes the shared path prefix from the column names, to leave more space for values. */
 export function headingOf(header: readonly string[]): Heading {
   const isTime = (index: number) => index === 0 && header[0] === "Time";
   const series = header.map((name, index) => (isTime(index) ? undefined : seriesOf(name)));
   const shared = sharedNodes(series.filter((each) => each !== undefined).map(({ nodes }) => nodes));
-  // `root` alone is not worth a line. Without the second condition, a column that is no series, such as an alias, would
-  // seem to lie below the path.
+  // `root` alone is not worth a line. A column that is not a series, such as an alias, would wrongly appear to be below
+  // the path.
   if (shared.length < 2 || series.some((each, index) => each === undefined && !isTime(index)))
     return { path: undefined, names: header };
   const path = shared.join(".");
@@ -42,7 +41,7 @@ function seriesOf(name: string): Series | undefined {
   }
 }
 
-/** The nodes with which all paths begin, without the last node of any path. */
+/** Returns the common prefix of the paths, which never includes the last node of a path. */
 function sharedNodes(paths: readonly (readonly string[])[]): readonly string[] {
   const [first = [], ...others] = paths;
   let length = Math.max(first.length - 1, 0);
@@ -53,10 +52,7 @@ function sharedNodes(paths: readonly (readonly string[])[]): readonly string[] {
   return first.slice(0, length);
 }
 
-/**
- * Breaks a name into lines after the characters that join its words. Only a single long word makes a line wider than
- * `width`.
- */
+/** Wraps a name after the separators between its words. Only a single long word can exceed `width`. */
 export function wrapName(name: string, width: number, widthOf: (text: string) => number): readonly string[] {
   const lines: string[] = [];
   for (const word of wordsOf(name)) {

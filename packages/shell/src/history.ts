@@ -3,18 +3,18 @@ import { printable } from "@ringtide/common";
 import { oneLine } from "@ringtide/sql";
 
 const ENTRIES_MAX = 1000;
-/** Longer statements are not kept: nobody looks for them with the arrow keys. */
+/** Longer statements are not saved, since they are impractical to recall with the arrow keys. */
 const STATEMENT_LENGTH_MAX = 10_000;
-/** These contain a password, which belongs in no file. */
+/** Matches statements that contain a password, which must not be written to a file. */
 const HAS_PASSWORD = /^(?:create|alter)\s+user\b/i;
 
-/** False when the terminal would obey a part of the statement once it is shown again. */
+/** Returns false if the entry has control characters that the terminal would interpret. */
 const isShowable = (entry: string): boolean => {
   const line = entry.replaceAll("\t", " ");
   return line === printable(line);
 };
 
-/** The statements that were run, one on each line. A file keeps them for the user's next shell. */
+/** The statement history, which is saved to a file with one statement per line. */
 export class History {
   /** Newest first. Readline uses this same list and adds every typed line to it; `restore` removes those lines. */
   readonly shown: string[];
@@ -68,10 +68,10 @@ export class History {
     }
   }
 
-  /** Reports once that the history cannot be kept. The shell goes on without it. */
+  /** Reports the first failure to read or write the history file. The shell continues without it. */
   #complain(done: string, error: unknown): void {
     if (this.#complained) return;
     this.#complained = true;
-    this.#say(`the history cannot be ${done}: ${error instanceof Error ? error.message : String(error)}\n`);
+    this.#say(`the history file cannot be ${done}: ${error instanceof Error ? error.message : String(error)}\n`);
   }
 }

@@ -20,28 +20,22 @@ import { TypedBytes } from "./typed-bytes.ts";
 const HISTORY_FILE = `${homedir()}/.ringtide_history`;
 const PROMPT = "ringtide> ";
 const MORE_PROMPT = "       -> ";
-/** Words that need no semicolon. */
+/** Commands that need no semicolon. */
 const WORDS = /^\s*(?:exit|quit|help)\s*$/i;
-const NOT_UTF8 = "SQL_SYNTAX: this terminal does not send UTF-8: change that, or run a file with --encoding\n";
-const TOO_LONG = "that is too much to paste: put it into a file, and run start-cli.sh < FILE\n";
+const NOT_UTF8 = "SQL_SYNTAX: this terminal does not send UTF-8: change its encoding, or run a file with --encoding\n";
+const TOO_LONG = "the pasted text is too long: save it to a file, and run start-cli.sh < FILE\n";
 
-/**
- * The shell at a terminal. It collects lines until a semicolon and then runs the statement. Ctrl-C cancels. Resolves
- * when the user leaves.
- */
+/** Runs the interactive shell until the user exits. It collects lines up to a semicolon and then runs the statement. */
 export function runInteractive(session: Session, options: ShellOptions, usesPager: boolean): Promise<void> {
   return new Promise((resolve) => {
     new Shell(session, options, usesPager, resolve).start();
   });
 }
 
-/** A line that waits to be run. */
+/** A queued input line. */
 interface Line {
   readonly text: string;
-  /**
-   * True when the line stands at its prompt already. Lines that were pasted, or typed while a statement ran, are shown
-   * when their turn comes.
-   */
+  /** Whether the line was already echoed. Lines pasted or typed during a statement are echoed when they run. */
   readonly isShown: boolean;
 }
 
@@ -55,7 +49,7 @@ class Shell {
   readonly #history = new History(HISTORY_FILE, say);
   #usesPager: boolean;
   #lines: Line[] = [];
-  /** The last part of a paste when it has no line end. The user goes on typing behind it. */
+  /** The unterminated last line of a paste, which the user can continue typing. */
   #open = "";
   /** The earlier lines of the statement that is being typed. */
   #typed = "";
@@ -200,16 +194,15 @@ class Shell {
       case "describe":
         return this.#execute(`SHOW TIMESERIES ${command.path}`, signal, { print: seriesPrinter(command.path) });
       case "plot": {
-        if (hasInto(command.sql ?? ""))
-          return say("\\plot takes a query: with INTO it would write, so it is not run\n");
+        if (hasInto(command.sql ?? "")) return say("\\plot does not run SELECT INTO, because that would write data\n");
         this.#lastQuery = command.sql ?? this.#lastQuery;
-        if (this.#lastQuery === undefined) return say("there is no last SELECT yet: \\plot SELECT ... draws one\n");
+        if (this.#lastQuery === undefined) return say("no previous SELECT to plot; use \\plot SELECT ...\n");
         return this.#execute(this.#lastQuery, signal, { print: plotPrinter(this.#screen.rows, signsFor(process.env)) });
       }
       case "import":
       case "export": {
         if (this.#bytes.spoiled(line)) return say(NOT_UTF8);
-        const { runCsvCommand } = await import("./csv-commands.ts"); // only now: a shell has to start at once
+        const { runCsvCommand } = await import("./csv-commands.ts"); // on demand, to keep startup fast
         return runCsvCommand(this.#session, command, this.#options, signal);
       }
       case "pager":
@@ -225,7 +218,7 @@ class Shell {
   }
 
   #answer(): Answer {
-    // Some terminals, such as serial ones, report no size. The shell then cannot know which answers are too long.
+    // Some terminals, such as serial ones, report no size, so the shell cannot tell when a result needs a pager.
     const command = this.#usesPager && process.stdout.rows > 0 ? pagerCommand(process.env) : undefined;
     return command === undefined ? plainAnswer() : new PagedAnswer(command, this.#screen);
   }
@@ -239,10 +232,7 @@ class Shell {
     };
   }
 
-  /**
-   * Checks whether to run the statement, and asks the user if it deletes a lot. When it returns false, it has told the
-   * user why.
-   */
+  /** Decides whether to run a statement, asking the user before a large deletion. Prints the reason if not. */
   async #isMeant(statement: string, signal: AbortSignal): Promise<boolean> {
     if (this.#bytes.spoiled(statement)) {
       say(NOT_UTF8);

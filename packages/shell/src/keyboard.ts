@@ -4,17 +4,17 @@ import type { ReadStream } from "node:tty";
 const ESCAPE = "\u001b[";
 const PASTE_START = Buffer.from(`${ESCAPE}200~`);
 const PASTE_END = Buffer.from(`${ESCAPE}201~`);
-/** A shorter beginning of the start marker may also be a key. */
+/** The shortest prefix that identifies the start marker. A shorter one could also be a key. */
 const TELLING_BYTES = 3;
 
 const PASTE_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Escape sequences that ask the terminal to mark pasted text, or to stop marking it. */
+/** The escape sequences that enable and disable bracketed paste. */
 const [MARK_PASTES, LEAVE_PASTES] = process.env["TERM"] === "dumb" ? ["", ""] : [`${ESCAPE}?2004h`, `${ESCAPE}?2004l`];
 
 /**
- * The keys typed at a terminal, for readline. Pasted text is taken out and passed on as a whole, so that its tabs and
- * line ends do not act as keys. Some terminals do not mark pasted text: there it looks like typed text.
+ * The stream of typed keys that readline reads. Pasted text is removed from it and delivered in one piece, so that its
+ * tabs and line breaks do not act as keys. Without bracketed paste, pasted text looks like typed text.
  */
 export class Keyboard extends Readable {
   readonly #terminal: ReadStream;
@@ -22,7 +22,7 @@ export class Keyboard extends Readable {
   readonly #onPaste: (text: Buffer | undefined) => void;
   readonly #onData = (bytes: Buffer) => this.#take(bytes);
   readonly #onEnd = () => this.push(null);
-  /** The current paste so far. Undefined when there is none. */
+  /** The paste in progress, if any. */
   #pasted: Buffer[] | undefined;
   #pastedBytes = 0;
   /** Bytes that may be the first part of a marker. */
@@ -35,7 +35,7 @@ export class Keyboard extends Readable {
     this.#screen = screen;
     this.#onPaste = onPaste;
     terminal.on("data", this.#onData).on("end", this.#onEnd);
-    // Whoever asked for a password has paused it.
+    // A password prompt may have paused the terminal.
     terminal.resume();
     screen.write(MARK_PASTES);
   }
@@ -60,7 +60,7 @@ export class Keyboard extends Readable {
   }
 
   override _read(): void {
-    // Nothing to do: keys are pushed when they arrive, and a person types little.
+    // Keys are pushed as they arrive. Typing is too slow to need backpressure.
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
@@ -76,7 +76,7 @@ export class Keyboard extends Readable {
       rest = this.#pasted === undefined ? this.#takeKeys(rest) : this.#takePasted(rest, this.#pasted);
   }
 
-  /** Passes on keys. Returns the bytes after the start of a paste. */
+  /** Forwards keys. Returns the bytes after the start of a paste. */
   #takeKeys(bytes: Buffer): Buffer {
     const start = bytes.indexOf(PASTE_START);
     const cut = start < 0 ? cutMarker(bytes, PASTE_START, TELLING_BYTES) : start;
@@ -89,7 +89,7 @@ export class Keyboard extends Readable {
     return Buffer.alloc(0);
   }
 
-  /** Gathers pasted text. Returns the bytes after the end of the paste. */
+  /** Collects pasted text. Returns the bytes after the end of the paste. */
   #takePasted(bytes: Buffer, pasted: Buffer[]): Buffer {
     const end = bytes.indexOf(PASTE_END);
     const cut = end < 0 ? cutMarker(bytes, PASTE_END, 1) : end;
@@ -107,20 +107,14 @@ export class Keyboard extends Readable {
   }
 }
 
-/**
- * The position of a marker that is cut off by the end of the bytes, if at least `leastBytes` of it are there. Otherwise
- * the number of bytes.
- */
+/** Returns the offset of a partial marker of at least `leastBytes` at the end of `bytes`, or else their length. */
 function cutMarker(bytes: Buffer, marker: Buffer, leastBytes: number): number {
   for (let length = marker.length - 1; length >= leastBytes; length--)
     if (bytes.subarray(-length).equals(marker.subarray(0, length))) return bytes.length - length;
   return bytes.length;
 }
 
-/**
- * Splits pasted text into lines. Undefined when it is not valid UTF-8. Terminals send a carriage return for each line
- * feed.
- */
+/** Splits pasted text into lines, or returns undefined if it is not valid UTF-8. Terminals send CR for each LF. */
 export function linesOf(pasted: Buffer): string[] | undefined {
   try {
     const text = new TextDecoder("utf-8", { fatal: true }).decode(pasted);

@@ -1,10 +1,7 @@
 import { once } from "node:events";
 import { printableLines } from "@ringtide/common";
 
-/**
- * Writes text to standard output. Resolves when there is room for more. Rejects with the signal's reason when the
- * signal aborts first.
- */
+/** Writes to standard output, and resolves when more can be written. Rejects if the signal aborts first. */
 export async function out(text: string, signal?: AbortSignal): Promise<void> {
   if (process.stdout.write(text)) return;
   try {
@@ -15,7 +12,7 @@ export async function out(text: string, signal?: AbortSignal): Promise<void> {
   }
 }
 
-/** Writes to standard error, for text that is not part of the answer. */
+/** Writes text that is not part of the result to standard error. */
 export const say = (text: string): void => {
   process.stderr.write(printableLines(text));
 };

@@ -5,15 +5,15 @@ import { out } from "./output.ts";
 import { widthOf } from "./width.ts";
 
 /**
- * Options for less, unless the user has set others. Ctrl-C leaves less, and the text stays on the screen. The prompt
- * shows line numbers. less keeps at most 64 MiB of a result.
+ * Default options for less: exit on Ctrl-C, leave the text on the screen, show line numbers in the prompt, and buffer
+ * at most 64 MiB.
  */
 const LESS = "-KXMB -b65536";
 /** More than the pipe to a pager can hold: once this much has been written, the pager is certainly reading. */
 const CHARACTERS_KEPT = 1024 * 1024;
 /** Exit codes of `sh` when it cannot run a command. */
 const NOT_RUN: readonly (number | null)[] = [126, 127];
-/** The lines below the answer: the row count, and the prompt. */
+/** The lines below a result: the row count and the prompt. */
 const ROWS_BELOW = 2;
 
 /** The terminal. The shell must release it while a pager uses it. */
@@ -24,29 +24,23 @@ export interface Screen {
   takeBack(): void;
 }
 
-/** The command for answers longer than the screen. Undefined when the user wants no pager. */
+/** Returns the pager command, or undefined if the user has disabled paging with an empty $PAGER. */
 export function pagerCommand(environment: NodeJS.ProcessEnv): string | undefined {
   const command = environment["PAGER"] ?? "less";
   return command.trim() === "" ? undefined : command;
 }
 
-/**
- * Prints an answer that fits the screen, and passes a longer one to a pager. Also prints it when the pager cannot be
- * started.
- */
+/** Sends a result that exceeds the screen to a pager. Prints it directly if it fits or the pager cannot start. */
 export class PagedAnswer implements Answer {
   readonly #command: string;
   readonly #screen: Screen;
   readonly #left = new AbortController();
-  /**
-   * Text that may still have to be printed: the answer while it fits the screen, or what was written to a pager that
-   * may not have started.
-   */
+  /** Text that may still have to be printed, because it fits the screen so far or the pager may not have started. */
   #kept: string[] | undefined = [];
   #keptCharacters = 0;
   #rows = 0;
   #pager: ChildProcess | undefined;
-  /** Resolves when the pager has released the terminal. Undefined while the answer fits the screen. */
+  /** Resolves when the pager has released the terminal. Undefined while the result fits the screen. */
   #ended: Promise<void> | undefined;
 
   constructor(command: string, screen: Screen) {
@@ -111,7 +105,7 @@ export class PagedAnswer implements Answer {
     this.#left.abort(interruption());
   }
 
-  /** Resolves when there is room for more text. Rejects when the reader has left. */
+  /** Writes to the pager, and resolves when more can be written. Rejects if the user has quit the pager. */
   async #pass(text: string, signal: AbortSignal): Promise<void> {
     const input = this.#pager?.stdin;
     if (input === undefined || input === null) await (this.#left.signal.aborted ? undefined : out(text, signal));
@@ -124,7 +118,7 @@ export class PagedAnswer implements Answer {
   }
 }
 
-/** Number of screen lines that a text takes. Stops counting when the screen is full. */
+/** Counts the screen lines that a text occupies, up to a full screen. */
 function rowsOf(text: string, { rows, columns }: Screen): number {
   let count = 0;
   for (let from = 0; from < text.length && count < rows; ) {

@@ -5,10 +5,7 @@ import { type Append, writeWhole } from "@ringtide/program";
 import { type Column, daysOf, timeAt, valuesIn } from "@ringtide/tsfile";
 import type { Print } from "./statement.ts";
 
-/**
- * Writes the rows of the first result to a Parquet file. It gets its name when it is whole, and then takes the place of an
- * older one. A file has one result: a second one is refused.
- */
+/** Writes the first result atomically to a Parquet file. A second result is rejected, since a file holds only one. */
 export function parquetPrinter(path: string): Print {
   let isWritten = false;
   return async (result, { precision }, _write, signal) => {
@@ -16,7 +13,7 @@ export function parquetPrinter(path: string): Print {
     if (isWritten)
       throw new RingtideError(
         "CONFIG_INVALID_VALUE",
-        `${path} has the result of the statement before this one: a Parquet file has only one`,
+        `${path} already holds the result of the previous statement: a Parquet file can hold only one`,
       );
     const rows = await writeWhole(path, (append) => writeRows(result, precision, append, signal));
     isWritten = true;
@@ -60,7 +57,7 @@ function columnsOf({ columns, hasTime }: ResultRows, precision: Precision): read
   return [...(hasTime ? [time] : []), ...values];
 }
 
-/** Readers take a column by its name. */
+/** Makes a column name unique, because Parquet readers select columns by name. */
 function uniqueIn(names: ReadonlySet<string>, name: string): string {
   for (let i = 1; ; i++) {
     const unique = i === 1 ? name : `${name}_${i}`;

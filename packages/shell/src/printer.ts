@@ -9,11 +9,11 @@ export interface RowStyle {
   readonly precision: Precision;
   /** Time zone of the times in tables and CSV. */
   readonly zone: string;
-  /** Width of the terminal in columns. Wider rows are printed on several lines. 0: there is no limit. */
+  /** Width of the terminal in columns, or 0 for no limit. Wider rows are printed on several lines. */
   readonly width: number;
-  /** In CSV, texts that a spreadsheet would take for formulas get an apostrophe in front. */
+  /** In CSV, prefixes an apostrophe to strings that a spreadsheet would treat as formulas. */
   readonly forSpreadsheets: boolean;
-  /** Called for each text in CSV that a spreadsheet would take for a formula. */
+  /** Called for each CSV string that a spreadsheet would treat as a formula. */
   readonly onFormula: () => void;
 }
 

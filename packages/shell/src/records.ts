@@ -2,13 +2,13 @@ import { padded, widthOf } from "./width.ts";
 
 type Cells = readonly string[];
 
-/** Number of blanks after a name, and after a value. */
+/** Spaces after a name and after a value. */
 const BEHIND_NAME = 2;
 const BEHIND_VALUE = 3;
 
 /**
- * Shows rows that are wider than the terminal. Each row has a line with its number and time. Below it, names and values
- * stand in as many columns as fit.
+ * Formats rows that are too wide for the terminal as records: a line with the row number and time, followed by
+ * name-value pairs in as many columns as fit.
  */
 export function recordsOf(names: Cells, rows: readonly Cells[], before: number, width: number): string {
   const hasTime = names[0] === "Time";

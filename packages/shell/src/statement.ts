@@ -8,27 +8,27 @@ import type { RowStyle } from "./printer.ts";
 /** Settings for all statements of this shell. */
 export interface ShellOptions {
   readonly style: RowStyle;
-  /** Undefined: the node's default. */
+  /** Undefined selects the node's default. */
   readonly consistency: "strong" | "mid" | "weak" | undefined;
-  /** No spreadsheet reads the CSV, so formulas in it need no note. */
+  /** Suppresses the warning about formulas in CSV output. */
   readonly isExact?: boolean;
-  /** 0: the node's default. */
+  /** 0 selects the node's default. */
   readonly timeoutMs: number;
   /** Also print row counts and times. */
   readonly chatty: boolean;
-  /** Called when a statement begins to wait for its answer. The returned function is called when the answer arrives. */
+  /** Called when a statement is sent. The returned function is called when the response arrives. */
   readonly whileWaiting: () => () => void;
-  /** Makes an error of anything that was thrown, and adds what the user can do. */
+  /** Converts a thrown value to an error, and adds advice for the user. */
   readonly explained: (error: unknown) => RingtideError;
-  /** What happens to rows, unless a statement says otherwise. */
+  /** The default printer, which a single statement can override. */
   readonly print: Print;
-  /** Makes the receiver for the answer of the next statement. */
+  /** Creates the destination for the output of the next statement. */
   readonly answer: () => Answer;
-  /** Prints errors, and facts about an answer. */
+  /** Prints errors, notes and row counts. */
   readonly say: (text: string) => void;
 }
 
-/** Notes for answers that did not come from the leader: they may lack the newest writes. */
+/** Notes for results that the leader did not serve, which may be missing the latest writes. */
 const SERVED: Readonly<Record<string, string>> = {
   local: "served by a replica that may be behind the leader",
   replica: "served by a replica that may be behind the leader",
@@ -45,12 +45,12 @@ export type Print = (result: ResultRows, style: RowStyle, write: Write, signal: 
 
 /** Settings for a single statement. */
 export interface StatementOptions {
-  /** Where the statement begins in its file. Errors then name places in the file. */
+  /** Where the statement begins in its file, so that errors can give positions in the file. */
   readonly start?: Position;
   readonly print?: Print;
 }
 
-/** Runs one statement and prints its answer. Returns false when it failed; the error was printed. */
+/** Runs one statement and prints its result or error. Returns false if it failed. */
 export async function runStatement(
   session: Session,
   sql: string,
@@ -86,18 +86,18 @@ export async function runStatement(
   }
 }
 
-/** Prints facts about the answer that are not part of it. */
+/** Prints the notes on a result, and its row count and duration. */
 function sayAbout(result: Result, { say, chatty, consistency }: ShellOptions, facts: readonly string[]): void {
   for (const note of result.notes) say(`note: ${printable(note)}\n`);
   const served = SERVED[result.served];
   if (chatty) say(`${[...facts, ...(served === undefined ? [] : [served])].join(", ")}\n`);
-  // Users who did not ask for weak consistency must learn of this, whatever the format.
+  // Warn in every output format, unless the user asked for weak consistency.
   else if (served !== undefined && consistency !== "weak") say(`note: ${served}\n`);
 }
 
 /**
- * The message with the place in the file. The error may concern a place in the statement or all of it. A statement on
- * the first line needs no place.
+ * Translates the position in an error message from the statement to the file. An error without a position gets the
+ * statement's line, unless that is line 1. Relies on the `line L:C: ` prefix of SQL errors.
  */
 function placed({ message, details }: RingtideError, start: Position | undefined): string {
   if (start === undefined || (start.line === 1 && start.column === 1)) return message;
@@ -109,13 +109,9 @@ function placed({ message, details }: RingtideError, start: Position | undefined
   return `line ${start.line + line - 1}:${shownColumn}: ${message.slice(own.length)}`;
 }
 
-/**
- * The hint about --timeout. When the node has timed out because the client did not read on, more time would not help.
- */
+/** Suggests --timeout, unless the query timed out because the client stopped reading. */
 function hintOf({ code, details }: RingtideError): string {
-  return code === "QUERY_TIMEOUT" && details["unreadMs"] === undefined
-    ? "; --timeout MS gives a statement more time"
-    : "";
+  return code === "QUERY_TIMEOUT" && details["unreadMs"] === undefined ? "; use --timeout MS to allow more time" : "";
 }
 
 function summary(result: Result, rows: number): string {

@@ -6,23 +6,19 @@ import type { Printer } from "./printer.ts";
 import { recordsOf } from "./records.ts";
 import { padded, widthOf } from "./width.ts";
 
-/** A table needs all its rows to know its widths. So longer results are printed as several tables. */
+/** Column widths depend on all rows of a table, so longer results are printed as several tables. */
 const ROWS_PER_TABLE = 1000;
-/** Limit for long texts, which wait in memory until the table is printed. */
+/** Bounds the memory that long strings use while a table is buffered. */
 const CHARACTERS_PER_TABLE = 16 * 1024 * 1024;
 
 type Cells = readonly string[];
 
-/**
- * Layouts from the widest to the narrowest: one line for each row; the same with names on several lines; several lines
- * for each row.
- */
+/** Layouts from widest to narrowest: one line per row, the same with wrapped headers, and several lines per row. */
 const LAYOUTS = ["lines", "wrapped names", "records"] as const;
 
 /**
- * Prints rows as tables for a terminal of `width` columns. The path that all columns share stands once above the table.
- * Names wider than their values are wrapped if that helps. Rows that still do not fit take several lines each. A
- * `width` of 0 sets no limit.
+ * Prints rows as tables for a terminal of `width` columns (0 for no limit). The path prefix that all columns share is
+ * printed once above the table. Headers are wrapped if that helps; rows that still do not fit become records.
  */
 export function tablePrinter(header: readonly string[], width: number, write: (text: string) => void): Printer {
   const heading = width === 0 ? { path: undefined, names: header } : headingOf(header);
@@ -33,7 +29,7 @@ export function tablePrinter(header: readonly string[], width: number, write: (t
   let flushed = 0;
   let layout = 0;
   const flush = () => {
-    // The layout never becomes wider again: a result that changes its form is hard to read.
+    // Never return to a wider layout: a result that keeps changing its form is hard to read.
     for (; ; layout++) {
       const text = laidOut(LAYOUTS[layout] ?? "records", names, rows, flushed, width);
       if (text === undefined) continue;
@@ -57,7 +53,7 @@ export function tablePrinter(header: readonly string[], width: number, write: (t
   };
 }
 
-/** Undefined when this layout is too wide. */
+/** Returns undefined if this layout is too wide. */
 function laidOut(
   layout: (typeof LAYOUTS)[number],
   names: Cells,

@@ -3,7 +3,7 @@ import type { Readable } from "node:stream";
 /** The character that readline inserts for bytes that are not valid UTF-8. */
 const REPLACED = "\ufffd";
 
-/** Watches the bytes from a terminal. Readline reads them as UTF-8, and replaces invalid bytes silently. */
+/** Detects invalid UTF-8 from the terminal, which readline would replace silently. */
 export class TypedBytes {
   #decoder = new TextDecoder("utf-8", { fatal: true });
   #isBroken = false;

@@ -5,8 +5,8 @@ const FIRST_LOOK_MS = 3000;
 const MAX_NAMES = 4;
 
 /**
- * Explains a long wait for an answer. After 3 s, and then at growing intervals, checks whether the cluster lacks nodes
- * that the statement needs, and says so once. Returns a function that ends this.
+ * Explains a slow statement. After 3 s, and then at growing intervals, checks whether a group has lost its majority,
+ * and reports that once. Returns a function that stops the checks.
  */
 export function explainWait(nodes: readonly string[], access: AskOptions, say: (text: string) => void): () => void {
   let timer: NodeJS.Timeout | undefined;
@@ -31,11 +31,11 @@ async function reasonToWait(nodes: readonly string[], access: AskOptions): Promi
   try {
     return missingMajority(await Promise.any(nodes.map((node) => fetchStatus(parseAddress(node), access))));
   } catch {
-    return `no node answers at ${listed(nodes, MAX_NAMES)}`; // this is the reason for the wait
+    return `no node responds at ${listed(nodes, MAX_NAMES)}`; // this is the reason for the wait
   }
 }
 
-/** Names the groups without a majority, and the nodes that are missing. Undefined when all groups have one. */
+/** Describes the groups without a majority and their missing nodes. Returns undefined if there are none. */
 export function missingMajority({ groups, nodes }: Pick<StatusReport, "groups" | "nodes">): string | undefined {
   const stuck = groups.filter(({ replicas }) => replicas.filter(({ alive }) => alive).length * 2 <= replicas.length);
   if (stuck.length === 0) return undefined;
@@ -46,5 +46,5 @@ export function missingMajority({ groups, nodes }: Pick<StatusReport, "groups" |
     .filter(({ node }) => silent.has(node))
     .map(({ node, host, clientPort }) => `node ${node} (${host}:${clientPort})`);
   const names = stuck.map(({ group }) => group);
-  return `no majority of ${listed(names, MAX_NAMES)}: no answer from ${listed(missing, MAX_NAMES)}`;
+  return `no majority for ${listed(names, MAX_NAMES)}: no response from ${listed(missing, MAX_NAMES)}`;
 }

@@ -23,7 +23,7 @@ async function batch(pieces: string | readonly string[], keepGoing = false, sign
 }
 
 describe("statements from a text", () => {
-  it("run one after the other; the last needs no semicolon; blanks and comments are no statements", async () => {
+  it("run in order; the last needs no semicolon; whitespace and comments are skipped", async () => {
     const text = `-- a comment; with a semicolon
 INSERT INTO root.b.d(time, s) VALUES (1, 10); /* another;
 one */ INSERT INTO root.b.d(time, s)
@@ -37,7 +37,7 @@ SELECT s FROM root.b.d -- the end`;
     });
   });
 
-  it("stop at the first failure, and show its place", async () => {
+  it("stop at the first failure, and show its position", async () => {
     const outcome = await batch(
       "INSERT INTO root.stop(time, s) VALUES (1, 1);\nSELECT s\nFORM root.stop;\nINSERT INTO root.stop(time, s) VALUES (2, 2);",
     );
@@ -83,7 +83,7 @@ SELECT s FROM root.b.d -- the end`;
     expect(await batch("SHOW STORAGE GROUP;", true, abort.signal)).toMatchObject({ run: 0, failed: 0 });
   });
 
-  it("must have an end", async () => {
+  it("must be terminated", async () => {
     const endless = Array.from({ length: 17 }, () => "x".repeat(1024 * 1024));
     await expect(batch(endless)).rejects.toMatchObject({ code: "SQL_SYNTAX" });
   });

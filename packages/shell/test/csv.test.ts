@@ -26,7 +26,7 @@ it("has every text as it is stored", () => {
   );
 });
 
-it("for a spreadsheet, turns what that takes for a formula into a text", () => {
+it("escapes strings that a spreadsheet would treat as formulas", () => {
   expect(protectedOf(FORMULAS)).toBe(
     [
       "Time,'=name",
@@ -44,13 +44,13 @@ it("for a spreadsheet, turns what that takes for a formula into a text", () => {
   );
 });
 
-it("does so behind separators of other countries, which quotes do not protect", () => {
+it("also escapes after the delimiters of other locales, which quotes do not protect", () => {
   expect(protectedOf(["a;=1+1", 'a;"=1&"', "a\n- b", "a\t\tb; c"])).toBe(
     `Time,'=name\na;'=1+1\n"a;""'=1&"""\n"a\n'- b"\na\t\tb; c\n`,
   );
 });
 
-it("leaves numbers and other texts for spreadsheets too", () => {
+it("leaves numbers and other strings unchanged for spreadsheets", () => {
   const plain = ["a=b", "x-1", "'quoted'", "-12.5", "-1e-7", "-Infinity", "<script>", "$(x) `x` %n", -1.5];
   expect(protectedOf(plain)).toBe(`Time,'=name\n${plain.join("\n")}\n`);
 });

@@ -84,7 +84,7 @@ describe("csv", () => {
     ]);
   });
 
-  it("prints the names when there are no rows, and nothing for a statement without an answer", async () => {
+  it("prints the names when there are no rows, and nothing for a statement without a result set", async () => {
     expect((await print("SELECT s FROM root.t.a WHERE time > 1000", "csv")).answers).toBe("Time,root.t.a.s\n");
     expect((await print("CREATE TIMESERIES root.u.x WITH DATATYPE=INT32", "csv")).answers).toBe("");
   });
@@ -96,7 +96,7 @@ describe("csv", () => {
 });
 
 describe("json", () => {
-  it("prints an object a line, with strings for values that JSON numbers cannot hold", async () => {
+  it("prints one object per line, with strings for values that JSON numbers cannot hold", async () => {
     const rows = objects((await print("SELECT text, long, real, yes FROM root.t.all", "json")).answers);
     expect(rows.map((row) => row["Time"])).toEqual([1, 2, 3, 4, 5, 6]);
     expect(rows.map((row) => row["root.t.all.text"])).toEqual(TEXTS);

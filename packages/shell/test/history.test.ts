@@ -43,14 +43,14 @@ describe("the shell's history", () => {
     expect(history.shown).toEqual(["LIST USER;"]);
   });
 
-  it("reports once that it cannot be kept, and the shell goes on", () => {
+  it("reports once that it cannot be saved, and continues", () => {
     const path = `${directory}/history`;
     mkdirSync(path);
     const unreadable = historyAt(path);
     expect(unreadable.shown).toEqual([]);
     unreadable.add("a");
     unreadable.save();
-    expect(said).toEqual([expect.stringMatching(/^the history cannot be read: EISDIR.*\n$/)]);
+    expect(said).toEqual([expect.stringMatching(/^the history file cannot be read: EISDIR.*\n$/)]);
 
     said = [];
     const unwritable = historyAt(`${directory}/none/history`);
@@ -59,6 +59,6 @@ describe("the shell's history", () => {
       unwritable.add(sql);
       unwritable.save();
     }
-    expect(said).toEqual([expect.stringMatching(/^the history cannot be written: ENOENT.*\n$/)]);
+    expect(said).toEqual([expect.stringMatching(/^the history file cannot be written: ENOENT.*\n$/)]);
   });
 });

@@ -4,7 +4,7 @@ import type { ReadStream } from "node:tty";
 import { expect, it } from "vitest";
 import { Keyboard, linesOf } from "../src/keyboard.ts";
 
-/** The keys, and the pastes in brackets, that come from bytes in these pieces. */
+/** Feeds these pieces to a keyboard, and returns the keys, with pastes in brackets. */
 async function taken(...pieces: readonly string[]): Promise<string> {
   let text = "";
   const terminal = new PassThrough();
@@ -36,7 +36,7 @@ it("drops a paste that is too long", async () => {
   expect(await taken("\u001b[200~", ...new Array<string>(17).fill(piece), "\u001b[201~a")).toBe("[too long]a");
 });
 
-it("recognises every line end, and removes control sequences", () => {
+it("recognizes every line end, and removes control sequences", () => {
   expect(linesOf(Buffer.from("a\tb\r\nc\rd\ne\u001b[31m"))).toEqual(["a\tb", "c", "d", "e[31m"]);
   expect(linesOf(Buffer.from("gr\xf6\xdfe", "latin1"))).toBeUndefined();
 });

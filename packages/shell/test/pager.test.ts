@@ -6,7 +6,7 @@ import { PagedAnswer } from "../src/pager.ts";
 
 const SCREEN = { rows: 24, columns: 80, release: () => undefined, takeBack: () => undefined };
 
-it("takes no more of an answer than the pager reads", async () => {
+it("consumes a result no faster than the pager reads it", async () => {
   const directory = temporaryDirectory();
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const [go, out] = [`${directory}/go`, `${directory}/out`];

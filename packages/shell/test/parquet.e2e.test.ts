@@ -84,14 +84,14 @@ it("has all values, types and nulls of a result, and times as timestamps", async
   ]);
 });
 
-it("has no least and greatest value where there is a NaN: readers would skip its rows", async () => {
+it("omits min and max statistics if there is a NaN, because readers would skip its rows", async () => {
   await write("SELECT real, small FROM root.t.d");
   const { metadata } = await read();
   const statistics = metadata.row_groups[0]?.columns.map(({ meta_data }) => meta_data?.statistics?.max_value);
   expect(statistics).toEqual([new Date(3), undefined, 0.5]);
 });
 
-it("gives two columns of one name different ones, and writes results without rows or times", async () => {
+it("renames duplicate columns, and writes results without rows or times", async () => {
   await write("SELECT int AS Time FROM root.t.d LIMIT 1");
   expect(Object.keys((await read()).rows[0] ?? {})).toEqual(["Time", "Time_2"]);
   await write("SELECT int FROM root.t.d WHERE time > 1000");
@@ -102,7 +102,7 @@ it("gives two columns of one name different ones, and writes results without row
   expect(Object.values((await read()).rows[0] ?? {})).toEqual(["root.t"]);
 });
 
-it("keeps the file that is there until the new one is whole, and refuses a second result", async () => {
+it("keeps an existing file until the new one is complete, and refuses a second result", async () => {
   writeFileSync(path, "older");
   expect(await write("SELECT no FROM FROM")).toMatchObject({ isDone: false });
   expect(readFileSync(path, "utf8")).toBe("older");
@@ -110,18 +110,18 @@ it("keeps the file that is there until the new one is whole, and refuses a secon
   await write("CREATE TIMESERIES root.t.e.s WITH DATATYPE=INT32", print); // has no rows
   expect(await write("SELECT int FROM root.t.d", print)).toMatchObject({ isDone: true });
   const second = await write("SELECT long FROM root.t.d", print);
-  expect(second.rest).toContain("a Parquet file has only one");
+  expect(second.rest).toContain("a Parquet file can hold only one");
   expect(Object.keys((await read()).rows[0] ?? {})).toEqual(["Time", "root.t.d.int"]);
   expect(readdirSync(directory)).toEqual(["rows.parquet"]);
 });
 
-it("does not replace what is no ordinary file", async () => {
+it("replaces only regular files", async () => {
   const socket = join(temporaryDirectory(), "socket");
   const server = createServer().listen(socket);
   onTestFinished(() => void server.close());
   await once(server, "listening");
   const { isDone, rest } = await write("SELECT int FROM root.t.d", parquetPrinter(socket));
-  expect([isDone, rest]).toEqual([false, expect.stringContaining(`${socket} is there, and is no ordinary file`)]);
+  expect([isDone, rest]).toEqual([false, expect.stringContaining(`${socket} exists and is not a regular file`)]);
 });
 
 it("has STRING, DATE, TIMESTAMP and BLOB as such, and so have the other formats", async () => {

@@ -117,11 +117,11 @@ describe("a drawing", () => {
     ]);
   });
 
-  it("says how many series fit, and when there is nothing to draw", async () => {
+  it("reports how many series fit, and when there is nothing to draw", async () => {
     const many = Object.fromEntries(range(9).map((i) => [`root.a.b.s${i}`, [1, 2]]));
     const lines = await drawn([1, 2], many, { rows: 24, width: 80 });
-    expect(lines.at(-1)).toBe("(this screen has room for 5 series: name those that you want to see)");
-    expect(await drawn([1], { "root.a.b.c": ["x"] })).toEqual(["there are no numbers to draw"]);
+    expect(lines.at(-1)).toBe("(only 5 series fit on this screen: select the ones you want to see)");
+    expect(await drawn([1], { "root.a.b.c": ["x"] })).toEqual(["the result has no numeric values to plot"]);
   });
 });
 

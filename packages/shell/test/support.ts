@@ -3,7 +3,7 @@ import { printRows } from "../src/format.ts";
 import type { Format } from "../src/printer.ts";
 import type { ShellOptions } from "../src/statement.ts";
 
-/** The output of a shell, with answers and other texts apart. */
+/** The output of a shell, with results and messages kept separate. */
 export class Printed {
   answers = "";
   rest = "";

@@ -1,11 +1,11 @@
-/** The characters that draw points on a terminal. */
+/** A character set for drawing on a terminal. */
 export interface Signs {
-  /** Number of points in a character, across and down. */
+  /** Points per character, horizontally and vertically. */
   readonly across: number;
   readonly down: number;
-  /** The character for a set of points. Bit i stands for point i, row by row. */
+  /** Returns the character for a bit set of points, numbered row by row. */
   readonly signOf: (points: number) => string;
-  /** Characters for the axes: a line down and across, each without and with a mark, and the corner. */
+  /** The axis characters: vertical and horizontal lines with and without a tick mark, and the corner. */
   readonly axis: {
     readonly down: string;
     readonly downMark: string;
@@ -65,11 +65,10 @@ export class Canvas {
     }
   }
 
-  /** Draws a line between two points. */
   line(x0: number, y0: number, x1: number, y1: number): void {
     const yAt = (x: number) => Math.round(y0 + ((y1 - y0) * (x - x0)) / (x1 - x0));
     for (let x = x0, y = y0; x < x1; x++) {
-      // Each of two neighbouring columns draws half of the vertical distance.
+      // Each of two neighboring columns draws half of the vertical distance.
       const next = yAt(x + 1);
       const middle = Math.trunc((y + next) / 2);
       this.column(x, y, middle);

@@ -3,19 +3,19 @@ import type { Drawn } from "./reduction.ts";
 
 /** Number of rows between two labels. */
 const ROWS_A_LABEL = 4;
-/** Number of rows for true and false. */
+/** Height of the chart of a boolean series. */
 const BOOLEAN_ROWS = 3;
 /** Numbers beyond these limits are written with an exponent. */
 const PLAIN_MAX = 1e9;
 const DECIMALS_MAX = 6;
 
-/** The values for which the rows of a drawing stand. */
+/** The vertical scale of a chart. */
 export interface Scale {
   readonly min: number;
   readonly max: number;
-  /** The label of each row. "" when it has none. */
+  /** The label of each row, or "" for none. */
   readonly labels: readonly string[];
-  /** True when a value stays the same until the next one, as for true and false. */
+  /** Whether a value holds until the next one, as for booleans. */
   readonly hasSteps?: boolean;
 }
 
@@ -37,7 +37,7 @@ export function booleanScale(rows: number): Scale {
   return { min: 0, max: 1, labels: ["true", ...new Array<string>(count - 2).fill(""), "false"], hasSteps: true };
 }
 
-/** Labels with as many digits as are needed to tell rows apart. */
+/** Formats labels with just enough digits to tell the rows apart. */
 function valueLabels(values: readonly number[], rowHeight: number): readonly string[] {
   const largest = Math.max(...values.map(Math.abs));
   const most = Math.max(Math.ceil(1 - Math.log10(rowHeight)), 0);

@@ -11,27 +11,23 @@ import { booleanScale, linesOf, type Scale, scaleOf } from "./panel.ts";
 import { Reduction } from "./reduction.ts";
 import { timeMarks } from "./time-axis.ts";
 
-/** Width when that of the terminal is not known. */
+/** The width to use if the terminal reports none. */
 const COLUMNS = 80;
 /**
- * Number of rows besides the series: the path above, the axis, its labels, up to two lines with the time range, a note
- * on series without room, the row count, and the prompt.
+ * Screen rows reserved for the shared path, the axis and its labels, up to two lines of time range, the note on omitted
+ * series, the row count and the prompt.
  */
 const OTHER_ROWS = 8;
 /** A name, and two rows for the line. */
 const SERIES_ROWS_MIN = 3;
 const SERIES_ROWS_MAX = 18;
-/** Later and earlier times are beyond JavaScript's dates. */
+/** Times further from 1970 than this get no date labels. */
 const LAST_DATE_MS = 2.5e14;
 
-/**
- * Draws rows so that they fit a screen with `screenRows` rows. Each series has its own part, one below the other, with
- * a common time axis.
- */
+/** Plots a result on a screen of `screenRows` rows, with one chart per series above a shared time axis. */
 export function plotPrinter(screenRows: number, signs: Signs): Print {
   return async (result, style, write, signal) => {
-    if (!result.hasTime)
-      throw new RingtideError("SQL_SEMANTIC", "\\plot draws rows that have a time: this answer has none");
+    if (!result.hasTime) throw new RingtideError("SQL_SEMANTIC", "\\plot needs a result with a time column");
     const plot = new Plot(result, style, screenRows, signs);
     let rows = 0;
     for await (const batch of result.batches()) {
@@ -45,7 +41,7 @@ export function plotPrinter(screenRows: number, signs: Signs): Print {
   };
 }
 
-/** Braille characters when the terminal shows Unicode, else ASCII. */
+/** Chooses Braille characters in a UTF-8 locale, and ASCII otherwise. */
 export function signsFor(environment: NodeJS.ProcessEnv): Signs {
   const locale = environment["LC_ALL"] || environment["LC_CTYPE"] || environment["LANG"] || "";
   return /utf-?8/i.test(locale) ? BRAILLE : ASCII;
@@ -67,7 +63,7 @@ class Plot {
   readonly #seriesMax: number;
   readonly #reduction: Reduction;
   #hasMore = false;
-  /** The earliest and latest time, and the first time that arrived. The reduction counts from the latter. */
+  /** The earliest and latest time. `#origin` is from the first batch, and the reduction counts ticks from it. */
   #first: bigint | undefined;
   #last = 0n;
   #origin = 0n;
@@ -105,7 +101,7 @@ class Plot {
     }
   }
 
-  /** The number of a series. Undefined when there is no room for another one. */
+  /** Returns the index of a series, or undefined if no more series fit on the screen. */
   #numberOf(name: string, isBoolean: boolean): number | undefined {
     const known = this.#numbers.get(name);
     if (known !== undefined) return known;
@@ -118,7 +114,7 @@ class Plot {
   }
 
   text(): string {
-    if (this.#series.length === 0) return "there are no numbers to draw\n";
+    if (this.#series.length === 0) return "the result has no numeric values to plot\n";
     const isAlone = this.#series.length === 1;
     const names = this.#series.map(({ name }) => name);
     const heading = isAlone ? { path: undefined, names } : headingOf(names);
@@ -132,11 +128,11 @@ class Plot {
     if (heading.path !== undefined) lines.unshift(printable(heading.path));
     lines.push(...this.#timeAxis(columns).map((line) => `${" ".repeat(labelWidth + 1)}${line}`.trimEnd()));
     if (this.#hasMore)
-      lines.push(`(this screen has room for ${this.#seriesMax} series: name those that you want to see)`);
+      lines.push(`(only ${this.#seriesMax} series fit on this screen: select the ones you want to see)`);
     return `${lines.join("\n")}\n`;
   }
 
-  /** The scale of each series. Undefined for a series without values. Numbers share the rows that booleans leave. */
+  /** Returns the scale of each series, if it has values. Numeric series share the rows that booleans leave. */
   #scales(): readonly (Scale | undefined)[] {
     const rows = Math.max(Math.floor(this.#rows / this.#series.length) - 1, 2);
     const booleans = this.#series.filter(({ isBoolean }) => isBoolean).length;
@@ -158,7 +154,7 @@ class Plot {
     });
   }
 
-  /** The time axis: a line with marks, their labels, and the whole time range. */
+  /** Draws the time axis: a line with tick marks, their labels, and the full time range. */
   #timeAxis(columns: number): readonly string[] {
     const { precision, zone } = this.#style;
     const { across, axis } = this.#signs;
@@ -183,7 +179,6 @@ class Plot {
   }
 }
 
-/** The value as a number. Undefined when there is none. */
 function numberAt(column: Column, row: number): number | undefined {
   const value = valueAt(column, row);
   return value === null ? undefined : Number(value);

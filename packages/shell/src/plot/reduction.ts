@@ -1,4 +1,4 @@
-/** Summary of the points in a segment of time: everything that is drawn of them. */
+/** A summary of the points in a segment of time, sufficient to draw them. */
 interface Segment {
   readonly min: number;
   readonly max: number;
@@ -20,10 +20,7 @@ export interface Drawn {
   readonly segment: Segment | undefined;
 }
 
-/**
- * Number of segments for each column of the drawing. The edges of a column are then wrong by at most a few percent of
- * its width.
- */
+/** Segments per column of the drawing, which keeps the error of a column's edges to a few percent of its width. */
 const SEGMENTS_PER_COLUMN = 16;
 
 /**
@@ -39,7 +36,7 @@ export class Reduction {
   #from = Infinity;
   #to = -Infinity;
 
-  /** `series` and `columns` are the largest numbers that the drawing may have. */
+  /** `series` and `columns` are upper bounds for the drawing. */
   constructor(series: number, columns: number) {
     this.#most = columns * SEGMENTS_PER_COLUMN;
     this.#series = Array.from({ length: series }, () => new Map<number, Content>());
@@ -62,10 +59,7 @@ export class Reduction {
     if (known === undefined && segments.size > this.#most) this.#lengthen();
   }
 
-  /**
-   * Lengthens the segments until at most three quarters are left. When points are far apart, doubling once may not be
-   * enough.
-   */
+  /** Lengthens the segments until at most three quarters remain. Sparse points may need several doublings. */
   #lengthen(): void {
     while (this.#series.some(({ size }) => size > 0.75 * this.#most)) {
       this.#length *= 2;

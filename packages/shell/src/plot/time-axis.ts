@@ -14,7 +14,7 @@ interface Step {
 const decades = (ms: number): Step[] => [1, 2, 5].map((times) => ({ ms: ms * times }));
 const months = (count: number): Step => ({ ms: count * 30.4 * DAY, months: count });
 
-/** Steps that people use: marks lie at round values of a clock or calendar. */
+/** Intervals that put the tick marks at round clock or calendar values. */
 const STEPS: readonly Step[] = [
   ...decades(1),
   ...decades(10),
@@ -28,9 +28,9 @@ const STEPS: readonly Step[] = [
 ];
 /** 1970 began on a Thursday, and weeks begin on Mondays. */
 const FIRST_MONDAY = 4 * DAY;
-/** A time with a label of usual length. */
+/** A sample time whose label has the typical length. */
 const NOON = 12 * HOUR;
-/** Smallest number of blanks between two labels. */
+/** The minimum number of spaces between two labels. */
 const BETWEEN = 3;
 
 export interface Mark {
@@ -38,7 +38,7 @@ export interface Mark {
   readonly label: string;
 }
 
-/** Marks for a time axis, at round times of the zone. Gives as many as fit side by side in `room` characters. */
+/** Returns as many tick marks, at round local times, as fit in `room` characters. */
 export function timeMarks(fromMs: number, toMs: number, zone: string, room: number): readonly Mark[] {
   for (const step of STEPS) {
     const needed = labelOf(NOON, step).length + BETWEEN;
@@ -81,9 +81,7 @@ function startOfMonth(month: number): number {
   return date.getTime();
 }
 
-/**
- * The part of a date that distinguishes a mark from its neighbours. At the start of a day or year, that day or year.
- */
+/** Returns the part of a date that tells a mark from its neighbors, or the day or year at whose start it is. */
 function labelOf(localMs: number, { ms, months: count }: Step): string {
   const [day = "", clock = ""] = new Date(localMs).toISOString().replace("Z", "").split("T");
   const [year = "", month = "", date = ""] = /^([+-]?\d+)-(\d+)-(\d+)$/.exec(day)?.slice(1) ?? [];
