@@ -28,8 +28,8 @@ interface Shared {
 export function checkShared({ port, zone, fileType = "csv", sqlDialect = "tree" }: Shared): void {
   checkPort(port);
   if (String(fileType).toLowerCase() !== "csv")
-    throw new Error("-ft can only be csv: load-tsfile.sh loads TsFiles, and start-cli.sh runs files of SQL");
-  if (sqlDialect !== "tree") throw new Error("-sql_dialect can only be tree: there is no table model");
+    throw new Error("-ft must be csv: use load-tsfile.sh for TsFiles, and start-cli.sh for SQL files");
+  if (sqlDialect !== "tree") throw new Error("-sql_dialect must be tree: the table model is not supported");
   if (zone !== undefined) offsetsOf(zone);
 }
 

@@ -1,12 +1,11 @@
 import { resolve } from "node:path";
 
-/** The installed package has the programs bundled in `dist/programs`. In the project they are TypeScript files. */
+/** The installed package has bundled programs in `dist/programs`. A checkout runs the TypeScript sources. */
 const isInstalled = import.meta.filename.endsWith(".js");
 
-/** The directory of the project, or of the installed package: both have `bin` and `conf`. */
+/** The root of the checkout or of the installed package. Both have `bin` and `conf`. */
 export const HOME = resolve(import.meta.dirname, isInstalled ? "../.." : "../../..");
 
-/** The program of a node. */
 export const NODE_PROGRAM = `${HOME}/${isInstalled ? "dist/programs/node.js" : "packages/server/src/main.ts"}`;
 
 /** The weather measurements for the quickstart. */

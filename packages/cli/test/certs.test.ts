@@ -15,7 +15,7 @@ function newDirectory(): string {
 const nowMs = Date.UTC(2026, 0, 1);
 const read = (directory: string, name: string) => new X509Certificate(readFileSync(join(directory, name)));
 
-it("makes an authority once, renews the nodes that are named, and adds new ones", async () => {
+it("creates the CA once, renews the given nodes, and adds new ones", async () => {
   const directory = newDirectory();
   const first = await makeCertificates({ directory, hosts: ["10.0.0.1", "db2.example.org"], days: 30, nowMs });
   expect(first.isNewAuthority).toBe(true);
@@ -35,24 +35,24 @@ it("makes an authority once, renews the nodes that are named, and adds new ones"
     expect([name, statSync(join(directory, name)).mode & 0o777]).toEqual([name, name.endsWith(".key") ? 0o600 : 0o644]);
 });
 
-it("does not replace an authority whose key is elsewhere", async () => {
+it("does not replace a CA whose key is missing", async () => {
   const directory = newDirectory();
   await makeCertificates({ directory, hosts: ["a"], days: 30, nowMs });
   rmSync(join(directory, "ca.key"));
   await expect(makeCertificates({ directory, hosts: ["a"], days: 30, nowMs })).rejects.toThrow("only one of ca.crt");
 });
 
-it("makes nothing with an authority that has ended", async () => {
+it("issues no certificates from an expired CA", async () => {
   const directory = newDirectory();
   await makeCertificates({ directory, hosts: ["a"], days: 30, nowMs });
   const later = makeCertificates({ directory, hosts: ["a"], days: 30, nowMs: nowMs + 3650 * 86_400_000 });
-  await expect(later).rejects.toThrow("make new certificates in another directory");
+  await expect(later).rejects.toThrow("create new certificates in another directory");
 });
 
 it.each([
   [825, ""],
-  [826, "note: macOS and iOS refuse certificates of servers that are valid for more than 825 days\n"],
-])("says of %d days whether all clients take them", (days, said) => {
+  [826, "note: macOS and iOS reject server certificates that are valid for more than 825 days\n"],
+])("warns if some clients reject a validity of %d days", (days, said) => {
   const program = join(import.meta.dirname, "../src/certs/main.ts");
   const args = [program, "--out", newDirectory(), "--days", String(days), "10.0.0.1"];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });

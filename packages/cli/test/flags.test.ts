@@ -11,17 +11,17 @@ it("refuses invalid flags", async () => {
     [["-p", "x"], "--port must be"],
     [["--timeout", "-1"], "--timeout must be"],
     [["--format", "xml"], "Invalid values"],
-    [["--encoding", "klingon"], "--encoding: 'klingon' is not known"],
-    [["--format", "parquet"], "needs a file: --output FILE"],
-    [["--format", "csv", "--output"], "--output needs the name of a file"],
-    [["--exact", "--for-spreadsheets"], "exclude each other"],
+    [["--encoding", "klingon"], "--encoding: unknown encoding 'klingon'"],
+    [["--format", "parquet"], "--format parquet requires --output FILE"],
+    [["--format", "csv", "--output"], "--output requires a file name"],
+    [["--exact", "--for-spreadsheets"], "are mutually exclusive"],
     [["--nothing"], "Unknown argument: nothing"],
     [["a statement"], "Unknown argument: a statement"],
   ];
   for (const [argv, message] of wrong) await expect(flagsOf(...argv), argv.join(" ")).rejects.toThrow(message);
 });
 
-it("takes user and password like IoTDB's shell, beside the port", async () => {
+it("accepts IoTDB's -u and -pw together with -p", async () => {
   const flags = await flagsOf("-h", "::1", "-p", "6667", "-u", "root", "-pw", "--secret");
   expect(flags).toMatchObject({ host: "::1", port: 6667, user: "root", password: "--secret" });
 });

@@ -38,7 +38,7 @@ describe("a local cluster", () => {
   it("shows the end of a node's log when the node does not start", async () => {
     const path = directory();
     const failing = startCluster({ ...one, directory: path, flags: { no_such_key: "1" } });
-    await expect(failing).rejects.toThrow(/node 1 ended; the end of .*node\.log:\n(.*\n)*.*no_such_key/);
+    await expect(failing).rejects.toThrow(/node 1 exited; last lines of .*node\.log:\n(.*\n)*.*no_such_key/);
   });
 
   it("keeps its running nodes when another one does not start", async () => {
@@ -64,14 +64,14 @@ describe("a local cluster", () => {
     expect(processes).not.toContain(path);
   });
 
-  it("is removed by the quickstart only if the quickstart has made it", async () => {
+  it("is removed by the quickstart only if the quickstart created it", async () => {
     const path = directory();
     expect(() => refuseForeign(path)).not.toThrow(); // there is no cluster yet
     writeState(stateIn(path));
     expect(() => refuseForeign(path)).toThrow(
       expect.objectContaining({
         code: "CONFIG_CONFLICT",
-        message: expect.stringContaining(`the cluster in ${path} was not made by this quickstart`) as string,
+        message: expect.stringContaining(`the cluster in ${path} was not created by the quickstart`) as string,
       }) as Error,
     );
     await destroyCluster(path);

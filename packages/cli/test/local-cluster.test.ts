@@ -20,19 +20,19 @@ describe("the state of a local cluster", () => {
   it("is refused when there is no cluster, no such node, or an unknown format", () => {
     const state = stateIn(directory());
     expect(() => requireState(state.directory)).toThrow(/no local cluster in .*: start one with/);
-    expect(() => nodeOf(state, 3)).toThrow("there is no node 3: the cluster has the nodes 1, 2");
+    expect(() => nodeOf(state, 3)).toThrow("there is no node 3: the cluster has nodes 1, 2");
     writeFileSync(`${state.directory}/cluster.json`, '{"format":2}');
     expect(() => readState(state.directory)).toThrow(/has format 2/);
     rmSync(`${state.directory}/cluster.json`);
   });
 
-  it("does not take another process for a node", () => {
+  it("does not mistake another process for a node", () => {
     const node = nodeOf(stateIn(directory()), 1);
     expect(isNodeRunning(node)).toBe(false);
     expect(isNodeRunning({ ...node, pid: process.pid })).toBe(false);
   });
 
-  it("does not take a node for ended that has just been started, and has no command line yet", () => {
+  it("counts a node as running that has just started and has no command line yet", () => {
     expect(isNodeProcess("77 (node) R 1 77 77 0 -1 4194304 0", "", "/data")).toBe(true);
     expect(isNodeProcess("77 (node) Z 1 77 77 0 -1 4194304 0", "", "/data")).toBe(false);
     expect(isNodeProcess("77 (kworker/0:1) I 2 0 0 0 -1 69238880 0", "", "/data")).toBe(false);
@@ -40,7 +40,7 @@ describe("the state of a local cluster", () => {
 });
 
 describe("ports", () => {
-  it("are six for each node from the base port on and two behind them, or any free ones", async () => {
+  it("are six consecutive ones per node plus two after all nodes, from the base port or any free one", async () => {
     const any = await choosePorts(3, undefined);
     expect(any.map(({ meta }) => meta - (any[0]?.meta ?? 0))).toEqual([0, 6, 12]);
     const start = await freePorts(16);

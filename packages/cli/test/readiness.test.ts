@@ -5,7 +5,7 @@ import { hasCaughtUp, type Readiness, waitWhileCatchingUp } from "../src/local-c
 
 const PATIENCE_MS = 60_000;
 
-/** Waits for a node that is as `readinessAt` says. Pauses take no real time. */
+/** Waits in virtual time for a node whose state `readinessAt` supplies. */
 async function waitFor(readinessAt: (ms: number) => Readiness) {
   let nowMs = 0;
   const clock: Clock = {
@@ -23,7 +23,7 @@ async function waitFor(readinessAt: (ms: number) => Readiness) {
 
 const groups = (count: number) => Array.from({ length: count }, (_, i) => `data(+${i})`);
 
-it("waits for a node as long as its replicas catch up one after the other", async () => {
+it("waits for a node as long as its replicas catch up one at a time", async () => {
   const waited = await waitFor((ms) => {
     const caughtUp = groups(Math.floor(ms / 50_000));
     return { problem: caughtUp.length < 12 ? "behind" : "", caughtUp };
@@ -36,7 +36,7 @@ it("gives up when no further replica has caught up for a while", async () => {
   expect(waited).toEqual({ problem: "behind", afterMs: 10_000 + PATIENCE_MS });
 });
 
-it("does not take it for progress when a node answers only now and then", async () => {
+it("does not count intermittent responses as progress", async () => {
   const waited = await waitFor((ms) => ({ problem: "behind", caughtUp: groups(ms % 200 === 0 ? 3 : 0) }));
   expect(waited).toEqual({ problem: "behind", afterMs: PATIENCE_MS });
 });

@@ -1,14 +1,14 @@
 import { expect, it } from "vitest";
 import { readArguments } from "../src/sync-client/arguments.ts";
 
-it("refuses to send a time again that ends before it begins", () => {
+it("rejects a --resend range that ends before it begins", () => {
   const rangeFrom = (from: string, to: string) =>
     readArguments(["--resend", "root.a", "-st", from, "-et", to]).resent?.rangeIn("ms");
   expect(rangeFrom("1", "1")).toEqual({ from: 1n, to: 1n });
-  expect(() => rangeFrom("2026-01-02", "2026-01-01")).toThrow("-et lies before -st");
+  expect(() => rangeFrom("2026-01-02", "2026-01-01")).toThrow("-et is before -st");
 });
 
-it("takes switches with and without a value, as the shell and as the configuration write them", () => {
+it("accepts boolean flags with or without a value, and with dashes or underscores", () => {
   const tlsOf = (...flags: string[]) => {
     const { tls, tlsUnverified, syncDeletes } = readArguments(flags).config;
     return { tls, tlsUnverified, syncDeletes };

@@ -7,7 +7,7 @@ const progress = {
   ...{ bytesPerSecond: MIB / 2, leftMs: 240_000 },
 };
 
-it("says how far a round is, at which rate, and how long it takes", () => {
+it("reports the progress, rate and remaining time of a round", () => {
   expect(progressText(progress)).toBe("group 3/12: 3.0 MiB/123.0 MiB, 512.0 KiB/s sent, 4 min left");
   expect(progressText({ ...progress, doneBytes: 0, bytesPerSecond: 0, leftMs: undefined })).toBe(
     "group 3/12: 0 B/123.0 MiB, 0 B/s sent",
@@ -24,11 +24,11 @@ it("says how far a round is, at which rate, and how long it takes", () => {
       tookMs: 5_400_000,
     }),
   ).toBe(
-    "1,234 rows have arrived, 2.0 KiB in 90 min; 2 groups are sent beside other nodes; 1 series were not taken as a whole (see above)",
+    "1,234 rows delivered, 2.0 KiB in 90 min; 2 groups are sent by the sync clients of other nodes; 1 series were fully or partly rejected (see above)",
   );
 });
 
-it.each([true, false])("shows progress in one line on a terminal, else now and then (%s)", (isTerminal) => {
+it.each([true, false])("shows progress in one line on a terminal, and periodically otherwise (%s)", (isTerminal) => {
   let [text, nowMs] = ["", 0];
   const screen = new Console(
     (more) => {

@@ -5,7 +5,7 @@ import { connect, type Session } from "@ringtide/client";
 import { freePorts } from "@ringtide/testkit/testing";
 import { destroyCluster, startCluster } from "../src/index.ts";
 
-/** Ports that a node of a local cluster takes from the base port on. */
+/** The number of ports that a local node uses, starting at the base port. */
 export const PORTS_PER_NODE = 8;
 
 export function temporaryDirectory(): string {

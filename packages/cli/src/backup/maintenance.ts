@@ -3,14 +3,16 @@ import { bytesText, counted, hasCode } from "@ringtide/common";
 import { byteProgress, print, say } from "@ringtide/program";
 import { CHOICE_FLAGS, PLACE, repositoryOptions, STORE_FLAGS, type StoreFlags, storeCommandLine } from "./program.ts";
 
-/* The commands of backup.sh that need no cluster. */
+/* The subcommands of backup.sh that need no cluster. */
 
 const VERIFY = `$0 --from DEST [--deep]
 
-Checks that all files of all backups are there, with their sizes. Exit code: 0 when all is well; 1 when something is missing or bad; 2 when that could not be told.`;
+Check that every file of every backup exists and has the right size.
+
+Exit code: 0 if all is intact, 1 if a file is missing or corrupted, 2 if the check could not be completed.`;
 const TIDY = `$0 --from DEST --keep 144,7d,4w,12m
 
-Removes old backups, and the files that only they need. It may run beside a backup. That example keeps the last 144 backups, and the last one of each of the last 7 days, 4 weeks and 12 months that have one. There are h and y, too.`;
+Prune old backups and the files that only they use. It is safe to run during a backup. The policy above keeps the last 144 backups, plus the last backup of each of the last 7 days, 4 weeks and 12 months that have one. Use h for hours and y for years.`;
 
 function withStore(command: string, words: readonly string[], usage: string, exitCode = 1) {
   return storeCommandLine(`backup.sh ${command}`, words, exitCode)
@@ -27,14 +29,14 @@ async function open(flags: StoreFlags & { readonly from: string }, signal: Abort
 
 const printJson = (result: object) => void process.stdout.write(`${JSON.stringify(result)}\n`);
 
-/** `backups 3, 4 and 6`; of many, the first and the last. */
+/** Formats backup numbers as `backups 3, 4, 6`, or as a range if there are many. */
 function named(numbers: readonly number[]): string {
   if (numbers.length > 5) return `${numbers.length} backups from ${numbers[0]} to ${numbers.at(-1)}`;
   return `backup${numbers.length === 1 ? "" : "s"} ${numbers.join(", ")}`;
 }
 
 export async function list(words: readonly string[], signal: AbortSignal): Promise<void> {
-  const flags = await withStore("list", words, "$0 --from DEST\n\nNames the backups, the oldest first.").parseAsync();
+  const flags = await withStore("list", words, "$0 --from DEST\n\nList the backups, oldest first.").parseAsync();
   const repository = await open(flags, signal);
   const backups = [];
   for (const number of (await repository.history()).backups) {
@@ -62,9 +64,9 @@ export async function list(words: readonly string[], signal: AbortSignal): Promi
 
 export async function verifyAll(words: readonly string[], signal: AbortSignal): Promise<void> {
   const flags = await withStore("verify", words, VERIFY, 2)
-    .option("deep", { type: "boolean", default: false, describe: "read all files, and compare their checksums" })
-    .option("backup", { ...CHOICE_FLAGS.backup, describe: "only the one with this number" })
-    .option("newest", { type: "boolean", conflicts: "backup", describe: "only the newest one" })
+    .option("deep", { type: "boolean", default: false, describe: "also read all files and verify their checksums" })
+    .option("backup", { ...CHOICE_FLAGS.backup, describe: "verify only the backup with this number" })
+    .option("newest", { type: "boolean", conflicts: "backup", describe: "verify only the newest backup" })
     .parseAsync();
   const how = { isDeep: flags.deep, progress: byteProgress() };
   const numberIn = async (repository: Repository) =>
@@ -81,15 +83,17 @@ export async function verifyAll(words: readonly string[], signal: AbortSignal): 
   if (flags.json) return printJson({ good, faults });
   for (const fault of faults)
     print(`${fault.backups.length > 0 ? named(fault.backups) : "all backups"}: ${fault.text}`);
-  if (good.length > 0) print(`${named(good)}: all files are ${flags.deep ? "read and good" : "there"}`);
+  if (good.length > 0) print(`${named(good)}: all files are ${flags.deep ? "intact" : "present"}`);
   if (faults.length > 0)
-    say("a backup sends again what is missing or cut, if the cluster has it. Remove changed objects first");
+    say(
+      "the next backup uploads missing or truncated files again if the cluster still has them. Delete corrupted objects first",
+    );
 }
 
 export async function tidyUp(words: readonly string[], signal: AbortSignal): Promise<void> {
   const flags = await withStore("tidy", words, TIDY)
-    .option("keep", { type: "string", demandOption: true, requiresArg: true, describe: "which backups stay" })
-    .option("dry-run", { type: "boolean", default: false, describe: "only say what would go" })
+    .option("keep", { type: "string", demandOption: true, requiresArg: true, describe: "retention policy, as above" })
+    .option("dry-run", { type: "boolean", default: false, describe: "only show what would be removed" })
     .parseAsync();
   const keep = parseKeep(flags.keep);
   const tidied = await tidy(await open(flags, signal), keep, { isTrial: flags.dryRun });

@@ -23,20 +23,23 @@ import { MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeCommandLine, whole
 const USAGE = `$0 --to DEST [-h HOST] [-p PORT] [-u USER]
 $0 list|verify|tidy --from DEST
 
-Makes a backup of a running cluster, with all that was acknowledged before the command began. Each backup is complete, yet only what DEST lacks is sent. restore.sh brings it back.
+Back up a running cluster, including everything that was acknowledged before the command started. Every backup is complete, but only files missing from DEST are uploaded. Use restore.sh to restore it.
 
-list names the backups, verify checks them, and tidy removes old ones. Each has a --help of its own.`;
-const EPILOGUE = `For S3, the variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL count, or AWS_PROFILE.
-Exit code: 0 when the backup exists; 1 when it does not; 130 after Ctrl-C.`;
+The subcommands list, verify and tidy show, check and prune backups. Each has its own --help.`;
+const EPILOGUE = `Environment for S3: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL, or AWS_PROFILE.
+Exit code: 0 if the backup was created, 1 if not, 130 after Ctrl-C.`;
 
-/** The permissions of those who are neither the owner of a file nor in its group. */
+/** The permission bits for "other" users. */
 const OTHERS = 0o007;
 
-/** A node removes what it does not need in its directory, and a backup there would be lost with it. */
+/** A node deletes unknown files in its data directory, and a backup there would be lost along with the node. */
 function refuseDataDirectory(folder: string): void {
   for (let path = resolve(folder); path !== dirname(path); path = dirname(path))
     if (existsSync(`${path}/identity.json`) && existsSync(`${path}/kv`))
-      throw new RingtideError("BACKUP_REFUSED", `${path} is the data directory of a node: take a place outside of it`);
+      throw new RingtideError(
+        "BACKUP_REFUSED",
+        `${path} is the data directory of a node: choose a backup location outside it`,
+      );
 }
 
 function parse(words: readonly string[]) {
@@ -47,11 +50,11 @@ function parse(words: readonly string[]) {
     .option("bytes-per-second", {
       type: "string",
       coerce: wholeFlag("bytes-per-second", 1),
-      describe: "the most that goes to DEST",
+      describe: "upload rate limit",
     })
     .option("json", { type: "boolean", default: false, describe: "print the result as one JSON object" })
-    .example("$0 --to /mnt/backups", "of the cluster of this machine's node")
-    .example("$0 --to s3://safe/plant -h 10.0.0.1 -u keeper --key-file backup.key", "encrypted, in a bucket")
+    .example("$0 --to /mnt/backups", "back up the cluster of the local node")
+    .example("$0 --to s3://safe/plant -h 10.0.0.1 -u keeper --key-file backup.key", "create an encrypted backup in S3")
     .epilogue(EPILOGUE)
     .strict()
     .parseAsync();
@@ -60,7 +63,9 @@ function parse(words: readonly string[]) {
 /** A node of a release without backups rejects the call as an unknown method. */
 export function explainFailure(error: unknown, credentials: Credentials | undefined): unknown {
   if (!lacksMethod(error, "Backup")) return explainRefusal(error, credentials);
-  return new RingtideError("UNSUPPORTED", "backups can be made once all nodes have this version", { cause: error });
+  return new RingtideError("UNSUPPORTED", "backups can be made once all nodes have this version", {
+    cause: error,
+  });
 }
 
 export async function make(words: readonly string[], signal: AbortSignal): Promise<void> {
@@ -69,7 +74,7 @@ export async function make(words: readonly string[], signal: AbortSignal): Promi
   const credentials = await readCredentials(flags);
   const tls = readTls(flags);
   const { url } = options.store;
-  // Without a key, only the permissions of a folder keep the other users of the machine out.
+  // Without encryption, only file permissions protect the backup from other users of the machine.
   if (options.key === undefined) process.umask(process.umask(OTHERS) | OTHERS);
   if (url.startsWith("file:")) refuseDataDirectory(fileURLToPath(url));
   const beganMs = performance.now();
@@ -98,5 +103,5 @@ export async function make(words: readonly string[], signal: AbortSignal): Promi
   }
   const has = `${counted(groups.length, "group")}, ${bytesText(sizeBytes)}`;
   const took = durationText(performance.now() - beganMs);
-  print(`backup ${number} has all up to ${time}: ${has}; sent ${bytesText(sent.storedBytes)} in ${took}`);
+  print(`backup ${number} is complete up to ${time}: ${has}; sent ${bytesText(sent.storedBytes)} in ${took}`);
 }

@@ -8,7 +8,7 @@ import { RingtideError } from "@ringtide/common";
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const AUTHORITY_DAYS = 3650;
-/** Each node reaches itself by these. */
+/** Added to every certificate, because a node connects to itself by these names. */
 const LOCAL = ["localhost", "127.0.0.1", "::1"];
 
 export interface Order {
@@ -21,15 +21,15 @@ export interface Order {
 
 export interface Made {
   readonly isNewAuthority: boolean;
-  /** File names without their ends, by host. */
+  /** The file name of each host, without the extension. */
   readonly names: ReadonlyMap<string, string>;
   readonly until: Date;
 }
 
-/** Makes the authority, if the directory has none, and a new certificate for each host. */
+/** Creates a certificate for each host, and the certificate authority if the directory has none. */
 export async function makeCertificates({ directory, hosts, days, nowMs }: Order): Promise<Made> {
   await mkdir(directory, { recursive: true });
-  const fromMs = nowMs - HOUR_MS; // the nodes' clocks may differ a little
+  const fromMs = nowMs - HOUR_MS; // allows for clock skew between the nodes
   const isNewAuthority = !hasAuthority(directory);
   if (isNewAuthority) await write(directory, "ca", await createAuthority({ fromMs, days: AUTHORITY_DAYS }));
   const authority = await readAuthority(directory);
@@ -37,9 +37,9 @@ export async function makeCertificates({ directory, hosts, days, nowMs }: Order)
   if (authorityEndsMs < nowMs + DAY_MS)
     throw new RingtideError(
       "CONFIG_CONFLICT",
-      `${join(directory, "ca.crt")} ends on ${new Date(authorityEndsMs).toISOString()}: make new certificates in another directory`,
+      `${join(directory, "ca.crt")} expires on ${new Date(authorityEndsMs).toISOString()}: create new certificates in another directory`,
     );
-  // No certificate is valid for longer than its authority.
+  // A certificate must not outlive its authority.
   const validDays = Math.min(days, (authorityEndsMs - fromMs) / DAY_MS);
   const names = new Map(hosts.map((host) => [host, host.replaceAll(":", "-")]));
   for (const [host, name] of names) {
@@ -54,7 +54,7 @@ function hasAuthority(directory: string): boolean {
   if (certificate !== key)
     throw new RingtideError(
       "DISK_NOT_FOUND",
-      `${directory} has only one of ca.crt and ca.key: bring back the other one, or use another directory`,
+      `${directory} has only one of ca.crt and ca.key: restore the other, or use another directory`,
     );
   return certificate === true;
 }
@@ -75,12 +75,12 @@ async function write(directory: string, name: string, { certificate, key }: Issu
   await entries.close();
 }
 
-/** After a crash there is the old file or the new one, whole. */
+/** Replaces a file atomically: a crash leaves either the old or the new content. */
 async function replaceFile(path: string, text: string, mode: number): Promise<void> {
   const temporary = `${path}.new`;
   const file = await open(temporary, "w", mode);
   try {
-    await file.chmod(mode); // a file that a crash has left keeps its mode
+    await file.chmod(mode); // a file left by a crash would keep its old mode
     await file.writeFile(text);
     await file.sync();
   } finally {

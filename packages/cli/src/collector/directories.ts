@@ -7,18 +7,18 @@ import { readState } from "../local-cluster/state.ts";
 
 export interface CollectorDirectories {
   readonly nodes: readonly NodeDirectories[];
-  /** One for each node, sorted: so of two collectors that start at once, one gets all. */
+  /** One lock per node, sorted so that one of two concurrently starting collectors gets them all. */
   readonly locks: readonly string[];
 }
 
-/** Where the nodes are, and where the collector has its links. */
+/** Resolves the data directories of the nodes, and the directories for the collector's hard links. */
 export function directoriesOf({ dataDirs, collectorDatadir }: CollectorConfig, home: string): CollectorDirectories {
   const all = dataDirs.flatMap((given) => {
     const directory = resolve(home, given);
     if (!existsSync(directory))
       throw new RingtideError(
         "DISK_NOT_FOUND",
-        `there is no ${directory}: data_dirs has to name the data directories of the nodes on this machine`,
+        `${directory} does not exist: data_dirs must list the data directories of the nodes on this machine`,
       );
     return readState(directory)?.nodes.map(({ dataDirectory }) => dataDirectory) ?? [directory];
   });
@@ -30,7 +30,7 @@ export function directoriesOf({ dataDirs, collectorDatadir }: CollectorConfig, h
   return { nodes, locks: datas.map((data) => `${data}/export/lock`) };
 }
 
-/** Finds out now, and not with the first task, that no links can be made. */
+/** Checks that hard links can be created, so that the collector fails at startup instead of at its first task. */
 export async function requireSameDisk(disk: Disk, { data, links }: NodeDirectories): Promise<void> {
   const probe = `${data}/export/probe`;
   await disk.mkdir(probe);

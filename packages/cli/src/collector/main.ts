@@ -19,17 +19,19 @@ import type { ExportsReport, OwnerDoor } from "@ringtide/proto";
 import { Certificates, createNet, type Guests, type PortRules } from "@ringtide/rpc";
 import { directoriesOf, requireSameDisk } from "./directories.ts";
 
-/* The program that start-data-collector.sh runs. */
+/* Entry point of start-data-collector.sh. */
 
 const USAGE = `Usage: start-data-collector.sh [-c CONF_DIR] [--home DIR] [--KEY VALUE ...]
 
-Gives the rows of the nodes on this machine to the SyncTool, which exports them to tables. Run one on each machine of the cluster, as
-the user of the nodes. A second one stands by. It runs in the foreground until SIGTERM or Ctrl-C.
+Stream the rows of the nodes on this machine to the SyncTool, which exports them to tables. Run one collector on
+each machine of the cluster, as the same user as the nodes. A second collector acts as a standby. Runs in the
+foreground until SIGTERM or Ctrl-C.
 
+Options:
   -c, --conf CONF_DIR   directory of data_collector.flags (default: conf)
-  --home DIR            directory that relative paths start from (default: the current one)
-  --KEY VALUE           overrides a key of the configuration file; docs/configuration.md has all keys
-  --version             prints the version and ends
+  --home DIR            base directory for relative paths (default: the current directory)
+  --KEY VALUE           override a configuration key; see docs/configuration.md
+  --version             print the version and exit
 
 Examples:
   sbin/start-data-collector.sh --endpoint 10.0.0.1:8888
@@ -38,18 +40,18 @@ Examples:
 
 const LOCK_EVERY_MS = 500;
 
-/** Returns false when the program was stopped before its turn. */
+/** Waits as a standby until it holds all locks. Returns false if the program is stopped first. */
 async function awaitLocks(locks: readonly string[], logger: Logger, signal: AbortSignal): Promise<boolean> {
   for (let taken = 0, hasSaid = false; !signal.aborted; )
     try {
       for (const path of locks.slice(taken)) {
-        takeLock(path, "collects these rows already", "This one takes over when that ends");
+        takeLock(path, "is already collecting from this node", "This collector takes over when it exits");
         taken++;
       }
       return true;
     } catch (error) {
       if (!hasCode(error, "DATA_DIR_IN_USE")) throw error;
-      if (!hasSaid) logger.info("this collector stands by", { reason: error.message });
+      if (!hasSaid) logger.info("collector is on standby", { reason: error.message });
       hasSaid = true;
       await sleep(holdingClock, LOCK_EVERY_MS);
     }
@@ -68,7 +70,7 @@ async function rulesOf(config: CollectorConfig, home: string, logger: Logger): P
   return { allowed, tls: { certificates, isRequired: true, asksCertificate: false } };
 }
 
-/** A node says which tasks the visitor may see. */
+/** Filters the status to the tasks that the visitor may see, according to a node. */
 async function shownTo(visitor: Credentials | undefined, status: CollectorStatus): Promise<CollectorStatus> {
   const doors = status.nodes
     .filter(({ trouble }) => trouble === undefined)

@@ -19,58 +19,80 @@ const NAMES = {
 };
 const USAGE = `$0 [-h HOST] [-p PORT] -td DIR -q SQL|-s FILE
 
-Writes the rows of queries to DIR/dump0.csv, dump1.csv and so on, which import-csv.sh reads back without loss.`;
-const EPILOGUE = `Exit code: 0; 1 after an error; 130 after Ctrl-C. A file gets its name when it is whole.`;
+Export query results to DIR/dump0.csv, dump1.csv and so on. import-csv.sh reads these files back without loss. A file appears only once it is complete.`;
+const EPILOGUE = "Exit code: 0 on success, 1 after an error, 130 after Ctrl-C.";
 
 export function parseFlags(argv: readonly string[]) {
-  // -t is the folder in IoTDB's newer releases, and the time limit in those that have -td.
+  // -t is the target directory in newer IoTDB releases, and the timeout in those that have -td.
   const words = withOwnNames(argv, { ...NAMES, "-t": argv.includes("-td") ? "timeout" : "target" });
   const parser = commandLine("export-csv.sh", words)
     .usage(USAGE)
     .options(SHARED_FLAGS)
-    .option("target", { type: "string", demandOption: "name a folder with -td", describe: "also -td, -t: the folder" })
-    .option("query", { type: "string", describe: "also -q: the query" })
-    .option("sql-file", { alias: "s", type: "string", describe: "a file of queries, with semicolons or one a line" })
-    .option("prefix-file-name", { type: "string", default: "dump", describe: "also -f, -pfn: how the names begin" })
+    .option("target", {
+      type: "string",
+      demandOption: "specify the output directory with -td",
+      describe: "output directory (also -td, -t)",
+    })
+    .option("query", { type: "string", describe: "query to export (also -q)" })
+    .option("sql-file", {
+      alias: "s",
+      type: "string",
+      describe: "file of queries, separated by semicolons or one per line",
+    })
+    .option("prefix-file-name", {
+      type: "string",
+      default: "dump",
+      describe: "prefix of the file names (also -f, -pfn)",
+    })
     .option("time-format", {
       type: "string",
       default: "ISO8601",
-      describe: "also -tf: ISO8601, timestamp, or a pattern such as 'yyyy-MM-dd HH:mm:ss'",
+      describe: "ISO8601, timestamp, or a pattern such as 'yyyy-MM-dd HH:mm:ss' (also -tf)",
     })
-    .option("zone", { type: "string", describe: "also -tz: of times written (default UTC) and of dates in SQL" })
-    .option("datatype", { type: "boolean", default: true, describe: "also -datatype, -dt: types in the titles" })
-    .option("lines-per-file", { type: "number", describe: "also -lpf: rows in each of dump0_0.csv, dump0_1.csv, …" })
+    .option("zone", {
+      type: "string",
+      describe: "time zone of the output (default: UTC) and of dates in SQL (also -tz)",
+    })
+    .option("datatype", {
+      type: "boolean",
+      default: true,
+      describe: "include types in the column headers (also -datatype, -dt)",
+    })
+    .option("lines-per-file", {
+      type: "number",
+      describe: "split into dump0_0.csv, dump0_1.csv, … with this many rows each (also -lpf)",
+    })
     .option("quotes", {
       choices: ["doubled", "backslash"] as const,
       default: "doubled" as const,
-      describe: "as in RFC 4180, or as IoTDB's tool reads texts",
+      describe: "how to escape quotes: doubled (RFC 4180), or backslash (for IoTDB's import tool)",
     })
     .option("for-spreadsheets", {
       type: "boolean",
       default: false,
-      describe: "an apostrophe before texts that a spreadsheet would run as formulas",
+      describe: "prefix an apostrophe to strings that a spreadsheet would run as formulas",
     })
-    .option("exact", { type: "boolean", default: false, describe: "no note about formulas among the texts" })
+    .option("exact", { type: "boolean", default: false, describe: "do not warn about strings that look like formulas" })
     .option("consistency", {
       choices: ["strong", "mid", "weak"] as const,
       default: "strong" as const,
-      describe: "mid and weak work without a majority of the nodes, and may miss the newest rows",
+      describe: "read consistency; mid and weak work without a majority, but may miss the latest rows",
     })
     .option("timeout", {
       type: "number",
       default: 0,
-      describe: "also -timeout: ms a query may take; 0: the node's default",
+      describe: "query timeout in ms, or 0 for the node's default (also -timeout)",
     })
-    .option("rpc-max-frame-size", { type: "number", hidden: true }) // rows come in blocks
-    .example('$0 -td out -q "SELECT ** FROM root.plant"', "a column for each series")
-    .example('$0 -td out -q "SELECT * FROM root.plant.* ALIGN BY DEVICE"', "rows of each device")
+    .option("rpc-max-frame-size", { type: "number", hidden: true }) // ignored: rows arrive in blocks
+    .example('$0 -td out -q "SELECT ** FROM root.plant"', "export one column per series")
+    .example('$0 -td out -q "SELECT * FROM root.plant.* ALIGN BY DEVICE"', "export the rows of each device")
     .epilogue(EPILOGUE)
     .check((flags) => {
       if ((flags.query === undefined) === (flags["sql-file"] === undefined))
-        throw new Error("give either a query with -q or a file of queries with -s");
+        throw new Error("specify either a query with -q or a file of queries with -s");
       if (!Number.isInteger(flags.timeout)) throw new Error("-timeout must be a whole number of ms");
       if (flags.exact && flags["for-spreadsheets"])
-        throw new Error("--exact and --for-spreadsheets exclude each other");
+        throw new Error("--exact and --for-spreadsheets are mutually exclusive");
       checkShared(flags);
       checkCount("-lpf", flags["lines-per-file"]);
       timeWriter(flags["time-format"], "ms", "UTC");

@@ -10,11 +10,11 @@ import { splitStatements } from "@ringtide/sql";
 import { runCsvProgram } from "../csv-program.ts";
 import { parseFlags } from "./flags.ts";
 
-/* The program that export-csv.sh runs. */
+/* Entry point of export-csv.sh. */
 
 const flags = await parseFlags(process.argv.slice(2));
 
-/** IoTDB's files have a query in each line, and need no semicolons. */
+/** Returns the queries to run. A file without semicolons has one query per line, as in IoTDB. */
 async function queriesOf(signal: AbortSignal): Promise<readonly string[]> {
   let text = flags.query ?? "";
   if (flags.sqlFile !== undefined)
@@ -40,7 +40,7 @@ async function exportQuery(sql: string, number: number, { session, progress, sig
   };
   const { rows, files } = await exportRows(result, { ...parts, forSpreadsheets, onFormula, progress, signal }).catch(
     (error: unknown) => {
-      progress.say("the export has stopped, and its unfinished file is removed. Start it again to get all rows");
+      progress.say("the export stopped, and its incomplete file was removed. Run it again to export all rows");
       throw error;
     },
   );
@@ -49,7 +49,7 @@ async function exportQuery(sql: string, number: number, { session, progress, sig
   if (["local", "replica"].includes(result.served))
     progress.say("note: served by a replica that may be behind the leader");
   if (linesPerFile !== undefined && existsSync(pathOf(files)))
-    progress.say(`note: the files from ${pathOf(files)} on are of an earlier export`);
+    progress.say(`note: ${pathOf(files)} and later files are left over from an earlier export`);
   const paths = files === 1 ? pathOf(0) : `${files} files, ${pathOf(0)} to ${pathOf(files - 1)}`;
   print(`exported ${counted(rows, "row")} to ${paths}`);
 }

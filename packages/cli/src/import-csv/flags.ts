@@ -15,32 +15,42 @@ const NAMES = {
 };
 const USAGE = `$0 [-h HOST] [-p PORT] [--into DEVICE] FILE|DIR…
 
-Imports CSV files. Their titles are Time,root.a.d1.s(DOUBLE) or Time,Device,s(DOUBLE), with or without types, or any names together with --into. Encoding, separator and the forms of dates and numbers are found in the file. If anything is unclear, the import stops before it writes, and names the flag that decides. Rejected rows go to FILE.failed.csv. An import that was stopped goes on when it is started again with the same arguments.`;
-const EPILOGUE = `Exit code: 0 when all is imported; 1 when something was rejected or left out, or the import has stopped; 130 after Ctrl-C.
-The flags of IoTDB's scripts work too: -f or -s for the path, -ft csv, -lpf, -tn.`;
+Import CSV files. The header line is Time,root.a.d1.s(DOUBLE) or Time,Device,s(DOUBLE), with optional types; with --into, any column names work. The encoding, the delimiter and the date and number formats are detected. If one is ambiguous, the import stops before writing and names the flag to set. Rejected rows go to FILE.failed.csv. To resume an interrupted import, run the same command again.`;
+const EPILOGUE = `Exit code: 0 if everything was imported, 1 if data was rejected or skipped or the import failed, 130 after Ctrl-C.
+The flags of IoTDB's scripts are also accepted: -f or -s for the path, -ft csv, -lpf, -tn.`;
 
 export function parseFlags(argv: readonly string[]) {
-  // The flag for a path may be repeated, as paths without it.
+  // IoTDB's path flags are dropped, so that their values become positional arguments and can be repeated.
   const words = withOwnNames(argv, NAMES).filter((word) => !["-s", "-f", "--source"].includes(word));
   const parser = commandLine("import-csv.sh", words, { "parse-positional-numbers": false })
     .usage(USAGE)
     .options(SHARED_FLAGS)
     .options(READ_FLAGS)
-    .option("fail-dir", { type: "string", describe: "also -fd: for rejected rows and progress (default: beside FILE)" })
+    .option("fail-dir", {
+      type: "string",
+      describe: "directory for rejected rows and the resume file (default: next to FILE; also -fd)",
+    })
     .option("batch", {
       type: "number",
       default: BATCH_FIELDS,
-      describe: "also -batch: most fields that are sent at once",
+      describe: "maximum number of fields per request (also -batch)",
     })
-    .option("aligned", { type: "boolean", default: false, describe: "also -aligned true: new devices are aligned" })
-    .option("lines-per-failed-file", { type: "number", hidden: true }) // all rejected rows are in one file
-    .option("thread-num", { type: "number", hidden: true }) // files are imported in their order
-    .example("$0 dump0.csv", "what export-csv.sh or IoTDB's tool has written")
-    .example("$0 --into root.plant.d1 -tz Europe/Berlin meter.csv", "a table of a spreadsheet")
-    .example("$0 --into root.plant.d1 --measurement-column Tag --null Bad tags.csv", "one row for each tag and time")
+    .option("aligned", {
+      type: "boolean",
+      default: false,
+      describe: "create new devices as aligned (also -aligned true)",
+    })
+    .option("lines-per-failed-file", { type: "number", hidden: true }) // ignored: rejected rows go to one file
+    .option("thread-num", { type: "number", hidden: true }) // ignored: files are imported in order
+    .example("$0 dump0.csv", "import a file from export-csv.sh or IoTDB's export tool")
+    .example("$0 --into root.plant.d1 -tz Europe/Berlin meter.csv", "import a spreadsheet into one device")
+    .example(
+      "$0 --into root.plant.d1 --measurement-column Tag --null Bad tags.csv",
+      "import a file with one row per tag and time",
+    )
     .epilogue(EPILOGUE)
     .check((flags) => {
-      if (flags._.length === 0) throw new Error("name a CSV file or a folder");
+      if (flags._.length === 0) throw new Error("specify a CSV file or a directory");
       checkShared(flags);
       checkCount("-batch", flags.batch);
       readOptionsOf(flags);

@@ -7,9 +7,9 @@ import { print } from "@ringtide/program";
 import { runCsvProgram } from "../csv-program.ts";
 import { parseFlags } from "./flags.ts";
 
-/* The program that import-csv.sh runs. */
+/* Entry point of import-csv.sh. */
 
-/** The file itself, or those of a folder. dump0_10.csv comes after dump0_9.csv. */
+/** Returns the file itself, or the CSV files of a directory in natural order (dump0_9.csv before dump0_10.csv). */
 async function filesOf(path: string): Promise<readonly string[]> {
   let names: readonly string[];
   try {
@@ -19,7 +19,7 @@ async function filesOf(path: string): Promise<readonly string[]> {
     throw diskError("read", path, error);
   }
   const found = names.filter((name) => /^[^.].*\.(?:csv|tsv|txt)$/is.test(name) && !name.endsWith(REJECTS_SUFFIX));
-  if (found.length === 0) throw unreadable(path, "the folder has no file that ends with .csv, .tsv or .txt");
+  if (found.length === 0) throw unreadable(path, "the directory contains no .csv, .tsv or .txt file");
   return found.sort(new Intl.Collator("en", { numeric: true }).compare).map((name) => join(path, name));
 }
 
@@ -27,7 +27,10 @@ const flags = await parseFlags(process.argv.slice(2));
 await runCsvProgram(flags, async (running) => {
   const files = (await Promise.all(flags._.map((path) => filesOf(String(path))))).flat();
   if (flags.failDir !== undefined && new Set(files.map((path) => basename(path))).size < files.length)
-    throw new RingtideError("CONFIG_INVALID_VALUE", "-fd: files of the same name would share one for rejected rows");
+    throw new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      "-fd: input files with the same name would share one file of rejected rows",
+    );
   const parts = { ...running, options: readOptionsOf(flags), directory: flags.failDir, batchFields: flags.batch };
   for (const path of files) {
     try {
@@ -35,7 +38,7 @@ await runCsvProgram(flags, async (running) => {
       print(summary);
       if (!isWhole) process.exitCode = 1;
     } catch (error) {
-      // These concern one file. Others would meet the next file too.
+      // These errors affect only this file. Any other would also fail the next one.
       if (!hasCode(error, "CSV_UNREADABLE", "CSV_AMBIGUOUS")) throw error;
       running.progress.say(`${error.code}: ${error.message}`);
       process.exitCode = 1;

@@ -3,7 +3,7 @@ import { withPasswordFlag } from "@ringtide/common/node";
 import { checkCount, checkPort, commandLine, SESSION_FLAGS, withHelpLast } from "@ringtide/program";
 
 const TIME_ENCODERS = ["TS_2DIFF", "PLAIN", "REGULAR", "RLE", "GORILLA", "ZIGZAG", "CHIMP", "SPRINTZ", "RLBE"] as const;
-/** IoTDB's flags of two letters, which yargs would read as two flags. */
+/** IoTDB's two-letter flags, which yargs would read as two flags. */
 const LONG_NAMES: Readonly<Record<string, string>> = {
   "-os": "--on-success",
   "-of": "--on-fail",
@@ -14,43 +14,66 @@ const LONG_NAMES: Readonly<Record<string, string>> = {
 };
 const USAGE = `$0 [-h HOST] [-p PORT] FILE|DIR…
 
-Loads TsFiles of Apache IoTDB 0.12 to 2.x into a running cluster, or a whole data folder with its deletions. Run FLUSH in IoTDB and stop it first. A load that was stopped goes on when it is started again with the same arguments.`;
-const EPILOGUE = `Exit code: 0 when all is loaded; 1 when something was left out, or the load has stopped; 130 after Ctrl-C.
-The flags of IoTDB's script work too: -s or -f for the path, -os, -sd, -of, -fd, -tp, --sgLevel.`;
+Load TsFiles of Apache IoTDB 0.12 to 2.x, or a whole data directory including its deletions, into a running cluster. Run FLUSH in IoTDB and stop it first. To resume an interrupted load, run the same command again.`;
+const EPILOGUE = `Exit code: 0 if everything was loaded, 1 if data was skipped or the load failed, 130 after Ctrl-C.
+The flags of IoTDB's script are also accepted: -s or -f for the path, -os, -sd, -of, -fd, -tp, --sgLevel.`;
 
 export function parseFlags(argv: readonly string[]) {
-  // The flag for a path may be repeated, as paths without it.
+  // IoTDB's path flags are dropped, so that their values become positional arguments and can be repeated.
   const words = withPasswordFlag(argv)
     .filter((word) => !["-s", "-f", "--source"].includes(word))
     .map((word) => LONG_NAMES[word] ?? word.replace(/^--[a-z_]+/, dashed));
   const parser = commandLine("load-tsfile.sh", words, { "parse-positional-numbers": false })
     .usage(USAGE)
     .options(SESSION_FLAGS)
-    .option("source", { alias: ["s", "f"], type: "string", describe: "a file or folder, as without the flag" })
-    .option("recover", { type: "boolean", default: false, describe: "take what can be read of open and damaged files" })
+    .option("source", { alias: ["s", "f"], type: "string", describe: "file or directory; same as FILE|DIR" })
+    .option("recover", {
+      type: "boolean",
+      default: false,
+      describe: "load the readable parts of unsealed and damaged files",
+    })
     .option("timestamp-precision", {
       choices: ["ms", "us", "ns"] as const,
-      describe: "of the times in the files (default: what the data folder says, else ms)",
+      describe: "timestamp precision of the files (default: from the data directory, else ms)",
     })
-    .option("release", { type: "string", describe: "of IoTDB, such as 0.12 (default: what the data folder says)" })
-    .option("database", { type: "string", describe: "where tables go, below root (default: as in the data folder)" })
-    .option("sg-level", { type: "number", describe: "make storage groups at this level: 1 is root.a, 2 is root.a.b" })
-    .option("time-encoder", { choices: TIME_ENCODERS, default: TIME_ENCODERS[0], describe: "IoTDB's time_encoder" })
-    .option("progress", { type: "string", default: "load-tsfile.json", describe: "the file that notes how far it is" })
-    .option("on-success", { choices: ACTIONS, default: ACTIONS[0], describe: "what becomes of files that are loaded" })
-    .option("success-dir", { type: "string", default: "success", describe: "where mv and cp put them" })
-    .option("on-fail", { choices: ACTIONS, default: ACTIONS[0], describe: "what becomes of the other files" })
-    .option("fail-dir", { type: "string", default: "fail", describe: "where mv and cp put these" })
-    .option("thread-num", { type: "number", hidden: true }) // files are loaded in their order
-    .option("verify", { type: "boolean", hidden: true }) // types are always compared
-    .example("$0 /opt/iotdb/data", "all that this IoTDB has")
-    .example("$0 --database plant cars.tsfile", "the tables of one file, below root.plant")
+    .option("release", { type: "string", describe: "IoTDB release, such as 0.12 (default: from the data directory)" })
+    .option("database", {
+      type: "string",
+      describe: "database below root for tables (default: from the data directory)",
+    })
+    .option("sg-level", { type: "number", describe: "create storage groups at this level: 1 is root.a, 2 is root.a.b" })
+    .option("time-encoder", {
+      choices: TIME_ENCODERS,
+      default: TIME_ENCODERS[0],
+      describe: "IoTDB's time_encoder setting",
+    })
+    .option("progress", {
+      type: "string",
+      default: "load-tsfile.json",
+      describe: "resume file that records the progress",
+    })
+    .option("on-success", { choices: ACTIONS, default: ACTIONS[0], describe: "action for files that were loaded" })
+    .option("success-dir", {
+      type: "string",
+      default: "success",
+      describe: "target directory for --on-success mv or cp",
+    })
+    .option("on-fail", {
+      choices: ACTIONS,
+      default: ACTIONS[0],
+      describe: "action for files that were not fully loaded",
+    })
+    .option("fail-dir", { type: "string", default: "fail", describe: "target directory for --on-fail mv or cp" })
+    .option("thread-num", { type: "number", hidden: true }) // ignored: files are loaded in order
+    .option("verify", { type: "boolean", hidden: true }) // ignored: types are always checked
+    .example("$0 /opt/iotdb/data", "load a whole IoTDB data directory")
+    .example("$0 --database plant cars.tsfile", "load the tables of one file below root.plant")
     .epilogue(EPILOGUE)
     .check(({ port, onFail, release, sgLevel, source, _: paths }) => {
-      if (source === undefined && paths.length === 0) throw new Error("name a TsFile or a folder");
-      if (onFail === "delete") throw new Error("--on-fail delete would lose rows that are nowhere else: use mv");
+      if (source === undefined && paths.length === 0) throw new Error("specify a TsFile or a directory");
+      if (onFail === "delete") throw new Error("--on-fail delete would destroy rows that were not loaded: use mv");
       if (release !== undefined && !/^\d+\.\d+/.test(String(release)))
-        throw new Error("--release is such as 0.12 or 1.3.2");
+        throw new Error("--release must be a version such as 0.12 or 1.3.2");
       checkPort(port);
       checkCount("--sg-level", sgLevel);
       return true;

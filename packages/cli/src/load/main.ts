@@ -8,26 +8,26 @@ import { type FoundFile, findFiles } from "@ringtide/iotdb-files";
 import { abortOnInterrupt, byteProgress, runProgram, say, withSession } from "@ringtide/program";
 import { type Flags, parseFlags } from "./flags.ts";
 
-/* The program that load-tsfile.sh runs. */
+/* Entry point of load-tsfile.sh. */
 
 const sizeOf = (files: readonly FoundFile[]) => files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 
-/** Returns what has become of each file. */
+/** Loads the files in order, and returns the outcome of each. */
 async function loadAll(disk: Disk, session: Session, flags: Flags, files: readonly FoundFile[], signal: AbortSignal) {
   const { recover, release, timestampPrecision, database, timeEncoder, sgLevel } = flags;
   const settings = [session.cluster.clusterUuid, recover, release, timestampPrecision, database, timeEncoder, sgLevel];
   const { resumeFile, first: noted } = await resumeLoad({ disk, session, path: flags.progress, say }, files, settings);
-  // No file is deleted on the word of an earlier run.
+  // Never delete a file based on the record of an earlier run: load it again first.
   const first: Place = flags.onSuccess === "delete" ? { files: 0, partly: [] } : noted;
-  const units = new Set(
-    files.map(({ precision }) => timestampPrecision ?? precision ?? "ms, unless -tp says otherwise"),
-  );
-  say(`${counted(files.length, "file")} of ${bytesText(sizeOf(files))}, with times in ${[...units].join(" and ")}`);
+  const units = new Set(files.map(({ precision }) => timestampPrecision ?? precision ?? "ms (override with -tp)"));
+  say(`${counted(files.length, "file")}, ${bytesText(sizeOf(files))}, with timestamps in ${[...units].join(" and ")}`);
   let doneBytes = 0;
   const firstBytes = sizeOf(files.slice(0, first.files)) + (first.offset ?? 0);
   if (firstBytes > 0)
-    say(`going on after ${bytesText(firstBytes)}, as ${flags.progress} says: remove it to begin anew`);
-  for (const number of first.partly) say(`the run before has left out something of ${files[number]?.path}`);
+    say(
+      `resuming after ${bytesText(firstBytes)}, as recorded in ${flags.progress}; remove that file to start from scratch`,
+    );
+  for (const number of first.partly) say(`the previous run skipped part of ${files[number]?.path}`);
   const show = byteProgress(firstBytes);
   const allBytes = sizeOf(files);
   const load = new Load({
@@ -45,7 +45,7 @@ async function loadAll(disk: Disk, session: Session, flags: Flags, files: readon
   for (const file of files) {
     const outcome = await load.next(file).catch((error: unknown) => {
       if (load.expiredRows > 0) say(expiredRowsNote(load.expiredRows));
-      say("the load has stopped. Start it again with the same arguments, and it goes on");
+      say("the load stopped; run the same command again to resume");
       throw error;
     });
     if (load.expiredRows > 0) firstExpired ??= outcomes.length;
@@ -59,16 +59,16 @@ async function loadAll(disk: Disk, session: Session, flags: Flags, files: readon
 interface Loaded {
   readonly files: readonly FoundFile[];
   readonly outcomes: readonly Outcome[];
-  /** The number of the first file with rows that were already expired. */
+  /** The index of the first file with rows that had already expired. */
   readonly firstExpired: number | undefined;
 }
 
 async function disposeAll(disk: Disk, flags: Flags, loaded: Loaded, signal: AbortSignal): Promise<void> {
   const { files, outcomes, firstExpired = files.length } = loaded;
   const { onSuccess, successDir, onFail, failDir } = flags;
-  // Loaded later and alone, a file that has failed would overwrite the values of those after it.
+  // Keep the files after a failed one: loading it later on its own would overwrite their newer values.
   const staysFrom = outcomes.includes("failed") && onSuccess !== "cp" ? outcomes.indexOf("failed") : files.length;
-  // The cluster will delete expired rows, so their file may be the last copy. Later files have to be loaded after it.
+  // The cluster will delete expired rows, so their file may be the last copy. Later files must be reloaded after it.
   const keptFrom = onSuccess === "delete" ? firstExpired : files.length;
   const counts = new Map<string, number>();
   for (const [i, { path }] of files.entries()) {
@@ -79,13 +79,13 @@ async function disposeAll(disk: Disk, flags: Flags, loaded: Loaded, signal: Abor
     const done = action === "delete" ? "deleted" : `${action === "mv" ? "moved" : "copied"} to ${directory}`;
     if (await dispose(disk, path, action, target)) counts.set(done, (counts.get(done) ?? 0) + 1);
     else {
-      say(`${path} stays where it is: ${target}, or a file that belongs to it, exists`);
+      say(`${path} was left in place: ${target} or one of its companion files already exists`);
       process.exitCode = 1;
     }
   }
   for (const [done, count] of counts) say(`${done}: ${counted(count, "file")}`);
   if (onSuccess !== "none" && outcomes.includes("loaded", staysFrom))
-    say("the files after the first one that has failed stay: they have to be loaded again after it");
+    say("the files after the first failed one were left in place: they must be loaded again after it");
   if (!outcomes.includes("loaded", keptFrom)) return;
   say(
     `not deleted: ${files[keptFrom]?.path} and the files after it, because it has expired rows. To keep these rows, set a longer TTL and load the files again; otherwise delete the files yourself`,

@@ -20,12 +20,12 @@ import {
 } from "./state.ts";
 
 const POLL_MS = 200;
-/** A cluster plans splits and moves some seconds after a node has joined. */
+/** The cluster plans splits and moves a few seconds after a node has joined. */
 const PLAN_MS = 10_000;
-/** Replicas with much data take long to move. */
+/** Large replicas take a long time to move. */
 const SETTLE_MS = 600_000;
 
-/** Adds a node to a running cluster. Returns when replicas are where they belong. */
+/** Adds a node to a running cluster, and waits until the replicas are rebalanced. */
 export async function addNode(directory: string): Promise<LocalClusterState> {
   const found = requireState(resolve(directory));
   const first = firstOf(found);
@@ -38,7 +38,7 @@ export async function addNode(directory: string): Promise<LocalClusterState> {
   const node = newNode(found.directory, number, ports);
   const nodes = [...found.nodes, node];
   let state: LocalClusterState = { ...found, nodes, first: { ...first, lastNumber: number } };
-  // Write the state first: whatever happens next, the launcher knows of the node.
+  // Write the state first, so that the launcher knows the node whatever happens next.
   writeState(state);
   state = withNode(state, startNode(state, node));
   writeState(state);
@@ -49,13 +49,13 @@ export async function addNode(directory: string): Promise<LocalClusterState> {
     (status) => added(status) !== undefined,
     (status) => (added(status)?.replicas ?? 0) > 0,
   );
-  // Meanwhile another call may have started a node again.
+  // Reread the state: another command may have restarted a node in the meantime.
   return requireState(state.directory);
 }
 
 /**
- * Removes a node and its data from a cluster, after its replicas have moved to the others. Returns when all replicas are
- * where they belong. `note` is told what is still to be done.
+ * Removes a node and its data after its replicas have moved to the others, and waits until the replicas are rebalanced.
+ * `note` receives progress messages.
  */
 export async function removeNode(
   directory: string,
@@ -73,7 +73,7 @@ export async function removeNode(
     // An earlier call removed it and was interrupted, or the node never joined.
     if (!hasCode(error, "NODE_UNKNOWN")) throw error;
   }
-  // Replicas take long to move. Meanwhile another call may have started a node again, which has another pid since.
+  // Reread the state: during the moves, another command may have restarted a node, which changes its pid.
   await ended(requireState(found.directory).nodes.find((other) => other.number === number) ?? node);
   const current = requireState(found.directory);
   const nodes = current.nodes.filter((other) => other.number !== number);
@@ -84,7 +84,7 @@ export async function removeNode(
   return requireState(found.directory);
 }
 
-/** A node that was removed ends by itself. */
+/** Waits for a removed node to exit by itself, and stops it if it does not. */
 async function ended(node: LocalNode): Promise<void> {
   const deadline = performance.now() + STOP_MS;
   while (isNodeRunning(node) && performance.now() < deadline) await pause();
@@ -96,8 +96,8 @@ function pause(): Promise<void> {
 }
 
 /**
- * Waits until no group moves or has to move, and every replica of a running node serves. While `hasShare` is false, that
- * may still be the state before the cluster has made its plan.
+ * Waits until no moves are running or needed, and every replica of a running node serves. While `hasShare` is false,
+ * the cluster may not have planned its moves yet, so the wait continues for up to PLAN_MS.
  */
 async function settled(
   state: LocalClusterState,
@@ -117,15 +117,15 @@ async function settled(
     if (performance.now() > deadline)
       throw new RingtideError(
         "MOVE_PENDING",
-        `replicas are still moving after ${SETTLE_MS / 1000} s: they go on, and nodetool.sh status shows them`,
+        `replicas are still moving after ${SETTLE_MS / 1000} s: the moves continue, and nodetool.sh status shows them`,
       );
     await pause();
   }
 }
 
 /**
- * While a group moves, it has more replicas than it should have. Groups still have to move while one node has at least
- * two replicas more than another. A node gives up a replica a moment after the group has moved.
+ * A moving group has extra replicas. More moves are due while one node has at least two replicas more than another. A
+ * node drops its replica shortly after the group has moved.
  */
 function isSettled({ cluster, nodes, groups }: StatusReport, running: readonly LocalNode[]): boolean {
   const ports = new Set(running.map(({ rpc }) => parseAddress(rpc).port));

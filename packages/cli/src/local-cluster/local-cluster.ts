@@ -23,11 +23,11 @@ import {
 
 export interface StartOptions {
   readonly directory: string;
-  /** Default: as many as the cluster in the directory has, else three. */
+  /** Defaults to the size of the existing cluster, or 3. */
   readonly nodes: number | undefined;
-  /** Default: as the cluster in the directory has, else three, or fewer if there are fewer nodes. */
+  /** Defaults to that of the existing cluster, or 3, or the number of nodes if that is lower. */
   readonly replicas: number | undefined;
-  /** First port. Default: the ports of the cluster in the directory, else any free ones. */
+  /** The first port. Defaults to that of the existing cluster, or any free range. */
   readonly basePort: number | undefined;
   /** Configuration keys for every node. */
   readonly flags: Readonly<Record<string, string>>;
@@ -41,22 +41,21 @@ const DEFAULT_NODES = 3;
 const MAX_NODES = 100;
 const DEFAULT_REPLICAS = 3;
 const HOST = "127.0.0.1";
-/** How long a node that is not ready may be without progress. */
+/** How long a starting node may go without progress. */
 export const READY_MS = 60_000;
 export const STOP_MS = 30_000;
 const KILL_MS = 10_000;
 
 /**
- * Starts a new cluster in the directory. If there is one already, starts those of its nodes that do not run, with their
- * data. Returns when all nodes serve. When that fails, ends the nodes that this call has started; the others keep
- * running.
+ * Starts a new cluster in the directory, or the stopped nodes of an existing one, and waits until all nodes serve. On
+ * failure, kills only the nodes that this call started.
  */
 export async function startCluster(options: StartOptions): Promise<LocalClusterState> {
   const directory = resolve(options.directory);
   const found = readState(directory);
   if (found !== undefined) refuseOther(found, options);
   let state = found ?? (await newState({ ...options, directory }));
-  // Write the state first: if that is not allowed, no node is started.
+  // Write the state first, so that no node is started if the directory is not writable.
   writeState(state);
   await options.prepare?.(state);
   const started: LocalNode[] = [];
@@ -66,7 +65,7 @@ export async function startCluster(options: StartOptions): Promise<LocalClusterS
       const spawned = startNode(state, node);
       started.push(spawned);
       state = withNode(state, spawned);
-      // Write at once: whatever happens next, the launcher knows of the process.
+      // Record the pid immediately, so that the launcher knows the process whatever happens next.
       writeState(state);
     }
     await waitReady(state.nodes, state.nodes, READY_MS);
@@ -79,7 +78,7 @@ export async function startCluster(options: StartOptions): Promise<LocalClusterS
   return state;
 }
 
-/** Refuses options that differ from those with which the cluster was made. */
+/** Rejects options that differ from those with which the cluster was created. */
 function refuseOther(found: LocalClusterState, options: StartOptions): void {
   const { nodes, replicas, basePort, flags } = options;
   const [first] = found.nodes;
@@ -96,7 +95,7 @@ function refuseOther(found: LocalClusterState, options: StartOptions): void {
     if (differs) {
       throw new RingtideError(
         "CONFIG_CONFLICT",
-        `the cluster in ${found.directory} was made without ${flag}: leave it out, or take another directory`,
+        `the cluster in ${found.directory} was created without ${flag}: omit the flag, or use another directory`,
       );
     }
   }
@@ -108,7 +107,7 @@ async function newState(options: StartOptions): Promise<LocalClusterState> {
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > MAX_NODES)
     throw new RingtideError("CONFIG_INVALID_VALUE", `--nodes must be 1 to ${MAX_NODES}`);
   if (!Number.isInteger(replicas) || replicas < 1)
-    throw new RingtideError("CONFIG_INVALID_VALUE", "--replicas must be 1 or more");
+    throw new RingtideError("CONFIG_INVALID_VALUE", "--replicas must be at least 1");
   const ports = await choosePorts(nodes, options.basePort);
   await createDisk().mkdir(options.directory);
   return {
@@ -121,7 +120,7 @@ async function newState(options: StartOptions): Promise<LocalClusterState> {
   };
 }
 
-/** A node that was never started. */
+/** Returns the state of a node that has not been started yet. */
 export function newNode(directory: string, number: number, { rpc, meta, data, iotdb, sync }: NodePorts): LocalNode {
   return {
     number,
@@ -140,7 +139,7 @@ export function nodeDirectory(directory: string, number: number): string {
   return `${directory}/node-${number}`;
 }
 
-/** What a node is started with. */
+/** Returns the home directory and the configuration flags of a node. */
 export function commandOf(state: LocalClusterState, node: LocalNode) {
   const { seeds } = firstOf(state);
   const isSeed = seeds.split(",").includes(seedOf(node));
@@ -162,14 +161,14 @@ export function commandOf(state: LocalClusterState, node: LocalNode) {
   return { home, flags, isSeed };
 }
 
-/** Starts a node that does not run. One that is no seed joins the others, if it has not done so yet. */
+/** Starts a stopped node. A node that is not a seed joins the cluster if it is not a member yet. */
 export function startNode(state: LocalClusterState, node: LocalNode): LocalNode {
   const { home, flags, isSeed } = commandOf(state, node);
   const pid = spawnNode(node.logFile, { home, ...flags }, !isSeed);
   return { ...node, pid, authorities: authoritiesFile(flags, home) };
 }
 
-/** Stops all nodes cleanly. Their data stays. */
+/** Stops all nodes cleanly, and keeps their data. */
 export async function stopCluster(directory: string): Promise<LocalClusterState> {
   const state = requireState(resolve(directory));
   await Promise.all(state.nodes.map((node) => endNode(node, "SIGTERM", STOP_MS)));
@@ -178,7 +177,7 @@ export async function stopCluster(directory: string): Promise<LocalClusterState>
   return stopped;
 }
 
-/** Ends one node with SIGKILL, like a crash of its process. */
+/** Kills one node with SIGKILL, to simulate a crash. */
 export async function killNode(directory: string, number: number): Promise<LocalClusterState> {
   const state = requireState(resolve(directory));
   const node = nodeOf(state, number);
@@ -189,8 +188,8 @@ export async function killNode(directory: string, number: number): Promise<Local
 }
 
 /**
- * Starts one node again, and stops it first if it runs. Returns when the node serves. If too few other nodes run for
- * that, it returns once the node listens, and passes an explanation to `note`.
+ * Restarts one node, and waits until it serves. If too few other nodes are running for that, waits only until it
+ * listens, and passes an explanation to `note`.
  */
 export async function restartNode(
   directory: string,
@@ -208,14 +207,12 @@ export async function restartNode(
   const down = changed.nodes.filter((other) => !isNodeRunning(other)).map((other) => other.number);
   if (groups.length > 0)
     note(
-      `node ${number} listens, but no majority runs of ${groups.join(", ")}: restart more of the nodes ${down.join(", ")}`,
+      `node ${number} is listening, but there is no majority for ${groups.join(", ")}: restart more of the nodes ${down.join(", ")}`,
     );
   return changed;
 }
 
-/**
- * Ends the nodes at once and removes their directories. Also removes the cluster's directory if nothing else is in it.
- */
+/** Kills the nodes and removes their directories, and the cluster's directory if it is then empty. */
 export async function destroyCluster(directory: string): Promise<void> {
   const path = resolve(directory);
   const state = readState(path);

@@ -32,43 +32,41 @@ function show(state: LocalClusterState, json: boolean): void {
 function parse(argv: readonly string[]) {
   return commandLine("local-cluster.sh", argv, { "duplicate-arguments-array": true, "greedy-arrays": false })
     .usage(
-      "$0 COMMAND [--dir DIR]\n\nA cluster on this machine, each node a process of its own: for trying things, tests and scripts.",
+      "$0 COMMAND [--dir DIR]\n\nRun a cluster on this machine, with one process per node, for experiments, tests and scripts.",
     )
-    .command("start", "start an empty cluster, or the one that DIR holds", (y) =>
+    .command("start", "start a new cluster, or the existing one in DIR", (y) =>
       y
-        .option("nodes", { type: "number", describe: "how many nodes; 3 when left out" })
-        .option("replicas", { type: "number", describe: "replicas of each slot; 3, or as many as nodes" })
-        .option("base-port", { type: "number", describe: "first of the ports (eight a node); free ones by default" })
+        .option("nodes", { type: "number", describe: "number of nodes (default: 3)" })
+        .option("replicas", { type: "number", describe: "replicas per slot (default: 3, or fewer with fewer nodes)" })
+        .option("base-port", { type: "number", describe: "first port; each node uses 8 (default: any free range)" })
         .option("set", {
           type: "string",
           array: true,
           default: [],
-          describe: "a configuration key for every node, KEY=VALUE",
+          describe: "set a configuration key on all nodes: KEY=VALUE",
         })
-        .option("from", { type: "string", describe: "begin with a backup from this folder, or s3://bucket/path" })
+        .option("from", { type: "string", describe: "restore a backup from this directory or s3://bucket/path" })
         .options(RESTORE_FLAGS),
     )
-    .command("stop", "stop all nodes cleanly; the data stays: start goes on with it, rm -r DIR removes it")
-    .command("kill <node>", "end one node with SIGKILL", (y) =>
+    .command("stop", "stop all nodes cleanly and keep their data (rm -r DIR removes it)")
+    .command("kill <node>", "kill one node with SIGKILL", (y) =>
       y.positional("node", { type: "number", demandOption: true }),
     )
-    .command("restart <node>", "start one node again", (y) =>
-      y.positional("node", { type: "number", demandOption: true }),
-    )
+    .command("restart <node>", "restart one node", (y) => y.positional("node", { type: "number", demandOption: true }))
     .command("add", "add a node, and wait until it has its share of the replicas")
-    .command("remove <node>", "remove a node and its data, after its replicas have moved to the others", (y) =>
+    .command("remove <node>", "move the replicas of a node to the others, then remove it and its data", (y) =>
       y.positional("node", { type: "number", demandOption: true }),
     )
-    .option("dir", { type: "string", default: "ringtide-local", describe: "directory of the cluster" })
+    .option("dir", { type: "string", default: "ringtide-local", describe: "cluster directory" })
     .option("json", { type: "boolean", default: false, describe: "print one JSON object as the last line" })
-    .example("$0 start --dir /tmp/ringtide", "three nodes on free ports")
-    .example("$0 start --dir /tmp/ringtide --json | tail -n 1", "pids, data directories and addresses for a script")
-    .example("$0 start --dir /tmp/look --nodes 1 --from /mnt/backups", "a look at the newest backup")
-    .example("$0 kill 2 --dir /tmp/ringtide", "what a crash of node 2 does")
-    .example("$0 restart 2 --dir /tmp/ringtide", "what comes after it")
-    .example("$0 add --dir /tmp/ringtide", "a fourth node, while the others take reads and writes")
-    .example("$0 start --dir d --nodes 1 --set log_level=debug", "a single node that says more")
-    .demandCommand(1, 1, "name a command: start, stop, kill, restart, add or remove")
+    .example("$0 start --dir /tmp/ringtide", "start three nodes on free ports")
+    .example("$0 start --dir /tmp/ringtide --json | tail -n 1", "print pids, directories and addresses as JSON")
+    .example("$0 start --dir /tmp/look --nodes 1 --from /mnt/backups", "inspect the newest backup")
+    .example("$0 kill 2 --dir /tmp/ringtide", "simulate a crash of node 2")
+    .example("$0 restart 2 --dir /tmp/ringtide", "bring node 2 back")
+    .example("$0 add --dir /tmp/ringtide", "add a node while the others serve reads and writes")
+    .example("$0 start --dir d --nodes 1 --set log_level=debug", "start one node with debug logging")
+    .demandCommand(1, 1, "specify a command: start, stop, kill, restart, add or remove")
     .check(({ dir }) => {
       if (typeof dir !== "string" || dir === "") throw new Error("--dir must be one directory");
       return true;
@@ -81,7 +79,7 @@ function keyValues(pairs: readonly string[]): Record<string, string> {
   return Object.fromEntries(
     pairs.map((pair) => {
       const equals = pair.indexOf("=");
-      if (equals < 1) throw new RingtideError("CONFIG_INVALID_VALUE", `--set takes KEY=VALUE, not '${pair}'`);
+      if (equals < 1) throw new RingtideError("CONFIG_INVALID_VALUE", `--set expects KEY=VALUE, not '${pair}'`);
       return [pair.slice(0, equals), pair.slice(equals + 1)];
     }),
   );
@@ -105,7 +103,7 @@ async function run(argv: readonly string[]): Promise<void> {
       show(state, args.json);
       const { rpc, authorities = "" } = nodeOf(state, 1);
       const shell = `sbin/start-cli.sh -p ${portOf(rpc)}${authorities && ` --tls-ca ${quoted(authorities)}`}`;
-      if (process.stdout.isTTY) process.stderr.write(`the SQL shell at node 1: ${shell}\n`);
+      if (process.stdout.isTTY) process.stderr.write(`to open the SQL shell on node 1: ${shell}\n`);
       return;
     }
     case "stop":

@@ -6,8 +6,8 @@ import { HOME } from "../installation.ts";
 import type { LocalNode } from "./state.ts";
 
 /**
- * The authorities' file of a node that takes only TLS connections, by the configuration that it is started with. Empty
- * when it takes others too, or when the configuration cannot be used: the node says why.
+ * Returns the CA file of a node that requires TLS, according to the configuration that it starts with. Returns "" if
+ * TLS is not required, or if the configuration is invalid, which the node itself reports.
  */
 export function authoritiesFile(flags: Readonly<Record<string, string>>, nodeHome: string): string {
   const [clusterFile, engineFile] = [
@@ -23,7 +23,7 @@ export function authoritiesFile(flags: Readonly<Record<string, string>>, nodeHom
   }
 }
 
-/** How to connect to a node. Those that an earlier version has started are asked as RINGTIDE_TLS_CA says. */
+/** Returns the TLS settings for a node. For a node started by an earlier version, RINGTIDE_TLS_CA applies. */
 export function tlsTo({ authorities }: LocalNode): ToolTls {
   if (authorities === "") return undefined;
   return readTls({ tls: false, tlsUnverified: false, tlsCa: authorities });

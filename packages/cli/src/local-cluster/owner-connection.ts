@@ -4,12 +4,12 @@ import { ownerOf } from "@ringtide/program";
 import { tlsTo } from "./node-tls.ts";
 import type { LocalNode } from "./state.ts";
 
-/** What a node says of the cluster. The launcher asks as its owner, so the cluster may have passwords. */
+/** Fetches the cluster status from a node. Logs in with the owner key, so it also works once passwords are set. */
 export function statusOf(node: LocalNode): Promise<StatusReport> {
   return fetchStatus(parseAddress(node.rpc), accessOf(node));
 }
 
-/** How to ask each of these nodes. */
+/** Returns a function that finds the credentials and TLS settings for a node's address. */
 export function accessTo(nodes: readonly LocalNode[]): (at: Address) => AskOptions {
   return (at) => {
     const node = nodes.find(({ rpc }) => rpc === addressText(at));

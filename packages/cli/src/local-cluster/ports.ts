@@ -1,7 +1,7 @@
 import { createServer } from "node:net";
 import { RingtideError } from "@ringtide/common";
 
-/** Ports of one node. The ports after `meta` and `data` are used too. */
+/** The ports of one node. It also uses the port after each of `meta`, `data` and `rpc`. */
 export interface NodePorts {
   readonly meta: number;
   readonly data: number;
@@ -10,22 +10,19 @@ export interface NodePorts {
   readonly sync: number;
 }
 
-/** From `meta` on. */
+/** Consecutive ports, starting at `meta`. */
 const PORTS_PER_NODE = 6;
-/** The ports for clients of IoTDB lie behind those of all nodes, and those for other clusters behind these. */
+/** The IoTDB ports of all nodes follow these ranges, and the sync ports follow those. */
 const PORTS_BEHIND = 2;
-/**
- * The ports lie below the range that the system uses for outgoing connections. So no such connection takes the port of
- * a node that is down.
- */
+/** Below the system's ephemeral range, so that no outgoing connection takes the port of a node that is down. */
 const FIRST = 20_000;
 const LAST = 32_000;
 const ATTEMPTS = 200;
 const MAX_PORT = 65_535;
 
 /**
- * Finds ports for `count` nodes, from `basePort` on or else anywhere. `taken`: the first ports of nodes that may be down,
- * whose ports then look free.
+ * Finds ports for `count` nodes, starting at `basePort` if it is given. `taken` lists the first ports of existing
+ * nodes, whose ports look free while they are down.
  */
 export async function choosePorts(
   count: number,
@@ -42,7 +39,10 @@ export async function choosePorts(
     const isTaken = taken.some((port) => port > start - PORTS_PER_NODE && port < start + span);
     if (!isTaken && (await allFree(start, span))) return portsFrom(start, count);
   }
-  throw new RingtideError("ADDRESS_IN_USE", `found no ${span} free ports in a row between ${FIRST} and ${LAST}`);
+  throw new RingtideError(
+    "ADDRESS_IN_USE",
+    `could not find ${span} consecutive free ports between ${FIRST} and ${LAST}`,
+  );
 }
 
 async function checkPorts(start: number, span: number): Promise<void> {
@@ -55,7 +55,7 @@ async function checkPorts(start: number, span: number): Promise<void> {
     if (!(await isFree(port)))
       throw new RingtideError(
         "ADDRESS_IN_USE",
-        `port ${port} is in use: ${span} free ports from --base-port on are needed`,
+        `port ${port} is in use: ${span} consecutive free ports are needed, starting at --base-port`,
       );
   }
 }

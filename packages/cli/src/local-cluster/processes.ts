@@ -6,21 +6,19 @@ import { HOME, NODE_PROGRAM } from "../installation.ts";
 import type { LocalNode } from "./state.ts";
 
 const POLL_MS = 50;
-/** In /proc/PID/stat, counted from the field after the program's name. */
+/** Index of the flags in /proc/PID/stat, counted from the field after the program name. */
 const FLAGS_FIELD = 6;
 const KERNEL_THREAD = 0x0020_0000;
 
-/**
- * Environment variables of every node, as the scripts in sbin set them. The caller's own environment takes precedence.
- */
+/** The environment that the scripts in sbin give a node. The caller's own environment takes precedence. */
 export const NODE_ENVIRONMENT = {
   UV_THREADPOOL_SIZE: "16",
   NODE_COMPILE_CACHE: `${HOME}/node_modules/.cache/compiled`,
 };
 
 /**
- * Starts a node as a process that outlives this one. Writes its output to `logFile` and returns its pid. `joins`: the
- * node joins a running cluster, if it is not in one.
+ * Starts a node as a detached process that logs to `logFile`, and returns its pid. With `joins`, the node joins a
+ * running cluster unless it is already a member.
  */
 export function spawnNode(logFile: string, flags: Readonly<Record<string, string>>, joins: boolean): number {
   mkdirSync(dirname(logFile), { recursive: true });
@@ -50,7 +48,7 @@ function flagArguments(flags: Readonly<Record<string, string>>): string[] {
   return Object.entries(flags).flatMap(([key, value]) => [`--${key}`, value]);
 }
 
-/** True while the node's process runs. Its pid may belong to another program or another node by now. */
+/** Whether the node's process is running. Its pid may have been reused by another program or node. */
 export function isNodeRunning({ pid, dataDirectory }: LocalNode): boolean {
   if (pid === 0) return false;
   try {
@@ -62,26 +60,26 @@ export function isNodeRunning({ pid, dataDirectory }: LocalNode): boolean {
     const commandLine = readFileSync(`/proc/${pid}/cmdline`, "utf8");
     return isNodeProcess(readFileSync(`/proc/${pid}/stat`, "utf8"), commandLine, dataDirectory);
   } catch {
-    // Without /proc, a running process with this pid has to be enough.
+    // Without /proc, the existence of the pid is the only check available.
     return process.platform !== "linux";
   }
 }
 
-/** Judges by what /proc says of a process. Just after its start and before its end, a process has no command line. */
+/** Identifies a node by its files in /proc. A process has no command line just after it starts and before it exits. */
 export function isNodeProcess(stat: string, commandLine: string, dataDirectory: string): boolean {
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   if (fields[0] === "Z" || (Number(fields[FLAGS_FIELD]) & KERNEL_THREAD) !== 0) return false;
   return commandLine === "" || commandLine.split("\0").includes(dataDirectory);
 }
 
-/** Sends the signal to a node and waits until its process has ended. */
+/** Sends the signal to a node, and waits until its process has exited. */
 export async function endNode(node: LocalNode, signal: "SIGTERM" | "SIGKILL", timeoutMs: number): Promise<void> {
   if (!isNodeRunning(node)) return;
   process.kill(node.pid, signal);
   const deadline = Date.now() + timeoutMs;
   while (isNodeRunning(node)) {
     if (Date.now() > deadline)
-      throw new RingtideError("INTERNAL", `process ${node.pid} did not end within ${msText(timeoutMs)} of ${signal}`);
+      throw new RingtideError("INTERNAL", `process ${node.pid} did not exit within ${msText(timeoutMs)} of ${signal}`);
     await new Promise((done) => setTimeout(done, POLL_MS));
   }
 }

@@ -8,17 +8,17 @@ import type { LocalNode } from "./state.ts";
 
 const POLL_MS = 100;
 
-/** How far a node is. */
+/** The startup progress of a node. */
 export interface Readiness {
-  /** Empty when it is ready. */
+  /** Why the node is not ready, or "" if it is. */
   readonly problem: string;
   /** The groups whose replica on this node has caught up. */
   readonly caughtUp: readonly string[];
 }
 
 /**
- * Waits until the nodes serve and every group has a leader. Groups without a running majority are left out, because
- * they cannot have a leader. When a node's process ends, fails at once and shows the end of its log.
+ * Waits until the nodes serve and every group has a leader, except for groups without a running majority. If a node
+ * exits, fails immediately with the end of its log.
  */
 export async function waitReady(
   nodes: readonly LocalNode[],
@@ -29,7 +29,7 @@ export async function waitReady(
     const { number, logFile } = node;
     const problem = await waitWhileCatchingUp(holdingClock, maxWaitMs, () => {
       if (isNodeRunning(node)) return readinessOf(node, cluster);
-      throw new RingtideError("INTERNAL", `node ${number} ended; the end of ${logFile}:\n${logTail(logFile)}`);
+      throw new RingtideError("INTERNAL", `node ${number} exited; last lines of ${logFile}:\n${logTail(logFile)}`);
     });
     if (problem !== "")
       throw new RingtideError(
@@ -40,8 +40,8 @@ export async function waitReady(
 }
 
 /**
- * Looks until a node is ready, or until no further replica has caught up for `maxWaitMs`, and returns its last
- * problem. A node gets snapshots one at a time, so the whole wait grows with the number of its groups.
+ * Polls until a node is ready, or until no further replica has caught up for `maxWaitMs`, and returns its last problem.
+ * A node receives snapshots one at a time, so the total wait grows with the number of its groups.
  */
 export async function waitWhileCatchingUp(
   clock: Clock,
@@ -75,7 +75,7 @@ async function readinessOf(node: LocalNode, cluster: readonly LocalNode[]): Prom
   }
 }
 
-/** A replica that has what it acknowledged may serve while it still waits for a snapshot. */
+/** `serves` alone is not enough: a replica that has everything it acknowledged may serve while awaiting a snapshot. */
 export function hasCaughtUp({ leader, replicas }: StatusReport["groups"][number], node: number): boolean {
   const { serves = false, lastIndex = 0 } = replicas.find((replica) => replica.node === node) ?? {};
   const firstIndex = replicas.find((replica) => replica.node === leader)?.firstIndex;
@@ -83,8 +83,8 @@ export function hasCaughtUp({ leader, replicas }: StatusReport["groups"][number]
 }
 
 /**
- * True when more than half of the group's nodes run. Asks the system for the processes: a node that has just started
- * may not answer the others yet.
+ * Whether more than half of the group's nodes are running. Checks the processes, because a node that has just started
+ * may not respond to the others yet.
  */
 function hasMajority(
   { replicas }: StatusReport["groups"][number],
@@ -98,7 +98,6 @@ function hasMajority(
   return running.length * 2 > replicas.length;
 }
 
-/** The groups that cannot answer, because too few of their nodes run. */
 export async function groupsWithoutMajority(node: LocalNode, cluster: readonly LocalNode[]): Promise<string[]> {
   const status = await statusOf(node);
   return status.groups.filter((group) => !hasMajority(group, status, cluster)).map(({ group }) => group);

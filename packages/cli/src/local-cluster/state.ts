@@ -2,34 +2,31 @@ import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "nod
 import { RingtideError } from "@ringtide/common";
 import { quoted } from "@ringtide/program";
 
-/** What the launcher remembers of a node. */
+/** A node as recorded in cluster.json. */
 export interface LocalNode {
   /** Counted from 1. */
   readonly number: number;
-  /** 0 when the node does not run, as far as the launcher knows. */
+  /** 0 if the launcher knows that the node is not running. */
   readonly pid: number;
   readonly dataDirectory: string;
   readonly logFile: string;
-  /** The address of each door, as `host:port`. */
+  /** The address of each listener, as `host:port`. */
   readonly rpc: string;
   readonly meta: string;
   readonly data: string;
-  /** For clients made for IoTDB. Missing when an earlier version chose the ports: then the node has no such door. */
+  /** The IoTDB listener. Absent, and disabled, if an earlier version chose the ports. */
   readonly iotdb?: string;
-  /** For clusters that send their rows. Missing when an earlier version chose the ports: then the node has no such door. */
+  /** The sync listener. Absent, and disabled, if an earlier version chose the ports. */
   readonly sync?: string;
-  /**
-   * The file with the authorities of a node that takes only TLS connections. Empty for one that takes others too.
-   * Missing when an earlier version has started it.
-   */
+  /** The CA file if the node requires TLS, or "" if not. Absent if an earlier version started the node. */
   readonly authorities?: string;
 }
 
-/** What stays as it was when nodes come and go. */
+/** State that must survive the addition and removal of nodes. */
 interface FirstNodes {
   /** The seed list of the first start. */
   readonly seeds: string;
-  /** The highest number that a node ever had. */
+  /** The highest node number ever used. */
   readonly lastNumber: number;
 }
 
@@ -40,15 +37,15 @@ export interface LocalClusterState {
   /** Additional configuration keys of every node. */
   readonly flags: Readonly<Record<string, string>>;
   readonly nodes: readonly LocalNode[];
-  /** Set once nodes were added or removed. Missing: `nodes` are those of the first start. */
+  /** Set once a node is added or removed. Until then, `nodes` are those of the first start. */
   readonly first?: FirstNodes;
-  /** Set when a program made the cluster: only that program may then remove it. Missing when the user made it. */
+  /** The program that created the cluster, and the only one that may remove it. Absent if the user created it. */
   readonly madeBy?: "quickstart";
 }
 
 const FILE = "cluster.json";
 
-/** Reads the state. Undefined when there is no cluster in the directory. */
+/** Returns undefined if the directory has no cluster. */
 export function readState(directory: string): LocalClusterState | undefined {
   const path = `${directory}/${FILE}`;
   if (!existsSync(path)) return undefined;
@@ -61,9 +58,13 @@ function parse(path: string): LocalClusterState {
   try {
     return JSON.parse(readFileSync(path, "utf8")) as LocalClusterState;
   } catch (error) {
-    throw new RingtideError("DISK_CORRUPT", `${path} cannot be read: end its nodes by hand and remove the directory`, {
-      cause: error,
-    });
+    throw new RingtideError(
+      "DISK_CORRUPT",
+      `${path} cannot be read: stop its nodes manually and remove the directory`,
+      {
+        cause: error,
+      },
+    );
   }
 }
 
@@ -97,7 +98,7 @@ export function nodeOf(state: LocalClusterState, number: number): LocalNode {
   if (node === undefined) {
     throw new RingtideError(
       "CONFIG_INVALID_VALUE",
-      `there is no node ${number}: the cluster has the nodes ${state.nodes.map((known) => known.number).join(", ")}`,
+      `there is no node ${number}: the cluster has nodes ${state.nodes.map((known) => known.number).join(", ")}`,
     );
   }
   return node;
@@ -107,7 +108,7 @@ export function firstOf({ first, nodes }: LocalClusterState): FirstNodes {
   return first ?? { seeds: seedList(nodes), lastNumber: nodes.length };
 }
 
-/** The nodes as a value of seed_nodes. */
+/** Formats the nodes as a value of seed_nodes. */
 export function seedList(nodes: readonly LocalNode[]): string {
   return nodes.map(seedOf).join(",");
 }
@@ -116,7 +117,7 @@ export function seedOf({ rpc, meta, data }: LocalNode): string {
   return `${meta}:${portOf(data)}:${portOf(rpc)}`;
 }
 
-/** The port of an address `host:port`, as text for a command line. */
+/** Returns the port of a `host:port` address. */
 export function portOf(address: string): string {
   return address.slice(address.lastIndexOf(":") + 1);
 }

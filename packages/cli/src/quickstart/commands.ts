@@ -11,20 +11,20 @@ export function heading(text: string): void {
   out(`\n== ${text}`);
 }
 
-/** The commands as users type them. In the installed package, these are `ringtide sql` and `ringtide nodetool`. */
+/** The commands as users type them. In the installed package, these become `ringtide sql` and `ringtide nodetool`. */
 const TYPED = { sql: "sbin/start-cli.sh", nodetool: "sbin/nodetool.sh" };
 
 /** Prints one of the product's commands as the user would type it, and runs it. */
 export function runCommand(command: keyof typeof TYPED, args: readonly string[]): void {
   out(`$ ${TYPED[command]} ${args.map(quoted).join(" ")}`);
-  // The user, the password and the authorities of the environment belong to another cluster.
+  // Credentials and TLS settings in the environment belong to another cluster.
   const { RINGTIDE_USER: _user, RINGTIDE_PASSWORD: _password, RINGTIDE_TLS_CA: _authorities, ...env } = process.env;
   const stdio = ["ignore", "inherit", "inherit"] as const;
   const result = spawnSync(`${HOME}/bin/ringtide`, [command, ...args], { env, stdio: [...stdio] });
   if (result.status !== 0) {
     throw new RingtideError(
       "INTERNAL",
-      `${TYPED[command]} ended with ${result.status ?? result.signal ?? result.error?.message}`,
+      `${TYPED[command]} failed with ${result.status ?? result.signal ?? result.error?.message}`,
     );
   }
 }

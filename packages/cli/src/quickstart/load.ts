@@ -5,10 +5,7 @@ import type { Station } from "./dataset.ts";
 const ROWS_PER_TABLET = 500;
 const IN_FLIGHT = 4;
 
-/**
- * Loads the stations as tablets through the client library, and shows a progress bar. Returns the number of
- * acknowledged rows and points.
- */
+/** Inserts the stations with a progress bar, and returns the number of acknowledged rows and points. */
 export async function loadStations(
   addresses: readonly string[],
   stations: readonly Station[],

@@ -12,7 +12,7 @@ import { readStations } from "./dataset.ts";
 import { loadStations } from "./load.ts";
 import { refuseForeign } from "./ownership.ts";
 
-/** The five queries: raw rows, filter, aggregate, downsample, last values. Each answer fits in 120 columns. */
+/** The demo queries and their titles. Each result fits in 120 columns. */
 const QUERIES: readonly (readonly [string, string])[] = [
   ["raw rows", "SELECT temp_max, weather FROM root.weather.seattle WHERE time >= 2012-07-01 AND time < 2012-07-06"],
   ["filter by value", "SELECT temp_max, wind FROM root.weather.seattle WHERE temp_max > 34"],
@@ -35,7 +35,7 @@ function sql(node: LocalNode, statement: string, ...flags: readonly string[]): v
 
 async function quickstart(directory: string): Promise<void> {
   if (existsSync(`${directory}/cluster.json`)) {
-    out(`a cluster of an earlier run is in ${directory}: it is stopped and removed first`);
+    out(`stopping and removing the cluster of an earlier run in ${directory}`);
     await destroyCluster(directory);
   }
   heading(`Starting ${NODES} nodes in ${directory}`);
@@ -44,7 +44,7 @@ async function quickstart(directory: string): Promise<void> {
     nodes: NODES,
     replicas: NODES,
     basePort: undefined,
-    // Also when conf/ says otherwise: nobody has made certificates for these nodes.
+    // Overrides conf/, because these nodes have no certificates.
     flags: { tls: "off" },
     madeBy: "quickstart",
   });
@@ -68,20 +68,20 @@ async function quickstart(directory: string): Promise<void> {
     sql(first, statement);
   }
 
-  heading(`Killing node ${VICTIM} with SIGKILL: queries and inserts go on`);
+  heading(`Killing node ${VICTIM} with SIGKILL: queries and inserts continue`);
   await killNode(directory, VICTIM);
   sql(first, "INSERT INTO root.weather.seattle(time, temp_max, temp_min) VALUES (2016-01-01, 7.2, 1.1)");
   sql(first, "SELECT temp_max, temp_min FROM root.weather.seattle WHERE time >= 2015-12-30");
 
-  heading(`Starting node ${VICTIM} again: it catches up by itself`);
+  heading(`Restarting node ${VICTIM}: it catches up automatically`);
   const restarted = nodeOf(await restartNode(directory, VICTIM), VICTIM);
   sql(restarted, "SELECT count(wind) FROM root.weather.*, root.normals.*", "--consistency", "weak");
 
-  heading("The cluster runs. Go on with");
+  heading("The cluster is running. Next steps");
   const commands = [
-    [`sbin/start-cli.sh -p ${portOf(first.rpc)}`, "the SQL shell"],
-    [`sbin/nodetool.sh -p ${portOf(first.rpc)} status`, "the state of the cluster"],
-    [command(directory, "--stop"), "stop it and remove its data"],
+    [`sbin/start-cli.sh -p ${portOf(first.rpc)}`, "open the SQL shell"],
+    [`sbin/nodetool.sh -p ${portOf(first.rpc)} status`, "show the cluster status"],
+    [command(directory, "--stop"), "stop the cluster and remove its data"],
   ] as const;
   const longest = Math.max(...commands.map(([typed]) => typed.length));
   for (const [typed, what] of commands) out(`  ${typed.padEnd(longest)}  ${what}`);
@@ -99,26 +99,28 @@ async function stop(directory: string): Promise<void> {
     return;
   }
   await destroyCluster(directory);
-  out(`stopped; its data in ${directory} is removed`);
+  out(`stopped the cluster and removed its data in ${directory}`);
 }
 
 async function run(argv: readonly string[]): Promise<void> {
   const args = await commandLine("quickstart.sh", argv)
-    .usage("$0 [--dir DIR] [--stop]\n\nThree nodes with real data on this machine; can be run again at any time.")
-    .option("dir", { type: "string", default: DEFAULT_DIRECTORY, describe: "directory of the cluster" })
+    .usage(
+      "$0 [--dir DIR] [--stop]\n\nStart a three-node demo cluster with real data on this machine. Safe to run again.",
+    )
+    .option("dir", { type: "string", default: DEFAULT_DIRECTORY, describe: "cluster directory" })
     .option("stop", {
       type: "boolean",
       default: false,
-      describe: "stop what an earlier run started, and remove its data",
+      describe: "stop the demo cluster and remove its data",
     })
-    .example("$0", "a first look")
-    .example("$0 --stop", "what comes after it")
+    .example("$0", "run the demo")
+    .example("$0 --stop", "clean up afterward")
     .strict()
     .demandCommand(0, 0)
-    // sbin/quickstart.sh answers --help itself, because yargs may not be installed yet.
+    // sbin/quickstart.sh handles --help itself, because yargs may not be installed yet.
     .help("help")
     .alias("help", "h")
-    .showHelpOnFail(false, "sbin/quickstart.sh --help explains all")
+    .showHelpOnFail(false, "run 'sbin/quickstart.sh --help' for usage")
     .version(VERSION)
     .parseAsync();
   const directory = resolve(args.dir);
@@ -134,10 +136,10 @@ async function run(argv: readonly string[]): Promise<void> {
 function whatNow(directory: string): void {
   if (!existsSync(`${directory}/cluster.json`)) return; // nothing was started
   const lines = [
-    "What now:",
-    `  the nodes' logs are ${directory}/node-*/node.log`,
-    `  ${command(directory, "--stop")} ends what runs and removes it`,
-    `  ${command(directory)} does that too, and begins again`,
+    "Next steps:",
+    `  the node logs are in ${directory}/node-*/node.log`,
+    `  ${command(directory, "--stop")} stops and removes the cluster`,
+    `  ${command(directory)} does the same, and starts over`,
   ];
   for (const line of lines) say(line);
 }

@@ -13,7 +13,7 @@ import {
 import { commandLine, isPort, print, runProgram, say, withHelpLast } from "@ringtide/program";
 import { removeNode } from "./remove-node.ts";
 
-/** What the program prints when the cluster refuses the removal. Other errors are only on standard error. */
+/** Printed on standard output if the removal is rejected. Scripts match these and `removed`: do not reword them. */
 const ANSWERS: { readonly [Code in ErrorCode]?: string } = {
   CLUSTER_TOO_SMALL: "cluster too small",
   NODE_UNKNOWN: "not found",
@@ -22,16 +22,13 @@ const ANSWERS: { readonly [Code in ErrorCode]?: string } = {
 function parse(argv: readonly string[]) {
   const parser = commandLine("remove-node.sh", withPasswordFlag(argv), { "parse-positional-numbers": false })
     .usage(
-      "$0 [-h HOST] [-p PORT] IP META_PORT\n\nRemoves a node from its cluster. Its replicas move to other nodes first, and then it stops. Prints 'removed', or 'cluster too small' or 'not found' with exit code 1.",
+      "$0 [-h HOST] [-p PORT] IP META_PORT\n\nRemove a node from its cluster. The node stops after its replicas have moved to other nodes. Prints 'removed' on success, or 'cluster too small' or 'not found' with exit code 1.",
     )
     .options(NODE_FLAGS)
     .options(CREDENTIAL_FLAGS)
     .options(TLS_FLAGS)
-    .example(
-      "$0 -h 10.0.0.1 10.0.0.4 9003",
-      "removes the node 10.0.0.4 with internal_meta_port 9003; 10.0.0.1 is asked",
-    )
-    .demandCommand(2, 2, "name the node: its address and its internal_meta_port", "name one node")
+    .example("$0 -h 10.0.0.1 10.0.0.4 9003", "ask 10.0.0.1 to remove the node 10.0.0.4 with internal_meta_port 9003")
+    .demandCommand(2, 2, "specify the node's address and internal_meta_port", "specify only one node")
     .check(({ _: [, metaPort] }) => {
       if (!isPort(Number(metaPort))) throw new Error(`META_PORT must be 1 to 65535, not '${metaPort}'`);
       return true;

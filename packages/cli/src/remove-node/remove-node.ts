@@ -2,26 +2,26 @@ import { type AskOptions, beginRemoval, fetchStatus } from "@ringtide/client";
 import type { Address } from "@ringtide/common";
 
 interface NodeToRemove {
-  /** A node of the cluster. It may be the one that leaves. */
+  /** The node to contact, which may be the one being removed. */
   readonly ask: Address;
-  /** The node that leaves. */
+  /** The node to remove. */
   readonly host: string;
   readonly metaPort: number;
-  /** How to ask the node at an address. */
+  /** Returns the credentials and TLS settings for a node. */
   readonly access: (at: Address) => AskOptions;
-  /** Is told what is still to be done, each time that changes. */
+  /** Receives a progress message whenever the remaining work changes. */
   readonly note: (text: string) => void;
 }
 
-/** Removes a node from its cluster, and returns when it is no member any more. */
+/** Removes a node from its cluster, and waits until it is no longer a member. */
 export async function removeNode({ ask, host, metaPort, access, note }: NodeToRemove): Promise<void> {
   const { report, untilGone } = await beginRemoval(ask, { host, metaPort }, access);
-  if (report.isPaused) note(`moves are paused: node ${report.node} leaves after nodetool moves --resume`);
+  if (report.isPaused) note(`moves are paused: node ${report.node} will leave after nodetool moves --resume`);
   let last = "";
   await untilGone(async (at) => {
     const { groups } = await fetchStatus(at, access(at));
     const left = groups.filter(({ replicas }) => replicas.some(({ node }) => node === report.node)).length;
-    const text = `node ${report.node} is leaving; groups that still have a replica there: ${left}`;
+    const text = `node ${report.node} is leaving; replicas left on it: ${left}`;
     if (text !== last) note(text);
     last = text;
   });

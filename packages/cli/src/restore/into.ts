@@ -23,9 +23,9 @@ import { CHOICE_FLAGS, MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeComm
 
 const USAGE = `$0 --from DEST --into HOST -sg PATH [--as PATH] [--since TIME] [--until TIME]
 
-Writes the series and rows that a backup has below a path into a running cluster, beside what is there. Where both have a point of the same series and time, that of the backup wins. Running it again does no harm.`;
-const EPILOGUE = `A TIME is a number of ticks, or a date such as 2026-01-31T08:00+01:00. Without an offset it is in UTC.
-Exit code: 0 when all is written; 1 when something was left out, or it has stopped; 130 after Ctrl-C.`;
+Restore the series and rows below a path from a backup into a running cluster. Existing data is kept, except that points from the backup overwrite those with the same series and timestamp. It is safe to run again.`;
+const EPILOGUE = `TIME is a number of ticks, or a date such as 2026-01-31T08:00+01:00 (UTC if it has no offset).
+Exit code: 0 if everything was restored, 1 if data was skipped or the restore failed, 130 after Ctrl-C.`;
 
 function parse(words: readonly string[]) {
   const text = { type: "string", requiresArg: true } as const;
@@ -35,16 +35,16 @@ function parse(words: readonly string[]) {
   )
     .usage(USAGE)
     .option("from", { ...text, demandOption: true, describe: PLACE })
-    .option("into", { ...text, demandOption: true, describe: "a node of the cluster: HOST or HOST:PORT" })
+    .option("into", { ...text, demandOption: true, describe: "node of the target cluster: HOST or HOST:PORT" })
     .option("storage-group", {
       ...text,
       demandOption: true,
-      describe: "also -sg; any path above or below one does too",
+      describe: "storage group to restore, or any path above or below one (also -sg)",
     })
-    .option("as", { ...text, describe: "the path that it gets in the cluster (default: the same)" })
-    .option("since", { ...text, describe: "only rows at this time and later" })
-    .option("until", { ...text, describe: "only rows before this time" })
-    .option("work-dir", { ...text, default: tmpdir(), describe: "needs room for the files of the largest group" })
+    .option("as", { ...text, describe: "restore to this path instead of the original one" })
+    .option("since", { ...text, describe: "restore only rows at or after this time" })
+    .option("until", { ...text, describe: "restore only rows before this time" })
+    .option("work-dir", { ...text, default: tmpdir(), describe: "temporary space for the files of the largest group" })
     .options({ port: NODE_FLAGS.port, ...CREDENTIAL_FLAGS, ...TLS_FLAGS, ...STORE_FLAGS, ...CHOICE_FLAGS })
     .example("$0 --from /mnt/backups --into 10.0.0.1 -sg root.plant --as root.old", "")
     .epilogue(EPILOGUE)
@@ -58,7 +58,7 @@ function timesOf({ since, until }: Flags, { cluster: { precision } }: Backup) {
   const ticksOf = (text: string) => parseTimestamp(text, { precision, zone: "UTC" });
   const from = since === undefined ? MIN_TIME : ticksOf(since);
   const to = until === undefined ? MAX_TIME : ticksOf(until) - 1n;
-  if (from > to) throw new RingtideError("CONFIG_CONFLICT", "--since has to be before --until");
+  if (from > to) throw new RingtideError("CONFIG_CONFLICT", "--since must be before --until");
   return { from, to };
 }
 
@@ -69,7 +69,7 @@ export async function restoreInto(words: readonly string[], signal: AbortSignal)
   if (flags.acceptLoss && as === path)
     throw new RingtideError(
       "CONFIG_CONFLICT",
-      "--accept-loss needs --as with another path: where a lost file had newer values, older ones would overwrite those of the cluster",
+      "--accept-loss requires --as with a different path: where a lost file had newer values, older ones would overwrite those in the cluster",
     );
   const repository = await Repository.open(await repositoryOptions(flags.from, flags, signal));
   const backup = await repository.choose(flags.backup);
@@ -77,7 +77,7 @@ export async function restoreInto(words: readonly string[], signal: AbortSignal)
   const credentials = await readCredentials(flags);
   const nodes = nodesToAsk({ host: flags.into, port: flags.port });
   const session = await askInTurn(nodes, say, (node) => openSession(node, credentials, readTls(flags)));
-  // An insert that waits for a cluster without a majority ends with the session.
+  // Closing the session also ends an insert that waits for a cluster without a majority.
   signal.addEventListener("abort", () => void session.close());
   let workDirectory: string | undefined;
   try {
@@ -91,7 +91,7 @@ export async function restoreInto(words: readonly string[], signal: AbortSignal)
       else await writer.take(piece);
     }
     const { points, expiredRows, series, leftOut } = await writer.end();
-    const rest = leftOut === 0 ? "" : `; ${leftOut} series were left out, wholly or in part`;
+    const rest = leftOut === 0 ? "" : `; ${leftOut} series were skipped, fully or in part`;
     const of = `backup ${backup.number} of ${new Date(backup.beganMs).toJSON()}`;
     print(`wrote ${counted(points, "point")} of ${series.toLocaleString("en-US")} series to ${as}, from ${of}${rest}`);
     if (expiredRows > 0) say(expiredRowsNote(expiredRows));

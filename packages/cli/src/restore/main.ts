@@ -2,7 +2,7 @@ import { runUntilStopped } from "../backup/program.ts";
 import { restoreInto } from "./into.ts";
 import { restoreOwnNode } from "./node.ts";
 
-/* The program that restore.sh runs. */
+/* Entry point of restore.sh. */
 
 const words = process.argv.slice(2);
 const isPart = words.some((word) => /^(--into|-sg)(=|$)/.test(word));

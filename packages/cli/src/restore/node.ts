@@ -8,32 +8,32 @@ import { CHOICE_FLAGS, MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeComm
 const USAGE = `$0 --from DEST --seeds LIST --name NEW [-c CONF_DIR] [--KEY VALUE ...]
 $0 --from DEST --into HOST -sg PATH
 
-The first form restores a whole cluster, on any number of machines. Run it on each of them before its node starts, with the same words. It reads the node's configuration as start-node.sh does, and fetches what that node is to have. Then start the nodes as always.
+The first form restores a whole cluster onto any number of machines. Run it with the same arguments on each machine, then start the nodes as usual. It reads the node's configuration as start-node.sh does, and downloads only that node's replicas.
 
-The second writes a part into a running cluster: restore.sh --into --help explains it.`;
+The second form restores one path into a running cluster; see restore.sh --into --help.`;
 
 export const RESTORE_FLAGS = {
   ...STORE_FLAGS,
   ...CHOICE_FLAGS,
-  "without-ttl": { type: "boolean", default: false, describe: "no path has a time to live afterwards" },
+  "without-ttl": { type: "boolean", default: false, describe: "remove all TTLs from the restored cluster" },
 } as const;
 
 function parse(words: readonly string[]) {
   return storeCommandLine("restore.sh", words)
     .usage(USAGE)
     .option("from", { type: "string", demandOption: true, requiresArg: true, describe: PLACE })
-    .option("seeds", { type: "string", requiresArg: true, describe: "the new nodes (default: seed_nodes)" })
-    .option("name", { type: "string", requiresArg: true, describe: "of the new cluster (default: cluster_name)" })
+    .option("seeds", { type: "string", requiresArg: true, describe: "seeds of the new cluster (default: seed_nodes)" })
+    .option("name", { type: "string", requiresArg: true, describe: "name of the new cluster (default: cluster_name)" })
     .options(RESTORE_FLAGS)
     .option("if-empty", {
       type: "boolean",
       default: false,
-      describe: "end with 0 if the directory is a node's already",
+      describe: "do nothing and exit with 0 if the data directory already belongs to a node",
     })
-    .option("conf", { alias: "c", type: "string", default: "conf", describe: "directory of the configuration" })
-    .option("home", { type: "string", default: ".", describe: "directory that its relative paths start from" })
+    .option("conf", { alias: "c", type: "string", default: "conf", describe: "configuration directory" })
+    .option("home", { type: "string", default: ".", describe: "base directory for relative paths" })
     .example("$0 --from /mnt/backups --seeds 10.0.0.1:9003:40010:55560,10.0.0.2:9003:40010:55560 --name plant", "")
-    .epilogue("Exit code: 0 when the node can start; 1 when it cannot; 130 after Ctrl-C.")
+    .epilogue("Exit code: 0 if the node is ready to start, 1 if not, 130 after Ctrl-C.")
     .parserConfiguration({
       "duplicate-arguments-array": false,
       "unknown-options-as-args": true,
@@ -42,7 +42,7 @@ function parse(words: readonly string[]) {
     .parseAsync();
 }
 
-/** Where a node with this configuration has its data. */
+/** Resolves the data and log directories of a node with this configuration. */
 function placeOf({ dataDirs: [data = "data"], logDir }: Config, home: string) {
   const dataDirectory = resolve(home, data);
   const ports = { ...MACHINE, openKv: openLevelKv, logger: nullLogger, metrics: createMetrics() };
@@ -56,7 +56,7 @@ export interface Chosen {
   readonly withoutTtl: boolean;
 }
 
-/** Restores the node that is going to start with this configuration. Returns a line for a person. */
+/** Restores the node that will start with this configuration, and returns a summary line. */
 export async function restoreAs(chosen: Chosen, config: Config, home: string): Promise<string> {
   const place = placeOf(config, home);
   const compute = createCompute({ threads: 1 });
@@ -65,7 +65,7 @@ export async function restoreAs(chosen: Chosen, config: Config, home: string): P
     const { isNew, groups, allGroups, sizeBytes } = await restoreNode(options);
     const { number, beganMs } = chosen.backup;
     const has = `${groups} of ${counted(allGroups, "group")}, ${bytesText(sizeBytes)}`;
-    return `${place.dataDirectory} ${isNew ? "has" : "had"} its part of backup ${number} of ${new Date(beganMs).toJSON()}${isNew ? "" : " already"}: ${has}`;
+    return `${place.dataDirectory} ${isNew ? "restored" : "was already restored"} from backup ${number} of ${new Date(beganMs).toJSON()}: ${has}`;
   } finally {
     await compute.close();
   }
@@ -81,10 +81,11 @@ export async function restoreOwnNode(words: readonly string[], signal: AbortSign
   };
   const given = readConfigFiles({ directory: flags.conf, flags: keys }).config;
   const place = placeOf(given, home);
-  // Without a number, "the newest" may be another one by now. With one, a directory of another plan is refused below.
+  // Without --backup, the newest backup may have changed since the directory was restored, so accept any. With it,
+  // `restoreAs` rejects a directory that was restored differently.
   const isDone = ["node", ...(flags.backup === undefined ? ["restored"] : [])];
   if (flags.ifEmpty && isDone.includes((await contentOfDirectory(place)).is))
-    return print(`${place.dataDirectory} has the data of a node: nothing is restored`);
+    return print(`${place.dataDirectory} already belongs to a node: nothing was restored`);
   // There are never more replicas than nodes.
   const replicas = Math.min(given.defaultReplicaNum, given.seedNodes.length);
   const config = { ...given, defaultReplicaNum: replicas };
@@ -99,5 +100,5 @@ export async function restoreOwnNode(words: readonly string[], signal: AbortSign
     ["seed_nodes", "cluster_name", "default_replica_num"].includes(key),
   );
   const lines = pairs.map(([key, value]) => `${key}=${quoted(value)}`).join(", ");
-  say(`start its node with start-node.sh${pairs.length === 0 ? "" : `. Its configuration has to say ${lines}`}`);
+  say(`start the node with start-node.sh${pairs.length === 0 ? "" : `. Its configuration must set ${lines}`}`);
 }

@@ -6,20 +6,25 @@ import { setRootPassword } from "./set-root-password.ts";
 function parse(argv: readonly string[]) {
   const parser = commandLine("set-root-password.sh", argv)
     .usage(
-      "$0 [--data DIR] [-h HOST] [-p PORT]\n\nGives the user root a new password. Needs no old one: who may read the data directory of a running node owns the cluster.",
+      "$0 [--data DIR] [-h HOST] [-p PORT]\n\nSet a new password for the user root. Instead of the old password, this requires read access to the data directory of a running node.",
     )
-    .option("data", { type: "string", default: "data", describe: "data directory (data_dirs) of a node that runs" })
-    .option("host", { alias: "h", type: "string", default: "127.0.0.1", describe: "that node: HOST or HOST:PORT" })
+    .option("data", { type: "string", default: "data", describe: "data directory (data_dirs) of a running node" })
+    .option("host", {
+      alias: "h",
+      type: "string",
+      default: "127.0.0.1",
+      describe: "address of that node: HOST or HOST:PORT",
+    })
     .option("port", SESSION_FLAGS.port)
     .option("password-file", {
       type: "string",
       describe:
-        "a file with the new password in its first line, which only you may read; also RINGTIDE_NEW_PASSWORD. Asked for when left out",
+        "read the new password from the first line of this file, which only you may read (default: RINGTIDE_NEW_PASSWORD, or prompt)",
     })
     .options(TLS_FLAGS)
-    .example("$0", "asks for the new password")
-    .example("$0 --data /var/lib/ringtide/data --password-file new-password", "without a terminal")
-    .example("$0 --tls-ca certs/ca.crt", "a node with tls=required")
+    .example("$0", "prompt for the new password")
+    .example("$0 --data /var/lib/ringtide/data --password-file new-password", "run without a terminal")
+    .example("$0 --tls-ca certs/ca.crt", "connect to a node with tls=required")
     .demandCommand(0, 0)
     .check(({ port }) => {
       checkPort(port);
@@ -36,12 +41,12 @@ async function newPassword(file: string | undefined): Promise<string> {
   if (!hasTerminal())
     throw new RingtideError(
       "CONFIG_INVALID_VALUE",
-      "there is no terminal to ask at: give the new password with --password-file FILE or in RINGTIDE_NEW_PASSWORD",
+      "cannot prompt without a terminal: pass the new password with --password-file FILE or in RINGTIDE_NEW_PASSWORD",
     );
-  const password = await askSecret("New password of root: ");
+  const password = await askSecret("New password for root: ");
   checkPassword(password);
-  if ((await askSecret("The same again: ")) === password) return password;
-  throw new RingtideError("ACCESS_INVALID", "the two passwords differ: nothing was changed");
+  if ((await askSecret("Enter it again: ")) === password) return password;
+  throw new RingtideError("ACCESS_INVALID", "the passwords do not match: nothing was changed");
 }
 
 async function run(argv: readonly string[]): Promise<void> {
@@ -50,7 +55,7 @@ async function run(argv: readonly string[]): Promise<void> {
   if (node === undefined || others.length > 0)
     throw new RingtideError(
       "CONFIG_INVALID_VALUE",
-      "--host takes one node here: the one that runs on the directory of --data",
+      "--host must be a single node: the one that uses the --data directory",
     );
   const tls = readTls(args);
   await setRootPassword({ ...node, tls }, args.data, await newPassword(args.passwordFile));

@@ -12,7 +12,7 @@ interface AskedNode extends Address {
   readonly tls: ToolTls;
 }
 
-/** Gives the user root a new password, with the key that a running node keeps in its data directory. */
+/** Sets the password of root, logging in with the owner key from the data directory of a running node. */
 export async function setRootPassword(node: AskedNode, dataDirectory: string, password: string): Promise<void> {
   checkPassword(password);
   const untilMs = holdingClock.monotonicMs() + MAX_WAIT_MS;
@@ -24,8 +24,8 @@ export async function setRootPassword(node: AskedNode, dataDirectory: string, pa
       if (known.code === "UNAUTHENTICATED") throw wrongNode(node, dataDirectory);
       if (known.code === "NET_UNREACHABLE") throw nobodyThere(node, known);
       if (known.code === "TLS_FAILED" && node.tls === undefined)
-        throw new RingtideError("TLS_FAILED", `${known.message}: --tls-ca names the ca.crt of the cluster`);
-      // To set the same password again does no harm.
+        throw new RingtideError("TLS_FAILED", `${known.message}: pass the cluster's ca.crt with --tls-ca`);
+      // Setting the same password twice is harmless.
       const mayRepeat = known.spec.retryable || known.code === "OUTCOME_UNKNOWN";
       if (!mayRepeat || holdingClock.monotonicMs() > untilMs) throw known;
     }
@@ -34,7 +34,7 @@ export async function setRootPassword(node: AskedNode, dataDirectory: string, pa
 }
 
 async function alterRoot({ tls, ...node }: AskedNode, owner: Credentials, password: string): Promise<void> {
-  // The session must not go on at another node, which does not know this key. So it repeats nothing by itself.
+  // Disable retries: the session must not fail over to another node, which would not accept this key.
   const session = await connect({ addresses: [node], tls, ...owner, retryTimeoutMs: 0 });
   try {
     await session.execute(sql`ALTER USER root SET PASSWORD ${password}`);
@@ -48,20 +48,20 @@ function requireOwner(dataDirectory: string): Credentials {
   if (owner !== undefined) return owner;
   throw new RingtideError(
     "DISK_NOT_FOUND",
-    `${dataDirectory} has no owner-key: --data names the data directory (data_dirs) of a node that runs`,
+    `${dataDirectory} has no owner-key: --data must be the data directory (data_dirs) of a running node`,
   );
 }
 
 function wrongNode(node: Address, dataDirectory: string): RingtideError {
   return new RingtideError(
     "UNAUTHENTICATED",
-    `the node at ${addressText(node)} does not take the key in ${dataDirectory}: -h and -p name the node that runs on that directory`,
+    `the node at ${addressText(node)} rejected the key in ${dataDirectory}: use -h and -p to select the node that uses this directory`,
   );
 }
 
 function nobodyThere(node: Address, error: RingtideError): RingtideError {
   return new RingtideError(
     "NET_UNREACHABLE",
-    `no node answers at ${addressText(node)}: start it, or name its client port with -h and -p (${error.message})`,
+    `cannot connect to ${addressText(node)}: start the node, or select its client port with -h and -p (${error.message})`,
   );
 }

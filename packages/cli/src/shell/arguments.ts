@@ -10,8 +10,8 @@ export interface Arguments {
 }
 
 /**
- * Separates the statements of -e from the other flags. The word after -e is always SQL, even a comment that begins with
- * --. -e may be given several times. -pw is the flag for the password in IoTDB's shell; yargs would read it as -p w.
+ * Separates the statements of -e, which can be repeated, from the other flags. The argument after -e is always SQL,
+ * even a comment that begins with --. Also translates IoTDB's password flag -pw, which yargs would read as -p w.
  */
 export function takeStatements(argv: readonly string[]): Arguments {
   const flags: string[] = [];
@@ -31,8 +31,8 @@ export function takeStatements(argv: readonly string[]): Arguments {
 const REPLACED = "\ufffd";
 
 /**
- * The statements of -e as they were typed. Node reads arguments as UTF-8 and replaces invalid bytes. Linux still has
- * the original bytes, so they are decoded again there. Other systems do not, so such statements are refused.
+ * Decodes the statements of -e from their original bytes. Node reads arguments as UTF-8 and replaces invalid bytes.
+ * Only Linux exposes the originals, so such statements are rejected on other systems.
  */
 export async function typedStatements(
   argv: readonly string[],
@@ -47,7 +47,7 @@ export async function typedStatements(
   if (bytes === undefined) {
     throw new RingtideError(
       "SQL_SYNTAX",
-      "the statement of -e is not UTF-8, or has signs that were replaced: put it into a file, and run --encoding NAME < FILE",
+      "the statement of -e is not valid UTF-8, or contains replacement characters: save it to a file, and run with --encoding NAME < FILE",
     );
   }
   // Latin-1 has a character for each byte, so separating statements from flags loses nothing.

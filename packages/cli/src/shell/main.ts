@@ -19,7 +19,7 @@ import {
 import { one, takeStatements, typedStatements } from "./arguments.ts";
 import { type Flags, parserOf } from "./flags.ts";
 
-/** Ends when the signal aborts, even while waiting for the next line. */
+/** Reads standard input until the signal aborts, even while it waits for the next line. */
 async function* standardInput(signal: AbortSignal): AsyncGenerator<Uint8Array> {
   signal.addEventListener("abort", () => process.stdin.destroy(), { once: true });
   try {
@@ -31,11 +31,14 @@ async function* standardInput(signal: AbortSignal): AsyncGenerator<Uint8Array> {
 
 function precisionOf(text: string): Precision {
   if (text === "ms" || text === "us" || text === "ns") return text;
-  throw new RingtideError("UNSUPPORTED", `the cluster has timestamps in '${text}', which this shell does not know`);
+  throw new RingtideError(
+    "UNSUPPORTED",
+    `the cluster uses timestamp precision '${text}', which this shell does not support`,
+  );
 }
 
 interface Input {
-  /** The statements of -e. Undefined: they come from standard input. */
+  /** The statements of -e, or undefined to read standard input. */
   readonly statements: readonly string[] | undefined;
   readonly encoding: string | undefined;
   readonly goOn: boolean;
@@ -61,12 +64,13 @@ async function batch(session: Session, options: ShellOptions, { statements, enco
   if (abort.signal.aborted || failed === 0) return;
   process.exitCode = 1;
   if (goOn) say(`${failed} of ${run} statements failed\n`);
-  else if (run > 1 || statements === undefined) say(`stopped at statement ${run}; --continue goes on after an error\n`);
+  else if (run > 1 || statements === undefined)
+    say(`stopped at statement ${run}; use --continue to continue after errors\n`);
 }
 
-/** Like `batch`, with all answers in one file. An older file stays unless the statements have run to their end. */
+/** Like `batch`, but writes all results to one file. An existing file is replaced only if the run completes. */
 async function batchInto(path: string, session: Session, options: ShellOptions, input: Input): Promise<void> {
-  const stopped = new Error("the statements have not run to their end");
+  const stopped = new Error("the run did not complete");
   try {
     await writeWhole(path, async (append) => {
       const answer = () => ({ ...plainAnswer(), write: append });
@@ -92,13 +96,16 @@ async function run(argv: readonly string[]): Promise<void> {
   const statements = given && (await typedStatements(argv, given, encoding));
   const isInteractive = statements === undefined && process.stdin.isTTY === true && process.stdout.isTTY === true;
   if (isInteractive && encoding !== undefined && new TextDecoder(encoding).encoding !== "utf-8")
-    throw new RingtideError("CONFIG_INVALID_VALUE", "--encoding is for -e and standard input: a terminal sends UTF-8");
+    throw new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      "--encoding applies only to -e and standard input: terminal input must be UTF-8",
+    );
   if (isInteractive && args.format === "parquet")
-    throw new RingtideError("CONFIG_INVALID_VALUE", "--format parquet is for one statement: -e SQL");
+    throw new RingtideError("CONFIG_INVALID_VALUE", "--format parquet requires a single statement: use -e SQL");
   if (isInteractive && args.output !== undefined)
     throw new RingtideError(
       "CONFIG_INVALID_VALUE",
-      "--output is for -e and standard input: at a terminal, use \\export",
+      "--output applies only to -e and standard input: at a terminal, use \\export",
     );
   leaveWithReader();
   const credentials = await readCredentials(args);
@@ -120,7 +127,7 @@ async function run(argv: readonly string[]): Promise<void> {
         return process.stdout.columns ?? 0; // read each time, because the terminal may change its size
       },
     },
-    // A file keeps the answer, so it must not lack rows that a replica has yet to receive.
+    // A saved result must not miss rows that a lagging replica has yet to receive.
     consistency: args.consistency ?? (args.output === undefined ? undefined : "strong"),
     isExact: args.exact,
     timeoutMs: args.timeout,
@@ -134,7 +141,9 @@ async function run(argv: readonly string[]): Promise<void> {
   try {
     if (isInteractive) {
       const { clusterName } = session.cluster;
-      await out(`Ringtide at ${asked.join(", ")}, cluster ${printable(clusterName)}. Type help; to leave, exit;\n`);
+      await out(
+        `Ringtide at ${asked.join(", ")}, cluster ${printable(clusterName)}. Type help for help, exit to quit.\n`,
+      );
       await runInteractive(session, options, args.pager);
     } else {
       const input = { statements, encoding, goOn: args.continue };

@@ -6,20 +6,21 @@ import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 
 const USAGE = `Usage: start-sync-client.sh [-c CONF_DIR] [--KEY VALUE ...] [--once | --verify [PATH] | --resend PATH] [--from-start]
 
-Sends the rows of the node on this machine to another cluster, and goes on with what is new. Run one beside each node. It runs in the
-foreground until SIGTERM or Ctrl-C, and then goes on where it stopped. It needs no password for its own node.
+Continuously send the rows of the local node to another cluster. Run one sync client next to each node; it needs
+no password for that node. Runs in the foreground until SIGTERM or Ctrl-C, and resumes where it stopped.
 
+Options:
   -c, --conf CONF_DIR   directory of ringtide-sync-client.properties (default: conf)
-  --home DIR            directory that relative paths start from (default: the current one)
-  --once                one round. Exit code 0: everything has arrived; 1: a person has to change something; 2: try again later
-  --from-start          sends everything again, as a new source
-  --verify [PATH]       compares count, first, last and sum of each series and day with the other cluster. Exit code 0: equal;
-                        1: prints what differs; 2: could not tell. Sends what is new before, unless another sync client does.
-                        Uses the target path and settings with which the rows were sent, unless flags give others
-  --resend PATH         sends again what the node has of some series, such as those that the other cluster has refused.
-                        -st TIME, -et TIME: only from that time, and up to that time
-  --KEY VALUE           overrides a key of the configuration file; docs/configuration.md has all keys
-  --version             prints the version and ends
+  --home DIR            base directory for relative paths (default: the current directory)
+  --once                run one round and exit: 0 if all rows arrived, 1 if operator action is needed, 2 to retry later
+  --from-start          send everything again, as a new source
+  --verify [PATH]       compare count, first, last and sum per series and day with the target cluster, and exit: 0 if
+                        equal, 1 if different, 2 if inconclusive. Sends new rows first, unless another sync client is
+                        running. Uses the target path and settings of earlier rounds, unless flags override them
+  --resend PATH         send the series at PATH again, for example after the target cluster rejected them
+  -st TIME, -et TIME    with --resend, the start and end of the time range (inclusive)
+  --KEY VALUE           override a configuration key; see docs/configuration.md
+  --version             print the version and exit
 
 Examples:
   sbin/start-sync-client.sh --server_ip 10.0.0.1 --target_path root.factory7
@@ -29,7 +30,7 @@ Examples:
   sbin/start-sync-client.sh --server_ip 10.0.0.1 --resend root.line1.m3.speed -st 2026-01-01
 `;
 
-/** What the program prints instead of sending. Undefined when it sends. */
+/** Returns the output of --help or --version, or undefined if neither is given. */
 export function textFor(argv: readonly string[]): string | undefined {
   if (argv.includes("--help") || argv.includes("-h")) return USAGE;
   return argv.includes("--version") ? `${VERSION}\n` : undefined;
@@ -48,12 +49,12 @@ export interface Arguments {
   readonly given: ReadonlySet<string>;
   readonly once: boolean;
   readonly fromStart: boolean;
-  /** What is to be compared. */
+  /** The path of --verify. */
   readonly verified: string | undefined;
   readonly resent: Resent | undefined;
 }
 
-/** What is to be sent again. */
+/** The path and time range of --resend. */
 interface Resent {
   readonly path: PathPattern;
   readonly rangeIn: (precision: Precision) => TimeRange;
@@ -62,7 +63,7 @@ interface Resent {
 function readResent(path: string | undefined, from: string | undefined, to: string | undefined): Resent | undefined {
   if (path === undefined) {
     if (from === undefined && to === undefined) return undefined;
-    throw new RingtideError("CONFIG_INVALID_VALUE", "command line: -st and -et belong to --resend");
+    throw new RingtideError("CONFIG_INVALID_VALUE", "command line: -st and -et require --resend");
   }
   const timeOf = (text: string | undefined, initial: bigint, precision: Precision) =>
     text === undefined ? initial : parseTimestamp(text, { precision, zone: "UTC" });
@@ -71,12 +72,12 @@ function readResent(path: string | undefined, from: string | undefined, to: stri
     rangeIn(precision) {
       const range = { from: timeOf(from, MIN_TIME, precision), to: timeOf(to, MAX_TIME, precision) };
       if (range.from <= range.to) return range;
-      throw new RingtideError("CONFIG_INVALID_VALUE", "command line: -et lies before -st");
+      throw new RingtideError("CONFIG_INVALID_VALUE", "command line: -et is before -st");
     },
   };
 }
 
-/** Takes a flag out of the arguments, with its value if it has one. */
+/** Removes a flag and its optional value from the arguments. */
 function takeOptional(argv: readonly string[], flag: string, initial: string) {
   const at = argv.indexOf(flag);
   if (at < 0) return { value: undefined, others: argv };
@@ -94,7 +95,7 @@ function withValues(argv: readonly string[]): readonly string[] {
   });
 }
 
-/** The shell writes its flags with dashes. */
+/** Accepts dashes in keys, as the flags of the SQL shell have. */
 function keyOf(flag: string): string {
   return flag.replaceAll("-", "_");
 }

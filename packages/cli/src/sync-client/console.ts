@@ -2,7 +2,7 @@ import type { LogFields, Logger } from "@ringtide/common";
 import { bytesText, durationText, expiredRowsText, printable } from "@ringtide/common";
 import type { Progress, RoundReport } from "@ringtide/sync-client";
 
-/** How often progress is shown: on a terminal in one line, and else as lines of their own. */
+/** Progress intervals. A terminal gets one line that is overwritten, and a log gets separate lines. */
 const TERMINAL_EVERY_MS = 200;
 const LINES_EVERY_MS = 10_000;
 
@@ -15,10 +15,10 @@ export function progressText(progress: Progress): string {
 
 export function reportText(report: RoundReport): string {
   const { rows, expired, sentBytes, refused, elsewhere, tookMs, conflicts, heldBack } = report;
-  const taken = `${rows.toLocaleString("en")} rows have arrived, ${bytesText(sentBytes)} in ${durationText(tookMs)}`;
-  const others = elsewhere > 0 ? `; ${elsewhere} groups are sent beside other nodes` : "";
-  const left = refused > 0 ? `; ${refused} series were not taken as a whole (see above)` : "";
-  const hidden = expired === undefined ? "" : `; at the centre, ${expiredRowsText(expired)}`;
+  const taken = `${rows.toLocaleString("en")} rows delivered, ${bytesText(sentBytes)} in ${durationText(tookMs)}`;
+  const others = elsewhere > 0 ? `; ${elsewhere} groups are sent by the sync clients of other nodes` : "";
+  const left = refused > 0 ? `; ${refused} series were fully or partly rejected (see above)` : "";
+  const hidden = expired === undefined ? "" : `; in the target cluster, ${expiredRowsText(expired)}`;
   const differing = conflicts === undefined ? "" : `; conflicting properties in ${conflicts} series (see above)`;
   const kept =
     heldBack === undefined
@@ -27,7 +27,7 @@ export function reportText(report: RoundReport): string {
   return `${taken}${others}${left}${differing}${kept}${hidden}`;
 }
 
-/** Lines for people, and one that changes while something is sent. */
+/** The output of the sync client: timestamped log lines, and a progress line during transfers. */
 export class Console {
   readonly #write: (text: string) => void;
   readonly #isTerminal: boolean;
@@ -46,7 +46,7 @@ export class Console {
     this.#write(`${new Date().toISOString()} ${printable(text)}\n`);
   }
 
-  /** Ends a round: the next one shows progress only if it takes long, too. */
+  /** Reports a finished round, and resets the timer so that the next one shows progress only if it is slow. */
   report(report: RoundReport): void {
     this.line(reportText(report));
     this.#shownMs = Number.NEGATIVE_INFINITY;
@@ -70,7 +70,7 @@ export class Console {
     this.#hasProgress = false;
   }
 
-  /** A logger whose lines people read. */
+  /** Returns a logger that writes plain text instead of JSON. */
   logger(): Logger {
     const at =
       (level: string) =>

@@ -25,9 +25,9 @@ import { readArguments, textFor } from "./arguments.ts";
 import { Console } from "./console.ts";
 import { settingsToVerify, verifyRows } from "./verify.ts";
 
-/* The program that start-sync-client.sh runs. */
+/* Entry point of start-sync-client.sh. */
 
-/** With --once, senders beside other nodes may go on soon. */
+/** A short period for --once, so that the sync clients of other nodes can take over soon. */
 const ONCE_PERIOD_MS = 60_000;
 
 const ExitCode = { done: 0, forPeople: 1, later: 2 } as const;
@@ -38,7 +38,7 @@ function settingsOf({ home, config, once, fromStart }: ReturnType<typeof readArg
   if (!existsSync(dataDirectory))
     throw new RingtideError(
       "DISK_NOT_FOUND",
-      `there is no ${dataDirectory}: data_dirs has to name the data directory of the node whose rows are sent`,
+      `${dataDirectory} does not exist: data_dirs must be the data directory of the local node`,
     );
   return {
     dataDirectory,
@@ -55,10 +55,10 @@ function settingsOf({ home, config, once, fromStart }: ReturnType<typeof readArg
   };
 }
 
-/** Returns false when another process has the lock, and this one can do without. */
+/** Takes the lock. Returns false if another process holds it and `isOptional` is set. */
 function lock(path: string, isOptional: boolean): boolean {
   try {
-    takeLock(path, "sends these rows there already", "stop-sync-client.sh ends it");
+    takeLock(path, "is already syncing this node to that cluster", "Stop it with stop-sync-client.sh");
     return true;
   } catch (error) {
     if (isOptional && hasCode(error, "DATA_DIR_IN_USE")) return false;
@@ -101,7 +101,7 @@ async function run(argv: readonly string[]): Promise<number> {
   try {
     if (args.verified !== undefined) {
       if (settings.targetPath !== configured.targetPath)
-        screen.line(`comparing with ${settings.targetPath}, where the rows go`);
+        screen.line(`comparing with ${settings.targetPath}, the target path of earlier rounds`);
       const sentBy = isAlone ? (maySend ? "this client" : "nobody") : "another client";
       const isEqual = await verifyRows({
         ...{ sender, dataDirectory, sentBy, path: args.verified, signal },

@@ -13,17 +13,17 @@ interface VerifyOptions {
   readonly sender: Sender;
   readonly dataDirectory: string;
   readonly path: string;
-  /** Who sends what is new. */
+  /** Who sends new rows before the comparison. */
   readonly sentBy: "this client" | "another client" | "nobody";
   readonly signal: AbortSignal;
   readonly say: (line: string) => void;
-  /** For what a program may read. */
+  /** Writes to standard output, which scripts may parse. */
   readonly print: (line: string) => void;
 }
 
 /**
- * The settings for a comparison: those with which the rows were sent, except for the keys that the command line gives.
- * `maySend` is false when they are not all known, because a round with defaults could send or delete more than was meant.
+ * Returns the settings with which the rows were sent, overridden by the command line. `maySend` is false if some are
+ * unknown, because a round with default settings could send or delete more than intended.
  */
 export async function settingsToVerify(
   ports: SenderPorts,
@@ -37,7 +37,7 @@ export async function settingsToVerify(
   if (isOther && (given.has("target_path") || settings.targetPath !== "root"))
     throw new RingtideError(
       "CONFIG_CONFLICT",
-      `the rows go to ${targetPath}, but target_path is ${settings.targetPath}: correct it or leave it out`,
+      `the rows were sent to ${targetPath}, but target_path is ${settings.targetPath}: correct or omit it`,
     );
   const from = (key: string) => (given.has(key) ? settings : (lastRound ?? settings));
   const { storageGroups } = from("sync_storage_groups");
@@ -47,7 +47,7 @@ export async function settingsToVerify(
   return { settings: { ...settings, targetPath, storageGroups, sendsDeletions, periodMs }, maySend };
 }
 
-/** Returns true when both clusters have the same, and prints what differs. */
+/** Compares both clusters, prints the differences, and returns true if there are none. */
 export async function verifyRows(options: VerifyOptions): Promise<boolean> {
   const { sender, dataDirectory, path, sentBy, signal, say, print } = options;
   const sends = sentBy === "this client";
@@ -55,18 +55,21 @@ export async function verifyRows(options: VerifyOptions): Promise<boolean> {
   const expires = (device: string) => ttlMsOf(device) !== undefined;
   if (sends) await sender.round(signal);
   else if (sentBy === "nobody")
-    say("nothing is sent first, so new rows count as a difference: give --target_path to send them");
-  else say("another sync client sends these rows: what differs is looked at again after its next rounds");
+    say("new rows are not sent first, so they count as differences: pass --target_path to send them");
+  else say("another sync client is sending these rows: differences are rechecked after its next rounds");
   const waits = sentBy === "nobody" ? 0 : 2;
   const { devices, differences, hasMore, olderRows } = await sender.verify(path, { sends, waits, expires, signal });
   if (devices === 0 && path !== "root")
-    throw new RingtideError("PATH_NOT_FOUND", `no series at or below ${path} is sent from here: nothing was compared`);
+    throw new RingtideError(
+      "PATH_NOT_FOUND",
+      `no series at or below ${path} is synced from this cluster: nothing was compared`,
+    );
   for (const difference of differences.slice(0, MAX_LINES)) print(lineOf(difference));
   const series = new Set(differences.map((one) => one.series)).size;
   const inAll = `${hasMore ? "more than " : ""}${series} series`;
   if (olderRows > 0)
     say(
-      `the centre also has ${olderRows.toLocaleString("en")} points that are older than their series here: these are no difference`,
+      `the target cluster also has ${olderRows.toLocaleString("en")} points that precede the first local point of their series: these do not count as differences`,
     );
   say(differences.length === 0 ? `equal: ${devices} devices` : `different: ${inAll}, on ${differences.length} days`);
   return differences.length === 0;

@@ -17,17 +17,19 @@ import { credentialsOf, netWith, runService, type ServiceArguments, statusServer
 import { destinationUrl, type ExportsReport, withStore } from "@ringtide/proto";
 import { PortOpener } from "@ringtide/rpc";
 
-/* The program that start-synctool.sh runs. */
+/* Entry point of start-synctool.sh. */
 
 const USAGE = `Usage: start-synctool.sh [-c CONF_DIR] [--home DIR] [--KEY VALUE ...]
 
-Writes the tables of the tasks that synctool-helper.sh creates. Run it wherever it reaches the cluster, its collectors and the
-destinations. A second one stands by. It runs in the foreground until SIGTERM or Ctrl-C.
+Write the tables of the export tasks created with synctool-helper.sh. Run it on any machine that can reach the
+cluster, its collectors and the destinations. A second SyncTool acts as a standby. Runs in the foreground until
+SIGTERM or Ctrl-C.
 
+Options:
   -c, --conf CONF_DIR   directory of synctool.properties (default: conf)
-  --home DIR            directory that relative paths start from (default: the current one)
-  --KEY VALUE           overrides a key of the configuration file; docs/configuration.md has all keys
-  --version             prints the version and ends
+  --home DIR            base directory for relative paths (default: the current directory)
+  --KEY VALUE           override a configuration key; see docs/configuration.md
+  --version             print the version and exit
 
 Examples:
   sbin/start-synctool.sh --nodes 10.0.0.1:55560 --destinations s3://archive
@@ -37,9 +39,14 @@ Examples:
 const DAY_MS = 24 * 3_600_000;
 const KEEPALIVE_INTERVAL_MS = 5000;
 const SILENCE_MS = 10_000;
-/** Joining files holds a group of rows of eight of them and one more, each value in up to 100 bytes with its garbage. */
+/**
+ * Memory per row group value. Compaction holds nine row groups (eight inputs, one output) at up to 100 bytes per value.
+ */
 const BYTES_A_GROUP_VALUE = 1024;
-/** The blocks of a commit wait on the disk. Their places are in memory, and small blocks are hardly larger than these. */
+/**
+ * The blocks of a commit wait on disk, but their locations are in memory, and a small block is hardly larger than its
+ * location.
+ */
 const COMMIT_SHARE = 1 / 8;
 
 async function settingsOf(config: SyncToolConfig, home: string, environment: Environment): Promise<SyncToolSettings> {
@@ -53,7 +60,7 @@ async function settingsOf(config: SyncToolConfig, home: string, environment: Env
     commitIntervalMs: config.commitIntervalMs,
     commitBytes: Math.floor(config.memoryLimitBytes * COMMIT_SHARE),
     groupValues: Math.floor(config.memoryLimitBytes / BYTES_A_GROUP_VALUE),
-    // Whoever has the port has the directory.
+    // Only one process can bind the port, so the port also locks this directory.
     workDirectory: resolve(home, config.workDir, `${config["server.host"]}-${config["server.port"]}`),
     keepRemovedMs: config.keepRemovedDays * DAY_MS,
   };
