@@ -1,12 +1,12 @@
-// The health check of the image. Prints what /ready says, and fails while the node serves no clients.
-// container-health.mjs PORT [PAGE]: with another page, such as /safe-to-stop, it fails unless that answers 200.
+// The health check of the image. Prints the response of /ready, and fails while the node is not serving clients.
+// container-health.mjs PORT [PAGE]: checks another page, such as /safe-to-stop, and fails unless it returns 200.
 import http from "node:http";
 import https from "node:https";
 
 const port = Number(process.argv[2]);
 const path = process.argv[3] ?? "/ready";
 
-/** Asks the node of this container. Its certificate need not be checked, because nobody can come between. */
+/** Queries this container's node. The certificate is not verified, because loopback cannot be intercepted. */
 const ask = ({ get }) =>
   new Promise((resolve, reject) => {
     const request = get({ host: "127.0.0.1", port, path, rejectUnauthorized: false }, (answer) => {
@@ -19,7 +19,7 @@ const ask = ({ get }) =>
     request.on("error", reject);
   });
 
-// First with TLS: a port that requires it logs each caller without.
+// Try TLS first, because a port that requires it logs every plaintext connection.
 const { isReady, text } = await ask(https)
   .catch(() => ask(http))
   .catch((error) => ({ isReady: false, text: `${error.message}\n` }));

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes a backup of a running cluster, and lists, verifies and tidies backups; see --help.
+# Backs up a running cluster, and lists, verifies and prunes backups; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
 run_program backup "$@"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes certificates for the nodes of a cluster; see --help.
+# Creates TLS certificates for the nodes of a cluster; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
 run_program certs "$@"

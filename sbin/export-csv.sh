@@ -1,5 +1,5 @@
 #!/bin/sh
-# Writes the rows of queries to CSV files; see --help.
+# Exports query results to CSV files; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
 run_program export-csv "$@"

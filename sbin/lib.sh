@@ -1,17 +1,17 @@
-# Functions for the scripts and the command `ringtide`: they find the product and its Node, and run its programs.
-# Scripts source this file. They must be in a directory of the product.
+# Shared functions of the scripts and the `ringtide` command: they locate Ringtide and its Node, and run its programs.
+# A script that sources this file must be in a direct subdirectory of the installation.
 RINGTIDE_HOME="$(dirname "$(dirname "$(readlink -f "$0")")")"
 RINGTIDE_NODE_MAJOR=24
-# fsync, LevelDB and DNS share libuv's threads. There are enough that a disk that hangs does not block the others.
+# fsync, LevelDB and DNS share libuv's threads. With 16, a hanging disk does not block the other users of the pool.
 export UV_THREADPOOL_SIZE="${UV_THREADPOOL_SIZE:-16}"
 
-# Prints a message that may contain names of files. The echo of some shells makes control characters of backslashes, and a
-# terminal would obey those that a name has already.
+# Prints a message that may contain file names, with control characters masked so that the terminal cannot interpret
+# them. Avoids echo, which expands backslash escapes in some shells.
 say() {
   printf '%s\n' "$*" | tr '\001-\011\013-\037\177' '?'
 }
 
-# True in the project, which has the sources. The installed package has bundled programs instead.
+# True in a checkout, which has the sources. The installed package has bundled programs instead.
 is_project() {
   [ -d "$RINGTIDE_HOME/packages" ]
 }
@@ -21,12 +21,12 @@ node_major() {
   "$1" --version 2>/dev/null | sed -n 's/^v\([0-9]*\)\..*/\1/p'
 }
 
-# find_node MAJOR [FILE...]: prints the first Node of that major version or newer. Looks at the files first and then at
-# the PATH. When there is none, lists what it has tried, and fails.
+# find_node MAJOR [FILE...]: prints the first Node of that major version or newer, trying the files and then the PATH.
+# If there is none, lists the candidates and fails.
 find_node() (
   wanted="$1"
   shift
-  # Look at the whole PATH: npm puts the project's own Node first, which may not run here.
+  # Search the whole PATH: npm puts the project's own Node first, which may not run here.
   set -f
   IFS=:
   for directory in $PATH; do set -- "$@" "${directory:-.}/node"; done
@@ -42,13 +42,12 @@ find_node() (
     tried="$tried
   $node: $([ -n "$major" ] && echo "is version $major" || echo "does not run on this system")"
   done
-  say "Node.js $wanted or newer has to be on the PATH (https://nodejs.org). ${tried:+Tried:}${tried:-There is none.}" >&2
+  say "Node.js $wanted or newer must be on the PATH (https://nodejs.org). ${tried:+Tried:}${tried:-None was found.}" >&2
   return 1
 )
 
-# Prints the Node that runs the programs. This is the one that npm has installed beside the product or above it, if it
-# runs here, else the machine's own. npm has no Node for some systems, and installs the one for glibc where there is
-# another libc.
+# Prints the Node that runs the programs: the one that npm installed if it works here, or else the system's.
+# npm has no Node for some systems, and installs the glibc build even where the libc is another.
 ringtide_node() (
   set --
   directory="$RINGTIDE_HOME"
@@ -63,7 +62,7 @@ print_version() {
   sed -n 's/^  "version": "\(.*\)",$/\1/p' "$RINGTIDE_HOME/package.json"
 }
 
-# Keeps compiled code between runs, so that programs start in half the time. They also work when it cannot be written.
+# Enables the compile cache, which halves the startup time. Programs also work if the cache is not writable.
 keep_compiled() {
   cache="${XDG_CACHE_HOME:-${HOME:+$HOME/.cache}}"
   if is_project; then
@@ -74,7 +73,7 @@ keep_compiled() {
   [ -z "$cache" ] || export NODE_COMPILE_CACHE="${NODE_COMPILE_CACHE:-$cache}"
 }
 
-# start_of PID: prints when the process was started, in the form in which programs write it into their run files.
+# start_of PID: prints the start time of a process, in the format of the run files.
 start_of() {
   if [ -e /proc/self/stat ]; then
     # The 22nd field. It is the 20th after the program's name, which is in parentheses and may contain spaces.
@@ -84,8 +83,8 @@ start_of() {
   fi
 }
 
-# is_program PATTERN PID START: true while this process runs the program and was started at that time. By now, the pid may
-# belong to another program, or to another process of this one.
+# is_program PATTERN PID START: true if the process runs that program and was started at that time. The pid may have
+# been reused, even by another instance of the same program.
 is_program() {
   [ -n "$3" ] && [ "$(start_of "$2")" = "$3" ] || return 1
   if [ -e /proc/self/cmdline ]; then
@@ -95,8 +94,8 @@ is_program() {
   fi
 }
 
-# stop_programs KIND NAME PATTERN [--home DIR]: stops the programs that were started from a directory, which their files
-# run/KIND-*.json there name. PATTERN matches the program's path, in a checkout or in the installed package.
+# stop_programs KIND NAME PATTERN [--home DIR]: stops the programs that were started from a directory, as listed in its
+# run/KIND-*.json files. PATTERN matches the program's path, in a checkout or in the installed package.
 stop_programs() {
   kind="$1"
   name="$2"
@@ -133,6 +132,7 @@ stop_programs() {
     fi
     rm -f "$file"
   done
+  # Scripts compare this text exactly. Do not reword it.
   [ "$stopped" -gt 0 ] || say "no $name of $home runs"
 }
 
@@ -161,7 +161,7 @@ run_program() {
     exit 1
   fi
   if [ ! -e "$program" ]; then
-    echo "This Ringtide was not built: npm was told to run no scripts when it installed it from Git. Install it with --ignore-scripts=false, or from a tarball." >&2
+    echo "Ringtide was not built, because npm installed it from Git with scripts disabled. Install it with --ignore-scripts=false, or from a tarball." >&2
     exit 1
   fi
   node="$(ringtide_node)"

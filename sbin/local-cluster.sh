@@ -1,5 +1,5 @@
 #!/bin/sh
-# A cluster on this machine; see --help.
+# Runs a cluster on this machine; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
 run_program local "$@"

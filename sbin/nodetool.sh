@@ -1,5 +1,5 @@
 #!/bin/sh
-# Looks into a cluster; see --help.
+# Inspects and administers a cluster; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
 run_program nodetool "$@"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs missing packages through npm, and then shows a cluster of three nodes with real data; see --help.
+# Installs missing packages with npm, and runs a three-node demo cluster with real data; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
 
@@ -13,10 +13,12 @@ for argument in "$@"; do
     cat <<'HELP'
 Usage: quickstart.sh [--dir DIR] [--stop]
 
-Three nodes with real data on this machine, in a minute; can be run again at any time. Installs through npm what is missing.
+Start a three-node demo cluster with real data on this machine. Takes about a minute, and is safe to run again.
+Missing packages are installed with npm.
 
-  --dir DIR   directory of the cluster (default: .quickstart in the project's directory)
-  --stop      stop what an earlier run started, and remove its data
+Options:
+  --dir DIR   cluster directory (default: .quickstart in the checkout)
+  --stop      stop the demo cluster and remove its data
 
 Examples:
   sbin/quickstart.sh
@@ -27,7 +29,7 @@ HELP
   fi
 done
 
-# npm writes this file last. If it is missing or older than the lock file, the packages are not those of this version.
+# npm writes this file last. If it is missing or older than the lock file, the installed packages are outdated.
 installed="$RINGTIDE_HOME/node_modules/.package-lock.json"
 if [ ! -e "$installed" ] || [ "$RINGTIDE_HOME/package-lock.json" -nt "$installed" ]; then
   find_node 20 >/dev/null
@@ -37,7 +39,7 @@ if [ ! -e "$installed" ] || [ "$RINGTIDE_HOME/package-lock.json" -nt "$installed
   fi
   echo "installing the packages that Ringtide needs (npm ci) ..."
   if ! (cd "$RINGTIDE_HOME" && npm ci --no-progress --no-audit --no-fund); then
-    say "npm ci failed: its message is above. Is the npm registry reachable, and may you write to $RINGTIDE_HOME?" >&2
+    say "npm ci failed (see above). Check that the npm registry is reachable and that $RINGTIDE_HOME is writable." >&2
     exit 1
   fi
 fi

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Gives the user root a new password; see --help.
+# Sets a new password for the user root; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
 run_program set-root-password "$@"

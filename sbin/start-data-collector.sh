@@ -1,5 +1,5 @@
 #!/bin/sh
-# Gives the rows of the nodes on this machine to exports; see --help.
+# Streams the rows of the local nodes to export tasks; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
 run_program collector "$@"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Writes the tables of exports; see --help.
+# Writes the tables of export tasks; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
 run_program synctool "$@"

@@ -7,9 +7,10 @@ usage() {
   cat <<'HELP'
 Usage: stop-data-collector.sh [--home DIR]
 
-Stops the collectors that were started from a directory, and waits until they have ended. Their tasks lose nothing.
+Stop the collectors that were started from a directory, and wait until they have exited. Export tasks lose no data.
 
-  --home DIR   the --home of start-data-collector.sh (default: the current directory)
+Options:
+  --home DIR   the --home of start-data-collector.sh, or else the directory it was started in (default: the current directory)
 
 Examples:
   sbin/stop-data-collector.sh --home /var/lib/ringtide

@@ -7,10 +7,11 @@ usage() {
   cat <<'HELP'
 Usage: stop-node.sh [--home DIR]
 
-Stops the nodes that were started from a directory, cleanly (SIGTERM), and waits until they have ended. Their files in DIR/run say
-which these are; no other node is touched.
+Stop the nodes that were started from a directory cleanly (SIGTERM), and wait until they have exited. Only the nodes
+listed in DIR/run are affected.
 
-  --home DIR   the --home of start-node.sh: by default the directory that it was started in (default: the current one)
+Options:
+  --home DIR   the --home of start-node.sh, or else the directory it was started in (default: the current directory)
 
 Examples:
   sbin/stop-node.sh

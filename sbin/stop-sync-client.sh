@@ -7,10 +7,11 @@ usage() {
   cat <<'HELP'
 Usage: stop-sync-client.sh [--home DIR]
 
-Stops the programs that send rows from here to other clusters, cleanly (SIGTERM), and waits until they have ended. Their files in
-DIR/run say which these are. When they are started again, they go on where they stopped.
+Stop the sync clients listed in DIR/run cleanly (SIGTERM), and wait until they have exited. When restarted, they
+resume where they stopped.
 
-  --home DIR   the --home of start-sync-client.sh: by default the directory that it was started in (default: the current one)
+Options:
+  --home DIR   the --home of start-sync-client.sh, or else the directory it was started in (default: the current directory)
 
 Examples:
   sbin/stop-sync-client.sh

@@ -7,9 +7,10 @@ usage() {
   cat <<'HELP'
 Usage: stop-synctool.sh [--home DIR]
 
-Stops the SyncTools that were started from a directory, and waits until they have ended. Their tasks lose nothing.
+Stop the SyncTools that were started from a directory, and wait until they have exited. Export tasks lose no data.
 
-  --home DIR   the --home of start-synctool.sh (default: the current directory)
+Options:
+  --home DIR   the --home of start-synctool.sh, or else the directory it was started in (default: the current directory)
 
 Examples:
   sbin/stop-synctool.sh --home /var/lib/ringtide

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Creates and shows the tasks that export rows to tables; see --help.
+# Manages the tasks that export rows to tables; see --help.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/lib.sh"
 run_program export "$@"
