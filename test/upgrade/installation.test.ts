@@ -93,7 +93,7 @@ describe("the installed command", () => {
     });
     const ended = once(node, "exit");
     await eventually("the node is ready or has ended", () => said.includes("ready: ") || node.exitCode !== null);
-    expect(said).toContain(`the shipped configuration holds, ${installed}/conf`);
+    expect(said).toContain(`using the shipped configuration in ${installed}/conf`);
     expect(await ringtide("stop")).toBe(`stopped node ${node.pid}\n`);
     expect(await ended).toEqual([0, null]);
   });

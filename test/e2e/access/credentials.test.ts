@@ -93,11 +93,11 @@ describe("set-root-password.sh", () => {
       ["secret 2", 1],
     ] as const) {
       const terminal = new Terminal(command, { columns: 100, home: directory });
-      await terminal.sees("New password of root: ");
+      await terminal.sees("New password for root: ");
       terminal.type("secret 1\r");
-      await terminal.sees("The same again: ");
+      await terminal.sees("Enter it again: ");
       terminal.type(`${again}\r`);
-      await terminal.sees(code === 0 ? "root has a new password" : "the two passwords differ");
+      await terminal.sees(code === 0 ? "root has a new password" : "the passwords do not match");
       expect(await terminal.ended()).toBe(code);
       expect(terminal.screen).not.toContain("secret");
     }
@@ -116,9 +116,9 @@ describe("set-root-password.sh", () => {
       runScript("set-root-password.sh", at, { cwd: directory, env: { RINGTIDE_NEW_PASSWORD: "abc" } }),
     ]);
     expect(missing.err).toMatch(/^DISK_NOT_FOUND: nowhere has no owner-key/);
-    expect(other.err).toMatch(/^UNAUTHENTICATED: the node at .* does not take the key in \./);
+    expect(other.err).toMatch(/^UNAUTHENTICATED: the node at .* rejected the key in \./);
     expect(down.err).toMatch(
-      new RegExp(`^NET_UNREACHABLE: no node answers at 127[.]0[.]0[.]1:${unusedPort}: start it`),
+      new RegExp(`^NET_UNREACHABLE: cannot connect to 127[.]0[.]0[.]1:${unusedPort}: start the node`),
     );
     expect(short.err).toMatch(/^ACCESS_INVALID: a password needs 4 to 256 characters/);
   });

@@ -64,7 +64,11 @@ it("a backup under load, in S3 and encrypted, brings all rows and users to anoth
   expect(await backUp("wrong")).toMatchObject({ code: 1, err: expect.stringMatching(/^UNAUTHENTICATED/) });
   const made = await backUp(root.password);
   for (const writer of writers) await writer.stop();
-  expect(made).toMatchObject({ code: 0, out: expect.stringMatching(/^backup 1 has all up to .*: 3 groups/), err: "" });
+  expect(made).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^backup 1 is complete up to .*: 3 groups/),
+    err: "",
+  });
   await endTestCluster(old);
   const restored = await restoreCluster({ nodes: 2, words: ["--from", url, ...key], env });
   onTestFinished(() => endTestCluster(restored));
@@ -177,7 +181,7 @@ describe("with one node", () => {
       writeFileSync(path, bytes);
     }
     expect((await into(store, "-sg", "root.v")).err).toContain("BACKUP_DAMAGED");
-    expect((await into(store, "-sg", "root.v", "--accept-loss")).err).toMatch(/^CONFIG_CONFLICT: .* needs --as/);
+    expect((await into(store, "-sg", "root.v", "--accept-loss")).err).toMatch(/^CONFIG_CONFLICT: .* requires --as/);
     expect(await into(store, "-sg", "root.v", "--accept-loss", "--as", "root.w")).toMatchObject({ code: 1 });
     expect(await rowsOf(session, "SELECT s FROM root.v.d, root.w.d")).toEqual(["5000000 2 1"]);
     await succeeded(into(store, "-sg", "root.v", "--until", "100"));
@@ -196,7 +200,7 @@ describe("with one node", () => {
       existsSync(`${store}/objects`) && readdirSync(`${store}/objects`).some((name) => /-\d{7}$/.test(name));
     await eventually("a piece is sent", async () => hasPiece());
     slow.child.kill("SIGINT");
-    expect(await slow.finished()).toMatchObject({ code: 130, err: expect.stringContaining("it goes on") });
+    expect(await slow.finished()).toMatchObject({ code: 130, err: expect.stringContaining("again to resume") });
     expect(readdirSync(`${state.nodes[0]?.dataDirectory}/backup-links`)).toEqual([]);
     expect(JSON.parse((await run("backup.sh", ["list", "--from", store, "--json"])).out)).toEqual({
       backups: [],
@@ -222,7 +226,7 @@ describe("with one node", () => {
     expect(await verify()).toMatch(/^2 BACKUP_REFUSED: .* has no backups/);
     await succeeded(backUp(store, "--key-file", keyFile));
     const key = ["--key-file", keyFile];
-    expect(await verify(...key, "--deep")).toBe("0 backup 1: all files are read and good\n");
+    expect(await verify(...key, "--deep")).toBe("0 backup 1: all files are intact\n");
     expect(await verify()).toMatch(/^2 BACKUP_REFUSED: .*--key-file/);
     expect(await verify(...key, "--shallow")).toMatch(/^2 Unknown argument: shallow/);
     const [largest = ""] = objectsIn(store).sort((a, b) => statSync(b).size - statSync(a).size);
@@ -249,12 +253,12 @@ describe("with one node", () => {
     expect(await rowsOf(other, statement)).toEqual(await rowsOf(session, statement));
     expect(await run("local-cluster.sh", start)).toMatchObject({
       code: 1,
-      err: expect.stringContaining("--from needs a new --dir"),
+      err: expect.stringContaining("--from requires a new --dir"),
     });
     const own = ["--from", store, "-c", `${PROJECT}/conf`, "--data_dirs", `${look}/node-1/data`];
     expect(await run("restore.sh", [...own, "--if-empty"])).toMatchObject({
       code: 0,
-      out: expect.stringContaining("nothing is restored"),
+      out: expect.stringContaining("nothing was restored"),
     });
     expect((await run("restore.sh", own)).err).toMatch(/^CONFIG_CONFLICT: .*timestamp_precision=us/);
   });

@@ -44,7 +44,7 @@ it("has a table follow the cluster, by the scripts, while a collector and a Sync
     code: 0,
     out: expect.stringContaining(`to file://${lake}, mode 2 FULL_AND_CONTINUOUS`),
   });
-  await Promise.all([has(lake, "root.plant", [1]), says(otherCollector, "stands by"), says(otherTool, "on standby")]);
+  await Promise.all([has(lake, "root.plant", [1]), says(otherCollector, "on standby"), says(otherTool, "on standby")]);
   await expect.poll(() => outputOf("status")).toMatch(/data\(1,0\).*table scope.*0 of 1/s);
 
   const page = (position: number, accept = "*/*") =>
@@ -72,7 +72,7 @@ it("has a table follow the cluster, by the scripts, while a collector and a Sync
     err: expect.stringMatching(/^EXPORT_REFUSED: .*has other files/),
   });
   expect(readdirSync(`${lake}/taken`, { recursive: true })).toHaveLength(2);
-  expect((await programs.helper("delete", "-t", 'root.plant."<b>"')).out).toContain("Its tables stay");
+  expect((await programs.helper("delete", "-t", 'root.plant."<b>"')).out).toContain("its tables are kept");
   expect((await programs.helper("history")).out).toMatch(/DELETED.*from -5.*REFUSED/s);
   for (const [name, script] of [
     ["data-collector", otherCollector],

@@ -162,7 +162,7 @@ it("moves leaderships, and leaves them where they were put", async () => {
   expect(await json<DrainReport>(3, "drain")).toEqual({ node: 3, leads: [] });
   await findsOnly(1, "node-drained");
   expect((await ask(1, "status")).out).toMatch(/│ 3 +│ \S+ +│ drained │/);
-  expect((await ask(3, "drain", "--end")).out).toBe("node 3 takes leaderships again\n");
+  expect((await ask(3, "drain", "--end")).out).toBe("node 3 can lead groups again\n");
   const moved = async () => (await json<GroupsReport>(1, "groups")).groups.find(({ group }) => group === "data(1,0)");
   await expect.poll(moved).toMatchObject({ leader: 2, home: 2 });
 });
@@ -196,7 +196,7 @@ it("pauses, shows and cancels moves", async () => {
     async () => (await question<MovesReport>(1, { do: "moves" })).moves.length === 0,
   );
   expect(await json<MovesReport>(1, "moves")).toMatchObject({ moves: [], isPaused: true, leaving: [4] });
-  expect((await ask(1, "moves", "--cancel")).out).toMatch(/^no group was moving\nMoves are paused now: /);
+  expect((await ask(1, "moves", "--cancel")).out).toMatch(/^no group was moving\nMoves are now paused: /);
   expect((await ask(1, "keep", "4")).out).toMatch(/^node 4 stays/);
   await ask(1, "moves", "--resume");
 });
@@ -208,8 +208,8 @@ it("removes a node, whose data the others have then", async () => {
     out: expect.stringMatching(/^not found: /) as string,
   });
   const removed = await ask(4, "remove", "127.0.0.1", String(port));
-  expect(removed).toMatchObject({ code: 0, out: "removed: node 4 is no member of the cluster any more\n" });
-  expect(removed.err).toContain("node 4 leaves: ");
+  expect(removed).toMatchObject({ code: 0, out: "removed: node 4 is no longer a member of the cluster\n" });
+  expect(removed.err).toContain("removal of node 4: ");
   const session = await connect({ addresses: rpcAddresses(state).slice(0, 3) });
   for (const device of DEVICES) {
     let count = 0;
@@ -223,7 +223,7 @@ it("removes a node, whose data the others have then", async () => {
 });
 
 it("finds a node that is down, and a number of replicas that differs from the configuration", async () => {
-  expect((await ask(1, "replicas", "2")).out).toMatch(/^each slot gets 2 replicas: /);
+  expect((await ask(1, "replicas", "2")).out).toMatch(/^changing to 2 replicas per slot: /);
   await eventually("all groups have two", async () => {
     const { groups } = await question<GroupsReport>(1, { do: "groups" });
     return groups.every(({ members, wanted }) => members.length === 2 && wanted === undefined);
@@ -259,6 +259,6 @@ it("inspect says what is in data files and whether they are whole, and asks no n
   expect(damaged.out).toMatch(/DAMAGED: .*checksum mismatch/);
   expect(await runScript("nodetool.sh", ["inspect", copy])).toMatchObject({
     code: 1,
-    err: expect.stringMatching(/^DISK_NOT_FOUND: there is no file or directory/) as string,
+    err: expect.stringMatching(/^DISK_NOT_FOUND: no such file or directory/) as string,
   });
 });

@@ -26,7 +26,9 @@ it("nodes that all died are restarted one by one: each command returns, and says
   for (const node of ["1", "2", "3"]) await run("kill", node);
 
   const first = await run("restart", "1");
-  expect(first.err).toMatch(/^node 1 listens, but no majority runs of meta, .*: restart more of the nodes 2, 3\n$/);
+  expect(first.err).toMatch(
+    /^node 1 is listening, but there is no majority for meta, .*: restart more of the nodes 2, 3\n$/,
+  );
   expect(first.last.nodes.map(({ pid }) => pid > 0)).toEqual([true, false, false]);
   expect((await run("restart", "2")).err).toBe("");
   await insert();

@@ -55,7 +55,7 @@ it("verifies with the path and the settings that sent the rows", async () => {
   expect(await timesOf("root.f7.line.m1")).toEqual([1, 2, 3]);
   expect(await client("--verify", "--target_path", "root.f8")).toMatchObject({
     code: 2,
-    err: expect.stringContaining("CONFIG_CONFLICT: the rows go to root.f7"),
+    err: expect.stringContaining("CONFIG_CONFLICT: the rows were sent to root.f7"),
   });
 });
 
@@ -70,7 +70,7 @@ it("reports held-back deletions and conflicts in the client and in nodetool", as
   const { code, err } = await client("--verify", "root.line.m2");
   expect([code, await timesOf("root.f7.line.m2")], err).toEqual([0, [1, 2, 11]]);
   expect(err).toContain("the centre keeps 2 rows in the deleted time range");
-  expect(err).toContain("the centre also has 2 points");
+  expect(err).toContain("the target cluster also has 2 points");
   const { out } = await runScript("nodetool.sh", ["-p", `${addressOf(edge.nodes[0]?.rpc ?? "").port}`, "sync"]);
   expect(out).toContain(`root.line.m2.s: ${conflict}`);
   expect(out).toContain("series in which a deletion was held back: 1 so far");

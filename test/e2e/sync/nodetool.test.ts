@@ -24,7 +24,7 @@ async function report(): Promise<SyncReport> {
 it("shows copies elsewhere and sources while nothing runs beside the node, pauses them, and forgets them", async () => {
   expect(await nodetool()).toMatchObject({
     code: 0,
-    out: "no rows are sent to other clusters, and none come from there\n",
+    out: "this cluster has no sync targets or sources\n",
   });
   await beginCopy(state.nodes[0]?.dataDirectory ?? "");
   const session = await connect({ addresses: [state.nodes[0]?.rpc ?? ""] });
@@ -48,12 +48,16 @@ it("shows copies elsewhere and sources while nothing runs beside the node, pause
     out: expect.stringMatching(/^centre is paused: /),
   });
   expect((await report()).copies).toMatchObject([{ state: "paused" }]);
-  expect((await nodetool("--resume", "centre")).out).toBe("centre gets rows again\n");
-  expect((await nodetool("--acknowledge", "centre")).out).toBe("centre has lost nothing since the last time\n");
+  expect((await nodetool("--resume", "centre")).out).toBe("sync to centre resumed\n");
+  expect((await nodetool("--acknowledge", "centre")).out).toBe(
+    "centre has lost nothing since the last acknowledgment\n",
+  );
   expect((await nodetool("--forget", "nobody")).err).toMatch(
     /^CONFIG_INVALID_VALUE: there is no sync target or source cluster 'nobody'/,
   );
-  expect((await nodetool("--forget", "edge")).out).toBe("edge is forgotten, until it sends again\n");
-  expect((await nodetool("--forget", "centre")).out).toMatch(/^centre gets no more rows/);
+  expect((await nodetool("--forget", "edge")).out).toBe(
+    "edge is removed from the list of sources until it reconnects\n",
+  );
+  expect((await nodetool("--forget", "centre")).out).toMatch(/^centre is no longer a sync target/);
   expect(await report()).toEqual({ copies: [], troubles: [], sources: [] });
 });

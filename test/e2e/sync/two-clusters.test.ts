@@ -176,6 +176,6 @@ it("leaves out what does not fit at the centre, and brings it when it is told to
   ]);
   await to.execute("DELETE TIMESERIES root.f7.line4.m1.s");
   const resent = await once("--resend", "root.line4.m1.s", "-st", "1970-01-01T00:00:00.002Z");
-  expect(resent).toMatchObject({ code: 0, err: expect.stringContaining("2 rows have arrived") });
+  expect(resent).toMatchObject({ code: 0, err: expect.stringContaining("2 rows delivered") });
   expect((await rowsOf(to, "root.f7.line4.m1")).map(([, s]) => s)).toEqual([null, 2.5, 3.5]);
 });

@@ -19,7 +19,7 @@ it.each([
 ])("%s takes the port from -h HOST:PORT", async (script, ...words) => {
   const node = `127.0.0.1:${await freePort()}`;
   const { err } = await runScript(script, ["-h", node, ...words], { cwd, env: { RINGTIDE_NEW_PASSWORD: "secret" } });
-  expect(err).toMatch(new RegExp(`^NET_UNREACHABLE: no node answers at ${node}: `, "m"));
+  expect(err).toMatch(new RegExp(`^NET_UNREACHABLE: cannot connect to ${node}: `, "m"));
 });
 
 it("the shell goes on to the next node of -h when one is down", async () => {

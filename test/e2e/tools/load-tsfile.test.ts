@@ -178,7 +178,7 @@ it("goes on after kill -9, and not beyond a file that has failed", async () => {
   script.child.kill("SIGCONT");
   await eventually("it has noted its progress", async () => existsSync(`${cwd}/load-tsfile.json`));
   await script.end();
-  expect(await load("in")).toMatchObject({ code: 1, err: expect.stringMatching(/going on after .*not loaded/s) });
+  expect(await load("in")).toMatchObject({ code: 1, err: expect.stringMatching(/resuming after .*not loaded/s) });
   expect(differences(await stored(), expected("0.12.6-compressions"))).toEqual([]);
   for (const group of await column("SHOW STORAGE GROUP")) await session.execute(`DELETE STORAGE GROUP ${group}`);
   expect((await load("in")).err).toContain("has been deleted: loading from scratch");
@@ -204,7 +204,7 @@ it("moves and deletes files as IoTDB's script does, but none that has to be load
   expect(left()).toEqual([...done, "fail/1-2-0.tsfile", "in/1-3-0.tsfile"]);
   writeFileSync(`${put("0.12.6-compressions", "below/1-1-0.tsfile")}.mods`, "");
   const { code, err } = await load("-s", "in", "-s", "in/1-3-0.tsfile", "-os", "mv", "-sd", "done");
-  expect([code, err]).toEqual([1, expect.stringMatching(/1-1-0\.tsfile stays where it is.*moved to done: 1 file/s)]);
+  expect([code, err]).toEqual([1, expect.stringMatching(/1-1-0\.tsfile was left in place.*moved to done: 1 file/s)]);
   await load("in", "-os", "delete");
   expect(left()).toEqual(["done/1-3-0.tsfile", ...done, "fail/1-2-0.tsfile"]);
   expect(await load("fail", "-of", "delete")).toMatchObject({ code: 1, err: expect.stringContaining("use mv") });
@@ -245,7 +245,7 @@ it("needs only INSERT_TIMESERIES, and SET_STORAGE_GROUP to choose the storage gr
 });
 
 it("says what is missing before it loads anything", async () => {
-  expect(await load()).toMatchObject({ code: 1, err: expect.stringContaining("name a TsFile or a folder") });
+  expect(await load()).toMatchObject({ code: 1, err: expect.stringContaining("specify a TsFile or a directory") });
   expect(await load("none")).toMatchObject({ code: 1, err: "DISK_NOT_FOUND: none does not exist\n" });
   expect(await load(".")).toMatchObject({ code: 1, err: expect.stringContaining("contains no .tsfile files") });
 });

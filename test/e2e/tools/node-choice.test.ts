@@ -51,7 +51,7 @@ describe("where the Node that npm installed does not run", () => {
     const { code, err } = await run("nodetool.sh", `${home}/node_modules/.bin`, old);
     expect(code).toBe(1);
     expect(err.split("\n").slice(0, 3)).toEqual([
-      "Node.js 24 or newer has to be on the PATH (https://nodejs.org). Tried:",
+      "Node.js 24 or newer must be on the PATH (https://nodejs.org). Tried:",
       `  ${own}: does not run on this system`,
       `  ${old}/node: is version 22`,
     ]);

@@ -263,7 +263,7 @@ describe("local-cluster.sh and nodetool.sh", () => {
     });
     expect((await wrong("kill", "9", "--dir", "my cluster")).err).toContain("there is no node 9");
     expect((await wrong("start", "--nodes", "5", "--dir", "my cluster")).err).toMatch(/^CONFIG_CONFLICT: /);
-    expect((await wrong("start", "--dir", "new", "--set", "log_level")).err).toContain("--set takes KEY=VALUE");
+    expect((await wrong("start", "--dir", "new", "--set", "log_level")).err).toContain("--set expects KEY=VALUE");
     expect((await wrong("stop")).err).toMatch(/no local cluster in .*ringtide-local: /);
     const taken = await wrong("start", "--dir", "new", "--nodes", "1", "--base-port", `${basePort}`);
     expect(taken.err).toMatch(new RegExp(`^ADDRESS_IN_USE: port ${basePort} is in use`));

@@ -124,7 +124,7 @@ describe("the first run", () => {
       ...end.map((line) => [day(line), `${number(line, "temp_max")}`, `${number(line, "temp_min")}`]),
       ["2016-01-01T00:00:00.000Z", "7.2", "1.1"],
     ]);
-    const counts = shown("Starting node")[0]
+    const counts = shown("Restarting node")[0]
       ?.map(Number)
       .toSorted((a, b) => a - b);
     const sizes = Object.values(DEVICES).map(({ lines }) => lines.length);
@@ -174,7 +174,7 @@ describe("once more, and the end", () => {
     const before = nodes();
     const second = await quickstart();
     expect(second.code, second.err).toBe(0);
-    expect(second.out).toContain(`a cluster of an earlier run is in ${directory}: it is stopped and removed first`);
+    expect(second.out).toContain(`stopping and removing the cluster of an earlier run in ${directory}\n`);
     expect(before.some(({ pid }) => isAlive(pid))).toBe(false);
     for (const query of ["raw", "filter", "aggregate", "downsample", "last"])
       expect(shown(`Query: ${query}`, second.out)).toEqual(shown(`Query: ${query}`));

@@ -110,7 +110,7 @@ describe("a long result", () => {
     const slow = "SELECT count(s) FROM root.long.sines GROUP BY ([0, 9000000), 1ms) OFFSET 8999999";
     const { code, err } = await bash(`SHELL --timeout 1 -e '${slow}'`, shared);
     expect(code).toBe(1);
-    expect(err).toMatch(/^QUERY_TIMEOUT: .*; --timeout MS gives a statement more time\n$/);
+    expect(err).toMatch(/^QUERY_TIMEOUT: .*; use --timeout MS to allow more time\n$/);
   });
 });
 
@@ -128,7 +128,7 @@ it("an insert says who is missing while it waits for a majority", async () => {
   const waiting = new Script("start-cli.sh", args);
   onTestFinished(() => waiting.end());
   await eventually("the shell says why it waits", async () => waiting.err.endsWith("\n"));
-  expect(waiting.err).toMatch(/^no majority of .*data\(\d,0\).*; still trying\n$/);
+  expect(waiting.err).toMatch(/^no majority for .*data\(\d,0\).*; still trying\n$/);
   for (const node of [second, third]) expect(waiting.err).toContain(`(${node?.rpc})`);
   expect(waiting.out).toBe("");
   waiting.child.kill("SIGINT");

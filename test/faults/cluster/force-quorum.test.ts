@@ -31,13 +31,13 @@ it("nodetool force-quorum lets one node of three go on alone, and says first wha
   await greet(factory, { clusterName: "factory7" });
   factory.close();
   for (const { number } of others) await killNode(state.directory, number);
-  const alone = /^4 groups without a majority:\n {2}meta goes on .* of node 1, without nodes 2, 3\n/;
+  const alone = /^4 groups without a majority:\n {2}meta continues from .* of node 1, without nodes 2, 3\n/;
   await eventually("the node notices that it is alone", async () => alone.test((await force()).out), {
     limitMs: 30_000,
   });
   expect(await force()).toMatchObject({
     code: 1,
-    out: expect.stringMatching(/came from factory7 may be gone.*--verify.*--resend/),
+    out: expect.stringMatching(/synced from factory7 may be lost.*--verify.*--resend/),
   });
   expect((await statusOf([first.rpc])).groups.every(({ leader }) => leader === 0)).toBe(true);
 

@@ -105,7 +105,7 @@ it("refuses what is unknown, by its name", async () => {
   expect(node.err).toContain("the cluster has no node 9; its nodes are 1, 2, 3");
   expect(group.err).toContain("there is no data group 'data(9,0)'");
   expect(storageGroup.err).toContain("there is no storage group root.none");
-  expect(trial.out).toMatch(/repair takes about .*:\n {2}node 1 reads .*all replicas agree/s);
+  expect(trial.out).toMatch(/repair will take about .*:\n {2}node 1 will read .*all replicas agree/s);
 });
 
 it("a repair ends with a comparison of all that the replicas have", async () => {

@@ -23,7 +23,7 @@ const STEP_MS = 60_000;
 /** When the node dies that hands out the order, the others may hear of the job only a minute later. */
 const END_MS = 120_000;
 /** nodetool says this when the order is acknowledged. */
-const ACKNOWLEDGED = "It goes on if you end this program";
+const ACKNOWLEDGED = "The job continues if you interrupt this command";
 
 /**
  * Runs one cluster under load in which a data file is damaged and repaired again and again. A node dies in each repair,

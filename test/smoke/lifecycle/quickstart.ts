@@ -26,7 +26,7 @@ export function quickstartScenarios(): void {
     );
     expect(tableBelow("Killing node", out).at(-1)).toEqual(["2016-01-01T00:00:00.000Z", "7.2", "1.1"]);
     const rowCounts = Object.values(DEVICES).map(({ lines }) => String(lines.length));
-    expect(tableBelow("Starting node", out).flat().sort()).toEqual(rowCounts.sort());
+    expect(tableBelow("Restarting node", out).flat().sort()).toEqual(rowCounts.sort());
 
     const pids = cluster.state.nodes.map(({ pid }) => pid);
     expect(pids.map(isAlive)).toEqual([true, true, true]);

@@ -69,7 +69,7 @@ export function statementCases(shared: () => Shared): void {
       expect(wrong).toMatchObject({ code: 1, out: "" });
       expect(nobody.code).toBe(1);
       expect(nobody.err).toMatch(
-        new RegExp(`^NET_UNREACHABLE: no node answers at 127\\.0\\.0\\.1:${unused}: does it run\\?`),
+        new RegExp(`^NET_UNREACHABLE: cannot connect to 127\\.0\\.0\\.1:${unused}: check that the node is running`),
       );
       expect(version).toEqual({ code: 0, out: `${VERSION}\n`, err: "" });
     });
@@ -88,7 +88,7 @@ export function statementCases(shared: () => Shared): void {
     it("stop at the first error with exit code 1", async () => {
       const { code, out, err } = await csv(`${COUNT};\nnonsense;\n${COUNT};\n`);
       expect({ code, out }).toEqual({ code: 1, out: COUNTED });
-      expect(err).toMatch(/^SQL_SYNTAX: (.*\n)+stopped at statement 2; --continue goes on after an error\n$/);
+      expect(err).toMatch(/^SQL_SYNTAX: (.*\n)+stopped at statement 2; use --continue to continue after errors\n$/);
     });
 
     it("go on with --continue, with exit code 1 all the same; errors have the file's line and column", async () => {

@@ -94,8 +94,8 @@ export function terminalCases(shared: () => Shared): void {
       expect(await answerTo("\\dd root.long")).not.toContain("root.plant");
       const series = await answerTo("\\d root.plant.hall;");
       expect(series).toMatch(/root\.plant\.hall\r\n┌.*│ name +│ TEXT +│\r\n│ t +│ DOUBLE │/s);
-      expect(await answerTo("\\?")).toContain("\\plot SELECT");
-      expect(await answerTo("\\x")).toContain("\\x is no command; \\? lists them");
+      expect(await answerTo("\\?")).toContain("\\plot [SELECT");
+      expect(await answerTo("\\x")).toContain("unknown command \\x; type \\? for help");
     });
 
     it("draws series", async () => {
@@ -106,7 +106,7 @@ export function terminalCases(shared: () => Shared): void {
       expect(await answerTo("\\plot")).toContain("20.5 ┤");
       await answerTo("SELECT t INTO root.plant.hall(none) FROM root.plant.hall WHERE time < 0;");
       expect(await answerTo("\\plot SELECT t + 1 INTO root.plant.hall(t) FROM root.plant.hall")).toContain(
-        "is not run",
+        "does not run SELECT INTO",
       );
       expect(await answerTo("\\plot")).toContain("20.5 ┤");
       expect(await answerTo("\\plot SHOW DEVICES")).toContain("SQL_SEMANTIC: ");
@@ -184,7 +184,7 @@ export function terminalCases(shared: () => Shared): void {
       for (const path of ["root.del", "root.del.**.x", "root.*.*.m"]) {
         terminal.type(`delete from ${path};\r`);
         await terminal.sees(
-          `This deletes every point of ${path.endsWith("x") ? 2 : 4} series at and below ${path}. Go on? [y/N] `,
+          `This deletes every point of ${path.endsWith("x") ? 2 : 4} series at and below ${path}. Continue? [y/N] `,
         );
         terminal.type("\r");
         await terminal.sees("nothing was deleted");
@@ -193,16 +193,16 @@ export function terminalCases(shared: () => Shared): void {
       expect(await pointsBelow(shared(), "root.del")).toBe(4);
       terminal.type("delete from root.del.a.m; delete from root.del where time < 1;\r");
       await terminal.sees("ok, 2 affected");
-      expect(await terminal.sees("ok, 4 affected")).not.toContain("Go on?");
+      expect(await terminal.sees("ok, 4 affected")).not.toContain("Continue?");
       await session.execute("INSERT INTO root.del.a.m(time, x) VALUES (1, 1)");
       terminal.type("delete timeseries root.del.*;\r");
-      await terminal.sees("4 series at and below root.del.* with every point. Go on? [y/N] ");
+      await terminal.sees("4 series at and below root.del.* and all their points. Continue? [y/N] ");
       terminal.type(CTRL_C);
       await terminal.sees("nothing was deleted");
       await terminal.sees(PROMPT);
       // Text that was pasted behind the statement does not count as the answer.
       terminal.type(pasted("delete from root.del;\ny\n"));
-      await terminal.sees("Go on? [y/N] ");
+      await terminal.sees("Continue? [y/N] ");
       terminal.type("y\r");
       await terminal.sees("ok, 4 affected");
       await terminal.sees(`${PROMPT}y`);
