@@ -45,8 +45,8 @@ export const CLUSTER_MUTATIONS: readonly Mutation[] = [
   {
     name: "write-timeout-told-as-a-refusal",
     file: "packages/common/src/errors.ts",
-    pattern: '"The write was not committed in time; it may still be.", {\n    outcomeUnknown: true,',
-    replacement: '"The write was not committed in time; it may still be.", {',
+    pattern: '"The write was not committed in time, but may still commit.", {\n    outcomeUnknown: true,',
+    replacement: '"The write was not committed in time, but may still commit.", {',
     what: "a write that was not committed in time counts as one that had no effect",
   },
   {
@@ -73,8 +73,8 @@ export const CLUSTER_MUTATIONS: readonly Mutation[] = [
   {
     name: "broken-connection-told-as-a-refusal",
     file: "packages/common/src/errors.ts",
-    pattern: '"The connection ended before the answer.", { retryable: true, outcomeUnknown: true }),',
-    replacement: '"The connection ended before the answer.", { retryable: true }),',
+    pattern: 'before the response arrived.", {\n    retryable: true,\n    outcomeUnknown: true,',
+    replacement: 'before the response arrived.", {\n    retryable: true,',
     what: "a write whose connection broke before the answer counts as one that had no effect",
   },
   {
