@@ -16,7 +16,7 @@ import {
 } from "@ringtide/tsfile";
 import { type RefusedSeries, writePartially } from "./partial-writes.ts";
 
-/** Rows that have their types. */
+/** Rows whose values already have their types. */
 export type Encoded =
   | { readonly kind: "blocks"; readonly blocks: readonly DeviceBlock[] }
   | { readonly kind: "plain"; readonly rows: readonly PlainRow[] };
@@ -38,12 +38,12 @@ export interface DeviceRows {
   readonly meanings?: DeviceBlock["meanings"];
 }
 
-/** Rows, and the numbers of the request's parts that they come from. */
+/** Rows, with the indexes of the request's parts that they come from. */
 export interface SentRows extends DeviceRows {
   readonly parts: readonly number[];
 }
 
-/** A series that could not take its values, and the parts of the request that have them. */
+/** A series that rejected its values, and the parts of the request that contained them. */
 interface RefusedValues extends RefusedSeries {
   readonly parts: ReadonlySet<number>;
 }
@@ -55,8 +55,8 @@ export interface ColumnsWritten {
 }
 
 /**
- * Writes rows as blocks, or as plain rows. Columns that their series cannot take are left out, and named in the result.
- * Where `castsNumbers`, numbers become those of a wider type if the series has one.
+ * Writes rows as blocks or as single rows. Columns that their series reject are omitted and listed in the result. With
+ * `castsNumbers`, numbers are widened to the type of their series.
  */
 export async function writeColumns(
   rows: readonly SentRows[],
@@ -79,7 +79,7 @@ export async function writeColumns(
   return { result, refused };
 }
 
-/** What a round of a write has refused. */
+/** The columns that one attempt of a write rejected. */
 class RejectedColumns {
   readonly #byPath: ReadonlyMap<string, readonly (RefusedSeries & { readonly parts: Set<number> })[]>;
   readonly #castsNumbers: boolean;
@@ -95,7 +95,7 @@ class RejectedColumns {
     return Array.from(this.#byPath.values()).flatMap((series) => series.filter(({ parts }) => parts.size > 0));
   }
 
-  /** The rows as their series take them. Other rows may have the same series with the right type. */
+  /** Casts or removes the rejected columns. Other rows may have the same series with the correct type. */
   takeFrom(rows: SentRows): readonly SentRows[] {
     const { device, measurements, columns, parts } = rows;
     let isSame = true;
@@ -113,13 +113,13 @@ class RejectedColumns {
     const left = kept.flatMap((column) => column ?? []);
     if (left.length === 0) return [];
     const isKept = (_: unknown, i: number) => kept[i] !== undefined;
-    // What was cast is for a series that exists.
+    // A cast column goes to an existing series, so it needs no logical type.
     const meanings = rows.meanings?.map((meaning, i) => (kept[i] === columns[i] ? meaning : undefined)).filter(isKept);
     return [{ ...rows, measurements: measurements.filter(isKept), columns: left, meanings }];
   }
 }
 
-/** Undefined unless each part is a single row that needs no block. */
+/** Returns the parts as single rows, or undefined if any of them needs a block. */
 function asPlain(parts: readonly DeviceRows[]): Encoded | undefined {
   if (parts.length > MAX_PLAIN_ROWS) return undefined;
   const rows: PlainRow[] = [];
@@ -134,7 +134,7 @@ function asPlain(parts: readonly DeviceRows[]): Encoded | undefined {
   return { kind: "plain", rows };
 }
 
-/** Gives the main loop a turn after each block. */
+/** Yields to the event loop after each block. */
 async function encode(rows: readonly DeviceRows[], clock: Clock, encoderVersion: EncoderVersion): Promise<Encoded> {
   const blocks: DeviceBlock[] = [];
   for (const { device, measurements, times, columns, meanings } of rows)

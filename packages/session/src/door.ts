@@ -3,30 +3,30 @@ import type { Address, Clock, Config, Logger, NodeId, Random } from "@ringtide/c
 import type { Guests, OpenDoorPort } from "@ringtide/rpc";
 import type { SessionService } from "./service.ts";
 
-/** A protocol that a node speaks with programs. A door translates it to the calls of `SessionService`. */
+/** A listener for one client protocol, called a door in the code. It translates to calls of `SessionService`. */
 export interface Door {
-  /** Opens before the node knows its cluster, and closes last. */
+  /** True if it opens before the node knows its cluster, and closes last. */
   readonly isEarly: boolean;
   open(host: DoorHost): Promise<OpenDoor>;
 }
 
 export interface OpenDoor {
-  /** The port at which callers reach it. Undefined when there is none. */
+  /** The port on which it listens, if any. */
   readonly port: number | undefined;
-  /** Gives running calls `graceMs` to end. */
+  /** Gives running calls `graceMs` to finish. */
   close(graceMs: number): Promise<void>;
 }
 
-/** What a node gives a door. */
+/** The services that a node provides to a listener. */
 export interface DoorHost {
   readonly config: Config;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly calls: CallCounts;
-  /** Opens the port that the configuration gives the door, with its white list and TLS. */
+  /** Opens the listener's configured port, with its allowlist and TLS settings. */
   readonly openPort: OpenDoorPort;
-  /** Has the door serve programs that speak another protocol at the port for Ringtide's own. Returns that port, if any. */
+  /** Registers a handler for other protocols ("guests") on the client port. Returns that port, if there is one. */
   readonly serveGuests: (guests: Guests) => number | undefined;
   /** Throws while the node cannot serve clients. */
   readonly serving: () => ServingNode;
@@ -35,9 +35,9 @@ export interface DoorHost {
 export interface ServingNode {
   readonly sessions: SessionService;
   readonly cluster: ClusterFront;
-  /** Where callers of the same door reach another node. Undefined while that is not known. */
+  /** Returns another node's address for the same protocol, or undefined while it is unknown. */
   readonly addressOf: (node: NodeId) => Address | undefined;
-  /** Where callers of the same door reach the other nodes that answer and have it. */
+  /** Returns the addresses for the same protocol of all other nodes that respond and serve it. */
   readonly otherAddresses: () => Promise<ReadonlyMap<NodeId, Address>>;
 }
 

@@ -13,8 +13,9 @@ import {
 } from "@ringtide/tsfile";
 
 /**
- * A result for clients that do not know STRING, DATE, TIMESTAMP and BLOB. They see the first three as these are stored, and
- * a BLOB as the TEXT `0xcafe`: its bytes need not be UTF-8. So it is in the cells that name types, too.
+ * Converts a result for clients that do not know STRING, DATE, TIMESTAMP and BLOB. They see the first three as their
+ * storage types, and a BLOB as TEXT such as `0xcafe`, because its bytes need not be UTF-8. Cells that contain type
+ * names are converted too.
  */
 export function withEarlierTypes(result: ResultSet): ResultSet {
   const { operation } = result;
@@ -43,7 +44,7 @@ function earlierName(name: string): string {
   return isMeaning(name) ? typeName(typeOf(name)) : name;
 }
 
-/** The values of SELECT LAST, with days as the INT32 that they are said to be. */
+/** Converts the DATE values of SELECT LAST to numbers, to match their reported type INT32. */
 function withDayNumbers(values: Column, types: Column): Column {
   const names = valuesIn(types);
   if (!names.includes("DATE")) return values;
@@ -53,7 +54,7 @@ function withDayNumbers(values: Column, types: Column): Column {
   return columnFromValues(DataType.TEXT, texts);
 }
 
-/** No generator: one that has not begun would not pass `return()` on, and the query would keep what it holds. */
+/** Not a generator: an unstarted one would not forward `return()`, and the query would never release its resources. */
 function mapped(
   batches: AsyncIterable<ColumnBatch>,
   change: (batch: ColumnBatch) => ColumnBatch,

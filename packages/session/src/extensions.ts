@@ -6,7 +6,7 @@ import { showRows } from "./show-rows.ts";
 
 export type Extension = Extract<Statement["kind"], "showFunctions" | "showTriggers">;
 
-/** The names of the columns until release 0.13, and from 1.0 on. */
+/** The column names up to IoTDB 0.13, and from 1.0 on. */
 const COLUMNS: Readonly<Record<Extension, readonly [earlier: readonly string[], later: readonly string[]]>> = {
   showFunctions: [
     ["function name", "function type", "class name (UDF)"],
@@ -18,11 +18,11 @@ const COLUMNS: Readonly<Record<Extension, readonly [earlier: readonly string[], 
   ],
 };
 
-/** What IoTDB can be extended by. Here there are functions, and no triggers. */
+/** Implements SHOW FUNCTIONS and SHOW TRIGGERS. Ringtide has only built-in functions, and no triggers. */
 export function showExtensions(kind: Extension, { isLater, functions }: ListStyle): ResultSet {
   const [earlier, later] = COLUMNS[kind];
   const known = kind === "showFunctions" ? CALLED.filter((name) => functions?.has(name) !== false) : [];
-  // They are built in, have no class of Java, and can be used.
+  // Built-in functions have no Java class, and are always available.
   const rows = known.toSorted().map((name) => {
     const type = isAggregate(name) ? "native" : "built-in UDTF";
     return [name.toUpperCase(), type, "", "AVAILABLE"];

@@ -5,18 +5,18 @@ import type { Guard } from "./access/guard.ts";
 import type { Need } from "./access/needs.ts";
 import type { Principal } from "./access/principal.ts";
 
-/** A part of a range that another cluster sends. */
+/** Part of a change range that a source cluster sends. */
 export interface SentImport {
   readonly principal: Principal;
-  /** All of it lies at or below this path. */
+  /** The target path, at or below which all its data is written. */
   readonly path: string;
   readonly command: ImportCommand;
 }
 
-/** The audit has this as what the sender asked for. */
+/** The audit log's `what` for an import. Filters select by it, so do not reword it. */
 export const IMPORT = "rows of another cluster";
 
-/** What a sender needs for rows and series below a path. */
+/** Returns the privileges that a sync client needs to write rows and series below a path. */
 export function needsOfImport(path: string): readonly Need[] {
   return [
     { privilege: "INSERT_TIMESERIES", path },
@@ -24,7 +24,7 @@ export function needsOfImport(path: string): readonly Need[] {
   ];
 }
 
-/** Takes rows of another cluster for a user. */
+/** Writes rows from a source cluster on behalf of a user. */
 export async function takeImport(
   { principal, path, command }: SentImport,
   { cluster, guard }: { readonly cluster: ClusterFront; readonly guard: Guard },
@@ -34,7 +34,7 @@ export async function takeImport(
   await guard.require(principal, deletes ? [{ privilege: "DELETE_TIMESERIES", path }] : needsOfImport(path), IMPORT);
   requireWritable(cluster.metaState);
   const source = cluster.metaState.sources.get(command.origin.feed);
-  // Who has rights on another path only must not move on what this source has sent.
+  // A user with privileges only on another path must not advance this source's position.
   if (source !== undefined && source.targetPath !== path)
     throw new RingtideError(
       "SOURCE_MISMATCH",

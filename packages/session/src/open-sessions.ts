@@ -12,7 +12,7 @@ interface OpenSessionsOptions {
   readonly limits: UserLimits;
 }
 
-/** The sessions that clients have open at this node. */
+/** The client sessions that are open on this node. */
 export class OpenSessions {
   readonly #options: OpenSessionsOptions;
   readonly #sessions = new Map<number, Session>();
@@ -25,12 +25,12 @@ export class OpenSessions {
     return this.#sessions.size;
   }
 
-  /** Opens a session. Returns the open one if its user has opened that id here before. */
+  /** Opens a session, or returns the existing one if the same user already has that id open here. */
   open(request: OpenRequest): Session {
     const { clock, defaultZone, maxSessions, limits, rights } = this.#options;
     const { session: id, principal } = request;
     if (!Number.isSafeInteger(id) || id < 1 || id >= FIRST_RESERVED_SESSION)
-      throw new RingtideError("SEQUENCE_INVALID", `${id} is no session id`);
+      throw new RingtideError("SEQUENCE_INVALID", `${id} is not a valid session id`);
     const known = this.#sessions.get(id);
     if (known !== undefined) {
       if (known.principal.name !== principal.name)
@@ -40,7 +40,7 @@ export class OpenSessions {
     }
     if (this.#sessions.size >= maxSessions)
       throw new RingtideError("TOO_MANY_CONNECTIONS", `${this.#sessions.size} sessions are open on this node`);
-    // A door may open a session again for a client that logged in long ago.
+    // A listener may reopen a session for a client that logged in long ago.
     if (!rights.isCurrent(principal)) throw outdated();
     const zone = request.zone === "" ? defaultZone : request.zone;
     const session = new Session({ ...request, zone }, clock.monotonicMs());
@@ -53,7 +53,7 @@ export class OpenSessions {
     return this.#sessions.has(id);
   }
 
-  /** SESSION_UNKNOWN when the session was not opened here, was closed, or its user has to log in again. */
+  /** Throws SESSION_UNKNOWN if the session is not open here, or if its user must log in again. */
   require(id: number): Session {
     const session = this.#find(id);
     if (!this.#options.rights.isCurrent(session.principal)) {
@@ -70,7 +70,7 @@ export class OpenSessions {
     return session;
   }
 
-  /** Also for a user who would have to log in again. SESSION_UNKNOWN when the session is not open here. */
+  /** Works even if the user would have to log in again. Throws SESSION_UNKNOWN if the session is not open here. */
   close(id: number): void {
     this.#remove(this.#find(id));
   }

@@ -3,10 +3,10 @@ import type { Clock, Compute, Disk, Logger, Passwords, Precision, Random } from 
 import type { Audit } from "./access/audit.ts";
 import type { PerUser } from "./access/user-limits.ts";
 
-/** A key whose value is not that with which the node runs. */
+/** A configuration key whose value differs from the one that the node was running with. */
 export interface ReloadedKey {
   readonly key: string;
-  /** The new value holds from now on. Otherwise the node has to start again. */
+  /** True if the new value is now in effect. Otherwise it needs a restart. */
   readonly isLive: boolean;
 }
 
@@ -14,32 +14,32 @@ export interface SessionServiceOptions {
   readonly cluster: ClusterFront;
   readonly clock: Clock;
   readonly random: Random;
-  /** Long statements are parsed there. */
+  /** The worker threads that parse long statements. */
   readonly compute: Compute;
   readonly logger: Logger;
   readonly disk: Disk;
   /** The absolute path of the directory below which EXPORT SCHEMA may write. */
   readonly schemaExportDirectory: string;
   readonly precision: Precision;
-  /** The time zone of sessions that name none. */
+  /** The time zone of sessions that do not specify one. */
   readonly defaultZone: string;
   readonly defaultConsistency: Consistency;
   readonly queryTimeoutMs: number;
-  /** Queries that work for this long are logged. */
+  /** Queries that run for this long are logged. */
   readonly slowQueryMs: number;
   readonly queryMemoryBytes: number;
-  /** Memory for all queries of this node. Fewer queries work at once when together they could need more. */
+  /** The memory for all queries on this node. Concurrency is reduced if they could need more together. */
   readonly allQueriesMemoryBytes: number;
-  /** The most queries that work at once on this node. Others wait. */
+  /** The maximum number of queries that execute concurrently on this node. Others wait. */
   readonly maxQueryConcurrency: number;
   /** A session that is idle for longer is closed. */
   readonly sessionTimeoutMs: number;
   readonly maxSessions: number;
   readonly passwords: Passwords;
-  /** What the owner of the data directory may use as the password of root. Undefined: nothing. */
+  /** A key that the owner of the data directory may use as root's password. */
   readonly ownerKey: string | undefined;
   readonly perUser: PerUser;
   readonly audit: Audit;
-  /** Reads the configuration again. May change the limits and time-outs here, so they are read anew for each use. */
+  /** Reloads the configuration. That may change the limits and timeouts in this object, so do not cache them. */
   readonly loadConfiguration: () => readonly ReloadedKey[];
 }

@@ -2,22 +2,22 @@ import type { ExpiredRows } from "@ringtide/cluster";
 import { type ErrorCode, hasCode, type RequestId, RingtideError, splitSeries } from "@ringtide/common";
 import type { WrittenRow } from "@ringtide/engine";
 
-/** A series that could not take its values, while the others of the write were written. */
+/** A series that rejected its values, while the rest of the write succeeded. */
 export interface RefusedSeries {
   readonly path: string;
   readonly message: string;
-  /** The type of the values, and that of the series. Undefined: not known. */
+  /** The type of the values and the type of the series, if known. */
   readonly have: string | undefined;
   readonly want: string | undefined;
-  /** The times of the rows that had such values. Undefined: all rows. */
+  /** The timestamps of the rejected rows. Undefined means all rows. */
   readonly times: ReadonlySet<string> | undefined;
 }
 
 /**
- * Writes without the values that their series cannot take, as clients of IoTDB expect it: a row with one bad value keeps
- * its good ones. `without` returns what is left: undefined when nothing is, and the same object when nothing was left
- * out. Each round leaves something out, so the rounds end. All have the same request number: a group that has taken its
- * part does not write it again.
+ * Writes without the values that their series reject, as IoTDB clients expect: a row with one bad value keeps its good
+ * ones. `without` returns the remainder: undefined if it is empty, and the same object if nothing was removed. Each
+ * round removes something, so the loop ends. All rounds share one request number, so a group that has already applied
+ * its part does not write it again.
  */
 export async function writePartially<Part extends object, Result>(
   all: Part,
@@ -27,7 +27,7 @@ export async function writePartially<Part extends object, Result>(
 ): Promise<{
   readonly result: Result | undefined;
   readonly refused: readonly RefusedSeries[];
-  /** Of the first refusal. */
+  /** The first rejection. */
   readonly error: RingtideError | undefined;
 }> {
   const refused: RefusedSeries[] = [];
@@ -41,7 +41,8 @@ export async function writePartially<Part extends object, Result>(
       if (!hasCode(error, "TYPE_MISMATCH", "VALUE_OUT_OF_RANGE")) throw error;
       const series = refusedSeries(error);
       if (series.length === 0) {
-        // Somebody else created the series meanwhile. The next answer says which. The group remembers this one.
+        // The series was created concurrently, and the next error will name it. The group remembers this outcome, so
+        // the retry needs a new number.
         if (isRepeated) throw error;
         isRepeated = true;
         request = nextRequest();
@@ -57,7 +58,9 @@ export async function writePartially<Part extends object, Result>(
   return { result: undefined, refused, error: first };
 }
 
-/** The series that an error of a write names. A list that was too long for the way here is cut: the next round tells the rest. */
+/**
+ * Returns the series that a write error lists. A long list is truncated in transit; the next round reports the rest.
+ */
 export function refusedSeries({ message, details }: RingtideError): readonly RefusedSeries[] {
   const { path, refused = path === undefined ? [] : [{ ...details, message }] } = details;
   if (!Array.isArray(refused)) return [];
@@ -74,7 +77,7 @@ export function refusedSeries({ message, details }: RingtideError): readonly Ref
   );
 }
 
-/** The rows without the values that their series refused. */
+/** Returns the rows without the values that their series rejected. */
 export function withoutRefused(
   rows: readonly WrittenRow[],
   refused: readonly RefusedSeries[],
@@ -97,10 +100,10 @@ export function withoutRefused(
   return left.length === 0 ? undefined : left;
 }
 
-/** A write of which a part was refused. */
+/** The error for a write that was partly rejected. */
 class PartlyRefused extends RingtideError {
   readonly refused: readonly RefusedSeries[];
-  /** Of the part that was written. */
+  /** The expired rows in the part that was written. */
   readonly expired: ExpiredRows | undefined;
 
   constructor(refused: readonly RefusedSeries[], code: ErrorCode, message: string, expired: ExpiredRows | undefined) {
@@ -110,7 +113,7 @@ class PartlyRefused extends RingtideError {
   }
 }
 
-/** The error for a write of which a part was refused. `code` is that of the first refusal. */
+/** Builds the error for a partly rejected write, with the first rejection's `code`. The text is IoTDB's: keep it. */
 export function partlyRefused(
   refused: readonly RefusedSeries[],
   code: ErrorCode = "TYPE_MISMATCH",
@@ -121,12 +124,12 @@ export function partlyRefused(
   return new PartlyRefused(refused, code, message, expired);
 }
 
-/** The expired rows among those that a partly refused write has written. */
+/** Returns the expired rows among those that a partly rejected write has written. */
 export function expiredIn(error: unknown): ExpiredRows | undefined {
   return error instanceof PartlyRefused ? error.expired : undefined;
 }
 
-/** The series that refused their values. Undefined for other errors. */
+/** Returns the series that rejected their values, or undefined for other errors. */
 export function refusedIn(error: unknown): readonly RefusedSeries[] | undefined {
   return error instanceof PartlyRefused ? error.refused : undefined;
 }

@@ -22,24 +22,19 @@ import { RunningQueries } from "./upkeep/running-queries.ts";
 
 export interface QueryTimeLimits {
   readonly clock: Clock;
-  /** Limit for the query's own work. */
+  /** The limit on the query's execution time. */
   readonly timeoutMs: number;
-  /**
-   * How long a client may take to read on. Also limits the wait for the first turn, when the client set no time limit.
-   */
+  /** How long a client may pause reading. It also limits the wait for admission if the client set no timeout. */
   readonly unreadMs: number;
-  /**
-   * True when results that wait for their clients hold memory that other queries need. Then each of them may wait for
-   * `timeoutMs` only.
-   */
+  /** True if unread results hold memory that other queries need. Each may then stay unread for only `timeoutMs`. */
   readonly isCrowded: () => boolean;
-  /** Called when the time is over: the query has to release what it holds. */
+  /** Called on timeout. The query must release its resources. */
   readonly end: (error: RingtideError) => void;
 }
 
 /**
- * The clock of one query. It runs while the query works. It stands still while the query waits for its client, which
- * has a time limit of its own.
+ * The timer of one query. It runs while the query executes, and pauses while the query waits for its client, which has
+ * a separate time limit.
  */
 export class QueryTime {
   readonly deadline: Deadline;
@@ -53,7 +48,7 @@ export class QueryTime {
     this.work();
   }
 
-  /** The query works from now on. */
+  /** Starts or resumes the execution timer. */
   work(): void {
     const { timeoutMs } = this.#limits;
     this.deadline.goOn();
@@ -62,14 +57,14 @@ export class QueryTime {
     );
   }
 
-  /** The query waits for its first turn from now on. The wait takes nothing of its time. */
+  /** Starts the wait for admission, which does not count as execution time. */
   queue(): void {
     const { unreadMs, end } = this.#limits;
     this.deadline.rest();
-    this.#in(unreadMs, () => end(new RingtideError("OVERLOADED", `the query waited ${msText(unreadMs)} for its turn`)));
+    this.#in(unreadMs, () => end(new RingtideError("OVERLOADED", `the query waited ${msText(unreadMs)} in the queue`)));
   }
 
-  /** The query waits for its client from now on. */
+  /** Starts the wait for the client. */
   rest(): void {
     this.deadline.rest();
     this.#waitForClient(0);
@@ -82,13 +77,13 @@ export class QueryTime {
       const ms = waitedMs + stepMs;
       if (ms < unreadMs && !isCrowded()) return this.#waitForClient(ms);
       const details = { unreadMs: ms };
-      end(new RingtideError("QUERY_TIMEOUT", `the client did not read the result on for ${msText(ms)}`, { details }));
+      end(new RingtideError("QUERY_TIMEOUT", `the client stopped reading the result for ${msText(ms)}`, { details }));
     });
   }
 
   #in(delayMs: number, act: () => void): void {
     this.#timer?.cancel();
-    // Rows that were on their way may arrive after the query was given up.
+    // Rows in flight may arrive after the query was abandoned.
     if (this.#isOver) return;
     this.#timer = this.#limits.clock.setTimer(delayMs, act);
   }
@@ -99,15 +94,12 @@ export class QueryTime {
   }
 }
 
-/**
- * Rough memory of a result that waits for its client, besides its batch: messages on their way, and the state of its
- * replicas.
- */
+/** The estimated memory of an unread result besides its batch: messages in flight, and its state at the replicas. */
 const REST_BYTES = 1024 * 1024;
 
 /**
- * Most clients read at once, so the first rows belong to the query's first turn. If the client has not asked for rows
- * by then, the query rests.
+ * Most clients read immediately, so a query keeps its slot for the first rows. If the client has not requested rows
+ * within this time, the query releases the slot.
  */
 const FIRST_READ_MS = 100;
 
@@ -117,15 +109,15 @@ interface Turns {
   readonly place: QueryPlace;
   readonly time: QueryTime;
   readonly signal: AbortSignal;
-  /** Called when the rows were read, given up or failed, even if none was ever read. */
+  /** Called when the rows are fully read, abandoned or failed, even if none was read. */
   readonly finish: () => void;
-  /** Throws when the user may not read on. */
+  /** Throws if the user may no longer read the rows. */
   readonly check: () => void;
-  /** Turns an error into the one that the reader gets. */
+  /** Converts an error to the one that the reader gets. */
   readonly failure: (error: unknown) => unknown;
 }
 
-/** The rows of a query. The query works while rows are asked for, and rests while its client takes its time. */
+/** Wraps a query's rows so that it holds a concurrency slot only while the client is requesting rows. */
 export function readInTurns(rows: QueryResult, turns: Turns): AsyncIterable<ColumnBatch> {
   const { clock, gate, place, time, signal, finish, check, failure } = turns;
   const batches = rows.batches[Symbol.asyncIterator]();
@@ -133,7 +125,7 @@ export function readInTurns(rows: QueryResult, turns: Turns): AsyncIterable<Colu
     gate.rest(place, rows.heldBytes() + handedBytes + REST_BYTES);
     time.rest();
   };
-  // A client that does not read will not fetch the error either. So the query's resources are released at once.
+  // A client that is not reading will not fetch the error either, so release the query's resources immediately.
   signal.addEventListener("abort", () => void batches.return?.().catch(() => undefined), { once: true });
   const unread = clock.setTimer(FIRST_READ_MS, () => rest(0));
   const iterator: AsyncIterator<ColumnBatch> = {
@@ -141,7 +133,7 @@ export function readInTurns(rows: QueryResult, turns: Turns): AsyncIterable<Colu
       unread.cancel();
       try {
         await gate.resume(place, signal);
-        time.work(); // the wait for the turn does not count
+        time.work(); // the wait for a slot does not count
         const step = await batches.next();
         check();
         if (step.done === true) finish();
@@ -149,7 +141,7 @@ export function readInTurns(rows: QueryResult, turns: Turns): AsyncIterable<Colu
         return step;
       } catch (error) {
         finish();
-        // The rows do not end by themselves when it is the user who may not read on.
+        // If the user lost access, the batches have not ended, so close them here.
         void batches.return?.().catch(() => undefined);
         throw failure(error);
       }
@@ -189,28 +181,28 @@ interface BegunQuery {
   readonly turns: Turns;
 }
 
-/** A query whose rows are used on this node. */
+/** A query whose rows are consumed on this node. */
 export interface WorkingQuery extends Pick<BegunQuery, "rows" | "options"> {
-  /** Throws when the query was ended, or its user may not go on. */
+  /** Throws if the query was ended, or its user has lost access. */
   readonly check: () => void;
-  /** Asks something else within the time of the query. It sees all series, whatever the user may read. */
+  /** Runs another read within the query's deadline. It sees all series, regardless of the user's privileges. */
   readonly askLeaders: <T>(ask: (cluster: QueryCluster) => Promise<T>) => Promise<T>;
 }
 
-/** What replicas of earlier releases do not know of a statement. */
+/** Names the part of a statement that replicas of earlier releases do not support, if there is one. */
 function newerPartOf(statement: QueryStatement): string | undefined {
   if (statement.kind === "explain") return newerPartOf(statement.select);
   if (statement.kind === "select") return statement.groupByTags && "GROUP BY TAGS";
-  return "where" in statement ? "the WHERE of SHOW and COUNT" : undefined;
+  return "where" in statement ? "WHERE in SHOW and COUNT" : undefined;
 }
 
-/** Runs the statements that answer with rows. */
+/** Executes the statements that return rows. */
 export class Queries {
   readonly #options: SessionServiceOptions;
   readonly #gate: QueryGate;
   readonly #lastNames: ByteCache<unknown>;
   readonly running: RunningQueries;
-  /** All queries are logged with their figures. */
+  /** If true, every query is logged with its statistics. */
   traces = false;
 
   constructor(options: SessionServiceOptions, gate: QueryGate) {
@@ -238,7 +230,7 @@ export class Queries {
     });
   }
 
-  /** Calls `read` once this node's copy of the meta state is as new as the request's consistency asks. */
+  /** Calls `read` once this node's meta state is as current as the request's consistency level requires. */
   async withMeta<T>(request: StatementRequest, read: (places: ReadPlaces) => T | Promise<T>): Promise<T> {
     const { cluster, clock, defaultConsistency, queryTimeoutMs } = this.#options;
     const { consistency = defaultConsistency, timeoutMs, signal } = request;
@@ -253,8 +245,9 @@ export class Queries {
   }
 
   /**
-   * Runs a query whose rows stay on this node. It works, and is listed and can be ended, until `act` is done. It reads at
-   * `strong` whatever the request says: `act` stores the rows, and what a lagging replica lacks would be missing for good.
+   * Runs a query whose rows stay on this node. Until `act` is done, the query holds its slot, is listed and can be
+   * killed. It always reads at `strong`: `act` stores the rows, so what a lagging replica misses would be missing
+   * permanently.
    */
   use<T>(asked: AskedQuery, act: (query: WorkingQuery) => Promise<T>): Promise<T> {
     return this.#begin(
@@ -290,7 +283,7 @@ export class Queries {
     }
     const time = this.#timeFor(request, abort);
     const { deadline } = time;
-    const onGone = () => abort.abort(new RingtideError("QUERY_CANCELLED", "the caller went away"));
+    const onGone = () => abort.abort(new RingtideError("QUERY_CANCELLED", "the client disconnected"));
     request.signal.addEventListener("abort", onGone, { once: true });
     const end = this.running.begin(now, request.sql, abort, () => rows?.heldBytes() ?? 0);
     let place: QueryPlace | undefined;
@@ -309,18 +302,18 @@ export class Queries {
       session.end(request.statementId);
     };
     try {
-      // A client's time limit includes the wait for the first turn, the node's default does not.
+      // A client's timeout includes the wait for admission; the node's default timeout does not.
       if (request.timeoutMs === 0) time.queue();
       place = await this.#gate.enter(session, request.sql, abort.signal);
       time.work();
       const what = newerPartOf(statement);
-      if (what !== undefined) await requireFeature(this.#options.cluster, "seriesProperties", `${what} works`);
+      if (what !== undefined) await requireFeature(this.#options.cluster, "seriesProperties", `${what} can be used`);
       if (this.#mayMissTtl(asked, consistency)) await this.#catchUpWith(session);
       if (this.#needsMeta(statement)) {
         await this.#options.cluster.coordinator.catchUpMeta(consistency, deadline, abort.signal, onServed);
         await this.#options.cluster.time.known;
       }
-      // A door whose client went away may never read the rows, so the abort has to end the bookkeeping.
+      // If the client disconnects, the listener may never read the rows, so the abort must do the cleanup.
       abort.signal.addEventListener("abort", finish, { once: true });
       const { signal } = abort;
       const { zone, dialect } = session;
@@ -351,8 +344,8 @@ export class Queries {
   }
 
   /**
-   * True for queries that depend on this node's copy of the meta state, which may lag behind the meta leader's. A time
-   * to live that was removed must no longer hide rows.
+   * True for queries that depend on this node's meta state, which may lag behind the meta leader's. For example, a
+   * removed TTL must no longer hide rows.
    */
   #needsMeta(statement: QueryStatement): boolean {
     const hasTtls = this.#options.cluster.metaState.ttls.length > 0;
@@ -360,14 +353,14 @@ export class Queries {
   }
 
   /**
-   * Where this node knows no time to live, queries save the round trip to the meta leader. Only a session that may itself have
-   * set the first one makes it.
+   * While this node knows no TTL, queries skip the round trip to the meta leader. The exception is a session that may
+   * itself have set the first TTL.
    */
   #mayMissTtl({ session, statement }: AskedQuery, consistency: Consistency): boolean {
     return session.mayBeAhead && consistency !== "weak" && readsRows(statement) && !this.#needsMeta(statement);
   }
 
-  /** Rows do not depend on the meta group otherwise, so the query goes on when that has no leader. */
+  /** Rows do not otherwise depend on the meta group, so the query continues even if that has no leader. */
   async #catchUpWith(session: Session): Promise<void> {
     const { changes } = session;
     if ((await this.#options.cluster.coordinator.catchUpMetaForWrite()) === "leader") session.caughtUpTo(changes);
@@ -379,8 +372,8 @@ function readsRows({ kind }: QueryStatement): boolean {
 }
 
 /**
- * The error that the caller gets. A call to another node is given the rest of the query's time, so its NET_TIMEOUT may
- * come before the query's own time-out.
+ * Returns the error for the caller. A call to another node gets the query's remaining time, so its NET_TIMEOUT may fire
+ * just before the query's own timeout.
  */
 function endOf(error: unknown, signal: AbortSignal, deadline: Deadline): unknown {
   if (signal.aborted) return signal.reason;

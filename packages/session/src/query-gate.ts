@@ -1,11 +1,8 @@
 import { type Clock, RingtideError } from "@ringtide/common";
 
-/**
- * A waiting line. Owners take turns, however many items each of them has in the line. The items of one owner keep their
- * order.
- */
+/** A queue that serves owners round-robin, however many items each has queued. One owner's items stay in order. */
 class FairLine<Item extends { readonly owner: object }> {
-  /** The owners, in the order of their next turns. */
+  /** The owners, in round-robin order. */
   readonly #itemsOf = new Map<object, Set<Item>>();
   #length = 0;
 
@@ -20,7 +17,7 @@ class FairLine<Item extends { readonly owner: object }> {
     this.#length++;
   }
 
-  /** Returns false when the item is not in the line. */
+  /** Returns false if the item is not queued. */
   remove(item: Item): boolean {
     const items = this.#itemsOf.get(item.owner);
     if (items?.delete(item) !== true) return false;
@@ -29,12 +26,12 @@ class FairLine<Item extends { readonly owner: object }> {
     return true;
   }
 
-  /** Removes the item whose turn it is, and returns it. */
+  /** Removes and returns the next item. */
   next(): Item | undefined {
     for (const [owner, items] of this.#itemsOf) {
       for (const item of items) {
         this.remove(item);
-        // The owner moves behind all others.
+        // Move the owner to the back.
         if (this.#itemsOf.delete(owner)) this.#itemsOf.set(owner, items);
         return item;
       }
@@ -43,27 +40,27 @@ class FairLine<Item extends { readonly owner: object }> {
   }
 }
 
-/** The most queries of one session. A connection has 1,024 calls, and some have to be left for cancelling. */
+/** The limit on queries per session. A connection allows 1,024 calls, and some must remain for cancellation. */
 const MAX_OF_SESSION = 1000;
-/** Queries that wait for their first turn may hold one part in eight of the memory for queries. */
+/** Queries that wait for admission may hold one eighth of the query memory. */
 const WAITING_PART = 8;
-/** Memory counted for a waiting query: for its call, and for its statement as text and as a tree. */
+/** The memory charged for a waiting query: for its call, and for its statement as text and as a syntax tree. */
 const WAITING_BYTES = 16 * 1024;
 const BYTES_PER_CHARACTER = 32;
 
-/** After so many turns of queries that had begun before, a new query gets a turn. */
+/** After this many resumed queries in a row, a new query is admitted. */
 const MAX_BEGUN_IN_ROW = 8;
 
 const MIN_RETRY_AFTER_MS = 1000;
 const MAX_RETRY_AFTER_MS = 60_000;
-/** The time between turns is a mean over about so many turns. */
+/** The time between admissions is a moving average over about this many of them. */
 const TURNS_IN_MEAN = 32;
 
 export interface QueryGateLimits {
   readonly clock: Clock;
-  /** The most queries that work at once. */
+  /** The maximum number of queries that execute concurrently. */
   readonly maxWorking: number;
-  /** The memory that a working query may come to need. */
+  /** The memory that one executing query may need. */
   readonly queryMemoryBytes: number;
   /** The memory for all queries, including those that wait for their clients. */
   readonly allMemoryBytes: number;
@@ -71,15 +68,15 @@ export interface QueryGateLimits {
 
 /** The owner of a query: a session. */
 export interface QueryOwner {
-  /** Number of its statements that run or wait. */
+  /** The number of its statements that are running or waiting. */
   readonly running: number;
 }
 
-/** One query at the gate; only the gate changes it. */
+/** One query's state at the gate. Only the gate changes it. */
 export interface QueryPlace {
   readonly owner: QueryOwner;
   state: "works" | "rests" | "left";
-  /** The memory that the query holds while it rests. */
+  /** The memory that the query holds while it waits for its client. */
   heldBytes: number;
 }
 
@@ -91,16 +88,16 @@ interface Waiter {
 }
 
 /**
- * Limits how many queries work at once on a node, and so the memory that they take. The others wait, and sessions take
- * turns: a session with a thousand queries does not hold up a session with one. A query rests while its client takes
- * its time. Others work meanwhile, and of the memory of the resting query only what it really holds is counted. So a
- * slow client holds up neither others nor itself.
+ * Admission control: limits how many queries execute concurrently on a node, and thereby their memory. The others wait,
+ * and sessions are served round-robin, so a session with a thousand queries does not delay one with a single query. A
+ * query that waits for its client "rests": it releases its slot, and is charged only for the memory that it really
+ * holds. So a slow client blocks neither other clients nor its own other queries.
  */
 export class QueryGate {
   readonly #limits: QueryGateLimits;
-  /** Queries that wait for their first turn. */
+  /** Queries that wait for their first slot. */
   readonly #new = new FairLine<Waiter>();
-  /** Queries that wait to go on. */
+  /** Queries that wait to resume. */
   readonly #begun = new FairLine<Waiter>();
   #begunInRow = 0;
   #working = 0;
@@ -113,20 +110,20 @@ export class QueryGate {
     this.#limits = limits;
   }
 
-  /** The most queries that may work now. At least one, because resting queries could never end otherwise. */
+  /** The current number of slots. At least one, or resting queries could never finish. */
   get #mostWorking(): number {
     const { maxWorking, queryMemoryBytes, allMemoryBytes } = this.#limits;
     return Math.max(1, Math.min(maxWorking, Math.floor((allMemoryBytes - this.#restingBytes) / queryMemoryBytes)));
   }
 
-  /** True while results that wait for their clients hold more than half of the memory for queries. */
+  /** True while unread results hold more than half of the query memory. */
   get isCrowded(): boolean {
     return this.#restingBytes * 2 > this.#limits.allMemoryBytes;
   }
 
   /**
-   * Resolves when a new query may work. Rejects with the signal's reason when it aborts first. Throws OVERLOADED at
-   * once when too many queries wait, or too much memory is held. `details.retryAfterMs` says when to come back.
+   * Resolves when a new query is admitted, or rejects with the signal's reason. Throws OVERLOADED immediately if too
+   * many queries are waiting or too much memory is held; `details.retryAfterMs` says when to retry.
    */
   async enter(owner: QueryOwner, statement: string, signal: AbortSignal): Promise<QueryPlace> {
     const bytes = WAITING_BYTES + statement.length * BYTES_PER_CHARACTER;
@@ -144,25 +141,23 @@ export class QueryGate {
   #refuseWhenFull(owner: QueryOwner, bytes: number): void {
     const { allMemoryBytes } = this.#limits;
     if (this.#restingBytes >= allMemoryBytes)
-      throw this.#refusal(
-        `results that their clients do not read on hold ${this.#restingBytes} bytes on this node: read or cancel them`,
-      );
+      throw this.#refusal(`unread query results hold ${this.#restingBytes} bytes on this node: read or cancel them`);
     if (owner.running > MAX_OF_SESSION)
-      throw this.#refusal(`${MAX_OF_SESSION} queries of this session run or wait on this node`);
-    // A statement of any length may wait if it waits alone.
+      throw this.#refusal(`${MAX_OF_SESSION} queries of this session are running or waiting on this node`);
+    // A statement of any length may wait if it is the only one.
     if (this.#new.length > 0 && this.#waitingBytes + bytes > allMemoryBytes / WAITING_PART)
-      throw this.#refusal(`${this.#working} queries run and ${this.#new.length} wait on this node`);
+      throw this.#refusal(`${this.#working} queries are running and ${this.#new.length} are waiting on this node`);
   }
 
-  /** An error that says when to come back. By then, half of the queries that wait now have had their turns. */
+  /** Builds an error with a retry time by which half of the waiting queries should have been admitted. */
   #refusal(why: string): RingtideError {
     const halfMs = Math.ceil((this.#new.length / 2) * this.#msBetweenTurns);
     const retryAfterMs = Math.min(Math.max(halfMs, MIN_RETRY_AFTER_MS), MAX_RETRY_AFTER_MS);
-    const message = `${why}. Come back in ${Math.ceil(retryAfterMs / 1000)} s`;
+    const message = `${why}. Retry in ${Math.ceil(retryAfterMs / 1000)} s`;
     return new RingtideError("OVERLOADED", message, { details: { retryAfterMs } });
   }
 
-  /** The query waits for its client from now on, and holds so much memory meanwhile. */
+  /** Releases the slot of a query that waits for its client and holds `heldBytes` meanwhile. */
   rest(place: QueryPlace, heldBytes: number): void {
     if (place.state !== "works") return;
     this.#working--;
@@ -172,7 +167,7 @@ export class QueryGate {
     this.#admit();
   }
 
-  /** Resolves when a query that rests may work again; rejects with the signal's reason when it aborts first. */
+  /** Resolves when a resting query has a slot again, or rejects with the signal's reason. */
   async resume(place: QueryPlace, signal: AbortSignal): Promise<void> {
     await this.#turn(place, this.#begun, signal);
   }
@@ -223,8 +218,8 @@ export class QueryGate {
   }
 
   /**
-   * Queries that had begun before go first, so that their memory is soon free. But from time to time a new query gets a
-   * turn, even while long results are being read.
+   * Queries that have already started go first, so that their memory is freed soon. But a new query is admitted
+   * regularly, even while long results are being read.
    */
   #next(): Waiter | undefined {
     if (this.#begun.length > 0 && (this.#new.length === 0 || this.#begunInRow < MAX_BEGUN_IN_ROW)) {

@@ -2,19 +2,18 @@ import type { Deadline } from "@ringtide/common";
 import type { SessionServiceOptions } from "./options.ts";
 import type { Told } from "./requests.ts";
 
-/** Longer statements are cut in the log. */
+/** Longer statements are truncated in the log. */
 const MAX_SQL_CHARACTERS = 1000;
 
 interface LoggedQuery {
   readonly sql: string;
   readonly deadline: Deadline;
-  /** It is logged, however short it is. */
+  /** True if the query is logged even when it is fast. */
   readonly isTraced: boolean;
 }
 
 /**
- * Returns a function for the end of a query: it logs a query that worked for long, or is traced. Only its first call
- * counts.
+ * Returns a function to call when a query ends, which logs it if it was slow or is traced. Only the first call counts.
  */
 export function queryLog(
   options: Pick<SessionServiceOptions, "logger" | "slowQueryMs">,

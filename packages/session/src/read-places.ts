@@ -7,10 +7,10 @@ export interface Fallback {
   readonly applied: number;
 }
 
-/** The order of the places that can answer, the best first. */
+/** Ranks the sources of a read, best first. */
 const RANK: Record<Served, number> = { leader: 0, local: 1, replica: 2 };
 
-/** Where the groups of one statement were read. */
+/** Records which kinds of replica served the groups of one statement. */
 export class ReadPlaces {
   #worst: Served | "" = "";
   readonly #fallbacks = new Map<GroupNumber, number>();
@@ -20,14 +20,14 @@ export class ReadPlaces {
     if (fallback !== undefined) this.#fallbacks.set(fallback.group, fallback.applied);
   };
 
-  /** The worst of the places so far. */
+  /** The worst source so far. */
   readonly served = (): Served | "" => this.#worst;
 
   get fallback(): Fallback {
     return { groups: this.#fallbacks.size, applied: this.#fallbacks.values().reduce((sum, index) => sum + index, 0) };
   }
 
-  /** What a replica does not find after a fallback may exist nevertheless. The error then says so. */
+  /** Adds a caveat to a not-found error after a fallback, since the replica may simply be behind. */
   explain(error: unknown): unknown {
     if (this.#fallbacks.size === 0 || !(error instanceof RingtideError) || !error.code.endsWith("_NOT_FOUND"))
       return error;

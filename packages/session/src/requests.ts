@@ -4,8 +4,7 @@ import type { QueryResult, ResultSet } from "@ringtide/query";
 import type { Fallback } from "./read-places.ts";
 
 /**
- * The number of a request within its session: a repeated request takes effect only once. Callers that do not repeat
- * requests leave it out.
+ * The number of a request within its session, so that a retry takes effect only once. Callers that never retry omit it.
  */
 export interface Numbering {
   readonly sequence: number;
@@ -18,26 +17,26 @@ export interface StatementRequest {
   /** Identifies the statement for `cancel`, within the session. */
   readonly statementId: number;
   readonly numbering: Numbering | undefined;
-  /** 0: the node's default. */
+  /** 0 selects the node's default. */
   readonly timeoutMs: number;
-  /** Undefined: the node's default. */
+  /** Undefined selects the node's default. */
   readonly consistency: Consistency | undefined;
-  /** The door takes a result of SELECT LAST that has `lastNames`. */
+  /** True if the listener accepts a SELECT LAST result with `lastNames`. */
   readonly takesPoints?: boolean;
-  /** Aborts when the caller goes away, which ends a query. */
+  /** Aborted when the client disconnects, which ends a query. */
   readonly signal: AbortSignal;
 }
 
-/** What a query tells of itself. */
+/** The statistics that a query reports about itself. */
 export type Told = Pick<QueryResult, "received" | "steps">;
 
 export type StatementResult =
-  /** `batches` has to be read to its end or returned. `served` is known after that. */
+  /** The caller must read `batches` to the end or call its `return()`. `served` is known after that. */
   | {
       readonly kind: "rows";
       readonly rows: ResultSet;
       readonly served: () => Served | "";
-      /** Left out when nothing that is replicated was read. */
+      /** Absent if no replicated data was read. */
       readonly fallback?: Fallback;
       /** Only for TRACING SELECT. */
       readonly told?: Told;
@@ -50,6 +49,6 @@ export type StatementResult =
       /** See `Written`. */
       readonly redirect: NodeId | undefined;
       readonly expired?: ExpiredRows | undefined;
-      /** Remarks for people. */
+      /** Notes for the user. */
       readonly notes?: readonly string[];
     };

@@ -11,7 +11,7 @@ import {
 } from "@ringtide/sql";
 import { SeriesType, typedAs } from "@ringtide/tsfile";
 
-/** Series of one device are created together or not at all. */
+/** The series of one device are created atomically. */
 export async function createSeries(
   cluster: ClusterFront,
   request: RequestId | undefined,
@@ -21,13 +21,13 @@ export async function createSeries(
   const wanted = statements.map(definitionOf);
   if (wanted.some(({ alias, tags, attributes }) => (alias ?? tags ?? attributes) !== undefined))
     await requireProperties(cluster);
-  // Earlier releases take these words and forget them. Their programs must go on while such nodes are members.
+  // Earlier releases accept ALIGNED and settings but drop them. Do the same while the cluster has such nodes.
   const keepsWords = knows(cluster.metaState, "seriesProperties");
   const series = wanted.map((one) => (keepsWords ? { ...one, isAligned } : { ...one, settings: undefined }));
   return cluster.data.write({ kind: "series", series }, request);
 }
 
-/** `aliasesCount`: the path may have an alias in the place of the measurement. */
+/** With `aliasesCount`, the path may end in an alias instead of a measurement. */
 export async function alterSeries(
   cluster: ClusterFront,
   request: RequestId | undefined,
@@ -65,11 +65,11 @@ function definitionOf(statement: CreateTimeseriesStatement): SeriesDefinition {
   return { path, ...typedAs(SeriesType[type]), encoding, compression, ...propertiesOf(statement), settings };
 }
 
-/** PROPERTY_INVALID for an encoding that no release of IoTDB takes for the type. An empty one is the default. */
+/** Throws PROPERTY_INVALID for an encoding that no IoTDB release accepts for the type. Empty means the default. */
 export function checkEncoding(path: string, type: string, encoding: string): void {
   const fitting = encodingsFor(type);
   if (encoding === "" || fitting.includes(encoding)) return;
-  const message = `${path}: the encoding ${encoding} does not fit ${type}, which takes ${fitting.join(", ")}`;
+  const message = `${path}: the encoding ${encoding} is not valid for ${type}; use one of ${fitting.join(", ")}`;
   throw new RingtideError("PROPERTY_INVALID", message, {
     details: { rule: "encodingOfType", path, encoding, type } satisfies BrokenRule,
   });
@@ -77,14 +77,14 @@ export function checkEncoding(path: string, type: string, encoding: string): voi
 
 function settingsOf({ path, settings: written }: CreateTimeseriesStatement): Pairs | undefined {
   if (written === undefined) return undefined;
-  // Later releases of IoTDB say DEADBAND for LOSS.
+  // Later IoTDB releases use the name DEADBAND for LOSS.
   const settings = new Map(written.map(([key, value]) => [key.toUpperCase().replace(/^DEADBAND$/, "LOSS"), value]));
   if (settings.get("LOSS")?.toUpperCase() !== "SDT") return settings;
   checkDeadband(path, settings);
   return settings.set("LOSS", "SDT");
 }
 
-/** DEADBAND_INVALID unless the settings of LOSS=SDT are complete and in range. */
+/** Throws DEADBAND_INVALID unless the settings of LOSS=SDT are complete and in range. */
 function checkDeadband(path: string, settings: Pairs): void {
   type Broken = Extract<BrokenRule, { rule: "deadbandSetting" }>;
   const invalid = (setting: Broken["setting"], problem: Broken["problem"], reason: string) =>
@@ -93,16 +93,17 @@ function checkDeadband(path: string, settings: Pairs): void {
     });
   const deviation = settings.get("COMPDEV");
   if (deviation === undefined) throw invalid("COMPDEV", "missing", "is missing");
-  if (deviation.trim() === "" || Number.isNaN(Number(deviation))) throw invalid("COMPDEV", "malformed", "is no number");
+  if (deviation.trim() === "" || Number.isNaN(Number(deviation)))
+    throw invalid("COMPDEV", "malformed", "is not a number");
   if (Number(deviation) < 0) throw invalid("COMPDEV", "negative", "is negative");
   const times = { COMPMINTIME: 0n, COMPMAXTIME: 2n ** 63n - 1n };
   for (const key of ["COMPMINTIME", "COMPMAXTIME"] as const) {
     const text = settings.get(key);
     if (text === undefined) continue;
-    if (!/^[+-]?\d{1,19}$/.test(text)) throw invalid(key, "malformed", "is no whole number");
+    if (!/^[+-]?\d{1,19}$/.test(text)) throw invalid(key, "malformed", "is not an integer");
     times[key] = BigInt(text);
     if (times[key] < 0n) throw invalid(key, "negative", "is negative");
   }
   if (times.COMPMAXTIME <= times.COMPMINTIME)
-    throw invalid("COMPMAXTIME", "notAboveMinimum", "is not above COMPMINTIME");
+    throw invalid("COMPMAXTIME", "notAboveMinimum", "must be greater than COMPMINTIME");
 }

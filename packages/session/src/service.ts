@@ -32,7 +32,7 @@ function namesOf({ device, layout }: PlainRow) {
   return { device, measurements: layout.measurements };
 }
 
-/** Sessions, statements and inserts of a node. Every door translates its protocol to these calls. */
+/** A node's sessions, statements and inserts. Every listener translates its protocol to these calls. */
 export class SessionService {
   readonly #options: SessionServiceOptions;
   readonly #sessions: OpenSessions;
@@ -83,7 +83,7 @@ export class SessionService {
     this.#sweep = options.clock.setTimer(SWEEP_MS, () => this.#closeIdle());
   }
 
-  /** How long a query may take whose client does not say it. */
+  /** The query timeout for clients that do not set one. */
   get queryTimeoutMs(): number {
     return this.#options.queryTimeoutMs;
   }
@@ -96,17 +96,17 @@ export class SessionService {
     return this.#sessions.count;
   }
 
-  /** Finds out who a caller is. UNAUTHENTICATED for a wrong user or password. */
+  /** Authenticates a client. Throws UNAUTHENTICATED for a wrong user or password. */
   logIn(request: LogInRequest): Promise<Principal> {
     return this.#logIns.logIn(request);
   }
 
-  /** UNAUTHENTICATED unless the caller shows the key of this node's data directory. */
+  /** Throws UNAUTHENTICATED unless the caller presents the owner key of this node's data directory. */
   requireOwner(request: LogInRequest): void {
     this.#logIns.requireOwner(request);
   }
 
-  /** Opens a session. Returns the open one if its user has opened that id here before. */
+  /** Opens a session, or returns the existing one if the same user already has that id open here. */
   open(request: OpenRequest): Session {
     const isNew = !this.#sessions.has(request.session);
     const session = this.#sessions.open(request);
@@ -114,7 +114,7 @@ export class SessionService {
     return session;
   }
 
-  /** Has the audit name who came without a session. */
+  /** Audits a login that opens no session. */
   noteLogIn(principal: Principal): void {
     this.#guard.noteLogIn(principal);
   }
@@ -123,7 +123,7 @@ export class SessionService {
     return this.#sessions.has(id);
   }
 
-  /** SESSION_UNKNOWN when the session was not opened here, was closed, or its user has to log in again. */
+  /** Throws SESSION_UNKNOWN if the session is not open here, or if its user must log in again. */
   session(id: number): Session {
     return this.#sessions.require(id);
   }
@@ -137,19 +137,19 @@ export class SessionService {
     this.#sessions.close(id);
   }
 
-  /** A session for the node's own questions. Nobody else can name it, and it ends with its statement. */
+  /** Creates a root session for one internal query. It is not registered, so no client can use it. */
   ownSession(): Session {
     const credential = this.#options.cluster.metaState.access.credentialOf(ROOT_USER);
     const principal = { name: ROOT_USER, credential, from: "", door: "client" } as const;
     return new Session({ session: 0, principal, zone: "UTC" }, this.#options.clock.monotonicMs());
   }
 
-  /** NO_PERMISSION when the user lacks one of the privileges. `what` is for the audit. */
+  /** Throws NO_PERMISSION if the user lacks one of the privileges. `what` describes the call in the audit log. */
   async require(principal: Principal, needs: readonly Need[], what: string): Promise<void> {
     await this.#guard.require(principal, needs, what);
   }
 
-  /** Carries out an order to the cluster. The audit names it, and how it ended. */
+  /** Executes an operator's command, and audits it and its outcome. */
   async order<T>(
     principal: Principal,
     order: string,
@@ -165,24 +165,24 @@ export class SessionService {
     return this.perform(session, await this.parse(session, request.sql), request);
   }
 
-  /** How clients of IoTDB name series in this cluster; see ParseOptions. */
+  /** How IoTDB clients name series in this cluster; see `ParseOptions`. */
   get quotesKeywords(): boolean {
     return this.#options.cluster.record.formedAtVersion === undefined;
   }
 
-  /** The statement as the session means it. */
+  /** Parses a statement with the session's dialect and time zone. */
   parse({ zone, dialect: { syntax } }: Session, sql: string): Promise<Statement> {
     const { precision } = this.#options;
     return parseInTurns(sql, { precision, zone, syntax, quotesKeywords: this.quotesKeywords }, this.#options);
   }
 
-  /** Executes a statement that a door has parsed or made itself. `request.sql` is its text for people. */
+  /** Executes a statement that a listener has parsed or built itself. `request.sql` is only for display. */
   async perform(session: Session, statement: Statement, request: StatementRequest): Promise<StatementResult> {
     const { clock, cluster } = this.#options;
     const now = cluster.time.nowTicks();
     const pacer = new Pacer(clock);
     await this.#guard.requireFor(session, statement, request.sql);
-    // A long statement names many paths.
+    // Yield if necessary: checking the many paths of a long statement takes time.
     await pacer.pace();
     return execute(statement, { ...this.#executors, session, request, now });
   }
@@ -200,24 +200,24 @@ export class SessionService {
       const aliasesCount = rights.aliasesCount(principal.name, "INSERT_TIMESERIES", named);
       return this.#options.cluster.data.write({ ...what, isAligned, aliasesCount }, request);
     };
-    // Most inserts need no more than this.
+    // The fast path, which most inserts take.
     if (!limits.limitsCalls && missing() === undefined) return write();
     const bytes =
       what.kind === "plain" ? plainBytes(what.rows) : what.blocks.reduce((sum, { block }) => sum + block.length, 0);
     return rights.require(principal, missing, "an insert").then(() => this.#guard.limited(session, bytes, write));
   }
 
-  /** The note on rows that were already expired, for answers that have no field for their number. */
+  /** Returns the note on already expired rows, for responses that have no field for their count. */
   expiredNote({ zone }: Session, expired: ExpiredRows): string {
     return expiredNote(expired, this.#options.precision, zone);
   }
 
-  /** Takes a part of what another cluster sends. A repeat has no effect. */
+  /** Writes part of what a source cluster sends. A retry has no further effect. */
   import(sent: SentImport): Promise<Written> {
     return takeImport(sent, { cluster: this.#options.cluster, guard: this.#guard });
   }
 
-  /** Inserts rows that lie column by column. Columns that their series cannot take are left out, and named. */
+  /** Inserts columnar rows. Columns that their series reject are omitted and listed in the result. */
   insertColumns(session: Session, rows: readonly SentRows[], isAligned = false): Promise<ColumnsWritten> {
     const { clock, cluster } = this.#options;
     return writeColumns(rows, {
@@ -230,8 +230,8 @@ export class SessionService {
   }
 
   /**
-   * Inserts rows for a client of IoTDB: values take the types of their series. TYPE_MISMATCH or VALUE_OUT_OF_RANGE names
-   * the measurements that could not; the others are written.
+   * Inserts rows for an IoTDB client, converting values to the types of their series. TYPE_MISMATCH or
+   * VALUE_OUT_OF_RANGE lists the measurements that could not be converted; the others are written.
    */
   async insertRows(session: Session, rows: readonly WrittenRow[], isAligned = false): Promise<Written> {
     const { rights } = this.#guard;

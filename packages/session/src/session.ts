@@ -4,7 +4,7 @@ import type { Dialect, DialectName } from "./dialects/dialect.ts";
 import { DIALECTS } from "./dialects/index.ts";
 import type { Numbering } from "./requests.ts";
 
-/** What one client has open on this node. The client chooses the id, and uses the same one on every node. */
+/** One client's state on this node. The client chooses the id, and uses the same one on every node. */
 export class Session {
   readonly id: number;
   /** Renewed when the client logs in again. */
@@ -13,7 +13,7 @@ export class Session {
   #zone: string;
   #sequence = 0;
   #lastStatementId = 0;
-  /** Starts ahead, because the client may come from another node. */
+  /** Starts at 1, because the client may have made changes through another node. */
   #changes = 1;
   #appliedChanges = 0;
   lastUsedMs: number;
@@ -31,7 +31,7 @@ export class Session {
     return this.#zone;
   }
 
-  /** CONFIG_INVALID_VALUE when there is no such time zone. */
+  /** Throws CONFIG_INVALID_VALUE for an unknown time zone. */
   setZone(zone: string): void {
     this.#zone = checkZone(zone);
   }
@@ -46,13 +46,13 @@ export class Session {
     if (acknowledged >= sequence) {
       throw new RingtideError(
         "SEQUENCE_INVALID",
-        `request ${sequence} says that ${acknowledged} were answered already`,
+        `request ${sequence} acknowledges request ${acknowledged}, which is not an earlier one`,
       );
     }
     return { session: this.id, sequence, acknowledged, retry };
   }
 
-  /** The number of the next request, for a door whose clients neither number theirs nor repeat them. */
+  /** Numbers the next request, for listeners whose clients neither number nor retry their requests. */
   nextRequest(): RequestId {
     const sequence = ++this.#sequence;
     return { session: this.id, sequence, acknowledged: sequence - 1, retry: false, waitsForRoom: true };
@@ -82,10 +82,10 @@ export class Session {
     this.#appliedChanges = Math.max(this.#appliedChanges, changes);
   }
 
-  /** Registers a statement so that it can be cancelled. The query gate limits how many there are. */
+  /** Registers a statement so that it can be canceled. The query gate limits their number. */
   begin(statementId: number, abort: AbortController): void {
     if (this.#statements.has(statementId)) {
-      throw new RingtideError("SEQUENCE_INVALID", `statement ${statementId} of this session runs already`);
+      throw new RingtideError("SEQUENCE_INVALID", `statement ${statementId} of this session is already running`);
     }
     this.#statements.set(statementId, abort);
   }
@@ -94,12 +94,12 @@ export class Session {
     this.#statements.delete(statementId);
   }
 
-  /** Throws STATEMENT_UNKNOWN when the statement does not run. */
+  /** Throws STATEMENT_UNKNOWN if the statement is not running. */
   cancel(statementId: number): void {
     const abort = this.#statements.get(statementId);
     if (abort === undefined)
-      throw new RingtideError("STATEMENT_UNKNOWN", `no statement ${statementId} runs in this session`);
-    abort.abort(new RingtideError("QUERY_CANCELLED", `statement ${statementId} was cancelled`));
+      throw new RingtideError("STATEMENT_UNKNOWN", `statement ${statementId} is not running in this session`);
+    abort.abort(new RingtideError("QUERY_CANCELLED", `statement ${statementId} was canceled`));
   }
 
   cancelAll(): void {
@@ -112,9 +112,9 @@ export class Session {
 export interface OpenRequest {
   readonly session: number;
   readonly principal: Principal;
-  /** Empty: the node's time zone. */
+  /** Empty selects the node's time zone. */
   readonly zone: string;
-  /** Left out: our own. */
+  /** Default: Ringtide's own dialect. */
   readonly dialect?: DialectName;
 }
 
@@ -124,7 +124,7 @@ function checkZone(zone: string): string {
   } catch {
     throw new RingtideError(
       "CONFIG_INVALID_VALUE",
-      `'${zone}' is no time zone: use an IANA name or an offset like +08:00`,
+      `'${zone}' is not a time zone: use an IANA name or an offset like +08:00`,
     );
   }
   return zone;

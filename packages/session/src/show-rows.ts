@@ -5,10 +5,9 @@ import { type ColumnBatch, columnFromValues, DataType, type TimeVector, type Val
 import type { Dialect, ListStyle } from "./dialects/dialect.ts";
 import type { ReloadedKey } from "./options.ts";
 
-/** A column of a small result: name, type, values. */
 type ShownColumn = readonly [name: string, type: DataType, values: readonly (Value | undefined)[]];
 
-/** A small result whose rows are known already, with or without times. */
+/** Builds a small result from values in memory, with or without timestamps. */
 export function showRows(first: ShownColumn, ...others: readonly ShownColumn[]): ResultSet;
 export function showRows(times: TimeVector, ...columns: readonly ShownColumn[]): ResultSet;
 export function showRows(...parts: readonly (TimeVector | ShownColumn)[]): ResultSet {
@@ -31,7 +30,7 @@ export function showRows(...parts: readonly (TimeVector | ShownColumn)[]): Resul
   };
 }
 
-/** LOAD CONFIGURATION: the keys that have changed. */
+/** Builds the result of LOAD CONFIGURATION: the keys that have changed. */
 export function showReloaded(keys: readonly ReloadedKey[]): ResultSet {
   return showRows(
     ["key", DataType.TEXT, keys.map(({ key }) => key)],
@@ -39,13 +38,12 @@ export function showReloaded(keys: readonly ReloadedKey[]): ResultSet {
   );
 }
 
-/** SHOW VERSION. */
 export function showVersion({ release, lists }: Dialect): ResultSet {
   const version = [lists.version, DataType.TEXT, [release]] as const;
   return lists.isLater ? showRows(version, ["BuildInfo", DataType.TEXT, [`Ringtide ${VERSION}`]]) : showRows(version);
 }
 
-/** SHOW DATANODES: the nodes as clients of IoTDB see them. These clients connect to all, so they get those with an address. */
+/** Implements SHOW DATANODES. IoTDB clients connect to every listed node, so they get only those with an address. */
 export function showDataNodes(
   statuses: ReadonlyMap<NodeId, NodeStatus | undefined>,
   { hasAllNodes }: ListStyle,

@@ -26,7 +26,7 @@ import { showCluster, showRegions, showSession, withSettings } from "./upkeep/cl
 import { setMode } from "./upkeep/mode.ts";
 import { type Writes, writtenRows } from "./writes.ts";
 
-/** What carries out statements. */
+/** The components that execute statements. */
 export interface Executors {
   readonly cluster: ClusterFront;
   readonly guard: Guard;
@@ -42,7 +42,7 @@ export interface Executors {
   readonly loadConfiguration: () => readonly ReloadedKey[];
 }
 
-/** A statement that is carried out: who asked for it and when, and what there is for it. */
+/** The context of one statement: its session, request and time, plus the executors. */
 interface Execution extends Executors {
   readonly session: Session;
   readonly request: StatementRequest;
@@ -51,12 +51,12 @@ interface Execution extends Executors {
 
 type Execute<Asked> = (statement: Asked, execution: Execution) => StatementResult | Promise<StatementResult>;
 
-/** Rows about nodes and sessions. No replica is read for them, so they cannot be behind a leader. */
+/** Wraps rows about nodes and sessions. They read no replica, so they cannot lag behind a leader. */
 function shown(rows: ResultSet): StatementResult {
   return { kind: "rows", rows, served: () => "" };
 }
 
-/** Rows from the meta state, read at the request's consistency. */
+/** Returns rows from the meta state, read at the request's consistency level. */
 function fromMeta(
   { queries, request }: Execution,
   list: () => ResultSet | Promise<ResultSet>,
@@ -90,10 +90,10 @@ function list(
 
 type Changed = Partial<Written> & { readonly notes?: readonly string[] };
 
-/** For what changes neither rows nor series, and so goes on in a read-only cluster. */
+/** Marks statements that change neither rows nor series, and so are allowed in read-only mode. */
 const IN_ANY_MODE = { inAnyMode: true };
 
-/** A statement that changes something. The limits of its user hold, and the audit names it. */
+/** Wraps a statement that changes something with the user's limits and the audit log. */
 function change<Asked extends Statement>(
   act: (statement: Asked, execution: Execution) => Promise<Changed>,
   { inAnyMode = false } = {},
@@ -114,7 +114,7 @@ function change<Asked extends Statement>(
   };
 }
 
-/** The same for statements that have a number: repeated, they take effect once. */
+/** Like `change`, for statements with a request number, which take effect only once when retried. */
 function numbered<Asked extends Statement>(
   act: (statement: Asked, request: RequestId | undefined, execution: Execution) => Promise<Changed>,
   how?: typeof IN_ANY_MODE,
@@ -130,7 +130,7 @@ function requestOf({ session, request }: Execution): RequestId | undefined {
   return session.dialect.writes.repeatsRequests ? session.request(request.numbering) : session.nextRequest();
 }
 
-/** Adds to a deletion whether its paths may end with aliases. */
+/** Adds to a deletion whether its paths may end in aliases. */
 function deletionOf<Deletion extends { readonly paths: readonly PathText[] }>(
   statement: Deletion,
   { session, guard }: Execution,
@@ -191,7 +191,7 @@ async function changeGroup(
   return ttlMs === undefined ? { affected: await run() } : changeTtl({ path, reach: "all", ttlMs }, execution, run);
 }
 
-/** Which function carries out which kind of statement. */
+/** The executor for each kind of statement. */
 const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>> } = {
   select: query,
   selectInto: (statement, { into, session, request, now }) => into.answer(session, statement, request, now),

@@ -25,10 +25,10 @@ import { scopeOf, type TtlChange } from "./ttl/scope.ts";
 import { patternsOf } from "./writes.ts";
 
 const DROP_POLL_MS = 50;
-/** A deletion may take longer, as long as it goes on. */
+/** How long a deletion may go without progress. Its total time is unlimited. */
 const DROP_WAIT_MS = 30_000;
 
-/** Carries out the statements about storage groups and their times to live. */
+/** Executes the statements about storage groups and TTLs. */
 export class StorageGroupStatements {
   readonly #cluster: ClusterFront;
   readonly #options: SearchOptions;
@@ -52,7 +52,7 @@ export class StorageGroupStatements {
     return (await this.#cluster.coordinator.writeMeta(request, { ...statement, kind: "alterStorageGroup" })).affected;
   }
 
-  /** SET TTL and UNSET TTL. */
+  /** Implements SET TTL and UNSET TTL. */
   async setTtl(request: RequestId | undefined, { path, reach, ttlMs }: StatementOf<"setTtl">): Promise<number> {
     const { metaState, coordinator } = this.#cluster;
     const ttl = ttlMs === undefined ? {} : { ttlMs };
@@ -62,13 +62,13 @@ export class StorageGroupStatements {
     return (await coordinator.writeMeta(request, { kind: "setTtl", path, ...ttl, ...below })).affected;
   }
 
-  /** Runs a statement that changes a TTL. Its notes say which rows expire from now on, or why the TTL has no effect. */
+  /** Runs a statement that changes a TTL, and adds notes on which rows now expire or why the TTL has no effect. */
   async explained(
     change: TtlChange,
     run: () => Promise<number>,
   ): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
     const { metaState, coordinator } = this.#cluster;
-    // Otherwise UNSET TTL may not know a TTL that another node has just set.
+    // Catch up, or UNSET TTL could miss a TTL that was just set through another node.
     if (change.ttlMs === undefined) await coordinator.catchUpMetaForWrite();
     const earlier = metaState.ttls;
     const affected = await run();
@@ -86,20 +86,23 @@ export class StorageGroupStatements {
     ];
   }
 
-  /** False when there are older nodes, and these can judge the path. UNSUPPORTED when they cannot. */
+  /**
+   * True if all nodes support a TTL on any path. Otherwise returns false if the old command can handle this path, and
+   * throws UNSUPPORTED if it cannot.
+   */
   async #takesAnyPath(path: string, needsStorageGroup: boolean): Promise<boolean> {
     const { metaState, coordinator } = this.#cluster;
     if (!knows(metaState, "ttlOfPaths")) await coordinator.catchUpMetaForWrite();
     if (knows(metaState, "ttlOfPaths")) return true;
     const group = metaState.storageGroupOf(path);
     if (group === path || (group === undefined && needsStorageGroup)) return false;
-    await requireFeature(this.#cluster, "ttlOfPaths", "other paths than storage groups can have a time to live");
+    await requireFeature(this.#cluster, "ttlOfPaths", "paths other than storage groups can have a TTL");
     return true;
   }
 
   /**
-   * SHOW TTL: storage groups of the view with what holds for them, and the other paths that have a time to live. Shows all
-   * of them, or those at and below the paths (wildcards allowed).
+   * Implements SHOW TTL: the visible storage groups with their effective TTLs, and other paths that have a TTL. `paths`
+   * (wildcards allowed) restricts the result to those at or below them.
    */
   showTtl(
     paths: readonly PathText[] | undefined,
@@ -108,7 +111,7 @@ export class StorageGroupStatements {
   ): ResultSet {
     const { storageGroups, ttls } = this.#cluster.metaState;
     const ttlMsOf = ttlFinder(ttls);
-    // From release 1.0 on, a path without `.**` is one device.
+    // From IoTDB 1.0 on, a path without `.**` means one device.
     const spelled = (path: string) =>
       !lists.isLater ? path : path.endsWith("!") ? ttlTopOf(path) : `${ttlTopOf(path)}.**`;
     const all = [
@@ -134,19 +137,16 @@ export class StorageGroupStatements {
     );
   }
 
-  /**
-   * Deletes the storage groups that the paths name (wildcards allowed). Returns when the data groups have dropped the
-   * series.
-   */
+  /** Deletes the storage groups that match the paths. Returns when the data groups have dropped their series. */
   async delete(request: RequestId | undefined, paths: readonly PathText[], dialect: Dialect): Promise<number> {
     const { metaState, coordinator } = this.#cluster;
     const patterns = patternsOf(paths, dialect);
-    await coordinator.catchUpMetaForWrite(); // otherwise a group that another node has just created is missing
+    await coordinator.catchUpMetaForWrite(); // or a group just created through another node would be missed
     const matched = new Set<string>();
     for (const pattern of patterns) {
       const found = metaState.storageGroups.filter((name) => pattern.matches(splitPath(name)));
       if (found.length === 0 && request?.retry !== true)
-        throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${pattern.path} is no storage group`);
+        throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${pattern.path} is not a storage group`);
       for (const name of found.length === 0 ? [pattern.path] : found) matched.add(name);
     }
     const names = [...matched].sort();
@@ -155,7 +155,7 @@ export class StorageGroupStatements {
     return applied.affected;
   }
 
-  /** Waits until all data groups have dropped the series. Fails when none has been dropped for a while. */
+  /** Waits until all data groups have dropped the series. Fails if that makes no progress for a while. */
   async #dropsDone(names: readonly string[]): Promise<void> {
     const { clock } = this.#options;
     const wanted = new Set(names);
@@ -169,7 +169,7 @@ export class StorageGroupStatements {
       if (clock.monotonicMs() > untilMs)
         throw new RingtideError(
           "WRITE_TIMEOUT",
-          `${names.length} storage groups are deleted; dropping the series of ${left} of them goes on in the background`,
+          `${names.length} storage groups were deleted; the series of ${left} of them are still being dropped in the background`,
         );
       await sleep(clock, DROP_POLL_MS);
     }

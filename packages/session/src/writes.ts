@@ -12,7 +12,7 @@ interface HowInserted {
   readonly aliasesCount: boolean;
 }
 
-/** Carries out the statements that write points, and that delete series and points. */
+/** Executes the statements that write points, and those that delete series and points. */
 export class Writes {
   readonly #cluster: ClusterFront;
 
@@ -24,10 +24,7 @@ export class Writes {
     return this.#cluster.data.write({ kind: "rows", rows, ...how }, request);
   }
 
-  /**
-   * Inserts rows for a client of IoTDB: values take the types of their series. TYPE_MISMATCH or VALUE_OUT_OF_RANGE names
-   * the measurements that could not; the others are written.
-   */
+  /** Inserts rows for an IoTDB client; see `SessionService.insertRows`. */
   async insertWhatFits(session: Session, rows: readonly WrittenRow[], how: HowInserted): Promise<Written> {
     const numbers = session.dialect.writes.newNumbers;
     const { result, refused, error } = await writePartially(
@@ -67,21 +64,18 @@ export class Writes {
     return result;
   }
 
-  /**
-   * Closes the memtables of every data group. A group holds devices of any storage group, so naming some storage groups
-   * closes the memtables of others too.
-   */
+  /** Flushes every data group. Any group may hold devices of any storage group, so the names are only validated. */
   async flush(storageGroups: readonly string[]): Promise<void> {
     const { coordinator, data, metaState } = this.#cluster;
-    // Otherwise a group that another node has just created is missing.
+    // Catch up, or a storage group that was just created through another node would be missed.
     if (storageGroups.length > 0) await coordinator.catchUpMetaForWrite();
     const missing = storageGroups.find((name) => !metaState.storageGroups.includes(name));
-    if (missing !== undefined) throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${missing} is no storage group`);
+    if (missing !== undefined) throw new RingtideError("STORAGE_GROUP_NOT_FOUND", `${missing} is not a storage group`);
     await data.flush();
   }
 }
 
-/** What the paths of a deletion stand for. */
+/** Converts the paths of a deletion to patterns, according to the dialect. */
 export function patternsOf(paths: readonly Pick<PathText, "text">[], { answers }: Dialect): readonly PathPattern[] {
   const { fixesDepth, partialNamesInSelectOnly } = answers;
   const patterns = paths.map(({ text }) => new PathPattern(fixesDepth ? `${text}!` : text));
@@ -90,7 +84,7 @@ export function patternsOf(paths: readonly Pick<PathText, "text">[], { answers }
   throw new RingtideError("PATH_NOT_FOUND", `${partial.path} does not exist`, { details: { path: partial.path } });
 }
 
-/** PATH_NOT_FOUND when nothing was found, and there is a path that has to exist. */
+/** Throws PATH_NOT_FOUND if nothing was deleted although one of the paths must exist. */
 function refuseMissing({ affected }: Written, patterns: readonly PathPattern[], needed: NeededPaths): void {
   const missing = patterns.find(({ isExact }) => needed === "all paths" || (needed === "exact paths" && isExact));
   if (affected > 0 || missing === undefined) return;

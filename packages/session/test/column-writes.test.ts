@@ -36,7 +36,7 @@ async function write(want: string, castsNumbers: boolean) {
   return { outcome, sent };
 }
 
-it("a column that its series cannot take is left out, and named with the parts that have it", async () => {
+it("a column that its series rejects is omitted, and reported with the parts that contain it", async () => {
   const { outcome, sent } = await write("BOOLEAN", true);
   expect(sent).toEqual([
     [1, [["a", "b"]]],
@@ -46,7 +46,7 @@ it("a column that its series cannot take is left out, and named with the parts t
   expect(outcome.refused).toEqual([expect.objectContaining({ path: "root.g.d.b", parts: new Set([0, 3]) })]);
 });
 
-it("numbers become those of a wider type only where the client's release does so", async () => {
+it("numbers are widened only if the client's release does so", async () => {
   const wider = await write("DOUBLE", true);
   expect(wider.sent[1]).toEqual([1, [["a", "b"]]]);
   expect(wider.outcome.refused).toEqual([]);

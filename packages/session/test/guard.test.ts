@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import type { AuditEvent } from "../src/access/audit.ts";
 import { Guard } from "../src/access/guard.ts";
 
-it("the audit names the port of a log-in by its key, as in all other events", async () => {
+it("the audit log names the port of a login by its key, as in all other events", async () => {
   const events: AuditEvent[] = [];
   const unused = () => expect.unreachable();
   const coordinator = { writeMeta: unused, catchUpMetaForWrite: unused, writeDeadline: unused };

@@ -18,7 +18,7 @@ const PLAIN: Passwords = {
 
 const NEVER_AWAY = { pending: () => undefined, hearsMajority: true };
 
-/** A cluster whose nodes know no more than this one. */
+/** A cluster whose other nodes have no newer state than this one. */
 function clusterWith(
   access: Access,
   catchUpMetaForWrite = async (): Promise<Served> => "leader",
@@ -54,7 +54,7 @@ function logIns(users: Readonly<Record<string, string>>, passwords = PLAIN) {
   return { as, events };
 }
 
-it("programs that name no user, or any, go on in a cluster without users", async () => {
+it("clients with no user name, or an arbitrary one, keep working in a cluster without users", async () => {
   const { as } = logIns({});
   expect((await as("")).name).toBe("root");
   expect((await as("app", "whatever")).name).toBe("root");
@@ -63,7 +63,7 @@ it("programs that name no user, or any, go on in a cluster without users", async
   await expect(as("app", "whatever", true)).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
 });
 
-it("users are checked from the first one on, and everybody once root has a password", async () => {
+it("user names are checked once a user exists, and all clients once root has a password", async () => {
   const open = logIns({ ann: "pw-a" });
   expect([(await open.as("")).name, (await open.as("ann", "pw-a")).name]).toEqual(["root", "ann"]);
   expect((await open.as("root")).name).toBe("root");
@@ -75,7 +75,7 @@ it("users are checked from the first one on, and everybody once root has a passw
   expect((await closed.as("root", "f00d")).name).toBe("root");
 });
 
-it("does not tell whether a user exists, and has the audit name who was refused", async () => {
+it("does not reveal whether a user exists, and audits refused logins", async () => {
   const { as, events } = logIns({ root: "pw-r", ann: "pw-a" });
   const texts = await Promise.all(
     ["ann", "nobody"].map((user) => as(user, "wrong").catch((error: Error) => error.message)),
@@ -86,7 +86,7 @@ it("does not tell whether a user exists, and has the audit name who was refused"
   );
 });
 
-it("checks a right password once, however many clients log in with it", async () => {
+it("checks a correct password once, however many clients log in with it", async () => {
   let checks = 0;
   const verify: Passwords["verify"] = (password, credential) => {
     checks++;
@@ -99,7 +99,7 @@ it("checks a right password once, however many clients log in with it", async ()
   expect(checks).toBe(1);
 });
 
-/** Its time passes only by timers, which fire at once. */
+/** A clock that advances only through its timers, which fire immediately. */
 function jumpingClock(): Clock {
   let nowMs = 0;
   const setTimer: Clock["setTimer"] = (delayMs, callback) => {
@@ -110,7 +110,7 @@ function jumpingClock(): Clock {
   return { ...systemClock, monotonicMs: () => nowMs, setTimer };
 }
 
-it("slows down guesses of one user at one machine only", async () => {
+it("throttles guesses only for that user on that host", async () => {
   const clock = jumpingClock();
   const queue = new LogInQueue(clock);
   const wrong = async () => false;
@@ -122,7 +122,7 @@ it("slows down guesses of one user at one machine only", async () => {
   expect(clock.monotonicMs()).toBeGreaterThan(200);
 });
 
-it("lets nobody wait for longer than nodetool does, however often he guesses", async () => {
+it("never delays a login for longer than nodetool waits, however many guesses were made", async () => {
   const clock = jumpingClock();
   const queue = new LogInQueue(clock);
   const waits: number[] = [];
@@ -134,7 +134,7 @@ it("lets nobody wait for longer than nodetool does, however often he guesses", a
   expect(waits).toEqual([0, 0, 0, 250, 500, 1000, 2000, 4000, 4000, 4000, 4000, 4000]);
 });
 
-it("machines take turns, and a machine with too many log-ins is refused", async () => {
+it("hosts are served round-robin, and a host with too many logins is refused", async () => {
   const queue = new LogInQueue(systemClock);
   const order: string[] = [];
   const slow = (machine: string) => async () => {
@@ -149,7 +149,7 @@ it("machines take turns, and a machine with too many log-ins is refused", async 
   expect((await Promise.all(greedy)).filter((outcome) => outcome === "refused")).toHaveLength(14);
 });
 
-it("a node that was away asks the others before it takes anybody for root", async () => {
+it("a node that was down checks with the others before it treats anyone as root", async () => {
   const access = new Access();
   let hasLeader = false;
   const catchUpMetaForWrite = async (): Promise<Served> => {
@@ -164,18 +164,19 @@ it("a node that was away asks the others before it takes anybody for root", asyn
     ownerKey: undefined,
   });
   const nobody = { user: "", password: "", from: "10.0.0.1:5000", door: "client" } as const;
-  expect((await logIns.logIn(nobody)).name).toBe("root"); // nobody answers, and the operator has to see that
+  // no other node responds, and the operator must be able to log in to see that
+  expect((await logIns.logIn(nobody)).name).toBe("root");
   hasLeader = true;
   await expect(logIns.logIn(nobody)).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
 });
 
-/** A credential as release 0.2.0 makes it. */
+/** A credential as release 0.2.0 creates it. */
 function oldCredential(password: string): string {
   const key = scryptSync(password, Buffer.alloc(16, 7), 32, { N: 2 ** 14, r: 8, p: 1 }).toString("base64");
   return `scrypt$16384$8$1$${Buffer.alloc(16, 7).toString("base64")}$${key}`;
 }
 
-it("an old password is kept in the stronger form after a log-in, and nobody has to log in again", async () => {
+it("a login upgrades an old credential to the stronger form, and nobody has to log in again", async () => {
   const access = new Access();
   const before = oldCredential("secret");
   access.execute({ kind: "createUser", user: "ann", credential: before });
@@ -203,7 +204,7 @@ it("an old password is kept in the stronger form after a log-in, and nobody has 
   const rights = new Rights({ cluster, audit });
   expect([early, late, await as("secret")].map((principal) => rights.isCurrent(principal))).toEqual([true, true, true]);
   expect(commands).toHaveLength(1);
-  // A log-in that is still under way elsewhere must not bring back a password that was changed meanwhile.
+  // A login still in progress elsewhere must not restore a password that was changed meanwhile.
   access.execute({ kind: "setCredential", user: "ann", credential: await scryptPasswords.credentialOf("another") });
   access.execute(commands[0] as AccessCommand);
   await expect(as("secret")).rejects.toMatchObject({ code: "UNAUTHENTICATED" });

@@ -8,7 +8,7 @@ import { OpenSessions } from "../src/open-sessions.ts";
 
 const ANN: Principal = { name: "ann", credential: "c", from: "10.0.0.1:5000", door: "iotdb" };
 
-/** At most one session a user. `current` has the users who need not log in again. */
+/** Allows one session per user. `current` lists the users who need not log in again. */
 function openSessions(current: Set<string>) {
   return new OpenSessions({
     clock: systemClock,
@@ -22,7 +22,7 @@ function openSessions(current: Set<string>) {
 
 const unknown = expect.objectContaining({ code: "SESSION_UNKNOWN" }) as Error;
 
-it("the session of a user who was dropped can be closed, and is given back", () => {
+it("the session of a dropped user can be closed, and is released", () => {
   const current = new Set(["ann"]);
   const sessions = openSessions(current);
   sessions.open({ session: 1, principal: ANN, zone: "" });
@@ -34,7 +34,7 @@ it("the session of a user who was dropped can be closed, and is given back", () 
   sessions.open({ session: 2, principal: ANN, zone: "" });
 });
 
-it("a user who was dropped after his log-in opens no session", () => {
+it("a user who was dropped after login cannot open a session", () => {
   const sessions = openSessions(new Set());
   expect(() => sessions.open({ session: 1, principal: ANN, zone: "" })).toThrow(unknown);
   expect(sessions.count).toBe(0);

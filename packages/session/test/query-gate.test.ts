@@ -4,8 +4,8 @@ import { QueryGate, type QueryOwner, type QueryPlace } from "../src/query-gate.t
 
 const KIB = 1024;
 /**
- * Two queries may work at once, as long as resting queries leave memory for two. Some queries with empty statements can
- * wait.
+ * Two queries may execute concurrently, as long as resting queries leave memory for two. A few queries with empty
+ * statements can wait.
  */
 const LIMITS = { maxWorking: 2, queryMemoryBytes: 1000 * KIB, allMemoryBytes: 2999 * KIB };
 const { signal } = new AbortController();
@@ -25,7 +25,7 @@ class Callers {
   readonly gate = new QueryGate({ ...LIMITS, clock: this.#clock });
   readonly places = new Map<string, QueryPlace>();
   readonly refused = new Map<string, unknown>();
-  /** The queries that began or continued to work, in this order. */
+  /** The queries that were admitted or resumed, in order. */
   readonly turns: string[] = [];
 
   async enter(name: string, { given = signal, owner = someone, statement = "" } = {}): Promise<void> {
@@ -56,8 +56,8 @@ function settled(): Promise<void> {
   return new Promise((done) => setImmediate(done));
 }
 
-describe("the gate of queries", () => {
-  it("lets a limited number work, while the others wait in order", async () => {
+describe("the query gate", () => {
+  it("admits a limited number, while the others wait in order", async () => {
     const callers = new Callers();
     for (let i = 0; i < 5; i++) await callers.enter(`${i}`);
     expect([...callers.places.keys()]).toEqual(["0", "1"]);
@@ -66,7 +66,7 @@ describe("the gate of queries", () => {
     expect([...callers.places.keys()]).toEqual(["0", "1", "2"]);
   });
 
-  it("lets sessions take turns, however many queries each has", async () => {
+  it("serves sessions round-robin, however many queries each has", async () => {
     const callers = new Callers();
     const [many, few] = [{ running: 6 }, { running: 2 }];
     for (let i = 0; i < 6; i++) await callers.enter(`many${i}`, { owner: many });
@@ -75,7 +75,7 @@ describe("the gate of queries", () => {
     expect(callers.turns.slice(2)).toEqual(["many2", "few0", "many3", "few1", "many4", "many5"]);
   });
 
-  it("refuses a query at once when too much waits already, and says when half of the waiting queries will have begun", async () => {
+  it("rejects a query immediately if too many are waiting, and says when half of those will have started", async () => {
     const callers = new Callers();
     const statement = "x".repeat(5 * KIB);
     for (const name of ["a", "b", "c", "d", "e"]) await callers.enter(name, { statement });
@@ -92,7 +92,7 @@ describe("the gate of queries", () => {
     expect(details.retryAfterMs).toBeLessThan(3500);
   });
 
-  it("takes a thousand queries of one session, so that its connection can still cancel", async () => {
+  it("accepts at most 1,000 queries per session, so that its connection can still cancel", async () => {
     const callers = new Callers();
     await callers.enter("last", { owner: { running: 1000 } });
     await callers.enter("more", { owner: { running: 1001 } });
@@ -100,7 +100,7 @@ describe("the gate of queries", () => {
     expect(callers.refused.get("more")).toMatchObject({ code: "OVERLOADED", details: { retryAfterMs: 1000 } });
   });
 
-  it("lets queries that had begun go on first, and a new one begin after every eight of their turns", async () => {
+  it("resumes started queries first, and admits a new one after every eight of them", async () => {
     const callers = new Callers();
     const readers = Array.from({ length: 10 }, (_, i) => `reader${i}`);
     for (const name of readers) {
@@ -115,7 +115,7 @@ describe("the gate of queries", () => {
     expect(callers.turns.slice(12)).toEqual(order);
   });
 
-  it("lets others work while a query waits for its client; then the query waits for another turn", async () => {
+  it("admits others while a query waits for its client; that query then waits for a slot again", async () => {
     const callers = new Callers();
     for (const name of ["a", "b", "c"]) await callers.enter(name);
     callers.gate.rest(callers.place("a"), 10 * KIB);
@@ -130,7 +130,7 @@ describe("the gate of queries", () => {
     expect(callers.places.has("d")).toBe(false);
   });
 
-  it("lets fewer work while resting queries hold much memory, but always one; refuses new ones when they hold all of it", async () => {
+  it("admits fewer while resting queries hold much memory, but always one; rejects new ones when they hold all of it", async () => {
     const callers = new Callers();
     await callers.enter("a");
     callers.gate.rest(callers.place("a"), 1000 * KIB);

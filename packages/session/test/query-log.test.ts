@@ -14,7 +14,7 @@ function watched() {
   return { lines, options: { logger: { ...nullLogger, warn: note, info: note }, slowQueryMs: 1000 } };
 }
 
-it("a query that works for long is logged once, with what it read; waiting does not count", () => {
+it("a slow query is logged once, with what it read; waiting does not count", () => {
   let nowMs = 0;
   const clock = { ...systemClock, monotonicMs: () => nowMs };
   const { lines, options } = watched();

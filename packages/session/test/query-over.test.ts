@@ -3,7 +3,7 @@ import { systemClock } from "@ringtide/common/node";
 import { expect, it } from "vitest";
 import { QueryTime, readInTurns } from "../src/queries.ts";
 
-it("rows that arrive after a query was given up start no timer: it would keep the query in memory for minutes", () => {
+it("rows that arrive after a query was abandoned start no timer, which would keep the query in memory for minutes", () => {
   const timers = new Set<Timer>();
   const clock: Clock = {
     monotonicMs: () => 0,
@@ -24,7 +24,7 @@ it("rows that arrive after a query was given up start no timer: it would keep th
   expect(timers.size).toBe(0);
 });
 
-it("a query whose user may not read on releases what it holds, even if its client does nothing more", async () => {
+it("a query whose user loses access releases its resources, even if its client does nothing more", async () => {
   const ended: string[] = [];
   const batches = (async function* () {
     try {

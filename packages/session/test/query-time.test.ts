@@ -2,7 +2,7 @@ import type { Clock, RingtideError } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { QueryTime } from "../src/queries.ts";
 
-/** A clock that the test moves on, one millisecond at a time. */
+/** A clock that the test advances, one millisecond at a time. */
 class HandClock implements Clock {
   #nowMs = 0;
   readonly #timers = new Set<{ readonly dueMs: number; readonly callback: () => void }>();
@@ -57,7 +57,7 @@ it("the time limit covers the work of a query, not the time that its reader take
   expect(ends).toMatchObject([{ code: "QUERY_TIMEOUT", message: "the query took longer than 100 ms" }]);
 });
 
-it("a client that does not read on has a time limit of its own, which is shorter while such results fill the memory", () => {
+it("a client that stops reading has its own time limit, which is shorter while unread results fill the memory", () => {
   const patient = begin();
   patient.time.rest();
   patient.clock.advance(1049);
@@ -75,7 +75,7 @@ it("a client that does not read on has a time limit of its own, which is shorter
   expect(crowded.ends).toMatchObject([{ code: "QUERY_TIMEOUT", details: { unreadMs: 400 } }]);
 });
 
-it("the wait for the first turn takes nothing of a query's time, and has a limit of its own", () => {
+it("the wait for admission does not count as execution time, and has its own limit", () => {
   const lucky = begin();
   lucky.time.queue();
   lucky.clock.advance(1000);
@@ -88,7 +88,7 @@ it("the wait for the first turn takes nothing of a query's time, and has a limit
   const { clock, ends, time } = begin();
   time.queue();
   clock.advance(1050);
-  expect(ends).toMatchObject([{ code: "OVERLOADED", message: "the query waited 1050 ms for its turn" }]);
+  expect(ends).toMatchObject([{ code: "OVERLOADED", message: "the query waited 1050 ms in the queue" }]);
 });
 
 it("a query that is over is not ended again", () => {

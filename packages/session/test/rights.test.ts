@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { needsOf } from "../src/access/needs.ts";
 import { Rights } from "../src/access/rights.ts";
 
-/** The rights of ann, who may read some paths, in a cluster of a version. */
+/** The privileges of ann, who may read some paths, in a cluster of the given version. */
 function rightsIn(clusterVersion: ClusterVersion, ...paths: readonly string[]) {
   const access = new Access();
   access.execute({ kind: "createUser", user: "ann", credential: "c" });
@@ -26,7 +26,7 @@ function rightsIn(clusterVersion: ClusterVersion, ...paths: readonly string[]) {
   };
 }
 
-it("lists are refused as long as a replica may not know how to leave something out", () => {
+it("listings are refused while a replica may be unable to hide series", () => {
   const old = rightsIn(2, "root.a.b");
   for (const sql of ["SHOW DATABASES", "SELECT * FROM root.**", "COUNT DEVICES root.a"])
     expect([old.mayAsk(sql), old.seenBy(sql)]).toEqual([false, undefined]);
@@ -47,7 +47,7 @@ it("a query sees no more than the paths that its user may read around those it n
   expect(rightsIn(3, "root").seenBy("SHOW DEVICES")).toBeUndefined();
 });
 
-it("a clause needs the rights for the series that it names", () => {
+it("a clause needs the privileges on the series that it names", () => {
   const { mayAsk } = rightsIn(3, "root.a.s");
   const asked = (clause: string) => mayAsk(`SELECT s AS x FROM root.a ${clause}`);
   expect(["ORDER BY t", "ORDER BY s * t", "WITHOUT NULL ANY (t)"].map(asked)).toEqual([false, false, false]);

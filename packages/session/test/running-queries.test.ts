@@ -10,7 +10,7 @@ async function rowsOf(queries: RunningQueries) {
   return rows;
 }
 
-it("shows the queries that run, oldest first, and ends one or all", async () => {
+it("lists the running queries, oldest first, and kills one or all", async () => {
   const queries = new RunningQueries(1, "ms");
   expect(await rowsOf(queries)).toEqual([]);
   const aborts = [new AbortController(), new AbortController(), new AbortController()] as const;

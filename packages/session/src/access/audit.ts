@@ -1,25 +1,25 @@
 import { DOORS, type DoorName } from "@ringtide/common";
 import type { Principal } from "./principal.ts";
 
-/** What is kept of who did what. */
+/** An audit log record of who did what. Field names and event names are a public interface. */
 export interface AuditEvent {
   readonly event: "log-in" | "log-in refused" | "refused" | "users changed" | "deletes" | "order";
   readonly user: string;
   readonly from: string;
-  /** The key of the port to which he came. */
+  /** The configuration key of the port that the client connected to. */
   readonly door: (typeof DOORS)[DoorName]["port"];
-  /** The statement, without passwords, or the operator's order. */
+  /** The statement without passwords, or the operator's command. */
   readonly what?: string;
-  /** Why it was refused. */
+  /** Why it was refused or failed. */
   readonly reason?: string;
 }
 
 export type Audit = (event: AuditEvent) => void;
 
-/** The longest part of a statement that is kept. */
+/** Longer statements are truncated. */
 const MAX_LENGTH = 2000;
 
-/** An event about something that a logged-in user does. */
+/** Builds an event for an action of a logged-in user. */
 export function eventOf(
   { name, from, door }: Principal,
   event: AuditEvent["event"],

@@ -1,7 +1,7 @@
 import { type Caller, type DoorName, RingtideError } from "@ringtide/common";
 import type { LogInRequest } from "./log-ins.ts";
 
-/** Who makes a call that has no session: its metadata says so, each text as in a URL. */
+/** Reads the percent-encoded credentials from the metadata of a call that has no session. */
 export function callerOf({ metadata, remote }: Caller, door: DoorName): LogInRequest {
   return {
     user: textOf(metadata["ringtide-user"]),
@@ -15,6 +15,6 @@ function textOf(encoded = ""): string {
   try {
     return decodeURIComponent(encoded);
   } catch {
-    throw new RingtideError("UNAUTHENTICATED", "user and password in the metadata of a call are written as in a URL");
+    throw new RingtideError("UNAUTHENTICATED", "user and password in the call metadata must be percent-encoded");
   }
 }

@@ -9,7 +9,7 @@ import { noPermission, Rights, type UsersFront } from "./rights.ts";
 import { type PerUser, UserLimits } from "./user-limits.ts";
 import type { View } from "./view.ts";
 
-/** Statements that the audit names when they are allowed, too. */
+/** Statements that are audited even when they are allowed. */
 const AUDITED: Partial<Record<Statement["kind"], "deletes" | "users changed" | "order">> = {
   deleteData: "deletes",
   deleteTimeseries: "deletes",
@@ -30,14 +30,14 @@ const AUDITED: Partial<Record<Statement["kind"], "deletes" | "users changed" | "
   revokeRole: "users changed",
 };
 
-/** Between two attempts to begin a write. */
+/** The pause between attempts to admit a write. */
 const PAUSE_MS = 20;
 
-/** What holds for a query as long as it runs. */
+/** The access checks that apply while a query runs. */
 export interface QueryWatch {
-  /** What the query may see. Undefined: all that it reads. */
+  /** The series that the query may see. Undefined if nothing needs to be hidden. */
   readonly view: View | undefined;
-  /** Throws when the user may not go on, because something was taken from him. */
+  /** Throws if the user has lost the access that the query needs. */
   readonly check: () => void;
   readonly end: () => void;
 }
@@ -48,7 +48,7 @@ interface GuardOptions {
   readonly perUser: PerUser;
 }
 
-/** Stands before all calls of logged-in users: what they may do, how much at once, and what is kept of it. */
+/** Guards every call of a logged-in user: checks privileges, enforces per-user limits and writes the audit log. */
 export class Guard {
   readonly rights: Rights;
   readonly limits: UserLimits;
@@ -62,23 +62,22 @@ export class Guard {
     this.limits = new UserLimits(options.perUser);
   }
 
-  /** Has the audit name who opened a session. While the cluster asks for no password, that says nothing. */
+  /** Audits a login, except while the cluster requires no passwords, when the user name means nothing. */
   noteLogIn({ name: user, credential, from, door }: Principal): void {
     if (credential !== undefined) this.#audit({ event: "log-in", user, from, door: DOORS[door].port });
   }
 
-  /** Has the audit say what was done. */
   note(principal: Principal, event: AuditEvent["event"], what: string): void {
     this.#audit(eventOf(principal, event, what));
   }
 
-  /** UNAUTHENTICATED when the user was dropped or has another password since he logged in. */
+  /** Throws UNAUTHENTICATED if the user was dropped or the password has changed since the login. */
   requireCurrent(principal: Principal): void {
     if (!this.rights.isCurrent(principal))
       throw new RingtideError("UNAUTHENTICATED", "the user was dropped or has a new password: log in again");
   }
 
-  /** NO_PERMISSION when the user lacks one of the privileges. `what` is for the audit. */
+  /** Throws NO_PERMISSION if the user lacks one of the privileges. `what` describes the call in the audit log. */
   async require(principal: Principal, needs: readonly Need[], what: string): Promise<void> {
     await this.rights.require(principal, () => this.rights.missing(principal.name, needs), what);
   }
@@ -91,7 +90,7 @@ export class Guard {
     await this.require(principal, needs, withoutPasswords(sql, dialect.syntax));
   }
 
-  /** What the statement may show to the user. Undefined: all that there is. */
+  /** Returns the series that the statement may show to the user, or undefined if nothing is hidden. */
   viewOf({ name }: Principal, statement: Statement): View | undefined {
     return this.rights.viewOf(name, needsOf(statement, name));
   }
@@ -101,7 +100,7 @@ export class Guard {
     let checked = access.changes;
     const needs = needsOf(statement, principal.name);
     const view = this.rights.viewOf(principal.name, needs);
-    // While it runs, the query needs all that it reads.
+    // A running query must keep the privilege on everything that it reads.
     const read = (view?.paths ?? needs.map(({ path = "root" }) => path)).map(
       (path): Need => ({ privilege: "READ_TIMESERIES", path }),
     );
@@ -119,7 +118,7 @@ export class Guard {
     };
   }
 
-  /** Counts a write as long as it runs. */
+  /** Runs a write, and counts it against the user's limits meanwhile. */
   async limited<T>(session: Session, bytes: number, act: () => Promise<T>): Promise<T> {
     const end = await this.#begin(session, bytes);
     try {
@@ -129,7 +128,7 @@ export class Guard {
     }
   }
 
-  /** Clients of IoTDB do not come back when their user has too much under way, so they wait. */
+  /** IoTDB clients do not retry when their user is over a limit, so their writes wait here instead. */
   async #begin({ principal, dialect }: Session, bytes: number): Promise<() => void> {
     const deadline = this.#options.cluster.coordinator.writeDeadline();
     for (;;) {
@@ -142,13 +141,13 @@ export class Guard {
     }
   }
 
-  /** Has the audit name the statement, if it is one of those. */
+  /** Runs a statement, and audits it if its kind is in `AUDITED`. */
   audited<T>({ principal, dialect }: Session, { kind }: Statement, sql: string, act: () => Promise<T>): Promise<T> {
     const event = AUDITED[kind];
     return event === undefined ? act() : this.recorded(principal, event, withoutPasswords(sql, dialect.syntax), act);
   }
 
-  /** Has the audit say what was done, and how it ended. */
+  /** Runs `act`, and audits the action and its outcome. */
   async recorded<T>(principal: Principal, event: AuditEvent["event"], what: string, act: () => Promise<T>): Promise<T> {
     try {
       const result = await act();

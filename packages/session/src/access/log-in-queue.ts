@@ -1,39 +1,39 @@
 import { type Clock, type Deferred, deferred, RingtideError, sleep } from "@ringtide/common";
 
-/** Passwords that are checked at the same time. Each takes a thread, 16 MiB and some 0.2 s. */
+/** The number of concurrent password checks. Each takes a thread, 16 MiB and about 0.2 s. */
 const MAX_CHECKS = 2;
-/** Log-ins that wait: of one machine, and for one user there. Further ones are told to try again. */
+/** The limits on waiting logins per host, and per user on a host. Further logins are told to retry. */
 const MAX_OF_MACHINE = 64;
 const MAX_FOR_USER = 16;
-/** Machines and users there that are remembered. */
+/** The limits on tracked hosts, and on tracked pairs of user and host. */
 const MAX_MACHINES = 1024;
 const MAX_LINES = 10_000;
 
-/** After this many wrong passwords in a row, the next try has to wait, and longer each time. */
+/** After this many wrong passwords in a row, further attempts are delayed with exponential backoff. */
 const FREE_FAILURES = 3;
 const FIRST_DELAY_MS = 250;
-/** Less than the 5 s that our programs wait for an answer. */
+/** Must be below the 5 s that Ringtide's tools wait for a response. */
 const MAX_DELAY_MS = 4000;
 
-/** The log-ins of one user at one machine. They come one after the other. */
+/** The logins of one user from one host, which are checked one at a time. */
 interface Line {
-  /** Resolves when the last of them is done. */
+  /** Resolves when the last queued login is done. */
   tail: Promise<void>;
   waiting: number;
-  /** Wrong passwords since the last right one. */
+  /** Wrong passwords since the last correct one. */
   failures: number;
   freeAtMs: number;
 }
 
 /**
- * Puts the log-ins whose passwords have to be checked in order. Machines take turns, so none can keep the others
- * waiting. Guesses are slowed down for a user at a machine, so nobody can lock out a user who logs in from elsewhere.
+ * Queues the logins that need a password check. Hosts are served round-robin, so that none can starve the others.
+ * Guessing is throttled per user and host, so that nobody can lock out a user who logs in from elsewhere.
  */
 export class LogInQueue {
   readonly #clock: Clock;
-  /** The line that was used longest ago comes first. */
+  /** In least recently used order. */
   readonly #lines = new Map<string, Line>();
-  /** Log-ins that wait for a check, by machine. The machine whose turn is next comes first. */
+  /** Logins that wait for a check, by host, in round-robin order. */
   readonly #waiting = new Map<string, Deferred<void>[]>();
   #checks = 0;
 
@@ -41,7 +41,7 @@ export class LogInQueue {
     this.#clock = clock;
   }
 
-  /** Runs the check when it is its turn. OVERLOADED when too many log-ins wait. */
+  /** Runs the check when a slot is free. Throws OVERLOADED if too many logins are waiting. */
   async check(machine: string, user: string, isRight: () => Promise<boolean>): Promise<boolean> {
     const line = this.#lineOf(JSON.stringify([machine, user]));
     if (line.waiting >= MAX_FOR_USER) throw tooMany();
@@ -80,7 +80,7 @@ export class LogInQueue {
 
   async #inTurn<T>(machine: string, act: () => Promise<T>): Promise<T> {
     if (this.#checks < MAX_CHECKS) this.#checks++;
-    else await this.#turn(machine); // who ends a check hands its place on
+    else await this.#turn(machine); // a finished check passes its slot on
     try {
       return await act();
     } finally {
@@ -113,5 +113,5 @@ export class LogInQueue {
 }
 
 function tooMany(): RingtideError {
-  return new RingtideError("OVERLOADED", "too many log-ins wait for their turn: try again later");
+  return new RingtideError("OVERLOADED", "too many logins are waiting: retry later");
 }

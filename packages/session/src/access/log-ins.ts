@@ -10,43 +10,43 @@ export interface LogInOptions {
   readonly clock: Clock;
   readonly passwords: Passwords;
   readonly audit: Audit;
-  /** What the owner of the data directory may use as the password of root. Undefined: nothing. */
+  /** A key that the owner of the data directory may use as root's password. */
   readonly ownerKey: string | undefined;
 }
 
 export interface LogInRequest {
-  /** Empty: the caller names no user. */
+  /** Empty if the client gave no user name. */
   readonly user: string;
   readonly password: string;
   readonly from: string;
-  /** The door to whose port the caller came. */
+  /** The port that the client connected to. */
   readonly door: DoorName;
-  /** The door that serves the caller, if it is another one. */
+  /** The listener that serves the client, if that differs from `door`. */
   readonly servedBy?: DoorName;
 }
 
-/** The password that root has in a new cluster, as in IoTDB. */
+/** Root's password in a new cluster, as in IoTDB. */
 const INITIAL_PASSWORD = "root";
 
-/** How long a node asks the meta leader whether a password that it does not know is new. Enough for an election. */
+/** How long a node tries to ask the meta leader whether an unknown password is new. It covers an election. */
 const CONFIRM_MS = 4000;
 
-/** Right passwords that need no second check. */
+/** The size of the cache of verified passwords. */
 const MAX_KNOWN = 10_000;
 
-/** Finds out who a caller is. */
+/** Authenticates clients. */
 export class LogIns {
   readonly #options: LogInOptions;
   readonly #queue: LogInQueue;
-  /** Marks of users with their right passwords. The one that was used longest ago comes first. */
+  /** Fingerprints of verified user and password pairs, in least recently used order. */
   readonly #known = new Set<string>();
-  /** Checks under way, so that many log-ins with one password need one check. */
+  /** Checks in progress, so that concurrent logins with the same password share one. */
   readonly #checks = new Map<string, Promise<boolean>>();
   /** Users whose credentials are being renewed. */
   readonly #renewals = new Set<string>();
-  /** True once the leader of the meta group has told this node what there is. */
+  /** True once this node has caught up with the meta leader. */
   #isUpToDate = false;
-  /** A credential that no password proves, so that an unknown user takes as long as a wrong password. */
+  /** A dummy credential, so that rejecting an unknown user takes as long as rejecting a wrong password. */
   #nobody: Promise<string> | undefined;
 
   constructor(options: LogInOptions) {
@@ -54,20 +54,20 @@ export class LogIns {
     this.#queue = new LogInQueue(options.clock);
   }
 
-  /** UNAUTHENTICATED for a wrong user or password. The error does not tell which. */
+  /** Throws UNAUTHENTICATED for a wrong user or password, without revealing which. */
   async logIn(given: LogInRequest): Promise<Principal> {
     const request = { ...given, user: given.user.normalize("NFC") };
     const { metaState, metaFreshness, coordinator } = this.#options.cluster;
     await metaFreshness.pending();
     const { access } = metaState;
     if (countsAsRoot(request, access)) {
-      // A node that was away may not have heard yet that the cluster asks for passwords.
+      // A node that was down may not know yet that the cluster requires passwords.
       if (!this.#isUpToDate) this.#isUpToDate = (await coordinator.catchUpMetaForWrite()) === "leader";
       if (countsAsRoot(request, access)) return this.#welcome(ROOT_USER, request);
     }
     if (request.user === "") return this.#refuse(request);
     if (await this.#isRight(request)) return this.#welcome(request.user, request);
-    // Another node may have just created the user, or changed the password.
+    // The user may just have been created, or the password changed, through another node.
     const before = access.changes;
     const served = await coordinator.catchUpMetaForWrite(metaFreshness.hearsMajority ? CONFIRM_MS : undefined);
     if (access.changes !== before && (await this.#isRight(request))) return this.#welcome(request.user, request);
@@ -75,8 +75,8 @@ export class LogIns {
   }
 
   /**
-   * For programs of the owner of the data directory: only the owner's key counts, whatever the cluster asks of others.
-   * UNAUTHENTICATED for anything else.
+   * Authenticates a program of the data directory's owner. Throws UNAUTHENTICATED for anything but the owner key, even
+   * if the cluster requires no passwords.
    */
   requireOwner(request: LogInRequest): void {
     if (!this.#isOwner(request)) this.#refuse(request);
@@ -101,22 +101,22 @@ export class LogIns {
     if (request.user !== "") throw new RingtideError("UNAUTHENTICATED", "the user or the password is wrong");
     throw new RingtideError(
       "UNAUTHENTICATED",
-      "this cluster asks for a user and a password, and the caller names none",
+      "this cluster requires a user name and password, but the client sent none",
     );
   }
 
-  /** The password is wrong by this node's state, which may be out of date. */
+  /** Rejects a password that is wrong according to this node's state, which may be out of date. */
   #refuseUnconfirmed(request: LogInRequest): never {
     this.#auditRefusal(request);
-    // As for a node that is starting: this code makes clients try another node, or try again.
+    // As with a starting node, this code makes clients retry or try another node.
     if (this.#options.cluster.metaFreshness.hearsMajority)
       throw new RingtideError(
         "NET_UNREACHABLE",
-        "this node does not know this user and password, and is still catching up with the cluster: try again",
+        "this node does not know this user and password, but is still catching up with the cluster: retry",
       );
     throw new RingtideError(
       "UNAUTHENTICATED",
-      "the user or the password is wrong, or has changed recently: this node reaches no majority of the cluster to find out",
+      "the user or the password is wrong, or has changed recently: this node cannot reach a majority of the cluster to check",
     );
   }
 
@@ -127,7 +127,7 @@ export class LogIns {
     const credential = access.credentialOf(user);
     if (user === ROOT_USER && credential === undefined) return password === INITIAL_PASSWORD;
     const mark = passwords.markOf(user, password, credential ?? "");
-    // A credential that can be renewed is checked again, because that takes the password.
+    // Bypass the cache for a credential that is due for renewal, because renewal needs the password.
     if (!this.#isToRenew(credential) && this.#known.delete(mark)) {
       this.#known.add(mark);
       return true;
@@ -149,7 +149,7 @@ export class LogIns {
         this.#nobody ??= passwords.credentialOf("");
         const isRight = await passwords.verify(password, credential ?? (await this.#nobody));
         if (credential === undefined) return false;
-        // Also for a wrong password, which else would take less time than for a user who does not exist.
+        // Hash even for a wrong password, which would otherwise be rejected faster than an unknown user.
         const renewed = passwords.isOutdated(credential) && (await passwords.credentialOf(password, credential));
         if (isRight && renewed !== false) this.#renew(user, password, credential, renewed);
         return isRight;
@@ -170,7 +170,7 @@ export class LogIns {
     );
   }
 
-  /** Has the cluster keep the stronger credential. The log-in does not wait for it; if it fails, the next one tries again. */
+  /** Stores the stronger credential in the background. If that fails, the next login retries. */
   #renew(user: string, password: string, before: string, credential: string): void {
     if (!this.#isToRenew(before) || this.#renewals.has(user)) return;
     this.#renewals.add(user);
@@ -189,8 +189,8 @@ export class LogIns {
 }
 
 /**
- * Programs made before there were users name none, or any: they go on until users exist or root has a password of its
- * own. A client of IoTDB always had to name root.
+ * Clients from before Ringtide had users send no user name, or an arbitrary one. They count as root until users exist
+ * or root's password is set. IoTDB clients always had to log in as root.
  */
 function countsAsRoot({ user, password, door, servedBy = door }: LogInRequest, access: Access): boolean {
   if (DOORS[servedBy].namesUser || !access.isOpen) return false;

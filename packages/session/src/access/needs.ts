@@ -8,7 +8,7 @@ import {
   type Statement,
 } from "@ringtide/sql";
 
-/** A privilege that a call needs. `path` may have wildcards: all that it stands for has to be allowed. */
+/** A privilege that a call needs. If `path` has wildcards, everything that it matches must be allowed. */
 export type Need = NeedOfAll | NeedOfSome;
 
 interface NeedOfAll {
@@ -17,7 +17,7 @@ interface NeedOfAll {
   readonly isList?: false;
 }
 
-/** A list needs the privilege for a part of what its path stands for, and leaves out the rest. */
+/** A listing needs the privilege on only part of what its path matches, and omits the rest. */
 interface NeedOfSome {
   readonly privilege: "READ_TIMESERIES";
   readonly path: string;
@@ -30,7 +30,10 @@ export type StatementOf<Kind, Each = Statement> = Each extends { readonly kind: 
     : never
   : never;
 
-/** What each statement needs. `user` is who asks: everybody may look at himself, and change his own password. */
+/**
+ * The privileges that each statement needs. `user` is the caller: users may view themselves and change their own
+ * password.
+ */
 export type Needs = {
   readonly [Kind in Statement["kind"]]: (statement: StatementOf<Kind>, user: string) => readonly Need[];
 };
@@ -41,7 +44,7 @@ function on(privilege: PathPrivilege, paths: readonly string[]): readonly Need[]
   return paths.map((path) => ({ privilege, path }));
 }
 
-/** Giving an alias concerns the whole device: what others write under that name would go to the series. */
+/** Setting an alias needs the privilege on the whole device, because it redirects what others write to that name. */
 function reachOf(series: string, alias: string | undefined): string {
   return alias === undefined ? series : splitSeries(series).device;
 }
@@ -69,7 +72,7 @@ const copies = ({ select, into }: SelectIntoStatement) => [
 
 export const NEEDS: Needs = {
   select: reads,
-  // Targets with placeholders are judged when the query has found its series.
+  // Targets with placeholders are checked once the query has found its series.
   selectInto: copies,
   explain: ({ select }) => reads(select),
   showStorageGroup: listsPath,
@@ -85,7 +88,7 @@ export const NEEDS: Needs = {
   showVersion: () => [],
   // Clients need the addresses of the nodes.
   showDataNodes: () => [],
-  // They say nothing about data.
+  // These reveal nothing about data.
   showFunctions: () => [],
   showTriggers: () => [],
   showTemplates: () => [],
@@ -140,7 +143,7 @@ export const NEEDS: Needs = {
 
   createContinuousQuery: ({ body }) => [{ privilege: "CREATE_CONTINUOUS_QUERY" }, ...copies(body)],
   dropContinuousQuery: needs("DROP_CONTINUOUS_QUERY"),
-  // Everybody sees his own.
+  // Users can always see their own queries.
   showContinuousQueries: () => [],
 
   createUser: needs("CREATE_USER"),
@@ -164,7 +167,6 @@ export const NEEDS: Needs = {
   },
 };
 
-/** What the user needs for a statement. */
 export function needsOf(statement: Statement, user: string): readonly Need[] {
   const needsOfKind = NEEDS[statement.kind] as (statement: Statement, user: string) => readonly Need[];
   return needsOfKind(statement, user);

@@ -1,15 +1,12 @@
 import type { DoorName } from "@ringtide/common";
 
-/** The user for whom calls are made. */
+/** The authenticated user on whose behalf calls are made. */
 export interface Principal {
   readonly name: string;
-  /**
-   * The credential of the user at the log-in. Undefined for root with its initial password. When it changes, the user has
-   * to log in again.
-   */
+  /** The user's credential at login; undefined for root with its initial password. A change forces a new login. */
   readonly credential: string | undefined;
-  /** Where the caller is, as `host:port`. */
+  /** The client's address, as `host:port`. */
   readonly from: string;
-  /** The door to whose port he came. */
+  /** The port that the client connected to. */
   readonly door: DoorName;
 }

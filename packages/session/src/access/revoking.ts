@@ -3,8 +3,8 @@ import { isPrefixPath } from "@ringtide/common";
 import { needsOf } from "./needs.ts";
 
 /**
- * The paths on which a REVOKE has to take something back: those that were granted at its paths and below them. The
- * command names each, so that replicas of all versions do the same.
+ * Returns the granted paths that a REVOKE affects: those at or below its paths. The command lists each of them, so that
+ * replicas of all versions apply it identically.
  */
 export function pathsToRevoke(
   access: Access,
@@ -15,13 +15,13 @@ export function pathsToRevoke(
     .filter((grant) => grant.privileges.some((each) => privileges.includes(each)))
     .map(({ path }) => path)
     .filter((path) => paths.some((above) => isPrefixPath(above, path)));
-  // Without any the command is sent all the same: it may be a repeat, which gets its first outcome.
+  // Send the command even if nothing matches: it may be a retry, which must get its original outcome.
   return granted.length === 0 ? paths : granted;
 }
 
 /**
- * Says which of the privileges the user or role has all the same: from a path above, or by a role. Undefined also when
- * the user `asking` may not list them.
+ * Returns a note if the user or role still has one of the privileges, from a parent path or through a role. Returns
+ * undefined if not, or if the user `asking` may not list those privileges.
  */
 export function leftAfterRevoke(
   access: Access,

@@ -6,7 +6,7 @@ import type { Need } from "./needs.ts";
 import type { Principal } from "./principal.ts";
 import { View } from "./view.ts";
 
-/** What users and their rights need of the cluster. */
+/** The part of the cluster that access control uses. */
 export interface UsersFront {
   readonly metaState: Pick<ClusterFront["metaState"], "access" | "clusterVersion">;
   readonly coordinator: Pick<ClusterFront["coordinator"], "writeMeta" | "catchUpMetaForWrite">;
@@ -17,7 +17,7 @@ interface RightsOptions {
   readonly audit: Audit;
 }
 
-/** Decides whether a user may do something. */
+/** Checks users' privileges. */
 export class Rights {
   readonly #options: RightsOptions;
 
@@ -25,13 +25,13 @@ export class Rights {
     this.#options = options;
   }
 
-  /** False once the user has another password, or was dropped: who goes on has to log in again. */
+  /** False once the user was dropped or the password has changed, which requires a new login. */
   isCurrent({ name, credential }: Principal): boolean {
     const { access } = this.#options.cluster.metaState;
     return access.hasUser(name) && isSamePassword(access.credentialOf(name), credential);
   }
 
-  /** The first of the needs that the user does not have the privilege for. */
+  /** Returns the first privilege in `needs` that the user lacks. */
   missing(user: string, needs: readonly Need[]): Need | undefined {
     if (user === ROOT_USER) return undefined;
     const { access } = this.#options.cluster.metaState;
@@ -41,7 +41,7 @@ export class Rights {
     });
   }
 
-  /** True once all replicas can leave series out of an answer. */
+  /** True once all replicas can omit series from a result. */
   get #canHide(): boolean {
     return knows(this.#options.cluster.metaState, "hiddenSeries");
   }
@@ -52,8 +52,8 @@ export class Rights {
   }
 
   /**
-   * What a query of the user may see. Undefined: everything, or the needs cover all that it reads. Also remarks of the
-   * query, such as names that were probably meant, come only from there.
+   * Returns the series that a query of the user may see, or undefined if nothing needs to be hidden. The view also
+   * limits the query's notes, such as suggestions for misspelled names.
    */
   viewOf(user: string, needs: readonly Need[]): View | undefined {
     if (user === ROOT_USER || !this.#canHide) return undefined;
@@ -65,13 +65,15 @@ export class Rights {
     return new View([...paths], isPart);
   }
 
-  /** Aliases count only for a user who has the privilege on the whole of each device. Else one could open any series there. */
+  /**
+   * Aliases are resolved only for a user with the privilege on each whole device, since one can point to any series.
+   */
   aliasesCount(user: string, privilege: PathPrivilege, written: readonly { readonly device: string }[]): boolean {
     const { access } = this.#options.cluster.metaState;
     return user === ROOT_USER || written.every(({ device }) => access.may(user, privilege, device));
   }
 
-  /** The first series that the user may not write. */
+  /** Returns the missing privilege for the first series that the user may not write. */
   missingForSeries(user: string, written: readonly Pick<DeviceBlock, "device" | "measurements">[]): Need | undefined {
     if (user === ROOT_USER) return undefined;
     const { access } = this.#options.cluster.metaState;
@@ -85,8 +87,8 @@ export class Rights {
   }
 
   /**
-   * Throws NO_PERMISSION when `find` finds a need that the user lacks. Looks again first with the newest state of the
-   * cluster, because another node may have just granted the privilege. `what` is for the audit.
+   * Throws NO_PERMISSION if `find` returns a missing privilege. It first catches up with the meta state and checks
+   * again, because the privilege may just have been granted through another node. `what` is for the audit log.
    */
   async require(principal: Principal, find: () => Need | undefined, what: string): Promise<void> {
     if (find() === undefined) return;
@@ -99,14 +101,14 @@ export class Rights {
   }
 }
 
-/** The nodes before the first wildcard. */
+/** Returns the part of the path before the first wildcard. */
 function exactPrefixOf(pattern: string): string {
   return new PathPattern(pattern).exactPrefix.join(".") || "root";
 }
 
 /**
- * A pattern as a path whose beginnings can be looked up. Wildcards are never granted, so what they stand for is only
- * allowed by a privilege on the path before them.
+ * Converts a pattern to a path whose prefixes can be looked up. Privileges are never granted on wildcards, so only a
+ * privilege on the path before a wildcard covers it.
  */
 function scopeOf(pattern: string): string {
   if (pattern.startsWith("**")) return "root";

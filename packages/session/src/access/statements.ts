@@ -30,13 +30,12 @@ export interface AccessStatementsOptions {
 }
 
 interface ChangedAccess {
-  /** How many things have changed. */
   readonly affected: number;
-  /** Remarks for people. */
+  /** Notes for the user. */
   readonly notes: readonly string[];
 }
 
-/** Carries out the statements about users, roles and privileges. */
+/** Executes the statements about users, roles and privileges. */
 export class AccessStatements {
   readonly #options: AccessStatementsOptions;
 
@@ -44,12 +43,12 @@ export class AccessStatements {
     this.#options = options;
   }
 
-  /** A user who changes his own password stays logged in here. */
+  /** Users who change their own password stay logged in to this session. */
   async change(session: Session, request: RequestId | undefined, statement: AccessChange): Promise<ChangedAccess> {
     const { metaState, coordinator } = this.#options.cluster;
     const { principal } = session;
     if (!knows(metaState, "users"))
-      throw new RingtideError("UNSUPPORTED", "users need all nodes of the cluster to run this version: update them");
+      throw new RingtideError("UNSUPPORTED", "users are supported once all nodes run this version: upgrade them");
     refuseForRoot(principal, statement);
     const command = await this.#commandOf(statement);
     if (command.kind === "revokePrivileges") return this.#revoke(request, command, principal);
@@ -93,7 +92,7 @@ export class AccessStatements {
     }
   }
 
-  /** With the columns of the release for which the client was made. */
+  /** Returns a listing with the columns of the client's release. */
   list(statement: Listing, { isLater }: ListStyle): ResultSet {
     const { access } = this.#options.cluster.metaState;
     switch (statement.kind) {
@@ -117,14 +116,17 @@ export class AccessStatements {
   }
 }
 
-/** The privileges that older nodes do not know, with the feature that brings each. */
+/** The privileges that older nodes do not know, with the feature that introduces each. */
 const NEWER: Partial<Record<Privilege, Parameters<typeof knows>[1]>> = {
   EXPORT: "exports",
   APPLY_TEMPLATE: "templates",
   UPDATE_TEMPLATE: "templates",
 };
 
-/** Without a path, everything is meant. ALL is all that the nodes know, and on a path all that has a path. */
+/**
+ * Applies the defaults: no path means root. ALL means every privilege that all nodes know; on a path, only those that
+ * take a path.
+ */
 function meantBy(
   { privileges: named, paths }: Pick<PrivilegeChange, "privileges" | "paths">,
   metaState: UsersFront["metaState"],
@@ -133,13 +135,13 @@ function meantBy(
   const isKnown = (privilege: Privilege) => knows(metaState, NEWER[privilege] ?? "users");
   const unknown = named.find((privilege) => !isKnown(privilege));
   if (unknown !== undefined && !isAll)
-    throw new RingtideError("UNSUPPORTED", `there is no privilege ${unknown} before all nodes have this version`);
+    throw new RingtideError("UNSUPPORTED", `the privilege ${unknown} can be used once all nodes have this version`);
   const privileges = named.filter(isKnown);
   if (paths.length === 0) return { privileges, paths: ["root"] };
   return { privileges: isAll ? privileges.filter(isPathPrivilege) : privileges, paths };
 }
 
-/** Only root changes the password of root: who may change all others could else become root. */
+/** Only root may change root's password. Otherwise a user with MODIFY_PASSWORD could become root. */
 function refuseForRoot({ name }: Principal, statement: AccessChange): void {
   if (statement.kind !== "setPassword" || statement.user !== ROOT_USER || name === ROOT_USER) return;
   throw new RingtideError("NO_PERMISSION", "only the user root may change the password of root");
@@ -151,11 +153,11 @@ function requireKnown(access: Access, what: Grantee, name: string): void {
 }
 
 interface ListedGrant extends GrantedPath {
-  /** The role by which a user has it. Empty: he has it himself. */
+  /** The role through which the user has the grant, or empty for a direct grant. */
   readonly role: string;
 }
 
-/** What a user or role may do, at and around the paths of the statement. */
+/** Returns the grants of a user or role at, above and below the statement's paths. */
 function grantsOf(
   access: Access,
   { grantee, name, paths }: Extract<Listing, { kind: "listPrivileges" }>,
@@ -170,14 +172,14 @@ function grantsOf(
   );
 }
 
-/** `root.ln : READ_TIMESERIES INSERT_TIMESERIES`, for users with the role that gives it. */
+/** One row per path, as in `root.ln : READ_TIMESERIES INSERT_TIMESERIES`. For users, a column names the role. */
 function onePathARow(grants: readonly ListedGrant[], grantee: Grantee): ResultSet {
   const texts = grants.map(({ path, privileges }) => `${path} : ${privileges.join(" ")}`);
   if (grantee === "role") return showRows(["privilege", DataType.TEXT, texts]);
   return showRows(["role", DataType.TEXT, grants.map(({ role }) => role)], ["privilege", DataType.TEXT, texts]);
 }
 
-/** As IoTDB 2 has it. Privileges for the whole cluster have no scope. */
+/** One row per privilege, as in IoTDB 2. Cluster-wide privileges have no scope. */
 function onePrivilegeARow(grants: readonly ListedGrant[]): ResultSet {
   const rows = grants.flatMap(({ role, path, privileges }) =>
     [privileges.filter((each) => !isPathPrivilege(each)), privileges.filter(isPathPrivilege)].flatMap((some, i) =>

@@ -1,7 +1,7 @@
 import { RingtideError } from "@ringtide/common";
 import type { WrittenRow } from "@ringtide/engine";
 
-/** What one user may have at this node at once. 0: as much as others leave. */
+/** The limits on one user's concurrent use of this node. 0 means unlimited. */
 export interface PerUser {
   readonly sessions: number;
   readonly statements: number;
@@ -10,9 +10,9 @@ export interface PerUser {
 
 interface Use {
   sessions: number;
-  /** Statements and inserts under way. */
+  /** Statements and inserts in progress. */
   statements: number;
-  /** Bytes of inserts under way. */
+  /** Bytes of the inserts in progress. */
   bytes: number;
 }
 
@@ -22,7 +22,7 @@ const KEYS: Readonly<Record<keyof PerUser, string>> = {
   bytes: "max_insert_bytes_per_user",
 };
 
-/** Keeps one user from taking all of a node. */
+/** Prevents one user from monopolizing a node. */
 export class UserLimits {
   readonly #limits: PerUser;
   readonly #uses = new Map<string, Use>();
@@ -31,7 +31,7 @@ export class UserLimits {
     this.#limits = limits;
   }
 
-  /** False when there is nothing to count for each call. */
+  /** False if no per-call limit is set. */
   get limitsCalls(): boolean {
     return this.#limits.statements > 0 || this.#limits.bytes > 0;
   }
@@ -44,7 +44,7 @@ export class UserLimits {
     this.#give(user, { sessions: 1, statements: 0, bytes: 0 });
   }
 
-  /** Counts a statement or an insert. Returns the function that ends it. OVERLOADED when it is one too many. */
+  /** Counts a statement or insert, and returns the function that releases it. Throws OVERLOADED above a limit. */
   begin(user: string, bytes: number): () => void {
     if (!this.limitsCalls) return () => undefined;
     const amount = { sessions: 0, statements: 1, bytes };
@@ -60,12 +60,12 @@ export class UserLimits {
     const use = this.#uses.get(user) ?? { sessions: 0, statements: 0, bytes: 0 };
     for (const what of ["sessions", "statements", "bytes"] as const) {
       const limit = this.#limits[what];
-      // One insert may be larger than the limit, when it is the only one.
+      // A single insert may exceed the limit if it is the only one.
       const isTooMuch = amount[what] > 0 && use[what] > 0 && use[what] + amount[what] > limit;
       if (limit > 0 && isTooMuch)
         throw new RingtideError(
           "OVERLOADED",
-          `user ${user} has ${use[what]} ${what} under way at this node, and ${KEYS[what]} is ${limit}`,
+          `user ${user} has ${use[what]} ${what} in progress on this node, and ${KEYS[what]} is ${limit}`,
         );
     }
     use.sessions += amount.sessions;
@@ -84,10 +84,10 @@ export class UserLimits {
   }
 }
 
-/** What values take when they are stored plainly. */
+/** The unencoded size of a number. */
 const NUMBER_BYTES = 8;
 
-/** Bytes of an insert of single rows. */
+/** Estimates the size of an insert of single rows. */
 export function bytesOfRows(rows: readonly WrittenRow[]): number {
   let bytes = 0;
   for (const { values } of rows)

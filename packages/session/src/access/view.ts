@@ -1,11 +1,11 @@
 import { findPrefix } from "@ringtide/common";
 import type { Principal } from "./principal.ts";
 
-/** The part of all series that a user may read. */
+/** The series that a user may read. */
 export class View {
-  /** He may read the series at and below these paths. */
+  /** The user may read the series at and below these paths. */
   readonly paths: readonly string[];
-  /** True when a statement stands for more than that. */
+  /** True if the statement's paths cover more than that. */
   readonly isPart: boolean;
   readonly #paths: ReadonlySet<string>;
   readonly #above = new Set<string>();
@@ -21,13 +21,13 @@ export class View {
       });
   }
 
-  /** A storage group is there for those who may read something of it. */
+  /** A storage group is visible to users who may read any part of it. */
   hasStorageGroup(path: string): boolean {
     return this.#above.has(path) || findPrefix(path, (prefix) => this.#paths.has(prefix)) !== undefined;
   }
 }
 
-/** Tells a user that a result leaves out what he may not read. */
+/** Returns the note that a result omits what the user may not read. */
 export function notesOn(view: View | undefined, { name }: Principal): readonly string[] {
-  return view?.isPart === true ? [`this is what user ${name} may read; there may be more`] : [];
+  return view?.isPart === true ? [`the result is limited to what user ${name} may read; there may be more`] : [];
 }

@@ -8,37 +8,37 @@ import { FIRST_RESERVED_SESSION, type RingtideError } from "@ringtide/common";
 import { WriteNumbers } from "../into/write-numbers.ts";
 import type { Schedule } from "./schedule.ts";
 
-/** A request number has the attempt above, and the count of its writes below. Both fit into 53 bits for decades. */
+/** A request number has the attempt in its high bits and a write counter in its low bits. 53 bits last for decades. */
 const WRITES_PER_ATTEMPT = 2 ** 26;
 const FIRST_PAUSE_MS = 500;
 const LONGEST_PAUSE_MS = 30_000;
 
 export interface RunOutcome {
-  /** Missing when no window ends in the range of the run. */
+  /** Absent if no window ends in the run's range. */
   readonly output?: { readonly points: number; readonly targets: number };
-  /** It has left out windows that no earlier run has written. */
+  /** True if the run skipped windows that no earlier run has written. */
   readonly isIncomplete?: boolean;
   readonly warning?: string;
 }
 
-/** A continuous query on the node that runs it, for one attempt. */
+/** The state of a continuous query on the node that runs it, for one attempt (one assignment by the meta group). */
 export class Assignment {
-  /** As it was when the attempt began. */
+  /** The query as it was when the attempt began. */
   readonly query: ContinuousQuery;
   readonly session: number;
-  /** A group that has taken one of these writes refuses those of all earlier attempts. */
+  /** Once a group has accepted one of these writes, it rejects writes from all earlier attempts. */
   readonly numbers: WriteNumbers;
   /** Aborts when the attempt is over. */
   readonly over = new AbortController();
-  /** The borders of `progress`. */
+  /** The scheduled times of the next run and the last run, parsed from `progress`. */
   next: bigint | undefined;
   last: bigint | undefined;
   isRunning = false;
-  /** After a failure, by the monotonic clock. */
+  /** The earliest monotonic time for the next try, after a failure or while waiting. */
   notBeforeMs = 0;
-  /** Since when the next run has waited for another query, by the monotonic clock. */
+  /** The monotonic time since which the next run has been waiting for an upstream query. */
   waitsSinceMs: number | undefined;
-  /** How many ticks a run may read before its rows. It is set once reading further has exceeded the limits of a query. */
+  /** How many ticks before its rows a run may read. Set once looking back further has exceeded the query limits. */
   lookBackLimit: bigint | undefined;
   readonly #notes: ClusterFront["progressNotes"];
   #progress: ContinuousProgress;
@@ -57,12 +57,12 @@ export class Assignment {
     this.#readBorders();
   }
 
-  /** True when its numbers come near those of the next attempt. */
+  /** True when the request numbers approach those of the next attempt. */
   get isUsedUp(): boolean {
     return this.numbers.last % WRITES_PER_ATTEMPT > WRITES_PER_ATTEMPT / 2;
   }
 
-  /** Call it when all points of the run are written. */
+  /** Records a run as complete. Call it only after all its points are written. */
   done(border: bigint, schedule: Schedule, { output, isIncomplete, warning }: RunOutcome = {}): void {
     const { trouble: _, ...progress } = this.#progress;
     this.#failure = undefined;
@@ -79,19 +79,21 @@ export class Assignment {
     });
   }
 
-  /** Leaves out the runs before a border. */
+  /** Skips the runs scheduled before `border`. */
   skipTo(border: bigint, schedule: Schedule): void {
     const runs = schedule.runsBetween(this.next ?? schedule.first, border);
     if (runs > 0) this.#note({ ...this.#progress, next: String(border), skipped: this.#progress.skipped + runs });
   }
 
-  /** The runs from this border on count as not done. */
+  /** Marks the runs from `border` on as not done. */
   goBackTo(border: bigint): void {
     const { last: _, ...progress } = this.#progress;
     this.#note({ ...progress, next: String(border) });
   }
 
-  /** Returns false when the run before has failed in the same way. Then the meta group is told nothing. */
+  /**
+   * Records a failure. Returns false, and reports nothing to the meta group, if the previous run failed the same way.
+   */
   failed(error: RingtideError, nowMs: number): boolean {
     this.notBeforeMs = nowMs + this.#pauseMs;
     this.#pauseMs = Math.min(this.#pauseMs * 2, LONGEST_PAUSE_MS);
@@ -104,7 +106,7 @@ export class Assignment {
   }
 
   #note(progress: ContinuousProgress): void {
-    // It would take the place of a note of the next attempt.
+    // A late progress note would replace one from the next attempt.
     if (this.over.signal.aborted) return;
     const { place, attempt } = this.query;
     this.#progress = progress;
@@ -123,7 +125,7 @@ function shortened(text: string): string {
   return text.slice(0, MAX_CONTINUOUS_ERROR_LENGTH).toWellFormed();
 }
 
-/** True when the run fails again until a person changes rights, series or the query. */
+/** True if the run will keep failing until someone changes privileges, series or the query. */
 export function isLasting({ code, spec }: RingtideError): boolean {
   if (code === "QUERY_CANCELLED" || code === "QUERY_TIMEOUT") return false;
   return spec.judges !== undefined || code === "NO_PERMISSION";

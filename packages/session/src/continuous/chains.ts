@@ -9,21 +9,21 @@ import { PatternIndex } from "./pattern-index.ts";
 import type { RunRange } from "./schedule.ts";
 import { ageWhenDue } from "./waiting.ts";
 
-/** A query that writes a source of another one, and how far it is. */
+/** An upstream query, which writes a source of another query, and its progress. */
 export interface Upstream {
   readonly query: ContinuousQuery;
-  /** The border of its next run. */
+  /** The scheduled time of its next run. */
   readonly next: bigint;
   /** It has computed all rows before this time at least once. */
   readonly writtenBefore: bigint;
 }
 
-/** Knows which continuous queries write what others read. Call `follow` before the other methods. */
+/** Tracks which continuous queries write what others read. Call `follow` before the other methods. */
 export class Chains {
   readonly #options: SessionServiceOptions;
   readonly #definitions: Definitions;
   #followed: readonly ContinuousQuery[] | undefined;
-  /** Those that can run: nobody waits for a query whose creator was dropped. */
+  /** The queries that can run. No query waits for one whose creator was dropped. */
   #queries = new Map<Definition, ContinuousQuery>();
   #targets = new PatternIndex<Definition>();
   #writers = new WeakMap<Definition, ReadonlySet<Definition>>();
@@ -48,7 +48,7 @@ export class Chains {
       const definition = this.#definitions.of(query.order);
       if (query.isOrphan !== true && !(definition instanceof RingtideError)) queries.set(definition, query);
     }
-    // Another call may have taken a newer list meanwhile.
+    // A concurrent call may have installed a newer list meanwhile.
     if (this.#followed === cluster.metaState.continuousQueries) return;
     const keepsAll = this.#queries.keys().every((definition) => queries.has(definition));
     if (!keepsAll || queries.size > this.#queries.size) {
@@ -63,12 +63,12 @@ export class Chains {
     this.#followed = list;
   }
 
-  /** The queries that may write series of these patterns. */
+  /** Returns the queries that may write series that match these patterns. */
   writersOf(patterns: readonly Pattern[]): readonly ContinuousQuery[] {
     return Array.from(this.#targets.overlapping(patterns)).flatMap((writer) => this.#queries.get(writer) ?? []);
   }
 
-  /** True when its results come back to its sources. With a `name`, for a query that is about to be created. */
+  /** True if a query's results flow back into its sources. Pass `name` for a query that is about to be created. */
   feedsItself(definition: Definition, name?: string): boolean {
     const ancestors = this.#ancestorsOf(definition);
     if (name === undefined) return ancestors.has(definition);
@@ -78,7 +78,7 @@ export class Chains {
     return readers.some(({ reads }) => own.overlapping(reads).size > 0);
   }
 
-  /** Of the queries that write its sources, the one that has written least. `nextOf` gives the `next` of a progress. */
+  /** Returns the upstream query that is furthest behind. `nextOf` returns the time of a query's next run. */
   slowestFor(
     definition: Definition,
     nextOf: (query: ContinuousQuery) => bigint | string | undefined,
@@ -97,7 +97,9 @@ export class Chains {
     return slowest;
   }
 
-  /** For how many ticks a run may have to wait while all queries are on time. It is less where their windows end together. */
+  /**
+   * The longest wait of a run, in ticks, while all queries are on time. It is shorter if their windows end together.
+   */
   longestWaitOf(definition: Definition): bigint {
     const known = this.#waits.get(definition);
     if (known !== undefined) return known;
@@ -109,8 +111,8 @@ export class Chains {
   }
 
   /**
-   * The range of a run. It also has the rows that other queries may have corrected since the run before, so that rows
-   * which come late at the start of a chain reach its end.
+   * Returns the range of a run, extended by the rows that upstream queries may have corrected since the previous run,
+   * so that late rows at the start of a chain reach its end.
    */
   rangeOf(definition: Definition, border: bigint): RunRange {
     const { schedule, grid } = definition;
@@ -121,7 +123,7 @@ export class Chains {
     return { ...range, start: earlier(range.start, later(from, schedule.rangeOf(schedule.first).start)) };
   }
 
-  /** How far before their `writtenBefore` the queries that write its sources may write again. */
+  /** How far before their `writtenBefore` the upstream queries may rewrite rows. */
   #correctedTicks(definition: Definition): bigint {
     if (definition.inexactness !== undefined) return 0n;
     return this.#upstreamOf(definition).reduce((most, writer) => later(most, this.#rewrittenTicks(writer)), 0n);
@@ -135,14 +137,18 @@ export class Chains {
     const step = ticks(body.select.groupBy?.step);
     const corrected = this.#correctedTicks(definition);
     const overlap = later(ticks(startBefore) - ticks(endBefore) - ticks(every), corrected > 0n ? corrected + step : 0n);
-    // Days and months may be longer than their rough length.
-    const spare = [every, startBefore].some(({ months, days }) => months > 0 || days !== undefined) ? overlap / 8n : 0n;
-    const rewritten = overlap > 0n ? overlap + step + spare : 0n;
+    // Days and months may be longer than their nominal length.
+    const margin = [every, startBefore].some(({ months, days }) => months > 0 || days !== undefined)
+      ? overlap / 8n
+      : 0n;
+    const rewritten = overlap > 0n ? overlap + step + margin : 0n;
     this.#rewritten.set(definition, rewritten);
     return rewritten;
   }
 
-  /** The queries that it waits for. Those of a cycle, which earlier releases accepted, would wait for ever. */
+  /**
+   * Returns the queries to wait for. Excludes those in a cycle, which earlier releases accepted, to avoid a deadlock.
+   */
   #upstreamOf(definition: Definition): readonly Definition[] {
     let upstream = this.#upstream.get(definition);
     if (upstream === undefined) {

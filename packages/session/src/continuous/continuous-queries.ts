@@ -18,13 +18,13 @@ import { type ContinuousState, statesOf } from "./states.ts";
 import { tryQuery } from "./trial.ts";
 import { ttlNotesOf } from "./ttl-notes.ts";
 
-/** One TTL may concern hundreds of queries. */
+/** One TTL may affect hundreds of queries. */
 const MAX_TTL_NOTES = 5;
-/** The full notes have the paths, TTLs and intervals of a query. */
+/** Replaces the full notes, which reveal a query's paths, TTLs and intervals. */
 const HIDDEN_TTL_NOTE =
   "with this TTL, a continuous query of another user may lose rows, or its results may expire with their source: tell an administrator";
 
-/** Creates, drops and shows continuous queries, and runs those of this node. */
+/** Creates, drops and lists continuous queries, and runs those assigned to this node. */
 export class ContinuousQueries {
   readonly #options: SessionServiceOptions;
   readonly #parts: RunnerParts;
@@ -49,12 +49,12 @@ export class ContinuousQueries {
     if (sql.length > MAX_CONTINUOUS_SQL_LENGTH)
       throw new RingtideError(
         "SQL_SEMANTIC",
-        `the continuous query has ${sql.length} characters, ${MAX_CONTINUOUS_SQL_LENGTH} are allowed: use wildcards`,
+        `the continuous query has ${sql.length} characters, but at most ${MAX_CONTINUOUS_SQL_LENGTH} are allowed: use wildcards`,
       );
     await requireFeature(cluster, "continuousQueries", "continuous queries can be created");
     await cluster.time.known;
     if (cluster.time.agreedMs === undefined)
-      throw new RingtideError("NO_LEADER", "this node has not yet heard from a majority what time it is");
+      throw new RingtideError("NO_LEADER", "this node has not yet received the time from a majority of the nodes");
     const { principal, dialect, zone } = session;
     const created = String(cluster.time.nowTicks());
     const order = { name, sql, dialect: dialect.name, zone, user: principal.name, created };
@@ -64,13 +64,16 @@ export class ContinuousQueries {
     const twice = fixedTargets(statement.body.into).find((path, at, all) => all.indexOf(path) < at);
     if (twice !== undefined) throw namedTwice(twice);
     if (schedule.rangeOf(schedule.first).start < MIN_TIME || schedule.first > MAX_TIME)
-      throw new RingtideError("TIME_OUT_OF_RANGE", "the first run would read times beyond signed 64 bits");
-    // Otherwise a query that another node has just created is missing.
+      throw new RingtideError(
+        "TIME_OUT_OF_RANGE",
+        "the first run would read timestamps outside the signed 64-bit range",
+      );
+    // Catch up, or a query that was just created through another node would be missed.
     await cluster.coordinator.catchUpMetaForWrite();
     const { chains } = this.#parts;
     await chains.follow();
     const inexactness = definition.inexactness ?? (chains.feedsItself(definition, name) ? FEEDS_ITSELF : undefined);
-    // Programs for IoTDB create what their release accepts.
+    // IoTDB clients may create whatever their release accepts.
     if (inexactness !== undefined && dialect.name === "ringtide")
       throw new RingtideError("SQL_SEMANTIC", `this continuous query ${inexactness}`);
     const chainNotes = this.#notesOnChains(session, definition, name);
@@ -93,12 +96,12 @@ export class ContinuousQueries {
     return [
       ...(sources ? [`its runs wait until continuous query ${sources} has written their sources`] : []),
       ...(rivals
-        ? [`continuous query ${rivals} may write to the same series: the later write replaces the other`]
+        ? [`continuous query ${rivals} may write to the same series: the later write replaces the earlier one`]
         : []),
     ];
   }
 
-  /** For the answer to a statement that has changed the TTL of a path: what that means for continuous queries. */
+  /** Returns notes on how a changed TTL on `path` affects continuous queries. */
   async notesOnTtl(session: Session, path: string): Promise<readonly string[]> {
     const { cluster, clock } = this.#options;
     const pacer = new Pacer(clock);
@@ -113,7 +116,7 @@ export class ContinuousQueries {
       for (const note of found) notes.add(this.#maySee(session, query) ? note : HIDDEN_TTL_NOTE);
     }
     const more = notes.size - MAX_TTL_NOTES;
-    const rest = more > 0 ? [`${more} more such notes on continuous queries are left out`] : [];
+    const rest = more > 0 ? [`${more} more such notes on continuous queries are omitted`] : [];
     return [...notes.values().take(MAX_TTL_NOTES), ...rest];
   }
 
@@ -135,7 +138,7 @@ export class ContinuousQueries {
     return showContinuous(shown, session, precision, (query) => this.#nameFor(session, query));
   }
 
-  /** Queries name paths. So a user sees those of others only if he looks after them, or after the cluster. */
+  /** Queries reveal paths, so only users who manage queries or monitor the cluster see those of other users. */
   #maySee({ principal: { name } }: Session, { order, isOrphan }: ContinuousQuery): boolean {
     const { access } = this.#options.cluster.metaState;
     const isOwn = order.user === name && isOrphan !== true;
@@ -146,7 +149,7 @@ export class ContinuousQueries {
     return this.#maySee(session, query) ? query.order.name : "(of another user)";
   }
 
-  /** How all of them are doing, by the meta state of this node and by what the nodes have told. */
+  /** Returns the state of all queries, from this node's meta state and the progress in the nodes' `statuses`. */
   states(statuses: Iterable<NodeStatus | undefined>): Promise<readonly ContinuousState[]> {
     return statesOf(this.#options, this.#parts, statuses);
   }

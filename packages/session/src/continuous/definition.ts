@@ -9,19 +9,19 @@ import { pathsOf, type QueryPaths } from "./paths.ts";
 import { RowGrid } from "./row-grid.ts";
 import { Schedule } from "./schedule.ts";
 
-/** What the text of a continuous query means. */
+/** A parsed and analyzed continuous query. */
 export interface Definition extends QueryPaths {
   readonly statement: CreateContinuousQueryStatement;
   readonly schedule: Schedule;
   readonly grid: RowGrid;
   readonly dialect: Dialect;
-  /** What its rows need from before their time. */
+  /** The earlier values that its rows depend on. */
   readonly dependences: readonly Dependence[];
-  /** Why no schedule can give what its SELECT gives over the whole time, and what to do. Undefined: its runs do. */
+  /** Why its runs cannot reproduce its SELECT over the whole period, with advice. Undefined if they can. */
   readonly inexactness: string | undefined;
 }
 
-/** Parses each query once, as the session of its creator did. */
+/** Parses each query once, with the dialect and time zone of its creator's session. */
 export class Definitions {
   readonly #options: Pick<ParseOptions, "precision" | "quotesKeywords">;
   readonly #known = new WeakMap<ContinuousOrder, Definition | RingtideError>();
@@ -30,7 +30,7 @@ export class Definitions {
     this.#options = options;
   }
 
-  /** The error when this node cannot read it: it may lack the time zone. */
+  /** Returns an error if this node cannot parse the query, for example because it lacks the time zone. */
   of(order: ContinuousOrder): Definition | RingtideError {
     let definition = this.#known.get(order);
     if (definition === undefined) {
@@ -49,7 +49,7 @@ export class Definitions {
     assert(dialect !== undefined, `${order.dialect} is a dialect`);
     const options = { ...this.#options, zone, syntax: dialect.syntax };
     const statement = parse(sql, options);
-    assert(statement.kind === "createContinuousQuery", "the text of a continuous query creates it");
+    assert(statement.kind === "createContinuousQuery", "the text of a continuous query is a CREATE statement");
     const schedule = new Schedule(statement, BigInt(created), options);
     return {
       ...{ statement, dialect, schedule, ...pathsOf(statement.body, dialect) },

@@ -2,22 +2,22 @@ import { later } from "@ringtide/query";
 import { type Call, type Expression, entryOf, isAggregate, type SelectStatement, seriesIn } from "@ringtide/sql";
 import type { Dialect } from "../dialects/dialect.ts";
 
-/** Columns whose last value before a row decides what the query gives for that row. */
+/** Columns whose last value before a row affects the query's result for that row. */
 export interface Dependence {
-  /** The query that gives these columns, without a range. */
+  /** The query that computes these columns, without a time range. */
   readonly select: SelectStatement;
-  /** Only for FILL(previous), which needs the value even if the column has none in the rows of the run. */
+  /** Set only for FILL(previous), which needs the value even if the column has none in the run's rows. */
   readonly fill?: {
-    /** How many ticks earlier the value may be. Undefined: any number. */
+    /** How many ticks earlier the value may be. Undefined means unlimited. */
     readonly reach: bigint | undefined;
-    /** The query finds the value by itself, in the windows before its range. */
+    /** True if the query itself finds the value in the windows before its range. */
     readonly isBuiltIn: boolean;
   };
 }
 
 /**
- * What a query needs from before its range, the last step of the query first: each column of the list is right once those
- * after it have their earlier value. Empty for a query that is not computed row after row.
+ * Returns what a query needs from before its range, outermost step first: each entry is correct once the entries after
+ * it have their earlier values. Empty for a query that is not computed row by row.
  */
 export function dependencesOf(query: SelectStatement, dialect: Dialect): readonly Dependence[] {
   const { having, withoutNull: _, orderBy: __, ...rest } = query;
@@ -32,7 +32,7 @@ export function dependencesOf(query: SelectStatement, dialect: Dialect): readonl
     inputsByDepth(expressions).map((inputs) => ({ select: selecting(select, inputs) }));
   const aggregates = calls.filter((call) => isAggregate(call.function));
   const conditions = having === undefined ? [] : [having];
-  // A HAVING that looks at other rows chooses the rows last. Any other does so before the items are computed.
+  // A HAVING that refers to earlier rows filters last. Any other HAVING filters before the items are computed.
   const judgesLast = conditions.flatMap(callsIn).some(looksBack);
   const neighbours = [
     ...(judgesLast ? levels(plain, [...items, ...conditions]) : levels(judged, items)),
@@ -49,13 +49,13 @@ export function dependencesOf(query: SelectStatement, dialect: Dialect): readonl
   return [{ select: selecting(judged, items), fill }, ...neighbours];
 }
 
-/** True for aggregates without windows, whose one row has the time 0. */
+/** True for aggregates without windows, whose single row has timestamp 0. */
 export function hasNoTime({ items, groupBy, groupByRows }: SelectStatement): boolean {
   const isAggregated = items.some(({ expression }) => callsIn(expression).some((call) => isAggregate(call.function)));
   return isAggregated && groupBy === undefined && groupByRows === undefined;
 }
 
-/** All calls in an expression, the outer ones first. */
+/** Returns all calls in an expression, outermost first. */
 export function callsIn(expression: Expression): readonly Call[] {
   return expression.kind === "call" ? [expression, ...expression.inputs.flatMap(callsIn)] : [];
 }
@@ -68,7 +68,7 @@ function looksBack(call: Call): boolean {
   return entryOf(call.function).kind === "neighbours";
 }
 
-/** The inputs of the outermost functions that look back, then those of the functions in these, and so on. */
+/** Returns the inputs of the outermost look-back functions, then those of the ones nested in them, and so on. */
 function inputsByDepth(expressions: readonly Expression[]): readonly (readonly Expression[])[] {
   const inputsIn = (expression: Expression): readonly Expression[] => {
     if (expression.kind !== "call" || isAggregate(expression.function)) return [];

@@ -9,14 +9,14 @@ import {
 import { callsIn, hasNoTime } from "./dependences.ts";
 import type { Schedule } from "./schedule.ts";
 
-/* Each text completes a sentence that begins with the query. */
+/* Each text here completes a sentence that starts with "continuous query NAME". */
 
 export const LEAVES_GAPS =
-  "leaves out the rows between its runs, because its range is shorter than EVERY: make FOR or RANGE cover EVERY, or omit it";
+  "skips the rows between its runs, because its range is shorter than EVERY: make FOR or RANGE cover EVERY, or omit it";
 export const FEEDS_ITSELF =
   "reads what it writes, directly or through other continuous queries, so each run changes its own source: write to series that FROM does not match";
 
-/** Why the runs of a query cannot add up to what its SELECT gives over the whole time. Undefined: they can. */
+/** Returns why a query's runs cannot reproduce its SELECT over the whole period, or undefined if they can. */
 export function inexactnessOf(
   statement: CreateContinuousQueryStatement,
   { leavesGaps }: Schedule,
@@ -25,7 +25,7 @@ export function inexactnessOf(
   const { select } = statement.body;
   const ticks = (span: Duration) => roughTicks(span, precision);
   const { groupBy } = select;
-  // Windows with gaps between them need only the beginning of each period.
+  // Windows with gaps between them need only the start of each period.
   const hasAllWindows =
     groupBy !== undefined &&
     ticks(groupBy.step) === ticks(statement.every) &&
@@ -37,17 +37,17 @@ function inexactSelect(select: SelectStatement): string | undefined {
   const { items, having, groupByRows, fill, limit, offset } = select;
   const useWindows = "use GROUP BY with an interval, such as GROUP BY (1h)";
   if (hasNoTime(select))
-    return `has aggregates without windows, so each run replaces the one point at time 0: ${useWindows}`;
+    return `has aggregates without windows, so each run overwrites the single point at time 0: ${useWindows}`;
   if (groupByRows !== undefined)
-    return `has GROUP BY ${groupByRows.windows.kind.toUpperCase()}, whose windows each run would cut at the ends of its range: ${useWindows}`;
+    return `has GROUP BY ${groupByRows.windows.kind.toUpperCase()}, whose windows each run would split at the ends of its range: ${useWindows}`;
   if (limit !== undefined || offset > 0)
     return `has ${limit === undefined ? "OFFSET" : "LIMIT"}, which each run would count from the start of its range: omit it`;
   const whole = [...items.map(({ expression }) => expression), ...(having === undefined ? [] : [having])]
     .flatMap(callsIn)
     .find((call) => entryOf(call.function).kind === "choice");
   if (whole !== undefined)
-    return `has ${whole.function}, which needs the whole series, while each run has only its range: aggregate by windows, or apply it when you read`;
+    return `has ${whole.function}, which needs the whole series, but each run sees only its range: aggregate by windows, or apply it when reading`;
   const method = fill.find((item) => item.method === "linear" || item.method === "untilLast")?.method;
   if (method === undefined) return undefined;
-  return `has FILL(${method === "linear" ? method : "previousUntilLast"}), which needs later rows than a run has: use FILL(previous), or fill when you read`;
+  return `has FILL(${method === "linear" ? method : "previousUntilLast"}), which needs rows after the range of a run: use FILL(previous), or fill when reading`;
 }

@@ -9,7 +9,7 @@ import { callsIn, type Dependence, selecting } from "./dependences.ts";
 import { type RunRows, timeIs } from "./row-grid.ts";
 import { expiredBefore, SourceExpiry, shortestTtl } from "./source-ttl.ts";
 
-/** Runs a query as the run does, and hands over its rows. */
+/** Runs a query with the run's session and settings, and passes its result to `read`. */
 export type Ask = (select: SelectStatement, read: (result: QueryResult) => Promise<void>) => Promise<void>;
 
 interface LookBackParts {
@@ -19,47 +19,47 @@ interface LookBackParts {
   readonly rows: RunRows;
   /** No earlier run has written the rows from this time on. */
   readonly newFrom: bigint;
-  /** How many ticks before the rows it may read. Undefined: any number. */
+  /** How many ticks before the rows the search may read. Undefined means unlimited. */
   readonly limit: bigint | undefined;
 }
 
-/** Where a query has to begin so that its rows from some time on are right. */
+/** Where a query must start reading for its rows to be correct from a given time on. */
 export interface Beginning {
   readonly from: bigint;
-  /** By scope of `SourceExpiry`: rows before that time may depend on points that have expired. */
+  /** For each scope of `SourceExpiry`, the time before which rows may depend on expired points. */
   readonly rightFrom: ReadonlyMap<string, bigint>;
 }
 
-/** What a query has shown of one column; with ALIGN BY DEVICE, of one device. */
+/** What a scan has found for one column (and one device, with ALIGN BY DEVICE). */
 interface Seen {
   readonly series: string;
   readonly scope: string;
   readonly edge: bigint | undefined;
-  /** The time of its first value that is certainly right. */
+  /** The time of its first value that is known to be correct. */
   first: bigint | undefined;
-  /** Rows of the run need its earlier value. */
+  /** True if the run's rows need its earlier value. */
   isNeeded: boolean;
-  /** It has a value in a window of which a part has expired. */
+  /** True if it has a value in a partly expired window. */
   isPartial: boolean;
 }
 
 const GROWTH = 8n;
-/** Nested functions multiply the queries. */
+/** The limit on queries per search, since nested functions multiply them. */
 const MAX_QUERIES = 100;
-/** The run itself reads a moment after the search, when a little more has expired. */
+/** The run reads shortly after the search, when slightly more has expired. */
 export const EXPIRY_MARGIN_MS = 250;
-/** Functions that can have a value where their first series has none. */
+/** Functions that can return a value where their first series is null. */
 const TAKING_NULL: ReadonlySet<string> = new Set(["case", "concat", "or", "and", "is null"]);
 
 /**
- * Finds how far before its rows a run has to read, for functions such as `difference` and for FILL(previous). It asks for
- * their inputs over a growing range, until each has a value before the rows or has no earlier points. Usually that takes
- * one query, which reads one more window or interval than the run writes.
+ * Finds how far before its rows a run must read, for functions such as `difference` and for FILL(previous). It queries
+ * their inputs over a growing range, until each has a value before the rows or has no earlier points. That usually
+ * takes one query, which reads one more window or interval than the run writes.
  */
 export class LookBack {
-  /** The earliest time that it has asked for. */
+  /** The earliest time queried so far. */
   earliest: bigint;
-  /** True when it has given up a value that lies beyond its limits. */
+  /** True if the search gave up on a value beyond its limits. */
   hasGivenUp = false;
   readonly #parts: LookBackParts;
   readonly #expiry: SourceExpiry;
@@ -75,7 +75,7 @@ export class LookBack {
     const { definition, rows, options } = this.#parts;
     const { dependences, reads } = definition;
     if (dependences[0]?.fill?.isBuiltIn !== true) return this.#beginning(dependences, rows.start);
-    // The built-in search is cheaper, but it would also take the value of a window that has partly expired.
+    // The built-in search is cheaper, but it would also use the value of a partly expired window.
     const edge = expiredBefore(shortestTtl(reads, options.cluster)?.ttlMs, options);
     const isNearExpiry = edge !== undefined && edge > rows.start - GROWTH * (rows.readEnd - rows.start);
     return this.#beginning(isNearExpiry ? dependences : [], rows.start);
@@ -105,12 +105,12 @@ export class LookBack {
       this.hasGivenUp ||= before !== undefined && isAtLimit && (reach === undefined || before >= start - reach);
       if (before === undefined || isAtLimit)
         return { from: beginning.from, rightFrom: this.#rightFrom(dependence, beginning, lacking) };
-      // A condition may reject the point that was found, and many before it.
+      // Grow the range geometrically: a condition may reject the point that was found, and many before it.
       wanted = earlier(before, start - GROWTH * (start - from));
     }
   }
 
-  /** Adds the scopes in which the value before the rows may have expired. Their first rows must not replace right ones. */
+  /** Adds the scopes whose earlier value may have expired. Their first rows must not overwrite correct results. */
   #rightFrom({ fill }: Dependence, { rightFrom }: Beginning, lacking: readonly Seen[]): ReadonlyMap<string, bigint> {
     const { newFrom, rows } = this.#parts;
     const result = new Map(rightFrom);
@@ -118,14 +118,14 @@ export class LookBack {
       // FILL writes nothing where it finds no value.
       if (edge === undefined || (fill !== undefined && !isPartial)) continue;
       const after = first === undefined ? rows.end : first + 1n;
-      // The series may as well be new, so its first rows are written once.
+      // The series may simply be new, so its first rows are still written once.
       const from = isPartial && fill === undefined ? after : earlier(after, newFrom);
       result.set(scope, later(from, result.get(scope) ?? from));
     }
     return result;
   }
 
-  /** Reads the columns of a dependence. Their values are right from `from` on, and are needed from `start` on. */
+  /** Reads the columns of a dependence. Their values are correct from `from` on, and needed from `start` on. */
   async #scan(
     { select, fill }: Dependence,
     beginning: Beginning,
@@ -134,7 +134,7 @@ export class LookBack {
   ): Promise<readonly Seen[]> {
     const { definition, rows } = this.#parts;
     const isWindowed = select.groupBy !== undefined;
-    // Windows that begin behind the rows of the run are cut short, and do not count.
+    // Windows that start after the run's rows are incomplete, and are ignored.
     const end = isWindowed ? rows.end : rows.readEnd;
     const seen = new Map<string | undefined, readonly Seen[]>();
     const query = definition.grid.selectOver(select, { start: beginning.from, end: rows.readEnd }, true);
@@ -166,7 +166,9 @@ export class LookBack {
     return { series: pathOf(device, column), scope, edge, first: undefined, isNeeded: false, isPartial: false };
   }
 
-  /** How far back a range must reach to have a point before `time` for each column that has one. Costs statistics only. */
+  /**
+   * Returns how far back a range must reach to include each column's last point before `time`. Reads only statistics.
+   */
   async #lastTimeBefore(select: SelectStatement, columns: readonly Seen[], time: bigint): Promise<bigint | undefined> {
     const expressions = select.items.map(({ expression }) => expression);
     const paths = new Map(expressions.flatMap(seriesIn).map((path) => [path.text, path]));
@@ -204,7 +206,7 @@ export class LookBack {
             see(batch, select.alignByDevice ? String(valueAt(columnAt(batch, 0), 0)) : undefined, sources);
       });
     } catch (error) {
-      // These are only some of the series of the run, which reports a missing one if it needs it.
+      // This reads only some of the run's series. The run itself reports a missing one if that matters.
       if (!hasCode(error, "PATH_NOT_FOUND")) throw error;
     }
   }

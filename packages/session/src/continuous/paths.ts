@@ -11,16 +11,16 @@ import {
 } from "@ringtide/sql";
 import type { Dialect } from "../dialects/dialect.ts";
 
-/** The nodes of a pattern of series. `*` is one node, also at the end. `**` is one or more, and never the last. */
+/** The nodes of a series pattern. `*` is exactly one node, even at the end. `**` is one or more, and is never last. */
 export type Pattern = readonly string[];
 
-/** What a query may read and write, whatever series there are. */
+/** The patterns that a query may read and write, regardless of which series exist. */
 export interface QueryPaths {
   readonly reads: readonly Pattern[];
   readonly writes: readonly Pattern[];
 }
 
-/** With more combinations of targets and sources, a placeholder stands for any name. */
+/** Above this many combinations of targets and sources, a placeholder is assumed to match any name. */
 const MAX_COMBINATIONS = 10_000;
 const ANY_SERIES: Pattern = ["root", "**", "*"];
 
@@ -56,7 +56,7 @@ export function pathsOf({ select, into }: SelectIntoStatement, { answers }: Dial
   return { reads: patternsOf(select), writes: [...new Map(writes.map((nodes) => [nodes.join("."), nodes])).values()] };
 }
 
-/** The patterns of a target for the series of a source pattern. */
+/** Returns the patterns that a target expands to for the series of a source pattern. */
 function filled(target: readonly string[], source: Pattern): readonly Pattern[] {
   const deep = source.indexOf("**");
   /** From `**` on, a level may have any name. */

@@ -5,11 +5,11 @@ interface Branch<Value> {
   readonly names: Map<string, Branch<Value>>;
   readonly wildcards: Map<string, Branch<Value>>;
   readonly values: Set<Value>;
-  /** It was reached by `MORE`, so it takes further nodes. */
+  /** True if the branch was reached through `MORE`, so that it matches further nodes. */
   readonly repeats: boolean;
 }
 
-/** Any number of nodes, also none. */
+/** Matches zero or more nodes. */
 const MORE = "**";
 
 /** Finds the patterns that can match the same series as another pattern. */
@@ -52,7 +52,7 @@ function allBelow<Value>(branches: ReadonlySet<Branch<Value>>): ReadonlySet<Bran
   return all;
 }
 
-/** Where the branches lead with one more node. */
+/** Returns the branches that are reached by consuming one more node. */
 function next<Value>(branches: ReadonlySet<Branch<Value>>, node: string): ReadonlySet<Branch<Value>> {
   const reached = new Set<Branch<Value>>();
   const reach = (branch: Branch<Value> | undefined) => {
@@ -69,7 +69,7 @@ function next<Value>(branches: ReadonlySet<Branch<Value>>, node: string): Readon
   return reached;
 }
 
-/** Whether a wildcard such as `d*` and another node stand for a common name. */
+/** True if a wildcard such as `d*` and another node can match the same name. */
 export function mayMatch(wildcard: string, node: string): boolean {
   if (wildcard === "*") return true;
   if (!isWildcard(node)) return new PathPattern(`root.${wildcard}`).matchesNode(1, node);

@@ -11,22 +11,22 @@ import {
 } from "@ringtide/sql";
 import type { RunRange, Schedule } from "./schedule.ts";
 
-/** The times of the rows that a run writes. There are none unless `start` is before `end`. */
+/** The time range of the rows that a run writes. It is empty unless `start` is before `end`. */
 export interface RunRows extends RunRange {
-  /** The rows are made of points before this time. */
+  /** The rows are computed from points before this time. */
   readonly readEnd: bigint;
 }
 
 const DAY_MS = 86_400_000n;
 
 /**
- * Where the rows of a continuous query lie. All runs share one series of windows, and each run writes the windows that
- * end in its range, so every window is whole. Without GROUP BY, each tick counts as a window.
+ * The windows of a continuous query. All runs share one sequence of windows, and each run writes the windows that end
+ * in its range, so every window is complete. Without GROUP BY, each tick counts as a window.
  */
 export class RowGrid {
   readonly #origin: bigint;
   readonly #steps: WindowSteps | undefined;
-  /** No window is longer. */
+  /** An upper bound on the length of a window. */
   readonly #longest: bigint = 1n;
 
   constructor(statement: CreateContinuousQueryStatement, schedule: Schedule, options: CalendarOptions) {
@@ -34,7 +34,8 @@ export class RowGrid {
     this.#origin = schedule.origin;
     if (groupBy === undefined) return;
     const dividesIntoSteps = (span: Duration) => isMultiple(span, groupBy.step, options);
-    // Then a window begins with each range, as in IoTDB. Otherwise the boundary gives the same windows, or rounder ones.
+    // In this case, start a window with each range, as IoTDB does. Otherwise BOUNDARY gives the same or rounder
+    // windows.
     if (dividesIntoSteps(statement.every) && !dividesIntoSteps(statement.startBefore))
       this.#origin = schedule.firstStart;
     const first = { ...groupBy, start: ticks(this.#origin), end: ticks(this.#origin + 1n) };
@@ -42,7 +43,7 @@ export class RowGrid {
     this.#longest = 2n * roughTicks(groupBy.interval, options.precision);
   }
 
-  /** The rows of the windows that end in the range. */
+  /** Returns the rows of the windows that end in the range. */
   rowsOf(range: RunRange): RunRows {
     const steps = this.#steps;
     if (steps === undefined) return { ...range, readEnd: range.end };
@@ -50,19 +51,19 @@ export class RowGrid {
     return { start: steps.first(first), end: steps.first(behind), readEnd: steps.last(behind - 1n) + 1n };
   }
 
-  /** Where the last window begins that does so at or before the time. */
+  /** Returns the start of the last window that starts at or before `time`. */
   floor(time: bigint): bigint {
     return this.#steps?.first(this.#steps.at(time)) ?? time;
   }
 
-  /** The last time of the first window that begins at or after the time. */
+  /** Returns the last tick of the first window that starts at or after `time`. */
   lastTimeOfFirstFrom(time: bigint): bigint {
     return this.#steps?.last(this.#steps.at(time - 1n) + 1n) ?? time;
   }
 
   /**
-   * The query over a range, which begins where a window does. Unless it `isCutOff`, FILL looks at windows before the
-   * range too, and functions such as `difference` read all earlier rows.
+   * Restricts the query to a range that starts with a window. Unless `isCutOff`, FILL also sees the windows before the
+   * range, and functions such as `difference` read all earlier rows.
    */
   selectOver(select: SelectStatement, range: RunRange, isCutOff: boolean): SelectStatement {
     const [start, end] = [ticks(range.start), ticks(range.end)];
@@ -72,7 +73,7 @@ export class RowGrid {
     return { ...select, groupBy, where: callOf("and", conditions) };
   }
 
-  /** The number of the first window that has the time, or later ones. */
+  /** Returns the number of the first window that contains `time` or later ticks. */
   #firstUnfinished(steps: WindowSteps, time: bigint): bigint {
     let [low, high] = [steps.at(time - this.#longest), steps.at(time) + 1n];
     while (low < high) {

@@ -26,11 +26,11 @@ interface Run {
   readonly definition: Definition;
   readonly border: bigint;
   readonly range: RunRange;
-  /** It has stopped waiting for a query that writes its sources. */
+  /** True if the run stopped waiting for an upstream query. */
   readonly isEarly: boolean;
 }
 
-/** A run that exceeds the limits of a query, and reads back this many times its own range, reads back less next time. */
+/** If a run exceeds the query limits after looking back this many times its own range, the next try looks back less. */
 const FAR_BACK = 16n;
 
 /** Computes and writes the rows of one run, as the creator of the query. */
@@ -65,12 +65,12 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     const output = { points, targets: targets.filter(({ column }) => !column.isMissing).length };
     const since = formatTimestamp(rows.start, options.precision, zone);
     const warnings = [
-      // The other query is not named, because the creator of this one may not be allowed to see it.
+      // The upstream query is not named, because this query's creator may not be allowed to see it.
       isEarly &&
-        `the run for the rows from ${since} on stopped waiting for a query that writes its sources, because they were about to expire by their TTL: its results lack what that query writes later`,
+        `the run for the rows from ${since} on stopped waiting for an upstream query because its source rows were about to expire under their TTL: its results lack what that query writes later`,
       expired !== undefined && expiredNote(expired, options.precision, zone),
       lookBack.hasGivenUp &&
-        `the first rows from ${since} on were computed without an earlier value that lies too far back for one query`,
+        `the first rows from ${since} on were computed without an earlier value, which is too far back to read in one query`,
     ].filter((warning) => warning !== false);
     return {
       ...(knows(options.cluster.metaState, "continuousOutput") && { output }),
@@ -81,19 +81,19 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
   } catch (error) {
     const back = rows.start - lookBack.earliest;
     const isTooMuch = hasCode(error, "QUERY_TOO_LARGE") || hasCode(error, "QUERY_TIMEOUT");
-    // Otherwise one device that returns after a year would stop the query for all.
+    // Otherwise one device that returns after a year would stall the query for all devices.
     if (isTooMuch && back > FAR_BACK * (rows.readEnd - rows.start)) assignment.lookBackLimit = back / FAR_BACK;
     throw error;
   }
 }
 
-/** The SELECT INTO that reads a range. */
+/** Returns the query's SELECT INTO restricted to a range. */
 export function statementOver({ statement: { body }, grid, dependences }: Definition, range: RunRange) {
   const isCutOff = dependences.some(({ fill }) => fill?.isBuiltIn !== true);
   return { ...body, select: grid.selectOver(body.select, range, isCutOff) };
 }
 
-/** Gives each target the rows of the run, less those that would be computed from what has partly expired. */
+/** Limits each target to the run's rows, except those that would be computed from partly expired data. */
 function limitTargets(
   options: SessionServiceOptions,
   { statement: { body }, dependences }: Definition,
@@ -102,13 +102,13 @@ function limitTargets(
   if (hasNoTime(body.select)) return undefined;
   const { rows, newFrom, beginning, beganMs } = plan;
   return (targets, sources) => {
-    // The read has begun, so it has seen all that has not expired by now.
+    // The read has already started, so it sees everything that has not expired by now.
     const expiry = new SourceExpiry(body.select, options);
     const wasSlow = dependences.length > 0 && options.clock.monotonicMs() - beganMs > EXPIRY_MARGIN_MS;
     const ranges = new Map<string, RunRange>();
     const rangeOf = (scope: string): RunRange => {
       const edge = expiry.edgeOf(scope, sources) ?? beginning.from;
-      // What the search has found may have expired since.
+      // What the look-back found may have expired since.
       const safe = wasSlow && edge > beginning.from ? newFrom : rows.start;
       return { start: later(later(safe, edge), beginning.rightFrom.get(scope) ?? safe), end: rows.end };
     };

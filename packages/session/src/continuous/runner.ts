@@ -17,31 +17,33 @@ export interface RunnerParts extends RunParts {
 
 interface ReadyRun {
   readonly border: bigint;
-  /** It has stopped waiting for a query that writes its sources. */
+  /** True if the run stopped waiting for an upstream query. */
   readonly isEarly: boolean;
 }
 
-/** A full hour must not become a peak of load. */
+/** The limit on concurrent runs, so that the top of the hour does not cause a load spike. */
 const MAX_RUNS = 2;
 const LOOK_EVERY_MS = 100;
-/** One look parses no more queries, so that it does not hold up the main loop. */
+/** The limit on queries parsed per pass, so that it does not block the event loop. */
 const MAX_READ_AT_ONCE = 20;
 const RENEW_PAUSE_MS = 1000;
-/** A run that waits for another query looks again after a tenth of the time that it has waited, and at least so often. */
+/** A run that waits for an upstream query rechecks after a tenth of its wait so far, but at least this often. */
 const LONGEST_WAIT_MS = 5000;
-/** When all clocks are set back by more, the runs of that time are done again. */
+/** If all clocks jump back by more than this, the runs of that period are repeated. */
 const SET_BACK_MS = 60_000n;
 
-/** Runs the continuous queries that the meta group has given to this node. */
+/** Runs the continuous queries that the meta group has assigned to this node. */
 export class Runner {
   readonly #options: SessionServiceOptions;
   readonly #parts: RunnerParts;
-  /** By place. Who has waited longest for his turn comes first. */
+  /** Keyed by `place`, the query's number in the meta state. The query that has waited longest comes first. */
   readonly #own = new Map<number, Assignment>();
   readonly #defined = new WeakMap<Assignment, Definition>();
   readonly #upstream: UpstreamProgress;
   #followed: readonly ContinuousQuery[] | undefined;
-  /** An earlier process of this node may have used the numbers of attempts before this one. Undefined: of all. */
+  /**
+   * An earlier process on this node may have used the request numbers of attempts below this, or of any if undefined.
+   */
   #firstAttempt: number | undefined;
   #renewAtMs = 0;
   #lookAtMs = 0;
@@ -66,7 +68,7 @@ export class Runner {
     this.#own.clear();
   }
 
-  /** Takes up the queries that this node has got, and ends those that it has lost. */
+  /** Starts the queries newly assigned to this node, and aborts those that it has lost. */
   #follow(): void {
     const { metaState, self, progressNotes } = this.#options.cluster;
     if (metaState.continuousQueries === this.#followed || this.#isStopped) return;
@@ -86,7 +88,7 @@ export class Runner {
     const { cluster, clock } = this.#options;
     const nowMs = clock.monotonicMs();
     this.#lookAtMs = nowMs + LOOK_EVERY_MS;
-    // Until a majority is heard, the node knows only its own clock.
+    // Until a majority has responded, the node knows only its own clock.
     if (cluster.time.agreedMs === undefined || cluster.metaState.isReadOnly) return;
     const now = cluster.time.nowTicks();
     const setBack = cluster.time.isSure ? now + SET_BACK_MS * TICKS_PER_MS[this.#options.precision] : undefined;
@@ -114,7 +116,7 @@ export class Runner {
     return definition;
   }
 
-  /** Asks for a new attempt when this one will not do. */
+  /** True if the attempt's request numbers are safe to use. Otherwise requests a new attempt. */
   #hasFreshNumbers({ query, isUsedUp }: Assignment, nowMs: number): boolean {
     const first = this.#firstAttempt;
     if (first !== undefined && query.attempt < first) return false;
@@ -130,13 +132,13 @@ export class Runner {
       const command = { kind: "renewContinuousQueries", node: cluster.self } as const;
       this.#firstAttempt = (await cluster.coordinator.writeMeta(undefined, command)).affected;
     } catch (error) {
-      logger.warn("continuous queries wait for the meta group", { reason: asRingtideError(error).message });
+      logger.warn("continuous queries are waiting for the meta group", { reason: asRingtideError(error).message });
     } finally {
       this.#renewAtMs = clock.monotonicMs() + RENEW_PAUSE_MS;
     }
   }
 
-  /** One turn of a query. Never rejects. */
+  /** Tries one run, and moves the query to the back of the queue. Never rejects. */
   async #take(assignment: Assignment, definition: Definition, now: bigint): Promise<void> {
     const { place } = assignment.query;
     assignment.isRunning = true;
@@ -151,7 +153,7 @@ export class Runner {
     if (assignment.over.signal.aborted) return;
     this.#own.delete(place);
     this.#own.set(place, assignment);
-    // Not at once: a run may have been left out without a wait.
+    // Yield first: a run may have been skipped without any wait, and this loop would then block the event loop.
     this.#options.clock.nextTurn(() => this.#startDue());
   }
 
@@ -159,10 +161,10 @@ export class Runner {
     const { cluster, clock, queryTimeoutMs } = this.#options;
     const { schedule } = definition;
     const { signal } = assignment.over;
-    // A run that goes on waiting asks no leader.
+    // A run that is still waiting need not contact the meta leader.
     if (assignment.waitsSinceMs !== undefined && (await this.#readyRun(assignment, definition, now)) === undefined)
       return;
-    // The query may have gone to another node, and its creator may have lost a privilege.
+    // The query may have been reassigned, or its creator may have lost a privilege.
     await cluster.coordinator.catchUpMeta("strong", new Deadline(clock, queryTimeoutMs), signal);
     this.#follow();
     if (signal.aborted || cluster.metaState.isReadOnly) return;
@@ -174,13 +176,15 @@ export class Runner {
     assignment.done(border, schedule, outcome);
   }
 
-  /** The next run, if it is due, and other queries have written what it reads or its rows are about to expire. */
+  /**
+   * Returns the next run if it is due, and either upstream queries have written its input or that is about to expire.
+   */
   async #readyRun(assignment: Assignment, definition: Definition, now: bigint): Promise<ReadyRun | undefined> {
     const { schedule, grid, statement } = definition;
     await this.#parts.chains.follow();
     const slowest = this.#upstream.slowestFor(definition);
     if (statement.discards) {
-      // The newest run that is due might never be ready, because its sources are always written a little later.
+      // The newest due run might never be ready, because its sources are always written slightly later.
       const ready = slowest === undefined ? now : schedule.firstReading(slowest.writtenBefore) - 1n;
       assignment.skipTo(schedule.upTo(earlier(now, ready)), schedule);
     }
@@ -205,7 +209,7 @@ export class Runner {
     return undefined;
   }
 
-  /** Leaves out the runs of whose windows all have lost rows to a TTL. */
+  /** Skips the runs in which every window has lost rows to a TTL. */
   #skipExpired(assignment: Assignment, { schedule, grid, reads }: Definition, now: bigint): void {
     const edge = expiredBefore(longestTtlMs(reads, this.#options.cluster), this.#options);
     if (edge === undefined) return;
@@ -216,11 +220,11 @@ export class Runner {
   #failed(assignment: Assignment, error: RingtideError): void {
     const { clock, logger } = this.#options;
     if (assignment.over.signal.aborted) return;
-    // A write has met the read-only mode before this node knew of it.
+    // A write hit read-only mode before this node learned of it.
     if (error.code === "READ_ONLY") assignment.notBeforeMs = clock.monotonicMs() + RENEW_PAUSE_MS;
     else if (assignment.failed(error, clock.monotonicMs())) {
       const { name } = assignment.query.order;
-      logger.warn("a continuous query has failed, and is tried again", {
+      logger.warn("continuous query failed; retrying", {
         name,
         code: error.code,
         reason: error.message,

@@ -15,7 +15,7 @@ type Timing = Pick<
   "every" | "startBefore" | "endBefore" | "boundary" | "boundaryBeginsRange"
 >;
 
-/** The times from `start` on, and before `end`. */
+/** The time range [start, end). */
 export interface RunRange {
   readonly start: bigint;
   readonly end: bigint;
@@ -25,13 +25,14 @@ const DAY_MS = 86_400_000n;
 const NONE: Duration = { months: 0, ticks: 0n };
 
 /**
- * When a continuous query runs, and the range of each run. The time of a run is its border. All times are in ticks.
+ * When a continuous query runs, and the range of each run. A run's scheduled time is called its border. All times are
+ * in ticks.
  *
- * Borders and both ends of the ranges are counted from the boundary in one step. Counted from each other, the 31st would
- * become the 28th, and 02:30 would become 03:30 after the clocks have moved on.
+ * Borders and both ends of each range are computed directly from BOUNDARY. If each were computed from the previous one,
+ * the 31st would drift to the 28th, and 02:30 to 03:30 after a daylight saving change.
  */
 export class Schedule {
-  /** The first border that has not passed when the query is created. */
+  /** The first border at or after the query's creation. */
   readonly first: bigint;
   /** BOUNDARY. */
   readonly origin: bigint;
@@ -52,7 +53,7 @@ export class Schedule {
     this.first = created <= zero ? zero : this.after(created - 1n);
   }
 
-  /** Where the range of the run at the boundary begins. */
+  /** The start of the range of the run at BOUNDARY. */
   get firstStart(): bigint {
     return this.#time(0n, this.#timing.startBefore);
   }
@@ -67,7 +68,7 @@ export class Schedule {
     return this.#time(this.#numberAt(time));
   }
 
-  /** How many runs there are from one border on, before another. */
+  /** Counts the runs whose borders are in [from, to). */
   runsBetween(from: bigint, to: bigint): number {
     return Number(this.#numberAt(to) - this.#numberAt(from));
   }
@@ -81,23 +82,23 @@ export class Schedule {
     return { start: withoutGap, end: this.#time(number, endBefore) };
   }
 
-  /** The first border whose range has something of a time or of later ones. */
+  /** Returns the first border whose range ends after `time`. */
   firstReading(time: bigint): bigint {
     return this.#time(this.#numberAt(time, this.#timing.endBefore) + 1n);
   }
 
-  /** The number of the last border that is at or before the time, once it is moved back by `before`. */
+  /** Returns the number of the last border that, moved back by `before`, is at or before `time`. */
   #numberAt(time: bigint, before = NONE): bigint {
     const guessFrom = (number: bigint) =>
       number + (time - this.#time(number, before)) / roughTicks(this.#timing.every, this.#precision);
-    // Months are longer than in the guess, and days may be.
+    // The guess uses nominal lengths, but months are longer and days may be.
     let number = guessFrom(guessFrom(0n));
     while (this.#time(number, before) > time) number--;
     while (this.#time(number + 1n, before) <= time) number++;
     return number;
   }
 
-  /** The border with that number, moved back by `before`. */
+  /** Returns the border with that number, moved back by `before`. */
   #time(number: bigint, before = NONE): bigint {
     const { every, startBefore, boundaryBeginsRange } = this.#timing;
     const shift = boundaryBeginsRange ? startBefore : NONE;

@@ -19,8 +19,8 @@ import { mayMatch } from "./pattern-index.ts";
 type Cluster = Pick<ClusterFront, "metaState" | "expiry">;
 
 /**
- * The TTLs that series of these patterns may have. Series without one count as `FOREVER_MS` of the path `root`, and those
- * of a storage group that does not exist yet as having `default_ttl`.
+ * Returns the TTLs that series of these patterns may have. Series without a TTL count as `FOREVER_MS` on the path
+ * `root`, and those in a storage group that does not exist yet as having `default_ttl`.
  */
 export function ttlsOf(patterns: readonly Pattern[], { metaState, expiry }: Cluster): readonly Ttl[] {
   const { ttls, storageGroups } = metaState;
@@ -46,13 +46,13 @@ export function ttlsOf(patterns: readonly Pattern[], { metaState, expiry }: Clus
     const near = tops.filter((top) => top.startsWith(prefix) || prefix.startsWith(top));
     const narrowed = near.flatMap((top) => below(nodesOfTarget(top), device));
     for (const one of narrowed) add(one);
-    // Every device lies in a storage group, so above those the pattern itself says nothing.
+    // Every device is in a storage group, so the pattern itself matters only if it matches none of them.
     if (narrowed.length === 0) add(device);
   }
   return [...found.values()];
 }
 
-/** The devices of a pattern that lie at or below a path, as patterns. */
+/** Returns the devices of a pattern that are at or below the path `top`, as patterns. */
 function below(top: Pattern, device: Pattern): readonly Pattern[] {
   for (const [at, name] of top.entries()) {
     const node = device[at];
@@ -62,20 +62,20 @@ function below(top: Pattern, device: Pattern): readonly Pattern[] {
   return [[...top, ...device.slice(top.length)]];
 }
 
-/** After this time all points of the patterns have expired. Undefined: some may never do. */
+/** Returns the longest TTL among the patterns, or undefined if some points may never expire. */
 export function longestTtlMs(patterns: readonly Pattern[], cluster: Cluster): number | undefined {
   if (cluster.metaState.ttls.length === 0) return undefined;
   const longest = ttlsOf(patterns, cluster).reduce((most, { ttlMs }) => Math.max(most, ttlMs), 0);
   return longest === 0 || longest === FOREVER_MS ? undefined : longest;
 }
 
-/** The TTL by which the first points of the patterns expire. Undefined: none do. */
+/** Returns the shortest TTL among the patterns, or undefined if no points expire. */
 export function shortestTtl(patterns: readonly Pattern[], cluster: Cluster): Ttl | undefined {
   const [shortest] = ttlsOf(patterns, cluster).toSorted((a, b) => a.ttlMs - b.ttlMs);
   return shortest?.ttlMs === FOREVER_MS ? undefined : shortest;
 }
 
-/** The time before which reads leave out the points with this TTL, `aheadMs` from now. Undefined: they leave out none. */
+/** Returns the time before which this TTL hides points, `aheadMs` from now, or undefined if it hides none. */
 export function expiredBefore(
   ttlMs: number | undefined,
   { cluster, precision }: SessionServiceOptions,
@@ -86,16 +86,16 @@ export function expiredBefore(
   return ticksOf(agreedMs + aheadMs - ttlMs, precision);
 }
 
-/** Tells, for the columns of a result, before which time the points of their sources have expired. */
+/** Computes, for the columns of a result, the time before which their source points have expired. */
 export class SourceExpiry {
-  /** Each column is made of the series of one device. Otherwise the shortest TTL of all sources counts for all. */
+  /** True if each column depends on only one device. Otherwise the shortest TTL of all sources applies to all. */
   readonly #isPerDevice: boolean;
   readonly #ttlMsOf: (device: string) => number | undefined;
   readonly #options: SessionServiceOptions;
   readonly #shortestMs = new WeakMap<ResultSources, number | undefined>();
 
   constructor({ alignByDevice, groupByLevels, where, having, items }: SelectStatement, options: SessionServiceOptions) {
-    // These two count the rows of all columns.
+    // These two functions depend on the rows of all columns.
     const seesOtherRows = ({ function: name, parameters }: Call) =>
       name === "count_time" || (name === "diff" && parameters?.has("ignoreNull") === true);
     const isOfOneSeries = items.every(
@@ -108,7 +108,7 @@ export class SourceExpiry {
     this.#options = options;
   }
 
-  /** Columns with the same scope expire together. `device` is that of the rows, with ALIGN BY DEVICE. */
+  /** Columns with the same scope expire together. `device` is the rows' device, with ALIGN BY DEVICE. */
   scopeOf(device: string | undefined, { series }: SourcedColumn): string {
     return this.#isPerDevice ? (device ?? splitSeries(series).device) : "";
   }

@@ -14,35 +14,35 @@ import { FEEDS_ITSELF, LEAVES_GAPS } from "./inexactness.ts";
 import type { RunRange } from "./schedule.ts";
 import { lossByTtl } from "./ttl-notes.ts";
 
-/** How a continuous query is doing. */
+/** The state of a continuous query, for SHOW and `nodetool doctor`. The values of `state` are a public interface. */
 export interface ContinuousState {
   readonly name: string;
   readonly user: string;
   readonly sql: string;
   readonly created: bigint;
-  /** Undefined when this node cannot read it. */
+  /** Undefined if this node cannot parse the query. */
   readonly definition: Definition | undefined;
   readonly state: "active" | "waiting" | "behind" | "retrying" | "standing still" | "read-only";
-  /** 0: none yet. */
+  /** 0 if the query is not assigned yet. */
   readonly node: NodeId;
-  /** What the last run has read. */
+  /** The range that the last run read. */
   readonly lastRange: RunRange | undefined;
-  /** For how long the next run has been due. */
+  /** How long the next run has been due. */
   readonly lagMs: number;
-  /** The lag is more than one interval, and more than a minute. */
+  /** True if the lag exceeds both one interval and one minute. */
   readonly isLate: boolean;
   readonly skipped: number;
   readonly error: string | undefined;
   readonly output: ContinuousProgress["output"];
-  /** The query that has yet to write what the next run reads, if that run is due. */
+  /** The upstream query that a due run is waiting for. */
   readonly waitsFor: ContinuousQuery | undefined;
-  /** Why its target differs from what its SELECT gives over the whole time, and what to do. */
+  /** Why its target differs from its SELECT over the whole period, with advice. */
   readonly inexactness: string | undefined;
 }
 
 const LATE_MS = 60_000;
 
-/** In the order of their names. `statuses` have what the meta group does not know yet. */
+/** Returns the states, sorted by name. `statuses` supply the progress that the meta group has not stored yet. */
 export async function statesOf(
   { cluster, clock, precision }: SessionServiceOptions,
   { definitions, chains }: { readonly definitions: Definitions; readonly chains: Chains },
@@ -88,7 +88,7 @@ export async function statesOf(
 }
 
 function inexactnessNow(definition: Definition, chains: Chains, cluster: ClusterFront): string | undefined {
-  // Releases of IoTDB define such gaps, and their clients use them to take samples.
+  // IoTDB specifies such gaps, and its clients use them for sampling.
   const isMeant = definition.inexactness === LEAVES_GAPS && definition.dialect.name !== "ringtide";
   const own = isMeant ? undefined : definition.inexactness;
   return own ?? (chains.feedsItself(definition) ? FEEDS_ITSELF : lossByTtl(definition, chains, cluster));

@@ -15,12 +15,12 @@ interface Trial {
   readonly definition: Definition;
 }
 
-/** The query exists already, so its creator must not wait long for the answer. */
+/** The query is already created, so the dry run must not delay the response for long. */
 const TIMEOUT_MS = 3000;
 
 /**
- * Runs a new query over one tick, without writing, and says what it matches. Never rejects: sources, targets and rights
- * may be put right later, and the query then goes on by itself.
+ * Dry-runs a new query over one tick, and returns notes on what it matches. Never rejects: sources, targets and
+ * privileges can be fixed later, and the query then resumes automatically.
  */
 export async function tryQuery(
   { precision }: SessionServiceOptions,
@@ -43,8 +43,8 @@ export async function tryQuery(
     });
   } catch (cause) {
     const error = asRingtideError(cause);
-    const effect = isLasting(error) ? "its runs fail until this is corrected" : "it could not be tried";
-    notes.push(`the query is created, but ${effect}: ${error.message}`);
+    const effect = isLasting(error) ? "its runs fail until this is corrected" : "its dry run failed";
+    notes.push(`the query was created, but ${effect}: ${error.message}`);
   }
   return [...notes, `its first run is at ${time(schedule.first)}, and its results begin at ${time(start)}`];
 }

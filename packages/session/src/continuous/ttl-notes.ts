@@ -6,8 +6,8 @@ import { shortestTtl, ttlsOf } from "./source-ttl.ts";
 import { ageWhenDue, usablePart } from "./waiting.ts";
 
 /**
- * What the TTLs mean for a query, where that is hardly what its creator wants. `subject` names the query. With `changed`,
- * only what a TTL at, above or below that path has a part in.
+ * Returns notes on effects of TTLs that the query's creator probably does not intend. `subject` names the query. With
+ * `changed`, only effects of TTLs at, above or below that path are reported.
  */
 export function ttlNotesOf(
   subject: string,
@@ -30,11 +30,11 @@ export function ttlNotesOf(
   const advice = sources.some(({ path }) => path === target.path)
     ? "write them to another storage group, with a longer TTL or INF"
     : `${isStored ? `SET TTL TO ${target.path.replace(/!$/, "")} INF` : `CREATE DATABASE ${top} WITH TTL=INF`}`;
-  const note = `the results of ${subject} expire with its source, after ${ttlText(target.ttlMs)} by ${cause}`;
+  const note = `the results of ${subject} expire with its source, after ${ttlText(target.ttlMs)} because of ${cause}`;
   return [`${note}. To keep them, ${advice}`, ...notes];
 }
 
-/** Completes a sentence about a query whose source expires before its runs read it. Undefined: it lives long enough. */
+/** Completes a sentence about a query whose source may expire before its runs read it. Undefined if it cannot. */
 export function lossByTtl(definition: Definition, chains: Chains, cluster: ClusterFront): string | undefined {
   const ttl = cluster.metaState.ttls.length === 0 ? undefined : shortestTtl(definition.reads, cluster);
   if (ttl === undefined) return undefined;
@@ -44,8 +44,8 @@ export function lossByTtl(definition: Definition, chains: Chains, cluster: Clust
   const age = ageWhenDue(definition, precision);
   const left = ticksOf(ttl.ttlMs, precision) - age;
   if (left <= 0n)
-    return `loses rows: those ${expiry}, and its runs read them when they are up to ${text(age)} old. Set a longer TTL`;
+    return `loses rows: the rows ${expiry}, but its runs read them when they are up to ${text(age)} old. Set a longer TTL`;
   const wait = chains.longestWaitOf(definition);
   if (wait < usablePart(left, precision)) return undefined;
-  return `may miss results of the queries that write its sources: these come up to ${text(wait)} after a run is due, and the run stops waiting before the rows ${expiry}. Set a longer TTL, or a FROM that does not match those results`;
+  return `may miss results of its upstream queries: they arrive up to ${text(wait)} after a run is due, but the run stops waiting before the rows ${expiry}. Set a longer TTL, or a FROM that does not match those results`;
 }

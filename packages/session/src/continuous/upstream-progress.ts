@@ -8,18 +8,19 @@ import type { Definition } from "./definition.ts";
 const ASK_EVERY_MS = 200;
 
 /**
- * How far the queries are that those of this node wait for. The meta group learns that only every 10 s, so a run that
- * waits asks the other nodes for their status. Progress is noted after the points are written, so any note is safe.
+ * Tracks the progress of the upstream queries that this node's queries wait for. The meta group stores progress only
+ * every 10 s, so a waiting run asks the other nodes directly. Progress is noted only after the points are written, so
+ * any note is safe to use.
  */
 export class UpstreamProgress {
   readonly #options: SessionServiceOptions;
   readonly #chains: Chains;
   readonly #own: ReadonlyMap<number, Assignment>;
-  /** By place. */
+  /** The latest progress notes from other nodes, by `place`. */
   #heard: ReadonlyMap<number, readonly ProgressNote[]> = new Map();
   #askAtMs = 0;
 
-  /** `own` has the assignments of this node, by place. */
+  /** `own` holds this node's assignments, by `place`. */
   constructor(options: SessionServiceOptions, chains: Chains, own: ReadonlyMap<number, Assignment>) {
     this.#options = options;
     this.#chains = chains;
@@ -34,7 +35,7 @@ export class UpstreamProgress {
     });
   }
 
-  /** Asks in the background. All runs that wait share one question. */
+  /** Refreshes the progress in the background. All waiting runs share one request. */
   askAbout({ node }: ContinuousQuery): void {
     const { cluster, clock } = this.#options;
     if (node !== cluster.self && clock.monotonicMs() >= this.#askAtMs) void this.#ask();
@@ -47,7 +48,7 @@ export class UpstreamProgress {
       const notes = (await cluster.clusterStatus()).values().flatMap((status) => status?.unsavedProgress ?? []);
       this.#heard = Map.groupBy(notes, ({ place }) => place);
     } catch (error) {
-      logger.warn("cannot ask other nodes for the progress of continuous queries", {
+      logger.warn("failed to fetch the progress of continuous queries from other nodes", {
         reason: asRingtideError(error).message,
       });
     } finally {

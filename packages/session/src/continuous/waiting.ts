@@ -5,12 +5,12 @@ import type { SessionServiceOptions } from "../options.ts";
 import type { Definition } from "./definition.ts";
 import { shortestTtl } from "./source-ttl.ts";
 
-/** Enough for a run to get its turn, also after a retry or on another node. */
+/** Enough time for a run to be admitted, even after a retry or a reassignment. */
 const LONGEST_RESERVE_MS = 600_000;
 
 /**
- * When the run at a border stops waiting for the queries that write its sources, so that it still finds the rows that
- * are there. Undefined: its sources do not expire.
+ * Returns when the run at `border` must stop waiting for upstream queries so that it still finds its source rows, or
+ * undefined if they do not expire.
  */
 export function endOfWait(
   { schedule, grid, reads, dependences }: Definition,
@@ -19,18 +19,18 @@ export function endOfWait(
 ): bigint | undefined {
   const ttl = cluster.metaState.ttls.length === 0 ? undefined : shortestTtl(reads, cluster);
   if (ttl === undefined) return undefined;
-  // Rows that the run only computes again may expire: their results are written.
+  // Rows that the run only recomputes may expire, since their results are already written.
   const first = later(grid.rowsOf(schedule.rangeOf(border)).start, grid.rowsOf(schedule.rangeOf(border - 1n)).end);
   const needed = dependences.length > 0 ? grid.floor(first - 1n) : first;
   return border + usablePart(needed + ticksOf(ttl.ttlMs, precision) - border, precision);
 }
 
-/** How long a run waits at most, if its first row expires `left` ticks after the run is due. */
+/** Returns the longest wait for a run whose first row expires `left` ticks after the run is due. */
 export function usablePart(left: bigint, precision: Precision): bigint {
   return left - earlier(left / 4n, ticksOf(LONGEST_RESERVE_MS, precision));
 }
 
-/** How old the first row of a window can be when the run is due in whose range the window ends. */
+/** Returns the maximum age of a window's first row at the time when the run that writes the window is due. */
 export function ageWhenDue({ statement }: Definition, precision: Precision): bigint {
   const ticks = (span: Duration | undefined) => (span === undefined ? 0n : roughTicks(span, precision));
   const { groupBy } = statement.body.select;

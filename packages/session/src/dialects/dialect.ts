@@ -1,10 +1,10 @@
 import type { AnswerStyle } from "@ringtide/query";
 import type { Syntax } from "@ringtide/sql";
 
-/** What a program expects that was written for us, or for a release of IoTDB. */
+/** The behavior that a client expects: Ringtide's own, or that of an IoTDB release. */
 export interface Dialect {
   readonly name: DialectName;
-  /** The release that the program is told. Programs look there for what a server can do. */
+  /** The release that is reported to the client. Clients use it to detect server features. */
   readonly release: string;
   readonly syntax: Syntax;
   readonly writes: WriteStyle;
@@ -17,34 +17,37 @@ export type DialectName = "ringtide" | "iotdb-0.12" | "iotdb-0.13" | "iotdb-1";
 
 export type NeededPaths = "exact paths" | "all paths" | "none";
 
-/** How clients write, and what they expect of it. */
+/** How clients write, and what they expect from a write. */
 export interface WriteStyle {
-  /** Clients number their requests, and repeat those that were refused for a moment. */
+  /** Clients number their requests, and retry those that fail transiently. */
   readonly repeatsRequests: boolean;
-  /** Of a row, all values are written that fit their series. */
+  /** A row with invalid values is written partially, with the values that its series accept. */
   readonly takesParts: boolean;
-  /** What happens to numbers in INSERT, and the type of series that they create. */
+  /** How INSERT treats numeric literals, and the type of the series that they create. */
   readonly newNumbers: "exact" | "float" | "double";
-  /** A series takes the numbers of a narrower type. */
+  /** A series accepts numbers of a narrower type. */
   readonly castsNumbers: boolean;
-  /** Deleting series, or points, which paths have to find something. Paths without wildcards are exact. */
+  /** Which paths must match something when series or points are deleted. Exact paths have no wildcards. */
   readonly deletionNeeds: { readonly series: NeededPaths; readonly data: NeededPaths };
-  /** There are calls of their own for queries, for other statements, and for batches without queries. */
+  /** The protocol has separate calls for queries, for other statements, and for batches without queries. */
   readonly separatesQueries: boolean;
-  /** A template is set only within a storage group and above no series, and only it creates series there, once. */
+  /**
+   * A template can be set only within a storage group and above no series. Only the template creates series there, and
+   * a device can be activated only once.
+   */
   readonly templatesAreStrict: boolean;
 }
 
-/** The columns of what the session shows itself, such as SHOW VERSION and LIST USER. */
+/** The columns of results that the session builds itself, such as SHOW VERSION and LIST USER. */
 export interface ListStyle {
-  /** They are those that IoTDB has from release 1.0 on. */
+  /** Uses the columns of IoTDB 1.0 and later. */
   readonly isLater: boolean;
-  /** Those that SHOW FUNCTIONS lists. All can be used. Left out: it lists all. */
+  /** The functions that SHOW FUNCTIONS lists (default: all). Unlisted ones can still be used. */
   readonly functions?: ReadonlySet<string>;
   readonly version: string;
   readonly ttl: string;
-  /** LOAD CONFIGURATION answers with the keys that have changed. */
+  /** LOAD CONFIGURATION returns the keys that have changed. */
   readonly hasReloadedKeys: boolean;
-  /** SHOW DATANODES has all nodes, not only those that the clients can reach. */
+  /** SHOW DATANODES lists all nodes, not only those that IoTDB clients can reach. */
   readonly hasAllNodes: boolean;
 }

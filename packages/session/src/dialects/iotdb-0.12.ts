@@ -37,6 +37,6 @@ export const IOTDB_0_12: Dialect = {
       countByLevel: { names: ["column", "count"], counts: DataType.INT32 },
     }),
   },
-  // The blanks belong to the name.
+  // The spaces are part of the column name.
   lists: { ...IOTDB_LISTS, functions: FUNCTIONS_0_12, version: "        version" },
 };

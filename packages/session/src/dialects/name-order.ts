@@ -1,16 +1,16 @@
 import { splitPath } from "@ringtide/common";
 import type { SeriesOrder, TagValues } from "@ringtide/query";
 
-/** A hash table of Java begins with this many places, and doubles when three quarters of them are taken. */
+/** A Java HashMap starts with this many buckets, and doubles when it is three quarters full. */
 const FIRST_PLACES = 16;
 const FULL = 0.75;
 
 /**
- * Puts series in the order in which IoTDB answers: below each node by the places that names have in a hash
- * table. Programs that were written for it read the columns of `SELECT *` by position.
+ * Sorts series as IoTDB does: the children of each node in the bucket order of a Java hash table. IoTDB clients read
+ * the columns of `SELECT *` by position.
  */
 export const inOrderOfNames: SeriesOrder = (series) => {
-  // Names with the same place are in the order in which they were created.
+  // Names in the same bucket keep their creation order.
   const created = series.toSorted((a, b) => (a.number ?? 0) - (b.number ?? 0));
   return ordered(
     created.map((one) => ({ one, nodes: splitPath(one.path) })),
@@ -29,18 +29,18 @@ function ordered<T>(entries: readonly { readonly one: T; readonly nodes: readonl
     else if (siblings === undefined) children.set(node, [entry]);
     else siblings.push(entry);
   }
-  // The table of a node grows as soon as it is that full, others with the next entry.
+  // A node's table grows as soon as it reaches the threshold; other tables grow with the next entry.
   for (const [, below] of inTable([...children], ([name]) => hashOf(name), children.size + 1))
     found.push(...ordered(below, depth + 1));
   return found;
 }
 
-/** Puts tags and the like in the order in which IoTDB shows them. */
+/** Sorts tags and similar pairs in the order in which IoTDB shows them. */
 export function inOrderOfKeys(pairs: readonly (readonly [string, string])[]): readonly (readonly [string, string])[] {
   return inTable(pairs, ([key]) => hashOf(key));
 }
 
-/** The same for the rows of GROUP BY TAGS. Of those with the same place, the later one comes first. */
+/** Sorts the rows of GROUP BY TAGS as IoTDB does. Within a bucket, the later row comes first. */
 export function inOrderOfTags<Group extends { readonly values: TagValues }>(
   groups: readonly Group[],
 ): readonly Group[] {
@@ -49,7 +49,9 @@ export function inOrderOfTags<Group extends { readonly values: TagValues }>(
   );
 }
 
-/** Entries by their places in a table for so many. A place is the hash, with the upper half mixed in. */
+/**
+ * Sorts entries by their bucket in a table sized for `size` entries. The hash's upper half is mixed into the bucket.
+ */
 function inTable<T>(entries: readonly T[], hashOfEntry: (entry: T) => number, size = entries.length): T[] {
   let places = FIRST_PLACES;
   while (size > places * FULL) places *= 2;

@@ -3,7 +3,7 @@ import { OWN_ANSWERS } from "@ringtide/query";
 import { OWN_SYNTAX } from "@ringtide/sql";
 import type { Dialect } from "./dialect.ts";
 
-/** Our own. */
+/** Ringtide's own dialect. */
 export const RINGTIDE: Dialect = {
   name: "ringtide",
   release: VERSION,

@@ -18,16 +18,16 @@ import { inOrderOfKeys } from "./name-order.ts";
 
 const { TEXT, INT32, INT64 } = DataType;
 
-/** In place of a value: the time to live of the device in the first column. */
+/** A placeholder value for the TTL of the device in the first column. */
 export const TTL = Symbol();
 
-/** The columns of a SHOW or COUNT. What is left out is as in ours. */
+/** How a release's SHOW or COUNT columns differ from Ringtide's own. */
 interface Shown {
-  /** In the order of our own columns. */
+  /** New names for the leading columns, in Ringtide's order. */
   readonly names: readonly string[];
-  /** Other names for columns behind these, by ours. Null: the release has no such column. */
+  /** New names for later columns, keyed by Ringtide's name. Null drops the column. */
   readonly renamed?: Readonly<Record<string, string | null>>;
-  /** Columns that we do not have, with their value in every row. */
+  /** Columns that Ringtide lacks, with their value for every row. */
   readonly added?: readonly (readonly [name: string, value: string | null | typeof TTL])[];
   /** The type of the numbers in the last column. */
   readonly counts?: typeof INT32 | typeof INT64;
@@ -35,7 +35,7 @@ interface Shown {
 
 type Shows = Readonly<Partial<Record<QueryStatement["kind"] | "countByLevel", Shown>>>;
 
-/** Gives results the columns that a release has. */
+/** Returns a function that converts results to the columns of a release. */
 export function showAs(shows: Shows): NonNullable<AnswerStyle["show"]> {
   return (kind, result, ttlMsOf) => {
     const isByLevel = kind === "countTimeseries" && result.columns.length === 2;
@@ -68,7 +68,7 @@ function withColumns(
   };
 }
 
-/** Rewrites a column of objects in JSON. IoTDB has another order, and escapes nothing. */
+/** Rewrites a column of JSON objects. IoTDB orders the keys differently, and escapes nothing. */
 function withPairs(separator: string, textOf: (key: string, value: string) => string): (column: Column) => Column {
   const rewritten = (json: string) => {
     const pairs = inOrderOfKeys(Object.entries(JSON.parse(json) as Record<string, string>));
@@ -83,7 +83,7 @@ function withPairs(separator: string, textOf: (key: string, value: string) => st
 
 const inQuotes = withPairs(",", (key, value) => `"${key}":"${value}"`);
 
-/** By the names of our own columns. */
+/** Keyed by Ringtide's column names. */
 const PAIRS: Readonly<Record<string, (column: Column) => Column>> = {
   tags: inQuotes,
   attributes: inQuotes,
@@ -101,7 +101,7 @@ function constant(value: string | null, rows: number): Column {
   return value === null ? emptyColumn(TEXT, rows) : constantText(value, rows);
 }
 
-/** Our own counts are texts, or of another width. */
+/** Ringtide's own counts may be text, or integers of another width. */
 function retyped(column: Column, type: DataType): Column {
   if (column.type === type) return column;
   return columnFromValues(
@@ -110,7 +110,7 @@ function retyped(column: Column, type: DataType): Column {
   );
 }
 
-/** `return()` reaches the original batches, also before the first was read. */
+/** Maps batches. Unlike with a generator, `return()` reaches the source even before the first batch is read. */
 export function mapped(batches: AsyncIterable<ColumnBatch>, map: (batch: ColumnBatch) => ColumnBatch) {
   const source = batches[Symbol.asyncIterator]();
   const iterator: AsyncIterator<ColumnBatch> = {

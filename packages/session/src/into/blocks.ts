@@ -23,7 +23,7 @@ import type { Target } from "./targets.ts";
 
 const BLOCK_ROWS = 8192;
 const BLOCK_COLUMNS = 1024;
-/** Decoded. Only a single row may be larger. */
+/** The limit on a block's decoded size. Only a block of one row may exceed it. */
 const BLOCK_BYTES = 1024 * 1024;
 
 /** A block, and how many points it has for each of its targets. */
@@ -35,9 +35,9 @@ export interface TargetBlock {
 
 type Order = Pick<ResultSet, "timesOrdered" | "descending">;
 
-/** Turns the batches of a result into blocks of their targets. A target without a value is in no block. */
+/** Converts result batches to blocks for their targets. A target without values appears in no block. */
 export class TargetBlocks {
-  /** By source device: the targets that share a block. */
+  /** For each source device, the sets of targets that share a block. */
   readonly #together = new Map<string | undefined, readonly (readonly Target[])[]>();
   readonly #order: Order;
   readonly #encoderVersion: EncoderVersion;
@@ -54,7 +54,7 @@ export class TargetBlocks {
     for (const [source, rows] of this.#bySource(batch))
       for (const targets of this.#together.get(source) ?? []) {
         const columns = targets.map(({ place }) => columnAt(rows, place));
-        // Aggregates without windows have no time.
+        // Aggregates without windows have no timestamp, and are written at time 0.
         const times = rows.times ?? { base: 0n, offsets: new Float64Array(rows.rows) };
         const ascending = this.#ascending(rowsWithValues({ rows: rows.rows, times, columns }));
         for (const part of inBlockSizes(rowsWithin(ascending, targets[0]?.range))) yield this.#encode(part, targets);
@@ -65,7 +65,7 @@ export class TargetBlocks {
     if (this.#together.has(undefined)) return [[undefined, batch]];
     const devices = columnAt(batch, 0);
     if (this.#order.timesOrdered) return [[String(valueAt(devices, 0)), batch]];
-    // ORDER BY has mixed the devices.
+    // ORDER BY has interleaved the devices.
     const rows = Map.groupBy(new Uint32Array(batch.rows).keys(), (row) => String(valueAt(devices, row)));
     return Array.from(rows, ([device, some]) => [device, takeRows(batch, Uint32Array.from(some))]);
   }
@@ -99,7 +99,7 @@ function blockKeyOf({ device, range }: Target): string {
   return range === undefined ? device : `${range.start} ${range.end} ${device}`;
 }
 
-/** The rows of a batch with ascending times that lie in the range. */
+/** Returns the rows of a time-ordered batch that are within the range. */
 export function rowsWithin(batch: ColumnBatch, range: Target["range"]): ColumnBatch {
   const { times, rows } = batch;
   if (range === undefined || times === undefined || rows === 0) return batch;

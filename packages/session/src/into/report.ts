@@ -7,7 +7,7 @@ import type { Target } from "./targets.ts";
 const OWN_NAMES = ["source device", "source column", "target timeseries", "written"] as const;
 const LATER_NAMES = ["SourceDevice", "SourceColumn", "TargetTimeseries", "Written"] as const;
 
-/** What SELECT INTO has written: one row for each target. */
+/** Builds the result of SELECT INTO: one row per target, with the number of points written. */
 export function showWritten(targets: readonly Target[], isByDevice: boolean, { isLater }: ListStyle): ResultSet {
   const [device, source, target, count] = isLater ? LATER_NAMES : OWN_NAMES;
   const counts = targets.map(({ written }) => written);

@@ -27,10 +27,10 @@ import { WriteNumbers } from "./write-numbers.ts";
 
 type Templates = ClusterFront["metaState"]["templates"];
 
-/** Called when the targets are known, before the first write. It may give them their `range`. */
+/** Called when the targets are known, before the first write. It may set their `range`. */
 export type OnTargets = (targets: readonly Target[], sources: ResultSources, notes: readonly string[]) => void;
 
-/** One run of a statement. */
+/** One execution of a statement. */
 interface Run {
   readonly session: Session;
   readonly statement: SelectIntoStatement;
@@ -41,12 +41,12 @@ interface Run {
   readonly onTargets: OnTargets | undefined;
 }
 
-/** Carries out SELECT INTO: a query that works until its rows are written as blocks. */
+/** Executes SELECT INTO, as a query that keeps its concurrency slot until its rows are written as blocks. */
 export class SelectInto {
   readonly #options: SessionServiceOptions;
   readonly #queries: Queries;
   readonly #guard: Guard;
-  /** Groups remember only so many sessions. So a statement takes over that of one which has ended. */
+  /** Groups remember a limited number of sessions, so a statement reuses the write session of a finished one. */
   readonly #unusedNumbers: WriteNumbers[] = [];
 
   constructor(options: SessionServiceOptions, queries: Queries, guard: Guard) {
@@ -55,7 +55,7 @@ export class SelectInto {
     this.#guard = guard;
   }
 
-  /** Answers as the session's dialect does. */
+  /** Runs the statement, and returns the result that the session's dialect expects. */
   async answer(
     session: Session,
     statement: SelectIntoStatement,
@@ -82,7 +82,7 @@ export class SelectInto {
     }
   }
 
-  /** Resolves or rejects when no write is under way any more. An error says what is written. */
+  /** Settles only when no write is in flight any more. An error reports what was already written. */
   async run(
     session: Session,
     statement: SelectIntoStatement,
@@ -152,8 +152,8 @@ export class SelectInto {
 }
 
 /**
- * Gives targets that exist the names and types of their series. TYPE_MISMATCH when one cannot take its column. Returns the
- * paths of the series that will be written.
+ * Gives existing targets the names and types of their series, and returns the paths of the series to be written. Throws
+ * TYPE_MISMATCH if a series cannot store its column.
  */
 async function fitToSeries(
   targets: readonly Target[],
@@ -168,7 +168,7 @@ async function fitToSeries(
     const { path, column } = target;
     const series = existing.get(path) ?? { ...target, ...newTypeOf(target, templates) };
     const ofDevice = { privilege: "INSERT_TIMESERIES", path: target.device } as const;
-    // Without rights on the whole device, aliases do not count. `iotdb/src/apply-errors.ts` matches this message.
+    // Aliases need the privilege on the whole device. Keep this text: `iotdb/src/apply-errors.ts` matches it.
     if (series.path !== path && rights.missing(session.principal.name, [ofDevice]) !== undefined)
       throw new RingtideError("SERIES_EXISTS", `${path} exists as an alias`, { details: { path } });
     target.measurement = series.measurement;
@@ -182,7 +182,7 @@ async function fitToSeries(
     if (!takes(series, column, session.dialect.writes.castsNumbers))
       throw new RingtideError(
         "TYPE_MISMATCH",
-        `INTO: ${path} is ${want}, and its column ${column.name} is ${have}: use CAST, or another target`,
+        `INTO: ${path} is ${want}, but its column ${column.name} is ${have}: use CAST, or another target`,
         { details: { path, have, want, column: column.name } },
       );
     target.type = series.type;
@@ -190,13 +190,13 @@ async function fitToSeries(
   return written;
 }
 
-/** The type that a missing target will get: that of a template, or else that of its column. */
+/** Returns the type that a missing target will get: from a template, or else from its column. */
 function newTypeOf({ device, measurement, column }: Target, templates: Templates): Typed {
   const series = templates.setOn(device)?.template.series.find((one) => one.measurement === measurement);
   return typedAs(series?.type ?? seriesTypeOf(column));
 }
 
-/** Types that are stored alike take each other's values, but not every number is a day. */
+/** Types with the same storage type accept each other's values, except that not every number is a valid DATE. */
 function takes(series: Typed, column: Typed, castsNumbers: boolean): boolean {
   if (series.type === column.type) return series.meaning !== "DATE" || column.meaning === "DATE";
   const areNumbers = series.meaning === undefined && column.meaning === undefined;
@@ -212,7 +212,7 @@ async function readsAny(
   const depth = session.dialect.answers.fixesDepth ? "!" : "";
   const read = readPaths(statement.select);
   if (read.some((path) => paths.has(path)) || sources.series.some((path) => paths.has(path))) return true;
-  // With ALIGN BY DEVICE, nobody tells which series the aliases in a condition stand for.
+  // With ALIGN BY DEVICE, aliases in a condition are not resolved here, so assume that any series is read.
   const filtered = new Set(seriesIn(statement.select.where).length > 0 ? sources.devices : []);
   if (filtered.size > 0 && paths.values().some((path) => filtered.has(splitSeries(path).device))) return true;
   const patterns = read.map((path) => new PathPattern(path + depth)).filter(({ isExact }) => !isExact);
@@ -224,18 +224,21 @@ async function readsAny(
   return false;
 }
 
-/** An earlier attempt has perhaps changed what this one would read. */
+/** Rejects a possible retry, because an earlier attempt may have changed what this one would read. */
 function requireFirstAttempt({ numbering }: StatementRequest): void {
   if (numbering?.retry === true)
-    throw new RingtideError("OUTCOME_UNKNOWN", "this INTO writes where it reads, so it is not repeated by itself");
+    throw new RingtideError(
+      "OUTCOME_UNKNOWN",
+      "this INTO writes to series that it reads, so it is not retried automatically",
+    );
   if (numbering?.sequence === 0)
     throw new RingtideError(
       "UNSUPPORTED",
-      "this INTO writes where it reads, and this client may repeat it like a query: use one of 0.3 or later",
+      "this INTO writes to series that it reads, and this client might retry it like a query: use a client of version 0.3 or later",
     );
 }
 
-/** All blocks, within the memory of the query. */
+/** Buffers all blocks, within the query's memory limit. */
 async function complete(
   blocks: AsyncIterable<TargetBlock>,
   query: WorkingQuery,
@@ -246,7 +249,7 @@ async function complete(
   for await (const block of blocks) {
     all.push(block);
     bytes += bytesOf(block);
-    requireMemory(query, bytes, "INTO writes where it reads, so it has to hold its whole result");
+    requireMemory(query, bytes, "INTO writes to series that it reads, so it must buffer its whole result");
   }
   return all;
 }

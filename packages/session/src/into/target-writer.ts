@@ -5,16 +5,16 @@ import { addExpired } from "../expired-rows.ts";
 import type { TargetBlock } from "./blocks.ts";
 import type { Target } from "./targets.ts";
 
-/** More would push out the writes of others. */
+/** The limit on writes in flight. More would crowd out other clients' writes. */
 const MAX_UNDER_WAY = 4;
-/** Small blocks share a write up to this size, so that many devices with few rows need few entries. */
+/** Small blocks share a write up to this size, so that many devices with few rows need few log entries. */
 const SHARED_BYTES = 64 * 1024;
-/** An error names no more targets. */
+/** The maximum number of targets that an error lists. */
 const NAMED_TARGETS = 10;
 
 type Write = (blocks: readonly DeviceBlock[], isAligned: boolean) => Promise<Written>;
 
-/** Writes blocks, and counts for each target what has been written. */
+/** Writes the blocks of SELECT INTO, and counts the points written to each target. */
 export class TargetWriter {
   readonly #write: Write;
   readonly #underWay = new Set<Promise<void>>();
@@ -31,7 +31,7 @@ export class TargetWriter {
     this.#write = write;
   }
 
-  /** Resolves when there is room for the next block. Throws once a write has failed. */
+  /** Resolves when the next block can be added. Throws once a write has failed. */
   async add(block: TargetBlock): Promise<void> {
     const bytes = bytesOf(block);
     const isOther = isAligned([block]) !== isAligned(this.#gathered);
@@ -41,7 +41,7 @@ export class TargetWriter {
     if (bytes >= SHARED_BYTES) await this.#send();
   }
 
-  /** Resolves when all is written. */
+  /** Resolves when everything is written. */
   async finish(): Promise<void> {
     await this.#send();
     await Promise.all(this.#underWay);
@@ -69,7 +69,7 @@ export class TargetWriter {
     } catch (error) {
       const failure = asRingtideError(error);
       this.#failure ??= failure;
-      // Each group takes or refuses the blocks of its own devices.
+      // Each group accepts or rejects its own devices' blocks, so a rejected write may have partly succeeded.
       const isShared = blocks.some(({ block }) => block.device !== blocks[0]?.block.device);
       if (!failure.spec.outcomeKnown || (isShared && failure.spec.judges === "data"))
         for (const { points } of blocks) this.#doubtfulPoints += sumOf(points);
@@ -82,7 +82,7 @@ export class TargetWriter {
       }
   }
 
-  /** Waits for the writes that are under way, and adds to an error what is written. */
+  /** Waits for the writes in flight, and extends an error with what was written. */
   async explain(cause: unknown): Promise<unknown> {
     await Promise.all(this.#underWay);
     const doubtfulPoints = this.#doubtfulPoints;
@@ -93,22 +93,22 @@ export class TargetWriter {
     const named = targets.slice(0, NAMED_TARGETS).map(({ path, written }) => `${written} to ${path}`);
     if (targets.length > NAMED_TARGETS) named.push(`the others to ${targets.length - NAMED_TARGETS} more series`);
     const where = named.length === 0 ? "" : ` (${named.join(", ")})`;
-    const perhaps = doubtfulPoints === 0 ? "" : `, and perhaps ${doubtfulPoints} more`;
-    // Clients take an error that may be repeated for one without an effect.
+    const perhaps = doubtfulPoints === 0 ? "" : `, and possibly ${doubtfulPoints} more`;
+    // Clients assume that a retryable error had no effect, so it must become OUTCOME_UNKNOWN.
     return new RingtideError(
       spec.retryable ? "OUTCOME_UNKNOWN" : code,
-      `${message}. INTO has written ${writtenPoints} points${where}${perhaps}; they stay`,
+      `${message}. INTO has written ${writtenPoints} points${where}${perhaps}; they are not rolled back`,
       { details: { ...details, writtenPoints, doubtfulPoints }, cause },
     );
   }
 }
 
-/** The memory of a block that waits. */
+/** Estimates the memory of a buffered block. */
 export function bytesOf({ block: { block, device, measurements } }: TargetBlock): number {
   return block.length + device.length + 64 * (measurements.length + 1);
 }
 
-/** One write has only blocks of one kind. */
+/** The blocks of one write are either all aligned or all unaligned. */
 function isAligned(blocks: readonly TargetBlock[]): boolean {
   return blocks[0]?.targets[0]?.isAligned === true;
 }

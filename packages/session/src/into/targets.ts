@@ -11,27 +11,27 @@ import {
   type SelectIntoStatement,
 } from "@ringtide/sql";
 
-/** A series that gets the values of one column; with ALIGN BY DEVICE, those of one device. */
+/** A series that receives the values of one column (of one device, with ALIGN BY DEVICE). */
 export interface Target {
   readonly sourceDevice: string | undefined;
   readonly column: SourcedColumn;
-  /** The place of the column in the batches. */
+  /** The index of the column in the batches. */
   readonly place: number;
-  /** As INTO has it. */
+  /** The path as named by INTO. */
   readonly path: string;
   readonly device: string;
-  /** That of the path, until it turns out to be an alias. */
+  /** Taken from the path, and replaced if that turns out to be an alias. */
   measurement: string;
   readonly isAligned: boolean;
-  /** That of the column, until the series turns out to have a wider one. */
+  /** The column's type, replaced if the series turns out to have a wider one. */
   type: ResultColumn["type"];
-  /** Points whose writes were answered. */
+  /** Points whose writes were acknowledged. */
   written: number;
-  /** It gets only the rows from `start` on and before `end`. Left out: all rows. */
+  /** Restricts the target to the rows in [start, end). Default: all rows. */
   range?: { readonly start: bigint; readonly end: bigint };
 }
 
-/** Memory counted for a target: its names, and its row of the answer. */
+/** The memory charged per target, for its names and its row in the result. */
 export const TARGET_BYTES = 512;
 
 type Source = Pick<Target, "sourceDevice" | "column" | "place">;
@@ -44,7 +44,7 @@ export function namedTwice(path: string): RingtideError {
   return semantic(`INTO names ${path} twice: each column needs a series of its own`, { rule: "intoDuplicateTarget" });
 }
 
-/** The targets in the order of devices and columns. SQL_SEMANTIC unless each column has one of its own. */
+/** Returns the targets in device and column order. Throws SQL_SEMANTIC unless each column has its own target. */
 export async function targetsOf(
   statement: SelectIntoStatement,
   sources: ResultSources,
@@ -57,7 +57,7 @@ export async function targetsOf(
     const { path, device, isAligned } = target;
     if (targets.has(path)) throw namedTwice(path);
     if (aligned.get(device) === !isAligned)
-      throw semantic(`INTO names ${device} with ALIGNED and without`, { rule: "intoMixedAlignment" });
+      throw semantic(`INTO names ${device} both with and without ALIGNED`, { rule: "intoMixedAlignment" });
     targets.set(path, target);
     aligned.set(device, isAligned);
   }
@@ -75,7 +75,7 @@ function matched({ select, into }: SelectIntoStatement, { columns, devices }: Re
   return byDevice(into.devices, columns, isReversed ? devices.toReversed() : devices);
 }
 
-/** One series with placeholders serves all columns. */
+/** A single series with placeholders applies to all columns. */
 function* ofSeries(
   series: readonly (readonly string[])[],
   isAligned: boolean,
@@ -86,7 +86,7 @@ function* ofSeries(
   const hasWildcards = from.some((node) => node.includes("*"));
   const isForAll = series.length === 1 && first.some(hasPlaceholder) && (hasWildcards || columns.length === 0);
   if (!isForAll && series.length !== columns.length)
-    throw semantic(`INTO names ${series.length} series for ${columns.length} items that were found`, {
+    throw semantic(`INTO names ${series.length} series, but the query has ${columns.length} columns`, {
       rule: "intoSeriesCount",
     });
   for (const [place, column] of columns.entries()) {
@@ -99,7 +99,7 @@ function* byTime(items: readonly IntoDevice[], columns: readonly SourcedColumn[]
   const named = items.flatMap((item) => item.measurements.map((name) => ({ item, name })));
   const hasPlaceholders = named.some(({ name }) => hasPlaceholder(name));
   if (hasPlaceholders && named.length !== 1 && named.length !== columns.length)
-    throw semantic(`INTO does not tell which column goes where: ${columns.length} columns, ${named.length} targets`, {
+    throw semantic(`INTO is ambiguous: it names ${named.length} targets for ${columns.length} columns`, {
       rule: "intoAmbiguous",
     });
   if (!hasPlaceholders) requireCount(named.length, columns.length);
@@ -116,7 +116,7 @@ function* byDevice(
 ): Generator<Target> {
   const isForAll = items.some(({ device }) => device.some(hasPlaceholder));
   if (!isForAll && items.length !== devices.length)
-    throw semantic(`INTO names ${items.length} devices for ${devices.length} that were found`, {
+    throw semantic(`INTO names ${items.length} devices, but the query found ${devices.length}`, {
       rule: "intoDeviceCount",
     });
   for (const [number, sourceDevice] of devices.entries()) {
@@ -126,7 +126,7 @@ function* byDevice(
     const device = nodesOfTarget(sourceDevice);
     for (const [at, column] of columns.entries()) {
       const name = measurements[at % measurements.length] as string;
-      // The first column of the batches has the device.
+      // The first column of the batches is the device.
       yield targetOf({ sourceDevice, column, place: at + 1 }, item, name, [...device, column.series]);
     }
   }
@@ -141,7 +141,7 @@ function seriesOf({ series }: SourcedColumn): readonly string[] {
   return nodesOfTarget(series);
 }
 
-/** `series` has the nodes of the series that the values come from. */
+/** `series` is the source series, split into nodes. */
 function targetOf(source: Source, { device, isAligned }: IntoDevice, name: string, series: readonly string[]): Target {
   const measurement = name === SAME ? (series.at(-1) ?? "") : filledNode(name, series);
   return targetAt(source, [...filledNodes(device, series.slice(0, -1)), measurement], isAligned);

@@ -1,19 +1,19 @@
 import type { RequestId } from "@ringtide/common";
 
-/** Numbers the writes of one session, of which several may be under way. Each then takes effect once. */
+/** Numbers the concurrent writes of one session, so that each takes effect exactly once. */
 export class WriteNumbers {
   readonly #session: number;
-  /** In ascending order. */
+  /** The numbers of the writes in flight, in ascending order. */
   readonly #open = new Set<number>();
   #last: number;
 
-  /** Numbers begin behind `after`. A group that has taken one of these writes refuses all up to `after`. */
+  /** Numbers start above `after`. Once a group has accepted one of them, it rejects all numbers up to `after`. */
   constructor(session: number, after = 0) {
     this.#session = session;
     this.#last = after;
   }
 
-  /** The highest number that was given out. */
+  /** The highest number issued so far. */
   get last(): number {
     return this.#last;
   }

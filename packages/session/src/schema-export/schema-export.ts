@@ -6,7 +6,7 @@ import { logSchema } from "./schema-log.ts";
 
 type Options = SearchOptions & Pick<SessionServiceOptions, "disk" | "schemaExportDirectory">;
 
-/** In the order in which they get their names: `mlog.bin` exists only when the export is complete. */
+/** In rename order, so that `mlog.bin` exists only when the export is complete. */
 const FILES = [
   ["tags", "tlog.txt"],
   ["log", "mlog.bin"],
@@ -16,7 +16,8 @@ const PARTIAL = ".partial";
 const CHANGES: Readonly<Record<keyof SchemaLogWriter["changed"], string>> = {
   types: "have a type that IoTDB 0.13 lacks, and were written as INT32 (DATE), INT64 (TIMESTAMP) or TEXT",
   formats: "have an encoding or compression that IoTDB 0.13 lacks, and were written with PLAIN or SNAPPY",
-  longTags: "have more than 700 bytes of tags and attributes: raise tag_attribute_total_size where the files are read",
+  longTags:
+    "have more than 700 bytes of tags and attributes: raise tag_attribute_total_size on the IoTDB server that reads the files",
   alignedSettings: "are aligned, and were written without their deadband or other settings",
 };
 
@@ -29,11 +30,11 @@ export class SchemaExport {
     this.#options = options;
   }
 
-  /** Counts series. Replaces no file, and leaves none behind when it fails. */
+  /** Returns the number of series. Never overwrites a file, and leaves none behind on failure. */
   async write(given: string): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
     const directory = this.#confined(given);
     if (this.#isRunning)
-      throw new RingtideError("OVERLOADED", "this node is exporting the schema already: retry when that has ended");
+      throw new RingtideError("OVERLOADED", "this node is already exporting the schema: retry when that has finished");
     this.#isRunning = true;
     try {
       await this.#prepare(directory);
@@ -49,11 +50,12 @@ export class SchemaExport {
     }
   }
 
-  /** The client names the directory, so it must not reach the node's own files or any others. */
+  /** Resolves the directory. The client chooses it, so it must not escape `schema_export_dir`. */
   #confined(given: string): string {
     const allowed = normalized(this.#options.schemaExportDirectory);
     const directory = normalized(given.startsWith("/") ? given : `${allowed}/${given}`);
-    if (/\p{Cc}/u.test(given)) throw new RingtideError("SQL_SEMANTIC", "the directory has a control character");
+    if (/\p{Cc}/u.test(given))
+      throw new RingtideError("SQL_SEMANTIC", "the directory name contains a control character");
     if (`${directory}/`.startsWith(`${allowed}/`)) return directory;
     throw new RingtideError(
       "NO_PERMISSION",
@@ -69,9 +71,9 @@ export class SchemaExport {
       if ((await disk.stat(path)) !== undefined)
         throw new RingtideError(
           "DISK_EXISTS",
-          `File ${path} already exists. Name another directory, or remove the file`,
+          `File ${path} already exists. Choose another directory, or remove the file`,
         );
-      // What a node left that died during an export.
+      // Remove what an export left behind when the node crashed.
       await disk.unlink(path + PARTIAL);
     }
   }
@@ -103,7 +105,7 @@ export class SchemaExport {
   }
 }
 
-/** An absolute path without `.`, `..` and empty names. */
+/** Removes `.`, `..` and empty components from an absolute path. */
 function normalized(path: string): string {
   const names: string[] = [];
   for (const name of path.split("/")) {

@@ -8,7 +8,7 @@ type Row = readonly (string | undefined)[];
 
 const ALL = { path: undefined, limit: undefined, offset: 0, isDetailed: true } as const;
 
-/** Gives the writer the whole schema. Yields the number of series after each part, whose bytes can then be taken. */
+/** Passes the whole schema to the writer. Yields a series count after each batch, when its bytes can be taken. */
 export async function* logSchema(options: SearchOptions, writer: SchemaLogWriter): AsyncGenerator<number> {
   const { metaState, coordinator } = options.cluster;
   const { templates } = metaState;
@@ -43,7 +43,7 @@ export async function* logSchema(options: SearchOptions, writer: SchemaLogWriter
   }
 }
 
-/** Reads SHOW DEVICES beside SHOW TIMESERIES, which has the same order, so that few devices are held. */
+/** Reads SHOW DEVICES in step with SHOW TIMESERIES, which has the same order, so that few devices are in memory. */
 class AlignedDevices {
   readonly #batches: AsyncGenerator<ColumnBatch>;
   #aligned: readonly string[] = [];
@@ -54,7 +54,7 @@ class AlignedDevices {
     this.#batches = batches;
   }
 
-  /** Has the aligned devices of the series from those of the last call up to this one. */
+  /** Returns the aligned devices among the series from the previous call's up to `series`. */
   async upTo(series: string): Promise<ReadonlySet<string>> {
     const before = this.#lastSeries;
     this.#aligned = this.#aligned.filter((device) => `${device}.` > before || before.startsWith(`${device}.`));
@@ -81,7 +81,7 @@ function rowsOf({ rows, columns }: ColumnBatch): readonly Row[] {
   return Array.from({ length: rows }, (_, row) => values.map((column) => column[row]?.toString()));
 }
 
-/** A row of SHOW TIMESERIES DETAILS. */
+/** Parses a row of SHOW TIMESERIES DETAILS. */
 function seriesOf(row: Row): LoggedSeries {
   const [path = "", alias, , type, encoding = "", compression = "", tags, attributes, loss, parameters, digits] = row;
   return {

@@ -32,16 +32,15 @@ import { knownEverywhere } from "../upkeep/known-everywhere.ts";
 import { patternsOf } from "../writes.ts";
 import { devicesUsing, firstFound, ownersIn, pathsFound, type SearchOptions, seriesBelow } from "./search.ts";
 
-/** So many series go into one write at most, unless one device has more. */
+/** The maximum number of series per write, unless one device has more. */
 const SERIES_A_WRITE = 2000;
 
-/** Who asks, and the number of his request. */
 interface Asked {
   readonly session: Session;
   readonly request: RequestId | undefined;
 }
 
-/** Carries out the statements that change templates and their use. Each returns how many things it has changed. */
+/** Executes the statements that change templates and their use. Each returns the number of changes. */
 export class TemplateChanges {
   readonly #options: SearchOptions;
   readonly #guard: Guard;
@@ -83,7 +82,7 @@ export class TemplateChanges {
     }
   }
 
-  /** TEMPLATE_CONFLICT for a series that only a template may create. */
+  /** Throws TEMPLATE_CONFLICT for a series that only a template may create. */
   requireFree(series: readonly { readonly path: string }[], { writes }: Dialect): void {
     const { templates } = this.#options.cluster.metaState;
     if (templates.isEmpty) return;
@@ -100,14 +99,14 @@ export class TemplateChanges {
     }
   }
 
-  /** Devices on which the user may not create series get the new ones with their next use. */
+  /** Devices on which the user may not create series get the new ones on their next use. */
   async #extend(name: string, series: readonly TemplateSeries[], { session, request }: Asked): Promise<number> {
     const { cluster } = this.#options;
     const { index, affected } = await cluster.coordinator.writeMeta(request, { kind: "extendTemplate", name, series });
     const template = cluster.metaState.templates.named(name);
     if (template === undefined || cluster.metaState.templates.pathsOf(name).length === 0) return affected;
-    await knownEverywhere(cluster, index, `template ${name} has the series`);
-    // A late repeat may meet another template of that name.
+    await knownEverywhere(cluster, index, `template ${name} was extended`);
+    // A late retry may find a different template with that name.
     const names = new Set(series.map(({ measurement }) => measurement));
     const added = withOnly(template, names);
     const ownersOf = ownersIn(cluster.metaState.templates);
@@ -119,7 +118,7 @@ export class TemplateChanges {
   }
 
   async #drop(name: string, { session, request }: Asked): Promise<number> {
-    // The meta group refuses it while it is set. Clients of IoTDB expect that error first.
+    // The meta group rejects the drop while the template is set. IoTDB clients expect that error first.
     const isSet = this.#options.cluster.metaState.templates.pathsOf(name).length > 0;
     if (!isSet || session.dialect.name === "ringtide") await this.#requireUnused(name, undefined, session);
     return (await this.#options.cluster.coordinator.writeMeta(request, { kind: "dropTemplate", name })).affected;
@@ -130,7 +129,7 @@ export class TemplateChanges {
     const { metaState, coordinator, data } = cluster;
     const template = metaState.templates.named(name);
     const isTaken = metaState.templates.pathsOf(undefined).some((set) => overlap(set, path));
-    // All other cases are refused by the meta group, or are repeats.
+    // In all other cases, the meta group rejects the command or recognizes a retry.
     if (template !== undefined && !isTaken) {
       const { templatesAreStrict } = session.dialect.writes;
       if (metaState.storageGroupOf(path) !== undefined) await this.#requireRoom(template, path, session);
@@ -151,7 +150,7 @@ export class TemplateChanges {
     const found = await firstFound(this.#options, seriesBelow(path), isInTheWay);
     if (found === undefined) return;
     const shown = this.#may(session, "READ_TIMESERIES", found) ? found : "a series";
-    throw templateError("TEMPLATE_CONFLICT", `template ${name} cannot be set on ${path}: ${shown} is in the way`, {
+    throw templateError("TEMPLATE_CONFLICT", `template ${name} cannot be set on ${path}: ${shown} conflicts with it`, {
       rule: "templateOverSeries",
       template: name,
       setOn: path,
@@ -159,8 +158,8 @@ export class TemplateChanges {
   }
 
   /**
-   * A device may begin to use the template between the search and the command. So there is a second search when no
-   * leader can begin a use any more. If that finds a device, the template is set again.
+   * A device may start using the template between the search and the command. So a second search runs once no leader
+   * can activate the template any more. If it finds a device, the template is set again.
    */
   async #unset({ template: name, path }: StatementOf<"unsetTemplate">, { session, request }: Asked): Promise<number> {
     const { cluster } = this.#options;
@@ -168,7 +167,7 @@ export class TemplateChanges {
     if (metaState.templates.pathsOf(name).includes(path)) await this.#requireUnused(name, path, session);
     const { index, affected } = await coordinator.writeMeta(request, { kind: "unsetTemplate", name, path });
     await knownEverywhere(cluster, index, `template ${name} is unset`);
-    // It deletes nothing. Once it is applied, so is all that the leaders had in their logs.
+    // A barrier that deletes nothing: once it is applied, so is everything that the leaders had in their logs.
     await data.delete({ kind: "template", template: name, patterns: [] }, undefined);
     try {
       await this.#requireUnused(name, path, session);
@@ -192,7 +191,7 @@ export class TemplateChanges {
     });
   }
 
-  /** A repeat creates nothing, so it needs no number. Counts series. */
+  /** Returns the number of series created. This is idempotent, so it needs no request number. */
   async #activate(devices: readonly string[], { dialect, principal }: Session): Promise<number> {
     const { templates } = this.#options.cluster.metaState;
     const uses = devices.map((device) => {
@@ -203,13 +202,13 @@ export class TemplateChanges {
         device,
       });
     });
-    // The statement may name only a nested part, and creates the series of the whole device.
+    // The statement may name only a nested device, but it creates the series of the whole owning device.
     const needs = uses.map(([path]): Need => ({ privilege: "CREATE_TIMESERIES", path }));
     await this.#guard.require(principal, needs, `CREATE TIMESERIES OF SCHEMA TEMPLATE ON ${devices.join(", ")}`);
     const created = await this.#create(uses);
     const used = uses.find(([, { series }]) => series.length > 0);
     if (created === 0 && used !== undefined && dialect.writes.templatesAreStrict)
-      throw templateError("TEMPLATE_IN_USE", `${used[0]} uses template ${used[1].name} already`, {
+      throw templateError("TEMPLATE_IN_USE", `${used[0]} already uses template ${used[1].name}`, {
         rule: "templateInUse",
         device: used[0],
       });
@@ -230,7 +229,9 @@ export class TemplateChanges {
     return created;
   }
 
-  /** Asks the groups first: a device may have series of a template that is not set, such as those of a copy. */
+  /**
+   * Deletes before checking, because a device may have series of a template that is not set here, such as synced ones.
+   */
   async #deactivate({ template, devices }: StatementOf<"deactivateTemplate">, asked: Asked): Promise<number> {
     const { data, metaState } = this.#options.cluster;
     const patterns = patternsOf(
@@ -246,16 +247,18 @@ export class TemplateChanges {
     if (template !== undefined) {
       const paths = metaState.templates.pathsOf(requireTemplate(metaState.templates.named(template), template).name);
       if (!paths.some((path) => patterns.some((pattern) => mayMeet(pattern, path))))
-        throw templateError("TEMPLATE_NOT_SET", `template ${template} is set neither on, above nor below ${named}`, {
+        throw templateError("TEMPLATE_NOT_SET", `template ${template} is not set on, above or below ${named}`, {
           rule: "templateNotOnDevices",
           template,
           devices: named,
         });
     }
-    throw templateError("TEMPLATE_NOT_SET", `no device of ${named} uses the template`, { rule: "templateNotActive" });
+    throw templateError("TEMPLATE_NOT_SET", `no device matching ${named} uses the template`, {
+      rule: "templateNotActive",
+    });
   }
 
-  /** Adds the devices that have the nested series, to patterns that do not stand for what is below them. */
+  /** Adds the devices of nested series to fixed-depth patterns, which do not match anything below themselves. */
   #withNested(patterns: readonly PathPattern[], name: string | undefined): readonly PathPattern[] {
     const { templates } = this.#options.cluster.metaState;
     const fixed = patterns.filter(({ hasFixedDepth }) => hasFixedDepth);
@@ -266,7 +269,7 @@ export class TemplateChanges {
     if (nested.length > 0 && met.size > 1)
       throw new RingtideError(
         "SQL_SEMANTIC",
-        "these paths have several templates, one with nested series: name the template",
+        "these paths have several templates, one of them with nested series: specify the template",
       );
     return [...patterns, ...fixed.flatMap(({ path }) => nested.map((below) => new PathPattern(`${path}.${below}!`)))];
   }
@@ -286,7 +289,7 @@ export function requireTemplate(template: Template | undefined, name: string): T
   return template;
 }
 
-/** The template with only these series. The others still decide which nested devices are aligned. */
+/** Returns the template with only these series. The others still determine which nested devices are aligned. */
 function withOnly(template: Template, names: ReadonlySet<string>): Template {
   const aligned = new Set(definitionsOf(template, "root").flatMap(({ path, isAligned }) => (isAligned ? path : [])));
   const series = template.series.filter(({ measurement }) => names.has(measurement));
@@ -309,7 +312,7 @@ function overlap(a: string, b: string): boolean {
   return isPrefixPath(a, b) || isPrefixPath(b, a);
 }
 
-/** False when the pattern stands for nothing at or below the path. */
+/** False if the pattern matches nothing at or below the path. */
 function mayMeet(pattern: PathPattern, path: string): boolean {
   const deep = pattern.nodes.indexOf("**");
   const nodes = splitPath(path).slice(0, deep < 0 ? pattern.nodes.length : deep);

@@ -11,13 +11,13 @@ import { ownersIn } from "./search.ts";
 
 const { TEXT } = DataType;
 
-/** TEMPLATE_NOT_FOUND when the listing names a template that does not exist. */
+/** Throws TEMPLATE_NOT_FOUND if the listing names a template that does not exist. */
 export function requireListed(listing: TemplateListing, { metaState }: ClusterFront): void {
   if ("template" in listing && listing.template !== undefined)
     requireTemplate(metaState.templates.named(listing.template), listing.template);
 }
 
-/** What the meta state knows of templates, in the columns of the client's release. */
+/** Lists templates from the meta state, with the columns of the client's release. */
 export function showTemplates(
   listing: Exclude<TemplateListing, { kind: "showTemplateDevices" }>,
   { metaState: { templates } }: ClusterFront,
@@ -44,7 +44,7 @@ export function showTemplates(
   }
 }
 
-/** Makes the result of SHOW PATHS USING of that of SHOW DEVICES. */
+/** Converts the result of SHOW DEVICES to that of SHOW PATHS USING. */
 export function onlyPaths(devices: ResultSet, { metaState }: ClusterFront, dialect: Dialect): ResultSet {
   const ownersOf = ownersIn(metaState.templates);
   const batches = mapped(devices.batches, (batch) => {

@@ -11,7 +11,7 @@ export type SearchOptions = Pick<
 
 const NOWHERE = { offset: 0, length: 0 };
 
-/** The devices of a pattern, or all, that use the template. Without a template: any. */
+/** Builds a query for the devices that use the template (default: any) and match the pattern (default: all). */
 export function devicesUsing(
   template: string | undefined,
   pattern: string | undefined,
@@ -27,11 +27,11 @@ export function seriesBelow(path: string): QueryStatement {
 }
 
 /**
- * Returns a function that replaces the devices of nested series by their owners, and names each owner once. It has to get
- * the devices in the order of SHOW DEVICES, some at a time.
+ * Returns a function that replaces the devices of nested series with their owners, listing each owner once. It must
+ * receive the devices in the order of SHOW DEVICES, in any number of batches.
  */
 export function ownersIn(templates: ClusterFront["metaState"]["templates"]): (devices: readonly string[]) => string[] {
-  // The devices below a path follow each other, so only owners above the present device can come again.
+  // The devices below a path are contiguous, so only owners above the current device can recur.
   let above: readonly string[] = [];
   return (devices) =>
     devices.flatMap((device) => {
@@ -42,7 +42,7 @@ export function ownersIn(templates: ClusterFront["metaState"]["templates"]): (de
     });
 }
 
-/** The first column of `rowsFound`. */
+/** Yields the first column of `rowsFound`. */
 export async function* pathsFound(
   options: SearchOptions,
   statement: QueryStatement,
@@ -52,8 +52,8 @@ export async function* pathsFound(
 }
 
 /**
- * The rows that a SHOW finds at the leaders, whoever asks, some at a time. The time that the caller takes for them
- * does not count against the query.
+ * Yields the batches of a SHOW, read at the leaders and regardless of privileges. Time spent in the caller does not
+ * count against the query.
  */
 export async function* rowsFound(
   { cluster, clock, precision, queryMemoryBytes: maxMemoryBytes, queryTimeoutMs }: SearchOptions,
@@ -72,11 +72,11 @@ export async function* rowsFound(
       deadline.goOn();
     }
   } finally {
-    abort.abort(new RingtideError("QUERY_CANCELLED", "the search is over"));
+    abort.abort(new RingtideError("QUERY_CANCELLED", "the search has ended"));
   }
 }
 
-/** The first path of `pathsFound` that passes the test. */
+/** Returns the first path of `pathsFound` that passes the test. */
 export async function firstFound(
   options: SearchOptions,
   statement: QueryStatement,

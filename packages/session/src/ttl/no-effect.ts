@@ -9,11 +9,11 @@ export interface NoEffect {
   readonly isSeries?: true;
 }
 
-/** The search looks at no more devices, and takes no longer: the TTL is set already, and its answer must not wait. */
+/** The limits on the search: the TTL is already set, and the response must not be delayed. */
 const MAX_DEVICES = 1000;
 const SEARCH_TIMEOUT_MS = 2000;
 
-/** Undefined when the TTL applies to some device, or may do so. Never rejects. */
+/** Returns undefined if the TTL applies, or may apply, to some device. Never rejects. */
 export async function findNoEffect(
   change: TtlChange,
   scope: TtlScope,
@@ -25,7 +25,7 @@ export async function findNoEffect(
   const applies = (device: string) => changed.has(nearestTtlPath(ttlPaths, device) ?? "");
   if (scope.groupsBelow.length > 0 && !scope.groupsBelow.some((group) => applies(group) || applies(`${group}.*`)))
     return { note: `this TTL has no effect now: every storage group below ${change.path} has a TTL of its own` };
-  // An existing storage group is not misspelt, and is often given its TTL while it is still empty.
+  // An existing storage group cannot be a typo, and often gets its TTL while still empty.
   const namesGroups =
     scope.groupsBelow.length > 0 || change.path === "root" || metaState.storageGroups.includes(change.path);
   if (!change.mayRead || (namesGroups && scope.nearer.length === 0)) return undefined;
@@ -66,5 +66,5 @@ async function searchDevices(
       note: `${now}: ${path}.** means the devices below ${path}, and there are none. For that device, omit .**`,
     };
   if (devices.length === MAX_DEVICES) return undefined;
-  return { note: `${now}: every device below ${path} has a TTL further down, which takes precedence` };
+  return { note: `${now}: every device below ${path} has a TTL on a more specific path, which takes precedence` };
 }

@@ -3,15 +3,14 @@ import { formatTimestamp } from "@ringtide/sql";
 import type { SearchOptions } from "../templates/search.ts";
 import { MAX_LISTED, type TtlChange, type TtlScope } from "./scope.ts";
 
-/* What the answer to a change of a TTL says about the rows that expire from now on. */
+/* The notes with which a TTL statement reports which rows now expire. */
 
-/** The notes on a TTL that has been set. */
 export function notesOnSet(change: TtlChange, ttlMs: number, scope: TtlScope, options: SearchOptions): string[] {
   const rows = `rows of ${listed(scope.paths.map(shown), MAX_LISTED)}`;
   const effect = ttlMs === FOREVER_MS ? "do not expire" : expiry(ttlMs, change.zone, options);
   return [
     `${rows} ${effect}`,
-    // Whoever means seconds or days writes numbers such as 7, 3600 or 86400.
+    // Users who mean seconds or days write numbers such as 7, 3600 or 86400.
     ...(ttlMs !== FOREVER_MS && ttlMs % 1000 !== 0
       ? ["a TTL without a unit is in milliseconds; for other units write 7d, 12h or 3600s. UNSET TTL undoes it"]
       : []),
@@ -20,7 +19,7 @@ export function notesOnSet(change: TtlChange, ttlMs: number, scope: TtlScope, op
   ];
 }
 
-/** The notes on UNSET TTL. `earlier` is the list before the statement. */
+/** `earlier` holds the TTLs from before the statement. */
 export function notesOnUnset(
   { path, zone }: TtlChange,
   earlier: readonly Ttl[],
@@ -39,7 +38,9 @@ export function notesOnUnset(
     const ttlMs = byPath.get(above ?? "");
     if (ttlMs === undefined) notes.push(`${rows} do not expire`);
     else
-      notes.push(`by the TTL of ${above}, ${rows} still ${expiry(ttlMs, zone, options)}. SET TTL with INF keeps them`);
+      notes.push(
+        `under the TTL of ${above}, ${rows} still ${expiry(ttlMs, zone, options)}. SET TTL with INF keeps them`,
+      );
   }
   return [...notes, ...notesOnNearer(scope)];
 }
@@ -48,7 +49,7 @@ function expiry(ttlMs: number, zone: string, { cluster, precision }: SearchOptio
   const before = cluster.time.nowTicks() - BigInt(ttlMs) * TICKS_PER_MS[precision];
   const effect =
     before < 0n
-      ? "that reaches back before 1970, so it hides no later row"
+      ? "that reaches back before 1970, so no rows since then are hidden"
       : `those before ${formatTimestamp(before, precision, zone)} are hidden now and will be deleted`;
   return `expire after ${ttlText(ttlMs)}: ${effect}`;
 }

@@ -2,24 +2,24 @@ import type { ClusterFront } from "@ringtide/cluster";
 import { findPrefix, isPrefixPath, type Ttl, ttlTopOf } from "@ringtide/common";
 import type { StatementOf } from "../access/needs.ts";
 
-/** SET TTL, UNSET TTL, or the TTL of CREATE DATABASE and ALTER DATABASE, with what its answer depends on. */
+/** A TTL change by SET TTL, UNSET TTL, CREATE DATABASE or ALTER DATABASE, with the context for its notes. */
 export interface TtlChange extends Omit<StatementOf<"setTtl">, "kind"> {
   readonly zone: string;
   /** False for a user who may not learn which devices and series exist below the path. */
   readonly mayRead: boolean;
 }
 
-/** What a change of a TTL applies to. */
+/** The paths that a TTL change affects. */
 export interface TtlScope {
   /** The paths whose TTL it changes, written as in `Ttl`. */
   readonly paths: readonly string[];
-  /** TTLs further down, which take precedence for their devices. */
+  /** TTLs on more specific paths, which take precedence for their devices. */
   readonly nearer: readonly Ttl[];
   /** The storage groups strictly below the path of the statement. */
   readonly groupsBelow: readonly string[];
 }
 
-/** The most paths or names that a message lists. */
+/** The maximum number of paths or names that a message lists. */
 export const MAX_LISTED = 5;
 
 /** Follows the rules by which the meta group applies the change; see `cluster/src/meta/storage-groups.ts`. */

@@ -16,22 +16,22 @@ async function ask(cluster: ClusterFront, question: Parameters<ClusterFront["que
   const queries = answers.flatMap(([node, some]) =>
     typeof some === "string" ? [] : some.map((query): Listed => ({ ...query, node })),
   );
-  const notes = answers.flatMap(([node, why]) => (typeof why === "string" ? [`node ${node} is left out: ${why}`] : []));
+  const notes = answers.flatMap(([node, why]) => (typeof why === "string" ? [`node ${node} was skipped: ${why}`] : []));
   return { queries, notes };
 }
 
-/** KILL QUERY 'id' and KILL ALL QUERIES, at whatever node they run. STATEMENT_UNKNOWN when no node has the query. */
+/** Implements KILL QUERY 'id' and KILL ALL QUERIES across nodes. IoTDB clients look for the words "No such query". */
 export async function killQueries(cluster: ClusterFront, id: string | undefined) {
   const { queries, notes } = await ask(cluster, { kills: true, ...(id !== undefined && { id }) });
   if (id !== undefined && queries.length === 0)
     throw new RingtideError(
       "STATEMENT_UNKNOWN",
-      ["No such query: SHOW QUERIES lists those that run", ...notes].join("; "),
+      ["No such query: SHOW QUERIES lists the running ones", ...notes].join("; "),
     );
   return { affected: queries.length, notes };
 }
 
-/** SHOW QUERIES: those of all nodes, the oldest first. */
+/** Implements SHOW QUERIES: the queries of all nodes, oldest first. */
 export async function showAllQueries(cluster: ClusterFront, asked: QueriesAsked, now: bigint): Promise<ResultSet> {
   const { queries, notes } = await ask(cluster, { kills: false });
   const ticksPerSecond = Number(TICKS_PER_MS[cluster.record.precision]) * 1000;
@@ -56,12 +56,12 @@ export async function showAllQueries(cluster: ClusterFront, asked: QueriesAsked,
   return { ...showRows(chosen.times, ...chosen.columns), notes };
 }
 
-/** The numbers of the rows that WHERE, ORDER BY, OFFSET and LIMIT leave. */
+/** Returns the indexes of the rows that remain after WHERE, ORDER BY, OFFSET and LIMIT. */
 function chosenRows(listed: Parameters<typeof valuesOfListed>[1], asked: QueriesAsked, now: bigint): readonly number[] {
   const { where, orderBy = [], offset = 0, limit = Number.POSITIVE_INFINITY } = asked;
   const passing = where && valuesOfListed(where, listed, now);
   if (passing?.isCondition === false)
-    throw new RingtideError("SQL_SEMANTIC", "a condition has to be true or false, such as ElapsedTime > 5");
+    throw new RingtideError("SQL_SEMANTIC", "a condition must be true or false, such as ElapsedTime > 5");
   const keys = orderBy.map(({ expression, descending }) => ({
     values: valuesOfListed(expression, listed, now).values,
     sign: descending ? -1 : 1,

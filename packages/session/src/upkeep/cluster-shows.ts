@@ -13,7 +13,7 @@ import { columnAt, DataType, type Value, valuesIn } from "@ringtide/tsfile";
 import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
 
-/* What SHOW tells of the cluster, in the columns that IoTDB has for it. Of what has no meaning here, the value is null. */
+/* The SHOW statements about the cluster, with IoTDB's columns. Columns that do not apply to Ringtide are null. */
 
 const { TEXT, INT32, INT64, BOOLEAN } = DataType;
 
@@ -21,7 +21,7 @@ type Asked<Kind> = Extract<Statement, { readonly kind: Kind }>;
 type Column<Row> = readonly [name: string, type: DataType, valueOf?: (row: Row) => Value | undefined];
 
 interface Member extends NodeRecord {
-  /** Undefined: it does not answer. */
+  /** Undefined if the node does not respond. */
   readonly status: NodeStatus | undefined;
   readonly state: "Running" | "ReadOnly" | "Removing" | "Unknown";
 }
@@ -74,7 +74,7 @@ export async function showCluster({ what }: Asked<"showCluster">, shower: Shower
     case "variables":
       return showVariables(shower);
     case "locks":
-      // Each group applies one entry after the other, so nothing is ever locked.
+      // Each group applies its entries one at a time, so there are no locks.
       return table([], ["storage group", TEXT], ["lock holder", TEXT]);
     case "nodes":
     case "details": {
@@ -116,7 +116,7 @@ function showVariables({ cluster: { record, metaState }, defaultConsistency }: S
   return table(variables, ["Variable", TEXT, ([name]) => name], ["Value", TEXT, ([, value]) => String(value)]);
 }
 
-/** A replica writes its memtable as soon as it is closed: none waits for a turn. */
+/** A replica starts a flush immediately, so none is ever waiting. */
 function showCloses(members: readonly Member[]): ResultSet {
   const working = String(members.flatMap(({ status }) => status?.replicas ?? []).filter((one) => one.isClosing).length);
   return showRows(
@@ -140,7 +140,7 @@ function showCompactions(members: readonly Member[]): ResultSet {
   );
 }
 
-/** The replicas of the data groups. Each has series and rows of all storage groups. */
+/** Lists the replicas of the data groups. Each holds series and rows of all storage groups. */
 export async function showRegions(asked: Asked<"showRegions">, cluster: ClusterFront): Promise<ResultSet> {
   const { isSchema, paths, nodes } = asked;
   const members = (await membersOf(cluster)).filter(({ id }) => nodes.length === 0 || nodes.includes(id));
@@ -195,7 +195,7 @@ export async function showSession(
   }
 }
 
-/** Adds their settings to a list of storage groups. What was not set is as the cluster has it. */
+/** Adds their settings to a list of storage groups. Unset ones show the cluster's value. */
 export async function withSettings(list: ResultSet, cluster: ClusterFront, hasDetails: boolean): Promise<ResultSet> {
   const names: string[] = [];
   for await (const batch of list.batches) for (const name of valuesIn(columnAt(batch, 0))) names.push(String(name));

@@ -3,20 +3,20 @@ import { META_GROUP, type NodeId, RingtideError, sleep } from "@ringtide/common"
 
 const POLL_MS = 20;
 
-/** Waits until all living nodes have applied an entry of the meta group. `done` says what the entry did. */
+/** Waits until all live nodes have applied an entry of the meta group. `done` describes the entry for the error. */
 export async function knownEverywhere(cluster: ClusterFront, index: number, done: string): Promise<void> {
   const deadline = cluster.coordinator.writeDeadline();
   for (let behind = await nodesBehind(cluster, index); behind.length > 0; behind = await nodesBehind(cluster, index)) {
     if (deadline.isOver)
       throw new RingtideError(
         "WRITE_TIMEOUT",
-        `${done}, but node ${behind.join(", ")} does not know it yet: see nodetool status`,
+        `${done}, but node ${behind.join(", ")} has not applied that yet: see nodetool status`,
       );
     await sleep(deadline.clock, POLL_MS);
   }
 }
 
-/** The living nodes that have not applied this entry of the meta group. */
+/** Returns the live nodes that have not applied this entry of the meta group. */
 async function nodesBehind(cluster: ClusterFront, index: number): Promise<readonly NodeId[]> {
   return Array.from(await cluster.clusterStatus()).flatMap(([node, status]) => {
     if (status === undefined) return cluster.coordinator.isAlive(node) ? [node] : [];

@@ -3,7 +3,9 @@ import { knows, type RequestId, RingtideError } from "@ringtide/common";
 import type { Statement } from "@ringtide/sql";
 import { knownEverywhere } from "./known-everywhere.ts";
 
-/** SET SYSTEM TO READONLY and WRITABLE. Returns once all living nodes know it: 1, or 0 when it was so before. */
+/**
+ * Implements SET SYSTEM TO READONLY and WRITABLE. Once all live nodes have applied it, returns 1, or 0 if unchanged.
+ */
 export async function setMode(
   cluster: ClusterFront,
   request: RequestId | undefined,
@@ -13,10 +15,10 @@ export async function setMode(
   if (isReadOnly && isLocal && metaState.members.length > 1)
     throw new RingtideError(
       "UNSUPPORTED",
-      "one node cannot be read-only by itself: leave out ON LOCAL for the whole cluster, or use nodetool drain",
+      "a single node cannot be made read-only: omit ON LOCAL to affect the whole cluster, or use nodetool drain",
     );
   if (!knows(metaState, "mode")) await coordinator.catchUpMetaForWrite();
-  // A cluster with older nodes always takes writes.
+  // A cluster with older nodes is always writable.
   if (!isReadOnly && !knows(metaState, "mode")) return 0;
   await requireFeature(cluster, "mode", "the cluster can be made read-only");
   const { index, affected } = await coordinator.writeMeta(request, { kind: "setMode", isReadOnly });

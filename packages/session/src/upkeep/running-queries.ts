@@ -4,7 +4,7 @@ import type { ResultSet } from "@ringtide/query";
 import { DataType, eraOf } from "@ringtide/tsfile";
 import { showRows } from "../show-rows.ts";
 
-/** A query that works or waits on this node. */
+/** A query that is executing or waiting on this node. */
 interface RunningQuery {
   readonly id: number;
   /** The time of the request, in ticks. */
@@ -14,10 +14,10 @@ interface RunningQuery {
   readonly heldBytes: () => number;
 }
 
-/** Other nodes are told so much of a statement, which may have 1 MiB. */
+/** Statements, which may have 1 MiB, are truncated to this length for other nodes. */
 const MAX_TOLD_LENGTH = 4096;
 
-/** The queries of all sessions of a node, so that an operator can list them and end them. */
+/** The queries of all sessions on a node, so that an operator can list and kill them. */
 export class RunningQueries {
   readonly #queries = new Map<number, RunningQuery>();
   readonly #node: NodeId;
@@ -39,19 +39,19 @@ export class RunningQueries {
   }
 
   /**
-   * Ends one query, or all: they fail with QUERY_CANCELLED. Returns how many there were. STATEMENT_UNKNOWN when the
-   * query does not run.
+   * Kills one query or all, which then fail with QUERY_CANCELLED, and returns their number. Throws STATEMENT_UNKNOWN if
+   * the query is not running.
    */
   kill(id: number | undefined): number {
     const killed = id === undefined ? Array.from(this.#queries.values()) : [this.#queries.get(id)];
     for (const query of killed) {
-      if (query === undefined) throw new RingtideError("STATEMENT_UNKNOWN", `no query ${id} runs on this node`);
+      if (query === undefined) throw new RingtideError("STATEMENT_UNKNOWN", `query ${id} is not running on this node`);
       end(query);
     }
     return killed.length;
   }
 
-  /** For SHOW QUERIES and KILL at any node. */
+  /** Answers a SHOW QUERIES or KILL that was issued on any node. */
   answer({ id, kills }: QueriesQuestion): readonly ListedQuery[] {
     const meant = Array.from(this.#queries.values()).filter((query) => id === undefined || id === this.#nameOf(query));
     if (kills) for (const query of meant) end(query);
@@ -62,13 +62,15 @@ export class RunningQueries {
     }));
   }
 
-  /** `20260131_100000_00012_3`: day and time in UTC, number, node. Numbers alone begin anew with each start. */
+  /**
+   * Formats an id such as `20260131_100000_00012_3`: UTC date and time, number, node. Numbers restart with the node.
+   */
   #nameOf({ id, since }: RunningQuery): string {
     const date = new Date(Number(since / TICKS_PER_MS[this.#precision])).toISOString().slice(0, 19);
     return `${date.replaceAll(/[-:]/g, "").replace("T", "_")}_${String(id).padStart(5, "0")}_${this.#node}`;
   }
 
-  /** SHOW QUERY PROCESSLIST: the oldest first. SHOW QUERY RESOURCE has their memory too. */
+  /** Implements SHOW QUERY PROCESSLIST, oldest first. SHOW QUERY RESOURCE adds their memory. */
   show({ hasMemory = false } = {}): ResultSet {
     const queries = Array.from(this.#queries.values());
     const base = eraOf(queries[0]?.since ?? 0n);
