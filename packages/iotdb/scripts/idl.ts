@@ -1,6 +1,6 @@
 /**
- * Makes TypeScript of an IDL file: an interface and a `Type` of each struct, and the methods of its service. It takes the
- * part of the language that our file uses. An error names the line.
+ * Generates TypeScript from a Thrift IDL file: an interface and a `Type` for each struct, and the service's methods. It
+ * supports only the subset of the language that `proto/iotdb.thrift` uses.
  */
 export function generate(idl: string, origin: string): string {
   const lines = idl.split("\n").map((line) => line.replace(/\s*\/\/.*$/, "").trim());
@@ -39,7 +39,7 @@ function fieldOf(text: string, line: number): Field {
 }
 
 function unknown(text: string, line: number): Error {
-  return new Error(`line ${line + 1} of the IDL is not understood: ${text}`);
+  return new Error(`cannot parse line ${line + 1} of the IDL: ${text}`);
 }
 
 function structText(name: string, fields: readonly Field[]): string {

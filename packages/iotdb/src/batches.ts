@@ -8,7 +8,7 @@ import { isQuery } from "./queries.ts";
 import { insertTogether, MAX_TOGETHER } from "./row-inserts.ts";
 import { SUCCESS } from "./status.ts";
 
-/** Executes statements in their order. Each has its own outcome. Neighbouring INSERTs are written together. */
+/** Executes statements in order, each with its own status. Consecutive INSERTs are written together. */
 export async function executeBatch(client: ClientConnection, statements: readonly string[]): Promise<Status> {
   const { session, statuses } = client;
   const pacer = new Pacer(client.options.clock);
@@ -33,7 +33,7 @@ export async function executeBatch(client: ClientConnection, statements: readonl
   return statuses.ofParts(outcomes);
 }
 
-/** A statement of a batch, or why it cannot be executed. */
+/** Parses a statement of a batch, or returns the status that rejects it. */
 async function itemOf(
   session: ClientSession,
   sql: string,
@@ -47,7 +47,7 @@ async function itemOf(
   }
 }
 
-/** The rows of an INSERT whose times are all known. Undefined for other statements. */
+/** Returns the rows of an INSERT with only literal timestamps, or undefined for any other statement. */
 function rowsOf(statement: Statement): readonly WrittenRow[] | undefined {
   if (statement.kind !== "insert") return undefined;
   const { device, measurements } = statement;
@@ -62,7 +62,7 @@ function rowsOf(statement: Statement): readonly WrittenRow[] | undefined {
 async function execute(session: ClientSession, statement: Statement, sql: string): Promise<Status> {
   try {
     const result = await session.perform(statement, sql);
-    // A batch has no place for rows.
+    // A batch response cannot carry rows.
     if (result.kind === "rows") await result.rows.batches[Symbol.asyncIterator]().return?.();
     return SUCCESS;
   } catch (error) {

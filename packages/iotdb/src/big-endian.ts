@@ -9,11 +9,9 @@ import {
   widthOf,
 } from "@ringtide/tsfile";
 
-/*
- * Numbers have their most significant byte first on this wire, and their least significant byte first in memory.
- */
+/* Converts between IoTDB's big-endian wire format and little-endian arrays in memory. */
 
-/** A copy of the values with the bytes of each in the other order. It begins at an aligned place. */
+/** Returns an aligned copy of the values, with the byte order of each reversed. */
 export function reversed(bytes: Uint8Array, width: number): Uint8Array<ArrayBuffer> {
   if (width === 1) return new Uint8Array(bytes);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -27,7 +25,7 @@ export function reversed(bytes: Uint8Array, width: number): Uint8Array<ArrayBuff
   return new Uint8Array(words.buffer);
 }
 
-/** Values as they come. The number of bytes has to fit. */
+/** Decodes values from the wire. The length must be a multiple of their width. */
 export function valuesFrom(type: FixedType, bytes: Uint8Array) {
   return valuesOver(type, reversed(bytes, widthOf(type)).buffer);
 }
@@ -36,14 +34,14 @@ export function timesFrom(bytes: Uint8Array): BigInt64Array {
   return new BigInt64Array(reversed(bytes, 8).buffer);
 }
 
-/** Times as they are sent. A result without times has zeros: clients count its rows by them. */
+/** Encodes timestamps. A result without timestamps gets zeros, because clients count its rows by them. */
 export function timeBytes(times: TimeVector | undefined, rows: number): Uint8Array {
   const values = new BigInt64Array(rows);
   if (times !== undefined) for (let i = 0; i < rows; i++) values[i] = times.base + BigInt(times.offsets[i] as number);
   return reversed(new Uint8Array(values.buffer), 8);
 }
 
-/** The values of the rows that have one, as they are sent. */
+/** Encodes the non-null values of a column. */
 export function valueBytes(column: Column, rows: number): Uint8Array {
   if (hasBytes(column)) return textBytes(column, rows);
   const { values, type } = column;
@@ -60,10 +58,10 @@ export function valueBytes(column: Column, rows: number): Uint8Array {
   return reversed(packed.subarray(0, length), width);
 }
 
-/** Longer texts are copied by a call, shorter ones by a loop, which is faster for them. */
+/** Texts up to this length are copied with a loop, which is faster for them than `set`. */
 const SHORT_BYTES = 48;
 
-/** Each text has its length before it. */
+/** Encodes texts, each prefixed with its length. */
 function textBytes(column: Extract<Column, { readonly type: BytesType }>, rows: number): Uint8Array {
   const { offsets, bytes } = column.values;
   const size = (offsets[rows] as number) - (offsets[0] as number) + 4 * rows;
@@ -83,7 +81,7 @@ function textBytes(column: Extract<Column, { readonly type: BytesType }>, rows: 
   return out.subarray(0, at);
 }
 
-/** One bit for each row, the first row in the highest bit of the first byte. */
+/** A bitmap with one bit per row, starting at the most significant bit of the first byte. */
 export class RowBits {
   readonly bytes: Uint8Array;
   #rows = 0;

@@ -2,12 +2,12 @@ import type { ExpiredRows } from "@ringtide/cluster";
 import { addExpired } from "@ringtide/session";
 import type { Status } from "./generated/messages.ts";
 
-/** A batch may have any number of statements with notes. */
+/** The limit on notes per call, since a batch may have any number of statements. */
 const MAX_NOTES = 10;
 
 /**
- * Collects what one call has to tell its client besides success or failure. IoTDB's protocol has no warnings, so this
- * goes into the message of the status, whose code stays as it is.
+ * Collects the notes of one call. IoTDB's protocol has no warnings, so they are appended to the status message, and the
+ * status code is unchanged.
  */
 export class CallNotes {
   readonly #describe: (expired: ExpiredRows) => string;
@@ -33,7 +33,7 @@ export class CallNotes {
       else this.#omitted++;
   }
 
-  /** Appends the notes to the message of the status, and forgets them. */
+  /** Appends the notes to the status message, and clears them. */
   appendTo(status: Status): Status {
     const texts = [
       status.message ?? "",

@@ -7,7 +7,7 @@ type Methods = typeof METHODS;
 type ArgumentsOf<M> = M extends Method<infer Arguments, infer _> ? Arguments : never;
 type ResultOf<M> = M extends Method<infer _, infer Result> ? Result : never;
 
-/** A function for each method. An error becomes the status of the answer. */
+/** A handler for each method. A thrown error becomes the status of the response. */
 export type Calls = {
   readonly [Name in keyof Methods]: (
     args: ArgumentsOf<Methods[Name]>,

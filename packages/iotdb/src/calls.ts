@@ -21,7 +21,7 @@ import { templateCalls } from "./template-calls.ts";
 
 const CALLS: Calls = { ...sessionCalls, ...queryCalls, ...insertCalls, ...schemaCalls, ...templateCalls };
 
-/** Answers with a status and nothing else, by their type. */
+/** For each response type, a function that builds a response with only a status. */
 const FAILURES = new Map<unknown, (status: Status) => unknown>([
   [Status, (status) => status],
   [ExecuteResponse, (status) => ({ status })],
@@ -33,11 +33,14 @@ const FAILURES = new Map<unknown, (status: Status) => unknown>([
   [OpenSessionResponse, (status) => ({ status, protocol: 2, session: -1n })],
 ]);
 
-/** Values may take this much more memory than the message that describes them. */
+/** Decoded values may take this many times the size of their message. */
 const MEMORY_FACTOR = 4;
 const LEAST_MEMORY_BYTES = 64 * 1024 * 1024;
 
-/** Answers one message. FRAME_MALFORMED when it is no call at all. */
+/**
+ * Handles one message. Throws FRAME_MALFORMED if it is not a Thrift call. The capitalized texts here and in the
+ * handlers are IoTDB's own, which clients look for: do not reword them.
+ */
 export async function answer(message: Uint8Array, client: ClientConnection): Promise<Uint8Array> {
   const call = openCall(message, LEAST_MEMORY_BYTES + MEMORY_FACTOR * message.length);
   if (!Object.hasOwn(METHODS, call.name))
@@ -62,7 +65,7 @@ export async function answer(message: Uint8Array, client: ClientConnection): Pro
   }
 }
 
-/** Adds the notes of the call to the status of its answer. Only inserts and statements have notes. */
+/** Adds the call's notes to the status of its response. Only inserts and statements have notes. */
 function withNotes(answer: unknown, { result }: Method<object, unknown>, client: ClientConnection): unknown {
   const notes = client.isLoggedIn ? client.session.notes : undefined;
   if (notes === undefined || notes.isEmpty) return answer;

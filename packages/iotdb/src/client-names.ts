@@ -2,18 +2,18 @@ import type { ResultSet } from "@ringtide/query";
 import { type Statement, type Syntax, spelledName, spellingsIn } from "@ringtide/sql";
 import { type Column, type ColumnBatch, columnFromValues, DataType, valuesIn } from "@ringtide/tsfile";
 
-/** Columns with paths or names in their cells, whatever the release calls them. */
+/** Matches the columns whose cells contain paths or names, in every release. */
 const PATH_COLUMNS = /^(?:time ?series|devices?|storage group|database|child ?(?:paths|nodes)|paths|column)$/i;
 
 function pathColumnsOf(statement: Statement, { columns }: ResultSet): readonly number[] {
   if (statement.kind === "select") return statement.last || statement.alignByDevice ? [0] : [];
-  // All but the number of points.
+  // All columns except the number of points.
   if (statement.kind === "selectInto") return [...columns.keys()].slice(0, -1);
-  // COUNT gives its numbers such names, too.
+  // Check the type, because COUNT uses the same names for numeric columns.
   return columns.flatMap(({ name, type }, i) => (type === DataType.TEXT && PATH_COLUMNS.test(name) ? i : []));
 }
 
-/** Spells the names of a result as the dialect does, above the columns and in their cells. */
+/** Spells the names in a result as the client's dialect does, in column headers and in cells. */
 export class ClientNames {
   readonly columns: ResultSet["columns"];
   readonly #syntax: Syntax;

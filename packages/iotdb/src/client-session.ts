@@ -22,10 +22,10 @@ import { untilAnswered } from "./retries.ts";
 import { Statuses } from "./status.ts";
 import { typeOfCode } from "./tablets.ts";
 
-/** Results that a client has open at once. The oldest is closed for one more. */
+/** The limit on a client's open results. Opening one more closes the oldest. */
 const MAX_CURSORS = 1000;
 
-/** Only names with one of these are spelled differently here. */
+/** Only names with quotes are spelled differently in Ringtide. */
 const QUOTES = /[`'"]/;
 
 interface ClientSessionParts {
@@ -36,13 +36,13 @@ interface ClientSessionParts {
   readonly request: Omit<OpenRequest, "session">;
   /** True for clients of 2.x, which know STRING, BLOB, DATE and TIMESTAMP. */
   readonly knowsLaterTypes: boolean;
-  /** Aborted when the client is gone. */
+  /** Aborted when the client disconnects. */
   readonly gone: AbortSignal;
 }
 
-/** One log-in of a client. Its calls come one after the other. */
+/** The state of one login of an IoTDB client. Its calls arrive one at a time. */
 export class ClientSession {
-  /** Of the call that is running. */
+  /** The notes of the current call. */
   readonly notes: CallNotes = new CallNotes((expired) => this.#parts.sessions.expiredNote(this.#session, expired));
   readonly #parts: ClientSessionParts;
   readonly #cursors = new Map<bigint, { readonly statement: bigint; readonly cursor: Cursor }>();
@@ -61,14 +61,11 @@ export class ClientSession {
     return sessions.open({ ...request, principal, zone, session: randomId(random) });
   }
 
-  /**
-   * The session that the client's calls are for. One that was idle for long was closed. Then another takes its place,
-   * without the client noticing.
-   */
+  /** The session for the client's calls. If it was closed for being idle, a new one is opened transparently. */
   get session(): Session {
     const { sessions, gone } = this.#parts;
-    if (gone.aborted) throw new RingtideError("SESSION_UNKNOWN", "the client is gone");
-    // The principal is that of the last session: its user may have changed his password there.
+    if (gone.aborted) throw new RingtideError("SESSION_UNKNOWN", "the client disconnected");
+    // Use the last session's principal, because the user may have changed the password in that session.
     if (!sessions.isOpen(this.#session.id)) this.#session = this.#open({ principal: this.principal, zone: this.#zone });
     return sessions.session(this.#session.id);
   }
@@ -94,19 +91,19 @@ export class ClientSession {
     this.#zone = zone;
   }
 
-  /** The storage group of the first series in the name of a column. */
+  /** Returns the storage group of the first series in a column name. */
   storageGroupOf(column: string): string {
     const start = column.indexOf("root.");
     return (start < 0 ? undefined : this.#parts.sessions.storageGroupOf(column.slice(start))) ?? "";
   }
 
-  /** A path as the client has it, as ours are. */
+  /** Converts a path from the client's spelling to Ringtide's. */
   ownPath(path: string): string {
     const hasQuotes = this.dialect.syntax.namesKeepQuotes && QUOTES.test(path);
     return ownPath(hasQuotes ? withOwnQuotes(path) : path, this.#parts.sessions.quotesKeywords);
   }
 
-  /** The device and the measurements of rows, named as ours are. */
+  /** Converts a device and its measurements to Ringtide's spelling. */
   ownNames(device: string, measurements: readonly string[]) {
     const isOwn = !measurements.some((name) => QUOTES.test(name));
     return {
@@ -115,18 +112,18 @@ export class ClientSession {
     };
   }
 
-  /** A result with the types that the client knows. */
+  /** Converts a result to the types that the client knows. */
   shown(rows: ResultSet): ResultSet {
     return this.#parts.knowsLaterTypes ? rows : withEarlierTypes(rows);
   }
 
-  /** The type of a series that the client creates by a call: the stored one, until all nodes know the others. */
+  /** Returns the type for a series that a call creates: only the storage type, until all nodes know the later types. */
   typeToCreate(code: number): SeriesTypeName {
     const type = typeOfCode(code);
     return typeName(this.#parts.cluster().hasLaterTypes ? type : storedType(type));
   }
 
-  /** The value of a text, as the client writes it. */
+  /** Interprets a text value with the session's time zone and the cluster's precision. */
   textValue(text: string): LooseValue {
     return textLiteral(text, { precision: this.#parts.cluster().precision, zone: this.#session.zone });
   }
@@ -135,7 +132,7 @@ export class ClientSession {
     return await this.#parts.sessions.parse(this.session, sql);
   }
 
-  /** `sql` is the statement's text for people. */
+  /** Executes a statement. `sql` is only for display. */
   async perform(statement: Statement, sql: string, timeoutMs = 0): Promise<StatementResult> {
     const performing = this.#parts.sessions.perform(this.session, statement, {
       sql,
@@ -146,7 +143,7 @@ export class ClientSession {
       signal: this.#parts.gone,
     });
     const result = await this.#notingExpired(performing);
-    // The note on expired rows is made once for the whole call.
+    // The note on expired rows is built once for the whole call.
     if (result.kind === "done" && result.expired === undefined) this.notes.add(result.notes ?? []);
     return result;
   }
@@ -162,19 +159,19 @@ export class ClientSession {
     }
   }
 
-  /** Repeats a query while the cluster cannot answer it. `ask` gets the time limit for one attempt; 0: the default. */
+  /** Retries a query on transient errors. `ask` receives the timeout for one attempt, or 0 for the default. */
   ask<T>(timeoutMs: number, ask: (timeoutMs: number) => Promise<T>): Promise<T> {
     const { clock, sessions, gone } = this.#parts;
     const limitMs = timeoutMs > 0 ? timeoutMs : sessions.queryTimeoutMs;
     return untilAnswered({ clock, limitMs, gone }, (leftMs) => ask(timeoutMs > 0 ? Math.ceil(leftMs) : 0));
   }
 
-  /** Inserts rows whose values take the types of their series. */
+  /** Inserts rows, converting their values to the types of their series. */
   insertRows(rows: readonly WrittenRow[], isAligned: boolean): Promise<Written> {
     return this.#notingExpired(this.#parts.sessions.insertRows(this.session, rows, isAligned));
   }
 
-  /** Inserts rows as blocks. Columns that their series cannot take are left out, and named. */
+  /** Inserts rows as blocks. Columns that their series reject are omitted and listed in the result. */
   async insertColumns(rows: readonly SentRows[], isAligned = false): Promise<ColumnsWritten> {
     const written = await this.#parts.sessions.insertColumns(this.session, rows, isAligned);
     this.notes.addExpired(written.result?.expired);
@@ -185,7 +182,7 @@ export class ClientSession {
     return BigInt(++this.#queries);
   }
 
-  /** Keeps a result for its client. Returns the number by which the client asks for more of it. */
+  /** Keeps a result open, and returns the id with which the client fetches more of it. */
   keep(statement: bigint, cursor: Cursor): bigint {
     const [oldest] = this.#cursors.keys();
     if (oldest !== undefined && this.#cursors.size >= MAX_CURSORS) this.closeQuery(oldest);
@@ -203,7 +200,7 @@ export class ClientSession {
   closeQuery(query: bigint): void {
     const kept = this.#cursors.get(query);
     this.#cursors.delete(query);
-    // Nobody waits for the end of a query that was given up.
+    // Nothing waits for an abandoned query to end.
     kept?.cursor.close().catch(() => undefined);
   }
 

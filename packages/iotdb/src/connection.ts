@@ -5,11 +5,11 @@ import type { OpenSessionRequest } from "./generated/messages.ts";
 import { notLoggedIn, Statuses } from "./status.ts";
 
 export interface DoorOptions extends Pick<DoorHost, "clock" | "random" | "logger" | "calls" | "serving"> {
-  /** The door to whose port the client came. Default: that of IoTDB's clients. */
+  /** The port that the client connected to. Default: the IoTDB port. */
   readonly door?: DoorName;
   readonly maxConnections: number;
   readonly maxMessageBytes: number;
-  /** Who is logged in on the connections of IoTDB clients to this node, the earliest first. */
+  /** The logins on this node's IoTDB connections, earliest first. */
   readonly logIns: () => readonly LogIn[];
 }
 
@@ -17,11 +17,11 @@ export interface LogIn {
   readonly user: string;
   /** The client's address, as `host:port`. */
   readonly from: string;
-  /** By the node's wall clock. */
+  /** The login time, by the node's wall clock. */
   readonly sinceMs: number;
 }
 
-/** What a client says of its release, and whose answers it gets. Without a word it is 0.12 or as old. */
+/** Maps the version that a client reports to its dialect. A client that reports none is 0.12 or older. */
 const NAMES = { V_0_12: "iotdb-0.12", V_0_13: "iotdb-0.13", V_1_0: "iotdb-1" } as const;
 
 /** One client's connection. It has one session at a time, which ends with it. */
@@ -30,7 +30,7 @@ export class ClientConnection {
   readonly #from: string;
   readonly #gone = new AbortController();
   #session: ClientSession | undefined;
-  /** What the last log-in said of the client, also when it was refused. */
+  /** The dialect that the last login requested, even if it was refused. */
   #asked: DialectName = "iotdb-0.12";
   #knowsLaterTypes = false;
   #sinceMs = 0;
@@ -41,12 +41,12 @@ export class ClientConnection {
     this.#from = from;
   }
 
-  /** Returns the number of the session. The calls that follow are for it, whatever number they name. */
+  /** Logs in and returns the session id. Later calls use this session, whatever id they carry. */
   async open({ user = "", password = "", zone, configuration }: OpenSessionRequest): Promise<bigint> {
     this.#asked = dialectOf(configuration?.get("version") ?? "V_0_12");
     if (configuration?.get("sql_dialect") === "table")
       throw new RingtideError("UNSUPPORTED", "the table model is not supported: use sql_dialect=tree");
-    // Clients of 1.x and 2.x name the same version. Only those of 2.x name a dialect.
+    // Clients of 1.x and 2.x report the same version, but only 2.x sends `sql_dialect`.
     this.#knowsLaterTypes = configuration?.has("sql_dialect") === true;
     const { sessions } = this.options.serving();
     const { door = "iotdb" } = this.options;
@@ -72,7 +72,7 @@ export class ClientConnection {
     return this.#session;
   }
 
-  /** Some clients of 1.0 and later do not say their release when they connect again. Their calls tell it. */
+  /** Switches to the 1.0 dialect. Some later clients omit their version on reconnect, but their V2 calls reveal it. */
   hasLaterRelease(): void {
     if (this.#session?.dialect.name !== "iotdb-0.12") return;
     this.#start(this.#session.principal, this.#session.zone, "iotdb-1");
@@ -96,7 +96,7 @@ export class ClientConnection {
     return this.#session !== undefined;
   }
 
-  /** Whose answers the client gets. */
+  /** The dialect of the responses to this client. */
   get dialect(): Dialect {
     return this.#session?.dialect ?? DIALECTS[this.#asked];
   }
@@ -110,7 +110,7 @@ export class ClientConnection {
     this.#session = undefined;
   }
 
-  /** The client is gone: its queries end, and what it held is free. */
+  /** Ends the queries and frees the resources of a client that has disconnected. */
   end(): void {
     this.#gone.abort();
     this.close();
@@ -121,7 +121,7 @@ function dialectOf(version: string): DialectName {
   return Object.hasOwn(NAMES, version) ? NAMES[version as keyof typeof NAMES] : "iotdb-1";
 }
 
-/** Java's names of time zones that stand for an offset: `Z`, `GMT+08:00`, `UTC+8`. */
+/** Converts Java's time zone names for offsets, such as `Z`, `GMT+08:00` and `UTC+8`. */
 export function ownZone(zone: string): string {
   if (zone === "Z") return "UTC";
   const offset = /^(?:GMT|UTC|UT)([+-])(\d{1,2})(?::?(\d{2}))?$/.exec(zone);

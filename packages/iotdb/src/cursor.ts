@@ -3,17 +3,17 @@ import { type ColumnBatch, decodedBytesOf, sliceBatch } from "@ringtide/tsfile";
 import type { ClientNames } from "./client-names.ts";
 import { type PointCounts, UnalignedColumns } from "./unaligned.ts";
 
-/** A page ends early when it has this many bytes. Clients then ask for the next one sooner. */
+/** A page ends early at this size. Clients then simply fetch the next one sooner. */
 const MAX_PAGE_BYTES = 8 * 1024 * 1024;
 
 /** A result that its client reads page by page. */
 export class Cursor {
-  /** The columns that are sent: each name once. */
+  /** The indexes of the columns that are sent. A repeated name is sent once. */
   readonly columns: readonly number[];
-  /** The place of each name among them. */
+  /** The position of each name among the sent columns. */
   readonly places: ReadonlyMap<string, number>;
   readonly result: ResultSet;
-  /** Set when each column is sent with its own times. */
+  /** Set if each column is sent with its own timestamps (DISABLE ALIGN). */
   readonly unaligned: UnalignedColumns | undefined;
   readonly #batches: AsyncIterator<ColumnBatch>;
   readonly #names: ClientNames;
@@ -39,7 +39,7 @@ export class Cursor {
     this.#batches = result.batches[Symbol.asyncIterator]();
   }
 
-  /** The next rows, at most `maxRows`. None when there are no more. */
+  /** Returns up to `maxRows` further rows, or none at the end. */
   async next(maxRows: number): Promise<readonly ColumnBatch[]> {
     const page: ColumnBatch[] = [];
     let rows = 0;

@@ -6,21 +6,21 @@ import { Frames } from "@ringtide/thrift";
 import { answer } from "./calls.ts";
 import { ClientConnection, type DoorOptions, type LogIn } from "./connection.ts";
 
-/** A client that has not logged in needs no longer messages. */
+/** The message size limit before login. */
 const MAX_LOGIN_BYTES = 64 * 1024;
-/** Messages that have not arrived completely may take this many times the longest one, together. */
+/** Partly received messages may together take this many times the maximum message size. */
 const UNFINISHED_MESSAGES = 4;
-/** A client that does not read its answer for this long has given it up. */
+/** A client that does not read its response for this long is disconnected. */
 const UNREAD_MS = 600_000;
-/** A connection without traffic is probed after this time, so that a client whose machine is gone is noticed. */
+/** An idle connection is probed after this time, to detect a client whose machine is gone. */
 const KEEP_ALIVE_MS = 30_000;
-/** With TLS switched on, a client has to say something within this time: the first byte tells TLS from plain. */
+/** With TLS on, a client must send something within this time: the first byte distinguishes TLS from plain text. */
 const FIRST_BYTE_MS = 10_000;
 
-/** Messages are larger on the wire of IoTDB's clients than the blocks that are made of them. */
+/** Rows are larger in IoTDB's wire format than as encoded blocks. */
 const MESSAGE_FACTOR = 4;
 
-/** The door for clients made for IoTDB. They may also come to the port for Ringtide's own clients. */
+/** The listener for IoTDB clients. They may also connect to Ringtide's own client port. */
 export const iotdbDoor: Door = {
   isEarly: false,
   async open(host) {
@@ -62,17 +62,17 @@ async function openPort(host: DoorHost, clients: Clients): Promise<Port | undefi
   return port;
 }
 
-/** How a client came. */
+/** The port through which a client connected. */
 interface Arrival extends Guest {
   readonly door: DoorName;
 }
 
-/** The connections of all clients made for IoTDB, whatever port they came to. */
+/** The connections of all IoTDB clients, on either port. */
 class Clients {
   readonly #options: DoorOptions;
   readonly #connections = new Set<Connection>();
   readonly #unfinished = { bytes: 0 };
-  /** Called when the last connection has ended, while the node stops. */
+  /** Called during shutdown, when the last connection has ended. */
   #onEmpty: () => void = () => undefined;
 
   constructor(options: Omit<DoorOptions, "logIns">) {
@@ -99,7 +99,7 @@ class Clients {
     if (refusal !== undefined) connection.endAfterAnswer();
   }
 
-  /** Gives running calls `graceMs` to end. */
+  /** Gives running calls `graceMs` to finish. */
   async close(port: Port | undefined, graceMs: number): Promise<void> {
     const closed = port?.close();
     const empty = new Promise<void>((resolve) => {
@@ -116,22 +116,22 @@ class Clients {
 }
 
 interface ConnectionEvents {
-  /** The client sent what cannot be understood, and the connection is closed. */
+  /** The client sent something unparsable, and the connection is being closed. */
   refused(remote: string | undefined, error: RingtideError): void;
   closed(): void;
 }
 
-/** One client's connection. Its calls are answered one after the other. */
+/** One client's socket. Its calls are handled one at a time. */
 class Connection {
   readonly #socket: Socket;
   readonly #options: DoorOptions;
   readonly #client: ClientConnection;
   readonly #frames: Frames;
-  /** What all connections hold of messages that have not arrived completely. */
+  /** The bytes of partly received messages, across all connections. */
   readonly #unfinished: { bytes: number };
   readonly #events: ConnectionEvents;
   #countedBytes = 0;
-  /** Runs while the client has an answer to read. */
+  /** Runs while the client has an unread response. */
   #unread: Timer | undefined;
   #isBusy = false;
   #isEnding = false;
@@ -144,7 +144,7 @@ class Connection {
     this.#unfinished = unfinished;
     this.#events = events;
     socket.on("data", (piece) => this.#receive(piece));
-    // A client that goes away in the middle of an answer is no fault: its connection closes.
+    // A client that disconnects during a response is not an error: the connection just closes.
     socket.on("error", () => undefined);
     socket.on("drain", () => {
       this.#unread?.cancel();
@@ -164,7 +164,7 @@ class Connection {
 
   #receive(piece: Uint8Array): void {
     this.#frames.add(piece);
-    // The client waits for its answer, so more than the next call is a client that does not keep to the protocol.
+    // A client should wait for its response. Stop reading from one that sends more in the meantime.
     if (this.#isBusy) this.#socket.pause();
     else this.#answerNext();
   }
@@ -194,7 +194,7 @@ class Connection {
   #refuseTooMuch(): void {
     const mostBytes = UNFINISHED_MESSAGES * this.#options.maxMessageBytes;
     if (this.#unfinished.bytes > mostBytes)
-      throw new RingtideError("OVERLOADED", `messages that have not arrived completely take ${mostBytes} bytes`);
+      throw new RingtideError("OVERLOADED", `partly received messages exceed the limit of ${mostBytes} bytes`);
   }
 
   #reply(bytes: Uint8Array): void {
@@ -211,21 +211,21 @@ class Connection {
     }
   }
 
-  /** Nothing that arrives later can be understood. */
+  /** Closes the connection, since nothing after a bad message can be parsed. */
   #refuse(error: unknown): void {
     this.#options.calls.failed(error);
     this.#events.refused(this.#socket.remoteAddress, asRingtideError(error));
     this.#socket.destroy();
   }
 
-  /** The first call is answered, and no other. */
+  /** Answers only the first call, then closes the connection. */
   endAfterAnswer(): void {
     this.#isEnding = true;
   }
 
   endWhenIdle(): void {
     this.#isEnding = true;
-    // Clients do not look at a connection that they do not use, so they would not close their side.
+    // Clients do not watch an idle connection, so they would never close their side.
     if (!this.#isBusy) this.#socket.destroySoon();
   }
 

@@ -12,7 +12,7 @@ import { at, sideBySide } from "./side-by-side.ts";
 import { redirected, SUCCESS } from "./status.ts";
 import { readTablet } from "./tablets.ts";
 
-/** What the aligned calls of a client have, and its other calls lack. */
+/** The flag that only a client's aligned calls set. */
 interface How {
   readonly isAligned?: boolean | undefined;
 }
@@ -21,7 +21,7 @@ interface How {
 async function write(client: ClientConnection, how: How, rows: readonly SentRows[]) {
   const { calls } = client.options;
   const { session } = client;
-  // A record of nulls has nothing to write.
+  // A record with only nulls has nothing to write.
   if (rows.length === 0) return { result: undefined, refused: [] };
   const sinceMs = calls.nowMs;
   const outcome = await session.insertColumns(rows, how.isAligned);
@@ -29,7 +29,7 @@ async function write(client: ClientConnection, how: How, rows: readonly SentRows
   return outcome;
 }
 
-/** Where the next write should go, if that is another node. */
+/** Returns the address for the next write, if that is another node. */
 function redirectOf(client: ClientConnection, result: Written | undefined) {
   return result?.redirect === undefined ? undefined : client.options.serving().addressOf(result.redirect);
 }
@@ -40,7 +40,7 @@ async function writeOne(client: ClientConnection, how: How, rows: readonly SentR
   return refused.length > 0 ? client.statuses.of(partlyRefused(refused)) : redirected(redirectOf(client, result));
 }
 
-/** Writes a request whose parts each have an outcome of their own. */
+/** Writes a request that has a separate status for each part. */
 async function writeMany(
   client: ClientConnection,
   how: How,
@@ -68,7 +68,7 @@ interface TextRecord {
   readonly time: bigint;
 }
 
-/** Writes rows whose values are texts. */
+/** Writes rows whose values are sent as text. */
 async function writeTexts(
   { session, statuses }: ClientConnection,
   how: How,
@@ -82,7 +82,7 @@ async function writeTexts(
   return outcomes.length === 1 && first !== undefined ? first : statuses.ofParts(outcomes);
 }
 
-/** Lists of a request that lie side by side, with an item for each row. */
+/** The parallel lists of a request, with one item per row. */
 interface RowLists<Values> {
   readonly measurements: readonly (readonly string[])[];
   readonly values: readonly Values[];
@@ -104,7 +104,7 @@ function rowsOfDevice<Values>(client: ClientConnection, lists: RowLists<Values> 
   return rowsOfDevices(client, { ...lists, devices: lists.times.map(() => lists.device) });
 }
 
-/** Writing rows. */
+/** The handlers that write rows. */
 export const insertCalls = {
   insertRecord: async ({ request }, client) => {
     const { device, measurements, values, time } = request;

@@ -5,8 +5,8 @@ const INTEGER = /^[+-]?\d+$/;
 const DECIMAL = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?$/;
 
 /**
- * The number or truth that a text stands for, if any, where a client sends all values as texts. The series decides in the
- * end: a TEXT series keeps the text as it is.
+ * Parses a value that a client sent as text into a number or boolean, if it is one. The series has the last word: a
+ * TEXT series stores the original text.
  */
 export function looseValue(text: string): LooseValue | undefined {
   const word = text.toLowerCase();

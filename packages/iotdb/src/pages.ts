@@ -3,7 +3,7 @@ import { type ColumnBatch, columnAt, DataType, isPresent } from "@ringtide/tsfil
 import { RowBits, timeBytes, valueBytes } from "./big-endian.ts";
 import type { Rows } from "./generated/messages.ts";
 
-/** Rows as clients before release 1.0 read them. `columns` are numbers of columns in the batches. */
+/** Encodes rows for clients before IoTDB 1.0. `columns` are column indexes in the batches. */
 export function rowsOf(batches: readonly ColumnBatch[], columns: readonly number[]): Rows {
   const rows = batches.reduce((sum, batch) => sum + batch.rows, 0);
   return {
@@ -20,7 +20,7 @@ export function rowsOf(batches: readonly ColumnBatch[], columns: readonly number
   };
 }
 
-/** How the values of each type are laid out in a block. */
+/** The value layouts in IoTDB's result blocks. */
 const Layout = { BYTES: 0, WORDS: 1, DOUBLE_WORDS: 2, TEXTS: 3 } as const;
 const LAYOUTS: Readonly<Record<DataType, number>> = {
   [DataType.BOOLEAN]: Layout.BYTES,
@@ -32,7 +32,7 @@ const LAYOUTS: Readonly<Record<DataType, number>> = {
   [DataType.BLOB]: Layout.TEXTS,
 };
 
-/** Rows as clients from release 1.0 on read them: a block for each batch. */
+/** Encodes rows for clients from IoTDB 1.0 on, as one block per batch. */
 export function blocksOf(batches: readonly ColumnBatch[], columns: readonly number[]): readonly Uint8Array[] {
   return batches.map((batch) => blockOf(batch, columns));
 }
@@ -44,7 +44,7 @@ function blockOf(batch: ColumnBatch, columns: readonly number[]): Uint8Array {
   const view = new DataView(head.buffer);
   view.setInt32(0, picked.length);
   head.set(
-    // Here clients know only how values are laid out. The header of the result has the types.
+    // Only the layout matters here. The result's header has the real types.
     picked.map(({ type }) => (type === DataType.BLOB ? DataType.TEXT : type)),
     4,
   );
@@ -60,7 +60,7 @@ function blockOf(batch: ColumnBatch, columns: readonly number[]): Uint8Array {
     }
     if (column.type !== DataType.BOOLEAN) parts.push(valueBytes(column, rows));
     else {
-      // Here rows without a value have a bit, too.
+      // For BOOLEAN, null rows have a bit too.
       const bits = new RowBits(rows);
       for (let row = 0; row < rows; row++) bits.add(column.values[row] === 1);
       parts.push(bits.bytes);

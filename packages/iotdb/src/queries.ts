@@ -11,20 +11,20 @@ import { SUCCESS } from "./status.ts";
 import { type StatementTimes, tracingOf } from "./tracing.ts";
 import type { PointCounts, UnalignedColumns } from "./unaligned.ts";
 
-/** How a client reads rows: as before release 1.0, or as from then on. */
+/** The result format: "rows" before IoTDB 1.0, "blocks" from then on. */
 export type Form = "rows" | "blocks";
 
-/** What a client asks of a statement. */
+/** A client's request to execute a statement. */
 export interface Execution {
   readonly statement: Statement;
-  /** Its text for people. */
+  /** The statement's text, only for display. */
   readonly sql: string;
-  /** The client's number for it. */
+  /** The client's id for the statement. */
   readonly statementId: bigint;
   readonly fetchSize: number | undefined;
   readonly timeoutMs: bigint | undefined;
   readonly form: Form;
-  /** Left out for calls without SQL. */
+  /** Absent for calls without SQL. */
   readonly times?: StatementTimes;
 }
 
@@ -35,14 +35,14 @@ function pageRows(fetchSize: number | undefined): number {
   return fetchSize === undefined || fetchSize < 1 ? DEFAULT_FETCH_ROWS : Math.min(fetchSize, MAX_FETCH_ROWS);
 }
 
-/** Executes a statement. The answer to a query has its first page. */
+/** Executes a statement. The response to a query contains its first page. */
 export async function execute(client: ClientSession, execution: Execution): Promise<ExecuteResponse> {
   const { statement, sql } = execution;
   const timeoutMs = Number(execution.timeoutMs ?? 0n);
   if (isQuery(statement, client.dialect))
     return client.ask(timeoutMs, (leftMs) => firstPage(client, execution, leftMs));
   await client.perform(statement, sql, timeoutMs);
-  // Some clients fail without a number.
+  // Some clients fail without a query id.
   return { status: SUCCESS, query: client.nextStatement() };
 }
 
@@ -83,8 +83,8 @@ function headerOf(cursor: Cursor, client: ClientSession) {
 }
 
 /**
- * JDBC 0.13 has the storage groups of the columns as their catalogs. It puts them in front of the names too, unless a bit
- * says that the column has an alias. Clients of 0.13 read these bits without looking whether they are there.
+ * JDBC 0.13 uses the columns' storage groups as their catalogs. It also prefixes the names with them, unless a bit
+ * marks the column as aliased. Clients of 0.13 read these bits without checking that they are present.
  */
 function storageGroupsFor({ unaligned, result }: Cursor, names: readonly string[], client: ClientSession) {
   if (client.dialect.name !== "iotdb-0.13" || unaligned !== undefined || !result.hasTime) return { aliases: [] };
@@ -94,7 +94,7 @@ function storageGroupsFor({ unaligned, result }: Cursor, names: readonly string[
   };
 }
 
-/** The next page of a result. The query ends with the page that has no rows. */
+/** Returns the next page of a result. An empty page ends the query. */
 export async function fetchMore(
   client: ClientSession,
   query: bigint,
@@ -132,7 +132,7 @@ function countsOfPoints(statement: Statement): PointCounts | undefined {
   return { offset: statement.offset, limit: statement.limit ?? Number.POSITIVE_INFINITY };
 }
 
-/** True for statements that answer with rows. */
+/** True for statements that return rows. */
 export function isQuery({ kind }: Statement, { writes }: Dialect): boolean {
   if (kind === "selectInto") return !writes.separatesQueries;
   return ["select", "explain", "show", "count", "list"].some((word) => kind.startsWith(word));

@@ -16,7 +16,7 @@ import { aggregateItem, selectOf, seriesItem, windowsOf } from "./selects.ts";
 import { at, sideBySide } from "./side-by-side.ts";
 import { SUCCESS } from "./status.ts";
 
-/** Which statements a call is for. */
+/** The statements that a call accepts. */
 type Taken = "any" | "queries" | "updates";
 
 async function run(
@@ -38,12 +38,12 @@ async function run(
   const response = await execute(session, { statement, sql, statementId, fetchSize, timeoutMs, form, times });
   calls.done(asks ? "query" : "write", sinceMs);
   if (!asks || taken !== "updates" || response.query === undefined) return response;
-  // Who updates does not read on, and does not close the query either.
+  // A client that made an update call neither fetches more rows nor closes the query.
   session.closeQuery(response.query);
   return { ...response, hasMore: false };
 }
 
-/** Executes what a call without SQL asks for. `what` is its text for people. */
+/** Executes the query of a call without SQL. `what` describes it for display. */
 function select(
   request: Pick<RawDataRequest, "paths" | "statement" | "fetchSize" | "timeoutMs">,
   client: ClientConnection,
@@ -82,7 +82,7 @@ function aggregates(request: AggregationRequest, client: ClientConnection, form:
   return select(request, client, form, { what: "aggregates", statement });
 }
 
-/** What JDBC asks about series. */
+/** Answers JDBC's metadata requests about series. */
 async function metadata(client: ClientConnection, type: string, path: string) {
   const { session } = client;
   switch (type) {
@@ -97,11 +97,11 @@ async function metadata(client: ClientConnection, type: string, path: string) {
     case "METADATA_IN_JSON":
       return { status: SUCCESS, json: JSON.stringify(await describeSeries(session, "root.**")) };
     default:
-      return { status: client.statuses.refusal(`there is no metadata of type ${type}`) };
+      return { status: client.statuses.refusal(`unknown metadata type ${type}`) };
   }
 }
 
-/** Statements, and the rows that they answer with. */
+/** The handlers that execute statements and fetch their rows. */
 export const queryCalls = {
   executeStatement: ({ request }, client) => run(request, client, "any", "rows"),
   executeQueryStatement: ({ request }, client) => run(request, client, "queries", "rows"),

@@ -11,7 +11,7 @@ import {
 } from "@ringtide/tsfile";
 import { typeOfCode } from "./tablets.ts";
 
-/** A row as clients send it: the values with their types, one after the other. */
+/** A row as clients send it: a sequence of values, each prefixed with its type. */
 export interface SentRecord {
   readonly device: string;
   readonly measurements: readonly string[];
@@ -19,7 +19,7 @@ export interface SentRecord {
   readonly time: bigint;
 }
 
-/** A value without a type is null. */
+/** The type code of a null value. */
 const NULL = -2;
 
 /** Rows of one device with the same measurements and types. */
@@ -32,7 +32,7 @@ interface Table {
   readonly parts: number[];
 }
 
-/** Puts records together: neighbours with the same device, measurements and types share their columns. */
+/** Converts records to columns. Consecutive records with the same device, measurements and types are combined. */
 export function readRecords(clock: Clock, records: readonly SentRecord[]): Promise<readonly SentRows[]> {
   return inTurns(clock, readInSteps(records));
 }
@@ -75,7 +75,7 @@ function isSame(table: Table, measurements: readonly string[], types: readonly S
   );
 }
 
-/** The values that are there, with their measurements and types. */
+/** Returns the non-null values, with their measurements and types. */
 function readValues({ device, measurements, values: bytes }: SentRecord) {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let at = 0;

@@ -3,8 +3,7 @@ import { asRingtideError, type Clock, Deadline, retry } from "@ringtide/common";
 const BACKOFF = { firstPauseMs: 10, longestPauseMs: 500 };
 
 /**
- * Asks again while the cluster cannot answer for the moment, because clients of IoTDB do not. Only for what changes
- * nothing. Ends with the last error when the time is over.
+ * Retries on transient errors, because IoTDB clients do not. Use it only for reads. Throws the last error on timeout.
  */
 export function untilAnswered<T>(
   { clock, limitMs, gone }: { readonly clock: Clock; readonly limitMs: number; readonly gone: AbortSignal },

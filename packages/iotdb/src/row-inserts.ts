@@ -5,13 +5,13 @@ import type { ClientSession } from "./client-session.ts";
 import type { Status } from "./generated/messages.ts";
 import { type Statuses, SUCCESS } from "./status.ts";
 
-/** More parts are written one lot after the other. */
+/** The maximum number of parts per write. More are split into consecutive writes. */
 export const MAX_TOGETHER = 1000;
 
-/** The rows of a part of a request. The part has an outcome of its own. */
+/** The rows of one part of a request. Each part has its own status. */
 export type RowsOfPart = readonly WrittenRow[];
 
-/** Writes rows whose values take the types of their series. Returns the outcome of each part. */
+/** Writes rows, converting their values to the types of their series. Returns the status of each part. */
 export async function insertInLots(
   session: ClientSession,
   parts: readonly RowsOfPart[],
@@ -23,10 +23,7 @@ export async function insertInLots(
   return outcomes;
 }
 
-/**
- * Writes parts at once. When something is wrong with one of them, writes them one by one, so that each gets the outcome
- * that it deserves.
- */
+/** Writes the parts together. If one is invalid, writes them one at a time, so that each gets its own status. */
 export async function insertTogether(
   session: ClientSession,
   parts: readonly RowsOfPart[],

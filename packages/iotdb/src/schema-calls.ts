@@ -24,7 +24,7 @@ interface SeriesRequest {
   readonly attributes?: ReadonlyMap<string, string> | undefined;
 }
 
-/** Clients send an empty alias or map where there is none. */
+/** Clients send an empty alias or map to mean none. */
 function statementOf(session: ClientSession, series: SeriesRequest): CreateTimeseriesStatement {
   const { path, type, encoding, compression, alias, settings, tags, attributes } = series;
   return {
@@ -44,7 +44,7 @@ async function createSeries(session: ClientSession, series: SeriesRequest): Prom
   return perform(session, statementOf(session, series));
 }
 
-/** The series of a request with lists that lie side by side. */
+/** Returns the series of a request with parallel lists. */
 function seriesIn(paths: readonly string[], lists: Omit<CreateManySeriesRequest, "paths">): readonly SeriesRequest[] {
   return paths.map((path, i) => ({
     path,
@@ -58,7 +58,7 @@ function seriesIn(paths: readonly string[], lists: Omit<CreateManySeriesRequest,
   }));
 }
 
-/** Creates series one after the other. Each has an outcome of its own. */
+/** Creates series one at a time, each with its own status. */
 async function createMany(session: ClientSession, all: readonly SeriesRequest[]): Promise<Status> {
   const statuses = session.statuses;
   const outcomes: Status[] = [];
@@ -67,7 +67,7 @@ async function createMany(session: ClientSession, all: readonly SeriesRequest[])
   return statuses.ofParts(outcomes);
 }
 
-/** A path without wildcards. PATH_INVALID for any other text. */
+/** Converts a path. Throws PATH_INVALID if it is malformed or has wildcards. */
 function checked(session: ClientSession, path: string): string {
   const own = session.ownPath(path);
   splitPath(own);
@@ -85,7 +85,7 @@ async function perform(session: ClientSession, statement: Statement): Promise<St
   return SUCCESS;
 }
 
-/** The series that a path stands for. */
+/** Returns the path and type of each series that matches a path. */
 export function describeSeries(session: ClientSession, path: string) {
   return session.ask(0, () => seriesOf(session, path));
 }
@@ -110,7 +110,7 @@ async function seriesOf(session: ClientSession, path: string) {
   return found;
 }
 
-/** Storage groups and series. */
+/** The handlers for storage groups and series. */
 export const schemaCalls = {
   setStorageGroup: ({ path }, client) =>
     perform(client.session, { kind: "createStorageGroup", path: checked(client.session, path) }),

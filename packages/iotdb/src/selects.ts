@@ -8,7 +8,7 @@ import {
   type SelectStatement,
 } from "@ringtide/sql";
 
-/** The statements for calls that name series without any SQL. Paths are ours. */
+/** Builds SELECT statements for the calls that name series without SQL. Paths are in Ringtide's spelling. */
 
 const PLACE = { offset: 0, length: 0 };
 
@@ -27,20 +27,20 @@ export function seriesItem(path: string): SelectItem {
 const OF_ALL_VALUES = ["count", "avg", "sum", "first_value", "last_value"] as const;
 const EXTREMES = ["max_time", "min_time", "max_value", "min_value"] as const;
 
-/** Aggregates by the clients' numbers. */
+/** The aggregates, indexed by their number in the protocol. */
 const AGGREGATES: readonly AggregateName[] = [...OF_ALL_VALUES, ...EXTREMES];
 
-/** In the order in which IoTDB tells its clients what it has. */
+/** In the order in which IoTDB lists them to its clients. */
 export const LISTED_AGGREGATES: readonly AggregateName[] = [...EXTREMES, ...OF_ALL_VALUES];
 
 export function aggregateItem(path: string, number: number): SelectItem {
   const name = AGGREGATES[number];
   if (name === undefined)
-    throw new RingtideError("UNSUPPORTED", `aggregate ${number} is not supported: known are ${AGGREGATES.join(", ")}`);
+    throw new RingtideError("UNSUPPORTED", `aggregate ${number} is not supported: use one of ${AGGREGATES.join(", ")}`);
   return { expression: callOf(name, [seriesOf(path)]), alias: undefined };
 }
 
-/** Full paths are selected from the root on. `from` belongs to the range, `to` does not. */
+/** Builds a SELECT of full paths over the time range [from, to). */
 export function selectOf(
   items: readonly SelectItem[],
   { from, to }: { readonly from?: bigint | undefined; readonly to?: bigint | undefined },
@@ -58,7 +58,7 @@ export function selectOf(
 
 export function windowsOf(from: bigint, to: bigint, interval: bigint, step = interval): SelectStatement["groupBy"] {
   if (interval <= 0n || step <= 0n || to <= from)
-    throw new RingtideError("SQL_SEMANTIC", "the range, the interval and the step of windows are above zero");
+    throw new RingtideError("SQL_SEMANTIC", "the range, interval and step of windows must be greater than zero");
   return {
     start: { kind: "ticks", value: from },
     end: { kind: "ticks", value: to },

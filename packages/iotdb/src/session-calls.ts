@@ -3,13 +3,13 @@ import { ownZone } from "./connection.ts";
 import { LISTED_AGGREGATES } from "./selects.ts";
 import { SUCCESS, success } from "./status.ts";
 
-/** The newest version of the protocol that clients up to release 2.x ask for. */
+/** The newest protocol version that clients up to IoTDB 2.x request. */
 const PROTOCOL = 2;
 
-/** The type of all connections. */
+/** The connection type that is reported for all connections. */
 const THRIFT = 0;
 
-/** Logging in and out, and what belongs to a session. */
+/** The handlers for login, logout and session settings. */
 export const sessionCalls = {
   openSession: async ({ request }, client) => {
     const session = await client.open(request);
@@ -34,12 +34,12 @@ export const sessionCalls = {
       aggregates: LISTED_AGGREGATES,
       precision: cluster.record.precision,
       maxClients: client.options.maxConnections,
-      // With this rate JDBC marks no value.
+      // With this rate, JDBC watermarks no value.
       ...(client.dialect.name !== "iotdb-1" && { watermarkKey: "", watermarkBits: "0", watermarkRate: 2 ** 31 - 1 }),
     };
   },
   testConnectionEmptyRPC: () => SUCCESS,
-  // IoTDB tells this to anybody. Here, the connections of other users need MONITOR, as their queries do.
+  // IoTDB shows this to anyone. Here, seeing other users' connections needs MONITOR, like seeing their queries.
   fetchAllConnectionsInfo: (_, { session, options }) => {
     const { name } = session.session.principal;
     const seesAll = options.serving().cluster.metaState.access.may(name, "MONITOR");
@@ -56,6 +56,6 @@ export const sessionCalls = {
     client.requireLogIn();
     return { status: SUCCESS, mode: client.options.serving().cluster.metaState.isReadOnly ? "READ_ONLY" : "NORMAL" };
   },
-  // Replicas take the place of IoTDB's secondary server.
+  // Replicas replace IoTDB's secondary server.
   getBackupConfiguration: () => ({ status: SUCCESS, hasSecondary: false }),
 } satisfies Partial<Calls>;

@@ -1,10 +1,13 @@
 import { RingtideError } from "@ringtide/common";
 
-/** The items of several lists, side by side. TABLET_SHAPE when the lists differ in length. */
+/** Returns the indexes of parallel lists. Throws TABLET_SHAPE if their lengths differ. */
 export function sideBySide(...lists: readonly { readonly length: number }[]): readonly number[] {
   const [first] = lists;
   if (lists.some(({ length }) => length !== first?.length))
-    throw new RingtideError("TABLET_SHAPE", `the lists of the request have ${lists.map((list) => list.length)} items`);
+    throw new RingtideError(
+      "TABLET_SHAPE",
+      `the lists of the request differ in length: ${lists.map((list) => list.length)}`,
+    );
   return Array.from({ length: first?.length ?? 0 }, (_, i) => i);
 }
 

@@ -12,14 +12,14 @@ export function success(message: string): Status {
 }
 
 /**
- * The write is done, and writes to the same device take a shorter way there. IoTDB has a code for that, which some
- * clients take for an error. All that can follow look at the address.
+ * A success status with the address of a better node for further writes to the device. IoTDB has a separate code for
+ * this, but some clients treat it as an error, and all that support redirects look at the address.
  */
 export function redirected(redirect: Address | undefined): Status {
   return redirect === undefined ? SUCCESS : { ...SUCCESS, redirect };
 }
 
-/** Releases from 1.0 on have numbered their status codes anew. There, 400 is a success. */
+/** IoTDB renumbered its status codes in 1.0. Since then, 400 means success. */
 const LATER_CODES: Partial<Record<ErrorCode, number>> = {
   UNSUPPORTED: 300,
   VALUE_OUT_OF_RANGE: 507,
@@ -51,9 +51,9 @@ const LATER_CODES: Partial<Record<ErrorCode, number>> = {
 };
 
 interface Codes {
-  /** The call itself is wrong. */
+  /** The code for an invalid call. */
   readonly execute: number;
-  /** Parts of the request have outcomes of their own. */
+  /** The code for a request whose parts have their own statuses. */
   readonly multiple: number;
   readonly partlyRefused: number;
   readonly ofError: (error: RingtideError) => number;
@@ -67,8 +67,8 @@ const EARLIER: Codes = {
   ofError: ({ code, spec }) => (code === "CONFIG_INVALID_VALUE" ? 403 : spec.iotdb),
 };
 /**
- * Clients of 1.0 and later take 400 for a success, and some do not say their release when they connect again. They then
- * look like clients of 0.12, so none of these gets a 400.
+ * Clients from 1.0 on treat 400 as success, and some omit their version on reconnect. They then look like 0.12 clients,
+ * so no 0.12 client gets a 400.
  */
 const OLDEST: Codes = {
   ...EARLIER,
@@ -92,7 +92,7 @@ const CODES: Readonly<Record<DialectName, Codes>> = {
   "iotdb-1": LATER,
 };
 
-/** Programs look for these words of IoTDB's messages. */
+/** IoTDB's own wording, which clients look for. Do not reword any capitalized text in this file. */
 const WORDS: Partial<Record<ErrorCode, (error: RingtideError) => string>> = {
   SQL_SYNTAX: ({ message }) => `Error occurred while parsing SQL to physical plan: ${message}`,
   SQL_SEMANTIC: (error) => `Error occurred while parsing SQL to physical plan: ${withSentence(error)}`,
@@ -106,7 +106,7 @@ const WORDS: Partial<Record<ErrorCode, (error: RingtideError) => string>> = {
   QUERY_TOO_LARGE: ({ message }) => `Error occurred in query process: ${message}`,
 };
 
-/** A target of INTO that has another type is a mistake in the statement there. */
+/** IoTDB reports an INTO target with an incompatible type as a semantic error. */
 function asIotdbHasIt(error: RingtideError): RingtideError {
   const { path, have, want, column } = error.details;
   if (error.code !== "TYPE_MISMATCH" || typeof column !== "string") return error;
@@ -117,7 +117,7 @@ function asIotdbHasIt(error: RingtideError): RingtideError {
   );
 }
 
-/** Makes the statuses that the clients of a release understand. */
+/** Builds the statuses that the clients of one release understand. */
 export class Statuses {
   readonly #codes: Codes;
 
@@ -140,21 +140,21 @@ export class Statuses {
     };
   }
 
-  /** The status of a request with several parts. */
+  /** Combines the statuses of a request's parts. */
   ofParts(parts: readonly Status[]): Status {
     const failed = parts.filter(({ code }) => code !== SUCCESS_CODE);
     if (failed.length === 0) return SUCCESS;
     const status = { code: this.#codes.multiple, message: failed.map(({ message }) => message).join("; "), parts };
-    // A client sends the whole request again. That does not help a part that is wrong.
+    // A client retries the whole request, which is pointless if any part is invalid.
     return failed.every(({ needsRetry }) => needsRetry) ? { ...status, needsRetry: true } : status;
   }
 
-  /** Refuses a call that is wrong whatever the cluster holds. */
+  /** Rejects a call that is invalid regardless of the cluster's data. */
   refusal(message: string): Status {
     return { code: this.#codes.execute, message };
   }
 
-  /** Before release 1.0, a batch has statements without rows only. */
+  /** Before IoTDB 1.0, a batch may not contain queries. */
   queryInBatch(): Status {
     return { code: 405, message: "Query statement not allowed in a batch." };
   }

@@ -23,7 +23,7 @@ export interface SentTablet {
   readonly rows: number;
   readonly times: Uint8Array;
   readonly values: Uint8Array;
-  /** How each column is encoded. Left out: the values stand there as they are. */
+  /** The encoding of each column. If absent, the values are unencoded. */
   readonly encodings?: readonly number[];
 }
 
@@ -33,7 +33,7 @@ const TIME_BYTES = 8;
 export function readTablet(tablet: SentTablet): DeviceRows {
   const { device, measurements, types, rows, times } = tablet;
   if (rows < 1 || times.length !== rows * TIME_BYTES || types.length !== measurements.length)
-    throw shape(device, `${rows} rows, ${times.length} bytes of times, ${types.length} types`);
+    throw shape(device, `${rows} rows, ${times.length} bytes of timestamps and ${types.length} types do not match`);
   const reader = new TabletReader(tablet);
   const typed = types.map((code) => typedAs(typeOfCode(code)));
   const values = typed.map(({ type }, i) => reader.values(type, tablet.encodings?.[i]));
@@ -43,10 +43,10 @@ export function readTablet(tablet: SentTablet): DeviceRows {
 }
 
 function shape(device: string, what: string): RingtideError {
-  return new RingtideError("TABLET_SHAPE", `tablet of ${device}: ${what} do not fit together`);
+  return new RingtideError("TABLET_SHAPE", `tablet of ${device}: ${what}`);
 }
 
-/** Our codes are those of the clients. UNSUPPORTED for one that is no type here. */
+/** Ringtide's type codes equal IoTDB's. Throws UNSUPPORTED for a type that Ringtide lacks. */
 export function typeOfCode(code: number): SeriesType {
   if (isSeriesType(code)) return code;
   throw new RingtideError("UNSUPPORTED", `data type ${code} of this client is not supported`);
@@ -62,7 +62,8 @@ class TabletReader {
 
   #take(bytes: number): Uint8Array {
     const { values, device } = this.#tablet;
-    if (bytes > values.length - this.#at) throw shape(device, `${values.length} bytes of values and the types`);
+    if (bytes > values.length - this.#at)
+      throw shape(device, `${values.length} bytes of values are too few for its types`);
     this.#at += bytes;
     return values.subarray(this.#at - bytes, this.#at);
   }
@@ -77,7 +78,7 @@ class TabletReader {
     return valuesFrom(type, this.#take(this.#tablet.rows * widthOf(type)));
   }
 
-  /** Each text has its length before it. They are put together in place of a copy for each. */
+  /** Reads length-prefixed texts. They are packed within one copy, instead of being copied one by one. */
   #texts(): TextVector {
     const { values, rows, device } = this.#tablet;
     const view = new DataView(values.buffer, values.byteOffset, values.byteLength);
@@ -86,7 +87,7 @@ class TabletReader {
     for (let row = 0; row < rows; row++) {
       this.#take(4);
       const length = view.getInt32(this.#at - 4);
-      if (length < 0) throw shape(device, `a text of ${length} bytes and the rest`);
+      if (length < 0) throw shape(device, `a text has the negative length ${length}`);
       this.#take(length);
       offsets[row + 1] = (offsets[row] as number) + length;
     }
@@ -98,11 +99,11 @@ class TabletReader {
     return { offsets, bytes: bytes.subarray(0, offsets[rows]) };
   }
 
-  /** The null map of the next column. Clients before release 0.13 send none. */
+  /** Reads the null bitmap of the next column. Clients before IoTDB 0.13 send none. */
   present(): Uint8Array | undefined {
     const { rows, values } = this.#tablet;
     if (this.#at === values.length || this.#take(1)[0] === 0) return undefined;
-    // A set bit is a row without a value here.
+    // On the wire, a set bit means null.
     const present = this.#take((rows >>> 3) + 1).slice(0, (rows + 7) >>> 3);
     for (let i = 0; i < present.length; i++) present[i] = ~(present[i] as number);
     if ((rows & 7) !== 0) present[present.length - 1] = (present.at(-1) as number) & ((1 << (rows & 7)) - 1);
@@ -111,11 +112,12 @@ class TabletReader {
 
   end(): void {
     const { values, device } = this.#tablet;
-    if (this.#at !== values.length) throw shape(device, `${values.length - this.#at} bytes too many and the types`);
+    if (this.#at !== values.length)
+      throw shape(device, `${values.length - this.#at} bytes are left over after the last column`);
   }
 }
 
-/** Clients send any value where there is none. Stored rows have 0 or an empty text there. */
+/** Clients send arbitrary values for nulls. Stored rows must have 0 or an empty text there. */
 function withoutNulls(column: ColumnValues, present: Uint8Array | undefined, rows: number): Column {
   if (present === undefined) return { ...column, present };
   const isNull = (row: number) => (((present[row >>> 3] as number) >>> (row & 7)) & 1) === 0;

@@ -1,10 +1,10 @@
 import { RingtideError, utf8Text } from "@ringtide/common";
 
-/** A series of a template, with the clients' numbers for its type, encoding and compression. */
+/** A series of a template, with IoTDB's codes for its type, encoding and compression. */
 export interface SentColumn {
   /** A name, or the path of a nested series. */
   readonly measurement: string;
-  /** Whether the device that it lies in is aligned. */
+  /** Whether its device is aligned. */
   readonly isAligned: boolean;
   readonly type: number;
   readonly encoding: number;
@@ -16,12 +16,12 @@ export interface SentTemplate {
   readonly series: readonly SentColumn[];
 }
 
-/** More than any template may have. The limit keeps a large message from becoming millions of objects. */
+/** Higher than any template's limit. It only keeps a large message from becoming millions of objects. */
 const MAX_SERIES = 100_000;
 
 /**
- * Reads a template as clients from release 0.13 on send it: its name and whether it is aligned; then for each series
- * the path of its parent, whether that is aligned, its name, and a byte each for type, encoding and compression.
+ * Decodes a template as clients send it from IoTDB 0.13 on: its name and aligned flag; then for each series its
+ * parent's path and aligned flag, its name, and one byte each for type, encoding and compression.
  */
 export function readTemplate(bytes: Uint8Array): SentTemplate {
   const reader = new TemplateReader(bytes);
@@ -57,7 +57,7 @@ class TemplateReader {
     return this.#take(1)[0] as number;
   }
 
-  /** The length -1 stands for no text, which counts as empty. */
+  /** A length of -1 means null, which is read as empty. */
   text(): string {
     const length = this.#take(4).reduce((value, byte) => (value << 8) | byte, 0);
     return length === -1 ? "" : utf8Text(this.#take(length));
@@ -65,7 +65,10 @@ class TemplateReader {
 
   #take(count: number): Uint8Array {
     if (count < 0 || count > this.#bytes.length - this.#at)
-      throw new RingtideError("FRAME_MALFORMED", `the template lacks ${count} bytes behind byte ${this.#at}`);
+      throw new RingtideError(
+        "FRAME_MALFORMED",
+        `malformed template: cannot read ${count} bytes at offset ${this.#at}`,
+      );
     this.#at += count;
     return this.#bytes.subarray(this.#at - count, this.#at);
   }

@@ -20,13 +20,13 @@ import { SUCCESS } from "./status.ts";
 import { typeOfCode } from "./tablets.ts";
 import { readTemplate, type SentColumn, type SentTemplate } from "./template-bytes.ts";
 
-/** What querySchemaTemplate can ask, by its number. */
+/** The query types of querySchemaTemplate, indexed by their number. */
 const QUESTIONS = ["count", "is series", "exists", "series", "templates", "paths", "devices"] as const;
 
-/** The answer is one message. */
+/** The result must fit in one message. */
 const MAX_NAMES = 1_000_000;
 
-/** Clients may put the name in back quotes. */
+/** Clients may put the name in backquotes. */
 function nameOf(session: ClientSession, name: string): string {
   const own = name.startsWith("`") ? session.ownPath(name) : undefined;
   if (name === "") throw new RingtideError("PATH_INVALID", "a template needs a name");
@@ -35,11 +35,12 @@ function nameOf(session: ClientSession, name: string): string {
 
 function pathOf(session: ClientSession, path: string): string {
   const own = session.ownPath(path);
-  if (splitPath(own).length < 2) throw new RingtideError("PATH_INVALID", "'root' alone is no place for a template");
+  if (splitPath(own).length < 2)
+    throw new RingtideError("PATH_INVALID", "'root' alone is not a valid path for a template");
   return own;
 }
 
-/** The name of a series in a template, or its nested path. PATH_INVALID for anything else. */
+/** Converts the name or nested path of a template's series. Throws PATH_INVALID for anything else. */
 function measurementOf(session: ClientSession, name: string): string {
   const own = session.ownPath(name);
   splitPath(`root.${own}`);
@@ -56,7 +57,7 @@ function columnsOf(session: ClientSession, series: readonly SentColumn[]): reado
   }));
 }
 
-/** Release 0.12 sends lists: one for each series, or for each group of aligned series. */
+/** IoTDB 0.12 sends one list per series, or per group of aligned series. */
 function templateIn({ bytes, measurements = [], ...lists }: CreateTemplateRequest): SentTemplate {
   if (bytes !== undefined) return readTemplate(bytes);
   const series = measurements.flatMap((group, i) =>
@@ -78,7 +79,7 @@ async function change(session: ClientSession, statement: TemplateChange): Promis
   return SUCCESS;
 }
 
-/** The first column of a listing. */
+/** Returns the first column of a listing. */
 function list(session: ClientSession, listing: TemplateListing): Promise<string[]> {
   return session.ask(0, async () => {
     const result = await session.perform(listing, listing.kind);
@@ -87,7 +88,7 @@ function list(session: ClientSession, listing: TemplateListing): Promise<string[
     for await (const { columns } of result.rows.batches) {
       for (const name of columns[0] === undefined ? [] : valuesIn(columns[0])) names.push(String(name));
       if (names.length > MAX_NAMES)
-        throw new RingtideError("QUERY_TOO_LARGE", `more than ${MAX_NAMES} devices: ask with SHOW PATHS USING`);
+        throw new RingtideError("QUERY_TOO_LARGE", `more than ${MAX_NAMES} devices: use SHOW PATHS USING`);
     }
     return names;
   });
@@ -99,7 +100,7 @@ async function answerTo(
 ): Promise<Partial<QueryTemplateResponse>> {
   const question = QUESTIONS[request.question];
   if (question === undefined)
-    throw new RingtideError("UNSUPPORTED", `question ${request.question} about templates is not supported`);
+    throw new RingtideError("UNSUPPORTED", `template query type ${request.question} is not supported`);
   if (question === "templates") return { names: await list(session, { kind: "showTemplates" }) };
   const template = nameOf(session, request.name);
   const spelled = (names: readonly string[]) => names.map((name) => spelledName(name, session.dialect.syntax));
@@ -117,7 +118,7 @@ async function answerTo(
   return { result: question === "exists" ? all.some((name) => isPrefixPath(asked, name)) : all.includes(asked) };
 }
 
-/** Templates of series. */
+/** The handlers for schema templates. */
 export const templateCalls = {
   createSchemaTemplate: ({ request }, { session }) => {
     const { isAligned, series } = templateIn(request);

@@ -1,14 +1,17 @@
 import type { Told } from "@ringtide/session";
 import type { Tracing } from "./generated/messages.ts";
 
-/** When a statement came, and when its stages were over, in milliseconds of one clock. */
+/** When a statement arrived and when its stages ended, in milliseconds of one clock. */
 export interface StatementTimes {
   readonly beganMs: number;
   readonly parsedMs: number;
   readonly nowMs: () => number;
 }
 
-/** What TRACING SELECT tells beside its first page. Each activity has the time since the statement came. */
+/**
+ * Builds the report of TRACING SELECT, sent with the first page. Times count from the statement's arrival. Clients may
+ * match the activity names, so keep them.
+ */
 export function tracingOf(sql: string, { received, steps }: Told, openedMs: number, times: StatementTimes): Tracing {
   const { groups, series, bytes, blocks } = received();
   const elapsed = (ms: number) => BigInt(Math.round(ms - times.beganMs));

@@ -3,16 +3,16 @@ import { type ColumnBatch, columnAt, decodedBytesOf, isPresent, sliceBatch, take
 import { timeBytes, valueBytes } from "./big-endian.ts";
 import type { UnalignedRows } from "./generated/messages.ts";
 
-/** Which points of each column a client gets. */
+/** The OFFSET and LIMIT that apply to the points of each column. */
 export interface PointCounts {
   readonly offset: number;
   readonly limit: number;
 }
 
-/** While a sparse column fills its page, the points of the others wait. No more of them than this. */
+/** The limit on the points of other columns that are buffered while a sparse column fills its page. */
 const MAX_WAITING_BYTES = 8 * 1024 * 1024;
 
-/** Takes rows apart: each column is sent with the times of its own points, and each page has as many of each. */
+/** Splits rows into columns with their own timestamps, for DISABLE ALIGN. A page has equally many points of each. */
 export class UnalignedColumns {
   readonly #columns: readonly PointQueue[];
 
@@ -20,7 +20,7 @@ export class UnalignedColumns {
     this.#columns = columns.map((number) => new PointQueue(number, counts));
   }
 
-  /** True once no column takes more points. */
+  /** True once every column has reached its limit. */
   get isDone(): boolean {
     return this.#columns.every(({ takesMore }) => !takesMore);
   }
@@ -43,7 +43,7 @@ export class UnalignedColumns {
   }
 }
 
-/** The points of one column that were read and not sent. */
+/** The points of one column that were read but not sent yet. */
 class PointQueue {
   readonly #column: number;
   #toSkip: number;

@@ -31,7 +31,7 @@ async function openDoor(maxConnections: number) {
   return { port, lines, dial, metric };
 }
 
-it("connections are counted, and those above the limit are told in metrics and log", async () => {
+it("connections are counted, and those above the limit appear in the metrics and the log", async () => {
   const { port, lines, dial, metric } = await openDoor(2);
   const open = [await dial(), await dial()];
   await expect.poll(() => metric("connections")).toBe(2);
@@ -43,7 +43,7 @@ it("connections are counted, and those above the limit are told in metrics and l
   await expect.poll(() => metric("connections")).toBe(0);
 });
 
-it("programs that speak something else are counted, and cannot fill the log", async () => {
+it("clients that speak another protocol are counted, and cannot fill the log", async () => {
   const { lines, dial, metric } = await openDoor(10);
   for (let i = 0; i < 50; i++) await once(await dial(i % 2 === 0 ? HTTP : TLS), "close");
   expect(await metric("garbage_total")).toBe(50);

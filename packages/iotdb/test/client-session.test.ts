@@ -4,7 +4,7 @@ import type { OpenRequest, Principal, SessionService } from "@ringtide/session";
 import { expect, it } from "vitest";
 import { ClientSession } from "../src/client-session.ts";
 
-it("goes on after a long pause for a user who has changed his own password before", () => {
+it("reopens an idle session for a user who changed the password earlier", () => {
   const opened = new Map<number, OpenRequest & { principal: Principal; id: number }>();
   const sessions = {
     open: (request: OpenRequest) => {
@@ -30,7 +30,7 @@ it("goes on after a long pause for a user who has changed his own password befor
   expect(client.session.principal.credential).toBe("new");
 });
 
-it("repeats a query as long as query_timeout_ms says now: LOAD CONFIGURATION may have changed it", async () => {
+it("retries a query for the current query_timeout_ms, which LOAD CONFIGURATION may have changed", async () => {
   const sessions = { queryTimeoutMs: 600_000, open: () => ({ id: 1 }), isOpen: () => true };
   const client = new ClientSession({
     sessions: sessions as unknown as SessionService,

@@ -15,7 +15,7 @@ it.each([
   ["optional", true, "no cluster"],
   ["required", false, /^this port accepts only TLS connections/],
   ["required", true, "no cluster"],
-])("with tls=%s a client with TLS=%s hears: %s", async (mode, isTls, expected) => {
+])("with tls=%s a client with TLS=%s gets: %s", async (mode, isTls, expected) => {
   const port = await freePort();
   const { logger, lines } = keepLines();
   const tls = { certificates: await certificatesOf(), isRequired: mode === "required", asksCertificate: false };

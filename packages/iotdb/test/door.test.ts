@@ -17,7 +17,7 @@ it("large answers leave nothing behind on their connection", async () => {
   const socket = connect(port, "127.0.0.1");
   await once(socket, "connect");
   const frames = new Frames(1_000_000);
-  // The answer to an unknown method has its name twice.
+  // The response to an unknown method contains its name twice.
   const name = Buffer.from("x".repeat(65_000));
   const call = Buffer.concat([Buffer.alloc(12), name, Buffer.alloc(5)]);
   call.writeUInt32BE(call.length - 4, 0);
@@ -28,7 +28,7 @@ it("large answers leave nothing behind on their connection", async () => {
     frames.add(piece);
     while (frames.next() !== undefined) answers++;
   });
-  // Without a reader the answers fill what the system keeps for the connection, and the door has to wait.
+  // Without a reader, the responses fill the socket buffers, and the listener has to wait.
   for (let round = 1; round <= 12; round++) {
     socket.pause();
     for (let i = 0; i < 100; i++) socket.write(call);
@@ -42,7 +42,7 @@ it("large answers leave nothing behind on their connection", async () => {
   expect(warnings).toEqual([]);
 });
 
-it("a port that another program has closes the door, not the node", async () => {
+it("a port that is in use disables the listener, but does not stop the node", async () => {
   const other = createServer().listen(await freePort(), "127.0.0.1");
   await new Promise((resolve) => other.once("listening", resolve));
   const { port } = other.address() as AddressInfo;

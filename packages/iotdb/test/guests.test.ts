@@ -10,7 +10,7 @@ import { authority, certificatesOf } from "../../../test/support/tls.ts";
 import { iotdbDoor } from "../src/index.ts";
 import { logIn } from "./log-in.ts";
 
-/** A port for another protocol that also takes clients made for IoTDB. Returns its number. */
+/** Opens a port for another protocol that also accepts IoTDB clients ("guests"), and returns its number. */
 async function openPort(rules: PortRules, maxConnections = 5): Promise<number> {
   const environment = { logger: nullLogger, metrics: createMetrics(), clock: systemClock };
   let admit: Guests | undefined;
@@ -40,7 +40,7 @@ it.each([
   ["optional", true, "no cluster"],
   ["required", false, /accepts only TLS connections/],
   ["required", true, "no cluster"],
-])("with tls=%s a guest with TLS=%s hears: %s", async (mode, isTls, expected) => {
+])("with tls=%s a guest with TLS=%s gets: %s", async (mode, isTls, expected) => {
   const tls = { certificates: await certificatesOf(), isRequired: mode === "required", asksCertificate: false };
   const port = await openPort(mode === "off" ? {} : { tls });
   expect(await logIn(dial(port, isTls))).toMatch(expected);
@@ -58,7 +58,7 @@ it("guests count as connections of the port, and are told when there are too man
   await expect.poll(() => logIn(dial(port))).toBe("no cluster");
 });
 
-it("guests from outside of the port's white list are not served", async () => {
+it("guests from outside the port's allowlist are not served", async () => {
   const elsewhere: Network = { address: "10.0.0.0", prefixBits: 8, family: "ipv4" };
   expect(await logIn(dial(await openPort({ allowed: [elsewhere] })))).toMatch(/closed|ECONNRESET|EPIPE/);
 });

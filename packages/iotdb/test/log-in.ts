@@ -4,7 +4,7 @@ import { METHODS } from "../src/index.ts";
 
 type LogIn = Method<never, { readonly status: { readonly message?: string } }>;
 
-/** Logs in, and returns the message of the answer, or why the connection ended. */
+/** Logs in, and returns the response's message, or why the connection ended. */
 export async function logIn(socket: Socket): Promise<string> {
   const { openSession } = METHODS;
   const request = { protocol: 2, zone: "UTC", user: "root", password: "root" };

@@ -82,7 +82,7 @@ it("Java's names of time zones are understood", () => {
   ]);
 });
 
-it("texts stand for numbers and truth values, and keep how they were written", () => {
+it("texts are parsed as numbers and booleans, and keep their original spelling", () => {
   expect(["12", "1.50", "TRUE", "NaN", "9223372036854775808", "12a", ""].map(looseValue)).toEqual([
     { kind: "integer", value: 12n, text: "12" },
     { kind: "decimal", value: 1.5, text: "1.50" },

@@ -2,7 +2,7 @@ import { RingtideError } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { Statuses, SUCCESS } from "../src/status.ts";
 
-it("a status asks for the request again only where nothing was done, and where that can help", () => {
+it("a status requests a retry only if nothing was done and a retry can help", () => {
   const statuses = new Statuses("iotdb-1");
   const [busy, unsure, wrong] = (["OVERLOADED", "WRITE_TIMEOUT", "TYPE_MISMATCH"] as const).map((code) =>
     statuses.of(new RingtideError(code, "no")),
@@ -13,7 +13,7 @@ it("a status asks for the request again only where nothing was done, and where t
   expect([again(SUCCESS, busy), again(busy, wrong), again(SUCCESS)]).toEqual([true, undefined, undefined]);
 });
 
-it("a message begins with IoTDB's sentence for the case, where programs look for one", () => {
+it("a message begins with IoTDB's sentence where clients look for one", () => {
   const messageOf = (message: string, details = {}) =>
     new Statuses("iotdb-0.13").of(new RingtideError("SQL_SEMANTIC", message, { details })).message;
   const start = "Error occurred while parsing SQL to physical plan: ";

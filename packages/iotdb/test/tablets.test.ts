@@ -16,7 +16,7 @@ function tablet(types: readonly number[], values: string): SentTablet {
 }
 
 describe("a tablet", () => {
-  it("has its values column after column, the highest byte first", () => {
+  it("has its values in column order, big-endian", () => {
     const all = `0100${"00000007fffffff9"}${"0020000000000001ffffffffffffffff"}${"3fc00000c0100000"}${"c0020000000000007ff8000000000000"}${"00000002c3a400000000"}`;
     expect(valuesOf(tablet([0, 1, 2, 3, 4, 5], all))).toEqual([
       [true, false],
@@ -28,7 +28,7 @@ describe("a tablet", () => {
     ]);
   });
 
-  it("has null maps behind the columns from release 0.13 on, and keeps nothing of the values below them", () => {
+  it("has null bitmaps after the columns from IoTDB 0.13 on, and discards the values of null rows", () => {
     const read = readTablet(tablet([1, 5], "0000000780000000000000016100000003626f6f01020101"));
     expect(read.columns.map(valuesIn)).toEqual([
       [7, null],
@@ -53,7 +53,7 @@ describe("a tablet", () => {
     expect(valuesOf(sent)).toEqual([without(0), without(rows - 1)]);
   });
 
-  it("takes the types of later releases that have a place among ours", () => {
+  it("accepts the types of later releases that Ringtide supports", () => {
     const read = readTablet(tablet([8, 11], "000000000000000100000000000000020000000161000000016200"));
     expect(read.columns.map(({ type }) => type)).toEqual([DataType.INT64, DataType.TEXT]);
     expect(read.meanings).toEqual(["TIMESTAMP", "STRING"]);
@@ -87,7 +87,7 @@ const COMPRESSED = {
 };
 
 describe("a compressed tablet", () => {
-  it("has the same rows as one that is not", () => {
+  it("has the same rows as an uncompressed one", () => {
     const { times, columns } = readTablet(decompressTablet(COMPRESSED, 1e6));
     expect(Array.from(times)).toEqual([1n, 2n, 3n, 4n, 5n, 6n, 7n, 8n, 9n, 10n]);
     const pairs = [
@@ -113,7 +113,7 @@ describe("a compressed tablet", () => {
     "3fc00000018410",
   ];
 
-  it.each(gorillas)("finds the column behind one of fractions, at whichever bit that ends: %s", (column) => {
+  it.each(gorillas)("finds the column after a floating-point one, at whichever bit that ends: %s", (column) => {
     const rows = gorillas.indexOf(column) + 1;
     const values = hex(`${column}${column}0000`);
     const shape = { measurements: ["a", "b"], types: [3, 3], encodings: [8, 8], rows };
@@ -134,8 +134,8 @@ describe("a compressed tablet", () => {
       }
   });
 
-  it("is refused when it is too large, or compressed in a way that clients do not choose by themselves", () => {
-    expect(() => decompressTablet(COMPRESSED, 100)).toThrow(/at most 100 are taken/);
+  it("is rejected if it is too large, or not compressed with the clients' defaults", () => {
+    expect(() => decompressTablet(COMPRESSED, 100)).toThrow(/but the limit is 100$/);
     expect(() => decompressTablet({ ...COMPRESSED, compression: 2 }, 1e6)).toThrow(/use LZ4/);
     expect(() => readTablet(decompressTablet({ ...COMPRESSED, encodings: [4, 0, 4, 4, 8, 8, 0] }, 1e6))).toThrow(
       /enableIoTDBRpcCompression/,
@@ -169,7 +169,7 @@ describe("records", () => {
     ]);
   });
 
-  it("leave out what is null, and are refused when bytes are missing", async () => {
+  it("omit nulls, and are rejected when bytes are missing", async () => {
     expect(await readRecords(systemClock, [record(1n, "fe0001")])).toMatchObject([{ measurements: ["b"] }]);
     expect(await readRecords(systemClock, [record(1n, "fefe")])).toEqual([]);
     for (const wrong of ["", "01000000", "0100000007", "0001057fffffff"])

@@ -2,7 +2,7 @@ import { RingtideError } from "@ringtide/common";
 import { decodeValues, Encoding, Input } from "@ringtide/iotdb-files";
 import { type BytesType, type ColumnValues, DataType, type FixedType } from "@ringtide/tsfile";
 
-/** How clients from release 2.0 on encode the columns of a tablet by themselves. */
+/** The default column encodings of compressed tablets, which clients send from IoTDB 2.0 on. */
 const ENCODINGS: Readonly<Record<FixedType, number>> = {
   [DataType.BOOLEAN]: Encoding.RLE,
   [DataType.INT32]: Encoding.TS_2DIFF,
@@ -11,13 +11,13 @@ const ENCODINGS: Readonly<Record<FixedType, number>> = {
   [DataType.DOUBLE]: Encoding.GORILLA,
 };
 
-/** Decoded values, and where the next column begins. */
+/** Decoded values, and the offset of the next column. */
 interface Decoded {
   readonly values: Exclude<ColumnValues, { readonly type: BytesType }>;
   readonly end: number;
 }
 
-/** Decodes `rows` values that begin at byte `from`. UNSUPPORTED for encodings that clients do not choose by themselves. */
+/** Decodes `rows` values starting at byte `from`. Throws UNSUPPORTED for any but the default encodings. */
 export function decodeColumn(
   type: FixedType,
   encoding: number,

@@ -5,23 +5,24 @@ import { reversed } from "../big-endian.ts";
 import type { SentTablet } from "../tablets.ts";
 import { decodeColumn } from "./columns.ts";
 
-/** What clients from release 2.0 on say of a compressed tablet. */
+/** A compressed tablet, as clients send it from IoTDB 2.0 on. */
 interface Compressed extends Omit<SentTablet, "encodings"> {
-  /** Of the times, then of each column. */
+  /** The encoding of the timestamps, followed by that of each column. */
   readonly encodings?: readonly number[] | undefined;
   readonly compression?: number | undefined;
 }
 
 const UNCOMPRESSED = 0;
 const LZ4 = 7;
-/** The size of the decompressed bytes stands behind them. */
+/** The uncompressed size follows the compressed bytes. */
 const SIZE_BYTES = 4;
 
-/** The tablet with its times as they are, and its columns decompressed but still encoded. */
+/** Returns the tablet with its timestamps decoded, and its columns decompressed but still encoded. */
 export function decompressTablet(tablet: Compressed, maxBytes: number): SentTablet {
   const { rows, compression = UNCOMPRESSED, encodings: [ofTimes = 0, ...encodings] = [] } = tablet;
   const open = (bytes: Uint8Array) => decompress(bytes, compression, maxBytes);
-  if (rows < 1 || 8 * rows > maxBytes) throw new RingtideError("TABLET_SHAPE", `a compressed tablet of ${rows} rows`);
+  if (rows < 1 || 8 * rows > maxBytes)
+    throw new RingtideError("TABLET_SHAPE", `a compressed tablet has an invalid row count: ${rows}`);
   const { values: times } = decodeColumn(DataType.INT64, ofTimes, open(tablet.times), 0, rows);
   return { ...tablet, times: reversed(bytesOf(times.values), 8), values: open(tablet.values), encodings };
 }
@@ -33,6 +34,9 @@ function decompress(bytes: Uint8Array, compression: number, maxBytes: number): U
   const end = bytes.length - SIZE_BYTES;
   const size = end < 0 ? -1 : new DataView(bytes.buffer, bytes.byteOffset + end).getUint32(0);
   if (size < 0 || size > maxBytes)
-    throw new RingtideError("TABLET_TOO_LARGE", `a tablet of ${size} bytes, at most ${maxBytes} are taken`);
+    throw new RingtideError(
+      "TABLET_TOO_LARGE",
+      `a tablet has an uncompressed size of ${size} bytes, but the limit is ${maxBytes}`,
+    );
   return decompressLz4(bytes.subarray(0, end), size);
 }
