@@ -18,7 +18,7 @@ import { Gatherer, KeptPoints } from "../functions/gatherer.ts";
 import type { AggregateItem, RowColumn, Rows } from "../model.ts";
 import { aggregateColumns, keyedColumns } from "./aggregate-columns.ts";
 import type { AskedRun } from "./asked-run.ts";
-import { borderOf, Verdict } from "./borders.ts";
+import { boundaryOf, Verdict } from "./boundaries.ts";
 import { checkCondition } from "./expression-filter.ts";
 import { isInterpolated } from "./lines.ts";
 import { windowsPerBatch } from "./windows.ts";
@@ -84,17 +84,17 @@ async function* windowBatches(
   functions: readonly WindowFunction[],
   { budget, pacer }: Pick<AskedRun, "budget" | "pacer">,
 ): AsyncGenerator<ColumnBatch> {
-  const border = borderOf(windows, decider);
+  const boundary = boundaryOf(windows, decider);
   const points = new KeptPoints(budget, returnPoints(functions));
   const open = new OpenWindow(functions, points);
   const ended = new EndedWindows(functions, points);
   const end = () => {
-    if (open.rows > 0 && border.takes(open.rows)) ended.add(open);
+    if (open.rows > 0 && boundary.takes(open.rows)) ended.add(open);
     open.clear();
     ended.endedBytes = points.heldBytes;
   };
   for await (const batch of batches) {
-    const judge = border.begin(batch);
+    const judge = boundary.begin(batch);
     let from: number | undefined;
     for (let row = 0; row <= batch.rows; row++) {
       const verdict = row === batch.rows ? Verdict.IGNORED : judge(row);

@@ -107,7 +107,7 @@ export async function* runFragment(
       memory.resting.add(rest);
       yield message;
       memory.resting.delete(rest);
-      if (isGivenUp) throw notReadOn(clock.monotonicMs() - rest.sinceMs);
+      if (isGivenUp) throw evictedError(clock.monotonicMs() - rest.sinceMs);
     }
   } catch (error) {
     throwIfAborted(signal);
@@ -119,7 +119,7 @@ export async function* runFragment(
   }
 }
 
-function notReadOn(unreadMs: number): RingtideError {
+function evictedError(unreadMs: number): RingtideError {
   return new RingtideError(
     "QUERY_TIMEOUT",
     `the result was not read on for ${msText(unreadMs)}, and other queries needed its memory`,

@@ -9,7 +9,7 @@ import { TextWriter } from "../text-writer.ts";
 import { textsIn } from "./texts.ts";
 
 /** Control characters come before it, and are cut off like blanks. */
-const BLANK = 0x20;
+const SPACE = 0x20;
 
 export const trim: Preparation = () =>
   ofColumns([0], ([column]) => {
@@ -18,8 +18,8 @@ export const trim: Preparation = () =>
     for (let row = 0; row < offsets.length - 1; row++) {
       let from = offsets[row] as number;
       let to = offsets[row + 1] as number;
-      while (from < to && (bytes[from] as number) <= BLANK) from++;
-      while (from < to && (bytes[to - 1] as number) <= BLANK) to--;
+      while (from < to && (bytes[from] as number) <= SPACE) from++;
+      while (from < to && (bytes[to - 1] as number) <= SPACE) to--;
       writer.add(bytes, from, to);
       writer.endText();
     }

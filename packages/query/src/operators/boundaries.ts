@@ -19,7 +19,7 @@ export const Verdict = {
 type Verdict = (typeof Verdict)[keyof typeof Verdict];
 
 /** Finds the borders of windows among rows that come in order. */
-export interface Border {
+export interface Boundary {
   /** Returns the judge of the batch's rows. It has to be asked for each of them in turn. */
   readonly begin: (batch: ColumnBatch) => (row: number) => Verdict;
   /** Whether the result has a window of so many rows. */
@@ -27,23 +27,23 @@ export interface Border {
 }
 
 /** `input` is the position of the column that decides. */
-export function borderOf(windows: RowWindows, input: number): Border {
+export function boundaryOf(windows: RowWindows, input: number): Boundary {
   switch (windows.kind) {
     case "variation":
-      return variationBorder(windows, input);
+      return variationBoundary(windows, input);
     case "condition":
-      return conditionBorder(windows, input);
+      return conditionBoundary(windows, input);
     case "session":
-      return sessionBorder(windows);
+      return sessionBoundary(windows);
     case "count":
-      return countBorder(windows, input);
+      return countBoundary(windows, input);
   }
 }
 
 type WindowsOf<Kind> = Extract<RowWindows, { readonly kind: Kind }>;
 
 /** A window has the neighbours whose values differ from its first one by `delta` at most. */
-function variationBorder({ delta, ignoresNull }: WindowsOf<"variation">, input: number): Border {
+function variationBoundary({ delta, ignoresNull }: WindowsOf<"variation">, input: number): Boundary {
   /** `null`: the window has rows without a value. Undefined: no window is open. */
   let first: Key | null | undefined;
   return {
@@ -70,7 +70,7 @@ function areNear(value: Key | null, first: Key | null, delta: number): boolean {
 }
 
 /** A window has the neighbours for which a condition holds. */
-function conditionBorder({ ignoresNull, keep }: WindowsOf<"condition">, input: number): Border {
+function conditionBoundary({ ignoresNull, keep }: WindowsOf<"condition">, input: number): Boundary {
   let isOpen = false;
   return {
     begin: (batch) => {
@@ -91,7 +91,7 @@ function conditionBorder({ ignoresNull, keep }: WindowsOf<"condition">, input: n
 }
 
 /** A window ends where no row follows within `gap` ticks. */
-function sessionBorder({ gap }: WindowsOf<"session">): Border {
+function sessionBoundary({ gap }: WindowsOf<"session">): Boundary {
   const most = Number(gap);
   let before: { readonly base: bigint; readonly offset: number } | undefined;
   return {
@@ -113,7 +113,7 @@ function sessionBorder({ gap }: WindowsOf<"session">): Border {
 }
 
 /** Each window has so many rows. */
-function countBorder({ rows: most, ignoresNull }: WindowsOf<"count">, input: number): Border {
+function countBoundary({ rows: most, ignoresNull }: WindowsOf<"count">, input: number): Boundary {
   let rows = most;
   return {
     begin: (batch) => {
