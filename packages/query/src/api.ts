@@ -3,14 +3,14 @@ import type { Expired } from "@ringtide/engine";
 import type { Statement } from "@ringtide/sql";
 import type { ColumnBatch, LastNames, Typed } from "@ringtide/tsfile";
 
-/** How queries see the cluster. */
+/** The interface through which queries access the cluster. */
 export interface QueryCluster {
-  /** The groups that can hold devices matching one of the patterns. An exact device has one group. */
+  /** Returns the groups that may hold devices matching any of the patterns. An exact device path has one group. */
   groupsOf(devices: readonly PathPattern[]): readonly GroupNumber[];
   /**
-   * Runs a fragment at one replica of the group, chosen by the consistency level. An abort or `return()` ends it there
-   * too. When the replica meets damage (DISK_CORRUPT), the query runs the fragment again with all such errors so far in
-   * `damage`. Another replica then answers from the beginning, or the last error comes again: no other can answer.
+   * Runs a fragment on one replica of the group, chosen by the consistency level. An abort or `return()` also ends it
+   * on the replica. After a DISK_CORRUPT error, the query calls `run` again with all such errors so far in `damage`.
+   * Another replica then responds from the beginning; if none can, the last error is thrown again.
    */
   run(
     group: GroupNumber,
@@ -22,58 +22,50 @@ export interface QueryCluster {
     },
   ): AsyncIterable<Uint8Array>;
   /**
-   * For what a query asks after it has begun. `ask` gets the cluster as it is then, and is called again when a group
-   * has split meanwhile. Left out: groups never split.
+   * Runs a follow-up request of a query that has already started. `ask` receives the current view of the cluster, and
+   * is called again if a group splits in the meantime. If omitted, groups never split.
    */
   askLater?<T>(ask: (cluster: QueryCluster) => Promise<T>): Promise<T>;
-  /**
-   * True when `run` would most likely ask a replica on this node. Rows then travel as they lie in memory, not as
-   * encoded blocks.
-   */
+  /** True if `run` would most likely use a local replica. Rows are then sent unencoded rather than as blocks. */
   isLocal?(group: GroupNumber): boolean;
   /**
-   * The version of the cluster. At 1, nodes of the first release may be members, and queries answer as those nodes do.
-   * Left out: all members know what this node knows.
+   * At version 1, nodes of 0.1.0 may be members, and queries return the same results as those nodes. If omitted, all
+   * members support every feature of this node.
    */
   readonly clusterVersion?: number;
-  /**
-   * The paths whose series the query may see, with all below them: it answers as if there were no others. Left out: it
-   * may see all.
-   */
+  /** The subtrees that the query may read; it behaves as if no other series existed. If omitted, all are visible. */
   readonly visible?: readonly string[] | undefined;
-  /** Those that the query may see. */
+  /** Returns the storage groups that are visible to the query. */
   storageGroups(): readonly string[];
-  /**
-   * Storage groups with expired points at the time `now`: points before `from` are expired. Left out: nothing expires.
-   */
+  /** Returns the paths that have a TTL: at `now`, points before `from` are expired. If omitted, nothing expires. */
   expired?(now: bigint): readonly Expired[];
-  /** The time to live of a device's points, in milliseconds. Undefined: they do not expire. */
+  /** Returns the TTL of a device's points, or undefined if they do not expire. */
   ttlMsOf?(device: string): number | undefined;
 }
 
 export interface QueryOptions {
-  /** What `now()` means in this query, in ticks. */
+  /** The value of `now()` in this query, in ticks. */
   readonly now: bigint;
-  /** The limit at the coordinator, and again at each replica. */
+  /** The memory limit, applied separately on the coordinator and on each replica. */
   readonly maxMemoryBytes: number;
-  /** The deadline of the whole query. Every wait inside the query takes from the time that is left. */
+  /** The deadline of the whole query, shared by every wait inside it. */
   readonly deadline: Deadline;
   /** Aborted with a RingtideError (QUERY_CANCELLED, QUERY_TIMEOUT), which the query then throws. */
   readonly signal: AbortSignal;
   readonly precision: Precision;
-  /** The session's time zone, in which windows of calendar days and months are cut. */
+  /** The session's time zone, which determines the boundaries of calendar days and months. */
   readonly zone: string;
-  /** Left out: our own. */
+  /** Defaults to `OWN_ANSWERS`. */
   readonly answers?: AnswerStyle;
-  /** Counts the blocks that are read, and the rows and the time of each step. */
+  /** Whether to count the blocks read, and the rows and elapsed time of each step. */
   readonly traces?: boolean;
-  /** The `lastNamesCache` of the asked node. Left out: replicas send the names of SELECT LAST each time. */
+  /** The coordinator's `lastNamesCache`. If omitted, replicas send the series names with every SELECT LAST. */
   readonly lastNames?: ByteCache<unknown> | undefined;
-  /** The caller takes a result with `lastNames`. */
+  /** Whether the caller accepts a result with names and points separated (see `ResultSet.lastNames`). */
   readonly takesPoints?: boolean;
-  /** Replicas only send rows, and the asked node does everything else. Slower, with the same answers. */
+  /** Makes replicas send raw rows and the coordinator do all other work. Slower, with the same results. */
   readonly computesHere?: boolean;
-  /** Paths without wildcards that stand for the series below them. See `selectsBelow`. */
+  /** Paths without wildcards that select all series below them. See `selectsBelow`. */
   readonly parentPaths?: ReadonlySet<string>;
 }
 
@@ -83,49 +75,49 @@ export interface ResultColumn extends Typed {
 
 export interface ResultSet {
   readonly columns: readonly ResultColumn[];
-  /** False: the batches have no times. */
+  /** False if the batches have no timestamps. */
   readonly hasTime: boolean;
   readonly descending: boolean;
   /**
-   * True when the times within a batch strictly ascend, or descend. False for SELECT LAST, whose rows are in path
-   * order. With ALIGN BY DEVICE a batch has rows of one device, and the times start again with the next device.
+   * True if timestamps strictly ascend or descend within a batch. False for SELECT LAST, whose rows are in path order.
+   * With ALIGN BY DEVICE, a batch holds rows of one device, and timestamps restart with the next device.
    */
   readonly timesOrdered: boolean;
-  /** Remarks for people, such as names that found nothing. */
+  /** Hints for the user, for example about paths that matched no series. */
   readonly notes?: readonly string[];
   readonly operation: "QUERY" | "AGGREGATION" | "GROUPBYTIME" | "GROUP_BY_FILL" | "FILL" | "LAST" | "SHOW";
-  /** Only if the caller `takesPoints`: there is one batch, with the points of these names. `lastRowsOf` joins them. */
+  /** Set only with `takesPoints`. The single batch then holds the points for these names; see `lastRowsOf`. */
   readonly lastNames?: LastNames;
-  /** Can be read once: to its end, or to `return()`. Either releases what the query holds in the cluster. */
+  /** Can be iterated once. Reaching the end or calling `return()` releases the query's resources in the cluster. */
   readonly batches: AsyncIterable<ColumnBatch>;
 }
 
 /** The result of a running query. */
 export interface QueryResult extends ResultSet {
-  /** Bytes that the coordinator holds for the query now, without the batch that was read last. */
+  /** The bytes that the coordinator currently holds for the query, excluding the batch last returned. */
   heldBytes(): number;
   /** What the replicas have sent so far. */
   received(): Received;
-  /** What the steps of the asked node have done so far. Empty if the query is not traced. */
+  /** Statistics of the coordinator's steps so far. Empty unless the query is traced. */
   steps(): readonly StepFigures[];
-  /** Only for SELECT. */
+  /** Set only for SELECT. */
   readonly sources?: () => ResultSources;
 }
 
 /** Where the values of a result come from. */
 export interface ResultSources {
-  /** Without the column of devices. */
+  /** Excludes the Device column. */
   readonly columns: readonly SourcedColumn[];
-  /** With ALIGN BY DEVICE: the devices in their order, also those without rows. */
+  /** With ALIGN BY DEVICE, the devices in result order, including those without rows. */
   readonly devices: readonly string[] | undefined;
   /** The paths of all series that the query reads. */
   readonly series: readonly string[];
 }
 
 export interface SourcedColumn extends ResultColumn {
-  /** The first series that it is made of: its path, its name by level, or with ALIGN BY DEVICE its measurement. */
+  /** The column's first input series: its path, its level name, or its measurement with ALIGN BY DEVICE. */
   readonly series: string;
-  /** No device has such a series, so the type says nothing. */
+  /** True if no device has this series, in which case the type is only a placeholder. */
   readonly isMissing: boolean;
 }
 
@@ -133,29 +125,28 @@ export interface Received {
   readonly groups: number;
   readonly series: number;
   readonly bytes: number;
-  /** They are counted only if the query is traced, and if all replicas can. */
+  /** Set only if the query is traced and all replicas support counting blocks. */
   readonly blocks: ReadBlocks | undefined;
 }
 
-/** The blocks of data files that a query could use. */
+/** Counts the data file blocks that a query could have needed. */
 export interface ReadBlocks {
   readonly inRange: number;
-  /** Those of them that were decoded. */
+  /** How many of the blocks in range were decoded. */
   readonly decoded: number;
   readonly rows: number;
   readonly files: number;
 }
 
-/** What a step has done. */
+/** The statistics of one step, for EXPLAIN ANALYZE and tracing. */
 export interface StepFigures {
   readonly name: string;
-  /** The rows that it gave. */
+  /** The number of output rows. */
   readonly rows: number;
-  /** The time that it took for them. */
+  /** The time spent in this step, excluding earlier steps. */
   readonly ms: number;
 }
 
-/** The statements that are queries. */
 export type QueryStatement = Extract<
   Statement,
   {
@@ -176,79 +167,79 @@ export type QueryStatement = Extract<
 
 interface NamedSeries {
   readonly path: string;
-  /** Series that were created later have a higher number. */
+  /** Increases in order of series creation. */
   readonly number?: number | undefined;
 }
 
-/** Puts series in the order in which clients expect them. */
+/** Sorts series into the order that the client expects. */
 export type SeriesOrder = <Series extends NamedSeries>(series: readonly Series[]) => readonly Series[];
 
-/** The values that a series has for the keys of GROUP BY TAGS. */
+/** A series' values for the keys of GROUP BY TAGS. */
 export type TagValues = readonly (string | null)[];
 
-/** How answers look, and what statements mean, where clients differ. */
+/** The rules for results and statement semantics that differ between Ringtide and the releases of IoTDB. */
 export interface AnswerStyle {
-  /** A path names its own depth only: `*` is one level, also at the end, and a path does not stand for what is below. */
+  /** A path matches only at its own depth: `*` is one level, even at the end, and a path excludes its subtree. */
   readonly fixesDepth: boolean;
-  /** Only in SELECT, `d*` stands for several names. */
+  /** Partial wildcards such as `d*` match only in SELECT. */
   readonly partialNamesInSelectOnly: boolean;
-  /** A name in SELECT or WHERE that is no series, such as that of a device, stands for all series below it. */
+  /** A path in SELECT or WHERE that is not a series, such as a device, selects all series below it. */
   readonly selectsBelow: boolean;
-  /** ALIGN BY DEVICE: a path after FROM also stands for the devices below it, at any depth. */
+  /** With ALIGN BY DEVICE, a FROM path also matches the devices below it, at any depth. */
   readonly findsDeepDevices: boolean;
-  /** ALIGN BY DEVICE: a name in single quotes that no device has is a column with that text in each row. */
+  /** With ALIGN BY DEVICE, a single-quoted name that no device has becomes a constant text column. */
   readonly hasConstantColumns: boolean;
-  /** `min_value` and `max_value` also take TEXT and BOOLEAN. */
+  /** `min_value` and `max_value` also accept TEXT and BOOLEAN. */
   readonly ranksAnyType: boolean;
-  /** A name without wildcards that finds nothing is an error. Otherwise it is left out, like one with wildcards. */
+  /** A path without wildcards that matches nothing is an error. If false, it is omitted, like a wildcard path. */
   readonly requiresSeries: boolean;
-  /** Remarks for people stand beside the result. */
+  /** Results carry hints for the user (`ResultSet.notes`). */
   readonly hasNotes: boolean;
-  /** A result has its columns also when nothing was found for them. */
+  /** A result keeps its columns even if no series matched them. */
   readonly keepsColumns: boolean;
-  /** Columns have the names of functions as they were typed. */
+  /** Column names spell function names as the statement does. */
   readonly namesAsTyped: boolean;
-  /** Names of computed columns have parentheses only where they are needed, and the words of SQL: `CAST(s AS INT32)`. */
+  /** Names of computed columns use minimal parentheses and SQL syntax, as in `CAST(s AS INT32)`. */
   readonly namesInShort: boolean;
-  /** `count(*)` by level is one number for all measurements. */
+  /** With GROUP BY LEVEL, `count(*)` returns a single count for all measurements. */
   readonly countsMeasurementsTogether: boolean;
-  /** By level, the columns of an item come in the order of their names, not in that of their series. */
+  /** With GROUP BY LEVEL, the columns of an item are ordered by name rather than by series. */
   readonly ordersLevelsByName: boolean;
-  /** Left out: series come in the order of their paths. */
+  /** If omitted, series are in path order. */
   readonly order?: SeriesOrder;
-  /** ALIGN BY DEVICE: devices come in the order of the paths after FROM, not in that of their names. */
+  /** With ALIGN BY DEVICE, devices are ordered by FROM path rather than by name. */
   readonly ordersByFrom: boolean;
-  /** ALIGN BY DEVICE: ORDER BY TIME puts the rows of all devices in one order, not those of each device. */
+  /** With ALIGN BY DEVICE, ORDER BY TIME sorts across all devices rather than within each one. */
   readonly mixesDevices: boolean;
-  /** With ORDER BY TIME DESC, GROUP BY COUNT and VARIATION start at the last row, and so give other windows. */
+  /** With ORDER BY TIME DESC, GROUP BY COUNT and VARIATION start at the last row, which changes the windows. */
   readonly cutsBackwards: boolean;
   /**
-   * Whether FILL takes values from outside of the result, too. `within a distance`: with GROUP BY, only if the statement
-   * says how far away they may be. `last points`: always, and windows of `last_value` follow the rules of IoTDB 0.12
+   * Whether FILL also uses values from outside the result. `within a distance`: with GROUP BY, only if the statement
+   * gives a maximum distance. `last points`: always, and `last_value` windows follow the rules of IoTDB 0.12
    * (`coordinator/last-value-fill.ts`).
    */
   readonly fillsFromOutside: "always" | "last points" | "within a distance" | "never";
-  /** FILL at one time: `previousUntilLast` is `previous`, and needs no later point. */
+  /** FILL at a single timestamp treats `previousUntilLast` as `previous`, so no later point is required. */
   readonly fillsPastLast: boolean;
-  /** FILL at one time also fills series of types that it does not name. */
+  /** FILL at a single timestamp also fills series of types that it does not list. */
   readonly fillsOtherTypes: boolean;
-  /** SELECT LAST takes conditions like `time < 5`, which leave out series whose last point is later. */
+  /** In SELECT LAST, an upper bound such as `time < 5` omits series whose last point is later. */
   readonly lastHasEnd: boolean;
-  /** The columns of SELECT LAST: path, value, type. */
+  /** The column headers of SELECT LAST for path, value and type. */
   readonly lastColumns: readonly string[];
-  /** SELECT LAST shows a series under its alias where the statement names it so. */
+  /** SELECT LAST shows a series under its alias if the statement uses that alias. */
   readonly lastShowsAliases: boolean;
-  /** A search for a tag that no series has is an error. */
+  /** Searching for a tag key that no series has is an error. */
   readonly requiresTagKey: boolean;
-  /** GROUP BY TAGS takes no condition on values, and no LIMIT. */
+  /** GROUP BY TAGS rejects value filters and LIMIT. */
   readonly restrictsTags: boolean;
-  /** Left out: the rows of GROUP BY TAGS come in the order of the values. */
+  /** If omitted, the rows of GROUP BY TAGS are ordered by tag values. */
   readonly tagOrder?: <Group extends { readonly values: TagValues }>(groups: readonly Group[]) => readonly Group[];
-  /** SHOW TIMESERIES and SHOW DEVICES always have the columns of DETAILS. */
+  /** SHOW TIMESERIES and SHOW DEVICES always include the DETAILS columns. */
   readonly showsDetails: boolean;
-  /** SHOW CHILD PATHS says what each child is. */
+  /** SHOW CHILD PATHS includes the node type of each child. */
   readonly hasChildTypes: boolean;
-  /** Gives the result of SHOW or COUNT other columns. Left out: they stay. */
+  /** Converts a SHOW or COUNT result to the client's columns. If omitted, the result is unchanged. */
   readonly show?: (
     kind: QueryStatement["kind"],
     result: ResultSet,
@@ -256,7 +247,7 @@ export interface AnswerStyle {
   ) => ResultSet;
 }
 
-/** How Ringtide itself answers. */
+/** Ringtide's native answer style. */
 export const OWN_ANSWERS: AnswerStyle = {
   fixesDepth: false,
   partialNamesInSelectOnly: false,

@@ -1,13 +1,13 @@
 import type { SchemaSearch } from "@ringtide/sql";
 
-/** What a fragment asks of the properties of series. Replicas know it from cluster version 3 on. */
+/** The fragment fields that concern series properties. Replicas support them from cluster version 3. */
 export interface AskedProperties {
-  /** Aliases count, and lists have the properties of series and devices. The others need it. */
+  /** Resolves aliases, and lists the properties of series and devices. Required by the other fields. */
   readonly hasProperties?: boolean;
-  /** SHOW and COUNT: only what this finds. */
+  /** Restricts SHOW and COUNT to the matches of this search. */
   readonly search?: SchemaSearch;
-  /** SHOW and COUNT: only what has a point in the range, at a time that passes the predicate. */
+  /** Restricts SHOW and COUNT to series and devices with a point in the range whose time passes the predicate. */
   readonly needsPoint?: boolean;
-  /** The replica tells the values that the series have for these tags. */
+  /** The tag keys whose values the replica reports for each series. */
   readonly tagKeys?: readonly string[] | undefined;
 }

@@ -1,15 +1,12 @@
 import { ByteCache, type Clock, Pacer, RingtideError } from "@ringtide/common";
 
 /**
- * The longest work before other tasks get a turn. Shorter than for work of the storage: fragments of several groups may
- * each work that long between two turns.
+ * How long a query runs before it yields to the event loop. This is shorter than for storage work, because the
+ * fragments of several groups may each run this long in one iteration of the loop.
  */
 const STRETCH_MS = 2;
 
-/**
- * Gives other tasks a turn between the steps of a query over many series. `pace` throws when the query was aborted
- * meanwhile.
- */
+/** Yields to the event loop during long query work. `pace` throws if the query was aborted in the meantime. */
 export class QueryPacer extends Pacer {
   readonly #signal: AbortSignal;
 
@@ -24,19 +21,19 @@ export class QueryPacer extends Pacer {
   }
 }
 
-/** A fragment that rests longer gives way to others. Equals the default time-out of queries. */
+/** A fragment that is idle for longer may be evicted to free memory. Equals the default query timeout. */
 const MAX_WAIT_MS = 60_000;
 
-/** A fragment that waits until somebody asks for its next message. */
+/** An idle fragment, waiting for its next message to be requested. */
 export interface RestingFragment {
   readonly sinceMs: number;
-  /** Releases what the fragment holds. The fragment fails when its next message is asked for. */
+  /** Releases the fragment's resources. The request for its next message then fails. */
   readonly giveUp: () => void;
 }
 
 /**
- * The names that SELECT LAST keeps from one query to the next: at the replicas of a node, or for the queries that it is
- * asked. Each takes at most a 32nd of the memory for all queries.
+ * Creates a cache for the series names that SELECT LAST reuses between queries. A node has one for its replicas and one
+ * for the queries that it coordinates. Each uses at most 1/32 of the total query memory.
  */
 export function lastNamesCache(allQueriesBytes: number): ByteCache<unknown> {
   return new ByteCache(allQueriesBytes / 32);
@@ -46,7 +43,7 @@ export function lastNamesCache(allQueriesBytes: number): ByteCache<unknown> {
 export class FragmentMemory {
   readonly maxBytes: number;
   usedBytes = 0;
-  /** The fragment that has rested longest comes first. */
+  /** The idle fragments, longest idle first. */
   readonly resting = new Set<RestingFragment>();
   readonly lastSeries: ByteCache<unknown>;
 
@@ -56,8 +53,8 @@ export class FragmentMemory {
   }
 
   /**
-   * Throws OVERLOADED when the running fragments hold all of the memory, so that no other should begin. Mostly they
-   * hold it for clients that do not read on. Fragments that have rested for MAX_WAIT_MS are given up first.
+   * Throws OVERLOADED if running fragments hold all the memory, usually for clients that have stopped reading. Before
+   * that, it evicts fragments that have been idle for MAX_WAIT_MS.
    */
   requireRoom(nowMs: number): void {
     for (const fragment of this.resting) {
@@ -68,18 +65,18 @@ export class FragmentMemory {
     if (this.usedBytes < this.maxBytes) return;
     throw new RingtideError(
       "OVERLOADED",
-      `queries hold ${this.usedBytes} bytes on this node: results that are begun have to be read on or cancelled`,
+      `queries hold ${this.usedBytes} bytes on this node: finish reading open results, or cancel them`,
     );
   }
 }
 
-/** The memory of one query at one place: at its coordinator, or at a replica. */
+/** Tracks the memory of one query on its coordinator or on one replica. */
 export class MemoryBudget {
   readonly maxBytes: number;
   readonly #shared: FragmentMemory | undefined;
   #usedBytes = 0;
 
-  /** What the query holds also counts in `shared`. */
+  /** Reserved memory is also charged to `shared`. */
   constructor(maxBytes: number, shared?: FragmentMemory) {
     this.maxBytes = maxBytes;
     this.#shared = shared;
@@ -89,7 +86,7 @@ export class MemoryBudget {
     return this.#usedBytes;
   }
 
-  /** QUERY_TOO_LARGE when the query would hold more than it may. `advice` says what to do then. */
+  /** Throws QUERY_TOO_LARGE, with `advice` in the message, if the query exceeds its limit. */
   reserve(bytes: number, advice = "narrow its paths or time range, or use LIMIT"): void {
     this.#usedBytes += bytes;
     if (this.#shared !== undefined) this.#shared.usedBytes += bytes;
@@ -107,7 +104,7 @@ export class MemoryBudget {
   }
 }
 
-/** Throws the reason of the abort. A reason that is no RingtideError becomes QUERY_CANCELLED. */
+/** Throws the abort reason, or QUERY_CANCELLED if the reason is not a RingtideError. */
 export function throwIfAborted(signal: AbortSignal): void {
   if (!signal.aborted) return;
   const reason: unknown = signal.reason;

@@ -18,13 +18,13 @@ import {
   takeRows,
 } from "@ringtide/tsfile";
 
-/** A type code from the wire; FRAME_MALFORMED when this version does not know it. */
+/** Validates a received type code. Throws FRAME_MALFORMED if it is unknown. */
 export function dataTypeOf(code: number): DataType {
   if (!isDataType(code)) throw new RingtideError("FRAME_MALFORMED", `unknown data type code ${code}`);
   return code;
 }
 
-/** The same for the type of a series, which may have a meaning. */
+/** Like `dataTypeOf`, but also accepts logical series types such as DATE. */
 export function seriesTypeFrom(code: number): SeriesType {
   return isSeriesType(code) ? code : dataTypeOf(code);
 }
@@ -33,7 +33,7 @@ export function textColumn(texts: readonly (string | undefined)[]): Column {
   return columnFromValues(DataType.TEXT, texts);
 }
 
-/** The same text in every row. */
+/** Returns a column with the same text in every row. */
 export function constantText(text: string, rows: number): Column {
   return { type: DataType.TEXT, values: repeated(utf8Bytes(text), rows), present: undefined };
 }
@@ -48,7 +48,7 @@ export function repeated(one: Uint8Array, rows: number): TextVector {
   return { offsets, bytes };
 }
 
-/** Bytes that a batch holds in memory. */
+/** Estimates the memory size of a batch. */
 export function batchBytes(batch: ColumnBatch): number {
   const ofBlock = decodedBytesOfBlock(batch);
   if (ofBlock !== undefined) return ofBlock;
@@ -61,12 +61,12 @@ export function batchBytes(batch: ColumnBatch): number {
   return bytes;
 }
 
-/** Bytes of the texts that the offsets enclose. */
+/** Returns the total size of the texts that the offsets delimit. */
 export function textBytes(offsets: Uint32Array): number {
   return (offsets.at(-1) ?? 0) - (offsets[0] ?? 0);
 }
 
-/** The rows whose mask byte is 1. `kept` is their number. */
+/** Returns the rows whose mask byte is 1. `kept` is their count. */
 export function keepRows(batch: ColumnBatch, mask: Uint8Array, kept: number): ColumnBatch {
   if (kept === batch.rows) return batch;
   const rows = new Uint32Array(kept);
@@ -74,14 +74,14 @@ export function keepRows(batch: ColumnBatch, mask: Uint8Array, kept: number): Co
   return takeRows(batch, rows);
 }
 
-/** The batch with only these columns, in this order. */
+/** Returns the batch with only these columns, in this order. */
 export function projectColumns(batch: ColumnBatch, columns: readonly number[]): ColumnBatch {
   return areAllColumns(columns, columnCountOf(batch))
     ? batch
     : { rows: batch.rows, times: batch.times, columns: columns.map((at) => columnAt(batch, at)) };
 }
 
-/** A column of `rows` rows. Row i of `column` goes to row `targets[i]`; other rows have no value. `targets` ascends. */
+/** Scatters row i of `column` to row `targets[i]` (ascending) of a new column. All other rows are null. */
 export function spreadColumn(column: Column, targets: Int32Array, rows: number): Column {
   const out = emptyColumn(column.type, rows);
   const present = out.present ?? new Uint8Array(0);
@@ -99,8 +99,8 @@ export function spreadColumn(column: Column, targets: Int32Array, rows: number):
 }
 
 /**
- * The values as 32-bit words. Each copying loop then works on one kind of array, INT64 moves without BigInt, and every
- * NaN keeps its bits.
+ * Views the values as 32-bit words, so that each copy loop sees one array type, INT64 is copied without BigInt, and NaN
+ * keeps its bit pattern.
  */
 function wordsOf(values: ArrayBufferView): Int32Array {
   return new Int32Array(values.buffer, values.byteOffset, values.byteLength >>> 2);
@@ -122,7 +122,7 @@ function spreadPairs(from: Int32Array, to: Int32Array, targets: Int32Array): voi
   }
 }
 
-/** The text bytes stay as they are: a row without text has length 0. */
+/** Only the offsets change: a null row has length 0, so the bytes can be shared. */
 function spreadText(text: TextVector, targets: Int32Array, rows: number): TextVector {
   const offsets = new Uint32Array(rows + 1);
   let row = 0;

@@ -1,9 +1,9 @@
 import type { SeriesType } from "@ringtide/tsfile";
 
-/** How to fill series of a type. Type undefined: all types. Distances are in ticks; undefined: any distance. */
+/** The FILL rule for one type, or for all if `type` is undefined. Distances are in ticks; undefined is unlimited. */
 export interface FillRule {
   readonly type: SeriesType | undefined;
-  /** `untilLast`: the value before, if there is one behind, too. */
+  /** `untilLast` fills with the previous value, but only if a later point exists. */
   readonly method: "previous" | "weighted" | "linear" | "untilLast";
   readonly before: bigint | undefined;
   readonly after: bigint | undefined;

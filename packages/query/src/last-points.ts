@@ -1,19 +1,19 @@
 import type { ColumnBatch } from "@ringtide/tsfile";
 
-/** Larger results of SELECT LAST travel as rows, batch by batch. */
+/** Larger SELECT LAST results are sent as ordinary batches of rows. */
 export const MAX_NAMED_POINTS = 16_384;
 
-/** A coordinator takes the last points of a group apart from their names. Replicas know it from cluster version 3 on. */
+/** Tells a replica that the coordinator accepts last points separately from their names (cluster version 3). */
 export interface TakesPoints {
-  /** It does if both together have at most this size. */
+  /** The maximum combined size of names and points for this format. */
   readonly roomBytes: number;
-  /** That of the names which it has. */
+  /** The digest of the names that the coordinator has cached. */
   readonly digest: bigint | undefined;
 }
 
-/** What a replica says of the names of its last points. */
+/** The series names that accompany a replica's last points. */
 export interface SentNames {
   readonly digest: bigint;
-  /** Undefined: the coordinator has them. */
+  /** Undefined if the coordinator already has them. */
   readonly names: ColumnBatch | undefined;
 }

@@ -8,31 +8,29 @@ import type { FillRule } from "./fill-rule.ts";
 import type { SentNames, TakesPoints } from "./last-points.ts";
 import type { PlannedWindows, WindowSpec } from "./window-spec.ts";
 
-/** A series that a group has for the fragment's patterns. */
+/** A series of a group that matches the fragment's patterns. */
 export interface ResolvedSeries {
-  /** Device and measurement joined. Made once, because it is used to compare, sort and show series. */
+  /** Device and measurement, joined once because the path is used to compare, sort and display series. */
   readonly path: string;
   readonly device: string;
   readonly measurement: string;
   readonly type: SeriesType;
-  /**
-   * The patterns that the series matches: indexes into `patterns`, and from patterns.length on into `filterPatterns`.
-   */
+  /** The matching patterns, as indexes into the concatenation of `patterns` and `filterPatterns`. */
   readonly patterns: readonly number[];
-  /** Series that were created later have a higher number. Only where the fragment asks for it. */
+  /** Increases in order of series creation. Set only if the fragment requests it. */
   readonly number?: number;
-  /** The path of the series, if `measurement` is its alias. */
+  /** The real path of the series, if `measurement` is an alias. */
   readonly storedPath?: string;
-  /** GROUP BY TAGS: its values for the keys, as a list in JSON. It takes the place of its name by level. */
+  /** With GROUP BY TAGS, the series' tag values as a JSON array. Used in place of its level name. */
   readonly tags?: string;
 }
 
-/** One function of one series: a column of an aggregate's answer. */
+/** A column of an aggregate response: one function applied to one series. */
 export interface AggregateColumn {
   readonly name: AggregateName;
-  /** The item of the SELECT clause that the column is a part of; WHOLE for a finished value that serves all items. */
+  /** The SELECT item that this partial result belongs to, or WHOLE for a final value shared by all items. */
   readonly item: number;
-  /** Index into the series that the answer named; in ALIGN BY DEVICE, into the series of the device. */
+  /** An index into the series listed in the response, or with ALIGN BY DEVICE into the device's series. */
   readonly series: number;
   readonly type: SeriesType;
 }
@@ -41,15 +39,15 @@ export const WHOLE = -1;
 
 export interface RowsMessage {
   readonly kind: "rows";
-  /** In ALIGN BY DEVICE, the number of the device among the group's devices in path order. Else 0. */
+  /** With ALIGN BY DEVICE, the index of the device among the group's devices in path order; otherwise 0. */
   readonly device: number;
   /**
-   * The names of the columns. They come with the first rows of an aggregate (in ALIGN BY DEVICE: of each device) when
-   * the fragment asks for them.
+   * Identifies the columns. Sent with the first rows of an aggregate (of each device with ALIGN BY DEVICE) if the
+   * fragment requests it.
    */
   readonly columns: readonly AggregateColumn[] | undefined;
   readonly batch: ColumnBatch;
-  /** The batch has last points without their names. */
+  /** Set if the batch holds last points without their names. */
   readonly named?: SentNames;
 }
 
@@ -60,10 +58,9 @@ export interface DeviceSeries {
 }
 
 /**
- * A WHERE clause as operators run it. `not` is pushed into the leaves, and times are fixed. Series are full paths, or
- * measurements of the device in ALIGN BY DEVICE. A comparison is false at a time at which its series has no value. When a
- * leaf stands for several series, the comparison must hold for `every` one of them, or for `some` where a `not` has
- * inverted the leaf.
+ * A WHERE clause in executable form: `not` is pushed into the leaves, and time expressions are resolved. Series are
+ * full paths, or measurements with ALIGN BY DEVICE. A comparison is false where its series is null. If a leaf matches
+ * several series, the comparison must hold for `every` one, or for `some` if a `not` has inverted the leaf.
  */
 export type Predicate =
   | { readonly kind: "and" | "or"; readonly operands: readonly Predicate[] }
@@ -85,11 +82,11 @@ export type Predicate =
     }
   | ExpressionLeaf;
 
-/** Holds where the expression is true, for `every` combination of the series of its operands, or for `some`. */
+/** A leaf that holds where the expression is true for `every` (or `some`) combination of its operands' series. */
 export interface ExpressionLeaf {
   readonly kind: "expression";
   readonly expression: Expression;
-  /** The series of each operand, in the order in which they stand. */
+  /** The series of each operand, in order of appearance. */
   readonly operands: readonly (readonly string[])[];
   readonly quantifier: Quantifier;
 }
@@ -99,16 +96,16 @@ type Quantifier = "every" | "some";
 /** An item of the SELECT clause. */
 export interface PlannedItem {
   readonly aggregate: AggregateName | undefined;
-  /** The name of the function in the result's columns. */
+  /** The function name as it appears in column names. */
   readonly called: string;
-  /** As written: ALIGN BY DEVICE names columns after it. */
+  /** The path as written in the statement. ALIGN BY DEVICE derives column names from it. */
   readonly text: string;
   readonly alias: string | undefined;
   /** Indexes into the plan's patterns, one for each FROM prefix. */
   readonly patterns: readonly number[];
 }
 
-/** What a SELECT reads: paths are joined, and times are fixed. */
+/** Describes what a SELECT reads, with paths joined to their FROM prefixes and time expressions resolved. */
 export interface Source {
   readonly answers: AnswerStyle;
   readonly items: readonly PlannedItem[];
@@ -117,26 +114,26 @@ export interface Source {
   /** Full series patterns that only the filter uses. Empty in ALIGN BY DEVICE. */
   readonly filterPatterns: readonly string[];
   readonly range: TimeRange;
-  /** The part of the WHERE clause that is left to check inside the range. */
+  /** The part of the WHERE clause that must still be evaluated within the range. */
   readonly predicate: Predicate | undefined;
-  /** Replicas only send rows. The asked node filters and aggregates them. */
+  /** True if replicas send only raw rows, which the coordinator filters and aggregates. */
   readonly isDoneAbove: boolean;
-  /** The series of each comparison in it, as full patterns. Empty in ALIGN BY DEVICE, where it names measurements. */
+  /** The full patterns of each comparison in the predicate. Empty with ALIGN BY DEVICE, which uses measurements. */
   readonly compared: readonly (readonly string[])[];
   readonly windows: WindowSpec | undefined;
   /** The windows, and how they continue outside the range. */
   readonly grid: PlannedWindows | undefined;
-  /** Groups that can have series of any of the patterns, including those of the filter. */
+  /** The groups that may hold series matching any pattern, including the filter patterns. */
   readonly groups: readonly GroupNumber[];
-  /** The group that certainly has all series of the filter, if there is one. */
+  /** The group that is certain to hold all series of the filter, if there is one. */
   readonly filterGroup: GroupNumber | undefined;
   /** ALIGN BY DEVICE. */
   readonly byDevice: boolean;
-  /** Devices come in the order of the FROM paths. */
+  /** True if devices are ordered by FROM path. */
   readonly ordersByFrom: boolean;
   /** GROUP BY LEVEL. */
   readonly levels: readonly number[] | undefined;
-  /** GROUP BY TAGS. Series are joined as by level, but by the values of these tags. */
+  /** GROUP BY TAGS. Series are grouped as with GROUP BY LEVEL, but by the values of these tags. */
   readonly tagKeys: readonly string[] | undefined;
 }
 
@@ -148,37 +145,37 @@ export interface Fragment extends AskedProperties {
   readonly filterPatterns: readonly string[];
   readonly range: TimeRange;
   readonly predicate: Predicate | undefined;
-  /** ALIGN BY DEVICE: rows come one device after the other, and the predicate names measurements. */
+  /** With ALIGN BY DEVICE, rows are sent device by device, and the predicate refers to measurements. */
   readonly byDevice: boolean;
   readonly descending: boolean;
   readonly maxMemoryBytes: number;
-  /** Expired points, which are not read. */
+  /** The TTL cutoffs. Expired points are not read. */
   readonly expired: readonly Expired[];
-  /** The replica answers as if it had only the series at and below these paths. Undefined: all that it has. */
+  /** The replica behaves as if it had only the series in these subtrees. If undefined, all series are visible. */
   readonly visible: readonly string[] | undefined;
   /**
-   * Rows travel as blocks of this encoder version or an earlier one. Blocks have an eighth of the bytes, for some work
-   * at both ends. Undefined: rows travel as they lie in memory.
+   * Rows are sent as blocks of at most this encoder version, which costs CPU at both ends and takes an eighth of the
+   * bytes. If undefined, rows are sent unencoded.
    */
   readonly compact: EncoderVersion | undefined;
-  /** The replica names the columns of an aggregate. Replicas of the first release cannot. */
+  /** Asks the replica to identify the columns of an aggregate. Not supported by 0.1.0. */
   readonly namesColumns: boolean;
-  /** The replica says in which order the series were created. Replicas of the first release cannot. */
+  /** Asks the replica for the creation order of the series. Not supported by 0.1.0. */
   readonly numbersSeries: boolean;
-  /** The replica says how many blocks it has read. Replicas know it from cluster version 3 on. */
+  /** Asks the replica to count the blocks that it reads. Supported from cluster version 3. */
   readonly countsBlocks: boolean;
   readonly takesPoints?: TakesPoints | undefined;
   readonly operation: Operation;
 }
 
-/** What a replica does, in the form that all nodes know. */
+/** A replica's work, in the wire form that all releases understand. */
 export type Operation =
   | {
       readonly kind: "raw";
       /**
-       * `here`: the replica leaves out rows that fail the predicate. `mark`: the same, but rows without a selected
-       * value stay, and a last BOOLEAN column says that the row has passed. The coordinator uses that for the rows of
-       * other groups. `later`: the coordinator filters, so the replica also sends the series of the filter.
+       * `here`: the replica drops rows that fail the predicate. `mark`: likewise, but it keeps rows without a selected
+       * value and appends a BOOLEAN column, which the coordinator uses to filter the rows of other groups. `later`: the
+       * coordinator filters, so the replica also sends the series of the filter.
        */
       readonly filter: "here" | "mark" | "later";
       readonly offset: number;
@@ -200,17 +197,17 @@ export interface AggregateItem {
   readonly name: AggregateName;
   /** Index into `patterns`. */
   readonly pattern: number;
-  /** Number of the item in the SELECT clause. */
+  /** Index of the item in the SELECT clause. */
   readonly item: number;
 }
 
-/** A SELECT as data: what replicas do, how their rows come together, and what the asked node does with them. */
+/** A SELECT plan: the replicas' steps (`below`), the merge of their rows, and the coordinator's steps (`above`). */
 export interface RowsPlan {
   readonly source: Source;
   readonly below: readonly StepBelow[];
-  /** `time`: one row for each time. `path`: a row for each series. `device`: the rows of one device after the other. */
+  /** `time` yields one row per timestamp, `path` one row per series, and `device` the rows of each device in turn. */
   readonly merge: "time" | "path" | "device";
-  /** True when the merged rows begin with the last time. */
+  /** True if the merged rows are in descending time order. */
   readonly descending: boolean;
   readonly above: readonly Step[];
 }
@@ -219,12 +216,12 @@ export interface Plan extends RowsPlan {
   readonly answer: Pick<ResultSet, "hasTime" | "descending" | "timesOrdered" | "operation">;
 }
 
-/** Leaves the rows for which the condition of the source holds. */
+/** Keeps the rows that satisfy the source's predicate. */
 interface FilterStep {
   readonly kind: "filter";
 }
 
-/** Functions of the series: one row, or one for each window. With a level, they are parts that are still to be folded. */
+/** Aggregates series into one row, or one per window. With `levels`, it yields partial results to be folded. */
 export interface WindowsStep {
   readonly kind: "windows";
   readonly items: readonly AggregateItem[];
@@ -239,205 +236,205 @@ export interface LimitStep {
   readonly limit: number | undefined;
 }
 
-/** What replicas do. `wire/fragment.ts` has the form in which it travels. */
+/** A step that runs on the replicas. `wire/fragment.ts` converts these steps to their wire form. */
 export type StepBelow =
   | FilterStep
-  /** Marks the times at which the condition holds. Only the group that has all series of the condition does so. */
+  /** Marks the timestamps at which the predicate holds. Runs only in the group that has all its series. */
   | { readonly kind: "mark" }
   | WindowsStep
   | LimitStep
-  /** The last point of each series. */
+  /** Finds the last point of each series. */
   | { readonly kind: "lastPoints" }
-  /** One row at that time, with values from the points around it. */
+  /** Produces one row at `time`, filled from the surrounding points. */
   | { readonly kind: "fillAt"; readonly time: bigint; readonly rules: readonly FillRule[] };
 
-/** Columns that are computed from those of what was read: one for each combination of the columns of its operands. */
+/** An expression over the columns that were read. It yields one column per combination of its operands' columns. */
 export interface ComputedItem {
   readonly expression: Expression;
-  /** For each operand of the expression, in the order in which they stand: the item that was read for it. */
+  /** The index of the item that was read for each operand, in order of appearance. */
   readonly operands: readonly number[];
   readonly alias: string | undefined;
-  /** Later steps use it, and the result does not show it. */
+  /** True if the item serves later steps and does not appear in the result. */
   readonly isHidden: boolean;
-  /** The type of a series that no device has. Left out: that of its column. */
+  /** The type to assume for a series that no device has. Defaults to the type of its column. */
   readonly typeIfMissing?: SeriesTypeName;
 }
 
 export interface ComputeStep {
   readonly kind: "compute";
   readonly items: readonly ComputedItem[];
-  /** The item that has to be true, in all of its columns. Other rows are left out. */
+  /** The item that filters rows: a row is kept only if all columns of this item are true. */
   readonly condition?: number;
-  /** The condition is that of WHERE. Rows that only its own series have are left out, too. */
+  /** Set if the condition is the WHERE clause. Rows with values only in the condition's series are then dropped. */
   readonly isWhere?: true;
-  /** Rows in which no column of the result has a value are left out. Constants do not count. */
+  /** Whether to drop rows in which all result columns, other than constants, are null. */
   readonly needsValue: boolean;
 }
 
-/** Puts rows that ascend in time into descending order. */
+/** Reverses rows from ascending to descending time order. */
 export interface TurnStep {
   readonly kind: "turn";
-  /** Only so many of the last rows are needed. Left out: all. */
+  /** If set, only this many of the latest rows are needed. */
   readonly mostRows?: number;
 }
 
 /** An aggregate of computed columns. */
 export interface AggregateOfComputed {
   readonly name: AggregateName;
-  /** The name of the function in the result's columns. */
+  /** The function name as it appears in column names. */
   readonly called: string;
-  /** Items of the compute step before. */
+  /** Items of the preceding compute step. */
   readonly inputs: readonly number[];
   readonly parameters: ReadonlyMap<string, string>;
-  /** What stands between the parentheses, if that is a name for several series. */
+  /** The argument as written, for a function that takes all series of a path together (`count_time`). */
   readonly text: string | undefined;
 }
 
-/** Aggregates of computed columns: one row, or one for each window. */
+/** Aggregates computed columns into one row, or one per window. */
 export interface AggregateStep {
   readonly kind: "aggregate";
   readonly items: readonly AggregateOfComputed[];
   readonly windows: WindowSpec | RowWindows | undefined;
-  /** The item of the compute step before that decides where windows of rows end. */
+  /** The item of the preceding compute step that determines the boundaries of data-driven windows. */
   readonly decider: number | undefined;
   readonly descending: boolean;
 }
 
-/** GROUP BY LEVEL: the columns with the same name at the levels are joined. */
+/** The GROUP BY LEVEL variant, which combines columns with the same level name. */
 export interface AggregateLevelsStep extends AggregateStep {
   readonly windows: WindowSpec | undefined;
   readonly levels: readonly number[];
-  /** What the columns are computed from, by item. Their names are made of it. */
+  /** The expression of each computed item, from which the column names are derived. */
   readonly computed: readonly Expression[];
 }
 
-/** The columns that a clause names. */
+/** The columns that a clause refers to. */
 export interface PlannedColumn {
   readonly item: number;
-  /** As written, for messages. */
+  /** The reference as written, for error messages. */
   readonly text: string;
 }
 
-/** A key of ORDER BY: the time, the column of an item, or one that has the name of the key, such as `device`. */
+/** An ORDER BY key: the time, the column of an item, or a column identified by name, such as `device`. */
 export interface PlannedKey {
   readonly by: "time" | PlannedColumn | { readonly name: string };
   readonly descending: boolean;
   readonly nullsFirst: boolean;
 }
 
-/** What the asked node does with the merged rows. Each kind has a file in `operators`. */
+/** A step that the coordinator applies to the merged rows. Each kind has a file in `operators`. */
 export type Step =
   | FilterStep
   | WindowsStep
   | LimitStep
-  /** Folds the parts of all groups by level. */
+  /** Folds the partial aggregates of all groups by level. */
   | { readonly kind: "level" }
-  /** Makes rows of the columns of GROUP BY TAGS. `aliases` are those of the items. */
+  /** Pivots the columns of GROUP BY TAGS into rows. `aliases` has one entry per item. */
   | { readonly kind: "tags"; readonly keys: readonly string[]; readonly aliases: readonly (string | undefined)[] }
-  /** Adds remarks on names that found nothing. */
+  /** Adds notes about paths that matched no series. */
   | { readonly kind: "notes" }
-  /** The columns of the result, in the order of the SELECT clause. */
+  /** Arranges the result columns in the order of the SELECT clause. */
   | { readonly kind: "columns"; readonly levels: readonly number[] | undefined; readonly hasTime: boolean }
-  /** The same with ALIGN BY DEVICE: a column for each measurement. */
+  /** Like `columns`, but for ALIGN BY DEVICE: one column per measurement. */
   | {
       readonly kind: "measurements";
       readonly items: readonly AggregateItem[];
       readonly hasTime: boolean;
-      /** Devices come in the order of the FROM paths. */
+      /** True if devices are ordered by FROM path. */
       readonly ordersByFrom: boolean;
     }
   | ComputeStep
   | TurnStep
   | AggregateStep
   | AggregateLevelsStep
-  /** The rows of SELECT LAST. */
+  /** Produces the rows of SELECT LAST. */
   | {
       readonly kind: "last";
       readonly names: readonly string[];
-      /** Leaves out series whose last point is later. */
+      /** Omits series whose last point is after this time. */
       readonly until: bigint | undefined;
       readonly ordersNames: boolean;
-      /** Adds a hidden column, by which values can be put in order: their texts cannot. */
+      /** Adds a hidden numeric column for ORDER BY, because values do not sort correctly as text. */
       readonly numbersValues: boolean;
     }
-  /** SLIMIT and SOFFSET. With `needsValue`, rows without a value in any column that is left are left out, too. */
+  /** Applies SLIMIT and SOFFSET. With `needsValue`, also drops rows in which all remaining columns are null. */
   | {
       readonly kind: "choose";
       readonly offset: number;
       readonly limit: number | undefined;
       readonly needsValue: boolean;
-      /** Items that ORDER BY names. Where their columns are not chosen, they stay, hidden. */
+      /** The items in ORDER BY. Their columns are kept as hidden columns if SLIMIT excludes them. */
       readonly sortedBy: readonly number[];
     }
-  /** Columns of the items in `counts` are not filled. */
+  /** Applies FILL, except to the columns of the items in `counts`. */
   | {
       readonly kind: "fill";
       readonly items: readonly FillItem[];
       readonly counts: readonly number[];
       readonly descending: boolean;
-      /** What makes the columns of windows. Undefined: it cannot be repeated for windows outside of the range. */
+      /** The steps that compute the window columns. Undefined if they cannot be rerun outside the range. */
       readonly above: readonly Step[] | undefined;
     }
-  /** Looks at the columns of these items. Undefined: at all columns of the result. */
+  /** Applies WITHOUT NULL to the columns of `items`, or to all result columns if that is undefined. */
   | {
       readonly kind: "withoutNull";
       readonly quantifier: "any" | "all";
       readonly items: readonly PlannedColumn[] | undefined;
     }
   | { readonly kind: "sort"; readonly keys: readonly PlannedKey[]; readonly mostRows: number | undefined }
-  /** Leaves out the hidden columns. */
+  /** Removes the hidden columns. */
   | { readonly kind: "hide" };
 
-/** Rows on their way to the client. */
+/** The stream of rows that passes from one step to the next. */
 export interface Rows {
   readonly columns: readonly RowColumn[];
   readonly batches: AsyncGenerator<ColumnBatch>;
-  /** No series was found, so no further step has anything to do. */
+  /** Set if no series matched, in which case the remaining steps are skipped. */
   readonly foundNothing?: true;
-  /** SELECT LAST: the batch has the points of these names, in their final order. `staysApart`: up to the client. */
+  /** SELECT LAST: the batch has the points of `names`, in final order. With `staysApart`, the client joins them. */
   readonly last?: { readonly names: LastNames; readonly staysApart: boolean };
-  /** With ALIGN BY DEVICE, until `measurements` has made one stream of them. */
+  /** With ALIGN BY DEVICE, the per-device streams, until the `measurements` step combines them. */
   readonly devices?: readonly DeviceRows[];
-  /** With ALIGN BY DEVICE, the devices in the order of their rows, also those without any. */
+  /** With ALIGN BY DEVICE, the devices in result order, including those without rows. */
   readonly aligned?: readonly DeviceSeries[];
 }
 
-/** A device, and its rows as its group sends them. Devices have to be read in their order. */
+/** A device and its rows as received from its group. Devices must be read in order. */
 export interface DeviceRows extends DeviceSeries {
   readonly group: GroupNumber;
   next(): Promise<RowsMessage | undefined>;
 }
 
-/** A column of a partial result, found by item, function and key. */
+/** A column of an intermediate result, identified by item, function and key. */
 export interface KeyedColumn {
-  /** Undefined: the values of a series. */
+  /** Undefined for the raw values of a series. */
   readonly aggregate: AggregateName | undefined;
-  /** The item of the SELECT clause that the column is a part of; WHOLE: it serves all items. */
+  /** The SELECT item that the column belongs to, or WHOLE if it is shared by all items. */
   readonly item: number;
-  /** The path of the series; in GROUP BY LEVEL its name by level; in ALIGN BY DEVICE its measurement. */
+  /** The series path, its level name with GROUP BY LEVEL, or its measurement with ALIGN BY DEVICE. */
   readonly key: string;
   readonly type: SeriesType;
 }
 
 export interface RowColumn extends KeyedColumn {
   readonly name: string;
-  /** The series that the column has the values of. */
+  /** The series whose values the column holds. */
   readonly series?: ResolvedSeries;
-  /** It is no column of the batches, but collected from some. */
+  /** Set for a virtual column, which is absent from the batches and stands for the inputs of a collector. */
   readonly collected?: {
     readonly name: AggregateName;
-    /** Positions of the columns. */
+    /** The indexes of the input columns. */
     readonly inputs: readonly number[];
     readonly parameters: ReadonlyMap<string, string>;
   };
-  /** The number of the path after FROM, or of the combination of paths, that the column belongs to. Left out: 0. */
+  /** The index of the FROM path, or combination of FROM paths, that the column belongs to. Defaults to 0. */
   readonly prefix?: number;
-  /** What it is computed from. */
+  /** The columns that this one is computed from. */
   readonly operands?: readonly Pick<KeyedColumn, "item" | "key">[];
-  /** ALIGN BY DEVICE: no device has such a series, so there is no value, and the type is open. */
+  /** With ALIGN BY DEVICE, true if no device has this series. The column is then all null, of undetermined type. */
   readonly isMissing?: boolean;
-  /** Later steps use it, and the result does not show it. */
+  /** True if the column serves later steps and does not appear in the result. */
   readonly isHidden?: boolean;
-  /** Its values say nothing of whether there is a row. */
+  /** True for a constant, whose value does not by itself keep a row in the result. */
   readonly isConstant?: boolean;
 }

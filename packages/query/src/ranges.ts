@@ -1,7 +1,6 @@
 import type { TimeRange } from "@ringtide/engine";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 
-/** The lesser of two times. */
 export function earlier(a: bigint, b: bigint): bigint {
   if (a < b) return a;
   return b;
@@ -12,14 +11,13 @@ export function later(a: bigint, b: bigint): bigint {
   return a;
 }
 
-/** Division that rounds down. `b` is positive. */
+/** Divides and rounds toward negative infinity. `b` must be positive. */
 export function floorDivide(a: bigint, b: bigint): bigint {
   const quotient = a / b;
   return a % b < 0n ? quotient - 1n : quotient;
 }
 
 export const ALL_TIMES: TimeRange = { from: MIN_TIME, to: MAX_TIME };
-/** A range without any time. */
 export const NO_TIMES: TimeRange = { from: MAX_TIME, to: MIN_TIME };
 
 export function isEmptyRange(range: TimeRange): boolean {
@@ -31,7 +29,7 @@ export function intersectRanges(a: TimeRange, b: TimeRange): TimeRange {
   return isEmptyRange(range) ? NO_TIMES : range;
 }
 
-/** The least range that has all times of both. */
+/** Returns the smallest range that contains both ranges. */
 export function hullOf(a: TimeRange, b: TimeRange): TimeRange {
   if (isEmptyRange(a)) return b;
   if (isEmptyRange(b)) return a;

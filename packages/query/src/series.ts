@@ -2,33 +2,30 @@ import { PathPattern, RingtideError } from "@ringtide/common";
 import type { QueryPacer } from "./budget.ts";
 import type { DeviceSeries, Fragment, ResolvedSeries, Source } from "./model.ts";
 
-/** Memory counted for a resolved series, besides its name. */
+/** The memory charged per resolved series, excluding its name. */
 const SERIES_BYTES = 160;
 
 export function seriesBytes(series: Pick<ResolvedSeries, "device" | "measurement" | "tags">): number {
   return SERIES_BYTES + 2 * (series.device.length + series.measurement.length + (series.tags?.length ?? 0));
 }
 
-/**
- * Memory counted for a series with a column of its own, besides its values: in batches on their way, and in the header
- * of the result.
- */
+/** The memory charged per column, excluding its values: its overhead in batches in flight and in the result header. */
 export const COLUMN_BYTES = 2048;
 
 /**
- * Column memory for each series that a group names. LAST and ALIGN BY DEVICE have a few columns for all series: they
- * count none.
+ * Returns the column memory charged per series in a group's response. It is 0 for LAST and ALIGN BY DEVICE, where all
+ * series share a few columns.
  */
 export function columnBytes({ operation, byDevice }: Pick<Fragment, "operation" | "byDevice">): number {
   return byDevice || operation.kind === "last" ? 0 : COLUMN_BYTES;
 }
 
-/** True when the path has no wildcards. */
+/** True if the path has no wildcards. */
 export function isExact(path: string): boolean {
   return new PathPattern(path).isExact;
 }
 
-/** Path order: by the code units of the whole path. */
+/** Defines path order, which compares whole paths by UTF-16 code units. */
 export function comparePaths(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
@@ -37,9 +34,7 @@ export function pathOf(series: { readonly device: string; readonly measurement: 
   return `${series.device}.${series.measurement}`;
 }
 
-/**
- * Groups neighbouring series of the same device. A device may come up again: in path order its series can stand apart.
- */
+/** Groups adjacent series by device. A device may recur, because its series need not be contiguous in path order. */
 export function* runsOfDevices(series: readonly ResolvedSeries[]): Generator<DeviceSeries> {
   for (let from = 0, to = 0; from < series.length; from = to) {
     const device = series[from]?.device ?? "";
@@ -48,7 +43,7 @@ export function* runsOfDevices(series: readonly ResolvedSeries[]): Generator<Dev
   }
 }
 
-/** Devices in path order, each with its series in path order. */
+/** Groups series by device. Both devices and their series are in path order. */
 export async function byDevice(
   pacer: QueryPacer,
   resolved: readonly ResolvedSeries[],
@@ -71,20 +66,20 @@ export async function byDevice(
   return isSorted ? parts : parts.sort((a, b) => comparePaths(a.device, b.device));
 }
 
-/** True when a pattern of the SELECT clause matches the series. Other series only serve the filter. */
+/** True if the series matches a pattern of the SELECT clause, rather than only one of the filter. */
 export function isSelected(series: ResolvedSeries, { patterns }: { readonly patterns: readonly string[] }): boolean {
   return series.patterns.some((at) => at < patterns.length);
 }
 
-/** The series of each pattern. The patterns of the filter come after the selected ones. */
+/** The matching series of each pattern: first the selected patterns, then the filter patterns. */
 export type Found = readonly (readonly ResolvedSeries[])[];
 
-/** True when patterns were looked for, and each has found some series. */
+/** True if there is at least one pattern and every pattern has a match. */
 function hasAll(found: Found): boolean {
   return found.length > 0 && found.every(({ length }) => length > 0);
 }
 
-/** The series of each pattern over all groups, in path order, or in that which clients expect. */
+/** Collects the series of each pattern from all groups, in path order or in the order that the client expects. */
 export function findSeries(source: Source, groups: readonly (readonly ResolvedSeries[])[]): Found {
   const found: ResolvedSeries[][] = [...source.patterns, ...source.filterPatterns].map(() => []);
   for (const series of groups) for (const one of series) for (const pattern of one.patterns) found[pattern]?.push(one);
@@ -94,9 +89,8 @@ export function findSeries(source: Source, groups: readonly (readonly ResolvedSe
 }
 
 /**
- * Throws PATH_NOT_FOUND when an item, or a series of the filter, names only full paths, none of which exists. A
- * wildcard that finds nothing gives an empty result. Where answers do not require series, that holds for items without
- * wildcards, too.
+ * Throws PATH_NOT_FOUND if an item or a filter operand has only exact paths and none of them exists. An unmatched
+ * wildcard is not an error, and neither is an unmatched item if the answer style lacks `requiresSeries`.
  */
 export function checkFound(source: Source, found: Found): void {
   if (hasAll(found)) return;
@@ -112,7 +106,7 @@ export function checkFound(source: Source, found: Found): void {
   for (const series of source.compared) requireOne(series, places, found);
 }
 
-/** FROM may have thousands of paths. */
+/** Builds a map instead of searching, because FROM may have thousands of paths. */
 function placesOf(texts: readonly string[]): ReadonlyMap<string, number> {
   return new Map(texts.map((text, at) => [text, at]));
 }
@@ -127,13 +121,13 @@ function requireOne(names: readonly string[], places: ReadonlyMap<string, number
   });
 }
 
-/** Names may contain signs, so that `i+1` is one. Returns `i + 1`, which was perhaps meant. */
+/** Suggests `i + 1` for a path that ends in `i+1`, which parses as one name because names may contain operators. */
 export function computationIn(path: string): string | undefined {
   const [, name] = /\.(\w+(?:[-+*/%]\w+)+)$/.exec(path) ?? [];
   return name?.replaceAll(/[-+*/%]/g, " $& ");
 }
 
-/** Patterns that found nothing, of FROM paths, items, and series of the condition. */
+/** Returns the unmatched patterns among the FROM paths, the items and the filter operands. */
 export function missingNames({ patterns: selected, filterPatterns, items, compared }: Source, found: Found): string[] {
   if (hasAll(found)) return [];
   const texts = [...selected, ...filterPatterns];

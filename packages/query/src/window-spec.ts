@@ -1,9 +1,9 @@
 import type { TimeRange } from "@ringtide/engine";
 
-/** The windows of GROUP BY. Both ends belong to a window. The label is the time of the window's row. */
+/** The time windows of GROUP BY. Both ends are inclusive. A window's label is the timestamp of its result row. */
 export type WindowSpec =
   | {
-      /** Window i begins at `first + i × step` and has `interval` ticks. No window goes beyond `last`. */
+      /** Window i starts at `first + i × step` and spans `interval` ticks. No window extends beyond `last`. */
       readonly kind: "regular";
       readonly first: bigint;
       readonly last: bigint;
@@ -12,7 +12,7 @@ export type WindowSpec =
       readonly count: number;
       readonly label: "first" | "last";
     }
-  /** Calendar windows, each with its own times. */
+  /** Calendar windows, with explicit boundaries. */
   | {
       readonly kind: "listed";
       readonly firsts: readonly bigint[];
@@ -21,16 +21,16 @@ export type WindowSpec =
     };
 
 /**
- * Where the windows of GROUP BY lie. Window 0 begins at the start of the range. Windows continue before it (−1, −2, …)
- * and after the range.
+ * Computes the boundaries of GROUP BY windows. Window 0 starts at the start of the range, and the sequence continues
+ * both before it (−1, −2, …) and after the range.
  */
 export interface WindowSteps {
-  /** Windows can be computed only for these times. */
+  /** The time range within which windows can be computed. */
   readonly reach: TimeRange;
   first(window: bigint): bigint;
-  /** The end of the whole window: the end of the range does not cut it. */
+  /** The end of the window, not clipped to the end of the range. */
   last(window: bigint): bigint;
-  /** The last window that begins at or before the time. */
+  /** Returns the last window that starts at or before the time. */
   at(time: bigint): bigint;
 }
 

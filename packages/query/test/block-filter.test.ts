@@ -48,8 +48,8 @@ const predicates: fc.Arbitrary<Predicate> = fc.oneof(
   fc.record({ kind: fc.constantFrom("and", "or"), operands: fc.array(leaves, { minLength: 1, maxLength: 3 }) }),
 );
 
-describe("the test of a block by its statistics", () => {
-  it("never refuses a block with a row that passes", () => {
+describe("the block filter", () => {
+  it("never skips a block with a row that passes", () => {
     fc.assert(
       fc.property(predicates, columns, columns, (predicate, a, b) => {
         const rows = Math.min(...[a, b].map(({ values }) => ("length" in values ? values.length : 0)));
@@ -71,7 +71,7 @@ describe("the test of a block by its statistics", () => {
     );
   });
 
-  it("refuses blocks whose values are all out of bounds or missing", () => {
+  it("skips blocks whose values are all out of bounds or null", () => {
     const find = (name: string) => [{ index: 0, type: DOUBLE, name }];
     const passes = (comparison: Comparison, values: readonly (number | undefined)[]) => {
       const literal = { kind: "decimal", value: 5 } as const;

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { TestCluster } from "./support/test-cluster.ts";
 
 const HOUR = 3_600_000;
-/** A point each hour of three years. */
+/** One point per hour for three years. */
 const first = Date.parse("2023-12-31T00:00:00Z");
 const points = Array.from({ length: 3 * 366 * 24 }, (_, i): Point => ({ time: BigInt(first + i * HOUR), value: i }));
 const cluster = TestCluster.naive(
@@ -18,7 +18,7 @@ async function windows(zone: string, groupBy: string): Promise<string[]> {
   return rows.map(({ time, values }) => `${format.format(Number(time))} ${values[0]}`);
 }
 
-describe("windows of days, where clocks change", () => {
+describe("day windows across clock changes", () => {
   it("begin at local midnight, and have 23 or 25 hours where clocks change", async () => {
     expect(await windows("Europe/Berlin", "[2024-03-30, 2024-04-02), 1d")).toEqual([
       "2024-03-30 00:00 24",
@@ -86,7 +86,7 @@ describe("windows of days, where clocks change", () => {
     ]);
   });
 
-  it("may be very many when they move on by minutes", async () => {
+  it("may be very numerous if they slide by minutes", async () => {
     const answer = await cluster.rows(
       "SELECT count(s) FROM root.sg.d GROUP BY ([2024-01-01, 2024-04-01), 1d, 1m) LIMIT 1",
       "Asia/Shanghai",
@@ -94,7 +94,7 @@ describe("windows of days, where clocks change", () => {
     expect(answer.rows).toEqual([{ time: BigInt(Date.parse("2023-12-31T16:00:00Z")), values: [24n] }]);
   });
 
-  it("have 24 hours while nodes of the first release may be members", async () => {
+  it("have 24 hours while nodes of 0.1.0 may be members", async () => {
     const mixed = TestCluster.naive(
       [{ device: "root.sg.d", measurement: "s", type: DataType.INT32, points }],
       [],

@@ -27,14 +27,14 @@ async function answer(sql: string): Promise<unknown> {
 }
 
 describe("SLIMIT", () => {
-  it("leaves the order by a column that it does not choose", async () => {
+  it("keeps the ordering by a column that it excludes", async () => {
     const byText = { names: ["x"], times: [3, 1, 2], values: [3, 1, 2] };
     expect(await answer("SELECT s AS x, t AS y FROM root.a.d ORDER BY y SLIMIT 1")).toEqual(byText);
-    // There also is a series with the name of the alias.
+    // A series with the same name as the alias also exists.
     expect(await answer("SELECT s AS x, t AS u FROM root.a.d ORDER BY u SLIMIT 1")).toEqual(byText);
   });
 
-  it("leaves the order by a column that it does not choose, also with ALIGN BY DEVICE and of what is computed", async () => {
+  it("keeps the ordering by a column that it excludes, also with ALIGN BY DEVICE and computed columns", async () => {
     for (const end of ["u SLIMIT 1 ALIGN BY DEVICE", "t SLIMIT 1 SOFFSET 2 ALIGN BY DEVICE"]) {
       const { names, rows } = await cluster.rows(`SELECT s, t, u FROM root.a.d ORDER BY ${end}`);
       const [first] = end;
@@ -57,8 +57,8 @@ describe("SLIMIT", () => {
     });
   });
 
-  it("leaves the windows between rows as all series make them", async () => {
-    // Between the points of `v` there are those of `w`.
+  it("keeps the data-driven windows that all series determine", async () => {
+    // The points of `w` fall between those of `v`.
     expect(await answer("SELECT count(v), count(w) FROM root.a.d GROUP BY SESSION(2ms) SLIMIT 1")).toEqual({
       names: ["count(root.a.d.v)"],
       times: [1],
@@ -66,7 +66,7 @@ describe("SLIMIT", () => {
     });
   });
 
-  it("takes an aggregate of several series as one column", async () => {
+  it("counts an aggregate of several series as one column", async () => {
     expect(await answer("SELECT count_time(*) FROM root.a.d SLIMIT 1")).toEqual({
       names: ["count_time(*)"],
       times: [-1],

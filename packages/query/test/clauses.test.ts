@@ -15,7 +15,7 @@ interface Base {
   readonly hasTime: boolean;
 }
 
-/** A query without the clauses that are tried. */
+/** Returns a random query without the clauses under test. */
 function randomBase(dice: Dice, { series }: RandomData, mixesDevices: boolean): Base {
   const byDevice = dice.chance(0.5);
   const device = dice.pick(["root.a.d1", "root.a.d2", "root.b.d1"]);
@@ -40,14 +40,14 @@ async function answer(cluster: TestCluster, sql: string, dialect: DialectName): 
   return { names, rows, types: result.columns.map(seriesTypeOf) };
 }
 
-it("clauses give what they give when they are applied to the rows one by one", async () => {
+it("clauses give the same result as applying them to the rows one at a time", async () => {
   let compared = 0;
   for (const seed of SEEDS) {
     const dice = new Dice(seed);
     const data = randomData(dice);
     if (data.unit > 1n) continue;
     const cluster = TestCluster.naive(data.series, STORAGE_GROUPS, dice.pick([3, 20, 300]));
-    // Here, FILL looks at the rows of the result only.
+    // In this dialect, FILL uses only the rows of the result.
     const dialect = "iotdb-1";
     for (let query = 0; query < 8; query++) {
       const { sql, shape, hasTime } = randomBase(dice, data, true);

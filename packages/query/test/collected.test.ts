@@ -58,7 +58,7 @@ describe("aggregates of several columns, or with parameters", () => {
     await expect(async () => await TestCluster.naive(SMALL, ["root.a"], 2).rows(sql)).rejects.toThrow(message);
   });
 
-  it("answers random questions as a walk over the rows does", async () => {
+  it("matches a row-by-row evaluation for random queries", async () => {
     for (const seed of seeds(amount(100, 1000))) {
       const dice = new Dice(seed);
       const cells = (): Cell[] => Array.from({ length: 40 }, () => (dice.chance(0.2) ? null : dice.below(6)));

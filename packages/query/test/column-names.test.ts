@@ -40,8 +40,8 @@ function clusterWith(change: (rows: RowsMessage) => RowsMessage): TestCluster {
   return cluster;
 }
 
-describe("the columns of an aggregate's answer", () => {
-  it.each(QUERIES)("are placed by name, in whatever order a replica sends them: %s", async (sql) => {
+describe("the columns of an aggregate response", () => {
+  it.each(QUERIES)("are matched by name, in whatever order a replica sends them: %s", async (sql) => {
     const expected = await TestCluster.naive(SERIES, ["root.a", "root.b"]).rows(sql);
     let named = 0;
     const turned = clusterWith((rows) => {
@@ -65,13 +65,13 @@ describe("the columns of an aggregate's answer", () => {
     expect(named).toEqual([true, false, false]);
   });
 
-  it.each(QUERIES)("are not named while nodes of the first release may be members: %s", async (sql) => {
+  it.each(QUERIES)("are not named while nodes of 0.1.0 may be members: %s", async (sql) => {
     const expected = await TestCluster.naive(SERIES, ["root.a", "root.b"]).rows(sql);
     const cluster = TestCluster.naive(SERIES, ["root.a", "root.b"]);
     cluster.clusterVersion = 1;
     const run = cluster.run.bind(cluster);
     cluster.run = async function* (group, fragment, options) {
-      // What the first release knows: fragments of version 2; messages with series (1), rows (2) or a block (3).
+      // 0.1.0 supports only fragments of version 2, and messages with series (1), rows (2) or a block (3).
       expect(fragment[0]).toBe(2);
       expect(decodeFragment(fragment).namesColumns).toBe(false);
       for await (const bytes of run(group, fragment, options)) {
@@ -84,27 +84,27 @@ describe("the columns of an aggregate's answer", () => {
     expect(rows).toEqual(expected.rows);
   });
 
-  it.each(QUERIES)("that are missing end the query: %s", async (sql) => {
+  it.each(QUERIES)("fail the query if they are missing: %s", async (sql) => {
     const shortened = clusterWith((rows) => ({ ...rows, columns: rows.columns?.slice(1) }));
     await expect(shortened.rows(sql)).rejects.toMatchObject({
       code: "FRAME_MALFORMED",
-      message: expect.stringMatching(/^group \d+ answered a query without \w+\(.+\) as (DOUBLE|INT32|INT64)$/),
+      message: expect.stringMatching(/^group \d+ responded to a query without \w+\(.+\) as (DOUBLE|INT32|INT64)$/),
     });
     const unnamed = clusterWith((rows) => ({ ...rows, columns: undefined }));
     await expect(unnamed.rows(sql)).rejects.toMatchObject({
       code: "FRAME_MALFORMED",
-      message: expect.stringMatching(/^group \d+ answered a query without naming its columns$/),
+      message: expect.stringMatching(/^group \d+ responded to a query without naming its columns$/),
     });
   });
 
-  it("that have another type end the query", async () => {
+  it("fail the query if they have another type", async () => {
     const cluster = clusterWith((rows) => ({
       ...rows,
       columns: rows.columns?.map((column) => ({ ...column, type: DataType.TEXT })),
     }));
     await expect(cluster.rows("select max_value(x) from root.a.d1")).rejects.toMatchObject({
       code: "FRAME_MALFORMED",
-      message: expect.stringMatching(/without max_value\(root\.a\.d1\.x\) as DOUBLE, but TEXT$/),
+      message: expect.stringMatching(/without max_value\(root\.a\.d1\.x\) as DOUBLE; it sent TEXT$/),
     });
   });
 });

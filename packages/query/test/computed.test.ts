@@ -28,7 +28,7 @@ async function answer(sql: string, asked = cluster()) {
 }
 
 describe("computed columns", () => {
-  it("have a value where all operands have one, and rows without any value are left out", async () => {
+  it("have a value where all operands have one, and all-null rows are dropped", async () => {
     expect(await answer("SELECT a * 2 + b FROM root.a.d1")).toEqual({
       names: ["(root.a.d1.a * 2) + root.a.d1.b"],
       rows: [
@@ -38,7 +38,7 @@ describe("computed columns", () => {
     });
   });
 
-  it("may have no value where CASE says NULL", async () => {
+  it("may be null where CASE returns NULL", async () => {
     expect(
       await answer(
         "SELECT a, CASE WHEN a > 1 THEN NULL ELSE a END AS n, CASE a WHEN 2 THEN NULL ELSE 'x' END AS t FROM root.a.d1",
@@ -66,7 +66,7 @@ describe("computed columns", () => {
     ]);
   });
 
-  it("are made of aggregates, or aggregated", async () => {
+  it("can be computed from aggregates, or be aggregated", async () => {
     expect(await answer("SELECT avg(a * 2) + 1, count(a) FROM root.a.*")).toEqual({
       names: ["avg(root.a.d1.a * 2) + 1", "avg(root.a.d2.a * 2) + 1", "count(root.a.d1.a)", "count(root.a.d2.a)"],
       rows: [[undefined, 17 / 3, 551, 3n, 4n]],
@@ -80,7 +80,7 @@ describe("computed columns", () => {
     });
   });
 
-  it("have all texts that a function is given by numbered parameters", async () => {
+  it("include all texts that a function receives as numbered parameters", async () => {
     const targets = `'target1'='y', 'target2'='z'`;
     const { rows } = await answer(
       `SELECT concat(t, ${targets}), concat(t, ${targets}, 'series_behind'='true') FROM root.a.d2`,
@@ -98,7 +98,7 @@ describe("computed columns", () => {
     expect(small.openStreams).toBe(0);
   });
 
-  it("are refused where old nodes cannot judge the rows of devices at deeper levels", async () => {
+  it("are refused if older nodes cannot filter the rows of deeper devices", async () => {
     const all = "SELECT * FROM root.* WHERE t LIKE 'x%' ALIGN BY DEVICE";
     const asked = cluster();
     expect((await answer(all, asked)).rows).toHaveLength(1);
@@ -107,18 +107,18 @@ describe("computed columns", () => {
     expect((await answer("SELECT t FROM root.a.* WHERE t LIKE 'x%' ALIGN BY DEVICE", asked)).rows).toHaveLength(1);
   });
 
-  it("have no value where ALIGN BY DEVICE finds no such series", async () => {
+  it("are null where ALIGN BY DEVICE finds no such series", async () => {
     const { names, rows } = await answer("SELECT a + nosuch, a FROM root.a.d1 ALIGN BY DEVICE LIMIT 1");
     expect({ names, rows }).toEqual({ names: ["Device", "a + nosuch", "a"], rows: [[1, "root.a.d1", null, 1]] });
   });
 });
 
-describe("conditions that are computed", () => {
+describe("computed conditions", () => {
   it.each([
     { clusterVersion: 3, computesHere: false },
     { clusterVersion: 2, computesHere: false },
     { clusterVersion: 3, computesHere: true },
-  ])("leave the rows in which they are true: %o", async (how) => {
+  ])("keep the rows in which they are true: %o", async (how) => {
     const rowsOf = async (sql: string) => (await answer(sql, Object.assign(cluster(), how))).rows;
     expect(await rowsOf("SELECT a, b FROM root.a.d1 WHERE a * 20 > b")).toEqual([
       [1, 1, 10],
@@ -134,7 +134,7 @@ describe("conditions that are computed", () => {
       [undefined, "root.a.d2", 0n],
     ];
     expect(await rowsOf("SELECT count(a) FROM root.a.* WHERE a * 20 > b ALIGN BY DEVICE")).toEqual(counted);
-    // Replicas of earlier versions do not know what the result is sorted by.
+    // Replicas of earlier versions do not support the aggregate in ORDER BY.
     expect(await rowsOf("SELECT count(a) FROM root.a.* WHERE b < 50 ORDER BY mode(a) ALIGN BY DEVICE")).toEqual(
       counted,
     );
@@ -143,7 +143,7 @@ describe("conditions that are computed", () => {
 
 it.each([
   ["b", "root.a.d1.b is INT32: it cannot be compared with true or false"],
-  ["b = 'x'", "root.a.d1.b is INT32: it cannot be compared with a text"],
-])("says what is wrong with WHERE %s", async (condition, message) => {
+  ["b = 'x'", "root.a.d1.b is INT32: it cannot be compared with a string"],
+])("reports what is wrong with WHERE %s", async (condition, message) => {
   await expect(answer(`SELECT b FROM root.a.d1 WHERE ${condition}`)).rejects.toThrow(message);
 });

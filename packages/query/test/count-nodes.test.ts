@@ -52,7 +52,7 @@ describe("COUNT NODES", () => {
   });
 
   it.each<DialectName>(["iotdb-0.13", "iotdb-1"])(
-    "counts nodes on the way to what the path names (%s)",
+    "counts the ancestors of the nodes that the path matches (%s)",
     async (dialect) => {
       expect(await count("root.** LEVEL=1", dialect)).toBe(4);
       expect(await count("root.** LEVEL=2", dialect)).toBe(5);
@@ -60,7 +60,7 @@ describe("COUNT NODES", () => {
       expect(await count("root.house LEVEL=1", dialect)).toBe(1);
       expect(await count("root.house.* LEVEL=1", dialect)).toBe(1);
       expect(await count("root.h* LEVEL=1", dialect)).toBe(1);
-      // The path names nothing as deep as the level.
+      // The path matches nothing as deep as the level.
       expect(await count("root.house LEVEL=2", dialect)).toBe(0);
       expect(await count("root.house.* LEVEL=3", dialect)).toBe(0);
       expect(await count("root.**.t LEVEL=1", dialect)).toBe(2);
@@ -71,7 +71,7 @@ describe("COUNT NODES", () => {
   );
 });
 
-it("leaves no error behind when it is closed before it was read", async () => {
+it("causes no unhandled error if it is closed before it is read", async () => {
   const errors: unknown[] = [];
   const note = (error: unknown) => errors.push(error);
   process.on("unhandledRejection", note);
@@ -85,14 +85,14 @@ it("leaves no error behind when it is closed before it was read", async () => {
   }
 });
 
-/** What the manual of 0.13 says: find the nodes that match, and count the different ones above them at the level. */
+/** Follows the manual of 0.13: finds the matching nodes, and counts their distinct ancestors at the level. */
 function countOneByOne(paths: readonly string[], pattern: string, level: number): number {
   const nodes = paths.map(splitPath).flatMap((path) => path.map((_, depth) => path.slice(0, depth + 1)));
   const matches = nodes.filter((node) => new PathPattern(`${pattern}!`).matches(node));
   return new Set(matches.flatMap((node) => (node.length > level ? [node.slice(0, level + 1).join(".")] : []))).size;
 }
 
-it("counts in random trees as one would by hand", async () => {
+it("matches a naive count in random trees", async () => {
   const dice = new Dice(SEED);
   const names = (from: readonly string[], most: number) =>
     Array.from({ length: 1 + dice.below(most) }, () => dice.pick(from)).join(".");

@@ -11,14 +11,14 @@ const SERIES: readonly NaiveSeries[] = ["d1", "d2", "d3", "d4", "d5", "d6"].flat
   })),
 );
 
-/** Each group has two replicas, whose answers have batches of other sizes. */
+/** Each group has two replicas, which respond with different batch sizes. */
 const replicas = (rows: readonly number[], series = [SERIES, SERIES]) =>
   rows.map((batchRows, i) => TestCluster.naive(series[i] ?? SERIES, ["root.g"], batchRows)) as [
     TestCluster,
     TestCluster,
   ];
 
-/** The first replica of each group meets damage after this many messages. Then the second one is asked. */
+/** The first replica of each group hits corrupted data after this many messages. The second then takes over. */
 function damageAfter(messages: number, [first, second]: readonly [TestCluster, TestCluster]): TestCluster {
   const cluster = TestCluster.naive(SERIES, ["root.g"]);
   cluster.run = async function* (group: GroupNumber, fragment: Uint8Array, options) {
@@ -38,7 +38,7 @@ function damageAfter(messages: number, [first, second]: readonly [TestCluster, T
   return cluster;
 }
 
-describe("a query goes on at another replica when the first one meets damage", () => {
+describe("a query resumes on another replica if the first one hits corrupted data", () => {
   it.each([
     "SELECT * FROM root.g.*",
     "SELECT s1 FROM root.g.* WHERE s1 > 55 ORDER BY TIME DESC",
@@ -60,13 +60,13 @@ describe("a query goes on at another replica when the first one meets damage", (
   });
 });
 
-it("fails when the other replica has other series, and columns would be mixed up", async () => {
+it("fails if the other replica has different series, which would mix up the columns", async () => {
   const more = [...SERIES, ...SERIES.map((series) => ({ ...series, measurement: "s0" }))];
   const cluster = damageAfter(2, replicas([5, 5], [[...SERIES], more]));
   await expect(cluster.rows("SELECT * FROM root.g.*")).rejects.toMatchObject({ code: "DISK_CORRUPT" });
 });
 
-it("gives no last point twice: it fails when some are out already", async () => {
+it("never returns a last point twice: it fails if some were already delivered", async () => {
   const sql = "SELECT LAST * FROM root.g.*";
   const { rows } = await TestCluster.naive(SERIES, ["root.g"]).rows(sql);
   expect((await damageAfter(1, replicas([5, 5])).rows(sql)).rows).toEqual(rows);

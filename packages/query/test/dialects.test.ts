@@ -24,7 +24,7 @@ const weather = () => clusterWith("root.a.d1.i64", "root.a.d1.fl", "root.a.d1.tx
 const names = async (sql: string, dialect: "iotdb-0.12" | "iotdb-0.13" | "iotdb-1", cluster = weather()) =>
   (await cluster.rows(sql, "UTC", dialect)).names;
 
-describe("a query for clients of IoTDB", () => {
+describe("a query for IoTDB clients", () => {
   it("takes `*` at the end as any depth in 0.12, and as one level from 0.13 on", async () => {
     const all = ["root.a.d1.tx", "root.a.d1.i64", "root.a.d1.fl", "root.a.d2.fl", "root.a.d3.x.fl"];
     expect(await names("SELECT * FROM root.a", "iotdb-0.12")).toEqual(all);
@@ -33,7 +33,7 @@ describe("a query for clients of IoTDB", () => {
     expect(await names("SELECT fl FROM root.a.d*", "iotdb-0.13")).toEqual(["root.a.d1.fl", "root.a.d2.fl"]);
   });
 
-  it("has columns in the original's order: by places in a hash table, then as they were created", async () => {
+  it("has columns in IoTDB's order: by hash table position, then by creation", async () => {
     for (const dialect of ["iotdb-0.12", "iotdb-0.13", "iotdb-1"] as const)
       expect(await names("SELECT * FROM root.a.d1", dialect)).toEqual([
         "root.a.d1.tx",
@@ -42,7 +42,7 @@ describe("a query for clients of IoTDB", () => {
       ]);
   });
 
-  it("shows what each child is, from release 1.0 on", async () => {
+  it("shows the node type of each child, from release 1.0 on", async () => {
     const show = async (path: string) =>
       (await weather().rows(`SHOW CHILD PATHS ${path}`, "UTC", "iotdb-1")).rows.map(({ values }) => values);
     expect(await show("root")).toEqual([
@@ -67,7 +67,7 @@ describe("a query for clients of IoTDB", () => {
     await expect(names("SELECT fl FROM root.a.d1 WHERE nothing > 1", "iotdb-0.13")).rejects.toThrow(/nothing/);
   });
 
-  it("counts all measurements as one by level, and keeps the letters of COUNT", async () => {
+  it("counts all measurements together by level, and keeps the spelling of COUNT", async () => {
     const { names: columns, rows } = await weather().rows(
       "SELECT COUNT(*) FROM root.a GROUP BY LEVEL = 1",
       "UTC",
@@ -108,7 +108,7 @@ describe("a query for clients of IoTDB", () => {
     expect(rows.map(({ values }) => values[0])).toEqual(expected.slice(1));
   });
 
-  it("is a FILL at one time, also where there is no series", async () => {
+  it("is a FILL at a single timestamp, even if no series matches", async () => {
     const operation = async (where: string) => {
       const { result } = await weather().rows(
         `SELECT none FROM root.a.d1 ${where} FILL(ALL[previous])`,
@@ -121,7 +121,7 @@ describe("a query for clients of IoTDB", () => {
     expect(await operation("WHERE time > 5")).toBe("QUERY");
   });
 
-  it("has the original's columns in SHOW and COUNT", async () => {
+  it("has IoTDB's columns in SHOW and COUNT", async () => {
     expect(await names("SHOW DEVICES root.a.**", "iotdb-0.13")).toEqual(["devices", "isAligned"]);
     const { names: columns, rows } = await weather().rows(
       "SHOW DEVICES root.a.d3.** WITH STORAGE GROUP",

@@ -22,7 +22,7 @@ function write(device: string, type: DataType, value: Value): void {
   engines.insertPoints({ device, measurement: "v", type, points: [1n, 2n].map((time) => ({ time, value })) });
 }
 
-/** Groups that change right after they have named the series of a query. */
+/** A cluster whose groups change right after they have listed the series of a query. */
 class Changing extends TestCluster {
   readonly #change: (group: number) => void;
 
@@ -43,7 +43,7 @@ class Changing extends TestCluster {
 
 const drop = (device: string): Command => ({ kind: "deleteSeries", patterns: [device] });
 
-/** The answer while two devices are dropped, or come back with a series of another type. */
+/** Runs the query while two devices are dropped, or recreated with a series of another type. */
 async function answer(sql: string, then: "gone" | "another type") {
   for (const device of DEVICES) write(device, INT32, Number(device.at(-1)));
   try {
@@ -59,40 +59,43 @@ async function answer(sql: string, then: "gone" | "another type") {
   }
 }
 
-describe.each(["gone", "another type"] as const)("what a wildcard stood for and is %s is left out", (then) => {
-  const kept = DEVICES.filter((device) => !DROPPED.includes(device));
-  const number = (device: string) => Number(device.at(-1));
-  const orNull = (value: unknown) => DEVICES.map((one) => (DROPPED.includes(one) ? null : (value ?? number(one))));
-  const rowsOf = async (sql: string) => (await answer(sql, then)).rows.map(({ values }) => values);
+describe.each(["gone", "another type"] as const)(
+  "a wildcard match is omitted if it changes during the query (%s)",
+  (then) => {
+    const kept = DEVICES.filter((device) => !DROPPED.includes(device));
+    const number = (device: string) => Number(device.at(-1));
+    const orNull = (value: unknown) => DEVICES.map((one) => (DROPPED.includes(one) ? null : (value ?? number(one))));
+    const rowsOf = async (sql: string) => (await answer(sql, then)).rows.map(({ values }) => values);
 
-  it("rows", async () => {
-    expect(await rowsOf("SELECT v FROM root.fleet.*")).toEqual([orNull(undefined), orNull(undefined)]);
-    expect(await rowsOf("SELECT v FROM root.fleet.* WHERE v >= 0 OR time = 1 LIMIT 1")).toEqual([orNull(undefined)]);
-  });
+    it("rows", async () => {
+      expect(await rowsOf("SELECT v FROM root.fleet.*")).toEqual([orNull(undefined), orNull(undefined)]);
+      expect(await rowsOf("SELECT v FROM root.fleet.* WHERE v >= 0 OR time = 1 LIMIT 1")).toEqual([orNull(undefined)]);
+    });
 
-  it("rows by device", async () => {
-    const expected = kept.flatMap((one) => [1, 2].map(() => [one, number(one)]));
-    expect(await rowsOf("SELECT v FROM root.fleet.* ALIGN BY DEVICE")).toEqual(expected);
-    expect(await rowsOf("SELECT * FROM root.fleet.* WHERE v >= 0 ALIGN BY DEVICE")).toEqual(expected);
-  });
+    it("rows by device", async () => {
+      const expected = kept.flatMap((one) => [1, 2].map(() => [one, number(one)]));
+      expect(await rowsOf("SELECT v FROM root.fleet.* ALIGN BY DEVICE")).toEqual(expected);
+      expect(await rowsOf("SELECT * FROM root.fleet.* WHERE v >= 0 ALIGN BY DEVICE")).toEqual(expected);
+    });
 
-  it("functions and windows", async () => {
-    const counts = DEVICES.map((one) => (DROPPED.includes(one) ? 0n : 2n));
-    expect(await rowsOf("SELECT count(v) FROM root.fleet.*")).toEqual([counts]);
-    expect(await rowsOf("SELECT sum(v) FROM root.fleet.* GROUP BY ([1, 3), 1ms)")).toEqual([
-      orNull(undefined),
-      orNull(undefined),
-    ]);
-    expect(await rowsOf("SELECT count(v) FROM root.fleet.* GROUP BY LEVEL = 1")).toEqual([[12n]]);
-    expect(await rowsOf("SELECT last_value(v) FROM root.fleet.* ALIGN BY DEVICE")).toEqual(
-      DEVICES.map((one) => [one, DROPPED.includes(one) ? null : number(one)]),
-    );
-  });
+    it("functions and windows", async () => {
+      const counts = DEVICES.map((one) => (DROPPED.includes(one) ? 0n : 2n));
+      expect(await rowsOf("SELECT count(v) FROM root.fleet.*")).toEqual([counts]);
+      expect(await rowsOf("SELECT sum(v) FROM root.fleet.* GROUP BY ([1, 3), 1ms)")).toEqual([
+        orNull(undefined),
+        orNull(undefined),
+      ]);
+      expect(await rowsOf("SELECT count(v) FROM root.fleet.* GROUP BY LEVEL = 1")).toEqual([[12n]]);
+      expect(await rowsOf("SELECT last_value(v) FROM root.fleet.* ALIGN BY DEVICE")).toEqual(
+        DEVICES.map((one) => [one, DROPPED.includes(one) ? null : number(one)]),
+      );
+    });
 
-  it("last points, and filled values", async () => {
-    expect((await rowsOf("SELECT LAST v FROM root.fleet.*")).map(([path]) => path)).toEqual(
-      kept.map((device) => `${device}.v`),
-    );
-    expect(await rowsOf("SELECT v FROM root.fleet.* WHERE time = 9 FILL(previous)")).toEqual([orNull(undefined)]);
-  });
-});
+    it("last points, and filled values", async () => {
+      expect((await rowsOf("SELECT LAST v FROM root.fleet.*")).map(([path]) => path)).toEqual(
+        kept.map((device) => `${device}.v`),
+      );
+      expect(await rowsOf("SELECT v FROM root.fleet.* WHERE time = 9 FILL(previous)")).toEqual([orNull(undefined)]);
+    });
+  },
+);

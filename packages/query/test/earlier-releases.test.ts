@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
-/* Where IoTDB 0.12 has an answer, the expected one is that of a 0.12.0 server with the same points. */
+/* Where IoTDB 0.12 returns a result, the expected result is that of a 0.12.0 server with the same points. */
 
 const { INT32, TEXT, BOOLEAN } = DataType;
 
@@ -32,10 +32,10 @@ const SERIES = [
   series("root.ends.d.v", INT32, { [Date.UTC(2024, 1, 29)]: 1 }),
   series("root.ends.d.w", INT32, { [Date.UTC(2024, 2, 29)]: 0, [Date.UTC(2024, 2, 31)]: 0, [Date.UTC(2024, 3, 1)]: 0 }),
 ];
-// Batches of two rows put gaps across their ends.
+// With batches of two rows, gaps span batch boundaries.
 const cluster = TestCluster.naive(SERIES, ["root.plant", "root.year", "root.ends"], 2);
 
-/** The columns and the rows as texts, or the code of the error in their place. */
+/** Returns the columns and rows as texts, or the error code. */
 async function ask(sql: string, dialect: DialectName = "iotdb-0.12", zone = "UTC") {
   const answer = await cluster.rows(sql, zone, dialect).then(
     ({ names, rows }) => ({
@@ -48,7 +48,7 @@ async function ask(sql: string, dialect: DialectName = "iotdb-0.12", zone = "UTC
   return answer;
 }
 
-describe("a name that is no series, for clients of 0.12", () => {
+describe("a path that is not a series, for clients of 0.12", () => {
   const BOILER = "boiler.p boiler.t boiler.valve.o";
   const ROWS = "11,10,- -,-,5 -,90,- -,210,-";
 
@@ -69,7 +69,7 @@ describe("a name that is no series, for clients of 0.12", () => {
     ["boiler FROM root.plant WHERE none > 1", "PATH_NOT_FOUND", "PATH_NOT_FOUND"],
     ["LAST boiler.valve FROM root.plant", "timeseries value dataType", "root.plant.boiler.valve.o,5,INT32"],
     ["count(t) FROM root.plant ALIGN BY DEVICE", "Device count(t)", "root.plant.boiler,3 root.plant.pump,2"],
-  ])("stands for the series below it: SELECT %s", async (sql, names, rows) => {
+  ])("selects the series below it: SELECT %s", async (sql, names, rows) => {
     expect(await ask(`SELECT ${sql}`)).toEqual({ names, rows });
   });
 
@@ -88,7 +88,7 @@ describe("a name that is no series, for clients of 0.12", () => {
   });
 });
 
-describe("a text in SELECT, for clients of 0.12", () => {
+describe("a string literal in SELECT, for clients of 0.12", () => {
   it.each([
     ["t, 'a', '11', 'a' FROM root.plant.pump", "Device t 'a' '11' 'a'", "7,'a','11','a' 8,'a','11','a'"],
     ["'a.b \"c\"', t FROM root.plant.pump WHERE t > 7", "Device 'a.b \"c\"' t", "'a.b \"c\"',8"],
@@ -175,7 +175,7 @@ describe("FILL of windows", () => {
   });
 });
 
-it("previousUntilLast at one time needs no later point before release 1.0", async () => {
+it("previousUntilLast at a single timestamp needs no later point before release 1.0", async () => {
   const sql = "SELECT t FROM root.plant.boiler WHERE time = 50 FILL(int32[previousUntilLast])";
   for (const dialect of ["iotdb-0.12", "iotdb-0.13"] as const) expect((await ask(sql, dialect)).rows).toBe("210");
   expect((await ask(sql, "ringtide")).rows).toBe("-");
@@ -200,7 +200,7 @@ describe.each(["iotdb-0.13", "ringtide"] as const)("FILL with a distance of mont
     expect((await ask(`${MONTHS} FILL(previous, 2mo)`, dialect, "Europe/Berlin")).rows).toBe("1 4 4 4 - - - 9");
   });
 
-  it("also fills plain rows: a month before 31 March is the end of February", async () => {
+  it("also fills raw rows: a month before March 31 is the end of February", async () => {
     const { rows } = await ask("SELECT v, w FROM root.ends.d FILL(previous, 1mo)", dialect);
     expect(rows).toBe("1,- 1,0 1,0 -,0");
   });

@@ -40,7 +40,7 @@ it("EXPLAIN shows the steps, where each runs, and the number of series", async (
   ]);
 });
 
-it("EXPLAIN says where expressions are joined by level", async () => {
+it("EXPLAIN shows where expressions are aggregated by level", async () => {
   const { rows } = await explained(
     "EXPLAIN SELECT avg(a + 1) FROM root.a.* GROUP BY ([0, 10), 2ms), LEVEL = 1 LIMIT 1",
   );
@@ -62,7 +62,7 @@ it("EXPLAIN ANALYZE runs the query, and adds rows, bytes and times", async () =>
   for (const row of rows.slice(2)) expect(Number(row[7])).toBeGreaterThanOrEqual(0);
 });
 
-it("EXPLAIN ANALYZE tells how many blocks of files were read, and how many were not needed", async () => {
+it("EXPLAIN ANALYZE reports how many blocks were read and how many were skipped", async () => {
   const engines = await Engines.open();
   onTestFinished(() => engines.close());
   const points = Array.from({ length: 200 }, (_, at) => ({ time: BigInt(at), value: at }));

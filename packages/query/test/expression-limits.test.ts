@@ -44,8 +44,12 @@ it.each([
   ["SQL_SEMANTIC", call("like", [number], { pattern: "x" }), "LIKE needs texts: root.a.d.s is DOUBLE"],
   ["SQL_SEMANTIC", call("negate", [text]), "- needs numbers: root.a.d.t is TEXT"],
   ["SQL_SEMANTIC", call("upper", [number]), "upper needs texts: root.a.d.s is DOUBLE"],
-  ["SQL_SEMANTIC", call("replace", [text, text, quoted("y")]), "replace needs texts in quotes: root.a.d.t is none"],
-  ["SQL_SEMANTIC", call("const", [number], { value: "x", type: "INT32" }), "const: 'x' is no INT32"],
+  [
+    "SQL_SEMANTIC",
+    call("replace", [text, text, quoted("y")]),
+    "replace needs quoted string literals, and root.a.d.t is not one",
+  ],
+  ["SQL_SEMANTIC", call("const", [number], { value: "x", type: "INT32" }), "const: 'x' is not a valid INT32"],
   [
     "SQL_SEMANTIC",
     call("in_range", [number], { lower: "2", upper: "1" }),
@@ -55,7 +59,7 @@ it.each([
   [
     "SQL_SEMANTIC",
     call("like", [text], { pattern: "x".repeat(1001) }),
-    "LIKE takes patterns of at most 1000 characters",
+    "a LIKE pattern may have at most 1000 characters",
   ],
   ["SQL_SEMANTIC", call("regexp", [text], { pattern: "x".repeat(1001) }), "has more than 1000 characters"],
   ["SQL_SEMANTIC", call("regexp", [text], { pattern: "x(?=y)" }), LOOK_AROUND],
@@ -63,13 +67,13 @@ it.each([
   ["SQL_SEMANTIC", call("string_matches", [text], { regex: "(x)\\1" }), "has a back reference (\\1)"],
   ["SQL_SEMANTIC", call("regexp", [text], { pattern: "(x" }), "is not valid: missing closing ) at '(x'"],
   ["SQL_SEMANTIC", call("regexp", [text], { pattern: "(x{30}){30}(y{30}){30}" }), "has too many repetitions"],
-])("refuses what has no meaning: %s %#", (code, expression, message) => {
+])("refuses invalid expressions: %s %#", (code, expression, message) => {
   expect(() => programOf(expression)).toThrow(
     expect.objectContaining({ code, message: expect.stringContaining(message) }),
   );
 });
 
-it("computes chains of any length, and refuses those that would take long for each batch", () => {
+it("computes chains of any length, and refuses those with too many steps", () => {
   const chain = (length: number) => {
     let sum: BoundExpression = number;
     for (let i = 0; i < length; i++) sum = call("+", [sum, number]);
@@ -79,14 +83,14 @@ it("computes chains of any length, and refuses those that would take long for ea
   expect(() => programOf(chain(20_000))).toThrow("an expression has more than 10000 operators and functions");
 });
 
-it("refuses texts that grow beyond all bounds", () => {
+it("refuses texts that grow beyond the limit", () => {
   let long: BoundExpression = text;
   for (let i = 0; i < 10; i++) long = call("replace", [long, quoted("x"), quoted("x".repeat(1000))]);
   const run = programOf(long).begin();
-  expect(() => atOnce(run(batch))).toThrow("a function makes texts of more than 67108864 bytes");
+  expect(() => atOnce(run(batch))).toThrow("a function produces more than 67108864 bytes of text");
 });
 
-it("answers (a+)+$ over long texts", () => {
+it("evaluates (a+)+$ over long texts", () => {
   const texts = [`${"a".repeat(200_000)}b`, `b${"a".repeat(200_000)}`];
   const column = { rows: 2, times: undefined, columns: [columnFromValues(DataType.TEXT, texts)] };
   const program = programOf(call("regexp", [{ ...text, at: 0 }], { pattern: "(a+)+$" }));

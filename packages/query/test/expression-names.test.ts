@@ -34,7 +34,7 @@ it.each([
   ["substring(t FROM 1 FOR 2)", "SUBSTRING(root.d.t FROM 1 FOR 2)"],
   ["CASE a WHEN 1 THEN b ELSE c END", "CASE WHEN root.d.a = 1 THEN root.d.b ELSE root.d.c END"],
   ["CASE a WHEN 1 THEN b END", "CASE WHEN root.d.a = 1 THEN root.d.b END"],
-])("in short, the column of %s is called %s", (item, expected) => {
+])("with short names, the column of %s is called %s", (item, expected) => {
   expect(nameFor(item, { namesAsTyped: true, namesInShort: true })).toBe(expected);
 });
 

@@ -24,7 +24,7 @@ import { atOnce } from "../src/work.ts";
 
 const SEEDS = seeds(amount(300, 10_000));
 
-/** Two series of each type: `i1` has a value in each row, `i2` not. */
+/** Two series of each type: `i1` has a value in every row, and `i2` has nulls. */
 const SERIES: Ingredients["series"] = {
   BOOLEAN: ["b1", "b2"],
   INT32: ["i1", "i2"],
@@ -92,7 +92,7 @@ function randomRows(dice: Dice): RandomRows {
   return { times, cells, batch: { rows, times: timesFromBigints(times), columns } };
 }
 
-/** What the planner does with names. */
+/** Binds names to columns, as the planner does. */
 function bind(expression: Expression): BoundExpression {
   switch (expression.kind) {
     case "constant":
@@ -115,7 +115,7 @@ function bind(expression: Expression): BoundExpression {
   }
 }
 
-it("computes what a plain evaluation of each row computes", () => {
+it("matches a naive row-by-row evaluation", () => {
   for (const seed of SEEDS) {
     const dice = new Dice(seed);
     const expression = randomExpression(dice, { series: SERIES, functions: OF_ROWS });

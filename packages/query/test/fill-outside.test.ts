@@ -22,7 +22,7 @@ const cluster = TestCluster.naive(
     series("root.a.t", TEXT, { 24: "on", 39: "off" }),
     series("root.a.never", INT32, {}),
     series("root.a.after", INT32, { 50: 7 }),
-    // All points but the first lie between the windows that begin every 10.
+    // All points but the first fall between the windows, which start every 10 ticks.
     series("root.gap.d", INT32, {
       0: 1,
       ...Object.fromEntries(Array.from({ length: 3000 }, (_, i) => [5 + 10 * i, i])),
@@ -67,7 +67,7 @@ describe("FILL with GROUP BY takes the value before the range", () => {
     expect(await values(byLevel)).toEqual([5, 5, 18]);
   });
 
-  it("for what is computed, and for each device", async () => {
+  it("for computed columns, and for each device", async () => {
     const computed = "SELECT last_value(v) * 2 + 1 FROM root.a.i GROUP BY ([27, 42), 5ms) FILL(previous)";
     expect(await values(computed)).toEqual([11, 11, 19]);
     const ofRows = "SELECT last_value(v * 2) + 1, last_value(v) FROM root.a.i GROUP BY ([27, 42), 5ms) FILL(previous)";
@@ -101,17 +101,17 @@ describe("FILL with GROUP BY takes the value before the range", () => {
   });
 });
 
-it("with sliding windows, the value before the range does not come from points behind the range", async () => {
+it("with sliding windows, the value before the range does not come from points after the range", async () => {
   const sql = "SELECT last_value(v) FROM root.a.i GROUP BY ([27, 30), 30ms, 5ms) FILL(ALL[previous])";
   expect(await values(sql)).toEqual([5]);
 });
 
-it("passes over points that lie between windows, and finds the next window with a value", async () => {
+it("skips points between windows, and finds the next window with a value", async () => {
   const sql = "SELECT last_value(v) FROM root.gap.d GROUP BY ([20000, 20030), 1ms, 10ms) FILL(ALL[previous])";
   expect(await values(sql)).toEqual([1, 1, 1]);
 });
 
-it("only windows of the range count while nodes of the first release may be members", async () => {
+it("only windows within the range count while nodes of 0.1.0 may be members", async () => {
   cluster.clusterVersion = 1;
   onTestFinished(() => {
     cluster.clusterVersion = 3;
@@ -132,7 +132,7 @@ describe("linear FILL with GROUP BY", () => {
   });
 });
 
-it("a group may split before the values outside the range are looked for", async () => {
+it("a group may split before the values outside the range are fetched", async () => {
   const NEW = 1000;
   class Splitting extends TestCluster {
     hasSplit = false;
@@ -157,7 +157,7 @@ it("a group may split before the values outside the range are looked for", async
 it.each([
   ["one series has no points", "last_value(gap.d.v) + last_value(a.never.v)", [null, null], 12],
   ["one series ends long before the other", "last_value(gap.d.v) * 2 - last_value(a.i.v)", [-16, -16], 40],
-])("does not search all windows for what is computed where %s", async (_, item, expected, mostMessages) => {
+])("does not search all windows for a computed column where %s", async (_, item, expected, mostMessages) => {
   const before = cluster.messages;
   expect(await values(`SELECT ${item} FROM root GROUP BY ([29900, 29940), 20ms) FILL(ALL[previous])`)).toEqual(
     expected,
@@ -165,7 +165,7 @@ it.each([
   expect(cluster.messages - before).toBeLessThan(mostMessages);
 });
 
-it("takes what is computed from a window before the range that has only points of the range", async () => {
+it("fills a computed column from a window that starts before the range and has points only within it", async () => {
   // The greatest `i` of the range is at 60, where `f` has no value. The window from 0 on ends before that.
   const sql = "SELECT max_by(f.v, i.v) FROM root.a GROUP BY ([20, 70), 50ms, 20ms) FILL(ALL[previous])";
   expect(await values(sql)).toEqual([9, 9, 9]);

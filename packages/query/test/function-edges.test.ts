@@ -21,7 +21,7 @@ it.each([
   ["change_points(s) IS NULL", ["1 false", "2 true", "3 false", "4 false"]],
   ["CASE WHEN top_k(s, 'k'='1') IS NULL THEN 0 ELSE 1 END", ["1 0", "2 0", "3 1", "4 0"]],
   ["diff(top_k(s, 'k'='3'), 'ignoreNull'='FALSE')", ["4 -1"]],
-])("%s sees the rows in which the inner function has no value, in both orders", async (item, expected) => {
+])("%s sees the rows in which the inner function is null, in both orders", async (item, expected) => {
   const all = [series("root.a.d.s", { 1: 1, 2: 1, 3: 5, 4: 4 })];
   expect(await shown(all, `SELECT ${item} FROM root.a.d`)).toEqual(expected);
   expect(await shown(all, `SELECT ${item} FROM root.a.d ORDER BY TIME DESC`)).toEqual(expected.toReversed());

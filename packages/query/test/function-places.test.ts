@@ -29,7 +29,7 @@ const cluster = TestCluster.naive(data.series, STORAGE_GROUPS, 4);
 
 type Case = readonly [name: FunctionName, type: TypeName, position: Position, dialect: DialectName];
 
-/** What is wrong with the answer. Undefined: nothing. */
+/** Describes what is wrong with the result, or returns undefined if it is correct. */
 async function faultOf([name, type, position, dialect]: Case): Promise<string | undefined> {
   const { sql, question, hasTags } = placedCall(name, type, position);
   const ask = async (): Promise<Answer> => {
@@ -46,7 +46,7 @@ async function faultOf([name, type, position, dialect]: Case): Promise<string | 
     if (!REFUSALS.test(outcome) && !(isRanked && outcome === "rows")) fault = `${outcome}, not a refusal`;
   } else {
     const rules = { cutsBackwards: dialect !== "ringtide", mixesDevices: dialect === "iotdb-1" };
-    // Each dialect has its own names of columns.
+    // Each dialect has its own column names.
     const shaped = (answer: Answer) => ({ ...answer, names: answer.names.map(() => "") });
     fault = await differenceOf({ question, data, rules, shaped }, ask);
   }
@@ -58,7 +58,7 @@ function told(error: unknown): string {
   return `${code}: ${message}`;
 }
 
-/** Each function in each place. The full run also has each nesting with each type. */
+/** Yields each function in each position. The full run also covers each nesting with each type. */
 function* cases(dice: Dice): Generator<Case> {
   for (const name of FUNCTIONS)
     for (const ofPlace of POSITIONS) {
@@ -69,7 +69,7 @@ function* cases(dice: Dice): Generator<Case> {
     }
 }
 
-it("each function gives the rows of the model in each clause, or is refused where it has no meaning", async () => {
+it("each function matches the model in each clause, or is refused where it is invalid", async () => {
   const faults: string[] = [];
   for (const one of cases(new Dice(SEED))) {
     const fault = await faultOf(one);
@@ -84,7 +84,7 @@ it("__endTime with DISABLE ALIGN is refused", async () => {
   await expect(cluster.rows(sql, "UTC", "iotdb-0.12")).rejects.toMatchObject({ code: "SQL_SEMANTIC" });
 });
 
-it("no SELECT that follows the grammar ends in INTERNAL", async () => {
+it("no syntactically valid SELECT fails with INTERNAL", async () => {
   const dice = new Dice(SEED);
   const faults: string[] = [];
   let answered = 0;

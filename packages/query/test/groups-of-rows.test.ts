@@ -29,7 +29,7 @@ async function shown(sql: string): Promise<string[]> {
   return [names.join(" "), ...rows.map(({ time, values }) => [time, ...values].join(" "))];
 }
 
-describe("windows whose borders come from rows", () => {
+describe("data-driven windows", () => {
   it.each([
     [
       "SELECT __endTime, count(s), sum(t) FROM root.a.d1 GROUP BY VARIATION(s)",
@@ -149,7 +149,7 @@ function expectedRows(rows: readonly Row[], windows: RowWindows, device: string 
   });
 }
 
-it("random data gives the windows of a walk from row to row", async () => {
+it("the windows of random data match a row-by-row evaluation", async () => {
   const runs = amount(150, 1500);
   let compared = 0;
   for (const seed of seeds(runs)) {
@@ -170,7 +170,7 @@ it("random data gives the windows of a walk from row to row", async () => {
     const dialect = dice.pick(["ringtide", "iotdb-0.13"] as const);
     const expected = (isAligned ? devices : devices.slice(0, 1)).flatMap((device) => {
       const rows = rowsOf(needed, device);
-      // Only for clients of IoTDB does the order of the result decide where windows begin.
+      // Only for IoTDB clients does the result order affect where windows start.
       const cutsBackwards = descending && dialect !== "ringtide";
       const cut = expectedRows(cutsBackwards ? rows.reverse() : rows, windows, isAligned ? device : undefined);
       return descending && !cutsBackwards ? cut.reverse() : cut;

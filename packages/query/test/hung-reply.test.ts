@@ -9,13 +9,13 @@ const SERIES = ["d1", "d2", "d3", "d4", "d5", "d6"].map((name) => ({
   points: [{ time: 1n, value: 1 }],
 }));
 
-it("a query that fails is answered although the disk of one group hangs", async () => {
+it("a failing query returns its error even if the disk of one group hangs", async () => {
   const cluster = TestCluster.naive(SERIES, ["root.g"], 20);
-  // The time for which a query waits for its replies to close passes at once.
+  // The timeout for closing replies expires immediately.
   cluster.clock = { ...systemClock, setTimer: (_delayMs, callback) => systemClock.setTimer(0, callback) };
   let asked = 0;
   cluster.run = async function* () {
-    // The first group never answers, whatever happens to the query.
+    // The first group never responds, even after an abort.
     if (asked++ === 0) await new Promise(() => undefined);
     yield* [];
     throw new RingtideError("NO_LEADER", "nobody leads");

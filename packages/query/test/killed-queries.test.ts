@@ -21,7 +21,7 @@ const SERIES = ["d1", "d2", "d3"].flatMap((device, shift) =>
 );
 const WINDOWS = "GROUP BY ([0, 1200), 10ms)";
 
-/** Statements that take the step. */
+/** The statements that exercise each step. */
 const STATEMENTS: Readonly<Record<Step["kind"], readonly string[]>> = {
   filter: ["SELECT a FROM root.g.* WHERE a > b"],
   windows: [`SELECT sum(a) FROM root.g.* WHERE a > b ${WINDOWS}`],

@@ -29,7 +29,7 @@ describe.each<DialectName>(["ringtide", "iotdb-0.12", "iotdb-0.13", "iotdb-1"])(
       expect(await rowsOf("w AS x FROM root.s.*")).toEqual(["x 98"]);
     });
 
-    it("has a row for each name of a series, and one where it is asked for twice without a name", async () => {
+    it("has a row for each name of a series, and only one if it is selected twice without an alias", async () => {
       expect(await rowsOf("v AS x, v AS y FROM root.s.a")).toEqual(["x 97", "y 97"]);
       expect((await rowsOf("*, v AS x FROM root.s.a")).toSorted()).toEqual(["root.s.a.v 97", "x 97"]);
       expect(await rowsOf("v, v FROM root.s.a")).toEqual(["root.s.a.v 97"]);
@@ -41,6 +41,6 @@ describe.each<DialectName>(["ringtide", "iotdb-0.12", "iotdb-0.13", "iotdb-1"])(
   },
 );
 
-it("says that an alias of several series was not used", async () => {
-  expect((await last("v AS x FROM root.s.*")).notes).toEqual(["alias x stands for 2 series, so they keep their paths"]);
+it("notes that an alias matching several series was not used", async () => {
+  expect((await last("v AS x FROM root.s.*")).notes).toEqual(["alias x matches 2 series, so they keep their paths"]);
 });

@@ -9,7 +9,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { Engines } from "./support/engines.ts";
 import { collect, GROUPS, TestCluster } from "./support/test-cluster.ts";
 
-/** What nodes keep of SELECT LAST changes no answer. */
+/** These tests check that caching the names of SELECT LAST never changes a result. */
 
 const SEEDS = seeds(amount(1, 100));
 
@@ -99,9 +99,9 @@ async function openEngines(): Promise<Engines> {
   return engines;
 }
 
-it.each(SEEDS)("kept and fresh answers are the same through changes of all kinds, seed %i", async (seed) => {
+it.each(SEEDS)("cached and fresh results are equal across changes of all kinds, seed %i", async (seed) => {
   const dice = new Dice(seed);
-  // Replicas with other histories stand for those that lag, have split, got a snapshot or belong to another cluster.
+  // Replicas with different histories simulate lag, splits, snapshots and membership in another cluster.
   const histories = [await openEngines(), await openEngines()];
   for (const engines of histories) for (let i = 0; i < 30; i++) change(engines, dice);
   const kept = new TestCluster(histories[0]?.engines ?? [], ["root.a", "root.b"]);
@@ -153,7 +153,7 @@ async function bytesOf(cluster: TestCluster): Promise<number> {
   return result.received().bytes;
 }
 
-it("replicas send the names once, and each time while some members do not know that", async () => {
+it("replicas send the names once, or every time while some members do not support caching", async () => {
   const cluster = fleet(300);
   expect(await bytesOf(cluster)).toBeGreaterThan(300 * 50);
   expect(await bytesOf(cluster)).toBeLessThan(300 * 18);
@@ -161,7 +161,7 @@ it("replicas send the names once, and each time while some members do not know t
   expect(await bytesOf(cluster)).toBeGreaterThan(300 * 50);
 });
 
-it("series that are kept count against the memory of a query as those that are looked for", async () => {
+it("cached series are charged the same query memory as freshly resolved ones", async () => {
   const cluster = fleet(300);
   await bytesOf(cluster);
   cluster.maxMemoryBytes = 15_000;

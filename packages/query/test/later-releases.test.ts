@@ -9,7 +9,7 @@ const { INT32, DOUBLE } = DataType;
 
 const DEVICES = ["root.f.a", "root.f.b", "root.f.c", "root.f.d"];
 
-/** Each device has points of its own, and some times are those of others, too. */
+/** Each device has its own points, and shares some timestamps with others. */
 const fleet = TestCluster.naive(
   DEVICES.map((device, i) => ({
     device,
@@ -25,7 +25,7 @@ async function rowsOf(sql: string, dialect: DialectName = "iotdb-1", cluster = f
   return rows.map(({ time, values }) => [Number(time), ...values]);
 }
 
-/** All rows in the order of time, then of devices. */
+/** Returns all rows ordered by time, then by device. */
 function byTime(descending: boolean): readonly (readonly [time: number, device: string, value: number])[] {
   const rows = DEVICES.flatMap((device, i) =>
     [1, 10 + i, 20, 30 - i].map((time) => [time, device, 100 * i + time] as const),
@@ -34,7 +34,7 @@ function byTime(descending: boolean): readonly (readonly [time: number, device: 
 }
 
 describe("ORDER BY TIME with ALIGN BY DEVICE, for clients of IoTDB from 1.0 on", () => {
-  it("puts the rows of all devices in one order", async () => {
+  it("sorts the rows of all devices together", async () => {
     expect(await rowsOf("SELECT v FROM root.f.* ORDER BY TIME DESC LIMIT 3 ALIGN BY DEVICE")).toEqual(
       byTime(true).slice(0, 3),
     );
@@ -47,14 +47,14 @@ describe("ORDER BY TIME with ALIGN BY DEVICE, for clients of IoTDB from 1.0 on",
     );
   });
 
-  it("does so with windows", async () => {
+  it("also sorts windows", async () => {
     const sql = "SELECT count(v) FROM root.f.* GROUP BY ([0, 30), 15ms) ORDER BY TIME DESC ALIGN BY DEVICE";
     expect((await rowsOf(sql)).map(([time, device]) => [time, device])).toEqual(
       [15, 0].flatMap((time) => DEVICES.map((device) => [time, device])),
     );
   });
 
-  it("leaves the devices one after the other without it, and for other clients", async () => {
+  it("does not apply without the clause, or to other clients", async () => {
     const devices = async (sql: string, dialect?: DialectName) =>
       (await rowsOf(sql, dialect)).map(([, device]) => device);
     const sorted = DEVICES.flatMap((device) => [1, 2, 3, 4].map(() => device));
@@ -68,7 +68,7 @@ describe("ORDER BY TIME with ALIGN BY DEVICE, for clients of IoTDB from 1.0 on",
     for (let run = 0; run < 40; run++) {
       const series = Array.from({ length: 1 + dice.below(12) }, (_, i) => {
         const times = new Set(Array.from({ length: dice.below(40) }, () => BigInt(dice.below(60))));
-        // Far times are stored apart from the others.
+        // Distant timestamps are stored in another era.
         if (dice.chance(0.3)) times.add(2n ** 60n + BigInt(dice.below(5))).add(-(2n ** 60n) - BigInt(dice.below(5)));
         const points = [...times].sort((a, b) => (a < b ? -1 : 1)).map((time) => ({ time, value: i }));
         return { device: `root.r.d${10 + i}`, measurement: "v", type: DOUBLE, points };
@@ -86,7 +86,7 @@ describe("ORDER BY TIME with ALIGN BY DEVICE, for clients of IoTDB from 1.0 on",
     }
   });
 
-  it("holds the needed rows only", async () => {
+  it("buffers only the needed rows", async () => {
     const points = Array.from({ length: 20_000 }, (_, time) => ({ time: BigInt(time), value: time }));
     const series = Array.from({ length: 60 }, (_, i) => {
       return { device: `root.m.d${10 + i}`, measurement: "v", type: DOUBLE, points };
@@ -102,13 +102,13 @@ describe("ORDER BY TIME with ALIGN BY DEVICE, for clients of IoTDB from 1.0 on",
   });
 });
 
-it("devices come by name from 1.0 on, and in the order of FROM before", async () => {
+it("devices are ordered by name from 1.0 on, and by FROM path before", async () => {
   const sql = "SELECT v FROM root.f.c, root.f.a WHERE time = 1 ALIGN BY DEVICE";
   expect((await rowsOf(sql, "iotdb-1")).map(([, device]) => device)).toEqual(["root.f.a", "root.f.c"]);
   expect((await rowsOf(sql, "iotdb-0.13")).map(([, device]) => device)).toEqual(["root.f.c", "root.f.a"]);
 });
 
-describe("FILL for clients of IoTDB", () => {
+describe("FILL for IoTDB clients", () => {
   const sparse = TestCluster.naive(
     [
       { device: "root.s.d", measurement: "v", type: INT32, points: [point(3, 3), point(24, 24), point(60, 60)] },
@@ -129,14 +129,14 @@ describe("FILL for clients of IoTDB", () => {
     expect(await firstValues(windows("previous, 10ms"), "iotdb-1")).toEqual([null, 24, 24]);
   });
 
-  it("does the same on lines", async () => {
+  it("does the same for linear fills", async () => {
     expect(await firstValues(windows("linear"), "ringtide")).toEqual([13, 24, 33]);
     expect(await firstValues(windows("linear"), "iotdb-0.13")).toEqual([null, 24, null]);
     expect(await firstValues(windows("linear, 10ms, 30ms"), "iotdb-0.13")).toEqual([13, 24, 33]);
     expect(await firstValues(windows("linear"), "iotdb-1")).toEqual([null, 24, null]);
   });
 
-  it("gives the value at a time that has none before 1.0, and later fills the rows of the result", async () => {
+  it("returns a row at a timestamp without a point before 1.0, and later fills only result rows", async () => {
     const sql = "SELECT v, w FROM root.s.d WHERE time = 10 FILL(previous)";
     expect(await rowsOf(sql, "iotdb-0.13", sparse)).toEqual([[10, 3, 0]]);
     expect(await rowsOf(sql, "iotdb-1", sparse)).toEqual([[10, null, 0]]);

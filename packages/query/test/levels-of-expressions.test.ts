@@ -21,7 +21,7 @@ describe("GROUP BY LEVEL", () => {
   it.each([
     ["SELECT sum(s + 1) FROM root.*.* GROUP BY LEVEL = 1", ["sum(root.a.*.s + 1) sum(root.b.*.s + 1)", " 43 8"]],
     ["SELECT sum(s + 1) * 2 AS x FROM root.a.* GROUP BY LEVEL = 1", ["x", " 86"]],
-    // Each s stands beside each t.
+    // Each s is combined with each t.
     ["SELECT sum(s + t) FROM root.*.* GROUP BY LEVEL = 0", ["sum(root.*.*.s + root.*.*.t)", " 15"]],
     [
       "SELECT avg(s * 2), count(s) FROM root.a.* GROUP BY ([0, 20), 10ms), LEVEL = 1 HAVING count(s) > 2",
@@ -46,7 +46,7 @@ describe("GROUP BY LEVEL", () => {
     expect([names.join(" "), ...rows.map(({ time, values }) => [time, ...values].join(" "))]).toEqual(expected);
   });
 
-  it("makes the same of `s + 0` as of `s`", async () => {
+  it("gives the same result for `s + 0` as for `s`", async () => {
     const names = AGGREGATES.filter((name) => !isCollected(name));
     for (const seed of seeds(amount(40, 1000))) {
       const dice = new Dice(seed);

@@ -58,7 +58,7 @@ describe("the memory of a query", () => {
     expect(cluster.openStreams).toBe(0);
   });
 
-  it("counts the windows of computed columns, and lets those of each device go", async () => {
+  it("includes the windows of computed columns, which are released after each device", async () => {
     const cluster = manyDevices(9, 2000);
     const windows = "group by ([0, 2000), 1ms)";
     const result = await cluster.query(`select sum(s * 2) from root.g.* ${windows} align by device`);
@@ -144,7 +144,7 @@ describe("the memory of a query", () => {
   });
 });
 
-describe("cancelling", () => {
+describe("cancellation", () => {
   it("ends a query with the reason it was aborted with", async () => {
     const cluster = manyDevices(9, 2000);
     const controller = new AbortController();
@@ -189,7 +189,7 @@ describe("fragments", () => {
     return whole;
   };
 
-  it("with a wrong byte in a condition are refused, or answered", async () => {
+  it("with a wrong byte in a condition either are refused or run", async () => {
     const whole = await fragmentOf("select s from root.g.d0 where s * 2 > abs(s) or time - 1 in (5, 2.5)");
     let refused = 0;
     for (const at of whole.keys()) {
@@ -205,7 +205,7 @@ describe("fragments", () => {
     expect(refused).toBeGreaterThan(whole.length);
   });
 
-  it("that are garbage or cut off are FRAME_MALFORMED, those of another version FORMAT_UNKNOWN", async () => {
+  it("that are garbage or truncated give FRAME_MALFORMED, and those of another version FORMAT_UNKNOWN", async () => {
     const whole = await fragmentOf(
       "select count(s) from root.g.d0 where time > 1 and not s in (1, 2.5) and s * 2 > abs(s) group by ([0, 5), 1ms)",
     );

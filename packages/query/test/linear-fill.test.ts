@@ -28,7 +28,7 @@ async function filled([type, from, to]: Line, time: number): Promise<readonly Va
 
 const thrice = (value: Value) => [value, value, value];
 
-describe("FILL(linear) adds a part of the difference to the first value", () => {
+describe("FILL(linear) adds a fraction of the difference to the first value", () => {
   it.each<[what: string, line: Line, time: number, expected: Value]>([
     ["a slope of 1", [DOUBLE, [7, 7], [16, 16]], 8, 8],
     ["a slope of 1 in a FLOAT series", [FLOAT, [7, 7], [16, 16]], 8, 8],

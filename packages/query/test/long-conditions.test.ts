@@ -6,7 +6,7 @@ import { TestCluster } from "./support/test-cluster.ts";
 const ROWS = 300;
 const CONDITIONS = 3000;
 
-/** Only reading the clock takes time here, and a query reads it wherever it could give way. */
+/** Time advances only when the clock is read, which a query does wherever it could yield. */
 function clusterWithTurns() {
   const points = Array.from({ length: ROWS }, (_, at) => ({ time: BigInt(at), value: at }));
   const cluster = TestCluster.naive(
@@ -49,7 +49,7 @@ it.each([
   expect(rows.map(({ values }) => values[0])).toEqual(Array.from({ length: ROWS }, (_, at) => at).filter(isFound));
 });
 
-it("a condition of many parts gives way within one batch", async () => {
+it("a condition of many parts yields to the event loop within one batch", async () => {
   const { cluster, counted } = clusterWithTurns();
   const ranges = list((at) => `(s > ${at * 10} AND s < ${at * 10 + 5})`, " OR ");
   const { rows } = await cluster.rows(`SELECT s FROM root.a.d WHERE ${ranges}`);

@@ -16,7 +16,7 @@ async function valuesOf(cluster: TestCluster, item: string): Promise<readonly (V
   return (await cluster.rows(`SELECT ${item} FROM root.a.d`)).rows.map(({ values }) => values[0]);
 }
 
-/** The clock is late whenever it is read, so the query takes each chance to give other tasks a turn. */
+/** The clock jumps ahead whenever it is read, so the query yields at every opportunity. */
 function countTurns(cluster: TestCluster, onTurn: (turns: number) => void = () => undefined): { turns: number } {
   const counted = { turns: 0, ms: 0 };
   cluster.clock = {
@@ -44,7 +44,7 @@ it.each([
   `SELECT count(t) FROM root.a.d HAVING ${SLOW_REGEXP.replace("t", "last_value(t)")}`,
   `SELECT count(t) FROM root.a.d WHERE ${SLOW_REGEXP.replace("t", `concat(t, '')`)} OR time > 5`,
   `SELECT ${"upper(lower(".repeat(60)}t${"))".repeat(60)} FROM root.a.d`,
-])("other tasks get turns while one long text is computed: %#", async (sql) => {
+])("the query yields to the event loop while it processes one long text: %#", async (sql) => {
   const cluster = clusterOf([LONG]);
   const counted = countTurns(cluster);
   expect((await cluster.rows(sql)).rows).toHaveLength(1);
@@ -68,13 +68,13 @@ it.each([
   ["locate from the end", `locate(t, 'target'='${NEARLY}', 'reverse'='true')`, -1],
   ["replace", `length(replace(t, '${NEARLY}', ''))`, 100_001],
   ["cast", "cast(t AS DOUBLE) IS NULL", true],
-])("%s takes linear time for a text that nearly fits", async (_, item, expected) => {
+])("%s takes linear time for a text that nearly matches", async (_, item, expected) => {
   const startMs = performance.now();
   expect(await valuesOf(clusterOf([`${"1".repeat(100_000)}x`]), item)).toEqual([expected]);
   if (checksSpeed) expect(performance.now() - startMs).toBeLessThan(500);
 });
 
-it("refuses a function that makes more text of a batch than a block can have", async () => {
+it("refuses a function that produces more text for a batch than a block can hold", async () => {
   const cluster = clusterOf(Array.from({ length: 700 }, () => "a"));
   await expect(valuesOf(cluster, `concat(t, '${"x".repeat(100_000)}')`).then(() => "rows")).rejects.toMatchObject({
     code: "QUERY_TOO_LARGE",
@@ -106,7 +106,7 @@ const REGEXP_PARTS = [
 /** Never matches, and makes a pattern so large that texts of a few dozen characters count as long. */
 const BALLAST = "(?:z{700})?";
 
-it("finds in long texts what it finds in short ones", async () => {
+it("matches long texts in the same way as short ones", async () => {
   for (const seed of seeds(amount(25, 3000))) {
     const dice = new Dice(seed);
     const some = (parts: readonly string[], most: number) =>

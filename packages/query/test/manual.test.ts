@@ -35,7 +35,7 @@ function queriesIn(name: string): readonly string[] {
   return blocks.flatMap((block) => block.split("\n")).filter((line) => line.startsWith("SELECT"));
 }
 
-it("each function gives values for its example in the manual", async () => {
+it("each function returns values for its example in the manual", async () => {
   const examples = examplesOfFunctions();
   expect(examples.length).toBeGreaterThan(20);
   for (const sql of examples) {
@@ -47,7 +47,7 @@ it("each function gives values for its example in the manual", async () => {
   }
 });
 
-it("each query of the manual has an answer", async () => {
+it("each query in the manual succeeds", async () => {
   const refused: string[] = [];
   for (const sql of ["functions.md", "queries.md"].flatMap(queriesIn))
     await cluster()

@@ -7,7 +7,7 @@ import { TestCluster } from "./support/test-cluster.ts";
 const ROWS = 20_000;
 const BLOCK_ROWS = 1000;
 const END = 10 * ROWS;
-/** It depends on chance which batches are held when somebody looks. */
+/** The tolerance: which batches are buffered at the moment of sampling is a matter of chance. */
 const BATCH_BYTES = 40_000;
 
 async function open(): Promise<TestCluster> {
@@ -38,14 +38,14 @@ async function open(): Promise<TestCluster> {
   return new TestCluster(engines.engines, ["root.a"]);
 }
 
-/** The most that the query counts as held at any time, here and at the replica. */
+/** Returns the query's peak accounted memory, on the coordinator and on the replica. */
 async function peakBytes(cluster: TestCluster, sql: string): Promise<number> {
   let [ms, peak] = [0, 0];
   let heldBytes = () => 0;
   const sample = () => {
     peak = Math.max(peak, heldBytes() + cluster.memory.usedBytes);
   };
-  // Time goes on whenever it is read, so that the query often gives way.
+  // Time advances whenever the clock is read, so that the query yields often.
   cluster.clock = {
     ...systemClock,
     monotonicMs: () => (ms += 0.2),

@@ -19,15 +19,15 @@ it.each([
   "x, substring(t, s, s)",
   "x, substring(t, abs(s))",
   "x, upper(CASE WHEN x > 1 THEN t ELSE t END)",
-  // What is computed is read in another way than a series.
+  // Computed columns are read differently from series.
   "sum(x * 2), lower(first_value(t))",
-])("ALIGN BY DEVICE takes %s, of series that the device lacks", async (items) => {
+])("ALIGN BY DEVICE accepts %s for series that the device does not have", async (items) => {
   const { names, rows } = await cluster.rows(`SELECT ${items} FROM root.a.d ALIGN BY DEVICE`);
   expect(names).toHaveLength(3);
   expect(rows).toHaveLength(1);
 });
 
-it("wildcards leave out columns of series that nothing has, also of count_time", async () => {
+it("wildcards without a match produce no columns, even in count_time", async () => {
   const { names } = await cluster.rows("SELECT count_time(y), count(y), max_value(x) FROM root.a.d*");
   expect(names).toEqual(["max_value(root.a.d.x)"]);
 });
@@ -41,7 +41,7 @@ it("combines FROM paths in one order, whatever the aggregates", async () => {
   expect(await itemsOf("count_if(x > 0)")).toEqual(["dd", "de", "ed", "ee"]);
 });
 
-it("rows of the condition's series are no rows of the result, wherever it runs", async () => {
+it("rows with values only in the filter's series are not returned, wherever the filter runs", async () => {
   const condition = { ...series, measurement: "c", points: [1n, 2n].map((time) => ({ time, value: 1 })) };
   const other = TestCluster.naive([series, condition], ["root.a"]);
   const sql = "SELECT const(x, time, 'value'='7', 'type'='INT32') FROM root.a.d WHERE c + 1 = 2 ALIGN BY DEVICE";
@@ -52,7 +52,7 @@ it("rows of the condition's series are no rows of the result, wherever it runs",
 });
 
 it.each(["x NOT BETWEEN 2 AND y", "NOT (x BETWEEN y AND 0)", "NOT (time BETWEEN 2 AND y)"])(
-  "one end of %s decides where the device lacks the series of the other",
+  "one bound of %s decides if the device does not have the series of the other",
   async (condition) => {
     const { rows } = await cluster.rows(`SELECT x FROM root.a.d WHERE ${condition} ALIGN BY DEVICE`);
     expect(rows.map(({ time }) => time)).toEqual([1n]);
@@ -60,7 +60,7 @@ it.each(["x NOT BETWEEN 2 AND y", "NOT (x BETWEEN y AND 0)", "NOT (time BETWEEN 
 );
 
 it.each(["CASE WHEN x > 0 THEN b END", "CASE WHEN c THEN b END AND x > 0"])(
-  "no row passes %s where the device lacks all its values",
+  "no row passes %s if the device has none of its result series",
   async (condition) => {
     expect((await cluster.rows(`SELECT x FROM root.a.d WHERE ${condition} ALIGN BY DEVICE`)).rows).toEqual([]);
   },

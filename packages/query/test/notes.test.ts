@@ -27,7 +27,7 @@ async function notesOf(sql: string): Promise<readonly string[] | undefined> {
   return result.notes;
 }
 
-describe("a name that finds nothing", () => {
+describe("a path without a match", () => {
   it.each([
     "SELECT * FROM root.hom",
     "SELECT count(*) FROM root.hom",
@@ -42,7 +42,7 @@ describe("a name that finds nothing", () => {
     "SHOW CHILD PATHS root.hom",
     "COUNT TIMESERIES root.hom",
     "COUNT TIMESERIES root.hom GROUP BY LEVEL = 1",
-  ])("is noted with the one that was meant: %s", async (sql) => {
+  ])("gets a note that suggests a correction: %s", async (sql) => {
     expect(await notesOf(sql)).toEqual(["no series below root.hom, did you mean root.home?"]);
   });
 
@@ -61,12 +61,12 @@ describe("a name that finds nothing", () => {
     ]);
   });
 
-  it("is noted without a suggestion when no name is similar", async () => {
+  it("gets a note without a suggestion if no name is similar", async () => {
     expect(await notesOf("SELECT * FROM root.warehouse")).toEqual(["no series below root.warehouse"]);
     expect(await notesOf("SELECT * FROM root.empty")).toEqual(["no series match root.empty.*"]);
   });
 
-  it("says how to compute where the name has a sign", async () => {
+  it("gets a hint on how to compute if the name contains an operator", async () => {
     expect(await notesOf("SELECT temperature*2 FROM root.home.kitchen")).toEqual([
       "no series match root.home.kitchen.temperature*2, did you mean temperature * 2?",
     ]);

@@ -10,7 +10,7 @@ import { TestCluster } from "./support/test-cluster.ts";
 
 const ROWS = 1000;
 
-/** Goes on by `msOfReading` whenever it is read, and counts turns of the main loop. */
+/** A clock that advances by `msOfReading` whenever it is read, and counts yields to the event loop. */
 function clockOf(msOfReading: number) {
   const counted = { ms: 0, turns: 0 };
   const clock = {
@@ -27,7 +27,7 @@ function clockOf(msOfReading: number) {
 it.each([
   { what: "slow work", msOfRow: 10, longest: 8, last: 1 },
   { what: "quick work", msOfRow: 0, longest: 496, last: 496 },
-])("$what comes in parts that fit a turn", async ({ msOfRow, longest, last }) => {
+])("$what is processed in parts that fit between two yields", async ({ msOfRow, longest, last }) => {
   const numbers = Array.from({ length: ROWS }, (_, row) => row);
   const batch: ColumnBatch = { rows: ROWS, times: undefined, columns: [columnFromValues(DataType.INT32, numbers)] };
   const { clock, counted } = clockOf(0);
@@ -43,7 +43,7 @@ it.each([
   expect([Math.max(...lengths), lengths.at(-1)]).toEqual([longest, last]);
 });
 
-it("long texts after short ones come in small parts", async () => {
+it("long texts after short ones are processed in small parts", async () => {
   const texts = Array.from({ length: ROWS }, (_, row) => (row < ROWS - 8 ? "a" : "a".repeat(600_000)));
   const batch: ColumnBatch = { rows: ROWS, times: undefined, columns: [columnFromValues(DataType.TEXT, texts)] };
   const lengths: number[] = [];
@@ -62,7 +62,7 @@ it.each([
   "SELECT top_k(length(t), 'k'='1') FROM root.a.d",
   "SELECT count(t) FROM root.a.d GROUP BY CONDITION(t REGEXP '[a-z]+')",
   "SELECT t FROM root.a.d ORDER BY upper(t) LIMIT 1",
-])("other tasks get turns during %s", async (sql) => {
+])("the query yields to the event loop during %s", async (sql) => {
   const points = Array.from({ length: ROWS }, (_, row) => ({ time: BigInt(row), value: `text ${row}` }));
   const series = { device: "root.a.d", measurement: "t", type: DataType.TEXT, points };
   const cluster = TestCluster.naive([series], ["root.a"], ROWS);
@@ -72,7 +72,7 @@ it.each([
   expect(counted.turns).toBeGreaterThan(ROWS / 2);
 });
 
-it("functions of texts copy only the texts of their part", () => {
+it("text functions copy only the texts of their part", () => {
   const rows = 100;
   const texts = columnFromValues(
     DataType.TEXT,

@@ -42,7 +42,7 @@ describe("FILL", () => {
     expect(await rows(sql)).toEqual(expected.map((value, at) => [4 + 2 * at, value]));
   });
 
-  it("previousUntilLast sees points behind the range, but not for clients of IoTDB 0.13", async () => {
+  it("previousUntilLast sees points after the range, but not for clients of IoTDB 0.13", async () => {
     const sql = "SELECT last_value(t) FROM root.a.d1 GROUP BY ([0, 6), 2ms) FILL(previousUntilLast)";
     for (const dialect of ["ringtide", "iotdb-0.12"] as const)
       expect(await rows(sql, dialect)).toEqual([0, 2, 4].map((time) => [time, "one"]));
@@ -53,7 +53,7 @@ describe("FILL", () => {
     ]);
   });
 
-  it("with ALIGN BY DEVICE looks at each device by itself, also outside of the range", async () => {
+  it("with ALIGN BY DEVICE fills each device separately, also from outside the range", async () => {
     expect(
       await rows("SELECT last_value(s) FROM root.a.* GROUP BY ([6, 12), 3ms) FILL(previous) ALIGN BY DEVICE"),
     ).toEqual([
@@ -70,7 +70,7 @@ describe("FILL", () => {
     ]);
   });
 
-  it("at one time, also with ALIGN BY DEVICE", async () => {
+  it("at a single timestamp, also with ALIGN BY DEVICE", async () => {
     const at = (time: number, method: string) =>
       rows(`SELECT s FROM root.a.* WHERE time = ${time} FILL(${method}) ALIGN BY DEVICE`);
     expect(await at(11, "previous")).toEqual([
@@ -87,7 +87,7 @@ describe("FILL", () => {
     expect(await rows("SELECT s, t FROM root.a.d1 WHERE time = 5 FILL(1.50)")).toEqual([[5, 5, "1.50"]]);
   });
 
-  it("is refused where replicas of an earlier version would answer wrongly", async () => {
+  it("is refused if replicas of an earlier version would return wrong results", async () => {
     cluster.clusterVersion = 2;
     onTestFinished(() => {
       cluster.clusterVersion = 3;
@@ -112,7 +112,7 @@ describe("FILL", () => {
 });
 
 describe("ORDER BY", () => {
-  it("takes series, aliases, expressions, and what is not selected", async () => {
+  it("accepts series, aliases, expressions, and unselected columns", async () => {
     expect(await rows("SELECT s FROM root.a.d1 ORDER BY s DESC LIMIT 2")).toEqual([
       [10, 10],
       [8, 8],
@@ -127,7 +127,7 @@ describe("ORDER BY", () => {
     ]);
   });
 
-  it("with ALIGN BY DEVICE takes the device, and the time over all devices behind another key", async () => {
+  it("with ALIGN BY DEVICE accepts the device, and the time across all devices as a later key", async () => {
     expect(await rows("SELECT u FROM root.a.* ORDER BY device DESC, time DESC ALIGN BY DEVICE")).toEqual([
       [7, "root.a.d2", 2.5],
       [3, "root.a.d2", 0.5],
@@ -147,9 +147,9 @@ describe("ORDER BY", () => {
     expect(await rows(`${both} ALIGN BY DEVICE`, "iotdb-1")).toEqual(mixed);
   });
 
-  it("refuses a key that stands for several columns", async () => {
+  it("refuses a key that matches several columns", async () => {
     await expect(rows("SELECT s FROM root.a.d1, root.a.d2 ORDER BY s")).rejects.toThrow(
-      /stands for 2: use ALIGN BY DEVICE/,
+      /matches 2: use ALIGN BY DEVICE/,
     );
   });
 });
@@ -165,7 +165,7 @@ describe("WITHOUT NULL", () => {
     ]);
   });
 
-  it("takes one of several columns by its path, also in quotes", async () => {
+  it("accepts one of several columns by its path, also in quotes", async () => {
     const sql = "SELECT s FROM root.a.d1, root.a.d2 WITHOUT NULL ANY";
     const expected = [
       [4, null, 40],
@@ -175,10 +175,10 @@ describe("WITHOUT NULL", () => {
     expect(await rows(`${sql} (\`root.a.d2.s\`)`, "iotdb-0.13")).toEqual(expected);
   });
 
-  it("refuses a name that is no column", async () => {
+  it("refuses a name that is not a column", async () => {
     for (const name of ["t", "root.a.d1.t"])
       await expect(rows(`SELECT s FROM root.a.d1 WITHOUT NULL ANY (${name})`)).rejects.toThrow(
-        `${name} is no column of the result`,
+        `${name} is not a column of the result`,
       );
   });
 });
@@ -205,9 +205,9 @@ describe("SLIMIT and SOFFSET", () => {
     expect(some).toEqual([{ time: undefined, values: [97] }]);
   });
 
-  it("refuse an offset behind the last column", async () => {
+  it("refuse an offset past the last column", async () => {
     await expect(rows("SELECT * FROM root.a.d1 SOFFSET 2")).rejects.toThrow(
-      /SOFFSET 2 is behind the last column: the result has 2/,
+      /SOFFSET 2 is past the last column: the result has 2/,
     );
   });
 });
@@ -227,7 +227,7 @@ describe("SELECT LAST", () => {
     expect(await rows("SELECT LAST s FROM root.a.d1 WHERE time < 8", "iotdb-0.12")).toEqual([]);
   });
 
-  it("has an order of its own, in which numbers are no texts", async () => {
+  it("supports ORDER BY, and sorts numbers numerically", async () => {
     const paths = (all: readonly unknown[]) => all.map((row) => String((row as unknown[])[1]).replace("root.b.d.", ""));
     expect(paths(await last("ORDER BY timeseries DESC"))).toEqual(["t", "n", "l", "b"]);
     expect(paths(await last("ORDER BY value"))).toEqual(["b", "n", "l", "t"]);

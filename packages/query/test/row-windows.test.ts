@@ -32,7 +32,7 @@ function randomDecider(dice: Dice, type: DataType): Value | null {
 }
 
 function randomRows(dice: Dice, type: DataType): Row[] {
-  // Sometimes over the edge of an era, where the base of batches changes.
+  // Sometimes cross an era boundary, where the base of batches changes.
   let time = dice.chance(0.3) ? 2n ** 52n - 40n : 0n;
   return Array.from({ length: dice.below(80) }, () => {
     time += BigInt(1 + dice.below(4));
@@ -88,7 +88,7 @@ function expectedRow(window: readonly Row[]): readonly (Value | null)[] {
   return [first?.time ?? 0n, ordered.at(-1)?.time ?? 0n, BigInt(texts.length), texts[0] ?? null, texts.at(-1) ?? null];
 }
 
-it("cuts rows as a walk from row to row does, in both directions of time", async () => {
+it("forms the same windows as a row-by-row evaluation, in both time orders", async () => {
   const runs = amount(300, 3000);
   let cut = 0;
   for (const seed of seeds(runs)) {

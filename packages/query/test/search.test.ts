@@ -104,7 +104,7 @@ describe("SHOW and COUNT", () => {
     ]);
   });
 
-  it("say so when no series has the tag", async () => {
+  it("add a note if no series has the tag", async () => {
     const sql = "SHOW TIMESERIES root.** WHERE town = Beijing";
     expect((await factory.rows(sql)).result.notes).toEqual(["no series has a tag town"]);
     expect((await factory.rows("SHOW TIMESERIES WHERE city = Rome")).result.notes).toEqual([]);
@@ -136,7 +136,7 @@ describe("an alias", () => {
     ]);
   });
 
-  it("stands beside the name, and wildcards do not find it", async () => {
+  it("can be selected along with the name, and wildcards do not match it", async () => {
     expect(await factory.table("SELECT heat, * FROM root.f.d1 WHERE heat > 2 AND s1 < 4")).toEqual([
       ["root.f.d1.heat", "root.f.d1.s1", "root.f.d1.s2"],
       [3, 3, 3, null],
@@ -154,7 +154,7 @@ describe("an alias", () => {
     expect((await factory.table(sql, "iotdb-1"))[1]).toEqual([1, "root.f.d1.s2", "7", "INT32"]);
   });
 
-  it("does not count at a node that cannot hide series yet", async () => {
+  it("is ignored by a node that cannot hide series yet", async () => {
     factory.clusterVersion = 2;
     await expect(factory.table("SELECT heat FROM root.f.d1")).rejects.toMatchObject({ code: "PATH_NOT_FOUND" });
     await expect(factory.table("SHOW DEVICES WHERE TEMPLATE IS NULL")).rejects.toMatchObject({ code: "UNSUPPORTED" });
@@ -162,7 +162,7 @@ describe("an alias", () => {
 });
 
 describe("GROUP BY TAGS", () => {
-  it.each([false, true])("has a row for each value (all at the asked node: %s)", async (computesHere) => {
+  it.each([false, true])("has a row for each value (computed on the coordinator: %s)", async (computesHere) => {
     factory.computesHere = computesHere;
     expect(await factory.table("SELECT avg(s1) AS mean, count(*) FROM root.f.* GROUP BY TAGS(city)")).toEqual([
       ["city", "mean", "count(empty)", "count(s1)", "count(s2)", "count(heat)"],
@@ -204,14 +204,14 @@ describe("GROUP BY TAGS", () => {
     ["SELECT avg(s1) FROM root.f.* GROUP BY TAGS(city) ALIGN BY DEVICE", "cannot stand with ALIGN BY DEVICE"],
     ["SELECT avg(s1) FROM root.f.* GROUP BY TAGS(city) HAVING avg(s1) > 1", "cannot stand with HAVING"],
     ["SELECT avg(s1) FROM root.f.* GROUP BY ([1, 5), 2ms), TAGS(city) GROUP BY LEVEL = 1", "GROUP BY LEVEL"],
-    ["SELECT max_by(s1, s1) FROM root.f.* GROUP BY TAGS(city)", "cannot join max_by"],
+    ["SELECT max_by(s1, s1) FROM root.f.* GROUP BY TAGS(city)", "does not support max_by"],
   ])("refuses %s", async (sql, message) => {
     await expect(factory.table(sql)).rejects.toThrow(message);
   });
 });
 
-describe("who may read single series", () => {
-  it("finds none by an alias, not even his own", async () => {
+describe("a user who may read only single series", () => {
+  it("cannot find any by alias, not even the readable ones", async () => {
     factory.visible = ["root.f.d1.heat", "root.f.d1.s2", "root.f.d2"];
     for (const name of ["heat", "speed"])
       await expect(factory.table(`SELECT ${name} FROM root.f.d1`)).rejects.toMatchObject({ code: "PATH_NOT_FOUND" });
@@ -220,7 +220,7 @@ describe("who may read single series", () => {
     expect(await factory.table("SELECT s2 FROM root.f.d1 WHERE heat > 0 ALIGN BY DEVICE")).toEqual([["Device", "s2"]]);
   });
 
-  it("learns nothing of the tags and points of others", async () => {
+  it("learns nothing about the tags and points of other series", async () => {
     factory.visible = ["root.f.d1.s2"];
     expect(await factory.found("SHOW TIMESERIES WHERE city CONTAINS ''")).toEqual(["d1.s2"]);
     expect(await factory.found("SHOW DEVICES WHERE time > 1")).toEqual([]);

@@ -14,7 +14,7 @@ it.each([
 ] as const)("random queries over %s answer what a plain evaluation of each row answers", async (what, asked, ask) => {
   const { compared, undecided } = await ask(asked, QUESTIONS_PER_SEED);
   console.log(`${what}: seeds ${asked[0]} to ${asked.at(-1)}, ${compared} answers compared, ${undecided} not judged`);
-  // Each question is asked twice: the second time, all steps run at the asked node.
+  // Each query runs twice: the second time, all steps run on the coordinator.
   expect(compared + undecided).toBe(2 * asked.length * QUESTIONS_PER_SEED);
   expect(undecided).toBeLessThanOrEqual(compared / 100);
 });

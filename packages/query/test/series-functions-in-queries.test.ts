@@ -8,7 +8,7 @@ function series(device: string, measurement: string, type: DataType, values: rea
   return { device, measurement, type, points };
 }
 
-/** The devices lie in several groups. */
+/** The devices are spread over several groups. */
 function cluster(): TestCluster {
   return TestCluster.naive(
     [
@@ -27,8 +27,8 @@ async function rowsOf(sql: string): Promise<unknown[][]> {
   return rows.map(({ time, values }) => [...(time === undefined ? [] : [Number(time)]), ...values]);
 }
 
-describe("functions that look at the point before", () => {
-  it("pass over rows without a value, and leave out rows without any result", async () => {
+describe("preceding-row functions", () => {
+  it("skip null rows, and omit rows without any result", async () => {
     expect(await rowsOf("SELECT difference(s) FROM root.a.d1")).toEqual([
       [2, 2],
       [4, -4],
@@ -45,7 +45,7 @@ describe("functions that look at the point before", () => {
     ]);
   });
 
-  it("answer the same in descending order, and with LIMIT", async () => {
+  it("give the same values in descending order, and with LIMIT", async () => {
     expect(await rowsOf("SELECT difference(s) FROM root.a.d1 ORDER BY TIME DESC LIMIT 2 OFFSET 1")).toEqual([
       [7, 9],
       [6, 0],
@@ -53,7 +53,7 @@ describe("functions that look at the point before", () => {
     expect(await rowsOf("SELECT difference(s) FROM root.a.d1 LIMIT 1 OFFSET 1")).toEqual([[4, -4]]);
   });
 
-  it("choose no point twice, also where others are no numbers", async () => {
+  it("choose no point twice, even if other values are NaN", async () => {
     const values = series("root.a.d1", "s", DataType.INT32, [-1, -1, -1, 36, 25]);
     const sql = "SELECT equal_size_bucket_m4_sample(sqrt(s), 'proportion'='0.3') FROM root.a.d1";
     const { rows } = await TestCluster.naive([values], ["root.a"]).rows(sql);
@@ -76,7 +76,7 @@ describe("functions that look at the point before", () => {
     expect(large.messages).toBeLessThan(5);
   });
 
-  it("begin anew with each device", async () => {
+  it("restart with each device", async () => {
     const answer = [
       [2, "root.a.d1", 2],
       [3, "root.a.d2", 1],
@@ -89,7 +89,7 @@ describe("functions that look at the point before", () => {
     ).toEqual(answer);
   });
 
-  it("can want a value in the row before", async () => {
+  it("can require a value in the preceding row", async () => {
     expect(await rowsOf("SELECT t, diff(s, 'ignoreNull'='false') FROM root.a.d1 WHERE time < 6")).toEqual([
       [1, "a", null],
       [2, null, 2],
@@ -99,7 +99,7 @@ describe("functions that look at the point before", () => {
     ]);
   });
 
-  it("look at the windows before", async () => {
+  it("look at the preceding windows", async () => {
     expect(await rowsOf("SELECT difference(sum(s)) FROM root.a.d1 GROUP BY ([1, 9), 2ms)")).toEqual([
       [1, null],
       [3, -9],
@@ -109,8 +109,8 @@ describe("functions that look at the point before", () => {
   });
 });
 
-describe("functions that need later points", () => {
-  it("have their values at times of the series", async () => {
+describe("whole-series functions", () => {
+  it("return their values at timestamps of the series", async () => {
     expect(await rowsOf("SELECT top_k(s, 'k'='2') FROM root.a.d1")).toEqual([
       [2, 7],
       [7, 9],
@@ -122,7 +122,7 @@ describe("functions that need later points", () => {
     ]);
   });
 
-  it("stand beside other columns", async () => {
+  it("can be selected along with other columns", async () => {
     expect(await rowsOf("SELECT s, zero_count(s) * 10, t FROM root.a.d1 WHERE time >= 3")).toEqual([
       [3, null, null, "a"],
       [4, 3, null, "b"],
@@ -133,11 +133,11 @@ describe("functions that need later points", () => {
     ]);
   });
 
-  it("take one another", async () => {
+  it("can be nested", async () => {
     expect(await rowsOf("SELECT top_k(zero_duration(s), 'k'='1') + s FROM root.a.d1")).toEqual([[5, 1]]);
   });
 
-  it("answer for each device, in descending order and of windows", async () => {
+  it("work per device, in descending order, and over windows", async () => {
     expect(await rowsOf("SELECT top_k(s, 'k'='1') FROM root.a.* ORDER BY TIME DESC ALIGN BY DEVICE")).toEqual([
       [7, "root.a.d1", 9],
       [6, "root.a.d2", 4],
@@ -149,7 +149,7 @@ describe("functions that need later points", () => {
     ]);
   });
 
-  it("hold only what they need", async () => {
+  it("buffer only what they need", async () => {
     const many = series(
       "root.a.d1",
       "s",
@@ -171,7 +171,7 @@ it.each(["difference(s) > 1", "top_k(s, 'k'='2') > 1", "NOT avg(s) = 5"])("WHERE
   for (const clause of ["", " ALIGN BY DEVICE"])
     await expect(rowsOf(`SELECT s FROM root.a.d1 WHERE ${condition}${clause}`)).rejects.toMatchObject({
       code: "SQL_SEMANTIC",
-      message: expect.stringContaining("WHERE judges each row by itself"),
+      message: expect.stringContaining("is not allowed in WHERE, because it needs several rows"),
     });
 });
 

@@ -23,10 +23,10 @@ import { timeColumn } from "../src/functions/times.ts";
 
 const SEEDS = seeds(amount(2000, 50_000));
 
-/** These functions see only how values are stored. */
+/** These functions see only the stored types. */
 const TYPES: readonly TypeName[] = ["BOOLEAN", "INT32", "INT64", "FLOAT", "DOUBLE", "TEXT"];
 
-/** `extremes`: how often a value is the greatest or least of its type, and how often a gap has thousands of years. */
+/** `extremes` is how often a value is the maximum or minimum of its type, and how often a gap spans millennia. */
 function randomValue(dice: Dice, type: TypeName, extremes: number): Value {
   const small = dice.pick([0, 0, 1, -1, 2, dice.below(20) - 10]);
   const isExtreme = dice.chance(extremes);
@@ -46,7 +46,7 @@ function randomValue(dice: Dice, type: TypeName, extremes: number): Value {
   }
 }
 
-/** Rows with gaps, in batches that are cut anywhere and lie in one era each. */
+/** Returns rows with gaps, split at random into batches that each stay within one era. */
 function randomBatches(
   dice: Dice,
   type: TypeName,
@@ -105,12 +105,12 @@ function computed(name: FunctionName, type: TypeName, batches: readonly ColumnBa
   return points;
 }
 
-it("computes over batches what a plain evaluation makes of the whole series", () => {
+it("matches, batch by batch, a naive evaluation of the whole series", () => {
   for (const seed of SEEDS) {
     const dice = new Dice(seed);
     const name = dice.pick(Object.keys(SERIES_RULES)) as FunctionName;
     const type = dice.pick(TYPES.filter((one) => entryOf(name).takes[0]?.types.includes(one)));
-    // Buckets refuse sums that do not fit, and measure distances in doubles.
+    // Bucket functions refuse sums that overflow, and measure distances in doubles.
     const { points, batches } = randomBatches(dice, type, name.startsWith("equal_size") ? 0 : 0.05);
     const parameters = randomParameters(dice, name);
     const expected = SERIES_RULES[name]?.(points, parameters, type);

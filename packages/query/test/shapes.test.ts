@@ -185,7 +185,7 @@ describe("functions", () => {
     ]);
   });
 
-  it("fill empty windows from their neighbours", async () => {
+  it("fill empty windows from their neighbors", async () => {
     const sql = "select last_value(hum) from root.ln.d1 group by ([0, 6), 1ms)";
     expect((await plain(`${sql} fill(all[previous])`)).rows.map((row) => row[1])).toEqual([null, 40, 40, 42, 44, 44]);
     expect((await plain(`${sql} fill(int32[linear])`)).rows.map((row) => row[1])).toEqual([null, 40, 41, 42, 44, null]);
@@ -199,7 +199,7 @@ describe("functions", () => {
     ]);
   });
 
-  it("cut windows by calendar months in the session's zone", async () => {
+  it("form windows by calendar months in the session's zone", async () => {
     const at = (text: string) => Date.parse(text);
     const cluster = TestCluster.naive(
       [
@@ -256,7 +256,7 @@ describe("last, fill and align by device", () => {
     expect((await plain("select last * from root where time >= 4")).rows).toHaveLength(2);
   });
 
-  it("FILL gives values at one time", async () => {
+  it("FILL returns values at a single timestamp", async () => {
     expect(
       (await plain("select temp, hum from root.ln.d1 where time = 4 fill(double[linear], int32[previous])")).rows,
     ).toEqual([[4, 20.75, 44]]);

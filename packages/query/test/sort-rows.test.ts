@@ -9,7 +9,7 @@ import { sortRows } from "../src/operators/sort-rows.ts";
 
 const { DOUBLE, INT32, INT64, TEXT } = DataType;
 
-/** Batches of these columns, and behind them the number of each row. */
+/** Yields batches of these columns, followed by a column with each row's number. */
 async function* batchesOf(types: readonly DataType[], rows: readonly (readonly (Value | null)[])[], most: number) {
   for (let from = 0; from < rows.length; from += most) {
     const part = rows.slice(from, from + most);

@@ -13,13 +13,13 @@ function cluster(values: readonly Value[], type: DataType = DataType.DOUBLE, dev
 }
 
 describe("the variance of numbers far from 0", () => {
-  // In sums of squares, the squares of 1e9 leave no digit for 0, 1 and 2.
+  // With plain sums of squares, the squares of 1e9 would leave no precision for 0, 1 and 2.
   const values = Array.from({ length: 30_000 }, (_, i) => 1e9 + (i % 3));
 
   it.each([
     ["of one series", 1, "SELECT var_pop(s) FROM root.sg.d0"],
     ["over many series", 40, "SELECT var_pop(s) FROM root.sg.* GROUP BY LEVEL = 1"],
-  ])("keeps its digits: %s", async (_, devices, sql) => {
+  ])("keeps its precision: %s", async (_, devices, sql) => {
     const { rows } = await cluster(values, DataType.DOUBLE, devices).rows(sql);
     expect(rows[0]?.values[0]).toBeCloseTo(2 / 3, 9);
   });
@@ -33,7 +33,7 @@ describe("mode", () => {
     expect(rows[0]?.values).toEqual([5n]);
   });
 
-  it("takes 100,000 different values in a window, and refuses more", async () => {
+  it("accepts 100,000 distinct values in a window, and refuses more", async () => {
     const values = Array.from({ length: 100_001 }, (_, i) => i);
     const numbers = cluster(values);
     const { rows } = await numbers.rows("SELECT mode(s) FROM root.sg.d0 WHERE time < 100000");

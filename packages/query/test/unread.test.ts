@@ -22,7 +22,7 @@ async function fragmentOf(sql: string): Promise<Uint8Array> {
   return sent;
 }
 
-it("when results fill a replica's memory, those that were not read on for a minute are given up, the oldest first", async () => {
+it("when results fill a replica's memory, those that were idle for a minute are evicted, the oldest first", async () => {
   const windows = await fragmentOf("select sum(s) from root.g.d where s < 2 group by ([0, 40000), 1ms)");
   const count = await fragmentOf("select count(s) from root.g.d");
   let nowMs = 0;

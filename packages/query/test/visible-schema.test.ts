@@ -10,7 +10,7 @@ const name: fc.Arbitrary<string> = fc.constantFrom("a", "a-b", "a0", "b", '"a.b"
 const path = (least: number, most: number, node = name) =>
   fc.array(node, { minLength: least, maxLength: most }).map((nodes) => ["root", ...nodes].join("."));
 
-it("finds what is there of the visible paths, in the same order as without them", () => {
+it("finds the existing visible series, in the same order as the unrestricted schema", () => {
   const series = fc.uniqueArray(fc.tuple(path(1, 3), name), { selector: (nodes) => nodes.join(".") });
   const pattern = fc
     .tuple(path(0, 4, fc.oneof(name, fc.constantFrom("*", "**", "a*"))), fc.constantFrom("", "!"))

@@ -80,7 +80,7 @@ describe("messages", () => {
     );
   });
 
-  it("are cut when they would be large; the first part names the columns", () => {
+  it("are split if they would be large; the first part names the columns", () => {
     const text = "x".repeat(100_000);
     const batch = { rows: 100, times: undefined, columns: [columnFromValues(TEXT, new Array<string>(100).fill(text))] };
     const columns = [{ name: "last_value", item: WHOLE, series: 3, type: TEXT }] as const;
@@ -108,7 +108,7 @@ describe("messages", () => {
     expect(Buffer.from(message ?? []).includes(Buffer.from(bytes))).toBe(true);
   });
 
-  it("name series over several messages", () => {
+  it("list series across several messages", () => {
     const series = Array.from({ length: 10_000 }, (_, at) => ({
       path: `root.sg.d${Math.floor(at / 10)}.s${at % 10}`,
       device: `root.sg.d${Math.floor(at / 10)}`,
@@ -125,7 +125,7 @@ describe("messages", () => {
     ]);
   });
 
-  it("that are damaged never give an INTERNAL error", () => {
+  it("that are corrupted never give an INTERNAL error", () => {
     fc.assert(
       fc.property(batches, encoders, names, fc.nat(), fc.nat({ max: 255 }), (batch, compact, columns, at, value) => {
         const [bytes] = encodeRows(0, batch, compact, columns);

@@ -6,20 +6,20 @@ import type { Message } from "../wire/message.ts";
 type Part = Exclude<Message, { kind: "blocks" }>;
 
 /**
- * How far the answer of a group has come. When its replica meets damage, another one answers from the beginning, and
- * only what is new goes on to the reader. Rows ascend by device and time, or descend by time, so each time is read once.
+ * Tracks the position in a group's response. If the replica hits corrupted data, another one responds from the
+ * beginning, and only new data is passed on. Rows are ordered by device and time, so each timestamp is delivered once.
  */
 export class AnswerPlace {
   readonly #operation: Operation["kind"];
   readonly #descending: boolean;
-  /** What the reader has of the series. */
+  /** The series delivered so far. */
   readonly #series: readonly ResolvedSeries[];
   #hasAllSeries = false;
-  /** The last rows that the reader got. */
+  /** The rows that were delivered last. */
   #last: (Pick<RowsMessage, "device"> & Pick<RowsMessage["batch"], "rows" | "times">) | undefined;
-  /** The columns of the last device, if its rows named them. */
+  /** The columns of the last device, if its rows identified them. */
   #columns: readonly AggregateColumn[] | undefined;
-  /** Set while another replica repeats what the reader has. The damage that made it necessary. */
+  /** The error that caused the failover. Set while the new replica resends data that was already delivered. */
   #repeats: RingtideError | undefined;
   #seriesAgain = 0;
 
@@ -29,15 +29,15 @@ export class AnswerPlace {
     this.#series = series;
   }
 
-  /** Another replica begins to answer. Throws the damage when nobody could tell which of its rows are new. */
+  /** Starts the failover to another replica. Throws `damage` if new rows could not be told from delivered ones. */
   repeat(damage: RingtideError): void {
-    // Rows without times: an aggregate has one for each device, and the last points of many series have no order.
+    // Rows without timestamps can be resumed only for aggregates, which have one row per device.
     if (this.#last !== undefined && this.#last.times === undefined && this.#operation !== "aggregate") throw damage;
     this.#repeats = damage;
     this.#seriesAgain = 0;
   }
 
-  /** What is new in a message. Undefined: nothing. */
+  /** Returns the part of the message that was not delivered yet, if any. */
   newIn(message: Part): Part | undefined {
     if (message.kind === "series") return this.#newSeries(message);
     const rows = this.#repeats === undefined ? message : this.#newRows(message, this.#repeats);
@@ -49,7 +49,7 @@ export class AnswerPlace {
     return rows;
   }
 
-  /** Columns stand for series by their places. So the other replica has to name the same ones. */
+  /** Columns refer to series by index, so the new replica must list the same series. */
   #newSeries(message: Extract<Part, { kind: "series" }>): Part | undefined {
     if (this.#repeats === undefined) {
       this.#hasAllSeries = message.last;

@@ -7,13 +7,13 @@ import { ALL_TIMES } from "../ranges.ts";
 import { noteNothing } from "./notes.ts";
 import { type Asked, type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
 
-/** What SHOW or COUNT is about. */
+/** The path and filter of a SHOW or COUNT statement. */
 export interface Browsed {
   readonly path: { readonly text: string } | undefined;
   readonly where?: Search;
 }
 
-/** Starts the operation at all groups that can have something at or below the path. */
+/** Starts the operation in all groups that may have series at or below the path. */
 export async function browse(run: QueryRun, { path, where }: Browsed, operation: Operation): Promise<GroupReply[]> {
   const { text } = new PathPattern(path?.text ?? "root");
   const fragment = {
@@ -29,13 +29,13 @@ export async function browse(run: QueryRun, { path, where }: Browsed, operation:
 function conditionOf({ cluster, options }: QueryRun, where: Search | undefined): Partial<Asked> {
   if (where === undefined) return {};
   if (!knows(cluster, "seriesProperties"))
-    throw new RingtideError("UNSUPPORTED", "SHOW and COUNT take WHERE once all nodes have this version");
+    throw new RingtideError("UNSUPPORTED", "SHOW and COUNT do not support WHERE until all nodes have this version");
   if (where.kind !== "time") return { search: where };
   const { range, rest } = splitByTime(predicateOf(where.condition, { now: options.now, expand: () => [] }));
   return { range, predicate: rest, needsPoint: true };
 }
 
-/** A search that finds nothing may have a misspelt key. Series that the user may not read do not count. */
+/** Checks whether an empty search result is due to a misspelled tag key. Only visible series count. */
 async function checkKey(run: QueryRun, key: string, replies: readonly GroupReply[]): Promise<void> {
   const { hasNotes, requiresTagKey } = run.answers;
   if ((!hasNotes && !requiresTagKey) || (await hasRows(replies))) return;
@@ -51,7 +51,7 @@ async function checkKey(run: QueryRun, key: string, replies: readonly GroupReply
   run.notes.push(message);
 }
 
-/** The rows stay for the reader. */
+/** Only peeks, so the rows remain available to the caller. */
 async function hasRows(replies: readonly GroupReply[]): Promise<boolean> {
   return (await Promise.all(replies.map((reply) => reply.peekRows()))).some((rows) => rows !== undefined);
 }

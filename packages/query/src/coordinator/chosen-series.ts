@@ -7,8 +7,9 @@ import { checkFound, findSeries } from "../series.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
 
 /**
- * With SLIMIT or SOFFSET, the same query of the chosen series only, so that no others are read. For that, the groups are
- * asked for the names first. Where columns are no series, a step of the plan chooses them.
+ * With SLIMIT or SOFFSET, rewrites the statement to select only the chosen series, so that no others are read. This
+ * first fetches the series names from the groups. If columns do not map to series, a `choose` step selects them
+ * instead.
  */
 export async function withChosenSeries(run: QueryRun, statement: SelectStatement): Promise<SelectStatement> {
   const { columnLimit, columnOffset = 0 } = statement;
@@ -17,7 +18,7 @@ export async function withChosenSeries(run: QueryRun, statement: SelectStatement
 
 async function ofChosenSeries(run: QueryRun, statement: SelectStatement): Promise<SelectStatement> {
   const { columnLimit, columnOffset = 0, ...rest } = statement;
-  // The rows of all series decide where windows between rows end.
+  // The boundaries of data-driven windows depend on the rows of all series.
   const isJoined = rest.alignByDevice || rest.groupByLevels !== undefined || rest.groupByRows !== undefined;
   if (isJoined || !rest.items.every(isOfSeries)) return statement;
   const found = await seriesOfItems(run, statement);
@@ -27,7 +28,7 @@ async function ofChosenSeries(run: QueryRun, statement: SelectStatement): Promis
   return { ...withoutAliases(rest), items: chosen.map(({ item, series }) => ofOneSeries(item, series)) };
 }
 
-/** Other clauses may name a column by its alias that is not chosen. */
+/** Replaces aliases with their expressions, because other clauses may refer to a column that was not chosen. */
 function withoutAliases(statement: SelectStatement): SelectStatement {
   const { items, orderBy, withoutNull } = statement;
   const named = new Map(items.map(({ alias, expression }) => [alias, expression]));
@@ -44,7 +45,7 @@ function withoutAliases(statement: SelectStatement): SelectStatement {
   };
 }
 
-/** True for a series, and for an aggregate of one. */
+/** True for a series or an aggregate of a series. */
 function isOfSeries({ expression }: SelectItem): boolean {
   if (expression.kind !== "call") return expression.kind === "series";
   const { function: name, inputs } = expression;
@@ -64,7 +65,7 @@ async function seriesOfItems({ cluster, options, signal }: QueryRun, statement: 
   const source = sourceOf({ ...statement, items: named, where: undefined, groupBy: undefined }, cluster, options);
   const run = new QueryRun(cluster, { ...options, signal });
   try {
-    // Like devices, names alone need no memory for columns.
+    // With `byDevice`, listing the names is not charged any column memory.
     const names = {
       ...plainFragment(run, source, { kind: "raw", filter: "here", offset: 0, limit: 0 }),
       byDevice: true,

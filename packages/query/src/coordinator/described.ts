@@ -11,13 +11,13 @@ export const SERIES_COLUMNS = [
   "attributes",
 ];
 
-/** Programs read the other columns by position, and some read all. So these come only with DETAILS. */
+/** Shown only with DETAILS, because existing clients read columns by position, and some read all of them. */
 export const SERIES_DETAILS = ["deadband", "deadband parameters", "max point number"];
 export const DEVICE_DETAILS = ["isAligned", "template"];
 
 type Row = readonly (Value | null)[];
 
-/** The row of SHOW TIMESERIES DETAILS for what a replica has listed. Those of earlier releases list no properties. */
+/** Converts a replica's row to a SHOW TIMESERIES DETAILS row. Replicas of earlier releases send no properties. */
 export function seriesRow(listed: Row, storageGroup: string | null): Row {
   const [path, type, encoding, compression, , alias, tags, attributes, settings] = listed;
   const row = [path, alias, storageGroup, type, encoding, compression, tags, attributes];

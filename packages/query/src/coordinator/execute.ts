@@ -43,9 +43,9 @@ import { sourcesOf } from "./sources.ts";
 import { WatchedSteps } from "./watched-steps.ts";
 
 /**
- * Runs a query over the cluster. Resolves when the columns are known. The rows come as the batches are read; read them
- * to their end, or call `return()`. Errors: SQL_SEMANTIC, TYPE_MISMATCH, PATH_INVALID, PATH_NOT_FOUND,
- * TIME_OUT_OF_RANGE, UNSUPPORTED, QUERY_TOO_LARGE, the reason of an abort, and errors of the cluster.
+ * Runs a query across the cluster, and resolves when the columns are known. Rows are fetched as the batches are read;
+ * the caller must read them to the end or call `return()`. Throws SQL_SEMANTIC, TYPE_MISMATCH, PATH_INVALID,
+ * PATH_NOT_FOUND, TIME_OUT_OF_RANGE, UNSUPPORTED, QUERY_TOO_LARGE, the abort reason, or a cluster error.
  */
 export async function executeQuery(
   statement: QueryStatement,
@@ -141,8 +141,8 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
 };
 
 /**
- * Asks the groups, merges what they answer, and takes the steps above. Resolves when the columns are known. `watch` gets
- * the rows that each step gives, and returns them.
+ * Sends the fragments, merges the responses, and applies the coordinator's steps. Resolves when the columns are known.
+ * `watch` can wrap the output of each step.
  */
 async function runPlan(
   query: QueryRun,
@@ -150,7 +150,7 @@ async function runPlan(
   watch: (rows: Rows, step: Step | undefined) => Rows = (rows) => rows,
 ): Promise<Rows & { readonly found: Found }> {
   const { source } = plan;
-  // The plan of a long statement takes long, and so do its fragments.
+  // Planning a long statement is slow, and so is encoding its fragments, so yield in between.
   if (query.pacer.isDue) await query.pacer.pace();
   const last = LastMerge.of(query, plan);
   const replies = await query.openSelect(
@@ -185,7 +185,7 @@ function fragmentFor({ options }: QueryRun, plan: RowsPlan, group: GroupNumber, 
   };
 }
 
-/** The windows of GROUP BY need no other rows, unless a function looks at those before or after. */
+/** Narrows the range to the GROUP BY windows, unless a function depends on preceding or following rows. */
 function rangeToRead({ source: { range, windows }, above }: RowsPlan): TimeRange {
   const joins = above.some((step) => step.kind === "compute" && step.items.some((item) => joinsRows(item.expression)));
   if (windows === undefined || joins) return range;
@@ -202,7 +202,7 @@ async function merge(
   const { source } = plan;
   if (plan.merge === "device") {
     const devices = await mergeDevices(query, replies);
-    // Devices often lack some measurement, so a path is unknown only when no item finds anything.
+    // Devices often lack some measurements, so report an unknown path only if no item has a match.
     if (devices.length === 0) checkFound(withOneItem(source), []);
     return { found: await foundBy(query, source, devices), columns: [], batches: noBatches(), devices };
   }
@@ -216,7 +216,7 @@ async function merge(
   return { found, ...mergeTimes(query, plan, replies) };
 }
 
-/** One item with the patterns of all items. */
+/** Collapses all items into one that has all their patterns. */
 function withOneItem(source: Source): Source {
   const patterns = source.items.flatMap((item) => item.patterns);
   return { ...source, items: [{ aggregate: undefined, called: "", text: "", alias: undefined, patterns }] };

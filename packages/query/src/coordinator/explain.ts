@@ -8,7 +8,7 @@ import { withChosenSeries } from "./chosen-series.ts";
 import { type QueryRun, showResult } from "./reply.ts";
 import type { WatchedSteps } from "./watched-steps.ts";
 
-/** Runs a plan. Handed in, because running a plan leads here. */
+/** Runs a plan. Passed in to avoid an import cycle. */
 type RunRows = (run: QueryRun, plan: RowsPlan, watch: (rows: Rows, step: Step | undefined) => Rows) => Promise<Rows>;
 
 const { TEXT, INT64, DOUBLE } = DataType;
@@ -25,10 +25,10 @@ const FIGURES: readonly ResultColumn[] = [
   { name: "ms", type: DOUBLE },
 ];
 
-/** The values of a row, in the order of the columns. Those that are left out at the end are missing. */
+/** A row's values in column order. Omitted trailing values are null. */
 type Line = readonly (Value | undefined)[];
 
-/** EXPLAIN: the steps of a query, where each runs, and how many series it reads. ANALYZE runs it, and adds figures. */
+/** Lists a query's steps, where each runs, and how many series it reads. ANALYZE runs it and adds statistics. */
 export async function explain(
   run: QueryRun,
   { select, analyze }: ExplainStatement,

@@ -8,11 +8,11 @@ import { executeQuery } from "./execute.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
 
 /*
- * What only clients of IoTDB 0.12 can ask needs all groups, or all rows. Whether a query asks for it depends on the
- * schema. So the query first runs as for other clients, and again only if that was not enough.
+ * Two features of IoTDB 0.12 are expensive, because they need all groups or all rows. Whether a query uses them depends
+ * on the schema, so it first runs as for other clients, and is rerun only if that was not enough.
  */
 
-/** `executeQuery`, with what `selectsBelow` and `ranksAnyType` of the answer style add. */
+/** Like `executeQuery`, but also implements `selectsBelow` and `ranksAnyType` of the answer style. */
 export function executeWithFallbacks(
   statement: QueryStatement,
   cluster: QueryCluster,
@@ -23,7 +23,7 @@ export function executeWithFallbacks(
   return selectsBelow ? withParentPaths(statement, cluster, options) : withAnyType(statement, cluster, options);
 }
 
-/** Replicas refuse the least and greatest value of TEXT and BOOLEAN. The asked node then finds them in the rows. */
+/** Replicas reject `min_value` and `max_value` of TEXT and BOOLEAN, so the coordinator computes them from rows. */
 function withAnyType(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): Promise<QueryResult> {
   const result = executeQuery(statement, cluster, options);
   if (options.answers?.ranksAnyType !== true) return result;
@@ -36,7 +36,7 @@ function withAnyType(statement: SelectStatement, cluster: QueryCluster, options:
   });
 }
 
-/** A path that finds no series may have series below it. */
+/** Reruns the query if a path that matches no series has series below it. */
 async function withParentPaths(
   statement: SelectStatement,
   cluster: QueryCluster,
@@ -44,7 +44,7 @@ async function withParentPaths(
 ): Promise<QueryResult> {
   const run = (parentPaths: ReadonlySet<string>) => withAnyType(statement, cluster, { ...options, parentPaths });
   const exact = readPaths(statement).filter(isExact);
-  // SLIMIT hides which paths found nothing.
+  // SLIMIT hides which paths had no match.
   if (statement.columnLimit !== undefined || statement.columnOffset !== undefined)
     return await run(await parentsAmong(exact, cluster, options));
   let first: QueryResult;
@@ -68,12 +68,12 @@ async function withParentPaths(
 function notFound(paths: readonly string[], result: QueryResult): readonly string[] {
   const sources = paths.length === 0 ? undefined : result.sources?.();
   if (sources === undefined) return [];
-  // Only the columns have the paths that end with an alias.
+  // Paths that end in an alias appear only in the columns.
   const found = new Set([...sources.series, ...sources.columns.map(({ series }) => series)]);
   return paths.filter((path) => !found.has(path));
 }
 
-/** The paths that are no series, and have series below them. */
+/** Returns the paths that are not series but have series below them. */
 async function parentsAmong(
   all: readonly string[],
   cluster: QueryCluster,
@@ -85,7 +85,7 @@ async function parentsAmong(
   try {
     const patterns = [...paths, ...paths.map((path) => `${path}.*`)];
     const operation = { kind: "raw", filter: "here", offset: 0, limit: 0 } as const;
-    // By device, names alone need no memory for columns.
+    // With `byDevice`, listing the names is not charged any column memory.
     const names = { ...plainFragment(run, { patterns, range: ALL_TIMES }, operation), byDevice: true };
     const groups = cluster.groupsOf([new PathPattern("root.**")]);
     const replies = await run.openSelect(new Map(groups.map((group) => [group, names])));

@@ -6,7 +6,7 @@ import { lastValueFill } from "./last-value-fill.ts";
 import { type RunRows, valuesOutside } from "./outside.ts";
 import type { QueryRun } from "./reply.ts";
 
-/** FILL over the rows of a result, and with GROUP BY also from the windows around it. */
+/** Applies FILL to the result rows. With GROUP BY, values may also come from windows outside the range. */
 export function fillResult(
   { columns, batches, ...rows }: Rows,
   { items, counts, descending, above }: Extract<Step, { kind: "fill" }>,

@@ -11,13 +11,13 @@ import type { QueryRun } from "./reply.ts";
 const UNTIL_LAST: ColumnFill = { type: undefined, method: "untilLast", before: undefined, after: undefined };
 
 /**
- * FILL with GROUP BY as IoTDB 0.12 does it. That release only fills windows of `last_value` with earlier values, so this
- * is undefined for any other query.
+ * Implements FILL with GROUP BY as in IoTDB 0.12. That release fills only `last_value` windows, and only with earlier
+ * values, so this returns undefined for any other query.
  *
- * - The value before the range and the end of `previousUntilLast` come from the series' points, whatever WHERE says.
- * - A distance limits how far before the range that value may be. Within the range, any gap is filled if the distance is
- *   at least one window, and none otherwise.
- * - Types without a method get `previousUntilLast`.
+ * - The value before the range and the end of `previousUntilLast` come from the series' points, ignoring WHERE.
+ * - A distance limits how far before the range that value may be. Within the range, every gap is filled if the distance
+ *   is at least one window, and none otherwise.
+ * - Types without a method use `previousUntilLast`.
  */
 export function lastValueFill(
   query: QueryRun,
@@ -50,7 +50,7 @@ export function lastValueFill(
   };
 }
 
-/** For each column, the last point of its series in the range. */
+/** Returns the last point in the range for each column's series. */
 async function lastPoints(
   query: QueryRun,
   source: Source,
@@ -64,7 +64,7 @@ async function lastPoints(
   const places = new Map(found.columns.map((column, at) => [`${idOf(column)} ${column.type}`, at]));
   const times = new Map(found.columns.map((column, at) => [idOf(column), found.rows[0]?.values[at]]));
   return columns.map((column) => {
-    // The series may have been replaced by one of another type meanwhile.
+    // The series may have been recreated with another type in the meantime.
     const value = found.rows[0]?.values[places.get(`${idOf(column)} ${column.type}`) ?? -1] ?? null;
     const time = times.get(idOf({ ...column, item: column.item + count }));
     return value === null || typeof time !== "bigint" ? undefined : { time, value };

@@ -5,17 +5,17 @@ import { devicesBelow } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { plainFragment, type QueryRun } from "./reply.ts";
 
-/** Memory of a series in a list, besides its texts. */
+/** The memory per listed series, excluding its texts. */
 const SERIES_BYTES = 256;
-/** Series that are put in order at once: other work waits meanwhile. */
+/** The series per sort batch, which bounds how long the event loop is blocked. */
 const BATCH_ROWS = 1024;
-/** Up to so many series are asked for by name: a search may have found few of those below its path. */
+/** Up to this many series are requested by name, because a search may match only a few series below its path. */
 const MAX_NAMED = 1024;
-/** The columns in which replicas send the series and the time of a last point. */
+/** The columns of the path and the timestamp in a replica's last points. */
 const PATH = 0;
 const TIME = 3;
 
-/** SHOW LATEST TIMESERIES: the series whose last point is the latest come first, those without points last. */
+/** Sorts series for SHOW LATEST TIMESERIES: most recent last point first, and series without points last. */
 export async function* latestFirst<Row extends readonly [path: string, ...rest: unknown[]]>(
   run: QueryRun,
   path: string,
@@ -33,7 +33,7 @@ export async function* latestFirst<Row extends readonly [path: string, ...rest: 
     yield valuesIn(columnAt(sorted, 1)).map((place) => held[Number(place)] as Row);
 }
 
-/** The last time of each series, and its place in the list. */
+/** Yields the last timestamp of each series, with its index in the list. */
 async function* timesOf(
   series: readonly (readonly [path: string, ...rest: unknown[]])[],
   times: ReadonlyMap<string, bigint>,

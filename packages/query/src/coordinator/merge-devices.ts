@@ -6,7 +6,7 @@ import { mergeSorted } from "../operators/merge.ts";
 import { byDevice, type Found } from "../series.ts";
 import type { GroupReply, QueryRun } from "./reply.ts";
 
-/** The selected devices of all groups, in path order. */
+/** Returns the selected devices of all groups, in path order. */
 export async function mergeDevices(
   { pacer, budget }: QueryRun,
   replies: readonly GroupReply[],
@@ -20,7 +20,7 @@ export async function mergeDevices(
   return await mergeSorted(ofReplies, ({ device }) => device, pacer);
 }
 
-/** For each pattern, one series that it found, if there is any. */
+/** Returns at most one matching series for each pattern. */
 export async function foundBy(
   { pacer }: QueryRun,
   { patterns }: Source,
@@ -56,7 +56,7 @@ class DeviceOfGroup implements DeviceRows {
   }
 }
 
-/** The rows of one group by device. Those of devices whose turn comes later are held in memory. */
+/** Splits one group's rows by device. It buffers the rows of devices that come later in the result. */
 class RowsByDevice {
   readonly #reply: GroupReply;
   readonly #budget: MemoryBudget;
@@ -71,7 +71,7 @@ class RowsByDevice {
     return this.#reply.group;
   }
 
-  /** The next rows of the device with this number in the reply. */
+  /** Returns the next rows of the device with this index in the reply. */
   async next(device: number): Promise<RowsMessage | undefined> {
     const held = this.#held.get(device)?.shift();
     if (held !== undefined) {
@@ -80,7 +80,7 @@ class RowsByDevice {
     }
     for (;;) {
       const rows = await this.#reply.peekRows();
-      // The group sends its devices in the order of their numbers.
+      // The group sends its devices in index order.
       if (rows === undefined || rows.device > device) return undefined;
       await this.#reply.nextRows();
       if (rows.device === device) return rows;

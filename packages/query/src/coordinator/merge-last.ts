@@ -24,21 +24,21 @@ import { digestedNames } from "../wire/message.ts";
 import { mergePaths } from "./merge-paths.ts";
 import type { GroupReply, QueryRun } from "./reply.ts";
 
-/** The most that names and points of one group take, and those of all groups if they are to be one batch. */
+/** The size limits for names and points: per group, and for all groups if they are to form one batch. */
 const MAX_GROUP_BYTES = 2 << 20;
 const MAX_JOINED_BYTES = 4 << 20;
-/** All groups together may take one part in so many of the query's memory. */
+/** All groups together may use 1/MEMORY_PART of the query's memory. */
 const MEMORY_PART = 4;
 
-/** The names of all groups in the order of the result. */
+/** The names of all groups in result order. */
 interface Joined {
   readonly order: SeriesOrder | undefined;
-  /** For each row, its place among those of all groups, one group after the other. */
+  /** For each result row, its index in the concatenated rows of all groups. */
   readonly places: Uint32Array;
   readonly names: LastNames;
 }
 
-/** What the asked node keeps of a statement. It is used only as far as the replicas answer with the same digests. */
+/** The coordinator's cache entry for a statement. It is used only where replicas respond with the same digests. */
 interface Kept {
   readonly groups: ReadonlyMap<GroupNumber, LastNames>;
   readonly joined: Joined | undefined;
@@ -51,17 +51,17 @@ interface Part {
 
 type LastStep = Extract<Step, { kind: "last" }>;
 
-/** Merges the answers to SELECT LAST with the names of the query before, so that only points have to travel and move. */
+/** Merges SELECT LAST responses using the previous query's names, so that only points are sent and reordered. */
 export class LastMerge {
   readonly #query: QueryRun;
   readonly #plan: RowsPlan;
   readonly #step: LastStep;
   readonly #cache: ByteCache<unknown>;
   readonly #key: string;
-  /** The query holds it: the cache may drop it before the replicas answer. */
+  /** Held by the query, because the cache may evict it before the replicas respond. */
   readonly #kept: Kept | undefined;
 
-  /** Undefined where replicas send rows. The figures of a traced query do not depend on earlier ones. */
+  /** Returns undefined if replicas must send rows. Traced queries bypass the cache, for repeatable statistics. */
   static of(query: QueryRun, plan: RowsPlan): LastMerge | undefined {
     const step = plan.above.find((one) => one.kind === "last");
     const cache = query.options.lastNames;
@@ -116,7 +116,7 @@ export class LastMerge {
     return { names, points: message.batch };
   }
 
-  /** True when the result has the rows of the groups, under their paths. */
+  /** True if the result has all rows of the groups, named by their paths. */
   #showsAll(): boolean {
     const { until = MAX_TIME } = this.#step;
     return until === MAX_TIME && this.#plan.source.items.every(({ alias }) => alias === undefined);
@@ -141,7 +141,7 @@ export class LastMerge {
     await this.#query.pacer.pace();
     const batch = concatBatches(all.map((names) => names.batch));
     const paths = valuesIn(columnAt(batch, 0)) as string[];
-    // The sort finds the runs that are in order already.
+    // The sort is fast here, because it detects runs that are already sorted.
     const byPath = Array.from(paths.keys()).sort((a, b) => comparePaths(paths[a] as string, paths[b] as string));
     let places = Uint32Array.from(byPath);
     if (order !== undefined) {
@@ -153,7 +153,7 @@ export class LastMerge {
     return { order, places, names: await digestedNames(columns as [Column, ...Column[]]) };
   }
 
-  /** From the first batch on, the steps above count what they hold. Replies are read to their end: that closes them. */
+  /** Releases the memory, which later steps account for from here on. Drains the replies, which closes them. */
   async *#handOver(
     batches: AsyncIterable<ColumnBatch> | Iterable<ColumnBatch>,
     sizeBytes: number,
@@ -164,16 +164,16 @@ export class LastMerge {
     for (const reply of replies) {
       await reply.nextRows();
       if ((await reply.nextRows()) !== undefined)
-        throw new RingtideError("FRAME_MALFORMED", `group ${reply.group} sent rows behind its last points`);
+        throw new RingtideError("FRAME_MALFORMED", `group ${reply.group} sent rows after its last points`);
     }
   }
 }
 
-/** Memory of kept names besides their columns: for each row, and for all. */
+/** The overhead of cached names: per row, and per set of names. */
 const PLACE_BYTES = 5;
 const NAMES_BYTES = 1024;
 
-/** The next message of a group, as the rows that it would have sent without room for points. */
+/** Returns a group's next message, converting separate names and points back to ordinary rows. */
 async function rowsOf(reply: GroupReply, part: Part | undefined): Promise<RowsMessage | undefined> {
   const message = await reply.nextRows();
   if (message?.named === undefined || part === undefined) return message;

@@ -4,7 +4,7 @@ import type { GroupReply } from "./reply.ts";
 
 type RowSource = Pick<GroupReply, "nextRows">;
 
-/** The current batch of one group, and how many of its rows were taken. */
+/** Tracks a group's current batch and how many of its rows were consumed. */
 class Cursor implements KeyedSource {
   readonly #reply: RowSource;
   batch: ColumnBatch | undefined;
@@ -29,10 +29,7 @@ class Cursor implements KeyedSource {
   }
 }
 
-/**
- * Merges the rows of all groups by their first column, a path. The rows of each group are already in that order. Whole
- * columns are moved, not single values.
- */
+/** Merges the sorted rows of all groups by their first column, a path. It moves whole columns, not single values. */
 export async function* mergePaths(replies: readonly RowSource[]): AsyncGenerator<ColumnBatch> {
   for await (const open of refilled(replies.map((reply) => new Cursor(reply)))) {
     const batches = open.map(({ batch }) => batch as ColumnBatch);

@@ -7,7 +7,7 @@ import { mergeByTime } from "../operators/merge.ts";
 import { isSelected } from "../series.ts";
 import type { GroupReply, QueryRun } from "./reply.ts";
 
-/** One row for each time that any group has, with the columns of one group after those of another. */
+/** Merges the groups' rows into one row per distinct timestamp, with their columns concatenated in group order. */
 export function mergeTimes({ budget, pacer }: QueryRun, plan: RowsPlan, replies: readonly GroupReply[]): Rows {
   const { below, descending } = plan;
   const windows = below.find((step) => step.kind === "windows");
@@ -21,12 +21,12 @@ export function mergeTimes({ budget, pacer }: QueryRun, plan: RowsPlan, replies:
   };
 }
 
-/** Marks the times at which the filter holds. */
+/** The column that marks the timestamps at which the filter holds. */
 const MARK: RowColumn = { name: "", type: DataType.BOOLEAN, aggregate: undefined, item: WHOLE, key: "" };
 
 function seriesOf(reply: GroupReply, { source, below, above }: RowsPlan): Rows {
   const marks = below.some(({ kind }) => kind === "mark");
-  // The asked node needs the series of a condition that no replica has looked at.
+  // If the coordinator evaluates the filter, it also needs the filter's series.
   const sendsAll = !marks && above.some(({ kind }) => kind === "filter");
   const sent = sendsAll ? reply.series : reply.series.filter((series) => isSelected(series, source));
   const columns = sent.map((series): RowColumn => {
@@ -48,8 +48,8 @@ function functionsOf(reply: GroupReply, { items, levels }: WindowsStep): Rows {
 }
 
 /**
- * The group's batches with their columns in this order. While nodes of the first release may be members, replicas do
- * not name their columns: they send them in this order.
+ * Reorders a group's batches to match `columns`. While nodes of 0.1.0 may be members, replicas do not identify their
+ * columns, and send them in this order.
  */
 async function* inOrderOf(
   columns: readonly KeyedColumn[],

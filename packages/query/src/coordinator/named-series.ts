@@ -5,13 +5,13 @@ import type { ResolvedSeries } from "../model.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
 
-/** A series by its own name, also if an alias was asked for. */
+/** A series under its real name, even if it was requested by alias. */
 type NamedSeries = Typed & { readonly path: string; readonly measurement: string };
 
-/** One question has no more paths. */
+/** The maximum number of paths per request. */
 const PATHS_AT_ONCE = 2000;
 
-/** The series that exist of these, by the path that was asked for. Paths have no wildcards. */
+/** Looks up series by exact path. The result has those that exist, keyed by the requested path. */
 export async function findNamedSeries(
   paths: readonly string[],
   cluster: QueryCluster,
@@ -40,7 +40,6 @@ export async function findNamedSeries(
   return found;
 }
 
-/** The series under its own name, also if it was asked for by its alias. */
 function stored({ path: named, storedPath: path = named, type }: ResolvedSeries): NamedSeries {
   return { path, measurement: splitSeries(path).measurement, ...typedAs(type) };
 }

@@ -2,14 +2,14 @@ import type { Expression, FunctionName } from "@ringtide/sql";
 import { operandsIn } from "../expressions/operands.ts";
 import type { KeyedColumn, RowColumn, Step } from "../model.ts";
 
-/** They have no value when one of their inputs has none. */
+/** The functions that return null if any input is null. */
 const STRICT: ReadonlySet<FunctionName> = new Set(["+", "-", "*", "/", "%", "negate"]);
 
 type Operand = Pick<KeyedColumn, "item" | "key">;
 
 /**
- * The aggregates without which a computed column has no value in a window: each of them needs a point there. Undefined
- * when that cannot be told.
+ * Returns the aggregates that must each have a point in a window for a computed column to be non-null there, or
+ * undefined if they cannot be determined.
  */
 export function neededOperands(
   { item, operands }: RowColumn,
@@ -29,7 +29,7 @@ function isStrict(expression: Expression): boolean {
   return STRICT.has(expression.function) && expression.inputs.every(isStrict);
 }
 
-/** Windows without a point have counts, too. */
+/** Counts are non-null even in windows without points. */
 function isCount(operand: Expression | undefined): boolean {
   return operand?.kind === "call" && operand.function.startsWith("count");
 }

@@ -4,20 +4,20 @@ import { ALL_TIMES } from "../ranges.ts";
 import { computationIn } from "../series.ts";
 import { type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
 
-/** Begins each note about a path without series. Notes are plain strings, so callers recognize these by it. */
+/** The prefix of every note about an unmatched path. Notes are plain strings, so callers recognize these by it. */
 export const NO_SERIES = "no series";
 
 const MAX_NOTES = 3;
-/** The number of series that each group lists for a name that was not found. */
+/** How many series each group lists as candidates for a name that was not found. */
 const SERIES_A_GROUP = 512;
-/** The most nodes of a path to look at. */
+/** The maximum number of path nodes to examine. */
 const MAX_NODES = 16;
 
-/** Adds notes on patterns of a SELECT that found no series. */
+/** Adds notes about SELECT patterns that matched no series. */
 export async function noteMissing(run: QueryRun, missing: readonly string[]): Promise<void> {
   for (const text of missing.slice(0, MAX_NOTES)) {
     const pattern = new PathPattern(text);
-    // An exact path has one group, and that group was asked.
+    // An exact path has one group, which has already been queried.
     addNote(run, pattern.isExact ? `${NO_SERIES} ${pattern.text}` : await noteOn(run, pattern));
   }
 }
@@ -26,17 +26,14 @@ function addNote(run: QueryRun, note: string | undefined): void {
   if (note !== undefined && !run.notes.includes(note)) run.notes.push(note);
 }
 
-/** Adds a note when no group has anything for a path of SHOW or COUNT. Rows that have arrived stay for the reader. */
+/** Adds a note if no group has a result for a SHOW or COUNT path. It only peeks, so no rows are consumed. */
 export async function noteNothing(run: QueryRun, path: string, replies: readonly GroupReply[]): Promise<void> {
   if (!run.answers.hasNotes) return;
   const first = await Promise.all(replies.map((reply) => reply.peekRows()));
   if (first.every((rows) => rows === undefined)) addNote(run, await noteOn(run, new PathPattern(path)));
 }
 
-/**
- * A note that says from which node on the path does not exist, and which name was probably meant. Undefined when the
- * path exists.
- */
+/** Returns a note that names the first missing node and suggests a correction, or undefined if the path exists. */
 async function noteOn(run: QueryRun, pattern: PathPattern): Promise<string | undefined> {
   const { nodes, exactPrefix } = pattern;
   const exact = exactPrefix.slice(0, MAX_NODES);
@@ -56,9 +53,7 @@ async function noteOn(run: QueryRun, pattern: PathPattern): Promise<string | und
   return computed === undefined ? note : `${note}${better === undefined ? "." : ""} To compute, write ${computed}`;
 }
 
-/**
- * Series near the path, as lists of nodes: from each group, some below the longest part of the path that the group has.
- */
+/** Returns series near the path, split into nodes: from each group, some below the longest prefix that it has. */
 async function seriesAround(run: QueryRun, exact: readonly string[]): Promise<string[][]> {
   const above = exact.map((_, at) => exact.slice(0, exact.length - at).join("."));
   const patterns = above.length === 0 ? ["root"] : above;
@@ -72,7 +67,7 @@ async function seriesAround(run: QueryRun, exact: readonly string[]): Promise<st
   return paths;
 }
 
-/** The number of nodes, from root on, in which the path agrees with the pattern. A `**` ends the comparison. */
+/** Counts the leading nodes in which the path matches the pattern. `**` ends the comparison. */
 function agreeing(pattern: readonly string[], path: readonly string[]): number {
   const end = pattern.findIndex(
     (node, at) => node === "**" || (node !== "*" && node !== path[at]) || at >= path.length,
@@ -80,13 +75,13 @@ function agreeing(pattern: readonly string[], path: readonly string[]): number {
   return end < 0 ? pattern.length : end;
 }
 
-/** The name that was probably meant. A third of the letters may be wrong. */
+/** Returns the name that was probably meant. Up to a third of the characters may differ. */
 function closest(written: string | undefined, names: ReadonlySet<string>): string | undefined {
   if (written === undefined || written === "*" || written === "**") return undefined;
   let best: string | undefined;
   let bestDistance = Math.max(1, Math.floor(written.length / 3)) + 1;
   for (const name of names) {
-    // Of two names at the same distance, prefer the one that continues what was written.
+    // Break ties in favor of a name that starts with what was written.
     const distance = editDistance(written, name) - (name.startsWith(written) ? 0.5 : 0);
     if (distance < bestDistance) [best, bestDistance] = [name, distance];
   }

@@ -14,32 +14,29 @@ import { earlier, intersectRanges, isEmptyRange, later } from "../ranges.ts";
 import { neededOperands } from "./needed-operands.ts";
 import { QueryRun } from "./reply.ts";
 
-/**
- * The most windows to ask for at once. The nearest point may lie in a gap between windows, so several windows may have
- * to be tried.
- */
+/** The maximum windows per request. Several may be needed, because the nearest point may fall between windows. */
 const MOST_AT_ONCE = 4096;
 /**
- * With a filter, rows have to be read to find the nearest time. The span to read grows by this factor until all columns
- * have a time.
+ * With a filter, finding the nearest point requires reading rows. The span to read grows by this factor until every
+ * column has a timestamp.
  */
 const GROWTH = 8n;
 
-/** Runs a plan. Handed in, because running a plan leads here. */
+/** Runs a plan. Passed in to avoid an import cycle. */
 export type RunRows = (run: QueryRun, plan: RowsPlan) => Promise<Rows>;
 
 export interface Filled {
   readonly columns: readonly RowColumn[];
-  /** For each column. */
+  /** One rule per column. */
   readonly rules: readonly (ColumnFill | undefined)[];
-  /** What makes the columns of windows. Undefined: it cannot be repeated for other windows. */
+  /** The steps that compute the window columns. Undefined if they cannot be rerun for other windows. */
   readonly above: readonly Step[] | undefined;
 }
 
 /**
- * FILL with GROUP BY: windows continue before and after the range, as if it were longer, and the nearest window with a
- * value counts. With ALIGN BY DEVICE, it is looked for at each device. Undefined where only the windows of the range
- * count: for some releases of IoTDB, and while nodes of the first release may be members.
+ * Supplies values for FILL with GROUP BY from outside the range: the windows continue in both directions, and the
+ * nearest one with a value is used (per device with ALIGN BY DEVICE). Returns undefined if only windows within the
+ * range count, as for some IoTDB releases and while nodes of 0.1.0 may be members.
  */
 export function valuesOutside(
   run: QueryRun,
@@ -71,23 +68,23 @@ function valuesIn(
     );
 }
 
-/** The same items of one device, without what is below it. */
+/** Restricts the source to one device, excluding its subtree. */
 export function ofOneDevice(source: Source, device: string): Source {
   const patterns = source.items.map(({ text }) => `${device}.${text}${text.includes("*") ? "!" : ""}`);
   const items = source.items.map((item, at) => ({ ...item, patterns: [at] }));
-  // The device may be gone by now.
+  // The device may have been deleted in the meantime.
   const answers = { ...source.answers, requiresSeries: false };
   return { ...source, answers, items, patterns, ordersByFrom: false };
 }
 
-/** The same items without the condition on values. */
+/** Removes the value filter from the source. */
 export function withoutFilter(source: Source): Source {
   return { ...source, predicate: undefined, compared: [], filterPatterns: [], filterGroup: undefined };
 }
 
 interface OutsideRow {
   readonly time: bigint;
-  /** In the order of the columns. */
+  /** In column order. */
   readonly values: readonly (Value | null)[];
 }
 
@@ -96,6 +93,7 @@ interface OutsideRows {
   readonly rows: readonly OutsideRow[];
 }
 
+/** Searches the windows outside the range, nearest first, for the first non-null value of each column. */
 class OutsideSearch {
   readonly #run: QueryRun;
   readonly #source: Source;
@@ -114,7 +112,7 @@ class OutsideSearch {
   async find(side: Side, wanted: readonly boolean[]): Promise<readonly (Point | undefined)[]> {
     const found = wanted.map((): Point | undefined => undefined);
     let open = new Set(wanted.flatMap((isWanted, at) => (isWanted ? [at] : [])));
-    // A window that begins before the times of WHERE may still have points in them.
+    // A window that starts before the WHERE range may still have points within it.
     const reachable = this.#windows.around(this.#source.range);
     let range = intersectRanges(this.#windows.rangeOf(side, this.#farthest(side, open)), reachable);
     for (let atOnce = 1; open.size > 0 && !isEmptyRange(range); atOnce = Math.min(16 * atOnce, MOST_AT_ONCE)) {
@@ -125,8 +123,7 @@ class OutsideSearch {
       for (const at of open) {
         const some = this.#windows.from(side, times[at] as bigint, atOnce, range);
         for (const window of some) near.set(window.first, window);
-        // All columns share the next range, so it covers what is left for any of them. Some windows are looked at
-        // again.
+        // All columns share the next range, so it must cover what any of them has left. Some windows are reread.
         const beyond = this.#windows.beyond(side, some, range);
         if (rest === range || isWider(beyond, rest)) rest = beyond;
       }
@@ -137,7 +134,7 @@ class OutsideSearch {
     return found;
   }
 
-  /** The largest distance at which the rules of these columns still take a value. Undefined: any distance. */
+  /** Returns the largest distance that the rules of these columns allow, or undefined if it is unlimited. */
   #farthest(side: Side, columns: ReadonlySet<number>): bigint | undefined {
     let farthest = 0n;
     for (const at of columns) {
@@ -149,8 +146,9 @@ class OutsideSearch {
   }
 
   /**
-   * For each column, the nearest time in the range whose window may have a value. What is computed can lack one in a window,
-   * and have one in a part of it, as `min_by` does. So where windows overlap, points that nearer ones had count again.
+   * Returns, for each column, the nearest time in the range whose window may have a value. A computed column, such as
+   * `min_by`, can be null for a window but not for a part of it. So if windows overlap, the points of nearer windows
+   * are considered again.
    */
   async #timesToTry(range: TimeRange, side: Side, open: ReadonlySet<number>): Promise<(bigint | undefined)[]> {
     const isComputed = [...open].some((at) => this.#filled.columns[at]?.aggregate === undefined);
@@ -160,7 +158,7 @@ class OutsideSearch {
     return times.map((time) => (time === undefined ? undefined : later(range.from, earlier(time, range.to))));
   }
 
-  /** For each column, the time of the nearest point in the range that passes the filter. */
+  /** Returns, for each column, the time of the nearest point in the range that passes the filter. */
   async #nearestTimes(range: TimeRange, side: Side, open: ReadonlySet<number>): Promise<(bigint | undefined)[]> {
     const source = this.#source;
     if (source.predicate === undefined) return await this.#times(source, range, side);
@@ -185,7 +183,7 @@ class OutsideSearch {
     return found;
   }
 
-  /** For each column, the time of the last point in the range (`before`), or of the first one (`after`). */
+  /** Returns, for each column, the time of the last (`before`) or first (`after`) point in the range. */
   async #times(source: Source, range: TimeRange, side: Side): Promise<(bigint | undefined)[]> {
     const aggregate = side === "before" ? "max_time" : "min_time";
     const items = source.items.map((item) => ({ ...item, aggregate }) as const);
@@ -195,19 +193,19 @@ class OutsideSearch {
       const time = rows[0]?.values[at];
       if (typeof time === "bigint") times.set(idOf(column), time);
     }
-    // What is computed may have a value as soon as one of the series has.
+    // A computed column may be non-null as soon as any series has a point.
     const nearest = times.size === 0 ? undefined : [...times.values()].reduce(side === "before" ? later : earlier);
     return this.#filled.columns.map((column) => {
       if (column.aggregate !== undefined) return times.get(idOf(column));
       const needed = neededOperands(column, this.#filled.above)?.map((operand) => times.get(idOf(operand)));
       if (needed === undefined) return nearest;
-      // No window that is nearer has a point of each.
+      // Use the farthest of these times, because no nearer window has a point for every operand.
       const known = needed.filter((time) => time !== undefined);
       return known.length < needed.length ? undefined : known.reduce(side === "before" ? earlier : later);
     });
   }
 
-  /** Puts into `found`, for each open column, the value of the nearest of these windows that has one. */
+  /** Stores in `found`, for each open column, the nearest non-null value among these windows. */
   async #valuesIn(
     windows: readonly OuterWindow[],
     side: Side,
@@ -234,7 +232,7 @@ class OutsideSearch {
       });
       const asked = await this.#ask({ ...this.#source, range, windows: spec }, this.#filled.above ?? []);
       const rows = side === "before" ? asked.rows.toReversed() : asked.rows;
-      // Series may have come and gone meanwhile, so columns are found by their keys.
+      // Series may have been created or dropped in the meantime, so match columns by key.
       const places = new Map(asked.columns.map((column, at) => [`${idOf(column)} ${column.type}`, at]));
       for (const at of open) {
         const column = this.#filled.columns[at] as RowColumn;
@@ -251,7 +249,7 @@ class OutsideSearch {
   }
 }
 
-/** Runs the same query over other times. Groups may have split since the query began. */
+/** Runs the same query over another time range. Groups may have split since the query started. */
 export function askOutside(
   query: QueryRun,
   source: Source,

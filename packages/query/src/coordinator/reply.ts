@@ -25,7 +25,7 @@ import { encodeFragment } from "../wire/fragment.ts";
 import { decodeMessage, type Message } from "../wire/message.ts";
 import { AnswerPlace } from "./answer-place.ts";
 
-/** Batches that close the query at their end, on an error and on `return()`, even if none was ever read. */
+/** Wraps batches so that the query is closed at their end, on an error, and on `return()`, even before any read. */
 export function closingBatches(run: QueryRun, batches: AsyncGenerator<ColumnBatch>): AsyncIterable<ColumnBatch> {
   const iterator: AsyncIterator<ColumnBatch> = {
     next: async () => {
@@ -49,14 +49,14 @@ export function closingBatches(run: QueryRun, batches: AsyncGenerator<ColumnBatc
   return { [Symbol.asyncIterator]: () => iterator };
 }
 
-/** A small result without time. */
+/** Describes a small result without timestamps. */
 export function showResult(columns: readonly ResultColumn[]): Omit<ResultSet, "batches"> {
   return { columns, hasTime: false, descending: false, timesOrdered: true, operation: "SHOW" };
 }
 
-/** Made once: every query ends with this error, and its stack is of no interest. */
+/** Created once, because every query ends with this error and its stack trace is of no use. */
 const CLOSED = new RingtideError("QUERY_CANCELLED", "the result was closed");
-/** What still holds a reply then, such as a read of this node's disk, ends by itself. */
+/** How long `close` waits. Anything that still holds a reply, such as a local disk read, ends on its own. */
 const CLOSE_LIMIT_MS = 1000;
 
 /** A fragment without the fields that depend on the group and on the cluster. */
@@ -65,7 +65,7 @@ export type Asked = Omit<
   "compact" | "namesColumns" | "numbersSeries" | "countsBlocks" | "expired" | "visible" | "hasProperties"
 >;
 
-/** A fragment without a filter, for all series side by side. */
+/** Builds a fragment without a filter, with all series aligned by time. */
 export function plainFragment(
   { options }: QueryRun,
   { patterns, range }: Pick<Fragment, "patterns" | "range">,
@@ -83,19 +83,18 @@ export function plainFragment(
   };
 }
 
-/** What one query holds in the cluster: its memory, and the replies of groups. `close` releases both. */
+/** Owns one query's resources: its memory and the replies of the groups. `close` releases both. */
 export class QueryRun {
   readonly cluster: QueryCluster;
   readonly options: QueryOptions;
   readonly answers: AnswerStyle;
-  /** True when the replicas say how many blocks they read. */
+  /** True if the replicas report how many blocks they read. */
   readonly countsBlocks: boolean;
   readonly budget: MemoryBudget;
-  /** Aborted when the caller's signal is, and when the query is over. */
+  /** Aborted when the caller aborts or the query ends. */
   readonly signal: AbortSignal;
-  /** Gives other tasks a turn in loops over many series. */
   readonly pacer: QueryPacer;
-  /** Remarks for people who read the result. */
+  /** Hints for the user, returned with the result. */
   readonly notes: string[] = [];
   readonly #over = new AbortController();
   readonly #leaveCaller: () => void;
@@ -112,7 +111,7 @@ export class QueryRun {
     this.pacer = new QueryPacer(options.deadline.clock, options.signal);
   }
 
-  /** Starts the fragments at their groups. Resolves when each group has named its series. */
+  /** Starts the fragments in their groups, and resolves when every group has listed its series. */
   async openSelect(fragments: ReadonlyMap<GroupNumber, Asked>): Promise<GroupReply[]> {
     const replies = this.open(fragments);
     await Promise.all(replies.map((reply) => reply.readSeries()));
@@ -148,7 +147,7 @@ export class QueryRun {
     return replies;
   }
 
-  /** Starts the same fragment at all these groups. */
+  /** Starts the same fragment in all these groups. */
   openAll(groups: readonly GroupNumber[], fragment: Asked): GroupReply[] {
     return this.open(new Map(groups.map((group) => [group, fragment])));
   }
@@ -171,7 +170,7 @@ export class QueryRun {
     };
   }
 
-  /** Resolves when the replies hold nothing any more. A disk that hangs may keep one, and does not keep the caller. */
+  /** Resolves when the replies are released, or after CLOSE_LIMIT_MS, so that a hung disk cannot block the caller. */
   async close(): Promise<void> {
     this.#leaveCaller();
     const isRead = this.#replies.every((reply) => reply.isRead);
@@ -189,17 +188,16 @@ function unlessClosed(error: unknown): void {
 function refuseNewerPaths({ patterns, filterPatterns }: Asked): void {
   const newer = [...patterns, ...filterPatterns].map((text) => new PathPattern(text)).find(({ isNewer }) => isNewer);
   if (newer === undefined) return;
-  throw new RingtideError("UNSUPPORTED", `${newer.path} cannot be read before all nodes have this version`);
+  throw new RingtideError("UNSUPPORTED", `${newer.path} cannot be read until all nodes have this version`);
 }
 
 type Step = { readonly bytes: Uint8Array | undefined } | { readonly error: unknown };
 
-/** Runs the fragment at a replica of the group. `damage`: what earlier ones have met. */
+/** Runs the fragment on a replica of the group. `damage` has the errors of the replicas tried so far. */
 type Ask = (damage: readonly RingtideError[]) => AsyncIterable<Uint8Array>;
 
 /**
- * The messages of one group. One message is read ahead. When a replica meets damage, another one goes on where it broke
- * off.
+ * Streams one group's messages, reading one ahead. If a replica hits corrupted data, another one resumes the stream.
  */
 export class GroupReply {
   readonly group: GroupNumber;
@@ -215,7 +213,7 @@ export class GroupReply {
   readonly #series: ResolvedSeries[] = [];
   #ahead: Promise<Step> | undefined;
   #peeked: RowsMessage | undefined;
-  /** The device of the last rows. */
+  /** The device of the most recent rows. */
   #device: number | undefined;
   #ended = false;
   #isRead = false;
@@ -231,7 +229,7 @@ export class GroupReply {
     this.#ahead = this.#pull();
   }
 
-  /** The series that the group has named, in path order. */
+  /** The series that the group has listed, in path order. */
   get series(): readonly ResolvedSeries[] {
     return this.#series;
   }
@@ -245,7 +243,10 @@ export class GroupReply {
     for (;;) {
       const message = await this.#next();
       if (message?.kind !== "series") {
-        throw new RingtideError("FRAME_MALFORMED", `group ${this.group} answered a query without naming its series`);
+        throw new RingtideError(
+          "FRAME_MALFORMED",
+          `group ${this.group} responded to a query without listing its series`,
+        );
       }
       for (const series of message.series) {
         this.#run.budget.reserve(seriesBytes(series) + this.#columnBytes);
@@ -268,10 +269,10 @@ export class GroupReply {
     const message = await this.#next();
     if (message === undefined) return undefined;
     if (message.kind !== "rows") {
-      throw new RingtideError("FRAME_MALFORMED", `group ${this.group} named series again among its rows`);
+      throw new RingtideError("FRAME_MALFORMED", `group ${this.group} sent a series list where rows were due`);
     }
     if (this.#namesColumns && message.columns === undefined && message.device !== this.#device) {
-      throw new RingtideError("FRAME_MALFORMED", `group ${this.group} answered a query without naming its columns`);
+      throw new RingtideError("FRAME_MALFORMED", `group ${this.group} responded to a query without naming its columns`);
     }
     this.#device = message.device;
     this.#peeked = message;
@@ -313,7 +314,7 @@ export class GroupReply {
     }
   }
 
-  /** Throws the error unless it is damage that another replica may not have. */
+  /** Fails over to another replica after a new DISK_CORRUPT error. Rethrows any other error. */
   #askAnother(error: unknown): void {
     const damage = asRingtideError(error);
     if (damage.code !== "DISK_CORRUPT" || damage === this.#damage.at(-1) || this.#ended) throw damage;
@@ -339,7 +340,7 @@ export class GroupReply {
     return step.bytes;
   }
 
-  /** Never rejects: an error is kept until somebody asks for the message. */
+  /** Never rejects: an error is stored until the message is requested. */
   async #pull(): Promise<Step> {
     try {
       const next = await this.#messages.next();

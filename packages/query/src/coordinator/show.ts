@@ -9,12 +9,12 @@ import { DEVICE_DETAILS, SERIES_COLUMNS, SERIES_DETAILS, seriesRow } from "./des
 import { latestFirst } from "./latest.ts";
 import { closingBatches, type GroupReply, type QueryRun, showResult } from "./reply.ts";
 
-/** A row of a small result: a key, which is a path, and the values that belong to it. */
+/** A row of a SHOW or COUNT result: a path as the key, followed by its values. */
 type KeyedRow = readonly [key: string, ...values: (Value | null)[]];
 
 const ROWS_PER_BATCH = 4096;
 
-/** The rows of one group that have arrived and were not taken yet. */
+/** Buffers the rows of one group that have arrived but were not consumed yet. */
 class Cursor implements KeyedSource {
   readonly #reply: GroupReply;
   readonly #rank: (key: string) => string;
@@ -50,10 +50,7 @@ class Cursor implements KeyedSource {
   }
 }
 
-/**
- * Merges the rows of all groups by their keys, or by what `rank` makes of the keys. The rows of each group are already
- * in that order. Yields some rows at a time.
- */
+/** Merges the sorted rows of all groups by `rank` of their keys, and yields them in chunks. */
 async function* mergeByKey(
   replies: readonly GroupReply[],
   rank: (key: string) => string = (key) => key,
@@ -70,7 +67,7 @@ function rowsOf(batch: ColumnBatch): KeyedRow[] {
   return keys.map((key, row) => [String(key), ...others.map((values) => values[row] ?? null)]);
 }
 
-/** Rows [offset, offset + limit), with one row for each key. */
+/** Deduplicates rows by key, and yields rows [offset, offset + limit). */
 async function* limitKeys(
   rows: AsyncIterable<readonly KeyedRow[]>,
   options: { readonly offset: number; readonly limit: number | undefined },
@@ -90,7 +87,7 @@ async function* limitKeys(
   }
 }
 
-/** Batches without times, from rows with values of these types. */
+/** Packs rows of these types into batches without timestamps. */
 async function* batchRows(
   rows: AsyncIterable<readonly (readonly (Value | null)[])[]>,
   types: readonly DataType[],
@@ -120,10 +117,10 @@ type Row = readonly (Value | null)[];
 type Rows = AsyncIterable<readonly Row[]>;
 type KeyedRows = AsyncIterable<readonly KeyedRow[]>;
 
-/** SHOW and COUNT. A path without wildcards also stands for everything below it, if clients do not expect otherwise. */
+/** Runs SHOW or COUNT. A path also covers its subtree, unless the answer style has `fixesDepth`. */
 export async function show(run: QueryRun, statement: ShowStatement): Promise<ResultSet> {
   const { fixesDepth, show: dressed } = run.answers;
-  // Nodes of the first release do not know the mark, and have nothing below a series.
+  // Nodes of 0.1.0 do not understand the exact-depth marker `!`, and have no paths below a series.
   const isMarked = fixesDepth && (knows(run.cluster, "exactDepth") || !isExact(statement.path?.text ?? "root"));
   const path = statement.path && { ...statement.path, text: `${statement.path.text}${isMarked ? "!" : ""}` };
   const result = await showOwn(run, { ...statement, path });
@@ -154,7 +151,7 @@ async function showOwn(run: QueryRun, statement: ShowStatement): Promise<ResultS
 
 const ALL_DEVICES = { kind: "listDevices", limit: undefined } as const;
 
-/** Devices come in the order of the series below them. */
+/** Ranks a device so that devices sort in the order of their series. */
 function below(device: string): string {
   return `${device}.`;
 }
@@ -166,7 +163,8 @@ async function numberOf(rows: AsyncIterable<readonly unknown[]>): Promise<number
 }
 
 function oneNumber(run: QueryRun, number: Promise<number>): ResultSet {
-  number.catch(() => undefined); // not unhandled: who reads the result gets the error, and maybe nobody reads it
+  // avoids an unhandled rejection if the result is never read; a reader still gets the error
+  number.catch(() => undefined);
   const rows = async function* (): AsyncGenerator<Row[]> {
     yield [[await number]];
   };
@@ -195,7 +193,7 @@ async function* storageGroups(run: QueryRun, path: string | undefined): AsyncGen
   yield (order?.(sorted) ?? sorted).map((group) => [group.path]);
 }
 
-/** Memory of a name in a set, besides its text. */
+/** The memory per name in a set, excluding its text. */
 const NAME_BYTES = 64;
 
 async function showDevices(
@@ -219,7 +217,7 @@ async function showTimeseries(
   statement: Extract<ShowStatement, { kind: "showTimeseries" }>,
 ): Promise<ResultSet> {
   const { path, offset, limit, isLatestFirst, where, isDetailed = run.answers.showsDetails } = statement;
-  // All clients expect what a tag finds in the order of paths.
+  // All clients expect the results of a tag search in path order.
   const order = where?.kind === "tag" ? undefined : run.answers.order;
   const most = order !== undefined || isLatestFirst === true ? undefined : mostRows(offset, limit);
   const listed = mergeByKey(await browse(run, statement, { kind: "listSeries", limit: most }));
@@ -230,10 +228,10 @@ async function showTimeseries(
   return texts(run, isDetailed ? [...SERIES_COLUMNS, ...SERIES_DETAILS] : SERIES_COLUMNS, rows);
 }
 
-/** To put series in another order than that of their paths, they have to be in memory. */
+/** Any order other than path order requires all series in memory, so larger results stay in path order. */
 const MAX_ORDERED = 10_000;
 
-/** The series in another order, if there are not too many. */
+/** Sorts the series by `order`, unless there are more than MAX_ORDERED. */
 async function* inOrder(rows: KeyedRows, order: SeriesOrder): AsyncGenerator<readonly KeyedRow[]> {
   let held: KeyedRow[] | undefined = [];
   for await (const some of rows) {
@@ -263,7 +261,7 @@ async function showChildren(
   { kind, path, offset = 0, limit }: Extract<ShowStatement, { kind: "showChildPaths" | "showChildNodes" }>,
 ): Promise<ResultSet> {
   const pattern = new PathPattern(path?.text ?? "root");
-  if (pattern.nodes.includes("**")) throw semantic("SHOW CHILD PATHS and NODES take *, not **");
+  if (pattern.nodes.includes("**")) throw semantic("SHOW CHILD PATHS and NODES support * but not **");
   const paths = childPaths(run, pattern, await browse(run, { path }, { kind: "listChildren" }));
   const children = limitKeys(kind === "showChildNodes" ? lastNodes(paths) : paths, { offset, limit });
   if (kind === "showChildNodes") return texts(run, ["child nodes"], children);
@@ -271,7 +269,7 @@ async function showChildren(
   return texts(run, ["child paths", "node types"], withNodeTypes(run, `${pattern.path}.*!`, children));
 }
 
-/** Says of each child what it is. */
+/** Adds the node type of each child. */
 async function* withNodeTypes(run: QueryRun, pattern: string, children: KeyedRows): AsyncGenerator<Row[]> {
   const types = new Map<string, string>();
   const note = (name: string, type: string) => {
@@ -293,7 +291,7 @@ async function* lastNodes(paths: KeyedRows): AsyncGenerator<KeyedRow[]> {
     yield Array.from(new Set(some.map(([path]) => splitPath(path).at(-1) ?? "")), (node) => [node]);
 }
 
-/** The children of a path. Storage groups count, with or without series. */
+/** Yields the children of a path, including storage groups that have no series. */
 async function* childPaths(
   run: QueryRun,
   pattern: PathPattern,
@@ -308,7 +306,7 @@ async function* childPaths(
   yield [...children].sort(comparePaths).map((child) => [child]);
 }
 
-/** Nodes at the level that match, or have a match below them. Storage groups are nodes, with or without series. */
+/** Counts the nodes at the level that match or have a match below them, including empty storage groups. */
 async function countNodes(run: QueryRun, pattern: PathPattern, level: number): Promise<number> {
   const groups = run.cluster.storageGroups().map(splitPath);
   const withoutSeries = new Set(groups.flatMap((group) => nodeAt(pattern, group, level) ?? []));
@@ -321,7 +319,7 @@ async function countNodes(run: QueryRun, pattern: PathPattern, level: number): P
   return count + withoutSeries.size;
 }
 
-/** The node at the level on the way to a match. Undefined when neither the path nor a node above it matches there. */
+/** Returns the path's node at the level, if the path or one of its ancestors at or below that level matches. */
 function nodeAt(pattern: PathPattern, path: readonly string[], level: number): string | undefined {
   for (let depth = path.length; depth > level; depth--)
     if (pattern.matchesPrefixOf(path.slice(0, depth))) return path.slice(0, level + 1).join(".");
@@ -335,7 +333,7 @@ async function* nodesWithSeries(
 ): AsyncGenerator<readonly (readonly [node: string, ...rest: unknown[]])[]> {
   const { path, nodes, hasFixedDepth } = pattern;
   if (!hasFixedDepth || nodes.at(-1) === "**" || nodes.length > level) {
-    // Every match is as deep as the level, or everything below a match is one too. So the groups can count.
+    // Every match reaches the level, or its whole subtree matches too, so the groups can do the counting.
     yield* sumByKey(mergeByKey(await browse(run, { path: { text: path } }, { kind: "count", level })));
     return;
   }

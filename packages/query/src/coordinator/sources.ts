@@ -5,10 +5,10 @@ import type { ResultSources } from "../api.ts";
 import type { RowColumn, Rows } from "../model.ts";
 import type { Found } from "../series.ts";
 
-/** The first path in the name of a column. By level, it has wildcards. */
+/** Matches the first path in a column name. With GROUP BY LEVEL, it has wildcards. */
 const FIRST_PATH = new RegExp(String.raw`root(?:\.(?:"${QUOTED_CHAR}+"|[^\s.,()"]+))+`, "u");
 
-/** Where the columns of a result come from. */
+/** Determines the series that each result column comes from. */
 export function sourcesOf(
   { alignByDevice, items }: SelectStatement,
   { columns, aligned = [] }: Rows,
@@ -18,7 +18,7 @@ export function sourcesOf(
     if (!alignByDevice) return FIRST_PATH.exec(key)?.[0] ?? "root";
     const measurement = operands?.[0]?.key ?? key;
     if (measurement.startsWith('"') || !/[ (]/.test(measurement)) return measurement;
-    // An aggregate of what is computed knows only the name of that.
+    // An aggregate of an expression has only the expression's name, so look for a series in that name.
     const named = items.flatMap(({ expression }) => seriesIn(expression));
     return named.find(({ text }) => measurement.split(/[ (),]+/).includes(text))?.text ?? measurement;
   };

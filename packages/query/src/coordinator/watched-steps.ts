@@ -4,7 +4,7 @@ import type { StepFigures } from "../api.ts";
 import type { Rows, RowsPlan, Step } from "../model.ts";
 import { describeStep } from "../plan/describe.ts";
 
-/** Counts what the steps of the asked node do. */
+/** Measures the rows and time of the coordinator's steps, for EXPLAIN ANALYZE and tracing. */
 export class WatchedSteps {
   readonly #clock: Clock;
   readonly #steps: WatchedStep[] = [];
@@ -13,7 +13,7 @@ export class WatchedSteps {
     this.#clock = clock;
   }
 
-  /** The rows that a step gives, counted. Without a step, those that the merge gives. */
+  /** Wraps the output of a step, or of the merge if `step` is undefined. Programs read the name `merge by …`. */
   watch({ merge }: RowsPlan, rows: Rows, step: Step | undefined): Rows {
     const merges = rows.devices === undefined ? `merge by ${merge}` : undefined;
     const name = step === undefined ? merges : describeStep(step);
@@ -22,7 +22,7 @@ export class WatchedSteps {
     return { ...rows, batches: one.count(rows.batches) };
   }
 
-  /** Those that do more than to put columns in order. */
+  /** The statistics of all steps, except those that only arrange columns. */
   get figures(): readonly StepFigures[] {
     return this.#steps.flatMap(({ name, rows, ownMs }) => (name === undefined ? [] : [{ name, rows, ms: ownMs }]));
   }
@@ -31,7 +31,7 @@ export class WatchedSteps {
 class WatchedStep {
   readonly name: string | undefined;
   rows = 0;
-  /** With the time of the steps before. */
+  /** Includes the time of earlier steps. */
   totalMs = 0;
   readonly #clock: Clock;
   readonly #before: WatchedStep | undefined;

@@ -6,34 +6,34 @@ import { withFittingTypes } from "./missing.ts";
 import { isOperand, isTime } from "./operands.ts";
 import { programOf } from "./program.ts";
 
-/** A column of the batches that an operand stands for. */
+/** The batch column that an operand refers to. */
 interface OperandColumn {
   readonly at: number;
   readonly type: SeriesType;
-  /** For messages. */
+  /** Used in error messages. */
   readonly name: string;
-  /** It has no value in any row, and another type if the expression needs that. */
+  /** True if the column is all null, in which case its type adapts to the expression. */
   readonly isMissing?: boolean;
 }
 
 type OperandColumns = readonly (OperandColumn | undefined)[];
 
 /**
- * The program of an expression over the columns of its operands, in the order in which they stand. An operand without a
- * column has no value in any row. All times are fixed.
+ * Compiles an expression over the columns of its operands, given in order of appearance. An operand without a column is
+ * always null. Time expressions must already be resolved.
  */
 export function programFor(expression: Expression, columns: OperandColumns): Program {
   return compiledFor(expression, columns, programOf);
 }
 
-/** The same for a condition. One that has no value in any row, because series are missing, is a BOOLEAN. */
+/** Like `programFor`, but a condition that is always null because of missing series gets the type BOOLEAN. */
 export function conditionFor(expression: Expression, columns: OperandColumns): Program {
   return compiledFor(expression, columns, (bound) =>
     programOf(bound.kind === "missing" ? { kind: "missing", type: DataType.BOOLEAN } : bound),
   );
 }
 
-/** The same with a compiler of one's own, which checks the types. */
+/** Like `programFor`, but with a custom compiler, which must check the types. */
 export function compiledFor<T>(
   expression: Expression,
   columns: OperandColumns,
@@ -56,9 +56,9 @@ export function compiledFor<T>(
 }
 
 interface Leaves {
-  /** The next operand. */
+  /** Binds the next operand. */
   readonly next: () => BoundExpression;
-  /** What has no value in any row. */
+  /** Creates a leaf that is always null. */
   readonly missing: (type?: SeriesType) => BoundExpression;
 }
 
@@ -68,7 +68,7 @@ function bind(expression: Expression, leaves: Leaves): BoundExpression {
     case "time":
       return { kind: "time" };
     case "constant":
-      assert(!isTime(expression.value), "times are fixed");
+      assert(!isTime(expression.value), "time expressions are resolved");
       return expression.value.kind === "null" ? leaves.missing() : { kind: "constant", value: expression.value };
     case "call": {
       const { function: name, inputs } = expression;

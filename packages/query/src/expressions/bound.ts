@@ -2,14 +2,14 @@ import type { FunctionName, Literal } from "@ringtide/sql";
 import type { Column, ColumnBatch, SeriesType } from "@ringtide/tsfile";
 import type { Work } from "../work.ts";
 
-/** An expression over the columns of batches. Names have become positions, and all types are known. */
+/** An expression bound to batch columns: names are resolved to indexes, and all types are known. */
 export type BoundExpression =
   | { readonly kind: "constant"; readonly value: Literal }
-  /** The time of the row. */
+  /** The row's timestamp. */
   | { readonly kind: "time" }
-  /** `name` is for messages. */
+  /** `name` is used in error messages. */
   | { readonly kind: "column"; readonly at: number; readonly type: SeriesType; readonly name: string }
-  /** A series that is not there: it has no value in any row. */
+  /** A series that does not exist, and is null in every row. */
   | { readonly kind: "missing"; readonly type: SeriesType }
   | {
       readonly kind: "call";
@@ -18,12 +18,12 @@ export type BoundExpression =
       readonly parameters: ReadonlyMap<string, string>;
     };
 
-/** A checked expression, ready to be computed. */
+/** A type-checked expression, ready to be evaluated. */
 export interface Program {
   readonly type: SeriesType;
-  /** Begins with the first row of a series of batches. Functions that look at earlier rows remember them from here on. */
+  /** Starts a run over a sequence of batches. Functions that depend on earlier rows keep their state in the run. */
   begin(): ProgramRun;
 }
 
-/** Computes the value of each row of a batch. Batches come in the order of their rows. */
+/** Evaluates the expression for each row of a batch. Batches must be passed in row order. */
 export type ProgramRun = (batch: ColumnBatch) => Work<Column>;

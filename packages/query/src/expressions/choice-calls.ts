@@ -3,27 +3,27 @@ import { type SeriesType, seriesTypeNamed, typeName } from "@ringtide/tsfile";
 import type { BoundExpression, Program } from "./bound.ts";
 import { programOf } from "./program.ts";
 
-/** A call whose values need later rows. It gets a column of its own, before the rest of its expression is computed. */
+/** A call that depends on other rows. It is computed into its own column before the rest of its expression. */
 export interface ChoiceCall {
   readonly function: ChoiceFunctionName;
   readonly parameters: ReadonlyMap<string, string>;
   readonly input: Program;
-  /** The places of the columns that the input reads. */
+  /** The indexes of the columns that the input reads. */
   readonly reads: readonly number[];
-  /** The place and the type of its own column. */
+  /** The index and type of the call's own column. */
   readonly at: number;
   readonly type: SeriesType;
-  /** 0, or more than that of the calls in its input: those come first. */
+  /** The evaluation stage, from 0. It is higher than that of any call in the input. */
   readonly stage: number;
 }
 
 export interface WithoutChoices {
-  /** What is left, with a column in place of each such call. */
+  /** The remaining expression, with a column in place of each extracted call. */
   readonly rest: BoundExpression;
   readonly calls: readonly ChoiceCall[];
 }
 
-/** Takes such calls out of an expression. `firstPlace` is that of the first column that they may have. */
+/** Extracts the choice calls from an expression, and numbers their columns from `firstPlace`. */
 export function withoutChoices(expression: BoundExpression, firstPlace: number): WithoutChoices {
   const calls: ChoiceCall[] = [];
   const takeOut = (part: BoundExpression): BoundExpression => {
@@ -36,7 +36,7 @@ export function withoutChoices(expression: BoundExpression, firstPlace: number):
     const type = seriesTypeNamed(
       resultTypeOf(
         name,
-        [{ type: typeName(input.type), name: first.kind === "column" ? first.name : "what it takes" }],
+        [{ type: typeName(input.type), name: first.kind === "column" ? first.name : "its argument" }],
         parameters,
       ),
     );
@@ -49,7 +49,7 @@ export function withoutChoices(expression: BoundExpression, firstPlace: number):
   return { rest: takeOut(expression), calls };
 }
 
-/** The places of the columns that the expression reads. */
+/** Returns the indexes of the columns that the expression reads. */
 export function columnsIn(expression: BoundExpression): readonly number[] {
   if (expression.kind === "column") return [expression.at];
   return expression.kind === "call" ? expression.inputs.flatMap(columnsIn) : [];

@@ -1,9 +1,9 @@
-/** How many combinations there are of one value from each list. */
+/** Returns the size of the Cartesian product of the lists. */
 export function countCombinations(lists: readonly { readonly length: number }[]): number {
   return lists.reduce((count, { length }) => count * length, 1);
 }
 
-/** All combinations of one value from each list. The last list changes fastest. */
+/** Yields the Cartesian product of the lists. The last list varies fastest. */
 export function* combinationsOf<T>(lists: readonly (readonly T[])[]): Generator<readonly T[]> {
   const count = countCombinations(lists);
   for (let number = 0; number < count; number++) {

@@ -10,7 +10,7 @@ interface Typed {
   readonly type: TypeName;
 }
 
-/** A series that is not there has the first of these types that fits. */
+/** A missing series gets the first of these types that passes the type check. */
 const TYPES = ["DOUBLE", "TEXT", "BOOLEAN", "INT64", "DATE", "BLOB", "TIMESTAMP"] as const;
 const TYPES_OF_CONSTANTS: Readonly<Record<Literal["kind"], TypeName>> = {
   boolean: "BOOLEAN",
@@ -21,7 +21,7 @@ const TYPES_OF_CONSTANTS: Readonly<Record<Literal["kind"], TypeName>> = {
   null: "TEXT",
 };
 
-/** Gives series that are not there types that fit what is done with them. */
+/** Assigns each missing series a type that is compatible with how it is used. */
 export function withFittingTypes(expression: BoundExpression): BoundExpression {
   return fitted(expression).expression;
 }
@@ -53,7 +53,7 @@ function fittedCall(call: Call): Typed {
         isConstant: input.expression.kind === "constant",
       }));
       const result = resultTypeOf(call.function, named, call.parameters);
-      // It gets another type if the call around it needs that.
+      // The enclosing call may change this type again.
       if (hasNoValue(call.function, known))
         return { expression: { kind: "missing", type: seriesTypeNamed(result) }, type: result };
       return { expression: { ...call, inputs: inputs.map((input) => input.expression) }, type: result };
@@ -64,13 +64,13 @@ function fittedCall(call: Call): Typed {
   throw refusal;
 }
 
-/** True when no row has a value of the call, because of the series that are not there. */
+/** True if missing series make the call null in every row. */
 function hasNoValue(name: FunctionName, inputs: readonly Typed[]): boolean {
   if (name === "case") return inputs.every((input, at) => isMissing(input) || (at % 2 === 0 && at < inputs.length - 1));
   return !TAKES_NULL.includes(name) && inputs.some(isMissing);
 }
 
-/** `CASE x WHEN a` as `CASE WHEN x = a`: what is compared has other types than the values. */
+/** Rewrites `CASE x WHEN a` to `CASE WHEN x = a`, because the compared values and the results differ in type. */
 function withConditions({ inputs, parameters }: Call): Call {
   const [subject, ...others] = inputs as readonly [BoundExpression, ...BoundExpression[]];
   const pairs = others.length - (others.length % 2);
@@ -81,7 +81,7 @@ function withConditions({ inputs, parameters }: Call): Call {
   return { kind: "call", function: "case", inputs: cases, parameters };
 }
 
-/** An input of the wanted type, or of another one if the function never takes that there. */
+/** Returns a missing input of the wanted type, or of another type if the function never accepts that one there. */
 function missingInput({ function: name, inputs }: Call, at: number, wanted: TypeName): Typed {
   const isTaken = (type: TypeName) => {
     try {

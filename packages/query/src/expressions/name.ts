@@ -13,14 +13,14 @@ import { isOperand } from "./operands.ts";
 export type NameStyle = Pick<AnswerStyle, "namesAsTyped" | "namesInShort">;
 
 interface Naming {
-  /** The names of series and aggregates that are left, in the order in which they stand. */
+  /** The remaining names of series and aggregates, in order of appearance. */
   readonly left: Iterator<string>;
   readonly style: NameStyle;
 }
 
 /**
- * The name of the column of an expression: `root.a.d1.s1 + 1`, `top_k(root.a.d1.s1, "k"="2")`. `names` are those of the
- * series and aggregates in it.
+ * Returns the column name of an expression, such as `root.a.d1.s1 + 1` or `top_k(root.a.d1.s1, "k"="2")`. `names` has
+ * the names of its series and aggregates.
  */
 export function nameOf(expression: Expression, names: readonly string[], style: NameStyle): string {
   return written(expression, { left: names.values(), style });
@@ -32,13 +32,13 @@ function written(expression: Expression, naming: Naming): string {
   return expression.kind === "constant" ? constantName(expression.value) : callName(expression, naming);
 }
 
-/** The signs of operators between two values. */
+/** The symbols of the binary operators. */
 const SIGNS: Readonly<Partial<Record<FunctionName, string>>> = {
   ...{ "+": "+", "-": "-", "*": "*", "/": "/", "%": "%", and: "&", or: "|" },
   ...{ "<": "<", "<=": "<=", ">": ">", ">=": ">=", "=": "=", "!=": "!=" },
 };
 
-/** How tightly operators bind. Other calls bind tighter than all of them. */
+/** Operator precedence. All other calls bind tighter. */
 const BINDING: Readonly<Partial<Record<FunctionName, number>>> = {
   ...{ or: 1, and: 2, in: 3, "not in": 3, between: 4, "is null": 5, like: 6, regexp: 6 },
   ...{ "<": 7, "<=": 7, ">": 7, ">=": 7, "=": 7, "!=": 7, "+": 8, "-": 8, "*": 9, "/": 9, "%": 9 },
@@ -50,7 +50,7 @@ function bindingOf(expression: Expression | undefined): number {
 
 type Parameters = ReadonlyMap<string, string>;
 
-/** The calls that have a form of their own in short names. */
+/** The calls that have a special form with `namesInShort`. */
 const SHORT: Readonly<Partial<Record<FunctionName, (names: readonly string[], parameters: Parameters) => string>>> = {
   in: ([first, ...others]) => `${first} IN (${others.join(",")})`,
   "not in": ([first, ...others]) => `${first} NOT IN (${others.join(",")})`,
@@ -109,7 +109,7 @@ function operatorName(
   const needsParentheses = (input: Expression | undefined) =>
     inShort ? bindingOf(input) < (BINDING[name] ?? 0) : hasSign(input);
   const parts = names.map((part, at) => (needsParentheses(inputs[at]) ? `(${part})` : part));
-  // A constant on the left was typed there, although it stands on the right in the tree.
+  // The parser moves a constant from the left to the right side, so restore the order as written.
   if (isComparison(name) && typed !== name) return parts.toReversed().join(` ${typed} `);
   return parts.reduce((left, right, at) => `${at > 1 && !inShort ? `(${left})` : left} ${sign} ${right}`);
 }
@@ -118,7 +118,7 @@ function hasSign(expression: Expression | undefined): boolean {
   return expression?.kind === "call" && expression.function in SIGNS;
 }
 
-/** True for what needs no parentheses behind a sign. */
+/** True if the expression needs no parentheses after a unary operator. */
 function isLeaf(expression: Expression | undefined): boolean {
   if (expression?.kind !== "call")
     return expression?.kind !== "constant" || !constantName(expression.value).startsWith("-");

@@ -1,7 +1,7 @@
 import type { Expression, FunctionName } from "@ringtide/sql";
 import type { Predicate } from "../model.ts";
 
-/** They may have a value where one of their inputs has none. */
+/** The functions that may return a value even if an input is null. */
 export const TAKES_NULL: readonly FunctionName[] = [
   "and",
   "or",
@@ -15,7 +15,7 @@ export const TAKES_NULL: readonly FunctionName[] = [
   "pi",
 ];
 
-/** True when the condition never holds at a time at which none of its series has a value. */
+/** True if the predicate can hold only at timestamps where at least one of its series has a value. */
 export function needsSeries(predicate: Predicate): boolean {
   switch (predicate.kind) {
     case "value":
@@ -33,7 +33,7 @@ export function needsSeries(predicate: Predicate): boolean {
   }
 }
 
-/** True when it certainly has no value where no series has one. */
+/** True if the expression is certain to be null wherever all its series are null. */
 function hasNone(expression: Expression): boolean {
   if (expression.kind !== "call") return expression.kind === "series";
   return !TAKES_NULL.includes(expression.function) && expression.inputs.some(hasNone);

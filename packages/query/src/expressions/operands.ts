@@ -12,7 +12,7 @@ import {
 } from "@ringtide/sql";
 import { TAKES_NULL } from "./nulls.ts";
 
-/** What is read before an expression is computed: a series, or an aggregate. */
+/** An input that is read before an expression is evaluated: a series or an aggregate. */
 export type Operand = { readonly kind: "series"; readonly path: PathText } | AggregateCall;
 
 interface AggregateCall extends Call {
@@ -23,13 +23,13 @@ export function isOperand(expression: Expression): expression is Operand {
   return expression.kind === "series" || (expression.kind === "call" && isAggregate(expression.function));
 }
 
-/** The operands of an expression, in the order in which they stand. */
+/** Returns the operands of an expression in order of appearance. */
 export function operandsIn(expression: Expression): readonly Operand[] {
   if (isOperand(expression)) return [expression];
   return expression.kind === "call" ? expression.inputs.flatMap(operandsIn) : [];
 }
 
-/** The expression with numbers in place of its times. */
+/** Resolves the time expressions, such as `now()`, to integer constants. */
 export function withFixedTimes(expression: Expression, now: bigint): Expression {
   if (expression.kind === "call")
     return { ...expression, inputs: expression.inputs.map((input) => withFixedTimes(input, now)) };
@@ -41,7 +41,7 @@ export function isTime(value: Literal | TimeExpression): value is TimeExpression
   return value.kind === "ticks" || value.kind === "now";
 }
 
-/** True when `test` holds for a call in it. What stands in an aggregate is computed by an earlier step, and does not count. */
+/** True if `test` holds for any call outside aggregates, whose arguments are computed by an earlier step. */
 function hasCall(expression: Expression, test: (call: Call) => boolean): boolean {
   if (expression.kind !== "call" || isAggregate(expression.function)) return false;
   return test(expression) || expression.inputs.some((input) => hasCall(input, test));
@@ -51,17 +51,17 @@ function looksAtGaps({ parameters }: Call): boolean {
   return parameters?.get("ignoreNull")?.toLowerCase() === "false";
 }
 
-/** True when a function in it needs rows in ascending order of time. */
+/** True if a function in the expression needs rows in ascending time order. */
 export function looksAround(expression: Expression): boolean {
   return hasCall(expression, (call) => entryOf(call.function).kind === "choice" || looksAtGaps(call));
 }
 
-/** True when a function in it looks at more than one row. */
+/** True if a function in the expression depends on more than one row. */
 export function joinsRows(expression: Expression): boolean {
   return hasCall(expression, (call) => isChoice(call.function));
 }
 
-/** True when it matters in which rows a function of several rows has no value, as in `difference(s) IS NULL`. */
+/** True if the result depends on where a multi-row function is null, as in `difference(s) IS NULL`. */
 export function usesGaps(expression: Expression): boolean {
   return hasCall(
     expression,

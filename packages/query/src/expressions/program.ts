@@ -28,12 +28,12 @@ type Parameters = Call["parameters"];
 
 const NO_PARAMETERS: Parameters = new Map();
 
-/** More steps would take long for each batch. */
+/** Bounds the work per batch. */
 const MAX_STEPS = 10_000;
 
 /**
- * Checks the types (SQL_SEMANTIC, TYPE_MISMATCH), and puts the expression into steps, each of which computes a column.
- * What stands in it twice is computed once, and constants are computed here.
+ * Compiles an expression into steps that each compute a column, with common subexpressions eliminated and constants
+ * folded. Throws SQL_SEMANTIC or TYPE_MISMATCH if the types are wrong.
  */
 export function programOf(expression: BoundExpression): Program {
   const builder = new ProgramBuilder();
@@ -42,7 +42,7 @@ export function programOf(expression: BoundExpression): Program {
   return { type: builder.slotAt(output).type, begin: () => runOf(slots, steps, output) };
 }
 
-/** Each expression after its inputs. Needs no stack, however deep the expression is. */
+/** Lists the subexpressions in postorder. It is iterative, so deep expressions cannot overflow the stack. */
 function inOrder(expression: BoundExpression): BoundExpression[] {
   const order: BoundExpression[] = [];
   const open = [expression];
@@ -53,7 +53,7 @@ function inOrder(expression: BoundExpression): BoundExpression[] {
   return order.reverse();
 }
 
-/** The members of a list are constants, and may be very many: they get no columns. */
+/** The members of an IN list get no columns, because they are constants and may be very numerous. */
 function computedInputs(call: Call): readonly BoundExpression[] {
   return isList(call) ? call.inputs.slice(0, 1) : call.inputs;
 }
@@ -65,14 +65,14 @@ function isList(call: Call): boolean {
 class ProgramBuilder {
   readonly slots: Slot[] = [];
   readonly steps: Step[] = [];
-  /** By what they compute. */
+  /** The slots, keyed by what they compute. */
   readonly #known = new Map<string, number>();
   readonly #composer: Composer = {
     call: (name, ...inputs) => this.#call(name, inputs),
     constant: (value) => this.#constant(typeOfLiteral(value), value),
   };
 
-  /** The slot of the expression. */
+  /** Adds an expression and returns its slot. */
   add(expression: BoundExpression): number {
     const done: number[] = [];
     for (const next of inOrder(expression)) {
@@ -88,7 +88,7 @@ class ProgramBuilder {
 
   slotAt(at: number): Slot {
     const slot = this.slots[at];
-    assert(slot !== undefined, "a slot of the program");
+    assert(slot !== undefined, "the slot exists in the program");
     return slot;
   }
 
@@ -160,7 +160,7 @@ class ProgramBuilder {
   #compute(slot: Slot, computation: Computation, places: readonly number[]): number {
     const read = computation.reads.map((at) => {
       const place = places[at];
-      assert(place !== undefined, "functions read their inputs");
+      assert(place !== undefined, "a function reads only inputs that it has");
       return computation.doubles?.includes(at) === true ? this.#asDouble(place) : place;
     });
     const isConstant = places.every((place) => this.slotAt(place).constant !== undefined);
@@ -176,7 +176,7 @@ class ProgramBuilder {
     return output;
   }
 
-  /** The value of a call that has only constants. Undefined when it has none, or when it takes long. */
+  /** Evaluates a call whose inputs are all constants. Returns undefined if the result is null or the call pauses. */
   #fold(type: SeriesType, computation: Computation, inputs: readonly number[]): Literal | undefined {
     const columns = inputs.map((at) => this.slotAt(at).read?.(ONE_ROW)).filter((column) => column !== undefined);
     const made = computation.begin()(columns, ONE_ROW, (rows) => new Float64Array(rows));
@@ -200,7 +200,7 @@ class ProgramBuilder {
 const ONE_ROW: ColumnBatch = { rows: 1, times: undefined, columns: [] };
 
 const TO_DOUBLES = ofColumns([0], ([column], _, allocate) => {
-  assert(column !== undefined, "a column");
+  assert(column !== undefined, "the input column exists");
   return toDoubles(column, allocate);
 });
 
@@ -221,7 +221,7 @@ function typeOfLiteral({ kind }: Literal): SeriesType {
 }
 
 function memberOf(member: BoundExpression): Input {
-  if (member.kind !== "constant") throw new RingtideError("SQL_SEMANTIC", "lists behind IN have values only");
+  if (member.kind !== "constant") throw new RingtideError("SQL_SEMANTIC", "an IN list may contain only constants");
   return { type: typeOfLiteral(member.value), name: "a value", constant: member.value };
 }
 
@@ -236,6 +236,6 @@ function checkedType(name: FunctionName, inputs: readonly Input[], parameters: P
 
 function computationOf(name: FunctionName, inputs: readonly Input[], parameters: Parameters): Computation {
   const prepare = name in ROW_FUNCTIONS ? ROW_FUNCTIONS[name as keyof typeof ROW_FUNCTIONS] : undefined;
-  assert(prepare !== undefined, `${name} is computed by expressions`);
+  assert(prepare !== undefined, `${name} is a scalar function`);
   return prepare(inputs, parameters);
 }

@@ -5,7 +5,7 @@ import type { ProgramRun } from "./bound.ts";
 import { Scratch } from "./scratch.ts";
 import type { Slot, Step } from "./steps.ts";
 
-/** Computes the slot `output` of each batch, step by step, with a pause between two steps. */
+/** Returns a function that computes the slot `output` for each batch, pausing between steps. */
 export function runOf(slots: readonly Slot[], steps: readonly Step[], output: number): ProgramRun {
   const kernels = steps.map(({ computation }) => computation.begin());
   const unread = unreadAfter(steps, output);
@@ -16,7 +16,7 @@ export function runOf(slots: readonly Slot[], steps: readonly Step[], output: nu
     const columns: (Column | undefined)[] = [];
     const read = (at: number): Column => {
       const column = columns[at] ?? slots[at]?.read?.(batch);
-      assert(column !== undefined, "steps read what earlier ones have computed");
+      assert(column !== undefined, "a step's inputs are computed before it runs");
       columns[at] = column;
       return column;
     };
@@ -32,7 +32,7 @@ export function runOf(slots: readonly Slot[], steps: readonly Step[], output: nu
   };
 }
 
-/** The column that each of the runs makes of the batch. */
+/** Evaluates every run on the batch, and returns one column per run. */
 export function* runAll(runs: readonly ProgramRun[], batch: ColumnBatch): Work<readonly Column[]> {
   const columns: Column[] = [];
   for (const run of runs) {
@@ -42,7 +42,7 @@ export function* runAll(runs: readonly ProgramRun[], batch: ColumnBatch): Work<r
   return columns;
 }
 
-/** For each step the computed slots that no later step reads. */
+/** Returns, for each step, the computed slots that no later step reads. */
 function unreadAfter(steps: readonly Step[], output: number): readonly (readonly number[])[] {
   const computed = new Set(steps.map((step) => step.output));
   computed.delete(output);
@@ -51,7 +51,7 @@ function unreadAfter(steps: readonly Step[], output: number): readonly (readonly
   return unread.reverse();
 }
 
-/** Puts 0 where a column has no value, so that the same values always have the same bytes. */
+/** Zeroes the null rows of a column, so that equal columns always have the same bytes. */
 function zeroMissing(column: Column): Column {
   const { present, values } = column;
   if (present === undefined || !ArrayBuffer.isView(values)) return column;

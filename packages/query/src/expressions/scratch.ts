@@ -1,6 +1,6 @@
 import type { Column } from "@ringtide/tsfile";
 
-/** Memory for what a program computes on its way. New memory for each column would take longer than most functions. */
+/** Pools buffers for intermediate columns, because allocating one takes longer than most functions. */
 export class Scratch {
   readonly #free: ArrayBufferLike[] = [];
   readonly #taken = new Set<ArrayBufferLike>();
@@ -12,7 +12,7 @@ export class Scratch {
     return new Float64Array(buffer, 0, rows);
   }
 
-  /** Nobody reads the column any more. */
+  /** Returns the buffer of a column that is no longer read to the pool. */
   giveBack({ values }: Column): void {
     if (ArrayBuffer.isView(values) && this.#taken.delete(values.buffer)) this.#free.push(values.buffer);
   }

@@ -6,51 +6,51 @@ import type { Spread } from "./spread.ts";
 import { extremeOf, greaterText, lesserText, type TextExtremes } from "./text-extremes.ts";
 import type { ValueCounts } from "./value-counts.ts";
 
-/** All points of a series in a window. The first and the last time each count from the start of their own era. */
+/** The summary of a series' points in one window. The first and last times are offsets from their own era bases. */
 export interface Gathered {
   readonly firstBase: bigint;
   readonly lastBase: bigint;
   readonly statistics: ColumnStatistics;
-  /** These are there only for functions that are made from them. */
+  /** The remaining fields are set only for functions that need them. */
   readonly spread?: Spread;
   readonly counts?: ValueCounts;
   readonly texts?: TextExtremes;
 }
 
-/** What is made of the points one by one, because their statistics do not tell it. */
+/** A summary that must be computed point by point, because statistics do not provide it. */
 export type PointsPart = "spread" | "counts" | "texts";
 
-/** What an aggregate does, wherever it runs. */
+/** The definition of an aggregate, used on both replicas and the coordinator. */
 export interface Aggregate {
-  /** Its value in a window that has points. All functions of a series share one pass over its rows. */
+  /** Returns the value for a non-empty window. All functions of a series share one pass over its rows. */
   readonly value: (window: Gathered) => Value | undefined;
-  /** It is made from this, too. Left out: the statistics of blocks are enough. */
+  /** The additional summary that the aggregate needs. If omitted, block statistics are enough. */
   readonly madeFrom?: PointsPart;
-  /** The same for texts and BOOLEAN. */
+  /** Like `madeFrom`, but only for text and BOOLEAN series. */
   readonly ofStrings?: PointsPart;
-  /** Its value in a window without points. Left out: none. */
+  /** The value for an empty window. Defaults to null. */
   readonly withoutPoints?: Value;
-  /** It returns values of the series themselves, which may be long texts. */
+  /** Set if the aggregate returns stored values, which may be long texts. */
   readonly returnsPoints?: true;
   readonly byLevel: Folded | Composed;
 }
 
-/** GROUP BY LEVEL folds the values of several series. */
+/** An aggregate whose per-series values GROUP BY LEVEL folds directly. */
 export interface Folded {
   readonly fold: (rows: number) => Fold;
-  /** Other functions whose values the fold needs, too. */
+  /** Other aggregates whose values the fold also needs. */
   readonly using?: readonly AggregateName[];
-  /** Values cannot be folded: the points of all series have to be gathered together. */
+  /** Set if per-series values cannot be folded, so the points of all series must be aggregated together. */
   readonly gathersTogether?: true;
 }
 
-/** GROUP BY LEVEL folds other functions, and makes the value of theirs. */
+/** An aggregate that GROUP BY LEVEL computes from other, folded aggregates. */
 export interface Composed {
   readonly parts: readonly AggregateName[];
   readonly compose: (parts: readonly Value[]) => Value | undefined;
 }
 
-/** Functions take and return numbers of one type: INT64 as bigints, all other types as numbers. */
+/** Folds with `join`, which receives two values of one type: bigints for INT64, and numbers otherwise. */
 function ofNumbers(join: <T extends number | bigint>(a: T, b: T) => T | undefined, joinTexts?: typeof lesserText) {
   return pairwise((a, b) => {
     if (typeof a === "string" && typeof b === "string") return joinTexts?.(a, b);
@@ -67,14 +67,14 @@ function sumOf({ sum, lost = 0 }: ColumnStatistics): number {
   return sum + lost;
 }
 
-/** The value that is farther from 0; of two, the positive one. */
+/** Returns the value that is farther from 0, preferring the positive one in a tie. */
 function farther<T extends number | bigint>(a: T | undefined, b: T | undefined): T | undefined {
   if (a === undefined || b === undefined) return a ?? b;
   const [low, high]: readonly [T, T] = a < b ? [a, b] : [b, a];
   return -low > high ? low : high;
 }
 
-/** Functions of the spread need at least `least` points. */
+/** Defines a variance-based aggregate that needs at least `least` points. */
 function ofSpread(least: 1 | 2, finish: (variance: number) => number): Aggregate {
   const divided = (squares: number, count: number) =>
     count < least ? undefined : finish(squares / (count + 1 - least));
@@ -91,10 +91,10 @@ function ofSpread(least: 1 | 2, finish: (variance: number) => number): Aggregate
 const VARIANCE = ofSpread(2, (variance) => variance);
 const DEVIATION = ofSpread(2, Math.sqrt);
 
-/** The values of several series are of no use: what they are made of is joined. */
+/** For aggregates whose per-series values cannot be folded, so their underlying state is merged instead. */
 const JOINED: Folded = { fold: pairwise((value) => value), gathersTogether: true };
 
-/** All aggregates of single series. Their names, numbers and types stand in the catalogue of the package sql. */
+/** All aggregates of single series. Their names, numbers and types are in the catalog of the `sql` package. */
 const AGGREGATES: Readonly<Record<Exclude<AggregateName, CollectedName>, Aggregate>> = {
   count: {
     value: ({ statistics }) => statistics.count,
@@ -162,38 +162,38 @@ const AGGREGATES: Readonly<Record<Exclude<AggregateName, CollectedName>, Aggrega
   },
 };
 
-/** What an aggregate of a series does. Others are made by collectors. */
+/** Returns the definition of a single-series aggregate. Collectors compute the other aggregates. */
 export function aggregateOf(name: AggregateName): Aggregate {
-  if (isCollected(name)) throw new TypeError(`${name} is made of rows`);
+  if (isCollected(name)) throw new TypeError(`${name} is computed by a collector`);
   return AGGREGATES[name];
 }
 
-/** What GROUP BY LEVEL does with the values of several series. */
+/** Returns how GROUP BY LEVEL combines the values of several series. */
 export function byLevelOf(name: AggregateName): Folded | Composed {
   return isCollected(name) ? JOINED : AGGREGATES[name].byLevel;
 }
 
-/** The functions that replicas send of a function for GROUP BY LEVEL. */
+/** Returns the partial aggregates that replicas send for an aggregate under GROUP BY LEVEL. */
 export function partsOf(name: AggregateName): readonly AggregateName[] {
   const byLevel = byLevelOf(name);
   if ("parts" in byLevel) return byLevel.parts;
   return "fold" in byLevel ? [name, ...(byLevel.using ?? [])] : [name];
 }
 
-/** How the values of a part are folded. */
+/** Returns how the values of a partial aggregate are folded. */
 export function foldingOf(part: AggregateName): Folded {
   const byLevel = byLevelOf(part);
   if ("fold" in byLevel) return byLevel;
-  throw new TypeError(`${part} is folded by its parts`);
+  throw new TypeError(`${part} cannot be folded directly: fold its partial aggregates`);
 }
 
-/** True when GROUP BY LEVEL needs the points of all series at one place. */
+/** True if GROUP BY LEVEL needs the points of all series on one node. */
 export function gathersTogether(name: AggregateName): boolean {
   const byLevel = byLevelOf(name);
   return "gathersTogether" in byLevel;
 }
 
-/** What the functions are made from, besides the statistics of the points. */
+/** Returns the summaries that the functions need in addition to statistics. */
 export function madeFrom(
   functions: readonly { readonly name: AggregateName }[],
   isString: boolean,
@@ -202,7 +202,7 @@ export function madeFrom(
   return new Set(aggregates.flatMap((one) => one.madeFrom ?? (isString ? one.ofStrings : undefined) ?? []));
 }
 
-/** True when one of the functions returns values of the series themselves. */
+/** True if any of the functions returns stored values. */
 export function returnPoints(functions: readonly { readonly name: AggregateName }[]): boolean {
   return functions.some(({ name }) => !isCollected(name) && AGGREGATES[name].returnsPoints === true);
 }

@@ -1,8 +1,8 @@
 import type { TextVector } from "@ringtide/tsfile";
 
 /**
- * 1 for the texts that contain `sought`, else 0. Looks at every so many bytes of all texts together: a byte that is not in
- * `sought` rules out all places around it. Where many places nearly fit, it changes to a search in linear time.
+ * Returns 1 for each text that contains `sought`, and 0 otherwise. It runs a Boyer-Moore-Horspool search over all texts
+ * at once, and falls back to a linear-time search if there are many near matches.
  */
 export function textsWith(sought: Uint8Array, { offsets, bytes }: TextVector): Uint8Array {
   const found = new Uint8Array(offsets.length - 1);
@@ -25,7 +25,7 @@ export function textsWith(sought: Uint8Array, { offsets, bytes }: TextVector): U
     if (byte === lastByte && isAt(sought, bytes, start)) {
       while ((offsets[row + 1] as number) <= start) row++;
       const next = offsets[row + 1] as number;
-      // What begins in one text and ends in the next is in neither.
+      // A match that spans two texts does not count.
       if (end < next) {
         found[row] = 1;
         end = next + last;
@@ -37,21 +37,21 @@ export function textsWith(sought: Uint8Array, { offsets, bytes }: TextVector): U
   return found;
 }
 
-/** For each byte that stands where the last one of `sought` should: how far the search may go on. */
+/** Builds the skip table: how far the search may advance, given the byte aligned with the end of `sought`. */
 function stepsOf(sought: Uint8Array): Int32Array {
   const steps = new Int32Array(256).fill(sought.length);
   for (let i = 0; i < sought.length - 1; i++) steps[sought[i] as number] = sought.length - 1 - i;
   return steps;
 }
 
-/** Where something stands in bytes [from, to). −1: nowhere. */
+/** Returns the offset of a match within bytes [from, to), or −1. */
 type Finder = (bytes: Uint8Array, from: number, to: number) => number;
 
-/** Finds the first or the last place of `sought`, which is not empty, in linear time (Knuth, Morris and Pratt). */
+/** Finds the first or last occurrence of a non-empty `sought` in linear time (Knuth-Morris-Pratt). */
 export function finderOf(sought: Uint8Array, which: "first" | "last"): Finder {
   const isFirst = which === "first";
   const wanted = isFirst ? sought : sought.toReversed();
-  /** For each number of matched bytes: how many of them still match when the next one does not. */
+  /** The failure function: how many of the matched bytes still match after a mismatch. */
   const fallback = new Int32Array(wanted.length + 1);
   for (let at = 1, matched = 0; at < wanted.length; at++) {
     while (matched > 0 && wanted[at] !== wanted[matched]) matched = fallback[matched] as number;
@@ -77,19 +77,18 @@ export function isAt(sought: Uint8Array, bytes: Uint8Array, at: number): boolean
   return true;
 }
 
-/** True for the bytes of a character but the first. */
+/** True for a UTF-8 continuation byte. */
 function isWithinCharacter(byte: number | undefined): boolean {
   return ((byte as number) & 0xc0) === 0x80;
 }
 
-/** Number of characters in bytes [from, to). */
 export function countCharacters(bytes: Uint8Array, from: number, to: number): number {
   let count = 0;
   for (let i = from; i < to; i++) if (!isWithinCharacter(bytes[i])) count++;
   return count;
 }
 
-/** Where the character after that at `at` begins. At most `to`. */
+/** Returns the offset of the character after the one at `at`, or `to` at the end. */
 export function nextCharacter(bytes: Uint8Array, at: number, to: number): number {
   let next = at + 1;
   while (next < to && isWithinCharacter(bytes[next])) next++;

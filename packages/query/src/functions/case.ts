@@ -15,12 +15,12 @@ import { hasValue, withoutUnfit } from "./presence.ts";
 import { textsIn } from "./rows/texts.ts";
 import { TextWriter } from "./text-writer.ts";
 
-/** In place of a position: no condition holds, and there is no ELSE. */
+/** The choice for a row in which no condition holds and there is no ELSE. */
 const NO_VALUE = -1;
 
 type FixedValues = Extract<Column, { readonly type: FixedType }>["values"];
 
-/** Pairs of a condition and a value, then perhaps the value for all other rows. */
+/** Implements CASE. The inputs are pairs of condition and value, optionally followed by the ELSE value. */
 export const caseWhen: Preparation = (inputs) => {
   const type = inputs[1]?.type ?? DataType.DOUBLE;
   const stored = storedType(type);
@@ -46,7 +46,7 @@ const chosenNumbers: Kernel = (columns, { rows }, allocate) => {
   return { type: DataType.DOUBLE, values, present: presentIn(columns, choices) };
 };
 
-/** For values that all have this stored type. */
+/** The kernel for values that all have this stored type. */
 function chosenValues(type: FixedType): Kernel {
   return (columns, { rows }) => {
     const choices = choicesIn(columns, rows);
@@ -54,7 +54,7 @@ function chosenValues(type: FixedType): Kernel {
     const values = out.values as FixedValues;
     for (const [at, column] of columns.entries()) {
       if (!isValue(at, columns.length)) continue;
-      assert(column.type === type, "values of one type");
+      assert(column.type === type, "all CASE values have the same type");
       const from = column.values as FixedValues;
       for (let row = 0; row < rows; row++) if (choices[row] === at) values[row] = from[row] as number | bigint;
     }
@@ -87,14 +87,14 @@ function presentIn(columns: readonly Column[], choices: Int32Array): Column["pre
   return withoutUnfit(undefined, isThere);
 }
 
-/** For each row the position of its value. */
+/** Returns, for each row, the index of the column that supplies its value. */
 function choicesIn(columns: readonly Column[], rows: number): Int32Array {
   const hasElse = columns.length % 2 === 1;
   const choices = new Int32Array(rows).fill(hasElse ? columns.length - 1 : NO_VALUE);
-  // The first condition that holds decides: it is written last.
+  // Iterate backward, so that the first true condition is written last and wins.
   for (let at = columns.length - (hasElse ? 3 : 2); at >= 0; at -= 2) {
     const condition = columns[at];
-    assert(condition?.type === DataType.BOOLEAN, "a condition");
+    assert(condition?.type === DataType.BOOLEAN, "a WHEN condition is BOOLEAN");
     const { values, present } = condition;
     for (let row = 0; row < rows; row++) if (values[row] === 1 && hasValue(present, row)) choices[row] = at + 1;
   }

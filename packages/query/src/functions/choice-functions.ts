@@ -11,7 +11,7 @@ import type { NeighbourFunctionName } from "./neighbour-functions.ts";
 
 type Parameters = ReadonlyMap<string, string>;
 
-/** What functions do whose values are known only after later points. Points have to come in ascending order of time. */
+/** The whole-series functions, whose values depend on later points. Points must arrive in ascending time order. */
 export const CHOICE_FUNCTIONS = {
   top_k: bestOf("greatest"),
   bottom_k: bestOf("least"),
@@ -41,7 +41,7 @@ function numberIn(parameters: Parameters): number {
   return Number(parameters.get("number"));
 }
 
-/** `most` points of each bucket make up the wanted proportion. */
+/** Sizes the buckets so that keeping `most` points of each gives the requested proportion. */
 function ofBuckets(
   most: (parameters: Parameters) => number,
   compute: (parameters: Parameters) => OfBuckets,

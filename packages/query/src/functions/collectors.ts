@@ -10,11 +10,11 @@ export interface RunOfRows {
   readonly to: number;
 }
 
-/** Gathers the rows of one window for an aggregate that needs more than the points of one series. */
+/** Accumulates one window's rows for an aggregate that needs more than the points of a single series. */
 export interface Collector {
-  /** `inputs` are whole columns. The rows of a window may come in either direction of time. */
+  /** `inputs` are whole columns. The rows of a window may arrive in either time order. */
   add(inputs: readonly Column[], run: RunOfRows): void;
-  /** Adds what another collector of this kind has of other series. Left out: their rows have to be seen together. */
+  /** Merges a collector of the same kind for other series. If omitted, all series must be added together. */
   join?(other: Collector): void;
   value(): Value | undefined;
 }
@@ -31,12 +31,12 @@ const COMPARED: Readonly<Record<Comparison, (rows: number, count: number) => boo
   "!=": (rows, count) => rows !== count,
 };
 
-/** Whether a number of rows compares so. */
+/** Evaluates `rows <comparison> count`. */
 export function comparesTo(rows: number, comparison: Comparison, count: number): boolean {
   return COMPARED[comparison](rows, count);
 }
 
-/** count_if: runs of neighbours for which a condition holds, if they are as long as `keep` says. */
+/** Implements count_if: counts the runs of consecutive true rows whose length satisfies `keep`. */
 class TrueRuns implements Collector {
   readonly #ignoresNull: boolean;
   readonly #comparison: Comparison;
@@ -52,7 +52,7 @@ class TrueRuns implements Collector {
   }
 
   add([condition]: readonly Column[], { from, to }: RunOfRows): void {
-    if (condition?.type !== DataType.BOOLEAN) throw new TypeError("a condition is true or false");
+    if (condition?.type !== DataType.BOOLEAN) throw new TypeError("the count_if condition must be BOOLEAN");
     for (let row = from; row < to; row++) {
       const isThere = isPresent(condition, row);
       if (!isThere && this.#ignoresNull) continue;
@@ -69,7 +69,7 @@ class TrueRuns implements Collector {
     if (other instanceof TrueRuns) this.#runs += other.#runs + other.#open;
   }
 
-  /** 1 if the run that has not ended counts. */
+  /** 1 if the unfinished run counts, otherwise 0. */
   get #open(): number {
     return this.#length > 0 && comparesTo(this.#length, this.#comparison, this.#rows) ? 1 : 0;
   }
@@ -79,7 +79,7 @@ class TrueRuns implements Collector {
   }
 }
 
-/** max_by and min_by: the value of the first column where the second one is greatest, or least. */
+/** Implements max_by and min_by: the value of the first column where the second is greatest or least. */
 class ValueAtExtreme implements Collector {
   readonly #isGreatest: boolean;
   #extreme: Key | undefined;
@@ -92,7 +92,7 @@ class ValueAtExtreme implements Collector {
   }
 
   add([values, by]: readonly Column[], { times, from, to }: RunOfRows): void {
-    if (values === undefined || by === undefined) throw new TypeError("two columns");
+    if (values === undefined || by === undefined) throw new TypeError("max_by and min_by need two columns");
     const keyAt = keysOf(by);
     let found: number | undefined;
     for (let row = from; row < to; row++) {
@@ -117,7 +117,7 @@ class ValueAtExtreme implements Collector {
     this.#value = other.#value;
   }
 
-  /** Of equal ones, the earliest counts. */
+  /** True if the key beats the current extreme. Among equal keys, the earliest wins. */
   #isBeyond(key: Key, base: bigint, offset: number): boolean {
     if (this.#extreme === undefined) return true;
     if (key === this.#extreme) return base === this.#base ? offset < this.#offset : base < this.#base;
@@ -133,7 +133,7 @@ class ValueAtExtreme implements Collector {
   }
 }
 
-/** count_time: the rows in which any of the columns has a value. */
+/** Implements count_time: counts the rows in which any column has a value. */
 class FilledRows implements Collector {
   #rows = 0;
 
@@ -155,22 +155,22 @@ const COLLECTORS = {
   min_by: () => new ValueAtExtreme(false),
 } as const satisfies Partial<Record<AggregateName, (parameters: CollectorOptions) => Collector>>;
 
-/** Aggregates that only the asked node makes, from rows. */
+/** The aggregates that only the coordinator computes, from rows. */
 export type CollectedName = keyof typeof COLLECTORS;
 
 export function isCollected(name: AggregateName): name is CollectedName {
   return name in COLLECTORS;
 }
 
-/** An aggregate of several columns, or one that takes parameters. */
+/** A call of an aggregate that has several input columns or takes parameters. */
 export interface CollectedCall {
   readonly name: AggregateName;
-  /** Positions of the columns. */
+  /** The indexes of the input columns. */
   readonly inputs: readonly number[];
   readonly parameters: ReadonlyMap<string, string>;
 }
 
 export function collectorOf({ name, parameters }: CollectedCall): Collector {
-  if (!isCollected(name)) throw new TypeError(`${name} is made of one series`);
+  if (!isCollected(name)) throw new TypeError(`${name} is a single-series aggregate and has no collector`);
   return COLLECTORS[name](parameters);
 }

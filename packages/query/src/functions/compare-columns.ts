@@ -3,14 +3,14 @@ import type { Comparison } from "@ringtide/sql";
 import { type Column, DataType, hasBytes, type TextVector } from "@ringtide/tsfile";
 import { doublesIn, halvesOf } from "./numbers.ts";
 
-/** What is said of a value that is less than another, equal to it or greater. */
+/** The results to output when a value is less than, equal to or greater than another. */
 interface Order {
   readonly less: number;
   readonly equal: number;
   readonly greater: number;
 }
 
-/** `unordered`: one of the values is NaN. */
+/** `unordered` is the result when either value is NaN. */
 interface Verdicts extends Order {
   readonly unordered: number;
 }
@@ -25,8 +25,8 @@ const VERDICTS: Readonly<Record<Comparison, Verdicts>> = {
 };
 
 /**
- * 1 for the rows whose values compare so, else 0. Numbers are DOUBLE or INT64, and compare exactly. Says nothing of rows
- * without a value.
+ * Returns 1 for each row where the comparison holds, and 0 otherwise; the result for null rows is unspecified. Numbers
+ * must be DOUBLE or INT64, and are compared exactly.
  */
 export function compareColumns(left: Column, comparison: Comparison, right: Column): Uint8Array {
   const verdicts = VERDICTS[comparison];
@@ -94,7 +94,7 @@ function compareInt64sWithDoubles(a: BigInt64Array, b: Float64Array, verdicts: V
     else if (rounded > double) out[i] = greater;
     else if (rounded !== double) out[i] = unordered;
     else {
-      // The INT64 may have been rounded to the double: compare what rounding took away.
+      // The INT64 may equal the double only after rounding, so compare the exact difference.
       const lost = high - Math.floor(double / 2 ** 32);
       const rest = low - (double - Math.floor(double / 2 ** 32) * 2 ** 32);
       const difference = lost === 0 ? rest : lost;
@@ -104,7 +104,7 @@ function compareInt64sWithDoubles(a: BigInt64Array, b: Float64Array, verdicts: V
   return out;
 }
 
-/** Texts compare by their UTF-8 bytes. */
+/** Compares texts by their UTF-8 bytes. */
 export function compareTexts(a: TextVector, b: TextVector, { less, equal, greater }: Order): Uint8Array {
   const out = new Uint8Array(a.offsets.length - 1);
   for (let i = 0; i < out.length; i++) {

@@ -4,8 +4,8 @@ import { blobBytes, type Column, DataType, hasBytes, SeriesType, type TextVector
 import { dateOf } from "./value-text.ts";
 
 /**
- * A comparison made exact for the type of a column. A literal between two values of the type moves to one of them: `i <
- * 2.5` becomes `i <= 2`. `never` and `always` do not look at the value. A missing value is false in any case.
+ * A comparison with a literal, made exact for a column type. A literal between two values of the type is moved to one
+ * of them: `i < 2.5` becomes `i <= 2`. `never` and `always` ignore the value. A null always compares false.
  */
 export type TypedComparison =
   | { readonly kind: "never" }
@@ -14,7 +14,7 @@ export type TypedComparison =
   | { readonly kind: "int64"; readonly comparison: Comparison; readonly value: bigint }
   | { readonly kind: "text"; readonly comparison: Comparison; readonly value: Uint8Array };
 
-/** Throws TYPE_MISMATCH when a column of this type cannot be compared so. `name` is the series, for the message. */
+/** Throws TYPE_MISMATCH if the type does not support this comparison. `name` is the series, for the message. */
 export function typedComparison(
   name: string,
   type: SeriesType,
@@ -33,7 +33,7 @@ export function typedComparison(
     case SeriesType.DATE: {
       const value = dateOf(literal);
       if (value !== undefined) return { kind: "number", comparison, value };
-      throw new RingtideError("TYPE_MISMATCH", `${name} is DATE: it is compared with a day such as '2026-12-31'`);
+      throw new RingtideError("TYPE_MISMATCH", `${name} is DATE: compare it with a date such as '2026-12-31'`);
     }
     case DataType.BOOLEAN:
       if (literal.kind !== "boolean") throw mismatch(name, type, literal);
@@ -47,7 +47,7 @@ export function typedComparison(
       if (literal.kind === "decimal") return wholeComparison(comparison, literal.value);
       throw mismatch(name, type, literal);
     case DataType.FLOAT:
-      // The literal has the precision of a FLOAT: 1.1 means the FLOAT nearest to 1.1.
+      // Round the literal to FLOAT precision, so that 1.1 means the FLOAT nearest to 1.1.
       if (literal.kind === "decimal") return { kind: "number", comparison, value: Math.fround(literal.value) };
       if (literal.kind === "integer") return doubleComparison(comparison, literal.value);
       throw mismatch(name, type, literal);
@@ -61,7 +61,10 @@ export function typedComparison(
 
 function requireEquality(name: string, type: SeriesType, comparison: Comparison): void {
   if (comparison === "=" || comparison === "!=") return;
-  throw new RingtideError("TYPE_MISMATCH", `${name} is ${typeName(type)}: only = and != compare it, not ${comparison}`);
+  throw new RingtideError(
+    "TYPE_MISMATCH",
+    `${name} is ${typeName(type)}: it supports only = and !=, not ${comparison}`,
+  );
 }
 
 function mismatch(name: string, type: SeriesType, literal: Literal): RingtideError {
@@ -76,7 +79,7 @@ const IN_WORDS: Readonly<Record<Literal["kind"], string>> = {
   boolean: "true or false",
   integer: "a number",
   decimal: "a number",
-  text: "a text",
+  text: "a string",
   blob: "a BLOB",
 };
 
@@ -97,7 +100,7 @@ function wholeComparison(comparison: Comparison, value: number): TypedComparison
     : { kind: "int64", comparison: ">=", value: BigInt(Math.ceil(value)) };
 }
 
-/** Compares doubles with a 64-bit integer, which may lie between two doubles. */
+/** Compares doubles with a 64-bit integer, which may fall between two doubles. */
 function doubleComparison(comparison: Comparison, literal: bigint): TypedComparison {
   const value = Number(literal);
   const rounded = BigInt(value);
@@ -105,12 +108,12 @@ function doubleComparison(comparison: Comparison, literal: bigint): TypedCompari
   if (comparison === "=") return NEVER;
   if (comparison === "!=") return ALWAYS;
   const below = comparison === "<" || comparison === "<=";
-  // `value` is the literal, rounded to a double. Rounded down, it lies below the literal. Rounded up, it lies above.
+  // `value` is the literal rounded to a double, so adjust the operator to the direction of rounding.
   if (rounded < literal) return { kind: "number", comparison: below ? "<=" : ">", value };
   return { kind: "number", comparison: below ? "<" : ">=", value };
 }
 
-/** Sets mask[row] to 1 for the rows whose value compares so, and to 0 for the others. Rows without a value become 0. */
+/** Sets mask[row] to 1 where the comparison holds, and to 0 elsewhere, including null rows. */
 export function compareColumn(column: Column, rows: number, test: TypedComparison, mask: Uint8Array): void {
   if (test.kind === "never") {
     mask.fill(0);
@@ -127,7 +130,7 @@ export function compareColumn(column: Column, rows: number, test: TypedCompariso
   clearMissing(column.present, rows, mask);
 }
 
-/** Puts 0 into the rows without a value. */
+/** Sets the mask to 0 in null rows. */
 export function clearMissing(present: Uint8Array | undefined, rows: number, mask: Uint8Array): void {
   if (present === undefined) return;
   for (let row = 0; row < rows; row++) {
@@ -199,7 +202,7 @@ function compareInt64(
   }
 }
 
-/** Texts compare by their UTF-8 bytes. */
+/** Compares texts by their UTF-8 bytes. */
 function compareTexts(
   texts: TextVector,
   rows: number,

@@ -11,7 +11,7 @@ import { hasValue, inBoth } from "./presence.ts";
 export function comparison(name: Comparison): Preparation {
   return ([left, right]) => {
     assert(left !== undefined && right !== undefined, "a comparison has two sides");
-    // Of two constants, a text is read as the date that the other one is.
+    // If both sides are constants, a string is parsed as the other side's type, such as DATE.
     const isRightRead = left.constant === undefined || left.type !== DataType.TEXT;
     if (right.constant !== undefined && isRightRead) return ofColumns([0], comparisonWith(left, name, right));
     if (left.constant !== undefined) return ofColumns([1], comparisonWith(right, FLIPPED[name], left));
@@ -23,10 +23,10 @@ export function comparison(name: Comparison): Preparation {
 }
 
 function comparisonWith({ name, type }: Input, comparison: Comparison, { constant }: Input): Kernel {
-  assert(constant !== undefined, "a constant");
+  assert(constant !== undefined, "one side is a constant");
   const test = typedComparison(name, type, comparison, constant);
   return ([column]) => {
-    assert(column !== undefined, "a column");
+    assert(column !== undefined, "the input column exists");
     const values = new Uint8Array(rowsOf(column));
     compareColumn(column, values.length, test, values);
     return { type: DataType.BOOLEAN, values, present: column.present };
@@ -35,7 +35,7 @@ function comparisonWith({ name, type }: Input, comparison: Comparison, { constan
 
 function betweenColumns(name: Comparison): Kernel {
   return ([left, right]) => {
-    assert(left !== undefined && right !== undefined, "two columns");
+    assert(left !== undefined && right !== undefined, "both input columns exist");
     return {
       type: DataType.BOOLEAN,
       values: compareColumns(left, name, right),
@@ -44,17 +44,17 @@ function betweenColumns(name: Comparison): Kernel {
   };
 }
 
-/** True in the rows whose value is in the list. */
+/** Implements IN and NOT IN. */
 export function membership(negated: boolean): Preparation {
   return ([subject, ...members]) => {
-    assert(subject !== undefined, "a list is compared with something");
+    assert(subject !== undefined, "IN has a left operand");
     const constants = members.map(({ constant }) => {
-      assert(constant !== undefined, "lists have constants");
+      assert(constant !== undefined, "IN list members are constants");
       return constant;
     });
     const test = listTest(subject.name, subject.type, constants);
     return ofColumns([0], ([column]) => {
-      assert(column !== undefined, "a column");
+      assert(column !== undefined, "the input column exists");
       const values = test(column);
       if (negated) for (let i = 0; i < values.length; i++) values[i] = 1 - (values[i] as number);
       return { type: DataType.BOOLEAN, values, present: column.present };
@@ -62,13 +62,10 @@ export function membership(negated: boolean): Preparation {
   };
 }
 
-/*
- * A condition without a value is unknown. 0 is false, 1 unknown, 2 true: so AND is the least of its parts, and OR the
- * greatest.
- */
+/* Three-valued logic: 0 is false, 1 is unknown (null), and 2 is true, so AND is the minimum and OR is the maximum. */
 
 function truthsOf(column: Column | undefined): Uint8Array {
-  assert(column?.type === DataType.BOOLEAN, "a condition");
+  assert(column?.type === DataType.BOOLEAN, "the operands of AND and OR are BOOLEAN");
   const { values, present } = column;
   const truths = new Uint8Array(values.length);
   for (let i = 0; i < truths.length; i++) {
@@ -102,7 +99,7 @@ const greatest: Join = (into, other) => {
 function joined(join: Join): Preparation {
   const kernel: Kernel = (columns) => {
     const isKnown = columns.every(({ present }) => present === undefined);
-    // Without unknown parts the values themselves are in that order.
+    // Without nulls, the 0 and 1 values can be used directly.
     const parts = isKnown ? columns.map(({ values }) => values as Uint8Array) : columns.map(truthsOf);
     const all = parts[0]?.slice() ?? new Uint8Array(0);
     for (const part of parts.slice(1)) join(all, part);
@@ -116,7 +113,7 @@ export const or = joined(greatest);
 
 export const not: Preparation = () =>
   ofColumns([0], ([column]) => {
-    assert(column?.type === DataType.BOOLEAN, "a condition");
+    assert(column?.type === DataType.BOOLEAN, "the operand of NOT is BOOLEAN");
     const values = new Uint8Array(column.values.length);
     for (let i = 0; i < values.length; i++) values[i] = 1 - (column.values[i] as number);
     return { type: DataType.BOOLEAN, values, present: column.present };

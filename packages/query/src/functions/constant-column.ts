@@ -2,7 +2,6 @@ import type { Literal } from "@ringtide/sql";
 import { type Column, columnFromValues, DataType, emptyColumn, type SeriesType } from "@ringtide/tsfile";
 import { repeated } from "../columns.ts";
 
-/** The same value in every row. */
 export function constantColumn(type: SeriesType, literal: Literal, rows: number): Column {
   if (literal.kind === "null") return emptyColumn(type, rows);
   const one = columnFromValues(type, [literal.value]);

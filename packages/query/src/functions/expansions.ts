@@ -1,7 +1,7 @@
 import { RingtideError } from "@ringtide/common";
 import type { FunctionName, Literal } from "@ringtide/sql";
 
-/** Computes with columns, which have numbers, and returns the number of the result. */
+/** Builds calls and constants in a program. Inputs and results are slot indexes. */
 export interface Composer {
   readonly call: (name: FunctionName, ...inputs: readonly number[]) => number;
   readonly constant: (value: Literal) => number;
@@ -9,7 +9,7 @@ export interface Composer {
 
 type Expansion = (inputs: readonly number[], composer: Composer, parameters: ReadonlyMap<string, string>) => number;
 
-/** Functions that are made of others. */
+/** The functions that are defined in terms of other functions. */
 export const EXPANSIONS = {
   between: ([value = 0, low = 0, high = 0], { call }) => call("and", call(">=", value, low), call("<=", value, high)),
   on_off: ([value = 0], { call, constant }, parameters) =>
@@ -30,5 +30,5 @@ function numberIn(parameters: ReadonlyMap<string, string>, name: string): { read
   const text = parameters.get(name) ?? "";
   const value = Number(text);
   if (text.trim() !== "" && !Number.isNaN(value)) return { kind: "decimal", value };
-  throw new RingtideError("SQL_SEMANTIC", `${name} is a number, not '${text}'`);
+  throw new RingtideError("SQL_SEMANTIC", `${name} must be a number, not '${text}'`);
 }

@@ -3,13 +3,13 @@ import { joinSpreads, type Spread } from "./spread.ts";
 
 type Missing = null | undefined;
 
-/** Makes one value a row out of the values of several series, as they come. */
+/** Incrementally combines the values of several series into one value per row. */
 export interface Fold {
-  /** By row. Undefined: no series has given a value yet. */
+  /** The value of each row, or undefined if no series has supplied one yet. */
   readonly values: readonly (Value | undefined)[];
-  /** Number of characters of all texts among the values. */
+  /** The total length of the text values. */
   readonly textLength: number;
-  /** The others are the values of the functions that an aggregate names in `using`. */
+  /** `other` and `another` are the values of the aggregates listed in `using`. */
   add(row: number, value: Missing | Value, other?: Missing | Value, another?: Missing | Value): void;
 }
 
@@ -17,7 +17,7 @@ function noValues(rows: number): (Value | undefined)[] {
   return new Array<Value | undefined>(rows).fill(undefined);
 }
 
-/** For functions that make one value of two. */
+/** Creates a fold from a binary function. */
 export function pairwise(join: (a: Value, b: Value) => Value | undefined): (rows: number) => Fold {
   return (rows) => {
     const values = noValues(rows);
@@ -33,7 +33,7 @@ export function pairwise(join: (a: Value, b: Value) => Value | undefined): (rows
   };
 }
 
-/** Adds numbers up, and keeps what rounding takes away. */
+/** Sums with compensation for rounding errors. */
 export function summed(rows: number): Fold {
   const values = noValues(rows);
   const sums: { readonly sum: number; readonly lost: number }[] = [];
@@ -49,7 +49,7 @@ export function summed(rows: number): Fold {
   };
 }
 
-/** Folds variances with the sums and the numbers of their values. */
+/** Folds variances, using the sum and count of each series. */
 export function spreadFold(rows: number): Fold {
   const values = noValues(rows);
   const spreads: (Spread | undefined)[] = [];
@@ -84,8 +84,8 @@ class Outermost implements Fold {
     const before = this.values[row];
     const at = this.#times[row];
     if (at !== undefined && at !== time && time < at !== (this.#side === "earliest")) return;
-    // Of several values at the same time the greatest counts, and NaN is the greatest. So the result does not depend on
-    // which group has which series.
+    // Among values with the same timestamp, the greatest wins, with NaN above all. This keeps the result independent of
+    // how series are distributed over groups.
     if (at === time && before !== undefined && (value <= before || Number.isNaN(before))) return;
     this.#times[row] = time;
     this.values[row] = value;

@@ -7,24 +7,24 @@ import { joinSpreads, spreadOf } from "./spread.ts";
 import { type TextExtremes, withTextsOf } from "./text-extremes.ts";
 import { ValueCounts } from "./value-counts.ts";
 
-/** The most memory that a JavaScript string takes for each of its code units. */
+/** The maximum memory per code unit of a JavaScript string. */
 const BYTES_PER_UNIT = 2;
 
-/** The memory of what functions keep of the points themselves. */
+/** Accounts for the memory of point values that aggregates retain. */
 export class KeptPoints {
   readonly #budget: MemoryBudget;
   readonly #keepsTexts: boolean;
   heldBytes = 0;
 
-  /** The first and last texts of windows are kept only for functions that return points. */
+  /** The first and last texts of windows are retained only for functions that return stored values. */
   constructor(budget: MemoryBudget, keepsTexts: boolean) {
     this.#budget = budget;
     this.#keepsTexts = keepsTexts;
   }
 
   /**
-   * The statistics to keep of a span that follows `before` in a window. Texts may be long, so they are counted, or
-   * dropped when no function needs them.
+   * Returns the statistics to retain for a span that follows `before` in a window. Texts may be long, so they are
+   * charged to the budget, or dropped if no function needs them.
    */
   kept(span: ColumnStatistics, before: ColumnStatistics | undefined): ColumnStatistics {
     const { first, last } = span;
@@ -47,22 +47,22 @@ export class KeptPoints {
   }
 }
 
-/** Rows that are summed up plainly. The sums of such runs are joined without further loss. */
+/** The number of rows that are summed naively. The sums of these runs are then added with compensation. */
 const SUMMED_ROWS = 4096;
 
 const NO_PARTS: ReadonlySet<PointsPart> = new Set();
 
 /**
- * Adds the points of a series, or of another column, to windows. They come as runs of rows or as statistics of spans,
- * in order of time. Each run costs a little work for each window, and none for each point.
+ * Adds the points of a column to window summaries. Points arrive in time order, as runs of rows or as span statistics.
+ * The overhead of a run is per window, not per point.
  */
 export class Gatherer {
   readonly #points: KeptPoints;
   readonly #parts: ReadonlySet<PointsPart>;
-  /** The last column, as DOUBLE. */
+  /** The most recent column, cached as DOUBLE. */
   #doubles: { readonly of: Column; readonly column: Column } | undefined;
 
-  /** `parts` is what functions need besides the statistics of the points. */
+  /** `parts` lists the summaries that the functions need in addition to statistics. */
   constructor(points: KeptPoints, parts: ReadonlySet<PointsPart> = NO_PARTS) {
     this.#points = points;
     this.#parts = parts;

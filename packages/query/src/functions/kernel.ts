@@ -4,55 +4,54 @@ import type { Work } from "../work.ts";
 import { doublesIn } from "./numbers.ts";
 import { inBoth } from "./presence.ts";
 
-/** What is known of an input of a function before there are rows. */
+/** Describes a function input at compile time. */
 export interface Input {
   readonly type: SeriesType;
-  /** For messages: the series, or what stands in its place. */
+  /** The series name or a substitute, for error messages. */
   readonly name: string;
   /** The value, if it is the same in all rows. */
   readonly constant?: Literal;
 }
 
-/** Memory for results. It holds old values, so each row has to be written. */
+/** Allocates a result buffer. It may hold stale values, so every row must be written. */
 type Allocate = (rows: number) => Float64Array;
 
 /**
- * Computes a column from others, which all have the rows of the batch. Numbers in rows without a value mean nothing,
- * neither in the inputs nor in the result; texts there are empty. The inputs may change once it has returned, so it
- * returns none of them.
+ * Computes a column from input columns that have the batch's row count. In null rows of both inputs and result, numbers
+ * are unspecified and texts are empty. Input buffers may be reused after the call, so a kernel must not return one.
  */
 export type Kernel = (inputs: readonly Column[], batch: ColumnBatch, allocate: Allocate) => Column;
 
-/** A kernel that may take long even for one row, and so pauses. */
+/** A kernel that can pause, because even one row may take a long time. */
 type PausingKernel = (inputs: readonly Column[]) => Work<Column>;
 
 /** A call whose types are known. */
 export interface Computation {
-  /** Positions of the inputs that it reads. The others are constants, which it knows. */
+  /** The indexes of the inputs that the kernel reads. The others are constants that it has captured. */
   readonly reads: readonly number[];
-  /** Positions of those that it wants as DOUBLE, whatever they are. */
+  /** The indexes of the inputs to convert to DOUBLE first. */
   readonly doubles?: readonly number[];
-  /** Called before the first of a series of batches. Kernels that remember earlier rows begin anew. */
+  /** Creates the kernel for a new sequence of batches, with no state from earlier rows. */
   readonly begin: () => Kernel | PausingKernel;
 }
 
 /** Prepares a call. The types of its inputs have been checked. */
 export type Preparation = (inputs: readonly Input[], parameters: ReadonlyMap<string, string>) => Computation;
 
-/** What functions of one or two numbers are made of. A loop for each keeps the loops fast. */
+/** The inner loop of a numeric function. Each function has its own, which keeps the loops fast. */
 type Loop<Numbers extends readonly unknown[]> = (out: Float64Array, ...inputs: Numbers) => void;
 
-/** Computes each row by itself. */
+/** Wraps a stateless kernel. */
 export function ofColumns(reads: readonly number[], kernel: Kernel): Computation {
   return { reads, begin: () => kernel };
 }
 
-/** The same for the first input, with pauses. */
+/** Wraps a stateless pausing kernel that reads only the first input. */
 export function withPauses(kernel: PausingKernel): Computation {
   return { reads: [0], begin: () => kernel };
 }
 
-/** Makes a DOUBLE of a number. */
+/** Defines a function of one number that returns DOUBLE. */
 export function ofNumber(loop: Loop<[Float64Array]>): Preparation {
   const kernel: Kernel = ([column], _, allocate) => {
     const values = doublesIn(column);
@@ -64,7 +63,7 @@ export function ofNumber(loop: Loop<[Float64Array]>): Preparation {
   return () => computation;
 }
 
-/** Makes a DOUBLE of two numbers. */
+/** Defines a function of two numbers that returns DOUBLE. */
 export function ofTwoNumbers(loop: Loop<[Float64Array, Float64Array]>): Preparation {
   const kernel: Kernel = ([left, right], _, allocate) => {
     const a = doublesIn(left);

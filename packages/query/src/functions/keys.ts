@@ -1,7 +1,7 @@
 import { blobText, bytesAt, type Column, DataType, hasBytes, type TextVector, textAt } from "@ringtide/tsfile";
 import { halvesOf } from "./numbers.ts";
 
-/** INT64 that a double holds exactly are numbers: bigints would cost an object for each row. A BOOLEAN is 0 or 1. */
+/** A value as a map key. An INT64 is a number where that is exact, to avoid a BigInt per row. A BOOLEAN is 0 or 1. */
 export type Key = number | bigint | string;
 
 /** Returns a function that gives the key of a row. Equal values have equal keys. */
@@ -16,7 +16,7 @@ export function keysOf(column: Column): (row: number) => Key {
   };
 }
 
-/** Neighbours are often the same, and then need no new string. */
+/** Reuses the previous string if possible, because consecutive texts are often equal. */
 function textsOf(column: Column & { readonly values: TextVector }): (row: number) => string {
   const { offsets, bytes } = column.values;
   const textOf = (row: number) =>

@@ -4,10 +4,10 @@ import { type Column, DataType, hasBytes, isBytesType, type SeriesType, storedTy
 import { typedComparison } from "./comparisons.ts";
 import { halvesOf } from "./numbers.ts";
 
-/** Says of each value of a column whether it is in a list: 1 or 0. Says nothing of rows without a value. */
+/** Returns 1 for each row whose value is in the list, and 0 otherwise. The result for null rows is unspecified. */
 export type ListTest = (column: Column) => Uint8Array;
 
-/** The list is sorted, so that a long one takes little longer. TYPE_MISMATCH when a member has another type. */
+/** Sorts the list for binary search. Throws TYPE_MISMATCH if a member has an incompatible type. */
 export function listTest(name: string, type: SeriesType, members: readonly Literal[]): ListTest {
   const tests = members.map((member) => typedComparison(name, type, "=", member));
   const stored = storedType(type);
@@ -17,14 +17,12 @@ export function listTest(name: string, type: SeriesType, members: readonly Liter
   return amongNumbers(tests.flatMap((test) => (test.kind === "number" ? [test.value] : [])));
 }
 
-/*
- * Each search goes to the first member that is not less than the value.
- */
+/* Each binary search below finds the first member that is not less than the value. */
 
 export function amongNumbers(members: readonly number[]): ListTest {
   const sorted = Float64Array.from(members).sort();
   return (column) => {
-    assert(!hasBytes(column) && column.type !== DataType.INT64, "a column of numbers");
+    assert(!hasBytes(column) && column.type !== DataType.INT64, "the column is numeric and not INT64");
     const { values } = column;
     const found = new Uint8Array(values.length);
     for (let row = 0; row < found.length; row++) {
@@ -42,11 +40,11 @@ export function amongNumbers(members: readonly number[]): ListTest {
   };
 }
 
-/** Works on 32-bit halves: a BigInt for each row would be slow. */
+/** Works on 32-bit halves, because a BigInt per row is slow. */
 function amongInt64s(members: readonly bigint[]): ListTest {
   const sorted = halvesOf(BigInt64Array.from(members).sort());
   return (column) => {
-    assert(column.type === DataType.INT64, "a column of INT64");
+    assert(column.type === DataType.INT64, "the column is INT64");
     const values = halvesOf(column.values);
     const found = new Uint8Array(column.values.length);
     for (let row = 0; row < found.length; row++) {
@@ -69,7 +67,7 @@ function amongInt64s(members: readonly bigint[]): ListTest {
 function amongTexts(members: readonly Uint8Array[]): ListTest {
   const sorted = members.toSorted((a, b) => orderOf(a, b, 0, b.length));
   return (column) => {
-    assert(hasBytes(column), "a column of texts");
+    assert(hasBytes(column), "the column is TEXT or BLOB");
     const { offsets, bytes } = column.values;
     const found = new Uint8Array(offsets.length - 1);
     for (let row = 0; row < found.length; row++) {
@@ -89,7 +87,7 @@ function amongTexts(members: readonly Uint8Array[]): ListTest {
   };
 }
 
-/** Below 0 when the text comes before bytes [from, to), 0 when both are the same. */
+/** Compares `text` with bytes [from, to): negative if it sorts first, 0 if they are equal. */
 function orderOf(text: Uint8Array, bytes: Uint8Array, from: number, to: number): number {
   const shared = Math.min(text.length, to - from);
   for (let i = 0; i < shared; i++)

@@ -7,7 +7,7 @@ import { doublesOf } from "./numbers.ts";
 import { inBoth } from "./presence.ts";
 import { abs } from "./rows/arithmetic.ts";
 
-/** What functions do that look at each point and the one before. */
+/** The functions that depend on each point and its predecessor. */
 export const NEIGHBOUR_FUNCTIONS = {
   difference: ofValues(differencesOf),
   non_negative_difference: ofValues((values) => absolute(differencesOf(values))),
@@ -34,7 +34,7 @@ function doubleDifferences(values: Column): Column {
   return differencesOf({ type: DataType.DOUBLE, values: doublesOf(values), present: undefined });
 }
 
-/** Changes per tick. */
+/** Computes the change per tick. */
 function derivative(values: Column, times: Column): Column {
   const { changes, present } = doubleChangesOf(values);
   const { changes: ticks } = doubleChangesOf(times);
@@ -43,7 +43,7 @@ function derivative(values: Column, times: Column): Column {
   return { type: DataType.DOUBLE, values: rates, present };
 }
 
-/** Leaves only the values of rows whose input also has one in the row before. */
+/** Keeps a result only if the input is also non-null in the immediately preceding row. */
 function onlyNextTo(compute: Alongside): Alongside {
   let hadValue = false;
   return (column, times) => {

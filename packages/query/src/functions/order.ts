@@ -1,10 +1,10 @@
 import { type Column, DataType, hasBytes } from "@ringtide/tsfile";
 import { halvesOf } from "./numbers.ts";
 
-/** Below 0 when row `a` has less than row `b`, above 0 when it has more. */
+/** Returns a negative number if row `a` is less than row `b`, and a positive number if it is greater. */
 export type CompareRows = (a: number, b: number) => number;
 
-/** Compares rows that have values. NaN is neither less nor more than anything. Texts compare by their UTF-8 bytes. */
+/** Compares non-null rows. NaN is neither less nor greater than any value. Texts compare by their UTF-8 bytes. */
 export function comparerOf(column: Column): CompareRows {
   if (hasBytes(column)) {
     const { bytes, offsets } = column.values;
@@ -32,15 +32,14 @@ export function comparerOf(column: Column): CompareRows {
   };
 }
 
-/** True for rows with NaN. */
 export function isNaNAt(column: Column, row: number): boolean {
   return (column.type === DataType.DOUBLE || column.type === DataType.FLOAT) && Number.isNaN(column.values[row]);
 }
 
-/** The first row of [from, to) with the least value, and the first one with the greatest. */
+/** Returns the first row in [from, to) with the minimum value, and the first with the maximum. */
 type Extremes = (from: number, to: number) => readonly [least: number, greatest: number];
 
-/** Finds the extremes of a column of numbers. Passes over NaN. */
+/** Finds the extremes of a numeric column, ignoring NaN. */
 export function extremesOf(column: Column): Extremes {
   if (column.type !== DataType.INT64 && !hasBytes(column)) return extremesOfNumbers(column.values);
   const compare = comparerOf(column);
@@ -69,7 +68,7 @@ function extremesOfNumbers(values: Uint8Array | Int32Array | Float32Array | Floa
   };
 }
 
-/** True when a text comes before another by their UTF-8 bytes, which have the order of their code points. */
+/** True if `a` sorts before `b` by code points, which is the order of their UTF-8 bytes. */
 export function comesBefore(a: string, b: string): boolean {
   let at = 0;
   while (at < a.length && a.charCodeAt(at) === b.charCodeAt(at)) at++;

@@ -15,12 +15,12 @@ import { halvesOf } from "./numbers.ts";
 import { timeColumn } from "./times.ts";
 
 /**
- * The points of a series, in order of time: a column with their times as INT64, and one with their values. So points of
- * several eras fit into one batch. All points have a value.
+ * The non-null points of a series in time order, as an INT64 column of timestamps and a column of values. Unlike
+ * ordinary rows, points of several eras fit in one batch.
  */
 export type Points = ColumnBatch;
 
-/** The rows in which the column has a value, ascending. */
+/** Returns the indexes of the non-null rows, ascending. */
 export function rowsWithValue(column: Column, rows: number): Uint32Array {
   const found = new Uint32Array(rows);
   let count = 0;
@@ -28,12 +28,12 @@ export function rowsWithValue(column: Column, rows: number): Uint32Array {
   return found.subarray(0, count);
 }
 
-/** The values of a column of the batch, as points. */
+/** Converts a column of the batch to points. */
 export function pointsIn(batch: ColumnBatch, column: Column): Points {
   return pointsOf(timeColumn(batch), column);
 }
 
-/** Leaves out what has no value. */
+/** Builds points from timestamps and values, dropping null rows. */
 export function pointsOf(times: Column, values: Column): Points {
   const rows = rowsOf(values);
   const all = { rows, times: undefined, columns: [times, values] };
@@ -46,7 +46,7 @@ export function timesOf(points: Points): Column {
 
 export function timesIn(points: Points): BigInt64Array {
   const times = timesOf(points);
-  assert(times.type === DataType.INT64, "points begin with their times");
+  assert(times.type === DataType.INT64, "the first column of points holds INT64 timestamps");
   return times.values;
 }
 
@@ -54,7 +54,7 @@ export function valuesOf(points: Points): Column {
   return columnAt(points, 1);
 }
 
-/** The time of the first point, and the ticks from there to each point. Exact for times in one era. */
+/** Returns the first timestamp, and each point's offset from it. The offsets are exact within one era. */
 export function ticksIn(points: Points): { readonly first: bigint; readonly ticks: Float64Array } {
   const times = timesIn(points);
   const halves = halvesOf(times);
@@ -65,7 +65,7 @@ export function ticksIn(points: Points): { readonly first: bigint; readonly tick
   return { first: times[0] ?? 0n, ticks };
 }
 
-/** The points as rows with a time. Rows of a batch lie in one era. They ascend or descend as the points do. */
+/** Converts points to batches of rows, one per era, in the same order. */
 export function rowsOfPoints(points: Points): readonly ColumnBatch[] {
   const times = timesIn(points);
   if (points.rows === 0) return [];

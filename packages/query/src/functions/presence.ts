@@ -2,7 +2,7 @@ import type { Column } from "@ringtide/tsfile";
 
 type Present = Column["present"];
 
-/** Rows that have a value in both columns. */
+/** Returns the presence bitmap of the rows that are non-null in both columns. */
 export function inBoth(a: Present, b: Present): Present {
   if (a === undefined || a === b) return b;
   if (b === undefined) return a;
@@ -11,14 +11,14 @@ export function inBoth(a: Present, b: Present): Present {
   return both;
 }
 
-/** Rows that have a value in all of the columns. */
+/** Returns the presence bitmap of the rows that are non-null in all columns. */
 export function inAll(columns: readonly Column[]): Present {
   let present: Present;
   for (const column of columns) present = inBoth(present, column.present);
   return present;
 }
 
-/** Rows that have a value in one of the columns. */
+/** Returns the presence bitmap of the rows that are non-null in any column. */
 export function inAny(columns: readonly Column[]): Present {
   const [first, ...others] = columns;
   if (first === undefined || columns.some((column) => column.present === undefined)) return undefined;
@@ -32,7 +32,7 @@ export function hasValue(present: Present, row: number): boolean {
   return present === undefined || (((present[row >>> 3] as number) >>> (row & 7)) & 1) === 1;
 }
 
-/** Without the rows for which `fits` is 0. */
+/** Clears the presence bits of the rows for which `fits` is 0. */
 export function withoutUnfit(present: Present, fits: Uint8Array): Present {
   if (!fits.includes(0)) return present;
   const left = new Uint8Array((fits.length + 7) >>> 3);

@@ -12,7 +12,7 @@ import * as numbers from "./rows/numbers.ts";
 import { regexp, stringMatches } from "./rows/regexp.ts";
 import { contains, endsWith, length, locate, startsWith, strcmp } from "./rows/texts.ts";
 
-/** What functions do that need only the values of a row. Their names and types stand in the catalogue of the package sql. */
+/** The scalar functions and operators. Their names and types are in the catalog of the `sql` package. */
 export const ROW_FUNCTIONS = {
   "<": comparison("<"),
   "<=": comparison("<="),

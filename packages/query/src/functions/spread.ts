@@ -2,13 +2,13 @@ import { type Column, type ColumnStatistics, isPresent } from "@ringtide/tsfile"
 import { doublesIn } from "./numbers.ts";
 
 /**
- * How far numbers are from their mean. Spans are joined by these three (Chan, Golub and LeVeque 1979). With sums of
- * squares, numbers far from 0 would lose the digits that count.
+ * The state for computing a variance. Spans are merged using these three values (Chan, Golub and LeVeque 1979), because
+ * plain sums of squares would lose the significant digits of numbers far from 0.
  */
 export interface Spread {
   readonly count: number;
   readonly mean: number;
-  /** The squares of all distances from the mean, summed up. */
+  /** The sum of squared deviations from the mean. */
   readonly squares: number;
 }
 
@@ -23,7 +23,7 @@ export function joinSpreads(a: Spread, b: Spread): Spread {
   };
 }
 
-/** The spread of the rows [from, to) of a DOUBLE. Their statistics are known, and there is at least one value. */
+/** Computes the spread of rows [from, to) of a DOUBLE column from their statistics. At least one must be non-null. */
 export function spreadOf(
   column: Column,
   from: number,
@@ -40,6 +40,6 @@ export function spreadOf(
     squares += distance * distance;
     rest += distance;
   }
-  // What rounding took from the mean is in `rest`.
+  // `rest` corrects the rounding error of the mean.
   return { count, mean: near + rest / count, squares: Math.max(0, squares - (rest * rest) / count) };
 }

@@ -1,20 +1,20 @@
 import { type Column, DataType, isPresent, SeriesType, type Value, valueAt } from "@ringtide/tsfile";
 import { comesBefore, comparerOf } from "./order.ts";
 
-/** The least and the greatest value of a column, as texts. */
+/** The minimum and maximum of a column, as texts. */
 export interface TextExtremes {
   readonly least: string;
   readonly greatest: string;
-  /** The texts are `false` and `true`, which sort as those values do. */
+  /** True if the texts are `false` and `true`, which sort like the boolean values. */
   readonly isBoolean: boolean;
 }
 
-/** True for types whose least and greatest value the statistics of blocks do not have. */
+/** True for types whose minimum and maximum are not in the block statistics. */
 export function isRankedByRows(type: SeriesType): boolean {
   return type === SeriesType.STRING || type === DataType.TEXT || type === DataType.BOOLEAN;
 }
 
-/** One of the two, in the type of its column. */
+/** Returns the minimum or maximum in the column's own type. */
 export function extremeOf(texts: TextExtremes | undefined, which: "least" | "greatest"): Value | undefined {
   return texts?.isBoolean === true ? texts[which] === "true" : texts?.[which];
 }
@@ -27,7 +27,7 @@ export function greaterText(a: string, b: string): string {
   return comesBefore(a, b) ? b : a;
 }
 
-/** Those of what came before and of the rows [from, to), of which at least one has a value. */
+/** Extends `before` with rows [from, to), at least one of which must be non-null. */
 export function withTextsOf(before: TextExtremes | undefined, column: Column, from: number, to: number): TextExtremes {
   const compare = comparerOf(column);
   let [leastRow, greatestRow] = [-1, -1];

@@ -4,16 +4,16 @@ import { type Column, DataType, MAX_BLOCK_DECODED_BYTES } from "@ringtide/tsfile
 /** Shorter pieces are copied faster byte by byte. */
 const LONG_PIECE_BYTES = 32;
 
-/** QUERY_TOO_LARGE when a function makes more text of so many rows than a block can have. */
+/** Throws QUERY_TOO_LARGE if a function produces more text for these rows than a block can hold. */
 export function checkTextBytes(bytes: number, rows: number): void {
   if (bytes <= MAX_BLOCK_DECODED_BYTES) return;
   throw new RingtideError(
     "QUERY_TOO_LARGE",
-    `a function makes texts of more than ${MAX_BLOCK_DECODED_BYTES} bytes of ${rows} rows: make shorter texts, or narrow the time range`,
+    `a function produces more than ${MAX_BLOCK_DECODED_BYTES} bytes of text for ${rows} rows: produce shorter texts, or narrow the time range`,
   );
 }
 
-/** Writes the texts of a column, one after the other. */
+/** Builds a TEXT column row by row. */
 export class TextWriter {
   readonly #offsets: Uint32Array;
   #bytes: Uint8Array;
@@ -25,7 +25,7 @@ export class TextWriter {
     this.#bytes = new Uint8Array(Math.min(expectedBytes, MAX_BLOCK_DECODED_BYTES));
   }
 
-  /** Adds bytes [from, to) to the text that is being written. */
+  /** Appends bytes [from, to) to the current text. */
   add(bytes: Uint8Array, from = 0, to = bytes.length): void {
     const length = this.#length + to - from;
     if (length > this.#bytes.length) this.#grow(length);

@@ -1,13 +1,13 @@
 import { type Column, type ColumnBatch, DataType, emptyColumn, type TimeVector } from "@ringtide/tsfile";
 import { halvesOf } from "./numbers.ts";
 
-/** The times of the rows as INT64. */
+/** Returns the timestamps of the rows as an INT64 column. */
 export function timeColumn({ rows, times }: ColumnBatch): Column {
   if (times === undefined) return emptyColumn(DataType.INT64, rows);
   return { type: DataType.INT64, values: ticksOf(times), present: undefined };
 }
 
-/** Writes 32-bit halves: a BigInt for each row would be slow. */
+/** Writes 32-bit halves, because a BigInt per row is slow. */
 function ticksOf({ base, offsets }: TimeVector): BigInt64Array {
   const ticks = new BigInt64Array(offsets.length);
   const halves = halvesOf(ticks);

@@ -2,26 +2,26 @@ import { RingtideError } from "@ringtide/common";
 import { type Column, DataType, isPresent, type TimeVector, type Value } from "@ringtide/tsfile";
 import { type Key, keysOf } from "./keys.ts";
 
-/** More different values in a window are refused. */
+/** The maximum number of distinct values per window. */
 const MOST_VALUES = 100_000;
 
-/** Memory of one value, besides the characters of a text. */
+/** The memory per value, excluding the characters of a text. */
 const VALUE_BYTES = 128;
 
 interface Seen {
   count: number;
-  /** The time of the earliest point with the value, as an offset from the start of an era. */
+  /** The timestamp of the value's earliest point, as an era base and an offset. */
   base: bigint;
   offset: number;
 }
 
-/** How often each value occurs in a window. */
+/** Counts how often each value occurs in a window, for `mode`. */
 export class ValueCounts {
   readonly type: DataType;
   readonly #seen = new Map<Key, Seen>();
   readonly #reserve: (bytes: number) => void;
 
-  /** `reserve` is called before memory is taken. */
+  /** `reserve` is called before memory is allocated. */
   constructor(type: DataType, reserve: (bytes: number) => void) {
     this.type = type;
     this.#reserve = reserve;
@@ -56,14 +56,14 @@ export class ValueCounts {
     if (this.#seen.size === MOST_VALUES) {
       throw new RingtideError(
         "QUERY_TOO_LARGE",
-        `mode: more than ${MOST_VALUES} different values in a window: use shorter windows, or round the values`,
+        `mode: more than ${MOST_VALUES} distinct values in a window: use shorter windows, or round the values`,
       );
     }
     this.#reserve(VALUE_BYTES + (typeof key === "string" ? 2 * key.length : 0));
     this.#seen.set(key, seen);
   }
 
-  /** Of several, the one that came first; of those that came together, the greatest. */
+  /** Ties go to the value that occurred first, and then to the greatest. */
   mostFrequent(): Value | undefined {
     let found: Key | undefined;
     let most: Seen = { count: 0, base: 0n, offset: 0 };

@@ -3,10 +3,10 @@ import { type Literal, parseInt64 } from "@ringtide/sql";
 import { blobText, DataType, isDate, parseDate, SeriesType, type Value } from "@ringtide/tsfile";
 
 const WHOLE = /^[+-]?\d+$/;
-/** Digits match in one way only: with `\d+\.?\d*`, a long run of them before a letter would take quadratic time. */
+/** Digits can match in only one way. With `\d+\.?\d*`, a long run of digits before a letter takes quadratic time. */
 const NUMBER = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$|^[+-]?Infinity$|^NaN$/;
 
-/** The value that a text stands for. Decimals of whole numbers are cut off. Undefined: it has no value of that type. */
+/** Parses a text as a value of the type, or returns undefined if it is invalid. Integer types truncate fractions. */
 export function valueOfText(type: SeriesType, text: string): Value | undefined {
   if (type === DataType.TEXT || type === SeriesType.STRING) return text;
   if (type === DataType.BLOB) return blobText(utf8Bytes(text));
@@ -31,7 +31,7 @@ export function valueOfText(type: SeriesType, text: string): Value | undefined {
   }
 }
 
-/** The day that a constant stands for: `'2026-12-31'`, or its number. */
+/** Returns the DATE value of a literal, which is either a string such as `'2026-12-31'` or the date's number. */
 export function dateOf(literal: Literal): number | undefined {
   if (literal.kind === "text") return parseDate(literal.value);
   const isNumber = literal.kind === "integer" || literal.kind === "decimal";

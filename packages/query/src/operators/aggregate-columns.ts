@@ -5,19 +5,19 @@ import { partsOf } from "../functions/aggregates.ts";
 import { isRankedByRows } from "../functions/text-extremes.ts";
 import { type AggregateColumn, type AggregateItem, type KeyedColumn, type ResolvedSeries, WHOLE } from "../model.ts";
 
-/** The name of a device in GROUP BY LEVEL. Root and the nodes at these levels stay, all others become `*`. */
+/** Returns a device's level name: `root` and the nodes at these levels are kept, and all others become `*`. */
 export function levelOfDevice(device: string, levels: readonly number[]): string {
   return splitPath(device)
     .map((node, at) => (at === 0 || levels.includes(at) ? node : "*"))
     .join(".");
 }
 
-/** The name of a series in GROUP BY LEVEL, such as `root.sg.*.s`. */
+/** Returns a series' level name for GROUP BY LEVEL, such as `root.sg.*.s`. */
 export function levelKey(device: string, measurement: string, levels: readonly number[]): string {
   return `${levelOfDevice(device, levels)}.${measurement}`;
 }
 
-/** The name of a series in the result: its path, or its name by level or by tags. */
+/** Returns a series' name in the result: its path, its level name, or its name by tag values. */
 export function seriesKey(series: ResolvedSeries | undefined, levels: readonly number[] | undefined): string {
   if (series === undefined) return "";
   if (levels === undefined) return series.path;
@@ -39,8 +39,8 @@ export function keyedColumns(
 }
 
 /**
- * The columns of an answer about these series: each once, in order of items, then series. With `parts`, functions are
- * split into the parts that GROUP BY LEVEL folds. `ranksAnyType` is that of the answer style.
+ * Returns the distinct aggregate columns for these series, ordered by item and then series. With `parts`, functions are
+ * split into the partial aggregates that GROUP BY LEVEL folds. For `ranksAnyType`, see `AnswerStyle`.
  */
 export function aggregateColumns(
   items: readonly AggregateItem[],
@@ -53,7 +53,7 @@ export function aggregateColumns(
       ? one.type
       : resultType(name, one);
   const columns: AggregateColumn[] = [];
-  /** By item and function: 1 for each series that already has its column. */
+  /** For each item and function, 1 for each series that already has a column. */
   const made = new Map<string, Uint8Array>();
   for (const item of items) {
     const owner = parts ? item.item : WHOLE;
@@ -79,12 +79,12 @@ export function aggregateColumns(
   return columns;
 }
 
-/** The item belongs to the key: the same function may cover other series in another item. */
+/** The key includes the item, because the same function may cover different series in another item. */
 export function columnKey(item: number, name: AggregateName | undefined, series: number | string): string {
   return `${item} ${name} ${series}`;
 }
 
-/** Finds the columns of a replica's answer by their names. */
+/** Looks up the columns of a replica's response by name. */
 export class SentColumns {
   readonly #group: number;
   readonly #sent: readonly AggregateColumn[];
@@ -99,8 +99,8 @@ export class SentColumns {
   }
 
   /**
-   * The position of the column in the batches. FRAME_MALFORMED when the replica did not send it, or sent another type.
-   * `likely` is looked at first: mostly the columns come in the order in which they are asked for.
+   * Returns the column's index in the batches, trying `likely` first because columns usually arrive in the requested
+   * order. Throws FRAME_MALFORMED if the replica omitted the column or sent another type.
    */
   placeOf({ item, aggregate: name, key, type }: KeyedColumn, likely: number): number {
     const first = this.#sent[likely];
@@ -112,15 +112,15 @@ export class SentColumns {
     const at = this.#places.get(columnKey(item, name, key));
     const sent = this.#sent[at ?? -1];
     if (at !== undefined && sent?.type === type) return at;
-    const found = sent === undefined ? "" : `, but ${typeName(sent.type)}`;
+    const found = sent === undefined ? "" : `; it sent ${typeName(sent.type)}`;
     throw new RingtideError(
       "FRAME_MALFORMED",
-      `group ${this.#group} answered a query without ${name}(${key}) as ${typeName(type)}${found}`,
+      `group ${this.#group} responded to a query without ${name}(${key}) as ${typeName(type)}${found}`,
     );
   }
 }
 
-/** SQL_SEMANTIC when the function has no meaning for the series' type. */
+/** Throws SQL_SEMANTIC if the function does not support the series' type. */
 function resultType(name: AggregateName, series: ResolvedSeries): SeriesType {
   try {
     return SeriesType[aggregateResultType(name, typeName(series.type))];

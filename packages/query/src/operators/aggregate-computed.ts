@@ -10,7 +10,7 @@ import { ofEachDevice } from "./devices.ts";
 import { placeOfDecider, windowsByRows } from "./row-windows.ts";
 import { windowsOfRows } from "./windows-of-rows.ts";
 
-/** Aggregates of computed columns. With ALIGN BY DEVICE, those of each device. */
+/** Aggregates computed columns, per device with ALIGN BY DEVICE. */
 export function aggregateComputed(rows: Rows, step: AggregateStep, run: AskedRun): Rows {
   const device = run.source.byDevice ? rows.columns[0] : undefined;
   const read = rows.columns.filter((column) => column !== device);
@@ -24,18 +24,18 @@ export function aggregateComputed(rows: Rows, step: AggregateStep, run: AskedRun
   if (device === undefined) return { columns, batches: aggregate(rows.batches) };
   const ofDevice = (batches: AsyncGenerator<ColumnBatch>, { series }: DeviceSeries) => {
     const found = new Map(series.map(({ measurement, patterns }) => [measurement, patterns]));
-    // The name alone is not enough: it may be an alias that another item has read, and `*` finds no aliases.
+    // Check the pattern too: the name may be an alias that another item has read, and `*` does not match aliases.
     const isFound = ({ item, key }: Pick<RowColumn, "item" | "key">) =>
       run.source.items[item]?.patterns.some((pattern) => found.get(key)?.includes(pattern)) === true;
     const has = ({ operands = [] }: RowColumn) => operands.some(isFound);
-    // What is made of times and constants has a value with any device.
+    // An expression of only times and constants has a value for every device.
     const isThere = columns.map((column) => column.operands?.length === 0 || has(column));
     return columns.some(has) ? withoutOthers(aggregate(batches), isThere) : noBatches();
   };
   return { ...rows, columns: [device, ...columns], batches: ofEachDevice(rows, ofDevice) };
 }
 
-/** A device has no value, not even a count of 0, where it has none of the series. */
+/** Sets a column to null, even a count, if the device has none of its series. */
 async function* withoutOthers(
   batches: AsyncIterable<ColumnBatch>,
   isThere: readonly boolean[],
@@ -64,12 +64,12 @@ function isOfRows(windows: WindowSpec | RowWindows): windows is RowWindows {
   return windows.kind !== "regular" && windows.kind !== "listed";
 }
 
-/** Aggregates find what they are made of by its series. */
+/** Presents a column as a series, because aggregates find their inputs by series. */
 function asSeries({ key, type, item }: RowColumn): ResolvedSeries {
   return { path: key, device: "", measurement: key, type, patterns: [item] };
 }
 
-/** The columns in the order of the items, and where `made` has them. */
+/** Returns the columns in item order, and their indexes in `found`. */
 function arranged(
   { items }: AggregateStep,
   inputs: readonly RowColumn[],

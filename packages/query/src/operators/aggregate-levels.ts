@@ -12,7 +12,7 @@ export function isByLevel(step: AggregateStep): step is AggregateLevelsStep {
   return "levels" in step;
 }
 
-/** Aggregates of computed columns by level. */
+/** Aggregates computed columns by level. */
 export function aggregateLevels(rows: Rows, step: AggregateLevelsStep, run: AskedRun): Rows {
   const { items, windows, levels, descending } = step;
   const ofAll = items.find(({ name }) => name === "count_time");
@@ -51,7 +51,7 @@ export function aggregateLevels(rows: Rows, step: AggregateLevelsStep, run: Aske
   };
 }
 
-/** The name of a computed column, with the names that its series have at the levels. */
+/** Returns the name of a computed column, with its series replaced by their level names. */
 function nameOfColumn(
   { item, key, operands }: RowColumn,
   { levels, computed }: AggregateLevelsStep,

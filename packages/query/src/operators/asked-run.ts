@@ -2,15 +2,15 @@ import type { SeriesOrder } from "../api.ts";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
 import type { ResolvedSeries, Source } from "../model.ts";
 
-/** What the steps of the asked node work with. */
+/** The context of the coordinator's steps. */
 export interface AskedRun {
   readonly source: Source;
-  /** The series of each pattern over all groups. The patterns of the filter come after the selected ones. */
+  /** The matching series of each pattern in all groups: first the selected patterns, then the filter patterns. */
   readonly found: readonly (readonly ResolvedSeries[])[];
   readonly budget: MemoryBudget;
   readonly pacer: QueryPacer;
-  /** Series in the order in which clients expect them, from those in path order. */
+  /** Reorders series from path order into the order that the client expects. */
   readonly inOrder: SeriesOrder;
-  /** Remarks for people who read the result. */
+  /** Hints for the user, returned with the result. */
   readonly notes: string[];
 }

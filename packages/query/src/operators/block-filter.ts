@@ -4,13 +4,12 @@ import { type TypedComparison, typedComparison } from "../functions/comparisons.
 import type { Predicate } from "../model.ts";
 import type { FilterColumn } from "./filter.ts";
 
-/** False when the predicate holds for no row of a block with these statistics. */
+/** Returns false if no row of a block with these statistics can satisfy the predicate. */
 export type BlockTest = (statisticsOf: StatisticsOf) => boolean;
 
 /**
- * Makes the test of whole blocks that goes with `compilePredicate`. A block without some of its points still passes no
- * more rows: every comparison is false where a value is missing, and nothing inverts it. Statistics say nothing of an
- * expression.
+ * Compiles the block-level counterpart of `compilePredicate`. Removing points from a block never makes more rows pass,
+ * because every comparison is false on null and nothing inverts it. Statistics cannot rule out an expression.
  */
 export function compileBlockTest(predicate: Predicate, find: (series: string) => readonly FilterColumn[]): BlockTest {
   switch (predicate.kind) {
@@ -50,7 +49,7 @@ function combine(kind: "and" | "or", tests: readonly BlockTest[]): BlockTest {
     : (statisticsOf) => tests.some((test) => test(statisticsOf));
 }
 
-/** False when the comparison holds for no value of a column. NaN, which min and max leave out, only passes `!=`. */
+/** False if no value of the column can pass the comparison. NaN, which min and max exclude, passes only `!=`. */
 function mayHold(test: TypedComparison, statistics: ColumnStatistics | undefined): boolean {
   if (statistics === undefined) return true;
   if (statistics.count === 0 || test.kind === "never") return false;

@@ -5,28 +5,28 @@ import { comparesTo } from "../functions/collectors.ts";
 import { type Key, keysOf } from "../functions/keys.ts";
 import { trueRows } from "./expression-filter.ts";
 
-/** What a row means for the open window. */
+/** How a row affects the open window. */
 export const Verdict = {
-  /** It belongs to no window, and ends none. */
+  /** The row belongs to no window, and does not end the open one. */
   IGNORED: 0,
-  /** It belongs to the open window. */
+  /** The row belongs to the open window. */
   INSIDE: 1,
-  /** It belongs to no window, and ends the open one. */
+  /** The row belongs to no window, and ends the open one. */
   OUTSIDE: 2,
-  /** Another window begins with it. */
+  /** The row starts a new window. */
   FIRST: 3,
 } as const;
 type Verdict = (typeof Verdict)[keyof typeof Verdict];
 
-/** Finds the borders of windows among rows that come in order. */
+/** Finds the boundaries of data-driven windows (GROUP BY VARIATION, CONDITION, SESSION, COUNT) in ordered rows. */
 export interface Boundary {
-  /** Returns the judge of the batch's rows. It has to be asked for each of them in turn. */
+  /** Returns a function that classifies the batch's rows. It must be called for every row, in order. */
   readonly begin: (batch: ColumnBatch) => (row: number) => Verdict;
-  /** Whether the result has a window of so many rows. */
+  /** Whether a window with this many rows is included in the result. */
   readonly takes: (rows: number) => boolean;
 }
 
-/** `input` is the position of the column that decides. */
+/** `input` is the index of the column that determines the boundaries. */
 export function boundaryOf(windows: RowWindows, input: number): Boundary {
   switch (windows.kind) {
     case "variation":
@@ -42,9 +42,9 @@ export function boundaryOf(windows: RowWindows, input: number): Boundary {
 
 type WindowsOf<Kind> = Extract<RowWindows, { readonly kind: Kind }>;
 
-/** A window has the neighbours whose values differ from its first one by `delta` at most. */
+/** A window holds consecutive rows whose values differ from its first value by at most `delta`. */
 function variationBoundary({ delta, ignoresNull }: WindowsOf<"variation">, input: number): Boundary {
-  /** `null`: the window has rows without a value. Undefined: no window is open. */
+  /** The window's first value: `null` for a window of null rows, and undefined if no window is open. */
   let first: Key | null | undefined;
   return {
     begin: (batch) => {
@@ -69,13 +69,13 @@ function areNear(value: Key | null, first: Key | null, delta: number): boolean {
   return Math.abs(distance) <= delta;
 }
 
-/** A window has the neighbours for which a condition holds. */
+/** A window holds consecutive rows for which a condition is true. */
 function conditionBoundary({ ignoresNull, keep }: WindowsOf<"condition">, input: number): Boundary {
   let isOpen = false;
   return {
     begin: (batch) => {
       const column = columnAt(batch, input);
-      // A condition on a series that no device has can have any type, and has no values.
+      // A condition on a series that no device has is all null, and may have any type.
       const values = trueRows(column, batch.rows);
       return (row) => {
         const isThere = isPresent(column, row);
@@ -90,7 +90,7 @@ function conditionBoundary({ ignoresNull, keep }: WindowsOf<"condition">, input:
   };
 }
 
-/** A window ends where no row follows within `gap` ticks. */
+/** A window ends when no row follows within `gap` ticks. */
 function sessionBoundary({ gap }: WindowsOf<"session">): Boundary {
   const most = Number(gap);
   let before: { readonly base: bigint; readonly offset: number } | undefined;
@@ -98,7 +98,7 @@ function sessionBoundary({ gap }: WindowsOf<"session">): Boundary {
     begin: ({ times }) => {
       assert(times !== undefined, "rows have times");
       const { base, offsets } = times;
-      /** The time of the row before, from the start of this batch's era. */
+      /** The previous row's timestamp, relative to this batch's era. */
       let last = before === undefined ? Number.NEGATIVE_INFINITY : Number(before.base - base) + before.offset;
       before = offsets.length === 0 ? before : { base, offset: offsets.at(-1) as number };
       return (row) => {
@@ -112,7 +112,7 @@ function sessionBoundary({ gap }: WindowsOf<"session">): Boundary {
   };
 }
 
-/** Each window has so many rows. */
+/** Each window holds a fixed number of rows. */
 function countBoundary({ rows: most, ignoresNull }: WindowsOf<"count">, input: number): Boundary {
   let rows = most;
   return {

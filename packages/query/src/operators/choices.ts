@@ -24,20 +24,20 @@ import { Parts } from "./parts.ts";
 import { withOrder } from "./row-order.ts";
 
 export interface ChoiceOptions {
-  /** The types of the columns of the rows. */
+  /** The types of the input columns. */
   readonly types: readonly SeriesType[];
-  /** The places of the columns that are needed afterwards. The others may come out without values. */
+  /** The indexes of the columns that later steps need. The others may be returned as all null. */
   readonly needed: ReadonlySet<number>;
-  /** All rows stay, as those of windows do. */
+  /** Whether every row must be kept, as for windows. */
   readonly keepsRows: boolean;
   readonly budget: MemoryBudget;
   readonly pacer: QueryPacer;
 }
 
 /**
- * Adds the columns of the calls behind those of the rows. In ascending order of time, functions of neighbours know their
- * values at once. Otherwise a row waits until all of its values are certain. When only columns of calls are needed, only
- * rows in which these have a value come out, and no others wait.
+ * Appends a column for each call. In ascending time order, preceding-row functions are computed immediately. Otherwise,
+ * a row is buffered until all its values are final. If only the columns of calls are needed, only rows in which these
+ * have a value are returned, and no others are buffered.
  */
 export async function* addChoices(
   batches: AsyncIterable<ColumnBatch>,
@@ -66,16 +66,16 @@ export async function* addChoices(
   yield* made;
 }
 
-/** Inner calls come first. Even stages have functions of neighbours, odd ones the others. */
+/** Inner calls run first. Even stages have the preceding-row functions, and odd stages the whole-series ones. */
 function stageOf({ stage, function: name }: ChoiceCall): number {
   return stage * 2 + (name in NEIGHBOUR_FUNCTIONS ? 0 : 1);
 }
 
 interface Stage {
   readonly columns: readonly SeriesType[];
-  /** The places of the columns that the rows keep. */
+  /** The indexes of the columns to pass through. */
   readonly kept: readonly number[];
-  /** False: only rows with a value of a call come out. */
+  /** If false, only rows in which a call has a value are returned. */
   readonly keepsRows: boolean;
   readonly calls: readonly ChoiceCall[];
 }
@@ -105,7 +105,7 @@ async function* addNeighbours(
   }
 }
 
-/** So many columns, with those that are needed at their places. */
+/** Returns `count` columns, with the given ones at `places` and all-null placeholders elsewhere. */
 function arranged(
   count: number,
   rows: number,
@@ -131,7 +131,7 @@ async function* addStage(
   }
 }
 
-/** Batches that a stream has not handed out yet. */
+/** The batches that a stream has not yielded yet. */
 type Waiting = ColumnBatch[];
 
 interface RunningCall {
@@ -141,13 +141,13 @@ interface RunningCall {
   readonly found: Waiting;
 }
 
-/** Reads the rows once, for a stream of the rows and one for each call. */
+/** Reads the input once, and feeds it to one stream for the rows and one for each call. */
 class Feed {
   readonly streams: readonly TypedStream[];
   hasTime = true;
   readonly #source: AsyncIterator<ColumnBatch>;
   readonly #options: StageOptions;
-  /** Undefined: the rows are not kept. */
+  /** Undefined if the input rows are not kept. */
   readonly #kept: readonly number[] | undefined;
   readonly #rows: Waiting = [];
   readonly #calls: readonly RunningCall[];
@@ -189,7 +189,7 @@ class Feed {
     }
   }
 
-  /** Reads one batch, however many streams ask for more at a time. */
+  /** Reads one batch, even if several streams request more concurrently. */
   async #read(): Promise<void> {
     this.#reading ??= this.#readNext().finally(() => {
       this.#reading = undefined;
@@ -225,7 +225,7 @@ class Feed {
     if (points !== undefined) for (const batch of rowsOfPoints(points)) this.#keep(found, batch);
   }
 
-  /** A last row without a value says that the values up to there are certain, so that rows need not wait for others. */
+  /** Appends a null row to signal that values up to this time are final, so that buffered rows can be released. */
   #keepEnd({ found, type }: RunningCall, { base, offsets }: TimeVector): void {
     const last = found.at(-1)?.times;
     if (last?.base === base && last.offsets.at(-1) === offsets.at(-1)) return;
@@ -239,7 +239,7 @@ function chooserOf({ function: name, parameters, input }: ChoiceCall, budget: Me
   return CHOICE_FUNCTIONS[name as keyof typeof CHOICE_FUNCTIONS](storedType(input.type), parameters, budget);
 }
 
-/** Results without times have one row. */
+/** Gives the single row of a result without timestamps a dummy timestamp. */
 function atOneTime({ rows, columns }: ColumnBatch): ColumnBatch {
   return { rows, times: { base: 0n, offsets: new Float64Array(rows) }, columns };
 }

@@ -3,7 +3,7 @@ import { type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
 import { projected } from "./columns.ts";
 import { rowsWithoutNull } from "./without-null.ts";
 
-/** SLIMIT and SOFFSET: leaves these columns of the result. */
+/** Applies SLIMIT and SOFFSET to the result columns. */
 export function chooseColumns(
   { columns, batches, ...rows }: Rows,
   { offset, limit, needsValue, sortedBy }: Extract<Step, { kind: "choose" }>,
@@ -27,10 +27,10 @@ export function chooseColumns(
   };
 }
 
-/** SQL_SEMANTIC when SOFFSET leaves none of the columns. */
+/** Throws SQL_SEMANTIC if SOFFSET skips all columns. */
 export function checkColumnOffset(offset: number, columns: number): void {
   if (offset < columns) return;
-  throw new RingtideError("SQL_SEMANTIC", `SOFFSET ${offset} is behind the last column: the result has ${columns}`, {
+  throw new RingtideError("SQL_SEMANTIC", `SOFFSET ${offset} is past the last column: the result has ${columns}`, {
     details: { rule: "columnOffsetRange", skipped: offset, columns } satisfies BrokenRule,
   });
 }

@@ -4,12 +4,12 @@ import { isCollected } from "../functions/collectors.ts";
 import type { AggregateOfComputed, RowColumn } from "../model.ts";
 import { type Combination, inOrderOfPrefixes } from "./computed-columns.ts";
 
-/** The number of the item that an aggregate is made of. What is collected from several has a number below 0. */
+/** Returns the index of an aggregate's input item. The virtual input of a collector has a negative index. */
 export function inputOf({ name, inputs }: AggregateOfComputed, item: number): number {
   return isCollected(name) ? -1 - item : (inputs[0] ?? 0);
 }
 
-/** Columns that stand for what aggregates of several inputs are made of. */
+/** Returns the virtual columns that represent the inputs of collectors. */
 export function collectedColumns(
   items: readonly AggregateOfComputed[],
   read: readonly RowColumn[],
@@ -20,7 +20,7 @@ export function collectedColumns(
     const lists = aggregate.inputs.map((input) =>
       read.flatMap((column, at) => (column.item === input ? [{ ...column, at }] : [])),
     );
-    // count_time takes all columns together, others each combination.
+    // count_time takes all columns together; the other aggregates take each combination.
     const together = lists.flat();
     const joined = together.length === 0 ? [] : [{ operands: together, prefix: 0 }];
     const combinations = aggregate.name === "count_time" ? joined : inOrderOfPrefixes(lists);
@@ -28,7 +28,7 @@ export function collectedColumns(
   });
 }
 
-/** SQL_SEMANTIC when the aggregate has no meaning for the types of the columns. */
+/** Throws SQL_SEMANTIC if the aggregate does not support the types of the columns. */
 function collectedColumn(
   { name, parameters, text }: AggregateOfComputed,
   item: number,
@@ -49,7 +49,7 @@ function collectedColumn(
   };
 }
 
-/** The parameters as they are typed. How many neighbours count_if takes stands in front, without a name. */
+/** Formats the parameters as written. The `keep` parameter of count_if comes first, without its name. */
 function written(parameters: ReadonlyMap<string, string>): readonly string[] {
   const { keep = [], others = [] } = Object.groupBy(parameters, ([key]) => (key === "keep" ? "keep" : "others"));
   return [

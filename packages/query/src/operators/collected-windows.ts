@@ -2,11 +2,11 @@ import { type Column, type ColumnBatch, columnAt, columnFromValues } from "@ring
 import { type CollectedCall, type Collector, collectorOf } from "../functions/collectors.ts";
 import type { WindowChunk, WindowValues } from "./windows.ts";
 
-/** An aggregate of several columns, in the windows of a chunk. */
+/** Computes a multi-column aggregate in the windows of a chunk. */
 export class CollectedWindows implements WindowValues {
   readonly #chunk: WindowChunk;
   readonly #call: CollectedCall;
-  /** By window; undefined for windows without rows. */
+  /** One collector per window, or undefined for an empty window. */
   readonly #collectors: (Collector | undefined)[] = [];
 
   constructor(chunk: WindowChunk, call: CollectedCall) {
@@ -25,7 +25,7 @@ export class CollectedWindows implements WindowValues {
     });
   }
 
-  /** Adds what is made of other series. */
+  /** Merges the windows of other series into this one. */
   join(others: readonly CollectedWindows[]): this {
     for (const other of others) {
       for (const [window, collector] of other.#collectors.entries()) {

@@ -7,7 +7,7 @@ import { seriesKey } from "./aggregate-columns.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { nameAtLevel, orderedLevels } from "./level.ts";
 
-/** The columns of the result, in order of items, then FROM prefixes, then series. */
+/** Arranges the result columns by item, then FROM prefix, then series. */
 export function arrangeColumns(
   rows: Rows,
   { levels, hasTime }: Extract<Step, { kind: "columns" }>,
@@ -30,7 +30,7 @@ export function arrangeColumns(
   return columns.length === 0 ? noRows() : { columns, batches: projected(rows.batches, picked, hasTime) };
 }
 
-/** Leaves out the columns that only other steps needed. */
+/** Removes the columns that only earlier steps needed. */
 export function hideColumns({ columns, batches }: Rows): Rows {
   const shown = columns.flatMap(({ isHidden }, at) => (isHidden === true ? [] : [at]));
   return { columns: shown.map((at) => columns[at] as RowColumn), batches: projected(batches, shown, true) };
@@ -38,11 +38,11 @@ export function hideColumns({ columns, batches }: Rows): Rows {
 
 interface Place {
   readonly key: string;
-  /** The number of the FROM path. By level, the paths are joined. */
+  /** The index of the FROM path. Always 0 with GROUP BY LEVEL, which combines the paths. */
   readonly prefix: number;
 }
 
-/** What an item has columns for. By level, each name appears once. */
+/** Lists the columns of an item. With GROUP BY LEVEL, each level name appears once. */
 function placesIn({ source, found }: AskedRun, item: number, levels: readonly number[] | undefined): readonly Place[] {
   const places: Place[] = [];
   const names = new Set<string>();
@@ -55,7 +55,7 @@ function placesIn({ source, found }: AskedRun, item: number, levels: readonly nu
   return levels === undefined ? places : orderedLevels(names, source.answers).map((key) => ({ key, prefix: 0 }));
 }
 
-/** The answer when no series was found. */
+/** Returns the result of a query that matched no series. */
 export function noRows(columns: readonly RowColumn[] = []): Rows {
   return { columns, batches: noBatches(), foundNothing: true };
 }
@@ -89,7 +89,7 @@ class ColumnPlaces {
   }
 }
 
-/** The batches with only these columns, in this order. */
+/** Projects the batches to these columns, in this order. */
 export async function* projected(
   batches: AsyncIterable<ColumnBatch>,
   columns: readonly number[],

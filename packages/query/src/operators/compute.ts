@@ -17,10 +17,10 @@ import { Parts } from "./parts.ts";
 import { mergeMask } from "./row-mask.ts";
 
 /**
- * Computes the columns of the items. With ALIGN BY DEVICE, the column with the device stays in front.
+ * Computes the columns of the items. With ALIGN BY DEVICE, the Device column stays first.
  *
- * A condition chooses the rows before anything is computed. One that looks at other rows, such as
- * `HAVING difference(avg(s)) > 0`, chooses them afterwards, so that the result shows the values that it has judged.
+ * A condition normally filters the rows before anything is computed. One that depends on other rows, such as `HAVING
+ * difference(avg(s)) > 0`, filters afterward, so that the result shows the values that it tested.
  */
 export async function computeColumns(rows: Rows, step: ComputeStep, run: AskedRun): Promise<Rows> {
   const { computed, calls } = await columnsOfItems(rows.columns, step.items, run);
@@ -48,13 +48,13 @@ export async function computeColumns(rows: Rows, step: ComputeStep, run: AskedRu
   return { ...rows, columns: [device, ...columns], batches: ofEachDevice(rows, compute) };
 }
 
-/** The columns that more than the condition reads. */
+/** Returns the columns that are read by an item other than the condition. */
 function placesOfSelected({ columns }: Rows, { items, condition }: ComputeStep): readonly number[] {
   const read = new Set(items.flatMap(({ operands }, item) => (item === condition ? [] : operands)));
   return columns.flatMap(({ item }, at) => (read.has(item) ? [at] : []));
 }
 
-/** `types` are those of the columns of the rows. */
+/** `types` has the types of the input columns. */
 function computedRows(
   rows: AsyncGenerator<ColumnBatch>,
   { computed, calls, types }: ComputedColumns & { readonly types: readonly SeriesType[] },
@@ -89,7 +89,7 @@ async function* computedBatches(
   }
 }
 
-/** The rows in which all conditions are true. */
+/** Keeps the rows in which all conditions are true. */
 async function* rowsWhere(
   batches: AsyncIterable<ColumnBatch>,
   conditions: readonly Program[],
@@ -104,7 +104,7 @@ async function* rowsWhere(
   }
 }
 
-/** The first `count` columns of the rows in which all further columns are true. */
+/** Keeps the rows in which all columns after the first `count` are true, and drops those columns. */
 async function* withoutConditions(batches: AsyncIterable<ColumnBatch>, count: number): AsyncGenerator<ColumnBatch> {
   for await (const batch of batches) {
     const mask = new Uint8Array(batch.rows).fill(1);
@@ -114,7 +114,7 @@ async function* withoutConditions(batches: AsyncIterable<ColumnBatch>, count: nu
   }
 }
 
-/** The rows with a value in any of these columns. */
+/** Keeps the rows in which any of these columns is non-null. */
 async function* rowsWithAny(
   batches: AsyncIterable<ColumnBatch>,
   columns: readonly number[],

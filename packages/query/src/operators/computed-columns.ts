@@ -15,17 +15,17 @@ import { checkAlias } from "./columns.ts";
 export interface ComputedColumn {
   readonly column: RowColumn;
   readonly program: Program;
-  /** The places of the columns that it reads: of those of the rows, and behind them of those of calls. */
+  /** The indexes of the columns that it reads. The columns of choice calls are numbered after the input columns. */
   readonly reads: readonly number[];
 }
 
 export interface ComputedColumns {
   readonly computed: readonly ComputedColumn[];
-  /** Calls in them that need later rows. */
+  /** The calls in these columns that depend on other rows. */
   readonly calls: readonly ChoiceCall[];
 }
 
-/** The columns of the items, in their order: one for each combination of the columns of an item's operands. */
+/** Compiles the items in order, with one column per combination of an item's operand columns. */
 export async function columnsOfItems(
   columns: readonly RowColumn[],
   items: readonly ComputedItem[],
@@ -53,12 +53,12 @@ export async function columnsOfItems(
   return { computed, calls };
 }
 
-/** Judges the number of columns before any of them is made. */
+/** Checks the number of columns against the budget before any is created. */
 function reserveColumns(count: number, budget: MemoryBudget): void {
   if (count * COLUMN_BYTES > budget.maxBytes - budget.usedBytes) {
     throw new RingtideError(
       "QUERY_TOO_LARGE",
-      `an expression stands for ${count} combinations of series: name fewer, or use ALIGN BY DEVICE`,
+      `an expression stands for ${count} combinations of series: select fewer series, or use ALIGN BY DEVICE`,
     );
   }
   budget.reserve(count * COLUMN_BYTES);
@@ -68,11 +68,11 @@ type ReadColumn = RowColumn & { readonly at: number };
 
 export interface Combination {
   readonly operands: readonly ReadColumn[];
-  /** The number of the combination of FROM paths. */
+  /** The index of the combination of FROM paths. */
   readonly prefix: number;
 }
 
-/** FROM paths are combined first, then the series that each of them has. */
+/** Yields the operand combinations, ordered first by FROM paths and then by the series within them. */
 export function* inOrderOfPrefixes(lists: readonly (readonly ReadColumn[])[]): Generator<Combination> {
   const byPrefix = lists.map((list) => [...Map.groupBy(list, ({ prefix = 0 }) => prefix).values()]);
   let prefix = 0;

@@ -2,16 +2,13 @@ import { type ColumnBatch, columnAt, DataType, textAt } from "@ringtide/tsfile";
 import { constantText } from "../columns.ts";
 import type { DeviceSeries, Rows } from "../model.ts";
 
-/** With ALIGN BY DEVICE, a batch has rows of one device, and its first column says which. */
+/** With ALIGN BY DEVICE, a batch holds rows of one device, whose name is in the first column. */
 export function deviceOf(batch: ColumnBatch): string | undefined {
   const column = columnAt(batch, 0);
   return column.type === DataType.TEXT && batch.rows > 0 ? textAt(column.values, 0) : undefined;
 }
 
-/**
- * With ALIGN BY DEVICE, does something with the rows of each device, also of those without any. A column with the device
- * comes in front of the columns that it makes.
- */
+/** With ALIGN BY DEVICE, applies `make` to each device, even one without rows, and prepends the Device column. */
 export async function* ofEachDevice(
   { batches, aligned = [] }: Rows,
   make: (rows: AsyncGenerator<ColumnBatch>, device: DeviceSeries) => AsyncIterable<ColumnBatch>,
@@ -25,7 +22,7 @@ export async function* ofEachDevice(
       const { device } = part;
       for await (const { rows, times, columns } of make(rowsOf(device), part))
         yield { rows, times, columns: [constantText(device, rows), ...columns] };
-      for await (const _ of rowsOf(device)); // those that were not needed
+      for await (const _ of rowsOf(device)); // skip the rows that `make` did not read
     }
   } finally {
     await batches.return(undefined);

@@ -7,12 +7,12 @@ import { compareColumn, type TypedComparison } from "../functions/comparisons.ts
 import type { ExpressionLeaf, RowColumn } from "../model.ts";
 import { type ComputedMask, type FilterColumn, mergeMask } from "./row-mask.ts";
 
-/** Each combination of series is computed for each row. */
+/** Bounds the work per row, because every combination of series is evaluated. */
 const MAX_COMBINATIONS = 10_000;
 
 const IS_TRUE: TypedComparison = { kind: "number", comparison: "=", value: 1 };
 
-/** SQL_SEMANTIC when the column of a clause's condition is not true or false. */
+/** Throws SQL_SEMANTIC if a clause's condition is not BOOLEAN. */
 export function checkCondition({ key, type, isMissing }: RowColumn, clause: string): void {
   if (type === DataType.BOOLEAN || isMissing === true) return;
   throw new RingtideError(
@@ -21,14 +21,14 @@ export function checkCondition({ key, type, isMissing }: RowColumn, clause: stri
   );
 }
 
-/** One byte a row: 1 where the column is true, 0 where it is false or has no value. */
+/** Returns one byte per row: 1 where the column is true, and 0 where it is false or null. */
 export function trueRows(column: Column, rows: number): Uint8Array {
   const mask = new Uint8Array(rows);
   compareColumn(column, rows, IS_TRUE, mask);
   return mask;
 }
 
-/** The rows in which all of the conditions are true (`and`), or any of them (`or`). */
+/** Masks the rows in which all conditions are true (`and`), or any of them (`or`). */
 export function conditionsMask(kind: "and" | "or", conditions: readonly Program[]): ComputedMask {
   const runs = conditions.map((condition) => condition.begin());
   return function* (batch) {
@@ -45,21 +45,21 @@ export function conditionsMask(kind: "and" | "or", conditions: readonly Program[
   };
 }
 
-/** The rows in which the expression is true, for each combination of the series that its names stand for. */
+/** Masks the rows in which the expression is true for every (or some) combination of its operands' series. */
 export function expressionMask(
   { expression, operands, quantifier }: ExpressionLeaf,
   find: (series: string) => readonly FilterColumn[],
 ): ComputedMask {
   const lists = operands.map((series) => {
     const columns = series.flatMap(find);
-    // A series that is not there has no value.
+    // A missing series is null.
     return columns.length === 0 ? [undefined] : columns;
   });
   const count = countCombinations(lists);
   if (count > MAX_COMBINATIONS) {
     throw new RingtideError(
       "QUERY_TOO_LARGE",
-      `a condition stands for ${count} combinations of series: name fewer, or use ALIGN BY DEVICE`,
+      `a condition stands for ${count} combinations of series: select fewer series, or use ALIGN BY DEVICE`,
     );
   }
   const programs = Array.from(combinationsOf(lists), (columns) => {
@@ -68,7 +68,7 @@ export function expressionMask(
       columns.map((column) => column && { ...column, at: column.index }),
     );
     if (program.type !== DataType.BOOLEAN)
-      throw new RingtideError("SQL_SEMANTIC", "a condition has to be true or false, such as s1 > 5");
+      throw new RingtideError("SQL_SEMANTIC", "a condition must be true or false, such as s1 > 5");
     return program;
   });
   return conditionsMask(quantifier === "every" ? "and" : "or", programs);

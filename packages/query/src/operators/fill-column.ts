@@ -23,16 +23,16 @@ import { interpolate } from "./lines.ts";
 /** How the columns of a type are filled. */
 export interface ColumnFill extends Omit<FillRule, "method"> {
   readonly method: FillRule["method"] | "value";
-  /** Only for the method `value`. */
+  /** Set only for the method `value`. */
   readonly value?: Literal;
   /**
-   * Only for distances of calendar months, whose length depends on the row. `before` and `after` are then upper bounds,
-   * and this tells whether a point is near enough.
+   * Tests whether a point is near enough. Set only for distances in calendar months, whose length depends on the row.
+   * `before` and `after` are then upper bounds.
    */
   readonly isNear?: (pointTime: bigint, rowTime: bigint) => boolean;
 }
 
-/** The nearest points with a value, before the earliest row of a batch and after the latest. */
+/** The nearest non-null points before the earliest row of a batch and after the latest. */
 export interface Edges {
   readonly before: Point | undefined;
   readonly after: Point | undefined;
@@ -40,11 +40,10 @@ export interface Edges {
 
 interface FilledRows {
   readonly batch: ColumnBatch;
-  /** Times descend. */
   readonly descending: boolean;
 }
 
-/** Column `at` of the batch, with values in the rows that have none as far as the rule gives them. */
+/** Returns column `at` of the batch, with nulls filled where the rule provides a value. */
 export function fillColumn(rows: FilledRows, at: number, type: SeriesType, rule: ColumnFill, edges: Edges): Column {
   const column = columnAt(rows.batch, at);
   if (column.present === undefined) return column;
@@ -60,7 +59,7 @@ export function fillColumn(rows: FilledRows, at: number, type: SeriesType, rule:
   }
 }
 
-/** The value of the constant in a column of that type. Undefined where the type cannot hold it. */
+/** Converts the constant to the column's type, or returns undefined if the type cannot hold it. */
 function valueAs(literal: Literal | undefined, type: SeriesType): Value | undefined {
   if (literal === undefined || literal.kind === "null") return undefined;
   const { kind, value } = literal;
@@ -111,7 +110,7 @@ function withPrevious(
   const sources = new Uint32Array(rows);
   const length = distance === undefined ? Number.POSITIVE_INFINITY : Number(distance);
   let source = rows;
-  /** The last time that the value may fill. */
+  /** The last time offset that the current value may fill. */
   let reach = before === undefined ? -1 : length;
   if (before !== undefined && distance !== undefined) reach = Number(before.time + distance - (times?.base ?? 0n));
   let filled = 0;
@@ -183,7 +182,7 @@ function pointAt(batch: ColumnBatch, column: Column, row: number): Point | undef
   return value === null ? undefined : { time: timeOf(batch, row), value };
 }
 
-/** The point of column `at` that is the nearest to that end of the batch. */
+/** Returns the non-null point of column `at` that is nearest to that end of the batch. */
 export function outermostPoint(batch: ColumnBatch, at: number, end: "first" | "last"): Point | undefined {
   const column = columnAt(batch, at);
   for (let i = 0; i < batch.rows; i++) {
@@ -193,7 +192,7 @@ export function outermostPoint(batch: ColumnBatch, at: number, end: "first" | "l
   return undefined;
 }
 
-/** Rows of the column, or, numbered from its last row on, of `added`. */
+/** Picks rows by index from the concatenation of `column` and `added`. */
 function takeFrom(column: Column, added: readonly (Value | undefined)[], sources: Uint32Array): Column {
   const parts = [column, columnFromValues(column.type, added)].map(
     (part): ColumnBatch => ({ rows: rowsOf(part), times: undefined, columns: [part] }),

@@ -5,7 +5,7 @@ import { deviceOf } from "./devices.ts";
 import { type ColumnFill, fillColumn, outermostPoint } from "./fill-column.ts";
 import { isInterpolated } from "./lines.ts";
 
-/** The rule for this type, else that for the type as which it is stored, else the rule for all types. */
+/** Returns the rule for this type, or else the rule for its stored type, or else the rule for all types. */
 export function ruleFor<Rule extends Pick<ColumnFill, "type">>(
   rules: readonly Rule[],
   type: SeriesType,
@@ -17,27 +17,27 @@ export function ruleFor<Rule extends Pick<ColumnFill, "type">>(
 export type Side = "before" | "after";
 
 /**
- * Finds the nearest window with a value on that side of the range, for each wanted column. Wanted are the columns
- * without a value in the outermost window of that side.
+ * Finds the nearest non-null window on that side of the range for each wanted column. A column is wanted if it is null
+ * in the outermost window on that side.
  */
 export type ValuesOutside = (side: Side, wanted: readonly boolean[]) => Promise<readonly (Point | undefined)[]>;
 
 export interface FillOptions {
   readonly types: readonly SeriesType[];
-  /** For each column. Undefined: it stays as it is. */
+  /** One rule per column. A column without a rule is not filled. */
   readonly rules: readonly (ColumnFill | undefined)[];
   readonly descending: boolean;
-  /** The first column names the device of a row. Each device is filled by itself. */
+  /** True if the first column is the device. Each device is then filled separately. */
   readonly byDevice: boolean;
   readonly budget: MemoryBudget;
   readonly pacer: QueryPacer;
-  /** Undefined: only rows of the result give values. */
+  /** If undefined, fill values come only from rows of the result. */
   readonly outside: ((device: string) => ValuesOutside) | undefined;
 }
 
 /**
- * Fills rows without a value from the rows before and after them. When a rule needs a later value, rows are held until
- * it has come, within the budget.
+ * Fills nulls from earlier and later rows. If a rule needs a later value, rows are buffered until it arrives, within
+ * the memory budget.
  */
 export async function* fillRows(source: AsyncIterable<ColumnBatch>, options: FillOptions): AsyncGenerator<ColumnBatch> {
   const { byDevice, budget, pacer } = options;
@@ -67,21 +67,21 @@ type Points = readonly (Point | undefined)[];
 interface HeldBatch {
   readonly number: number;
   readonly batch: ColumnBatch;
-  /** The first point of each column that has a rule. */
+  /** The first non-null point of each column that has a rule. */
   readonly firsts: Points;
 }
 
-/** The rows of one device, or those of all series side by side. */
+/** Fills one stream of rows: those of one device, or of all series aligned by time. */
 class Filling {
   /** True when a rule needs rows that come later. */
   readonly looksAhead: boolean;
   #held: HeldBatch[] = [];
   #batches = 0;
-  /** The columns whose rules need later rows, and for each the number of the last batch that has a value. */
+  /** Maps each column whose rule needs later rows to the number of the last batch in which it has a value. */
   readonly #lastWith: Map<number, number>;
   readonly #options: FillOptions;
   readonly #outside: ValuesOutside | undefined;
-  /** The points before the next row, as rows come. Undefined until the first rows. */
+  /** The last point of each column in the rows already processed. Undefined before the first batch. */
   #behind: Points | undefined;
 
   constructor(options: FillOptions, device: string) {
@@ -102,7 +102,7 @@ class Filling {
     this.#held.push({ number, batch, firsts });
   }
 
-  /** Fills the first of the held rows, as far as no later rows can matter to them. */
+  /** Fills and yields the buffered batches that later rows can no longer affect. */
   async *complete(): AsyncGenerator<ColumnBatch> {
     const open = this.#held.findIndex((held) => !this.#isComplete(held));
     const count = open < 0 ? this.#held.length : open;
@@ -121,7 +121,7 @@ class Filling {
     return true;
   }
 
-  /** Fills rows. `ahead` has the nearest points in the rows that come later. */
+  /** Fills one batch. `ahead` has the nearest points in the rows that follow it. */
   async next(batch: ColumnBatch, ahead: Points = []): Promise<ColumnBatch> {
     const { descending } = this.#options;
     const behind = this.#behind ?? (await this.#beyond(batch, "first"));
@@ -138,13 +138,13 @@ class Filling {
     return { rows: batch.rows, times: batch.times, columns };
   }
 
-  /** Fills what is held. */
+  /** Fills and yields the remaining buffered batches. */
   async *end(): AsyncGenerator<ColumnBatch> {
     const last = this.#held.at(-1);
     if (last !== undefined) yield* this.#filled(this.#held, await this.#beyond(last.batch, "last"));
   }
 
-  /** `beyond` has the nearest points behind these rows. */
+  /** `beyond` has the nearest points that follow these batches. */
   async *#filled(held: readonly HeldBatch[], beyond: Points): AsyncGenerator<ColumnBatch> {
     const { budget, pacer, rules } = this.#options;
     let ahead = beyond;
@@ -161,7 +161,7 @@ class Filling {
     }
   }
 
-  /** The nearest points beyond that end of the result, for the columns that need them. */
+  /** Fetches the nearest points beyond that end of the result, for the columns that need them. */
   async #beyond(batch: ColumnBatch, end: "first" | "last"): Promise<Points> {
     if (this.#outside === undefined) return [];
     const side = (end === "first") !== this.#options.descending ? "before" : "after";

@@ -7,7 +7,7 @@ import { countMask, rowsWithValues } from "./filter.ts";
 import { type Judge, judgeOf } from "./judge.ts";
 import { mergeMask } from "./row-mask.ts";
 
-/** Leaves the rows for which the condition holds, with the selected series. */
+/** Keeps the rows that satisfy the predicate, projected to the selected series. */
 export function filterRows(rows: Rows, run: AskedRun): Rows {
   const selected = [...rows.columns.entries()].filter(
     ([, { series }]) => series !== undefined && isSelected(series, run.source),
@@ -23,7 +23,7 @@ export function filterRows(rows: Rows, run: AskedRun): Rows {
 }
 
 function judgeOfRows({ columns }: Rows, { source, found, pacer }: AskedRun): Judge | undefined {
-  // A column without a series marks the times at which the filter holds.
+  // A column without a series marks the timestamps at which the filter holds.
   const mark = columns.findIndex(({ series }) => series === undefined);
   if (mark >= 0) return (batch) => rowsWithValues(batch, [mark]);
   if (source.predicate === undefined) return undefined;
@@ -39,7 +39,7 @@ interface Passing {
   readonly needsValue: boolean;
 }
 
-/** The rows that pass, with the selected columns. With `needsValue`, rows without any selected value are left out. */
+/** Yields the passing rows, projected to `selected`. With `needsValue`, all-null rows are dropped. */
 export async function* passingRows(
   batches: AsyncIterable<ColumnBatch>,
   selected: readonly number[],

@@ -10,8 +10,8 @@ import { type FilterColumn, mergeMask, type RowMask } from "./row-mask.ts";
 export type { FilterColumn, RowMask };
 
 /**
- * Checks types (TYPE_MISMATCH), and returns the function that judges batches. `find` returns the columns of a series of
- * the predicate. The function never pauses, so conditions on values go through `judgeOf`.
+ * Compiles a predicate into a row mask function, and throws TYPE_MISMATCH for wrong types. `find` returns the columns
+ * of a series in the predicate. The function never pauses, so use `judgeOf` for value filters.
  */
 export function compilePredicate(predicate: Predicate, find: (series: string) => readonly FilterColumn[]): RowMask {
   switch (predicate.kind) {
@@ -42,7 +42,7 @@ export function compilePredicate(predicate: Predicate, find: (series: string) =>
   }
 }
 
-/** A leaf that stands for no series is false: its value is missing in every row. */
+/** A leaf that matches no series is false, because its value is null in every row. */
 function overSeries(
   quantifier: "every" | "some",
   columns: readonly FilterColumn[],
@@ -107,7 +107,7 @@ function timesOf(batch: ColumnBatch): TimeVector {
 }
 
 function compareTimes(times: TimeVector, comparison: Comparison, time: bigint): Uint8Array {
-  // Offsets are below 2^52. A bound further away may be rounded, and still compares correctly.
+  // Offsets are below 2^52. A bound beyond that may be rounded, but still compares correctly.
   const bound = Number(time - times.base);
   const mask = new Uint8Array(times.offsets.length);
   compareColumn(
@@ -125,7 +125,7 @@ export function countMask(mask: Uint8Array): number {
   return kept;
 }
 
-/** One byte a row: 1 where at least one of the columns has a value. */
+/** Returns one byte per row: 1 where at least one of the columns is non-null. */
 export function rowsWithValues(batch: ColumnBatch, columns: readonly number[]): Uint8Array {
   const mask = new Uint8Array(batch.rows);
   for (const at of columns) {

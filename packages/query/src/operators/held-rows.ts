@@ -4,7 +4,9 @@ import { compareRows, type KeyValues, keyValues, type SortKey } from "./sort-key
 
 const ROWS_A_TURN = 4096;
 
-/** Rows on their way, with the first number of their first key: so most comparisons read what lies side by side. */
+/**
+ * Row indexes being sorted, with the first number of their first key, so that most comparisons read adjacent memory.
+ */
 interface Sorted {
   readonly places: Uint32Array;
   readonly firsts: Float64Array;
@@ -18,12 +20,12 @@ interface Merge {
   readonly end: number;
 }
 
-/** Numbers the rows of all batches, one batch after the other, and puts these places in order. */
+/** Sorts buffered batches. It numbers their rows consecutively, and merge-sorts these indexes. */
 export class HeldRows {
   readonly #batches: readonly ColumnBatch[];
   readonly #values: readonly (readonly KeyValues[])[];
   readonly #batchOf: Uint32Array;
-  /** The place of the first row of each batch. */
+  /** The index of the first row of each batch. */
   readonly #starts: readonly number[];
 
   constructor(batches: readonly ColumnBatch[], keys: readonly SortKey[]) {
@@ -43,7 +45,7 @@ export class HeldRows {
     }
   }
 
-  /** All places in the order of their rows. Equal rows keep their order. */
+  /** Returns all row indexes in sorted order. The sort is stable. */
   async inOrder(pacer: QueryPacer): Promise<Uint32Array> {
     const count = this.#batchOf.length;
     let from: Sorted = { places: new Uint32Array(count), firsts: new Float64Array(count) };
@@ -70,7 +72,7 @@ export class HeldRows {
     return from.places;
   }
 
-  /** Finds rows that are in order already, and turns those that are in reverse order. Returns the ends of these runs. */
+  /** Finds the runs that are already sorted, reversing descending ones in place. Returns the end of each run. */
   #runsIn({ places, firsts }: Sorted): Uint32Array {
     const count = places.length;
     const isInOrder = (at: number) => this.#isInOrder(firsts[at - 1] as number, firsts[at] as number, at - 1, at);
@@ -85,7 +87,7 @@ export class HeldRows {
     return ends.slice(0, runs);
   }
 
-  /** Merges two runs, until other tasks need a turn. */
+  /** Merges up to ROWS_A_TURN rows of two runs, so that the caller can yield in between. */
   #mergeSome(from: Sorted, to: Sorted, merge: Merge): void {
     let { one, other, at } = merge;
     const { middle, end } = merge;
@@ -117,7 +119,7 @@ export class HeldRows {
     return compareRows(this.#values[ofA] ?? [], rowOfA, this.#values[ofB] ?? [], rowOfB) <= 0;
   }
 
-  /** The rows at these places, or as many of the first as are in one era. */
+  /** Returns the rows at these indexes, stopping before the first that is in another era. */
   take(places: Uint32Array): ColumnBatch {
     const counts = new Uint32Array(this.#batches.length);
     const base = this.#baseOf(places[0] as number);

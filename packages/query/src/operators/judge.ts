@@ -6,13 +6,13 @@ import { compilePredicate } from "./filter.ts";
 import { Parts } from "./parts.ts";
 import { type FilterColumn, mergeMask } from "./row-mask.ts";
 
-/** One byte a row: 1 where the condition holds. Other tasks get turns while that takes long. */
+/** Returns one byte per row: 1 where the condition holds. It yields to the event loop if evaluation is slow. */
 export type Judge = (batch: ColumnBatch) => Uint8Array | Promise<Uint8Array>;
 
-/** So many comparisons are quick enough for a whole batch. */
+/** Up to this many comparisons are fast enough to run on a whole batch without yielding. */
 const TESTS_AT_ONCE = 64;
 
-/** Like `compilePredicate`, for conditions of any length. */
+/** Like `compilePredicate`, but can yield, so it suits conditions of any length. */
 export function judgeOf(
   predicate: Predicate,
   find: (series: string) => readonly FilterColumn[],

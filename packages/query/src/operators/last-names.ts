@@ -3,17 +3,14 @@ import { type ColumnBatch, columnAt, takeRows, valuesIn } from "@ringtide/tsfile
 import { batchBytes, textColumn } from "../columns.ts";
 import type { AskedRun } from "./asked-run.ts";
 
-/** An item of the SELECT clause, and how many series it stands for. */
+/** A SELECT item, and the number of series that it matches. */
 interface NamedItem {
   readonly alias: string | undefined;
   readonly patterns: readonly PathPattern[];
   series: number;
 }
 
-/**
- * Gives the rows the aliases of their items, where an alias stands for one series. A series has a row for each of its
- * names.
- */
+/** Renames SELECT LAST rows to their item's alias, if that item matches one series. A series has one row per name. */
 export async function withAliases(
   batches: AsyncIterable<ColumnBatch>,
   { source, budget, pacer, notes }: AskedRun,
@@ -36,7 +33,7 @@ export async function withAliases(
   }
   for (const { alias, series } of items)
     if (alias !== undefined && series > 1)
-      notes.push(`alias ${alias} stands for ${series} series, so they keep their paths`);
+      notes.push(`alias ${alias} matches ${series} series, so they keep their paths`);
   return (async function* () {
     for (const { batch, itemsOf } of held) yield renamed(batch, itemsOf);
   })();

@@ -20,13 +20,13 @@ import type { AskedRun } from "./asked-run.ts";
 import { noRows } from "./columns.ts";
 import { withAliases } from "./last-names.ts";
 
-/** Replicas send path, value and type, then the time, and where it is asked for the number of the series. */
+/** Replicas send path, value, type and time, followed on request by the series number. */
 const VALUE = 1;
 const TYPE = 2;
 const TIME = 3;
 const NUMBER = 4;
 
-/** The rows of SELECT LAST: one for each series. The time of a row is that of the last point. */
+/** Produces the rows of SELECT LAST: one per series, with the timestamp of its last point. */
 export async function lastRows(rows: Rows, step: Extract<Step, { kind: "last" }>, run: AskedRun): Promise<Rows> {
   const { answers } = run.source;
   const columns = step.names.map((name): RowColumn => {
@@ -57,7 +57,7 @@ async function* withNames(names: LastNames, points: AsyncIterable<ColumnBatch>):
   for await (const batch of points) yield lastRowsOf(names, batch);
 }
 
-/** A text behind the time is the path of a series that is named by its alias. It takes the place of that name. */
+/** Replaces aliases with real paths, which replicas send in a trailing TEXT column. */
 async function* withStoredPaths(batches: AsyncIterable<ColumnBatch>): AsyncGenerator<ColumnBatch> {
   for await (const batch of batches) {
     const last = columnAt(batch, batch.columns.length - 1);
@@ -71,7 +71,7 @@ async function* withStoredPaths(batches: AsyncIterable<ColumnBatch>): AsyncGener
   }
 }
 
-/** The values as numbers. Texts have none. */
+/** Converts the values to numbers for sorting. Texts become null. */
 function numbersOf(batch: ColumnBatch): Column {
   const types = valuesIn(columnAt(batch, TYPE));
   const numbers = valuesIn(columnAt(batch, VALUE)).map((value, row) => {
@@ -91,7 +91,7 @@ async function* upTo(last: bigint, batches: AsyncIterable<ColumnBatch>): AsyncGe
   }
 }
 
-/** Results with more series come in the order of paths: to put them in another order they have to be in memory. */
+/** Any order other than path order requires all series in memory, so larger results stay in path order. */
 const MAX_ORDERED = 100_000;
 
 async function* inOrderOf(
@@ -116,7 +116,7 @@ async function* inOrderOf(
   budget.release(batchBytes(batch));
 }
 
-/** The rows in the order in which clients expect them: by items and FROM paths, and below them by names. */
+/** Returns the row indexes in the order that the client expects: by item, then FROM path, then `inOrder`. */
 export function expectedOrder(paths: Column, ids: Column, source: Source, inOrder: SeriesOrder): Uint32Array {
   const numbers = valuesIn(ids);
   const series = valuesIn(paths).map((path, row) => {
@@ -130,7 +130,7 @@ export function expectedOrder(paths: Column, ids: Column, source: Source, inOrde
   return Uint32Array.from(groups.flatMap(inOrder), ({ row }) => row);
 }
 
-/** Turns the column of times into the times of the rows. Batches are cut where the era changes. */
+/** Turns the time column into row timestamps, splitting batches where the era changes. */
 async function* withTimes(
   batches: AsyncIterable<ColumnBatch>,
   added: readonly ((batch: ColumnBatch) => Column)[],

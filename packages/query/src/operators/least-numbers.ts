@@ -1,7 +1,7 @@
-/** Remembers the smallest of the numbers that it has seen, and so tells which others cannot be among them. */
+/** Tracks the smallest `most` numbers seen so far, so that larger ones can be discarded early. */
 export class LeastNumbers {
   readonly #most: number;
-  /** A heap: each number is at least as large as the two at twice its place plus 1 and 2. */
+  /** A binary max-heap. */
   #heap = new Float64Array(16);
   #count = 0;
 
@@ -9,7 +9,7 @@ export class LeastNumbers {
     this.#most = most;
   }
 
-  /** Numbers above it are not among the smallest. */
+  /** Numbers above this limit are not among the smallest. */
   get limit(): number {
     return this.#count < this.#most ? Number.POSITIVE_INFINITY : (this.#heap[0] as number);
   }

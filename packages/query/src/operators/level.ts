@@ -24,11 +24,11 @@ export interface LevelColumn extends KeyedColumn {
   readonly folding: Folded;
   /** The columns of the batch that are folded into this one. */
   readonly sources: readonly number[];
-  /** The columns that belong to `sources`, for each function that the fold uses. */
+  /** For each aggregate that the fold uses, the columns that correspond to `sources`. */
   readonly used: readonly (readonly number[])[];
 }
 
-/** Which columns are folded into which, in order of first appearance. SQL_SEMANTIC when their types differ. */
+/** Groups the columns to fold together, in order of first appearance. Throws SQL_SEMANTIC if their types differ. */
 export function foldPlan(columns: readonly KeyedColumn[]): LevelColumn[] {
   const folded = new Map<string, { column: KeyedColumn; sources: number[] }>();
   columns.forEach((column, at) => {
@@ -48,7 +48,7 @@ export function foldPlan(columns: readonly KeyedColumn[]): LevelColumn[] {
   });
   return [...folded.values()].map(({ column, sources }) => {
     const { aggregate } = column;
-    assert(aggregate !== undefined, "only functions are folded");
+    assert(aggregate !== undefined, "only aggregates are folded");
     const folding = foldingOf(aggregate);
     const { using = [] } = folding;
     const used = using.map((name) => folded.get(columnKey(column.item, name, column.key))?.sources ?? []);
@@ -76,25 +76,25 @@ interface NamedItems extends Pick<Source, "answers"> {
   readonly items: readonly Pick<PlannedItem, "aggregate" | "text">[];
 }
 
-/** The name of an item's column. */
+/** Returns the level name of an item's column. With `countsMeasurementsTogether`, `count(*)` has a single name. */
 export function nameAtLevel({ answers, items }: NamedItems, item: number, key: string): string {
   const { aggregate, text = "" } = items[item] ?? {};
   const isOne = answers.countsMeasurementsTogether && aggregate === "count" && text.endsWith("*");
   return isOne ? key.replace(LAST_NODE, "*") : key;
 }
 
-/** Puts the names of an item's columns in the order in which clients expect them. */
+/** Sorts the names of an item's columns into the order that the client expects. */
 export function orderedLevels(names: ReadonlySet<string>, { ordersLevelsByName }: AnswerStyle): readonly string[] {
   return ordersLevelsByName ? [...names].sort(comparePaths) : [...names];
 }
 
-/** A function by level, and the places of its parts among the folded columns. */
+/** An aggregate by level, with the indexes of its partial aggregates among the folded columns. */
 interface LevelFunction extends RowColumn {
   readonly byLevel: Aggregate["byLevel"];
   readonly parts: readonly number[];
 }
 
-/** Folds the parts of all groups, and puts the functions together from them. */
+/** Folds the partial aggregates of all groups, and computes the final aggregates from them. */
 export function foldLevels(rows: Rows, { source }: AskedRun): Rows {
   const columns = rows.columns.map((column) => ({ ...column, key: nameAtLevel(source, column.item, column.key) }));
   return foldAggregates(
@@ -104,7 +104,7 @@ export function foldLevels(rows: Rows, { source }: AskedRun): Rows {
   );
 }
 
-/** Folds columns with the same key into one, and puts the aggregates of the items together from them. */
+/** Folds columns that have the same key, and computes the items' aggregates from them. */
 export function foldAggregates(rows: Rows, items: readonly (AggregateName | undefined)[], answers: AnswerStyle): Rows {
   const folded = foldPlan(rows.columns);
   const places = new Map(folded.map(({ item, aggregate, key }, at) => [columnKey(item, aggregate, key), at]));

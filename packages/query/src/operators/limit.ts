@@ -1,6 +1,6 @@
 import { type ColumnBatch, sliceBatch } from "@ringtide/tsfile";
 
-/** Rows [offset, offset + limit) of a stream. Ends the source as soon as they are there. */
+/** Yields rows [offset, offset + limit) of a stream, and closes the source as soon as it has them. */
 export async function* limitRows(
   batches: AsyncIterable<ColumnBatch>,
   offset: number,

@@ -1,12 +1,12 @@
 import { DataType, isBytesType, type Point, SeriesType, storedType, type Value } from "@ringtide/tsfile";
 import { floorDivide } from "../ranges.ts";
 
-/** True for the types whose values have distances. The numbers of days have none: 20261231 lies next to 20270101. */
+/** True for types that can be interpolated. DATE cannot, because 20261231 is followed by 20270101. */
 export function isInterpolated(type: SeriesType): boolean {
   return type !== DataType.BOOLEAN && type !== SeriesType.DATE && !isBytesType(storedType(type));
 }
 
-/** The value at `time` on the line between two points. Undefined for types without distances. */
+/** Interpolates linearly between two points. Returns undefined if the type cannot be interpolated. */
 export function interpolate(
   type: SeriesType,
   method: "weighted" | "linear",
@@ -19,17 +19,17 @@ export function interpolate(
   if (method === "weighted") return weightedMean(type, [before, after], passed, whole);
   if (type === DataType.INT32 || storedType(type) === DataType.INT64) {
     const from = BigInt(before.value);
-    // A fraction is cut off from what is added, as in IoTDB. So falling values do not fall too early.
+    // Truncate the increment toward zero, as IoTDB does, so that falling values do not drop too early.
     const value = from + ((BigInt(after.value) - from) * passed) / whole;
     return type === DataType.INT32 ? Number(value) : value;
   }
   const from = Number(before.value);
   const added = ((Number(after.value) - from) * Number(passed)) / Number(whole);
-  // The difference of very large values is infinite.
+  // The difference of very large values can overflow to infinity.
   return Number.isFinite(added) ? from + added : weightedMean(type, [before, after], passed, whole);
 }
 
-/** The two values, each with the weight of its distance. The sum may differ from the line in its last digit. */
+/** Weights the two values by distance. The result may differ from linear interpolation in the last digit. */
 function weightedMean(
   type: SeriesType,
   [before, after]: readonly [Point, Point],

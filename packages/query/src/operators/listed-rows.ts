@@ -5,22 +5,25 @@ import { programFor } from "../expressions/bind.ts";
 import { joinsRows, operandsIn, withFixedTimes } from "../expressions/operands.ts";
 import { atOnce } from "../work.ts";
 
-/** Rows that are no series, such as those of SHOW QUERIES. */
+/** Rows that do not come from series, such as those of SHOW QUERIES. */
 interface ListedRows {
   readonly names: readonly string[];
   readonly batch: ColumnBatch;
 }
 
-/** The value of an expression in each row. It names columns in any case. */
+/** Evaluates an expression for each row. Column names are case-insensitive. */
 export function valuesOfListed(expression: Expression, { names, batch }: ListedRows, now: bigint) {
   if (joinsRows(expression))
-    throw new RingtideError("SQL_SEMANTIC", "the rows of this list are no series: use functions of one row");
+    throw new RingtideError("SQL_SEMANTIC", "the rows of this list are not a time series: use only scalar functions");
   const columns = operandsIn(expression).map((operand) => {
     const name = operand.kind === "series" ? operand.path.text : operand.typed;
     const at = operand.kind === "series" ? names.findIndex((one) => one.toLowerCase() === name.toLowerCase()) : -1;
     const type = batch.columns[at]?.type;
     if (type !== undefined) return { at, type, name };
-    throw new RingtideError("SQL_SEMANTIC", `${name} is no column of this list: it has Time, ${names.join(", ")}`);
+    throw new RingtideError(
+      "SQL_SEMANTIC",
+      `${name} is not a column of this list: its columns are Time, ${names.join(", ")}`,
+    );
   });
   const program = programFor(withFixedTimes(expression, now), columns);
   const column = batch.rows === 0 ? undefined : atOnce(program.begin()(batch));

@@ -21,13 +21,13 @@ type MeasurementsStep = Extract<Step, { kind: "measurements" }>;
 
 const DEVICE: RowColumn = { name: "Device", type: DataType.TEXT, aggregate: undefined, item: WHOLE, key: "Device" };
 
-/** The node that the parser makes of a text in SELECT; see `Syntax.selectsTexts`. */
+/** Matches the path node that the parser creates for a string literal in SELECT; see `Syntax.selectsTexts`. */
 const TEXT_AS_NAME = /^"'.*'"$/s;
 
-/** With `constant`, each row has that text. */
+/** If `constant` is set, every row has that text. */
 type MeasurementColumn = RowColumn & { readonly constant?: string };
 
-/** ALIGN BY DEVICE: one stream of the rows of all devices, with a column for each measurement of each item. */
+/** Implements ALIGN BY DEVICE: one stream of all devices' rows, with a column per measurement of each item. */
 export async function alignMeasurements(rows: Rows, step: MeasurementsStep, run: AskedRun): Promise<Rows> {
   const { devices: found = [] } = rows;
   const devices = step.ordersByFrom ? inOrderOfFrom(run.source.items, found) : found;
@@ -50,8 +50,8 @@ function inOrderOfFrom(items: readonly PlannedItem[], devices: readonly DeviceRo
 }
 
 /**
- * The measurements of each item, in order of FROM prefixes, then paths. SQL_SEMANTIC when a measurement has different
- * types in different devices.
+ * Returns the measurements of each item, ordered by FROM prefix and then path. Throws SQL_SEMANTIC if a measurement has
+ * different types in different devices.
  */
 async function columnsOf(
   { source, pacer, inOrder }: AskedRun,
@@ -100,7 +100,7 @@ async function columnsOf(
   return columns;
 }
 
-/** Nothing tells the type of a series that no device has. What a function makes of it may have one. */
+/** A series that no device has defaults to TEXT, unless an aggregate with a fixed result type is applied to it. */
 function typeOfMissing({ aggregate }: PlannedItem): SeriesType {
   const result = aggregate === undefined ? "input" : entryOf(aggregate).result;
   return typeof result === "string" && result !== "input" ? SeriesType[result] : DataType.TEXT;
@@ -125,7 +125,7 @@ async function* deviceRows(
     await pacer.pace();
     let places: readonly (number | undefined)[] | undefined;
     for (let rows = await part.next(); rows !== undefined; rows = await part.next()) {
-      // Columns without names are in the order that is derived here.
+      // If the replica did not identify its columns, they are in the order that `aggregateColumns` returns.
       places ??= placesOf(source.items, part, columns, rows.columns ?? aggregateColumns(items, part.series, false));
       const { batch } = rows;
       const values: Column[] = columns.map((column, at) => {
@@ -142,7 +142,7 @@ async function* deviceRows(
   }
 }
 
-/** The position of each column in the device's batches. Undefined where the device does not have it. */
+/** Returns each column's index in the device's batches, or undefined if the device does not have it. */
 function placesOf(
   items: readonly PlannedItem[],
   { group, series }: DeviceRows,

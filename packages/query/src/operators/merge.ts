@@ -11,10 +11,7 @@ import type { MemoryBudget, QueryPacer } from "../budget.ts";
 import { batchBytes, spreadColumn } from "../columns.ts";
 import { earlier, later } from "../ranges.ts";
 
-/**
- * Merges lists that are each sorted by `keyOf`. Equal items keep the order of their lists. Other tasks get turns
- * meanwhile.
- */
+/** Merges lists that are each sorted by `keyOf`. The merge is stable, and yields to the event loop. */
 export async function mergeSorted<T>(
   lists: readonly (readonly T[])[],
   keyOf: (item: T) => string,
@@ -37,7 +34,7 @@ async function mergeTwo<T>(
   pacer: QueryPacer,
 ): Promise<readonly T[]> {
   const [first, last] = [others[0], some.at(-1)];
-  // Most lists of series are of different parts of the tree, and do not overlap.
+  // Most series lists cover different subtrees, and do not overlap.
   if (first === undefined || last === undefined || keyOf(last) <= keyOf(first)) return some.concat(others);
   const merged: T[] = [];
   let at = 0;
@@ -53,15 +50,15 @@ async function mergeTwo<T>(
   return merged.concat(some.slice(at));
 }
 
-/** The rows of one source that have arrived, in order of a key. */
+/** The buffered rows of one source, sorted by key. */
 export interface KeyedSource {
-  /** The key of the next row. Undefined when no row is left here. */
+  /** The key of the next row, or undefined if the buffer is empty. */
   readonly next: string | undefined;
-  /** Reads more rows when none are left. */
+  /** Reads more rows if the buffer is empty. */
   refill(): Promise<void>;
 }
 
-/** Refills the sources again and again, and yields those that have rows, until none has any. */
+/** Repeatedly refills the sources and yields those that have rows, until all are exhausted. */
 export async function* refilled<T extends KeyedSource>(sources: readonly T[]): AsyncGenerator<readonly T[]> {
   for (;;) {
     await Promise.all(sources.map((source) => source.refill()));
@@ -71,7 +68,7 @@ export async function* refilled<T extends KeyedSource>(sources: readonly T[]): A
   }
 }
 
-/** The source with the next row of all. Undefined when one has none left here: that one may have the next row. */
+/** Returns the source with the smallest key, or undefined if one needs a refill, as it may have a smaller key. */
 export function nextOf<T extends KeyedSource>(sources: readonly T[]): T | undefined {
   let least: T | undefined;
   for (const source of sources) {
@@ -81,7 +78,7 @@ export function nextOf<T extends KeyedSource>(sources: readonly T[]): T | undefi
   return least;
 }
 
-/** Batches of rows in order of time. All have columns of these types. */
+/** A stream of batches in time order, all with columns of these types. */
 export interface TypedStream {
   readonly types: readonly SeriesType[];
   readonly batches: AsyncIterator<ColumnBatch, unknown, undefined>;
@@ -93,30 +90,25 @@ export interface MergeOptions {
   readonly pacer: QueryPacer;
 }
 
-/** Streams that are read before other tasks get a turn. Each stream may have all it needs in memory. */
+/** How many streams to refill between yields. A stream with its data in memory does not yield by itself. */
 const REFILLS_AT_ONCE = 64;
-/**
- * The least number of rows to take from each stream at a time. With 1, streams without common times would give batches
- * of one row.
- */
+/** The minimum rows to take per stream. With 1, streams without common timestamps would give one-row batches. */
 const MIN_SHARE = 2;
-/** The most cells (rows × columns) of a batch. A batch may have MIN_ROWS rows in any case. */
+/** The maximum cells (rows × columns) per batch, except that MIN_ROWS rows are always allowed. */
 const MAX_CELLS = 131072;
 const MAX_ROWS = 16384;
-/**
- * The same limit with the columns of streams that have no rows in the batch. Such columns cost less, but not nothing.
- */
+/** The cell limit including the columns of streams without rows in the batch, which are cheaper but not free. */
 const MAX_CELLS_WITH_BLANKS = 4 * MAX_CELLS;
 const MIN_ROWS = 64;
 
-/** Rows of a batch with this many columns. */
+/** Returns the maximum rows of a batch with this many columns. */
 export function rowsPerBatch(columns: number, maxCells = MAX_CELLS): number {
   return Math.max(MIN_ROWS, Math.min(MAX_ROWS, Math.floor(maxCells / Math.max(1, columns))));
 }
 
 /**
- * Aligns streams by time: one row for each time that any stream has, with the columns of all streams side by side.
- * Holds one batch of each stream.
+ * Aligns streams by time: one row per distinct timestamp, with the columns of all streams concatenated. It buffers one
+ * batch per stream.
  */
 export async function* mergeByTime(
   streams: readonly TypedStream[],
@@ -150,7 +142,7 @@ export async function* mergeByTime(
   }
 }
 
-/** A single stream needs no merging: its batches go on as they come, and blocks need not be encoded again. */
+/** Passes a single stream through unchanged, so that its blocks need not be encoded again. */
 async function* passOn({ batches }: TypedStream, { budget, pacer }: MergeOptions): AsyncGenerator<ColumnBatch> {
   try {
     for (;;) {
@@ -177,10 +169,7 @@ async function refillAll(cursors: readonly Cursor[], pacer: QueryPacer): Promise
   }
 }
 
-/**
- * A stream's current batch, and how far it has been read. Times are compared as keys, which ascend even when times
- * descend.
- */
+/** Tracks the position in a stream's current batch. Times are compared as keys, which ascend even if times descend. */
 class Cursor {
   readonly types: readonly SeriesType[];
   readonly #stream: TypedStream;
@@ -227,12 +216,12 @@ class Cursor {
     this.#at = 0;
   }
 
-  /** The key of the last row, if at most `share` rows are taken. */
+  /** Returns the key of the last row, if at most `share` rows are taken. */
   lastKey(share: number): number {
     return (this.#offsets[Math.min(this.#at + share, this.#offsets.length) - 1] as number) * this.#sign;
   }
 
-  /** The times of the rows up to the key. */
+  /** Returns the times of the rows up to the key. */
   timesUpTo(key: number): Float64Array {
     return this.#offsets.subarray(this.#at, this.#endOf(key));
   }
@@ -262,9 +251,9 @@ class Cursor {
 }
 
 /**
- * Takes the next rows of all streams: up to `share` rows of each, and no more than a batch may have with these columns.
- * Returns the times, each once, and the share for the next batch. The best share depends on the streams: with equal
- * times, all of them give as many rows as one; without common times, the rows add up.
+ * Takes up to `share` rows from each stream, within the batch size limit. Returns the distinct times, and the share for
+ * the next batch. The best share depends on the data: streams with equal timestamps together give as many rows as one,
+ * whereas the rows of streams without common timestamps add up.
  */
 function takeNext(
   cursors: readonly Cursor[],
@@ -283,9 +272,9 @@ function takeNext(
 }
 
 /**
- * The times of the next rows, up to `share` rows of each stream, or fewer where that would be many. Only rows up to the
- * horizon are taken: behind it, a stream may have more rows in later batches. Streams without rows up to the horizon
- * are left out.
+ * Returns the times of each stream's next rows: up to `share`, or fewer if the total would be too large. It stops at
+ * the horizon, beyond which some stream may have rows that it has not offered yet. Streams without rows up to the
+ * horizon are omitted.
  */
 function timesAhead(cursors: readonly Cursor[], wantedShare: number) {
   let share = Math.min(MAX_ROWS, Math.max(MIN_SHARE, wantedShare));
@@ -327,7 +316,7 @@ function timesOf(batch: ColumnBatch): Float64Array {
   return batch.times?.offsets ?? new Float64Array(0);
 }
 
-/** The position of each time in the union, which has all of them in the same order. */
+/** Returns the index of each time in `union`, which contains all of them in the same order. */
 function positions(times: Float64Array, union: Float64Array): Int32Array {
   const targets = new Int32Array(times.length);
   let at = 0;

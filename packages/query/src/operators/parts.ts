@@ -6,15 +6,15 @@ import type { Work } from "../work.ts";
 import { rowsPerBatch } from "./merge.ts";
 import type { ComputedMask } from "./row-mask.ts";
 
-/** The first part is small: a long expression may take milliseconds for one row. */
+/** The first part is small, because a long expression may take milliseconds per row. */
 const FIRST_ROWS = 8;
 
-/** A part of several rows has no more text in a column. Long texts may follow short ones, which were quick. */
+/** The text limit per column of a multi-row part. Timing alone is not enough: long texts may follow short ones. */
 const MAX_PART_BYTES = 1 << 20;
 
 /**
- * Works on batches in parts. The slower the work, the fewer rows a part has, so that other tasks soon get their turns.
- * They also get turns where the work on one part pauses.
+ * Processes batches in parts. The slower the work, the smaller the parts, so that the event loop is never blocked for
+ * long. It also yields wherever the work on a part pauses.
  */
 export class Parts {
   readonly #pacer: QueryPacer;
@@ -24,7 +24,7 @@ export class Parts {
     this.#pacer = pacer;
   }
 
-  /** The columns that `compute` makes of the parts, joined. QUERY_TOO_LARGE when texts grow too much. */
+  /** Applies `compute` to each part and concatenates the results. Throws QUERY_TOO_LARGE if texts grow too much. */
   async columns(
     batch: ColumnBatch,
     compute: (part: ColumnBatch) => Work<readonly Column[]>,
@@ -40,7 +40,7 @@ export class Parts {
     return concatBatches(made).columns;
   }
 
-  /** One byte a row, as `judge` says of each part. */
+  /** Applies `judge` to each part, and returns one byte per row. */
   async mask(batch: ColumnBatch, judge: ComputedMask): Promise<Uint8Array> {
     const mask = new Uint8Array(batch.rows);
     await this.#each(batch, function* (part, from) {
@@ -67,13 +67,13 @@ export class Parts {
   }
 }
 
-/** At most so many rows from that one on. */
+/** Returns at most `most` rows, starting at `from`. */
 function partOf(batch: ColumnBatch, from: number, most: number): ColumnBatch {
   const part = sliceBatch(batch, from, Math.min(from + most, batch.rows));
   return part.rows > 1 && longestText(part.columns) > MAX_PART_BYTES ? partOf(batch, from, part.rows >>> 1) : part;
 }
 
-/** The bytes of the column with the most text. */
+/** Returns the size in bytes of the largest text column. */
 function longestText(columns: readonly Column[]): number {
   return columns.reduce(
     (most, column) => (hasBytes(column) ? Math.max(most, textBytes(column.values.offsets)) : most),

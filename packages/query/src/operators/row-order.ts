@@ -2,11 +2,10 @@ import { type ColumnBatch, timeAt } from "@ringtide/tsfile";
 
 export interface OrderedRows {
   readonly rows: AsyncGenerator<ColumnBatch>;
-  /** They begin with the last time. */
   readonly descending: boolean;
 }
 
-/** Reads the first rows, which show in what order of time all of them come. */
+/** Peeks at the first rows to determine the time order of the stream. */
 export async function withOrder(rows: AsyncIterable<ColumnBatch>): Promise<OrderedRows> {
   const source = rows[Symbol.asyncIterator]();
   const first: ColumnBatch[] = [];
@@ -16,7 +15,7 @@ export async function withOrder(rows: AsyncIterable<ColumnBatch>): Promise<Order
     if (next.done === true) break;
     first.push(next.value);
     const { times: own } = next.value;
-    // Without times there is one row.
+    // A result without timestamps has only one row.
     if (own === undefined) break;
     for (let row = 0; row < Math.min(next.value.rows, 2); row++) times.push(timeAt(own, row));
   }

@@ -26,20 +26,20 @@ import { windowsPerBatch } from "./windows.ts";
 /** An aggregate of a column. */
 interface WindowFunction {
   readonly name: AggregateName;
-  /** The position of the column. */
+  /** The index of the input column. */
   readonly input: number;
   readonly type: SeriesType;
-  /** It is made of several columns instead. */
+  /** Set if the aggregate has several input columns instead. */
   readonly collected: CollectedCall | undefined;
 }
 
 interface Cut {
   readonly windows: RowWindows;
-  /** The position of the column that decides where windows end. */
+  /** The index of the column that determines the window boundaries. */
   readonly decider: number;
 }
 
-/** Aggregates in windows whose borders come from the rows themselves. */
+/** Computes aggregates in data-driven windows, whose boundaries depend on the rows (see `boundaries.ts`). */
 export function windowsByRows(
   rows: Rows,
   { items, ...cut }: Cut & { readonly items: readonly AggregateItem[] },
@@ -56,7 +56,9 @@ export function windowsByRows(
   };
 }
 
-/** The position of the column that decides where windows end. SQL_SEMANTIC when there are several, or none that fits. */
+/**
+ * Returns the column that determines window boundaries. Throws SQL_SEMANTIC unless exactly one suitable one matches.
+ */
 export function placeOfDecider(inputs: readonly RowColumn[], windows: RowWindows, item: number | undefined): number {
   const name = `GROUP BY ${windows.kind.toUpperCase()}`;
   const places = inputs.flatMap((column, at) => (column.item === item ? [at] : []));
@@ -75,8 +77,8 @@ export function placeOfDecider(inputs: readonly RowColumn[], windows: RowWindows
 }
 
 /**
- * A row for each window whose borders come from rows. Only the open window is kept. Rows may come in either direction of
- * time, and windows are cut in that direction. The time of a window is that of its earliest row.
+ * Yields one row per data-driven window, and keeps state only for the open one. Rows may arrive in either time order,
+ * and windows are formed in that order. A window's timestamp is that of its earliest row.
  */
 async function* windowBatches(
   batches: AsyncIterable<ColumnBatch>,
@@ -114,14 +116,14 @@ async function* windowBatches(
   yield* ended.take();
 }
 
-/** The window that rows are added to. */
+/** Accumulates the rows of the current window. */
 class OpenWindow {
   readonly #gatherers: ReadonlyMap<number, Gatherer>;
   readonly #gathered = new Map<number, Gathered | undefined>();
   readonly #calls: readonly CollectedCall[];
   readonly #collected = new Map<CollectedCall, Collector>();
   rows = 0;
-  /** The times of the first and the last row, in the order in which they come. */
+  /** The times of the first and last row, in arrival order. */
   #begin = 0n;
   #end = 0n;
 
@@ -189,7 +191,7 @@ class OpenWindow {
   }
 }
 
-/** What was gathered from the latest point to the earliest, as if it had been gathered in order of time. */
+/** Converts a summary that was built in descending time order to its ascending equivalent. */
 function turned({ firstBase, lastBase, statistics, ...parts }: Gathered): Gathered {
   const { first, last, firstTime, lastTime } = statistics;
   return {
@@ -200,14 +202,14 @@ function turned({ firstBase, lastBase, statistics, ...parts }: Gathered): Gather
   };
 }
 
-/** The rows of windows that are still to be sent. */
+/** Buffers the result rows of finished windows until they are sent. */
 class EndedWindows {
   readonly #functions: readonly WindowFunction[];
   readonly #points: KeptPoints;
   readonly #most: number;
   #begins: bigint[] = [];
   #values: (Value | undefined)[][] = [];
-  /** Memory of the points that ended windows have kept. */
+  /** The memory of the point values that finished windows retain. */
   endedBytes = 0;
 
   constructor(functions: readonly WindowFunction[], points: KeptPoints) {
@@ -231,7 +233,7 @@ class EndedWindows {
     for (const [at, one] of this.#functions.entries()) this.#values[at]?.push(window.valueOf(one));
   }
 
-  /** A batch stays within an era. */
+  /** Yields the buffered rows, split so that each batch stays within one era. */
   *take(): Generator<ColumnBatch> {
     const begins = this.#begins;
     for (let from = 0, to = 0; from < begins.length; from = to) {

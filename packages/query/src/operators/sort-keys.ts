@@ -8,32 +8,30 @@ import {
   type TextVector,
 } from "@ringtide/tsfile";
 
-/** What rows are put in order by. */
 export interface SortKey {
-  /** The position of the column. Undefined: the time of the row. */
+  /** The index of the column, or undefined for the row's timestamp. */
   readonly column: number | undefined;
   readonly descending: boolean;
-  /** Rows without a value come first. */
   readonly nullsFirst: boolean;
 }
 
 /**
- * The values of a key as pairs of numbers: rows are in the order of the first number, and where it is the same in that of
- * the second. So types, directions and missing values are dealt with once, and not at every comparison.
+ * The values of a sort key, normalized to pairs of numbers: rows sort by the first, and ties by the second. Types,
+ * directions and nulls are thus handled once, rather than in every comparison.
  */
 export interface KeyValues {
   readonly first: Float64Array;
   readonly second: Float64Array;
-  /** Set for texts, of which the numbers have only the beginning. */
+  /** Set for texts, of which the numbers encode only a prefix. */
   readonly texts: TextVector | undefined;
   readonly sign: 1 | -1;
 }
 
 const { POSITIVE_INFINITY: LAST } = Number;
-/** `NaN` is the largest number. */
+/** `NaN` sorts as the largest number. */
 const NOT_A_NUMBER = 1;
 const MISSING = 2;
-/** Bytes of a text in each number. */
+/** The bytes of text that each number encodes. */
 const PREFIX_BYTES = 6;
 const TWO_PREFIXES = 2 * PREFIX_BYTES;
 
@@ -59,7 +57,7 @@ export function keyValues(batch: ColumnBatch, { column: at, descending, nullsFir
   return hasBytes(column) ? { ...values, texts: column.values } : values;
 }
 
-/** The first number of each row, still to be multiplied by `sign`. Columns of numbers are taken as they are. */
+/** Returns each row's first number, still to be multiplied by `sign`. Numeric columns are used without copying. */
 export function firstNumbers(
   batch: ColumnBatch,
   key: SortKey,
@@ -97,14 +95,14 @@ function setValues(numbers: Numbers, column: Column): void {
   }
 }
 
-/** The sum may need more than the 53 bits of a number. The second number has what was lost. */
+/** The sum may exceed the 53 bits of a double, so the second number holds the rounding error. */
 function setSum({ first, second, sign }: Numbers, row: number, high: number, low: number): void {
   const sum = high + low;
   first[row] = sign * sum;
   second[row] = sign * (low - (sum - high));
 }
 
-/** A text that ends within the prefix comes before those that go on. */
+/** Encodes a prefix in base 257, so that a text that ends within it sorts before longer ones. */
 function prefixOf({ offsets, bytes }: TextVector, row: number, from: number): number {
   const start = (offsets[row] as number) + from;
   const end = offsets[row + 1] as number;
@@ -114,7 +112,7 @@ function prefixOf({ offsets, bytes }: TextVector, row: number, from: number): nu
   return prefix;
 }
 
-/** Below 0 when the row `i` comes before the row `j` of the other values, 0 when both are the same. */
+/** Compares row `i` of `a` with row `j` of `b`: negative if it sorts first, 0 if they are equal. */
 function compareValues(a: KeyValues, i: number, b: KeyValues, j: number): number {
   const firstOfA = a.first[i] as number;
   const firstOfB = b.first[j] as number;
@@ -126,7 +124,7 @@ function compareValues(a: KeyValues, i: number, b: KeyValues, j: number): number
   return a.sign * compareEnds(a.texts, i, b.texts, j);
 }
 
-/** Compares what comes after the prefixes, by bytes: that is the order of the characters. */
+/** Compares the bytes after the prefixes. UTF-8 byte order equals code point order. */
 function compareEnds(a: TextVector, i: number, b: TextVector, j: number): number {
   const endOfA = a.offsets[i + 1] as number;
   const endOfB = b.offsets[j + 1] as number;
@@ -139,7 +137,7 @@ function compareEnds(a: TextVector, i: number, b: TextVector, j: number): number
   return Math.max(endOfA - atA, 0) - Math.max(endOfB - atB, 0);
 }
 
-/** Below 0 when the row `i` comes before the row `j` of the others, by all keys. */
+/** Compares row `i` of `a` with row `j` of `b` by all keys: negative if it sorts first. */
 export function compareRows(a: readonly KeyValues[], i: number, b: readonly KeyValues[], j: number): number {
   for (let key = 0; key < a.length; key++) {
     const order = compareValues(a[key] as KeyValues, i, b[key] as KeyValues, j);

@@ -7,27 +7,24 @@ import { rowsPerBatch } from "./merge.ts";
 import { compareRows, firstNumbers, type KeyValues, keyValues, type SortKey } from "./sort-keys.ts";
 
 export interface SortOptions {
-  /** At least one. The later ones order rows that are equal in those before. */
+  /** At least one key. Later keys break ties. */
   readonly keys: readonly SortKey[];
-  /** How many rows are needed. Undefined: all. */
+  /** The number of rows needed, or undefined for all. */
   readonly mostRows: number | undefined;
   readonly budget: MemoryBudget;
   readonly pacer: QueryPacer;
 }
 
-/** Rows to hold beyond twice the needed ones, before those that are not needed are let go. */
+/** How many rows to buffer beyond 2x the needed rows before pruning. */
 const SPARE_ROWS = 16384;
-/** Memory for them beyond 1.25 times that of the needed ones. Rows with long texts reach it sooner. */
+/** How much memory to use beyond 1.25x that of the needed rows before pruning. Long texts reach this limit first. */
 const SPARE_BYTES = 4 << 20;
-/** Memory for finding the place of a row: its batch, its number and its first key, before and after each step. */
+/** The sort overhead per row: its batch, plus its index and first key in both merge buffers. */
 const PLACE_BYTES = 28;
-/** Memory for a value of a key. */
+/** The memory per key value. */
 const KEY_BYTES = 16;
 
-/**
- * Puts rows in order. Those that are equal keep the order in which they came. Holds all rows that the result may need,
- * within the budget.
- */
+/** Sorts rows stably. It buffers all rows that the result may need, within the memory budget. */
 export async function* sortRows(
   batches: AsyncIterable<ColumnBatch>,
   { keys, mostRows = Number.POSITIVE_INFINITY, budget, pacer }: SortOptions,
@@ -62,11 +59,11 @@ export async function* sortRows(
   yield* firstRows(held, keys, Math.min(rows, mostRows), pacer);
 }
 
-/** Chooses the rows that may be among the first ones. Of most batches there are none, or few. */
+/** Prefilters the rows that may be within the limit. Most batches have few or none. */
 class NearRows {
   readonly #keys: readonly SortKey[];
   readonly #leastOfFirstKey: LeastNumbers;
-  /** The last of the first rows so far. What does not come before it is not needed. */
+  /** The keys of the last row within the limit so far. Only rows that sort before it are needed. */
   #last: readonly KeyValues[] | undefined;
 
   constructor(keys: readonly SortKey[], mostRows: number) {
@@ -74,7 +71,7 @@ class NearRows {
     this.#leastOfFirstKey = new LeastNumbers(mostRows);
   }
 
-  /** The first rows so far end with the last row of this batch. */
+  /** Records the last row of this batch as the last row within the limit so far. */
   endAt(batch: ColumnBatch): void {
     const last = sliceBatch(batch, batch.rows - 1, batch.rows);
     this.#last = this.#keys.map((key) => keyValues(last, key));
@@ -105,17 +102,17 @@ class NearRows {
       least.add(number);
       limit = least.limit;
     }
-    // Those in front came before the limit was as low.
+    // Filter again, because the limit was higher when the earlier rows were checked.
     return Uint32Array.from(near.filter((row) => orderOf(sign * (numbers[row] as number), sign) <= limit));
   }
 }
 
-/** `NaN` is the largest number. */
+/** `NaN` sorts as the largest number. */
 function orderOf(number: number, sign: 1 | -1): number {
   return Number.isNaN(number) ? sign * Number.POSITIVE_INFINITY : number;
 }
 
-/** The first rows, in order. */
+/** Sorts the rows and yields the first `mostRows`. */
 async function* firstRows(
   batches: readonly ColumnBatch[],
   keys: readonly SortKey[],

@@ -11,14 +11,14 @@ import { rowsPerBatch } from "./merge.ts";
 
 type TagsStep = Extract<Step, { kind: "tags" }>;
 
-/** The series with the same values of the tags. */
+/** A group of series with the same tag values. */
 interface TagGroup {
   readonly values: TagValues;
-  /** For each column of the result, where the rows have it. Undefined: the group has no such series. */
+  /** The input column for each result column, or undefined if the group has no such series. */
   readonly places: (number | undefined)[];
 }
 
-/** A column of the result, and one of those that it is made of. */
+/** A result column, and the first input column that contributes to it. */
 interface TagColumn {
   readonly column: RowColumn;
   readonly first: number;
@@ -26,8 +26,8 @@ interface TagColumn {
 }
 
 /**
- * GROUP BY TAGS. The rows have a column for each aggregate of each measurement in each group of series. Each of them
- * becomes a row for each group, with the values of its tags in front.
+ * Implements GROUP BY TAGS. The input has a column per aggregate, measurement and tag group. Each input row becomes one
+ * row per tag group, with the tag values in the first columns.
  */
 export async function rowsOfTags(rows: Rows, { keys, aliases }: TagsStep, run: AskedRun): Promise<Rows> {
   const { source, found, pacer } = run;
@@ -64,7 +64,7 @@ export async function rowsOfTags(rows: Rows, { keys, aliases }: TagsStep, run: A
   };
 }
 
-/** Series without the tag come last. */
+/** Series without the tag sort last. */
 function compareValues(a: TagValues, b: TagValues): number {
   const at = a.findIndex((value, key) => value !== b[key]);
   const [left = null, right = null] = [a[at], b[at]];
@@ -92,7 +92,7 @@ async function* turned(
   }
 }
 
-/** So many of the rows that the batch becomes, from that one on. */
+/** Builds `rows` of the batch's pivoted rows, starting at `from`. */
 function partOf(batch: ColumnBatch, { keys, groups, results }: Shape, from: number, rows: number): ColumnBatch {
   const windows = Uint32Array.from({ length: rows }, (_, row) => Math.floor((from + row) / groups.length));
   const ofRows = Array.from(windows, (_, row) => groups[(from + row) % groups.length] as TagGroup);

@@ -5,7 +5,7 @@ import type { Rows, TurnStep } from "../model.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { ofEachDevice } from "./devices.ts";
 
-/** Turns rows that ascend in time, because functions needed them so. With ALIGN BY DEVICE, those of each device. */
+/** Reverses rows that functions needed in ascending time order, per device with ALIGN BY DEVICE. */
 export function turnRows(rows: Rows, step: TurnStep, run: AskedRun): Rows {
   if (!run.source.byDevice) return { ...rows, batches: turned(rows.batches, step, run) };
   const turn = (batches: AsyncGenerator<ColumnBatch>) => withoutDevice(turned(batches, step, run));

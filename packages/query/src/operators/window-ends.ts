@@ -3,23 +3,23 @@ import { type Column, type ColumnBatch, DataType, emptyColumn, timeAt } from "@r
 import { type RowColumn, type Rows, type Source, WHOLE } from "../model.ts";
 import { firstWhere, type WindowGrid, windowGrid } from "./window-grid.ts";
 
-/** True for `__endTime`. With windows between rows it is the time of a row, and computed like other aggregates. */
+/** True for `__endTime`. In data-driven windows it is a row's timestamp, and is computed like any aggregate. */
 function isWindowEnd({ expression }: SelectItem): boolean {
   return expression.kind === "call" && expression.typed === "__endTime";
 }
 
-/** The end of a window over time is known without its rows, so it needs no plan. */
+/** Removes `__endTime` before planning, because the end of a time window is known without reading rows. */
 export function withoutWindowEnds(statement: SelectStatement): SelectStatement {
   const { groupBy, items } = statement;
   return groupBy === undefined ? statement : { ...statement, items: items.filter((item) => !isWindowEnd(item)) };
 }
 
-/** Adds the last time of each window of GROUP BY over time, where SELECT has `__endTime`. */
+/** Adds the last timestamp of each time window wherever SELECT has `__endTime`. */
 export function addWindowEnds(rows: Rows, { items }: SelectStatement, { windows }: Source): Rows {
   if (windows === undefined || rows.foundNothing === true || !items.some(isWindowEnd)) return rows;
   const places = [...rows.columns.keys()];
   const placesOf = (item: number) => places.filter((at) => rows.columns[at]?.item === item);
-  // The other items were planned without these.
+  // The plan's item numbers skip the `__endTime` items.
   let planned = 0;
   const order: (number | SelectItem)[] = placesOf(WHOLE);
   for (const item of items) order.push(...(isWindowEnd(item) ? [item] : placesOf(planned++)));
@@ -49,7 +49,7 @@ function endsOf({ rows, times }: ColumnBatch, grid: WindowGrid): Column {
   let window = -1;
   for (let row = 0; row < rows; row++) {
     const time = timeAt(times, row);
-    // Mostly the rows are those of neighbouring windows.
+    // Consecutive rows usually belong to consecutive windows.
     window++;
     if (window >= grid.count || grid.label(window) !== time)
       window = firstWhere(0, grid.count, (one) => grid.label(one) >= time);

@@ -2,22 +2,22 @@ import type { TimeRange } from "@ringtide/engine";
 import { ERA_SPAN } from "@ringtide/tsfile";
 import type { WindowSpec } from "../window-spec.ts";
 
-/** Windows in order of time. They may overlap or leave gaps. Both ends belong to a window. */
+/** A sequence of windows in time order, with inclusive ends. Windows may overlap or leave gaps. */
 export interface WindowGrid {
   readonly count: number;
   first(window: number): bigint;
   last(window: number): bigint;
   label(window: number): bigint;
-  /** The first window that ends at or after the time; `count` when there is none. */
+  /** Returns the first window that ends at or after the time, or `count` if there is none. */
   firstEndingFrom(time: bigint): number;
-  /** The last window that begins at or before the time; −1 when there is none. */
+  /** Returns the last window that starts at or before the time, or −1 if there is none. */
   lastBeginningBy(time: bigint): number;
   /**
-   * First and last times of windows [from, to), as offsets from the start of an era that all of them touch. A time
-   * outside the era may be rounded, and stays outside.
+   * Returns the first and last times of windows [from, to), as offsets from the start of an era that all of them
+   * overlap. A time outside the era may be rounded, but remains outside.
    */
   edges(from: number, to: number, base: bigint): WindowEdges;
-  /** Labels of windows [from, to), as offsets from the start of the era in which they are. */
+  /** Returns the labels of windows [from, to), as offsets from the start of their era. */
   labels(from: number, to: number, base: bigint): Float64Array;
 }
 
@@ -78,7 +78,7 @@ class RegularGrid implements WindowGrid {
   edges(from: number, to: number, base: bigint): WindowEdges {
     const { last, interval, step } = this.#spec;
     if (interval >= ERA_SPAN || step >= ERA_SPAN) return edgesOneByOne(this, from, to, base);
-    // Windows that touch the era are less than an era away from it, so all these numbers are exact.
+    // Windows that overlap the era start less than an era away from it, so all these numbers are exact.
     const firsts = steps(Number(this.first(from) - base), Number(step), to - from);
     const length = Number(interval);
     const end = Number(last - base);
@@ -87,7 +87,7 @@ class RegularGrid implements WindowGrid {
 
   labels(from: number, to: number, base: bigint): Float64Array {
     const offsets = steps(Number(this.label(from) - base), Number(this.#spec.step), to - from);
-    // The end of the range may cut the last window.
+    // The end of the range may clip the last window.
     if (to > from) offsets[to - from - 1] = Number(this.label(to - 1) - base);
     return offsets;
   }
@@ -146,8 +146,8 @@ class ListedGrid implements WindowGrid {
 }
 
 /**
- * The first window in [from, to) for which the test holds; `to` when there is none. The test has to hold for all
- * windows after that one.
+ * Binary-searches [from, to) for the first window that passes the test, and returns `to` if none does. The test must
+ * also hold for all later windows.
  */
 export function firstWhere(from: number, to: number, test: (window: number) => boolean): number {
   let low = from;

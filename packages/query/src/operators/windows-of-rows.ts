@@ -9,12 +9,12 @@ import { CollectedWindows } from "./collected-windows.ts";
 import { type WindowGrid, wholeRange, windowGrid } from "./window-grid.ts";
 import { assembleWindows, gatherRows, statesOf, WINDOW_BYTES, WindowChunk, WindowState } from "./windows.ts";
 
-/** A function, and the series whose points it is made from. */
+/** An aggregate column, and the series whose points it aggregates. */
 interface GatheredColumn extends AggregateColumn {
   readonly sources: readonly number[];
 }
 
-/** Functions of rows in ascending order of time. Their columns have the keys of their series. */
+/** Aggregates rows, which must ascend in time, on the coordinator. Output columns are keyed by their series. */
 export function windowsOfRows(
   rows: Rows,
   step: WindowsStep,
@@ -34,7 +34,7 @@ export function windowsOfRows(
   };
 }
 
-/** Each function of each series. Where a level needs the points of several series, they have one column together. */
+/** Returns a column per function and series. Series that must be aggregated together by level share one column. */
 function gatheredColumns(
   { items, levels }: WindowsStep,
   series: readonly ResolvedSeries[],
@@ -80,7 +80,7 @@ async function* windowBatches(
   const ofColumns = columns.map((column) => joined(column.sources.flatMap((at) => states[at] ?? [])));
   const numbered = columns.map((column, at) => ({ ...column, series: at }));
   yield* assembleWindows(grid, 0, grid.count, numbered, (at) => ofColumns[at], step.descending);
-  // With ALIGN BY DEVICE, those of the next device follow.
+  // Release the memory now, because with ALIGN BY DEVICE the next device's windows follow.
   chunk.points.release();
   budget.release(heldBytes);
 }

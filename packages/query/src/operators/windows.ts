@@ -21,12 +21,12 @@ import type { AggregateColumn, AggregateItem, ResolvedSeries } from "../model.ts
 import { rowsPerBatch } from "./merge.ts";
 import { firstWhere, type WindowEdges, type WindowGrid } from "./window-grid.ts";
 
-/** The edges of some windows of a chunk. The first of them has position `at` in the chunk. */
+/** The edges of consecutive windows of a chunk, starting at index `at` in the chunk. */
 interface EdgesInChunk extends WindowEdges {
   readonly at: number;
 }
 
-/** Windows [from, to) of a grid. The points of all series are gathered in them together. */
+/** A chunk of windows [from, to) of a grid, into which the points of all series are aggregated together. */
 export class WindowChunk {
   readonly grid: WindowGrid;
   readonly from: number;
@@ -43,8 +43,8 @@ export class WindowChunk {
   }
 
   /**
-   * The edges of the windows that touch the era starting at `base`. The last answer is kept, because mostly all rows
-   * are in one era.
+   * Returns the edges of the windows that overlap the era at `base`. The last result is cached, because usually all
+   * rows are in one era.
    */
   edgesIn(base: bigint): EdgesInChunk {
     if (this.#base === base) return this.#edges;
@@ -55,14 +55,14 @@ export class WindowChunk {
     return this.#edges;
   }
 
-  /** Calls `add` for each window that has some of the rows: those in [from, to). Windows are numbered within the chunk. */
+  /** Calls `add` for each window that contains rows, with its index in the chunk and its rows [from, to). */
   cut({ base, offsets }: TimeVector, add: (window: number, from: number, to: number) => void): void {
     const { at, firsts, lasts } = this.edgesIn(base);
     let row = 0;
     for (let i = 0; row < offsets.length; i++) {
       i = lowerBoundNear(lasts, offsets[row] as number, i);
       if (i >= lasts.length) return;
-      // `row` does not jump to the end: overlapping windows need the same rows again.
+      // `row` does not advance to the window's end, because overlapping windows need the same rows again.
       row = lowerBoundNear(offsets, firsts[i] as number, row);
       const to = lowerBoundNear(offsets, (lasts[i] as number) + 1, row);
       if (to > row) add(at + i, row, to);
@@ -70,20 +70,20 @@ export class WindowChunk {
   }
 }
 
-/** Gives the values of windows. */
+/** Provides the aggregate values of windows as columns. */
 export type WindowValues = Pick<WindowState, "column">;
 
-/** The most cells (rows × columns) of a batch: a few milliseconds of work. */
+/** The maximum cells (rows × columns) per batch, which is a few milliseconds of work. */
 const MAX_CELLS = 65536;
 
-/** Windows of a batch with this many columns. */
+/** Returns the maximum windows in a batch with this many columns. */
 export function windowsPerBatch(columns: number): number {
   return rowsPerBatch(columns, MAX_CELLS);
 }
 
 /**
- * Windows [from, to) of a grid as rows. The time of a row is the window's label. Each column is one function of one
- * series. Batches stay within an era.
+ * Yields windows [from, to) of a grid as rows, with each window's label as the timestamp. Each column is one function
+ * of one series. Batches stay within one era.
  */
 export function* assembleWindows(
   grid: WindowGrid,
@@ -117,15 +117,14 @@ export function* assembleWindows(
 }
 
 /**
- * Where a batch that begins with the window `low` ends: after at most `most` windows, with labels in one era. Labels
- * ascend.
+ * Returns the end of a batch that starts at window `low`: at most `most` windows, with (ascending) labels in one era.
  */
 function runOn(grid: WindowGrid, low: number, high: number, most: number): number {
   const era = eraOf(grid.label(low));
   return firstWhere(low + 1, Math.min(high, low + most), (window) => eraOf(grid.label(window)) !== era);
 }
 
-/** Where a batch that ends before the window `high` begins: at most `most` windows earlier, with labels in one era. */
+/** Returns the start of a batch that ends before window `high`: at most `most` windows, with labels in one era. */
 function runBack(grid: WindowGrid, low: number, high: number, most: number): number {
   const era = eraOf(grid.label(high - 1));
   return firstWhere(Math.max(low, high - most), high - 1, (window) => eraOf(grid.label(window)) === era);
@@ -134,27 +133,27 @@ function runBack(grid: WindowGrid, low: number, high: number, most: number): num
 /** Allocates the memory of a column. */
 type Allocate = ReturnType<typeof sharedMemory>;
 
-/** Memory of one window of one series, roughly. */
+/** The approximate memory per window and series. */
 export const WINDOW_BYTES = 288;
 
-/** The points of one series in the windows of a chunk, as far as they were added. They come in order of time. */
+/** Accumulates one series' points in the windows of a chunk. Points must arrive in time order. */
 export class WindowState {
   readonly #chunk: WindowChunk;
   readonly #gatherer: Gatherer;
-  /** By window; undefined for windows without points. */
+  /** One summary per window, or undefined for an empty window. */
   readonly #gathered: (Gathered | undefined)[];
 
-  /** `parts` is what functions need besides the statistics of the points. */
+  /** `parts` lists the summaries that the functions need in addition to statistics. */
   constructor(chunk: WindowChunk, parts?: ReadonlySet<PointsPart>) {
     this.#chunk = chunk;
     this.#gatherer = new Gatherer(chunk.points, parts);
     this.#gathered = new Array(chunk.to - chunk.from).fill(undefined);
   }
 
-  /** The values of all series, counted together. Functions of a joined state can need nothing else. */
+  /** Merges the value counts of several series. The merged state supports only functions that use those counts. */
   static joined(states: readonly WindowState[]): WindowState {
     const [first] = states;
-    assert(first !== undefined, "points come from a series");
+    assert(first !== undefined, "there is at least one state to merge");
     if (states.length === 1) return first;
     const joined = new WindowState(first.#chunk);
     for (const state of states)
@@ -163,7 +162,7 @@ export class WindowState {
   }
 
   #join(at: number, { counts, ...window }: Gathered): void {
-    assert(counts !== undefined, "joined states have counted values");
+    assert(counts !== undefined, "merged states have value counts");
     const joined = this.#gathered[at]?.counts ?? this.#gatherer.newCounts(counts.type);
     joined.join(counts);
     this.#gathered[at] = { ...window, counts: joined };
@@ -174,7 +173,7 @@ export class WindowState {
     return this.#gatherer.takesStatistics;
   }
 
-  /** True when each window contains either all of the span or nothing of it. */
+  /** True if each window contains either all of the span or none of it. */
   canTakeWhole(first: bigint, last: bigint): boolean {
     const { grid } = this.#chunk;
     const low = grid.firstEndingFrom(first);
@@ -197,7 +196,7 @@ export class WindowState {
       this.#gathered[at] = this.#gatherer.withSpan(this.#gathered[at], base, statistics);
   }
 
-  /** Adds the column at that position. */
+  /** Adds the batch's column at index `at`. */
   addBatch(batch: ColumnBatch, at: number): void {
     if (batch.times !== undefined) this.addRows(batch.times, columnAt(batch, at));
   }
@@ -208,7 +207,7 @@ export class WindowState {
     });
   }
 
-  /** The function's values in windows [from, to) of the grid. */
+  /** Returns the function's values for windows [from, to) of the grid. */
   values(name: AggregateName, from: number, to: number): (Value | undefined)[] {
     const { value, withoutPoints } = aggregateOf(name);
     const values: (Value | undefined)[] = [];
@@ -224,7 +223,7 @@ export class WindowState {
   }
 }
 
-/** A state for each series, which keeps what the functions of the items need. */
+/** Creates a state for each series, which keeps the summaries that its functions need. */
 export function statesOf(
   chunk: WindowChunk,
   series: readonly ResolvedSeries[],
@@ -239,7 +238,7 @@ export function statesOf(
   });
 }
 
-/** Gathers rows in all windows of a chunk. They come in ascending order of time, and have a column for each state. */
+/** Aggregates rows into all windows of a chunk. The rows must ascend in time, and have one column per state. */
 export async function gatherRows(
   batches: AsyncIterable<ColumnBatch>,
   states: readonly Pick<WindowState, "addBatch">[],
@@ -247,7 +246,7 @@ export async function gatherRows(
   for await (const batch of batches) for (const [at, state] of states.entries()) state.addBatch(batch, at);
 }
 
-/** Like `lowerBound` from `from` on, but faster where the position is near, as it mostly is here. */
+/** Like `lowerBound` from `from`, but uses exponential search, because the position is usually near. */
 function lowerBoundNear(offsets: Float64Array, bound: number, from: number): number {
   if (from >= offsets.length || (offsets[from] as number) >= bound) return from;
   let low = from;

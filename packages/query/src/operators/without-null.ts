@@ -2,7 +2,7 @@ import type { ColumnBatch } from "@ringtide/tsfile";
 import { keepRows } from "../columns.ts";
 import { countMask, rowsWithValues } from "./filter.ts";
 
-/** Leaves out the rows in which any of the columns has no value, or all of them. */
+/** Drops the rows in which `any` or `all` of the columns are null. */
 export async function* rowsWithoutNull(
   batches: AsyncIterable<ColumnBatch>,
   columns: readonly number[],

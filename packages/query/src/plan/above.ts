@@ -7,8 +7,8 @@ import { isCollected } from "../functions/collectors.ts";
 import { isTest } from "./range.ts";
 
 /**
- * True when replicas only send rows, and the asked node filters and aggregates them: some replicas do not know what the
- * statement asks for, or it needs the points of all groups at one place.
+ * True if replicas must send raw rows for the coordinator to filter and aggregate, because some replicas do not support
+ * the statement or because it needs the points of all groups on one node.
  */
 export function isDoneAbove(
   { items, where, groupByLevels, having, withoutNull, orderBy = [] }: SelectStatement,
@@ -31,12 +31,12 @@ function aggregateIn(operand: Expression): readonly AggregateName[] {
   return operand.kind === "call" && isAggregate(operand.function) ? [operand.function] : [];
 }
 
-/** The first releases have the aggregates from `count` to `last_value`. */
+/** Replicas below cluster version 3 support only the aggregates from `count` to `last_value`. */
 function isKnownToAll(name: AggregateName): boolean {
   return entryOf(name).number <= entryOf("last_value").number;
 }
 
-/** True when a part of the condition is more than a comparison of the time, or of one series, with constants. */
+/** True if any part of the condition is more than a comparison of the time or one series with constants. */
 function isComputed(condition: Expression): boolean {
   if (condition.kind !== "call") return true;
   const { function: name, inputs } = condition;
@@ -45,7 +45,7 @@ function isComputed(condition: Expression): boolean {
     : !isTest(condition) || inputs.some(isLaterConstant);
 }
 
-/** Replicas that compute no conditions cannot read these either. */
+/** True for constant types that replicas without computed filters cannot decode. */
 function isLaterConstant(input: Expression): boolean {
   if (input.kind !== "constant") return false;
   return input.value.kind === "blob" || (input.value.kind === "text" && input.value.ticks !== undefined);

@@ -3,13 +3,13 @@ import { type Expression, isDevice, type OrderItem, type SelectStatement } from 
 import { type LimitStep, type PlannedColumn, type PlannedKey, type Source, type Step, WHOLE } from "../model.ts";
 import type { PlannedItems } from "./items.ts";
 
-/** What the clauses that work on the rows of the result need of its columns. */
+/** The columns that WITHOUT NULL and ORDER BY refer to. */
 export interface RowClauses {
   readonly nullColumns: readonly PlannedColumn[] | undefined;
   readonly keys: readonly PlannedKey[];
 }
 
-/** Finds the items that the clauses name. Those that the result does not have are added to `items`. */
+/** Resolves the items that the clauses refer to, and adds those that are not selected to `items` as hidden ones. */
 export function rowClauses(statement: SelectStatement, items: PlannedItems): RowClauses {
   const { withoutNull, orderBy = [], alignByDevice } = statement;
   const columnOf = (expression: Expression): PlannedColumn => {
@@ -28,24 +28,24 @@ export function rowClauses(statement: SelectStatement, items: PlannedItems): Row
   };
 }
 
-/** A column that is named by its path, as IoTDB 0.13 does in quotes: "root.a.d.s". */
+/** Resolves a column given by its quoted path, as in IoTDB 0.13: "root.a.d.s". */
 function pathColumn(expression: Expression): PlannedColumn | undefined {
   const path = expression.kind === "series" ? expression.path.text : "";
   const text = path.startsWith('"') ? nameOfNode(path) : path;
   return text.startsWith("root.") ? { item: WHOLE, text } : undefined;
 }
 
-/** What decides the steps, besides the clauses. */
+/** The properties of the rows that affect the steps. */
 interface Rows {
   readonly source: Pick<Source, "byDevice" | "answers" | "ordersByFrom">;
   readonly hasTime: boolean;
-  /** Each row has a value of the result. */
+  /** True for raw rows, each of which must have at least one non-null result column. */
   readonly isPlain: boolean;
-  /** What makes the columns of windows. Undefined: it cannot be repeated for windows outside of the range. */
+  /** The steps that compute the window columns. Undefined if they cannot be rerun outside the range. */
   readonly ofWindows: readonly Step[] | undefined;
 }
 
-/** The steps of the clauses that work on the rows of the result, in the order in which they are always taken. */
+/** Returns the steps for SLIMIT, FILL, WITHOUT NULL, ORDER BY and LIMIT, which always run in this order. */
 export function clauseSteps(
   statement: SelectStatement,
   { nullColumns, keys }: RowClauses,
@@ -69,7 +69,7 @@ export function clauseSteps(
   return [...steps, ...limited(offset, limit)];
 }
 
-/** True when the first rows of the result may be made of any rows that are read. */
+/** True if any input row may end up among the first result rows, so that LIMIT cannot be pushed down. */
 export function needsAllRows(statement: SelectStatement, { keys }: RowClauses, rows: Rows): boolean {
   const { withoutNull, columnLimit, columnOffset } = statement;
   const sorts = keysToSort(keys, rows).length > 0;
@@ -84,13 +84,13 @@ export function limited(offset: number, limit: number | undefined): readonly Lim
   return offset === 0 && limit === undefined ? [] : [{ kind: "limit", offset, limit }];
 }
 
-/** The keys by which rows are to be sorted. None when they come in that order. */
+/** Returns the sort keys, or none if the rows already arrive in that order. */
 function keysToSort(keys: readonly PlannedKey[], { source, hasTime }: Rows): readonly PlannedKey[] {
   const some = hasTime ? keys : keys.filter(({ by }) => by !== "time");
   const [first, second] = some;
   if (first === undefined) return [];
   const { byDevice, answers, ordersByFrom } = source;
-  // Each time has one row, or one for each device.
+  // There is one row per timestamp, or one per timestamp and device.
   if (first.by === "time") return byDevice && (answers.mixesDevices || second !== undefined) ? some : [];
   const isByDevice = typeof first.by === "object" && "name" in first.by;
   const isInOrder = isByDevice && !first.descending && !ordersByFrom && (second === undefined || second.by === "time");

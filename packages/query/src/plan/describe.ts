@@ -1,6 +1,9 @@
 import type { PlannedKey, Step, StepBelow } from "../model.ts";
 
-/** What a step does, for EXPLAIN. Undefined for steps that only put columns in order. */
+/**
+ * Returns a step's name for EXPLAIN and tracing, or undefined if it only arranges columns. Programs read these names,
+ * so do not reword them.
+ */
 export function describeStep(step: Step | StepBelow): string | undefined {
   switch (step.kind) {
     case "filter":
@@ -51,7 +54,7 @@ function rowsText(count: number): string {
   return count === 1 ? "1 row" : `${count} rows`;
 }
 
-/** Windows that rows cut have no number before the query runs. */
+/** For data-driven windows, the count is unknown until the query runs. */
 interface Windows {
   readonly kind: string;
   readonly count?: number;

@@ -6,10 +6,10 @@ import type { ColumnFill } from "../operators/fill-column.ts";
 
 const DAY_MS = 86_400_000n;
 
-/** The rules of FILL for rows at any times, with distances in ticks. */
+/** Returns the FILL rules for rows at arbitrary timestamps, with distances in ticks. */
 export function fillRules(items: readonly FillItem[], cluster: QueryCluster, calendar: CalendarOptions): ColumnFill[] {
   const day = DAY_MS * TICKS_PER_MS[calendar.precision];
-  // The extra day covers clock changes.
+  // The extra day covers daylight saving time changes.
   const atMost = (span: Duration | undefined) =>
     span && (span.months === 0 ? span.ticks : (31n * BigInt(span.months) + 1n) * day);
   return items.map((item) => {
@@ -19,7 +19,7 @@ export function fillRules(items: readonly FillItem[], cluster: QueryCluster, cal
   });
 }
 
-/** The rules of FILL for the one row at `time`. Calendar months have a known length there. */
+/** Returns the FILL rules for a single row at `time`, where calendar months have a known length. */
 export function fillRulesAt(
   time: bigint,
   items: readonly FillItem[],
@@ -43,13 +43,13 @@ function ruleOf({ type, method, value }: FillItem, cluster: QueryCluster): Omit<
   };
 }
 
-/** Months count from the time of the row: a month before 31 March is the last day of February. */
+/** Months are counted from the row's timestamp: one month before March 31 is the last day of February. */
 function withinMonths(item: FillItem, calendar: CalendarOptions, day: bigint): NonNullable<ColumnFill["isNear"]> {
   const add = monthAdder(calendar);
   return (point, row) => {
     const isBefore = point <= row;
     const months = (isBefore ? item.before : item.after)?.months ?? 0;
-    // The calendar is slow, and only matters for points near the limit.
+    // Calendar arithmetic is slow, and matters only for points near the limit.
     if (months === 0 || (isBefore ? row - point : point - row) <= (28n * BigInt(months) - 1n) * day) return true;
     return isBefore ? point >= add(row, -months) : point <= add(row, months);
   };

@@ -4,40 +4,38 @@ import { operandsIn, withFixedTimes } from "../expressions/operands.ts";
 import { isCollected } from "../functions/collectors.ts";
 import type { AggregateOfComputed, ComputedItem, ComputeStep } from "../model.ts";
 
-/** How the columns of a SELECT come about, from what is read up to the result. */
+/** The stages that turn the columns that are read into the result columns of a SELECT. */
 export interface Stages {
-  /** Series, or aggregates of series. */
+  /** The series, or aggregates of series, to read. */
   readonly read: readonly SelectItem[];
-  /** What is computed for each row, and then aggregated. */
+  /** The expressions to compute per input row, and the aggregates over them. */
   readonly ofRows?: {
     readonly compute: ComputeStep;
     readonly aggregates: readonly AggregateOfComputed[];
-    /** The item of `compute` that decides where windows end. */
+    /** The item of `compute` that determines window boundaries. */
     readonly decider: number | undefined;
   };
-  /** What is computed for each row of the result. Left out: it has the columns that are there already. */
+  /** The expressions to compute per result row. If omitted, the columns pass through unchanged. */
   readonly compute?: ComputeStep;
 }
 
-/** What decides the stages, besides the items. */
 export interface StageOptions {
-  /** What `now()` means. */
+  /** The value of `now()`. */
   readonly now: bigint;
-  /** The name of an aggregate in the result's columns. */
+  /** Returns an aggregate's name as it appears in column names. */
   readonly calledAs: (name: AggregateName, typed: string) => string;
-  /** True for aggregates that are read. Others are computed from rows. */
+  /** True if the aggregate can be read directly, rather than computed from rows. */
   readonly isReadable: (name: AggregateName) => boolean;
-  /** The condition of WHERE, if no replica looks at it. */
+  /** The WHERE condition, if the replicas do not evaluate it. */
   readonly where: Expression | undefined;
-  /** The condition that rows of aggregates have to meet. */
   readonly having: Expression | undefined;
-  /** What decides where windows end, if rows do so. */
+  /** The expression that determines the boundaries of data-driven windows. */
   readonly decider: Expression | undefined;
 }
 
 type Item = Omit<ComputedItem, "operands">;
 
-/** The items of a SELECT, and hidden ones for the steps that need more columns than the result shows. */
+/** Holds the items of a SELECT, plus hidden items for steps that need columns outside the result. */
 export class PlannedItems {
   readonly #items: Item[];
 
@@ -46,8 +44,8 @@ export class PlannedItems {
   }
 
   /**
-   * The number of the item with this expression. If there is none, a hidden one is added. Steps find its columns by
-   * `RowColumn.item`: one, or several if its names stand for several series.
+   * Returns the index of the item with this expression, adding a hidden item if there is none. Steps find its columns
+   * by `RowColumn.item`; there are several if its paths match several series.
    */
   numberOf(expression: Expression): number {
     const key = keyOf(expression);
@@ -56,12 +54,12 @@ export class PlannedItems {
   }
 
   /**
-   * The one place that decides what is read and what is computed:
+   * Decides what is read and what is computed. No other code makes this decision.
    *
-   * - Series, and aggregates of series, are read as they are.
-   * - For anything else the operands of all items are read, and a step above computes the items.
-   * - When an operand is an aggregate that cannot be read, such as one of an expression, series are read, and their rows
-   *   are aggregated above.
+   * - Series and aggregates of series are read directly.
+   * - Otherwise, the operands of all items are read, and the coordinator computes the items.
+   * - If an operand is an aggregate that cannot be read, such as an aggregate of an expression, raw series are read and
+   *   the coordinator aggregates their rows.
    */
   stages({ now, calledAs, isReadable, where, having, decider }: StageOptions): Stages {
     const isRead = (expression: Expression) => isReadAsItIs(expression, isReadable);
@@ -89,7 +87,6 @@ export class PlannedItems {
   }
 }
 
-/** True for series, and for readable aggregates of them. */
 function isReadAsItIs(expression: Expression, isReadable: (name: AggregateName) => boolean): boolean {
   if (expression.kind !== "call") return expression.kind === "series";
   const { function: name, inputs } = expression;
@@ -108,21 +105,21 @@ function computedItem(item: Item, operands: Distinct, now: bigint): ComputedItem
   };
 }
 
-/** Adds the condition that rows have to meet. */
+/** Adds a filter condition to the step. */
 function filtered(step: ComputeStep, where: Expression | undefined, operands: Distinct, now: bigint): ComputeStep {
   if (where === undefined) return step;
   const { items } = step;
   return { ...step, items: [...items, computedItem(hidden(where), operands, now)], condition: items.length };
 }
 
-/** Adds the condition of WHERE. */
+/** Adds the WHERE condition to the step. */
 function whereTrue(step: ComputeStep, where: Expression | undefined, operands: Distinct, now: bigint): ComputeStep {
   const all = filtered(step, where, operands, now);
   return where === undefined ? all : { ...all, isWhere: true };
 }
 
 function aggregateOf(operand: Expression, inputs: Distinct, calledAs: StageOptions["calledAs"]): AggregateOfComputed {
-  assert(operand.kind === "call" && isAggregate(operand.function), "series do not stand beside aggregates");
+  assert(operand.kind === "call" && isAggregate(operand.function), "series are not mixed with aggregates");
   const { function: name, typed, parameters = new Map() } = operand;
   const [input] = operand.inputs;
   return {
@@ -138,7 +135,7 @@ function unnamed({ all }: Distinct): readonly SelectItem[] {
   return all.map((expression) => ({ expression, alias: undefined }));
 }
 
-/** Numbers expressions in the order of their first use. */
+/** Deduplicates expressions and numbers them in order of first use. */
 class Distinct {
   readonly all: Expression[] = [];
   readonly #numbers = new Map<string, number>();
@@ -153,7 +150,7 @@ class Distinct {
   }
 }
 
-/** Equal for expressions that are written alike, wherever they stand. */
+/** Returns a key that is equal for identical expressions, regardless of their position in the statement. */
 function keyOf(expression: Expression): string {
   return JSON.stringify(expression, (name, value: unknown) => {
     if (name === "place") return undefined;

@@ -1,10 +1,10 @@
 import type { Literal } from "@ringtide/sql";
 import type { Predicate } from "../model.ts";
 
-/** Fewer comparisons are as quick as a list. */
+/** With fewer comparisons, a list is no faster. */
 const LEAST_JOINED = 16;
 
-/** Joins `s = 1 OR s = 2 …` to `s IN (1, 2, …)`, and `s != 1 AND s != 2 …` to `s NOT IN`: long lists are searched. */
+/** Rewrites `s = 1 OR s = 2 …` to `s IN (…)` and `s != 1 AND s != 2 …` to `s NOT IN (…)`, which use binary search. */
 export function joinTests(kind: "and" | "or", operands: readonly Predicate[]): Predicate {
   if (operands.length < LEAST_JOINED) return { kind, operands };
   const joined = kind === "or" ? "=" : "!=";
@@ -29,7 +29,7 @@ export function joinTests(kind: "and" | "or", operands: readonly Predicate[]): P
   return only !== undefined && rest.length === 1 ? only : { kind, operands: rest };
 }
 
-/** Of several series, each would have to have the same value of the list. */
+/** The rewrite is valid for one series only: with several, all would have to equal the same list member. */
 function isOneSeries(series: readonly string[]): boolean {
   return series.length === 1 && series[0]?.includes("*") === false;
 }

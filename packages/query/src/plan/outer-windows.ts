@@ -11,8 +11,8 @@ export interface OuterWindow {
 }
 
 /**
- * The windows of GROUP BY, continued before and after its range. Where the end of the range cuts a window, the part cut
- * off counts as a window too.
+ * Extends the windows of GROUP BY before and after its range, for FILL. If the end of the range clips a window, the
+ * clipped part counts as a window too.
  */
 export class OuterWindows {
   readonly #steps: WindowSteps;
@@ -25,7 +25,7 @@ export class OuterWindows {
     this.#steps = steps;
     this.#grid = grid;
     this.#label = label;
-    // Not `grid.count`: the grid leaves out days that the time zone skips.
+    // This differs from `grid.count`, because the grid omits days that the time zone skips.
     this.#count = steps.at(grid.first(grid.count - 1)) + 1n;
   }
 
@@ -39,7 +39,7 @@ export class OuterWindows {
     return this.#end - this.#grid.first(0) + 1n;
   }
 
-  /** The times that windows have which reach into the range from that side. More, if their lengths differ. */
+  /** Extends `range` toward the query's range by the overlap of windows. The result may be wider than necessary. */
   reachedFrom(side: Side, range: TimeRange): TimeRange {
     const { reach } = this.#steps;
     const length = this.#steps.last(0n) - this.#steps.first(0n) + 1n;
@@ -49,7 +49,7 @@ export class OuterWindows {
       : { from: later(range.from - 2n * length, reach.from), to: range.to };
   }
 
-  /** `range`, and on both sides the times at which a window that reaches into it may begin or end. */
+  /** Extends `range` on both sides to cover every window that overlaps it. */
   around(range: TimeRange): TimeRange {
     if (isEmptyRange(range) || this.#steps.first(1n) > this.#steps.last(0n)) return range;
     const length = this.#steps.last(0n) - this.#steps.first(0n) + 1n;
@@ -57,8 +57,8 @@ export class OuterWindows {
   }
 
   /**
-   * The times on that side of the range. A rough bound leaves out windows that are further than `farthest` from every
-   * row of the range.
+   * Returns the times on that side of the range, bounded roughly to exclude windows that are more than `farthest` away
+   * from every row of the range.
    */
   rangeOf(side: Side, farthest: bigint | undefined): TimeRange {
     const { reach } = this.#steps;
@@ -74,17 +74,14 @@ export class OuterWindows {
     return { from, to: most === undefined ? reach.to : earlier(reach.to, this.#grid.label(lastWindow) + most) };
   }
 
-  /**
-   * Up to `most` windows that can contain the point at `time` or points beyond it, the nearest first, as far as they
-   * reach into `range`.
-   */
+  /** Returns up to `most` windows that overlap `range` and may contain points at or beyond `time`, nearest first. */
   from(side: Side, time: bigint, most: number, range: TimeRange): OuterWindow[] {
     const found: OuterWindow[] = [];
     if (side === "before") {
       let window = earlier(this.#steps.at(time), -1n);
       for (; found.length < most && this.#steps.last(window) >= range.from; window--) {
         const { first, last, label } = this.#window(window);
-        // A window that begins before the range still ends with the range, at the latest.
+        // A window that starts before the range is still clipped at the end of the range.
         found.push({ first, last: earlier(last, this.#end), label });
       }
       return found;
@@ -96,7 +93,7 @@ export class OuterWindows {
     return found;
   }
 
-  /** The part of `range` that lies beyond these windows. */
+  /** Returns the part of `range` beyond these windows. */
   beyond(side: Side, windows: readonly OuterWindow[], range: TimeRange): TimeRange {
     const farthest = windows.at(-1);
     if (farthest === undefined) return { from: range.to, to: range.from - 1n };
@@ -118,7 +115,7 @@ export class OuterWindows {
     return first > last ? undefined : { first, last, label: this.#label === "first" ? first : last };
   }
 
-  /** The first window after the range that ends at or after the time. */
+  /** Returns the first window after the range that ends at or after the time. */
   #firstEndingFrom(time: bigint): bigint {
     let low = this.#count;
     let high = later(this.#steps.at(time) + 1n, low);

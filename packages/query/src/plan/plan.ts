@@ -28,9 +28,11 @@ import { aggregateItems, semantic, sourceOf } from "./select.ts";
 import { tagPlan } from "./tags.ts";
 
 /**
- * Where the filter runs. `here`: at the replicas, when there is no filter on values, one group has everything, or each
- * device is filtered by itself. `mark`: at the one group that has all series of the filter, which marks the times at
- * which it holds. It knows only times at which it has a point. `later`: at the asked node, over aligned rows.
+ * Decides where the filter runs.
+ * - `here`: on the replicas, if there is no value filter, one group has all series, or devices are filtered separately.
+ * - `mark`: in the one group that has all series of the filter. It marks the passing timestamps, and can mark only
+ *   those at which it has a point.
+ * - `later`: on the coordinator, over the aligned rows.
  */
 function filterPlace({
   filterGroup,
@@ -45,7 +47,7 @@ function filterPlace({
   return filterGroup === undefined || (predicate !== undefined && !needsSeries(predicate)) ? "later" : "mark";
 }
 
-/** Decides what the replicas do, and which steps the asked node takes. */
+/** Plans a SELECT: decides which steps run on the replicas and which on the coordinator. */
 export function planOf(asked: SelectStatement, cluster: QueryCluster, options: QueryOptions): Plan {
   const statement = withoutWindowEnds(asked);
   const { groupByTags } = statement;
@@ -59,7 +61,7 @@ function plainPlan(statement: SelectStatement, cluster: QueryCluster, options: Q
   const clauses = rowClauses(statement, items);
   const { read, ofRows, compute } = stagesOf(items, statement, cluster, options);
   const found = sourceOf({ ...statement, items: read }, cluster, options);
-  // Then single series are read, and the aggregates made of them are joined.
+  // With `ofRows`, individual series are read, and the coordinator groups their aggregates by level.
   const source = ofRows === undefined ? found : { ...found, levels: undefined };
   const { descending, fill, groupByRows } = statement;
   const aggregates = ofRows !== undefined || source.items.some(({ aggregate }) => aggregate !== undefined);
@@ -69,12 +71,12 @@ function plainPlan(statement: SelectStatement, cluster: QueryCluster, options: Q
   const computed = compute === undefined ? [] : [compute];
   const ofWindows =
     ofRows === undefined ? computed : [ofRows.compute, gathered(ofRows, statement, source), ...computed];
-  // What is made of several rows would begin anew outside of the range.
+  // Functions over several rows would restart outside the range, and give different values.
   const isRepeatable = !ofWindows.some(
     (step) => step.kind === "compute" && step.items.some(({ expression }) => joinsRows(expression)),
   );
   const result = { source, hasTime, isPlain: !aggregates, ofWindows: isRepeatable ? ofWindows : undefined };
-  // A row that was read may give no row of the result, or a later one: then only the result is limited.
+  // LIMIT cannot be pushed down if input rows may be dropped or reordered.
   const isLimitedAbove = compute !== undefined || needsAllRows(statement, clauses, result);
   const cutsBack = descending && canCutBackwards(statement, source);
   const cutsForwards = groupByRows !== undefined && !cutsBack;
@@ -103,14 +105,14 @@ function plainPlan(statement: SelectStatement, cluster: QueryCluster, options: Q
 
 type OfRows = NonNullable<Stages["ofRows"]>;
 
-/** True when functions in it look at rows before or after the own one. */
+/** True if a function in the step depends on preceding or following rows. */
 function needsAscending({ items }: ComputeStep): boolean {
   return items.some(({ expression }) => looksAround(expression));
 }
 
 /**
- * Whether windows between rows may be cut from the last row on, which holds no windows in memory. SESSION and CONDITION
- * have the same windows in both directions.
+ * True if data-driven windows may be formed starting from the last row, which avoids buffering them. SESSION and
+ * CONDITION give the same windows in both directions.
  */
 function canCutBackwards({ groupByRows }: SelectStatement, { answers }: Source): boolean {
   const kind = groupByRows?.windows.kind;
@@ -140,20 +142,20 @@ function stagesOf(
   });
 }
 
-/** A `*` also finds devices at deeper levels. The series of a condition that replicas do not judge are not found there. */
+/** `*` also matches deeper devices, for which the series of a coordinator-side filter would not be found. */
 function refuseDeepDevices({ items }: SelectStatement, { fixesDepth }: AnswerStyle): void {
   const isDeep = !fixesDepth && items.some(({ expression }) => seriesIn(expression).some(({ text }) => text === "*"));
   if (!isDeep) return;
   throw new RingtideError(
     "UNSUPPORTED",
-    "SELECT * with ALIGN BY DEVICE takes such a condition when all nodes have this version: name the series until then",
+    "SELECT * with ALIGN BY DEVICE does not support this condition until all nodes have this version: list the series instead",
   );
 }
 
 /**
- * Aggregates of expressions, and in windows of rows: the asked node computes the expressions for each row, and gathers
- * their values. `cutsBack`: windows are cut from the last row on. The rows then begin with the last time, unless
- * `statement` wants them in order of time.
+ * Plans aggregates of expressions and aggregates in data-driven windows: the coordinator evaluates the expressions per
+ * row and aggregates the values. With `cutsBack`, windows are formed from the last row backward, so the rows descend in
+ * time unless `statement` requests ascending order.
  */
 function aggregatedRows(
   source: Source,
@@ -181,7 +183,7 @@ function gathered(
   return { ...step, windows, levels, computed: compute.items.map(({ expression }) => expression) };
 }
 
-/** The columns of the windows of `source`, in order of time. `steps` make them of what is read. */
+/** Plans the windows of `source` in ascending time order. `steps` compute their columns from the rows read. */
 export function windowRows(source: Source, steps: readonly Step[]): RowsPlan {
   if (!steps.some(({ kind }) => kind === "aggregate")) {
     const rows = functionRows(source, false);
@@ -193,7 +195,7 @@ export function windowRows(source: Source, steps: readonly Step[]): RowsPlan {
   return { ...rows, above: [...rows.above, arranged(source, [], true), ...again] };
 }
 
-/** Adds the steps that make the result of the rows. */
+/** Completes a plan with the steps that produce the final result. */
 function finished(rows: RowsPlan, steps: readonly Step[], answer: Omit<Plan["answer"], "timesOrdered">): Plan {
   const hides = steps.some(
     (step) =>
@@ -205,20 +207,20 @@ function finished(rows: RowsPlan, steps: readonly Step[], answer: Omit<Plan["ans
   return { ...rows, above: above.map(turnedForLimit), answer: { ...answer, timesOrdered } };
 }
 
-/** Holds no more rows than a limit right behind lets through. */
+/** Lets a `turn` step that is directly followed by a limit buffer only the rows that the limit needs. */
 function turnedForLimit(step: Step, at: number, above: readonly Step[]): Step {
   const next = above[at + 1];
   if (step.kind !== "turn" || next?.kind !== "limit" || next.limit === undefined) return step;
   return { ...step, mostRows: next.offset + next.limit };
 }
 
-/** The series of the result: side by side, or one device after the other. */
+/** Plans the raw rows of the selected series, aligned by time or by device. */
 function seriesRows(source: Source, statement: SelectStatement): RowsPlan {
   const { descending, offset, limit, fill } = statement;
-  // A value to fill with may be in a later row than the last one that is wanted.
+  // The fill value may come from a row beyond the limit.
   const looksAhead = fill.some(({ method }) => method !== "value" && (descending || method !== "previous"));
   const mostRows = limit === undefined || looksAhead ? undefined : offset + limit;
-  // Replicas send no more rows than the result could need. Which devices are the first, they know only in path order.
+  // Push the limit down, unless devices are ordered by FROM path: replicas know only path order.
   const sendsAll = looksAhead || source.ordersByFrom;
   const most = sendsAll ? ALL_ROWS : source.byDevice ? { offset, limit } : { offset: 0, limit: mostRows };
   const rows = rawRows(source, descending, most);
@@ -228,7 +230,7 @@ function seriesRows(source: Source, statement: SelectStatement): RowsPlan {
 
 const ALL_ROWS = { offset: 0, limit: undefined };
 
-/** The step that makes the columns of the result. */
+/** Returns the step that arranges the result columns. */
 function arranged({ byDevice, ordersByFrom, levels }: Source, items: readonly AggregateItem[], hasTime: boolean): Step {
   return byDevice ? { kind: "measurements", items, hasTime, ordersByFrom } : { kind: "columns", levels, hasTime };
 }
@@ -253,7 +255,7 @@ function rawRows(
   return { ...rows, below: place === "mark" ? [{ kind: "mark" }] : [], above: [{ kind: "filter" }] };
 }
 
-/** Functions: one row, or one for each window. Behind a filter over several groups, only the asked node has the rows. */
+/** Plans aggregates of series. If the filter spans several groups, only the coordinator can aggregate the rows. */
 function functionRows(source: Source, descending: boolean): RowsPlan {
   const { windows, levels, byDevice } = source;
   const items = aggregateItems(source);
@@ -267,7 +269,7 @@ function functionRows(source: Source, descending: boolean): RowsPlan {
   return { ...rows, above: [...rows.above, gathered, ...above] };
 }
 
-/** FILL at one time: one row at that time. Series without a value there get one from the points before and after. */
+/** Plans FILL at a single timestamp: one row, in which nulls are filled from the surrounding points. */
 function oneTimeRows(
   source: Source,
   statement: SelectStatement,
@@ -276,13 +278,16 @@ function oneTimeRows(
 ): RowsPlan {
   const time = source.range.from;
   if (source.range.to !== time || source.predicate !== undefined) {
-    throw semantic("FILL needs WHERE time = one time, and no other condition");
+    throw semantic("FILL at a single timestamp requires WHERE time = TIMESTAMP and no other condition");
   }
   const rules = fillRulesAt(time, statement.fill, cluster, options).map(ruleBelow);
   const isNew = source.byDevice || rules.some(({ method }) => method === "untilLast");
   if (isNew && !knows(cluster, "newFills")) {
     const what = source.byDevice ? "FILL with ALIGN BY DEVICE" : "FILL(previousUntilLast)";
-    throw new RingtideError("UNSUPPORTED", `${what} at one time works once all nodes have this version`);
+    throw new RingtideError(
+      "UNSUPPORTED",
+      `${what} at a single timestamp is not supported until all nodes have this version`,
+    );
   }
   if (source.answers.fillsOtherTypes && !rules.some(({ type }) => type === undefined))
     rules.push({ type: undefined, method: "previous", before: undefined, after: undefined });
@@ -295,22 +300,22 @@ function oneTimeRows(
   };
 }
 
-/** A constant is filled in above. Replicas then look for a value at the time itself only. */
+/** The coordinator fills in constants, so replicas look only for a value at the timestamp itself. */
 function ruleBelow({ method, ...rule }: ColumnFill): FillRule {
   return method === "value"
     ? { type: rule.type, method: "previous", before: 0n, after: undefined }
     : { ...rule, method };
 }
 
-/** SELECT LAST: one row for each series, in path order. */
+/** Plans SELECT LAST: one row per series, in path order. */
 function lastPlan(source: Source, statement: SelectStatement, cluster: QueryCluster): Plan {
   const { offset, limit, orderBy = [] } = statement;
   const { answers, range, predicate } = source;
-  // Some clients expect that a series is left out when its last point is later.
+  // Some clients expect a series to be omitted if its last point is after the range.
   const isEndAbove = answers.lastHasEnd && predicate === undefined;
   const isPassing = predicate !== undefined || (range.to !== MAX_TIME && !isEndAbove);
   if (isPassing && !knows(cluster, "lastPassing"))
-    throw semantic("SELECT LAST takes only WHERE time > or >= a time before all nodes have this version");
+    throw semantic("SELECT LAST supports only WHERE time > or time >= until all nodes have this version");
   const keys = orderBy.map(({ expression, ...order }): PlannedKey => {
     const name = expression.kind === "series" ? expression.path.text : "";
     return { ...order, by: expression.kind === "time" ? "time" : { name } };

@@ -30,12 +30,12 @@ const INVERSE: Readonly<Record<Comparison, Comparison>> = {
 
 export interface ConditionContext {
   readonly now: bigint;
-  /** Full paths (wildcards allowed) that a series of the WHERE clause stands for. */
+  /** Expands a series of the WHERE clause to full paths, which may have wildcards. */
   readonly expand: (series: string) => readonly string[];
 }
 
 export function predicateOf(condition: Expression, { now, expand }: ConditionContext): Predicate {
-  // A long condition names the same series again and again.
+  // A long condition repeats the same series many times.
   const known = new Map<string, readonly string[]>();
   const expandOnce = (series: string) => {
     const paths = known.get(series) ?? expand(series);
@@ -57,7 +57,7 @@ function predicateIn(condition: Expression, context: ConditionContext, negated: 
       );
     case "not": {
       const [input] = inputs;
-      assert(input !== undefined, "NOT has a condition");
+      assert(input !== undefined, "NOT has an operand");
       return predicateIn(input, context, !negated);
     }
     default:
@@ -65,13 +65,13 @@ function predicateIn(condition: Expression, context: ConditionContext, negated: 
   }
 }
 
-/** True when the time, or one series, is compared with constants. */
+/** True if the call compares the time or one series with constants. */
 export function isTest({ function: name, inputs }: Call): boolean {
   if (!isComparison(name) && name !== "in" && name !== "not in") return false;
   const [subject] = inputs;
   if (subject?.kind !== "time" && subject?.kind !== "series") return false;
   const isOfTime = subject.kind === "time";
-  // There may be a hundred thousand.
+  // A plain loop, because there may be 100,000 constants.
   for (let at = 1; at < inputs.length; at++) {
     const other = inputs[at];
     if (other?.kind !== "constant" || other.value.kind === "null" || isTime(other.value) !== isOfTime) return false;
@@ -79,7 +79,7 @@ export function isTest({ function: name, inputs }: Call): boolean {
   return true;
 }
 
-/** Any other condition. It is computed for each row. */
+/** Builds the leaf for any other condition, which is evaluated as an expression on each row. */
 function expressionLeaf(condition: Expression, { now, expand }: ConditionContext, negated: boolean): Predicate {
   checkRowByRow(condition);
   const fixed = withFixedTimes(condition, now);
@@ -91,12 +91,12 @@ function expressionLeaf(condition: Expression, { now, expand }: ConditionContext
   };
 }
 
-/** SQL_SEMANTIC for a condition of WHERE that needs more than one row. */
+/** Throws SQL_SEMANTIC if a WHERE condition depends on more than one row. */
 export function checkRowByRow(condition: Expression): void {
   if (condition.kind !== "call") return;
   const { function: name, typed, inputs } = condition;
   if (isAggregate(name) || isChoice(name))
-    throw new RingtideError("SQL_SEMANTIC", `WHERE judges each row by itself, and ${typed} needs several rows`);
+    throw new RingtideError("SQL_SEMANTIC", `${typed} is not allowed in WHERE, because it needs several rows`);
   for (const input of inputs) checkRowByRow(input);
 }
 
@@ -109,13 +109,13 @@ function leafOf({ function: name, inputs }: Call, context: ConditionContext, neg
     const [time = 0n] = times;
     return comparison === undefined ? { kind: "timeIn", times, ...list } : { kind: "time", comparison, time };
   }
-  assert(subject?.kind === "series", "a comparison is about the time or a series");
+  assert(subject?.kind === "series", "the subject of a comparison is the time or a series");
   const tested = { series: context.expand(subject.path.text), quantifier: negated ? "some" : "every" } as const;
   if (comparison === undefined) return { kind: "valueIn", ...tested, literals: constants.map(literalIn), ...list };
   return { kind: "value", ...tested, comparison, literal: literalIn(constants[0]) };
 }
 
-/** The series of each leaf that compares values, and of each operand of an expression. */
+/** Returns the series of each value comparison and of each expression operand. */
 export function leafSeries(predicate: Predicate | undefined): readonly (readonly string[])[] {
   switch (predicate?.kind) {
     case undefined:
@@ -133,7 +133,7 @@ export function leafSeries(predicate: Predicate | undefined): readonly (readonly
   }
 }
 
-/** The range outside of which a predicate is false, and the part of the predicate that is left to check inside. */
+/** A predicate split into the range outside which it is false, and the rest, to be evaluated within that range. */
 export interface SplitPredicate {
   readonly range: TimeRange;
   readonly rest: Predicate | undefined;

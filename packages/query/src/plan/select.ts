@@ -16,8 +16,8 @@ import { leafSeries, predicateOf, type SplitPredicate, splitByTime } from "./ran
 import { windowsOf } from "./windows.ts";
 
 /**
- * The beginning of the path, one node longer than the pattern. Each `*` stands for one node. Undefined when the path
- * does not match or is too short.
+ * Returns the prefix of the path that is one node longer than the pattern, where each `*` matches one node. Returns
+ * undefined if the path does not match or is too short.
  */
 export function childPath(pattern: PathPattern, nodes: readonly string[]): string | undefined {
   const depth = pattern.nodes.length;
@@ -26,7 +26,7 @@ export function childPath(pattern: PathPattern, nodes: readonly string[]): strin
   return matches ? nodes.slice(0, depth + 1).join(".") : undefined;
 }
 
-/** Joins a suffix path to a FROM prefix. A path from root stays as it is. */
+/** Appends a suffix path to a FROM prefix. A path that starts with `root` is returned unchanged. */
 function joinPath(prefix: string, suffix: string): string {
   return isFull(suffix) ? suffix : `${prefix}.${suffix}`;
 }
@@ -35,13 +35,13 @@ function isFull(path: string): boolean {
   return path === "root" || path.startsWith("root.");
 }
 
-/** The series patterns that a SELECT reads, with those of all its clauses. */
+/** Returns the series patterns that a SELECT reads in any of its clauses. */
 export function readPaths(statement: SelectStatement): readonly string[] {
   const { items, from, where, groupByRows, having, withoutNull, orderBy = [] } = statement;
   const isAlias = (expression: Expression) =>
     expression.kind === "series" && items.some(({ alias }) => alias === expression.path.text);
   const named = [...(withoutNull?.columns ?? []), ...orderBy].map(({ expression }) => expression);
-  // With LAST, ORDER BY names columns of the result.
+  // With LAST, ORDER BY refers to result columns, not to series.
   const others = statement.last
     ? []
     : named.filter((one) => !isAlias(one) && !(statement.alignByDevice && isDevice(one)));
@@ -51,7 +51,7 @@ export function readPaths(statement: SelectStatement): readonly string[] {
   return [...new Set(from.flatMap(({ text }) => read.map((path) => joinPath(text, path.text))))];
 }
 
-/** The devices that can have series matching this pattern. A wildcard at the tail stands for any number of nodes. */
+/** Returns patterns for the devices that may have matching series. A trailing wildcard matches any depth. */
 function devicesOf(series: string): string[] {
   const { nodes } = new PathPattern(series);
   const tail = nodes.at(-1);
@@ -60,16 +60,13 @@ function devicesOf(series: string): string[] {
   return tail === "*" || tail === "**" ? [device, `${device}.**`] : [device];
 }
 
-/**
- * The devices that a prefix path of SHOW reaches: the path itself, those below it, and the one that the path is a
- * series of.
- */
+/** Returns the devices that a SHOW prefix covers: the path itself, its subtree, and its parent if it is a series. */
 export function devicesBelow(path: string): PathPattern[] {
   const below = new PathPattern(path).nodes.join(".");
   return [...devicesOf(path), below, `${below}.**`].map((device) => new PathPattern(device));
 }
 
-/** ALIGN BY DEVICE: SQL_SEMANTIC for a filter on anything but single measurements. */
+/** Throws SQL_SEMANTIC if an ALIGN BY DEVICE filter refers to anything but single measurements. */
 function checkByDevice(statement: SelectStatement): void {
   const path = seriesIn(statement.where).find(({ text }) => text.includes("*") || text === "root");
   if (path !== undefined) {
@@ -110,7 +107,7 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
     patterns: selected,
     filterPatterns,
     range,
-    // With ALIGN BY DEVICE, the step that computes columns then filters, too.
+    // In this case, the compute step applies the filter.
     predicate: isAbove && statement.alignByDevice ? undefined : rest,
     isDoneAbove: isAbove,
     compared,
@@ -125,7 +122,7 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
   };
 }
 
-/** The WHERE clause. With ALIGN BY DEVICE, it names measurements of the device. */
+/** Compiles the WHERE clause. With ALIGN BY DEVICE, its series remain measurement names. */
 function conditionOf(
   { where, alignByDevice }: SelectStatement,
   now: bigint,
@@ -142,7 +139,7 @@ function functionOf({ expression }: SelectItem, { namesAsTyped }: AnswerStyle) {
   return { aggregate: name, called: namesAsTyped ? typed : name };
 }
 
-/** The same series in the groups that the cluster has now. */
+/** Maps the same series to the cluster's current groups, which may have split. */
 export function findAgain(source: Source, cluster: QueryCluster): Source {
   return {
     ...source,
@@ -156,12 +153,12 @@ function prefixesOf({ from, alignByDevice }: SelectStatement, { findsDeepDevices
   return from.flatMap(({ text }) => (endsWithAny(text) ? text.replace(/\.\*$/, ".**") : [text, `${text}.**`]));
 }
 
-/** True when the last node stands for any names at any depth. */
+/** True if the last node is a wildcard that matches at any depth. */
 function endsWithAny(path: string): boolean {
   return path.endsWith(".*") || path.endsWith(".**");
 }
 
-/** The patterns that find the series of a path. Throws PATH_INVALID for a text that is no path pattern. */
+/** Returns the patterns that match the series of a path. Throws PATH_INVALID if the path is not a valid pattern. */
 function seriesPatterns(
   path: string,
   { alignByDevice }: SelectStatement,
@@ -183,7 +180,7 @@ function oneGroup(cluster: QueryCluster, series: readonly string[]): GroupNumber
   return groups.length === 1 ? groups[0] : undefined;
 }
 
-/** Numbers patterns in the order of their first use. Equal patterns share a number. */
+/** Deduplicates patterns and numbers them in order of first use. */
 class PatternList {
   readonly #numbers = new Map<string, number>();
 

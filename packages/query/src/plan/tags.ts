@@ -7,8 +7,8 @@ import { limited } from "./clauses.ts";
 import { semantic } from "./select.ts";
 
 /**
- * GROUP BY TAGS is planned as GROUP BY LEVEL, where replicas name series by their tags. A last step makes rows of the
- * columns. `planOf` makes the plan by level.
+ * Plans GROUP BY TAGS as a GROUP BY LEVEL (made by `planOf`) in which replicas name series by their tag values. A final
+ * step pivots the columns into rows.
  */
 export function tagPlan(
   statement: SelectStatement & { readonly groupByTags: readonly string[] },
@@ -19,14 +19,17 @@ export function tagPlan(
   const { items, where, groupByTags: keys, offset, limit } = statement;
   const { answers = OWN_ANSWERS } = options;
   if (!knows(cluster, "seriesProperties"))
-    throw new RingtideError("UNSUPPORTED", "GROUP BY TAGS works once all nodes have this version");
+    throw new RingtideError("UNSUPPORTED", "GROUP BY TAGS is not supported until all nodes have this version");
   for (const { expression } of items)
     if (expression.kind === "call" && isAggregate(expression.function) && isCollected(expression.function))
-      throw new RingtideError("UNSUPPORTED", `GROUP BY TAGS cannot join ${expression.function} of several series`);
+      throw new RingtideError(
+        "UNSUPPORTED",
+        `GROUP BY TAGS does not support ${expression.function} across several series`,
+      );
   if (answers.restrictsTags && seriesIn(where).length > 0)
-    throw semantic("GROUP BY TAGS takes conditions on time only from this client", { rule: "tagsWithValueFilter" });
+    throw semantic("GROUP BY TAGS supports only time conditions for this client", { rule: "tagsWithValueFilter" });
   if (answers.restrictsTags && (limit !== undefined || offset > 0))
-    throw semantic("GROUP BY TAGS cannot stand with LIMIT or OFFSET for this client", {
+    throw semantic("GROUP BY TAGS cannot be combined with LIMIT or OFFSET for this client", {
       rule: "tagsWithClause",
       clause: limit === undefined ? "OFFSET" : "LIMIT",
     });

@@ -19,7 +19,7 @@ function ticksPerDay({ precision }: Pick<CalendarOptions, "precision">): bigint 
   return TICKS_PER_MS[precision] * BigInt(DAY_MS);
 }
 
-/** The times for which calendar steps can be computed. */
+/** Returns the time range that calendar arithmetic supports. */
 function calendarReach({ precision }: Pick<CalendarOptions, "precision">): TimeRange {
   const most = TICKS_PER_MS[precision] * 8_000_000_000_000_000n;
   return { from: later(MIN_TIME, -most), to: earlier(MAX_TIME, most) };
@@ -57,12 +57,12 @@ interface Span {
   readonly ticks: bigint;
 }
 
-/** Each window is counted from the start, so that steps of a month from the 31st do not drift to the 28th. */
+/** Steps by calendar units. Every window is computed from the start, so that the 31st does not drift to the 28th. */
 class CalendarSteps implements WindowSteps {
   readonly reach: TimeRange;
   readonly #plus: AddToCalendar;
   readonly #origin: bigint;
-  /** 1 for a range `(s, e]`, whose windows begin a tick later; else 0. */
+  /** 1 for a range `(s, e]`, whose windows start one tick later; otherwise 0. */
   readonly #shift: bigint;
   readonly #interval: Span;
   readonly #step: Span;
@@ -91,7 +91,7 @@ class CalendarSteps implements WindowSteps {
     this.#step = spanOf(step);
     const { months, ticks } = step;
     this.#isTiled = months === interval.months && ticks === interval.ticks && step.days === interval.days;
-    // A year of the calendar has 365.2425 days.
+    // A Gregorian year has 365.2425 days on average.
     this.#meanTicks = (BigInt(months) * 3_652_425n * day) / 120_000n + ticks;
     if (origin !== start) this.#skipped = this.at(start + shift);
   }
@@ -120,21 +120,21 @@ class CalendarSteps implements WindowSteps {
   }
 }
 
-/** A query with more windows is refused: QUERY_TOO_LARGE. */
+/** A query with more windows fails with QUERY_TOO_LARGE. */
 const MAX_WINDOWS = 10_000_000;
-/** Calendar windows have a lower limit: they travel as lists. */
+/** Calendar windows have a lower limit because they are sent as explicit lists. */
 const MAX_CALENDAR_WINDOWS = 100_000;
 
 export interface WindowOptions extends CalendarOptions {
   readonly now: bigint;
-  /** True: days and weeks follow the calendar. False: a day has 24 hours. */
+  /** True if days and weeks follow the calendar, false if a day is always 24 hours. */
   readonly calendarDays: boolean;
 }
 
 /**
- * Plans the windows. Those of `(s, e]` are those of `[s, e)`, moved up by one tick. The label of `[s, e)` is s, that of
- * `(s, e]` is e. When windows overlap, the end of the range may cut several of them to the same e: then the label is
- * where e would be without the cut.
+ * Plans the windows. The windows of `(s, e]` are those of `[s, e)` shifted by one tick. A window `[s, e)` is labeled s,
+ * and `(s, e]` is labeled e. If windows overlap, the end of the range may clip several of them to the same e, so they
+ * are labeled with their unclipped end.
  */
 export function windowsOf(groupBy: GroupByTime, options: WindowOptions): PlannedWindows {
   const { interval, step } = groupBy;
@@ -156,7 +156,7 @@ export function windowsOf(groupBy: GroupByTime, options: WindowOptions): Planned
   const count = (last - first) / step.ticks + 1n;
   if (count > BigInt(MAX_WINDOWS)) throw tooMany(count);
   if (first < MIN_TIME || first + (count - 1n) * step.ticks + interval.ticks - 1n > MAX_TIME) {
-    throw new RingtideError("TIME_OUT_OF_RANGE", "GROUP BY: the last window ends beyond signed 64 bits");
+    throw new RingtideError("TIME_OUT_OF_RANGE", "GROUP BY: the last window ends beyond the 64-bit timestamp range");
   }
   const spec = {
     kind: "regular",
@@ -173,15 +173,15 @@ export function windowsOf(groupBy: GroupByTime, options: WindowOptions): Planned
 function tooMany(count: bigint | number): RingtideError {
   return new RingtideError(
     "QUERY_TOO_LARGE",
-    `GROUP BY: ${count} windows are more than ${MAX_WINDOWS} (${MAX_CALENDAR_WINDOWS} of calendar days and months): use a longer interval, or hours`,
+    `GROUP BY: ${count} windows exceed the limit of ${MAX_WINDOWS} (${MAX_CALENDAR_WINDOWS} for calendar days and months): use a longer interval, or hours`,
   );
 }
 
 type Ends = readonly [first: bigint, last: bigint];
 
 /**
- * Whether the windows follow the calendar. Days do so when the step is a number of days. When a window of `1d` moves on
- * by hours, it has 24 hours: with calendar days, its end would go back where clocks change.
+ * True if the windows follow the calendar. Days do so only if the step is a number of days. A `1d` window that slides
+ * by hours has 24 hours, because with calendar days its end would move backward at a clock change.
  */
 function followsCalendar({ interval, step }: GroupByTime, [first, last]: Ends, options: WindowOptions): boolean {
   if (interval.months !== 0 || step.months !== 0) return true;
@@ -201,10 +201,10 @@ function listedWindows(
   for (let window = 0n, begin = first; begin <= last; window++) {
     const next = steps.first(window + 1n);
     if (firsts.length === MAX_CALENDAR_WINDOWS) throw tooMany(firsts.length + 1);
-    // A zone that moves across the date line skips a day: its window is empty.
+    // A time zone that moves across the date line skips a day, whose window is empty.
     if (next > begin) {
       firsts.push(begin);
-      // A month from October 31 at 2:00 would end before one from October 30 at 18:00.
+      // Keep the ends ascending: a month from October 31, 2:00 would end before one from October 30, 18:00.
       const end = steps.last(window);
       ends.push(later(end, ends.at(-1) ?? end));
     }

@@ -21,14 +21,12 @@ import { encodeRows } from "../wire/message.ts";
 import { isThere, type ReplicaContext, readTogether } from "./resolve.ts";
 import { readPassingRows } from "./source.ts";
 
-/**
- * The windows that are gathered at once may take one part in four of the query's memory. One window is always taken.
- */
+/** A chunk of windows may use up to 1/4 of the query's memory, but always has at least one window. */
 const MEMORY_PARTS = 4;
 
 /**
- * Cuts the grid into chunks of windows that are gathered at once, in the order of the rows. A chunk has the windows of
- * one batch, or fewer where `statesAWindow` states for each window would take too much memory.
+ * Splits the grid into chunks of windows that are aggregated together, in result order. A chunk has one batch of
+ * windows, or fewer if `statesAWindow` states per window would use too much memory.
  */
 export function* windowChunks(
   context: ReplicaContext,
@@ -60,8 +58,8 @@ function itemsOf({ operation }: Fragment): readonly AggregateItem[] {
 }
 
 /**
- * Gathers series of one device in the windows: from statistics alone where that is possible, else from their pieces.
- * Series that were dropped since the query found them have no points.
+ * Aggregates one device's series into the windows, from statistics where possible and from pieces otherwise. Series
+ * that were dropped after the query resolved them have no points.
  */
 export async function gatherDevice(
   context: ReplicaContext,
@@ -80,7 +78,7 @@ export async function gatherDevice(
   if (there.length === 0) return states;
   const summable = there.filter(({ state }) => state.takesStatistics);
   const measurements = summable.map(({ one }) => one.measurement);
-  // A single window takes everything in the range, so it can use all statistics.
+  // A single window covers the whole range, so it can use all statistics.
   const request = { device, measurements, range, ...(grid.count > 1 && { useStatistics }) };
   const known = summable.length === 0 ? [] : await reader.statistics(request);
   const others = summable.length === there.length ? [] : there.filter(({ state }) => !state.takesStatistics);
@@ -111,8 +109,8 @@ async function addPieces(
 }
 
 /**
- * With a value filter, one pass over the rows fills all windows. Returns the states of the selected series, by their
- * positions in `series`.
+ * Fills all windows in one pass over the rows that pass the value filter. Returns the states of the selected series,
+ * keyed by their index in `series`.
  */
 export async function gatherFiltered(
   context: ReplicaContext,
@@ -132,7 +130,7 @@ export async function gatherFiltered(
 
 export type AggregateOperation = Extract<Fragment["operation"], { kind: "aggregate" }>;
 
-/** One row, or one row for each window, with one column for each function of each series. */
+/** Sends one row, or one per window, with a column for each function of each series. */
 export async function* runAggregate(
   context: ReplicaContext,
   operation: AggregateOperation,
@@ -144,7 +142,7 @@ export async function* runAggregate(
   }
 }
 
-/** Encodes batches. The first one names the columns, if the coordinator asked for that. */
+/** Encodes batches. The first carries the column names if the coordinator requested them. */
 export async function* encodeNamed(
   { compact, namesColumns }: Fragment,
   device: number,
@@ -163,8 +161,8 @@ export function gridOf(operation: AggregateOperation, { range }: Fragment): Wind
 }
 
 /**
- * With a value filter, all windows are complete after one pass over the rows. Without one, windows are made in chunks,
- * from the pieces of each series.
+ * With a value filter, all windows are computed in one pass over the rows. Otherwise they are computed in chunks, from
+ * the pieces of each series.
  */
 async function* windowBatches(
   context: ReplicaContext,

@@ -16,7 +16,7 @@ import { projectColumns } from "../columns.ts";
 import { comparePaths, pathOf } from "../series.ts";
 import { PassingReader } from "./passing-reader.ts";
 
-/** Puts more series among some that are in path order. Each comes once. */
+/** Merges `others` into series that are in path order, without duplicates. */
 export function* withOthers(sorted: Iterable<Series>, others: Iterable<Series>): Generator<Series> {
   const left = Array.from(others, (series) => ({ series, path: pathOf(series) }));
   left.sort((a, b) => comparePaths(b.path, a.path));
@@ -30,13 +30,13 @@ export function* withOthers(sorted: Iterable<Series>, others: Iterable<Series>):
   for (const { series } of left.reverse()) yield series;
 }
 
-/** `storedPath`: the path of the series, if `measurement` is its alias. */
+/** `storedPath` is the real path of the series, if `measurement` is an alias. */
 export type NamedSeries = Series & { readonly storedPath?: string };
 
-/** A schema in which a series that is named by its alias has that as its measurement. */
+/** A schema view in which a series that is requested by its alias has that alias as its measurement. */
 class AliasSchema implements SchemaView {
   readonly #schema: SchemaView;
-  /** By device and alias. An alias stands for the same series as long as the query runs. */
+  /** Measurements by device and alias. An alias resolves to the same series for the whole query. */
   readonly #names = new Map<string, Map<string, string>>();
 
   constructor(schema: SchemaView) {
@@ -59,7 +59,7 @@ class AliasSchema implements SchemaView {
     return this.#schema.hasAliases;
   }
 
-  /** The names under which the series are stored. The same list if no alias of the device was used. */
+  /** Returns the stored measurement names, or the same array if no alias of the device was used. */
   stored(device: string, measurements: readonly string[]): readonly string[] {
     const names = this.#names.get(device);
     return names === undefined ? measurements : measurements.map((name) => names.get(name) ?? name);
@@ -109,8 +109,8 @@ class AliasSchema implements SchemaView {
 }
 
 /**
- * Reads a replica as if each alias were a series of its own, which wildcards do not find. So nothing above has to know
- * of aliases, and columns have the names that the statement uses.
+ * Reads a replica as if each alias were a separate series that wildcards do not match. Higher layers therefore need not
+ * know about aliases, and columns have the names that the statement uses.
  */
 export class AliasReader extends PassingReader {
   readonly #schema: AliasSchema;
@@ -127,7 +127,7 @@ export class AliasReader extends PassingReader {
   override scan(request: ScanRequest): AsyncGenerator<ColumnBatch> {
     const names = this.#schema.stored(request.device, request.measurements);
     if (names === request.measurements) return super.scan(request);
-    // A series may be asked for by both of its names.
+    // A series may be requested by both its name and its alias.
     const measurements = [...new Set(names)];
     const positions = new Map(measurements.map((name, at) => [name, at]));
     const places = names.map((name) => positions.get(name) as number);

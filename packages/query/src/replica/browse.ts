@@ -25,14 +25,14 @@ const SERIES_FIELDS: readonly Field<Series>[] = [
   ({ settings }) => jsonOf(settings),
 ];
 
-/** An object would put keys that look like numbers first. */
+/** Builds the JSON by hand, because an object would move integer-like keys to the front. */
 function jsonOf(pairs: ReadonlyMap<string, string> | undefined): string | undefined {
   return pairs && `{${Array.from(pairs, (pair) => pair.map((text) => JSON.stringify(text)).join(":")).join(",")}}`;
 }
 
 /**
- * SHOW TIMESERIES in path order: path, type, encoding and compression. If asked for, the number follows, then alias, tags,
- * attributes and settings.
+ * Runs SHOW TIMESERIES in path order. The columns are path, type, encoding and compression, then on request the series
+ * number, then alias, tags, attributes and settings.
  */
 export function listSeries(context: ReplicaContext, limit: number | undefined): AsyncGenerator<Uint8Array> {
   const { numbersSeries, hasProperties } = context.fragment;
@@ -41,8 +41,8 @@ export function listSeries(context: ReplicaContext, limit: number | undefined): 
 }
 
 /**
- * SHOW DEVICES: device paths in the order of their series, that is, as if each path ended with a dot. If asked for, a mark
- * for those that are aligned follows, and the template.
+ * Runs SHOW DEVICES. Devices are in the order of their series, as if each path ended with a dot. On request, the
+ * aligned flag and the template follow the path.
  */
 export function listDevices(context: ReplicaContext, limit: number | undefined): AsyncGenerator<Uint8Array> {
   const { schema } = context.reader;
@@ -54,10 +54,10 @@ export function listDevices(context: ReplicaContext, limit: number | undefined):
   return listed(foundDevices(context), context.fragment.hasProperties === true ? fields : fields.slice(0, 1), limit);
 }
 
-/** Tags may have 64 KiB a series. */
+/** Batches are also limited by text length, because tags may take 64 KiB per series. */
 const MAX_BATCH_LENGTH = 1 << 20;
 
-/** A row for each of the first items, with a column of texts for each field. */
+/** Sends up to `limit` items as rows, with one text column per field. */
 async function* listed<Item>(
   items: AsyncIterable<Item>,
   fields: readonly Field<Item>[],
@@ -83,7 +83,7 @@ async function* listed<Item>(
   yield* flush();
 }
 
-/** SHOW CHILD PATHS. */
+/** Runs SHOW CHILD PATHS. */
 export async function* listChildren(context: ReplicaContext): AsyncGenerator<Uint8Array> {
   const patterns = context.fragment.patterns.map((text) => new PathPattern(text));
   const children = new Set<string>();
@@ -106,10 +106,7 @@ function* names(found: readonly string[]): Generator<Uint8Array> {
   }
 }
 
-/**
- * COUNT TIMESERIES: the name of each node at the level, and the number of series below it. Without a level the name is
- * empty.
- */
+/** Runs COUNT TIMESERIES: each node at the level with its series count. Without a level, the node name is empty. */
 export async function* countSeries(context: ReplicaContext, level: number | undefined): AsyncGenerator<Uint8Array> {
   const counts = new Map<string, number>();
   for await (const series of foundSeries(context)) {

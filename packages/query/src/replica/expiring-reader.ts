@@ -12,7 +12,7 @@ import type { ColumnBatch, Point } from "@ringtide/tsfile";
 import { isEmptyRange } from "../ranges.ts";
 import { PassingReader } from "./passing-reader.ts";
 
-/** Reads a replica without its expired points, even while these are still on the disk. */
+/** Hides a replica's expired points, even while they are still on disk. */
 export class ExpiringReader extends PassingReader {
   readonly #floors: ReadonlyMap<string, bigint>;
 

@@ -8,7 +8,7 @@ import { type ReplicaContext, readTogether } from "./resolve.ts";
 
 type FillOperation = Extract<Fragment["operation"], { kind: "fill" }>;
 
-/** One row at the time of the fill. Series without a value there get a filled one. */
+/** Sends one row at the FILL timestamp, in which series without a point there are filled. */
 export async function* runFill(
   context: ReplicaContext,
   operation: FillOperation,

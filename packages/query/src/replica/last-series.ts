@@ -4,29 +4,29 @@ import type { DeviceSeries, ResolvedSeries } from "../model.ts";
 import { runsOfDevices, seriesBytes } from "../series.ts";
 import { type ReplicaContext, resolveSeries } from "./resolve.ts";
 
-/** The series of SELECT LAST at a replica. They are kept for the next query with the same patterns and rights. */
+/** A replica's series for SELECT LAST, cached for the next query with the same patterns and privileges. */
 export interface LastSeries {
   readonly key: string;
-  /** That of the schema in which they were found. */
+  /** The schema version in which the series were resolved. */
   readonly version: symbol;
   readonly devices: readonly (DeviceSeries & { readonly measurements: readonly string[] })[];
-  /** The first series for each combination of patterns. The coordinator has to know no others. */
+  /** The first series for each combination of patterns. The coordinator needs no others. */
   readonly named: readonly ResolvedSeries[];
   readonly count: number;
-  /** Some are named by their aliases. Those are not kept: the reader learns them while they are looked for. */
+  /** True if an alias matched. Such results are not cached, because the reader learns aliases during resolution. */
   readonly hasAliases: boolean;
-  /** What they take of a query's budget, and what they took while series of several patterns were there twice. */
+  /** The memory charged to the query, and its peak before matches of several patterns were deduplicated. */
   readonly heldBytes: number;
   readonly peakBytes: number;
-  /** The series that had rows in the latest answer, and their names. */
+  /** The series that had rows in the latest response, and their names. */
   readonly shown?: { readonly series: readonly ResolvedSeries[]; readonly names: LastNames };
 }
 
-/** Memory of a kept series and device, besides what a query counts for the series. */
+/** The cache memory per series and per device, in addition to what a query is charged for the series. */
 const SERIES_BYTES = 64;
 const DEVICE_BYTES = 192;
 
-/** Kept series cost the query as much of its budget as those that it finds itself. */
+/** Resolves the series, using the cache if possible. A cache hit is charged the same memory as a miss. */
 export async function lastSeries(context: ReplicaContext): Promise<LastSeries> {
   const { fragment, reader, budget, lastSeries: cache } = context;
   const { patterns, filterPatterns, visible, numbersSeries, hasProperties } = fragment;

@@ -20,13 +20,13 @@ import { nearestPoint } from "./nearest-point.ts";
 import { isThere, type ReplicaContext } from "./resolve.ts";
 
 const ROWS_PER_BATCH = 1024;
-/** A read that takes longer sends rows as it finds them: the coordinator does not wait long for a silent replica. */
+/** After this many yields, rows are sent as they are found, because the coordinator gives up on a silent replica. */
 const MAX_SILENT_TURNS = 200;
-/** The most that a row takes in a message: for its numbers, and for each code unit of its texts. */
+/** Upper bounds for the encoded size of a row: its fixed part, and each UTF-16 code unit of its texts. */
 const ROW_BYTES = 72;
 const UNIT_BYTES = 3;
 
-/** Last points, and their series. */
+/** Accumulates last points with their series. */
 class Found {
   readonly series: ResolvedSeries[] = [];
   readonly points: Point[] = [];
@@ -41,8 +41,8 @@ class Found {
 }
 
 /**
- * The last point of each series whose time is in the range and passes the condition, in path order. If the coordinator
- * has room for all of them, they come as one message of names and points. Otherwise they come as rows.
+ * Sends each series' last point whose time is in the range and passes the condition, in path order. The points are sent
+ * as one message of names and points if they fit the coordinator's size limit, and as rows otherwise.
  */
 export async function* runLast(context: ReplicaContext): AsyncGenerator<Uint8Array> {
   const { reader, fragment, pacer } = context;
@@ -92,7 +92,7 @@ function passes(time: bigint, range: TimeRange, judge: RowMask | undefined): boo
   return judge === undefined || judge({ rows: 1, times: timesFromBigints([time]), columns: [] })[0] === 1;
 }
 
-/** Series without a point have no row. So the names hold only while the same ones have points. */
+/** Series without a point have no row, so cached names are valid only while the same series have points. */
 async function namesOf(context: ReplicaContext, all: LastSeries, series: ResolvedSeries[]): Promise<LastNames> {
   const { shown } = all;
   if (shown?.series.length === series.length && series.every((one, i) => one === shown.series[i])) return shown.names;
@@ -111,8 +111,8 @@ function nameColumns(series: readonly ResolvedSeries[], { numbersSeries }: Fragm
 }
 
 /**
- * The columns are path, value and type as TEXT, the time as INT64, and where they are asked for the numbers of the
- * series, and the paths of those that are named by their aliases.
+ * The columns are path, value and type as TEXT, and the time as INT64. On request, the series numbers follow, and the
+ * real paths of series that were selected by alias.
  */
 function rowsOf({ series, points }: Found, fragment: Fragment): Iterable<Uint8Array> {
   const [paths, types, ...numbers] = nameColumns(series, fragment);

@@ -28,9 +28,9 @@ import type { ReplicaContext } from "./resolve.ts";
 export type LevelOperation = AggregateOperation & { readonly levels: readonly number[] };
 
 /**
- * GROUP BY LEVEL: one row, or one row for each window. There is one column for each function of each name that series
- * have at the level. Each device is folded into the columns as soon as it is read, so memory does not grow with the
- * number of series. `named` has at least one series of each name.
+ * Runs GROUP BY LEVEL: one row, or one per window, with a column for each function and level name. Each device is
+ * folded into the columns as soon as it is read, so memory does not grow with the number of series. `named` has at
+ * least one series per level name.
  */
 export async function* runLevels(
   context: ReplicaContext,
@@ -40,10 +40,10 @@ export async function* runLevels(
 ): AsyncGenerator<Uint8Array> {
   const together = operation.items.find(({ name }) => gathersTogether(name));
   if (together !== undefined)
-    throw new RingtideError("UNSUPPORTED", `GROUP BY LEVEL cannot fold ${together.name} of several series`);
+    throw new RingtideError("UNSUPPORTED", `GROUP BY LEVEL does not support ${together.name} across several series`);
   const parts = aggregateColumns(operation.items, named, true);
   const columns = foldPlan(keyedColumns(parts, named, operation.levels));
-  // The first of the series that are folded into a column stands for all of them.
+  // The first series that is folded into a column represents all of them.
   const names = columns.map(({ sources }) => parts[sources[0] as number] as AggregateColumn);
   yield* encodeNamed(context.fragment, 0, names, levelBatches(context, operation, series, columns));
 }
@@ -85,7 +85,7 @@ async function* levelBatches(
 
 /** With a value filter, all windows are in one chunk. */
 function chunksOf(context: ReplicaContext, grid: WindowGrid, columns: number): Iterable<WindowChunk> {
-  // The series of one device all have different names, so there are no more of them than columns.
+  // The series of one device have distinct level names, so there are at most as many as columns.
   if (context.fragment.predicate === undefined) return windowChunks(context, grid, columns, 2 * columns);
   context.budget.reserve(grid.count * columns * WINDOW_BYTES);
   return [new WindowChunk(grid, 0, grid.count, keptPoints(context))];
@@ -104,7 +104,7 @@ function foldDevice(
     const fold = foldOf.get(columnKey(item, name, `${series[at]?.tags ?? place}.${series[at]?.measurement}`));
     assert(
       state !== undefined && fold !== undefined,
-      "every series of a column was read, and has its name among the columns",
+      "every series of a column was read, and has a column for its level name",
     );
     const { using = [] } = foldingOf(name);
     const values = state.values(name, from, to);

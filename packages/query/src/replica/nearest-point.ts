@@ -4,7 +4,7 @@ import type { ResolvedSeries } from "../model.ts";
 import type { RowMask } from "../operators/filter.ts";
 import { isThere, type ReplicaContext } from "./resolve.ts";
 
-/** The first point of the range, or, with `descending`, the last: of those whose time passes. */
+/** Returns the first point in the range whose time passes `judge`, or the last one if `descending`. */
 export async function nearestPoint(
   context: ReplicaContext,
   series: ResolvedSeries,

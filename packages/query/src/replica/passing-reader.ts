@@ -8,7 +8,7 @@ import type {
 } from "@ringtide/engine";
 import type { ColumnBatch, Point } from "@ringtide/tsfile";
 
-/** Reads a replica through another reader. A class that extends it overrides only what it changes. */
+/** Delegates to another reader, so that a subclass overrides only what it changes. */
 export abstract class PassingReader implements EngineReader {
   protected readonly reader: EngineReader;
 

@@ -8,7 +8,7 @@ import { readPassingRows, readRows } from "./source.ts";
 
 type RawOperation = Extract<Fragment["operation"], { kind: "raw" }>;
 
-/** Plain rows: aligned by time, or one device after the other. */
+/** Sends raw rows, aligned by time or device by device. */
 export async function* runRaw(
   context: ReplicaContext,
   operation: RawOperation,
@@ -18,8 +18,7 @@ export async function* runRaw(
   const { offset, limit } = operation;
   for await (const part of readTogether(context, series)) {
     const rows = rowsOf(context, operation, part.series);
-    // Offset and limit count the rows of all devices. Each device sends no more rows than the result could need from
-    // it.
+    // OFFSET and LIMIT apply across devices, so each device sends at most offset + limit rows.
     const wanted = byDevice
       ? limitRows(rows, 0, limit === undefined ? undefined : offset + limit)
       : limitRows(rows, offset, limit);

@@ -8,23 +8,22 @@ import { leafSeries } from "../plan/range.ts";
 import { byDevice, columnBytes, seriesBytes } from "../series.ts";
 import type { NamedSeries } from "./alias-reader.ts";
 
-/** What a running fragment works with. */
+/** The state of a running fragment. */
 export interface ReplicaContext {
   readonly fragment: Fragment;
   readonly reader: EngineReader;
   readonly budget: MemoryBudget;
   readonly signal: AbortSignal;
-  /** Gives other tasks a turn in loops over many series. */
   readonly pacer: QueryPacer;
-  /** What `lastSeries` keeps for all fragments of the node. */
+  /** The cache of `lastSeries`, shared by all fragments on the node. */
   readonly lastSeries: ByteCache<unknown>;
 }
 
 type Matched = ResolvedSeries & { readonly patterns: number[] };
 
 /**
- * The group's series that match the fragment's patterns: each once, in path order. When there are too many, the query
- * ends before all are found.
+ * Returns the group's series that match the fragment's patterns, deduplicated and in path order. Fails as soon as they
+ * exceed the memory budget.
  */
 export async function resolveSeries(context: ReplicaContext): Promise<readonly ResolvedSeries[]> {
   const { patterns, filterPatterns } = context.fragment;
@@ -34,7 +33,7 @@ export async function resolveSeries(context: ReplicaContext): Promise<readonly R
   return await joinSame(context, await mergeSorted(found, ({ path }) => path, context.pacer));
 }
 
-/** The series that match one pattern, in path order, which is the order of the schema. */
+/** Returns the series that match one pattern, in path order, which is the schema's own order. */
 async function matchesOf(context: ReplicaContext, text: string, at: number): Promise<Matched[]> {
   const { fragment, reader, budget, pacer } = context;
   const found: Matched[] = [];
@@ -48,8 +47,8 @@ async function matchesOf(context: ReplicaContext, text: string, at: number): Pro
 }
 
 /**
- * GROUP BY LEVEL folds each series as it reads it, so the series needs no column memory. With a value filter it does:
- * then all series are read side by side.
+ * GROUP BY LEVEL folds each series as it reads it, so the series needs no column memory. With a value filter it does,
+ * because all series are then read together.
  */
 function resolvedBytes(series: ResolvedSeries, fragment: Fragment): number {
   const { operation, predicate } = fragment;
@@ -57,7 +56,7 @@ function resolvedBytes(series: ResolvedSeries, fragment: Fragment): number {
   return seriesBytes(series) + (isFolded ? 0 : columnBytes(fragment));
 }
 
-/** Joins the entries of a series that several patterns have found. */
+/** Merges the entries of a series that matched several patterns. */
 async function joinSame({ fragment, budget, pacer }: ReplicaContext, sorted: readonly Matched[]): Promise<Matched[]> {
   const joined: Matched[] = [];
   for (const series of sorted) {
@@ -95,17 +94,15 @@ function matching(text: string, reader: EngineReader): Iterable<Series> {
 }
 
 /**
- * True while the series is as the query found it. It may have been dropped since, and even have come back with another
- * type: then it has no values for this query. Ask in the same step in which you begin to read.
+ * True if the series still exists with the type that the query resolved. If it was dropped, or recreated with another
+ * type, it has no values for this query. Do not await between this check and starting the read.
  */
 export function isThere({ schema }: EngineReader, { device, measurement, type }: ResolvedSeries): boolean {
   const series = schema.find(device, measurement);
   return series !== undefined && seriesTypeOf(series) === type;
 }
 
-/**
- * The series that are read together: all, or with ALIGN BY DEVICE those of one device after the other, in path order.
- */
+/** Yields the sets of series that are read together: all of them, or with ALIGN BY DEVICE one device at a time. */
 export async function* readTogether(
   { fragment, reader, pacer }: ReplicaContext,
   series: readonly ResolvedSeries[],
@@ -120,7 +117,7 @@ export async function* readTogether(
   }
 }
 
-/** The series of the device, then those that only the predicate reads. */
+/** Returns the device's selected series, followed by those that only the predicate reads. */
 function withFilterSeries(part: DeviceSeries, fragment: Fragment, reader: EngineReader): ResolvedSeries[] {
   const named = new Set(leafSeries(fragment.predicate).flat());
   for (const { measurement } of part.series) named.delete(measurement);

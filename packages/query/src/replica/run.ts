@@ -19,8 +19,8 @@ import { type ReplicaContext, resolveSeries } from "./resolve.ts";
 import { VisibleReader } from "./visible-reader.ts";
 
 /**
- * The series that the coordinator has to know: those that decide the columns of the result, and one for each pattern
- * that finds any. GROUP BY LEVEL needs only the first series of each kind, however many series there are.
+ * Returns the series that the coordinator must know: those that determine the result columns, and one per matched
+ * pattern. GROUP BY LEVEL needs only the first series of each kind, however many there are.
  */
 async function namedSeries(
   context: ReplicaContext,
@@ -35,10 +35,7 @@ async function namedSeries(
   });
 }
 
-/**
- * The first series of each kind. `kindsIn` is called once for a run of series of one device, for the work that they
- * share.
- */
+/** Returns the first series of each kind. `kindsIn` is called once per run of a device's series, for shared work. */
 async function firstOfEach(
   context: ReplicaContext,
   series: readonly ResolvedSeries[],
@@ -59,20 +56,20 @@ async function firstOfEach(
   return Array.from(firsts.values());
 }
 
-/** What all fragments on a node share. */
+/** The resources that all fragments on a node share. */
 export interface FragmentHost {
   readonly clock: Clock;
   readonly memory: FragmentMemory;
 }
 
-/** Such a fragment takes milliseconds to decode. The asked node has just encoded it, maybe in the same turn. */
+/** A larger fragment takes milliseconds to decode, and a local coordinator may have just encoded it, so yield first. */
 const LONG_FRAGMENT_BYTES = 65_536;
 
 /**
- * Runs a fragment against the storage of a replica. The first messages of a SELECT name series of the group (see
- * `namedSeries`). All messages are bounded in size. During long work other tasks get turns. Errors: FRAME_MALFORMED and
- * FORMAT_UNKNOWN for bytes that are no fragment, QUERY_TOO_LARGE, OVERLOADED when the node's queries hold too much
- * already, and the reason of an abort.
+ * Runs a fragment against a replica's storage, yielding to the event loop during long work. The first messages of a
+ * SELECT list the group's series (see `namedSeries`). All messages are bounded in size. Throws FRAME_MALFORMED or
+ * FORMAT_UNKNOWN for an invalid fragment, QUERY_TOO_LARGE, OVERLOADED if the node's query memory is exhausted, or the
+ * abort reason.
  */
 export async function* runFragment(
   fragment: Uint8Array,
@@ -97,7 +94,7 @@ export async function* runFragment(
   const giveUp = () => {
     isGivenUp = true;
     budget.release(budget.usedBytes);
-    messages.return(undefined).catch(() => undefined); // whoever asks for the next message gets the error
+    messages.return(undefined).catch(() => undefined); // the next read reports the error
   };
   let rest = { sinceMs: 0, giveUp };
   try {
@@ -122,12 +119,12 @@ export async function* runFragment(
 function evictedError(unreadMs: number): RingtideError {
   return new RingtideError(
     "QUERY_TIMEOUT",
-    `the result was not read on for ${msText(unreadMs)}, and other queries needed its memory`,
+    `the result was not read for ${msText(unreadMs)}, and other queries needed its memory`,
     { details: { unreadMs } },
   );
 }
 
-/** The counts also stand before each message, because the coordinator may need only the first rows. */
+/** Also sends the block counts before each message, because the coordinator may stop after the first rows. */
 async function* withCounts(messages: AsyncGenerator<Uint8Array>, blocks: BlockCounts): AsyncGenerator<Uint8Array> {
   for await (const message of messages) {
     yield encodeCounts(blocks);

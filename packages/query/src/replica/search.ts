@@ -8,7 +8,7 @@ import { pathOf } from "../series.ts";
 import { withOthers } from "./alias-reader.ts";
 import type { ReplicaContext } from "./resolve.ts";
 
-/** The series of SHOW and COUNT: those at and below the patterns for which the WHERE holds, in path order. */
+/** Yields the series for SHOW and COUNT: those at or below the patterns that satisfy WHERE, in path order. */
 export async function* foundSeries(
   context: ReplicaContext,
   patterns = context.fragment.patterns,
@@ -49,7 +49,7 @@ function seriesTest(search: SchemaSearch): (series: Series) => boolean {
   }
 }
 
-/** The same for devices, in the order of their series. */
+/** Like `foundSeries`, but yields devices, in the order of their series. */
 export async function* foundDevices(context: ReplicaContext): AsyncGenerator<string> {
   const { pacer, fragment, reader } = context;
   const { search } = fragment;
@@ -67,17 +67,17 @@ function deviceFits({ reader }: ReplicaContext, device: string, search: SchemaSe
   if (search.kind === "path") return device.toLowerCase().includes(search.part.toLowerCase());
   if (search.kind !== "template") return false;
   const template = reader.schema.factsOf(device)?.template;
-  // As with values, nothing differs from a name where there is none.
+  // As with null values, a device without a template matches neither `= name` nor `!= name`.
   if (template === undefined) return search.name === undefined && !search.negated;
   return (template === search.name) !== search.negated;
 }
 
-/** Undefined when the WHERE says nothing about times. */
+/** Returns undefined if WHERE has no time condition. */
 function activityOf(context: ReplicaContext): Activity | undefined {
   return context.fragment.needsPoint === true ? new Activity(context) : undefined;
 }
 
-/** Tells whether series have points at the times of the fragment. */
+/** Checks whether series have points that satisfy the fragment's time condition. */
 class Activity {
   readonly #context: ReplicaContext;
   readonly #judge: RowMask | undefined;

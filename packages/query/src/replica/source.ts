@@ -12,8 +12,8 @@ import { byDevice } from "../series.ts";
 import { isThere, type ReplicaContext } from "./resolve.ts";
 
 /**
- * Rows of these series, which are in path order. Rows are aligned by time over all devices, with one column for each
- * series. Rows of blocks that fail `needsBlock` may be left out.
+ * Reads these series, which must be in path order, as rows aligned by time across devices, with one column per series.
+ * Blocks that fail `needsBlock` may be skipped.
  */
 export async function* readRows(
   context: ReplicaContext,
@@ -21,7 +21,7 @@ export async function* readRows(
   needsBlock?: BlockTest,
 ): AsyncGenerator<ColumnBatch> {
   const parts = await byDevice(context.pacer, series);
-  // A row may have values of several devices, and then one device alone cannot tell that the row is not needed.
+  // A row may combine several devices, in which case one device's statistics cannot rule it out.
   const test = parts.length === 1 ? needsBlock : undefined;
   const streams = parts.map((part): TypedStream => {
     return { types: part.series.map((one) => one.type), batches: scanDevice(context, part, test) };
@@ -31,7 +31,7 @@ export async function* readRows(
   yield* mergeDevices(context, streams, order);
 }
 
-/** `order[i]` is the position that column i of the merged streams has to get. */
+/** `order[i]` is the output position of column i of the merged streams. */
 async function* mergeDevices(
   context: ReplicaContext,
   streams: readonly TypedStream[],
@@ -49,7 +49,7 @@ async function* mergeDevices(
   }
 }
 
-/** The rows of a device. Series that were dropped since the query found them have no values. */
+/** Scans one device. Series that were dropped after the query resolved them are null. */
 async function* scanDevice(
   context: ReplicaContext,
   { device, series }: DeviceSeries,
@@ -78,16 +78,13 @@ async function* scanDevice(
   }
 }
 
-/** The most rows that one device can add to the result. Without a filter, no device needs more rows than the limit. */
+/** Returns the maximum rows that one device can contribute. Without a filter, this is offset + limit. */
 function mostRows({ operation, predicate }: Fragment): number | undefined {
   if (operation.kind !== "raw" || operation.limit === undefined || predicate !== undefined) return undefined;
   return operation.filter === "here" ? operation.offset + operation.limit : undefined;
 }
 
-/**
- * The first rows of a stream. A batch that is cut is copied: a slice would keep the whole batch in memory for a few
- * rows.
- */
+/** Yields the first rows of a stream. A partial batch is copied, because a slice would retain the whole batch. */
 async function* firstRows(batches: AsyncIterable<ColumnBatch>, most: number | undefined): AsyncGenerator<ColumnBatch> {
   let left = most ?? Number.POSITIVE_INFINITY;
   if (left === 0) return;
@@ -117,8 +114,8 @@ function findColumns(fragment: Fragment, series: readonly ResolvedSeries[]): (te
 }
 
 /**
- * The rows for which the fragment's predicate holds, with the columns at `selected`. Rows without any selected value
- * are left out. With `mark` they stay, and a last BOOLEAN column is true in every row.
+ * Reads the rows that satisfy the fragment's predicate, projected to `selected`. Rows without any selected value are
+ * dropped. With `mark` they are kept, and an all-true BOOLEAN column is appended.
  */
 export function readPassingRows(
   context: ReplicaContext,

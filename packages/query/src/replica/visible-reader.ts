@@ -2,7 +2,7 @@ import type { EngineReader, SchemaView } from "@ringtide/engine";
 import { PassingReader } from "./passing-reader.ts";
 import { VisibleSchema } from "./visible-schema.ts";
 
-/** Reads a replica as if it had only the series at and below some paths. Queries find series in the schema alone. */
+/** Restricts a replica to some subtrees. Filtering the schema is enough, because queries find series only there. */
 export class VisibleReader extends PassingReader {
   readonly #schema: SchemaView;
 

@@ -5,13 +5,13 @@ import { comparePaths, pathOf } from "../series.ts";
 const ALL = new PathPattern("root");
 
 /**
- * The series at and below some paths, as if there were no others. It looks only there, so a user who may read little of a
- * large schema waits for no more than that.
+ * A schema view that contains only some subtrees. It searches only those, so a user who may read a small part of a
+ * large schema does not wait for a scan of the rest.
  */
 export class VisibleSchema implements SchemaView {
   readonly #schema: SchemaView;
   readonly #paths: ReadonlySet<string>;
-  /** The paths that lie below no other one. */
+  /** The visible paths that have no visible ancestor. */
   readonly #tops: readonly string[];
 
   constructor(schema: SchemaView, paths: readonly string[]) {
@@ -46,7 +46,7 @@ export class VisibleSchema implements SchemaView {
     return this.#has(`${device}.${measurement}`) ? this.#schema.find(device, measurement) : undefined;
   }
 
-  /** Aliases count only for those who see the whole device. */
+  /** Aliases resolve only if the whole device is visible. */
   findByAlias(device: string, alias: string): Series | undefined {
     return this.#has(device) ? this.#schema.findByAlias(device, alias) : undefined;
   }
@@ -71,7 +71,7 @@ export class VisibleSchema implements SchemaView {
       return;
     }
     const matches = (path: string[]) => (options.prefix ? pattern.matchesPrefixOf(path) : pattern.matches(path));
-    // A series at a path comes before those below it, but there may be others in between: root.a, root.a-b.s, root.a.s.
+    // A series sorts before its subtree, but others may sort in between: root.a, root.a-b.s, root.a.s.
     const places = this.#topsBelow(above).flatMap((top) => [top, `${top}.`]);
     for (const place of places.sort(comparePaths)) {
       const isAtTop = !place.endsWith(".");
@@ -93,7 +93,7 @@ export class VisibleSchema implements SchemaView {
     const places = new Set([...tops, ...tops.map(parentOf)].map((path) => `${path}.`));
     for (const place of Array.from(places).sort(comparePaths)) {
       const path = place.slice(0, -1);
-      // Above the visible paths, a device is there when one of its series is.
+      // A device above the visible paths is visible if one of its series is.
       const found = this.#has(path) ? this.#schema.matchDevices(new PathPattern(path)) : [path];
       for (const device of found)
         if (pattern.matchesPrefixOf(splitPath(device)) && this.ofDevice(device).length > 0) yield device;

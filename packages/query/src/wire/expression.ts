@@ -4,20 +4,20 @@ import { isTime } from "../expressions/operands.ts";
 import { choiceFrom, readList, writeChoice, writeList } from "./lists.ts";
 import { readLiteral, writeLiteral } from "./literal.ts";
 
-/** `series` is the next of the operands, which stand beside the expression. */
+/** A `series` node refers to the next operand. Operands are encoded separately from the expression. */
 const NODES = ["constant", "time", "series", "call"] as const;
-/** The kinds of functions that need no more than rows. */
+/** The kinds of functions that replicas can evaluate row by row. */
 const KINDS: readonly ReturnType<typeof entryOf>["kind"][] = ["comparison", "condition", "row"];
-/** Expressions that are nested deeper could exhaust the stack. The parser allows 1,000 calls, and may add a NOT. */
+/** Deeper nesting could overflow the stack. The parser allows 1,000 levels, and a NOT may be added. */
 const MAX_DEPTH = 1_001;
 
-/** An expression as a list, in which each call stands behind its inputs. Its times are fixed. */
+/** Writes an expression in postfix order. Its time expressions must already be resolved. */
 export function writeExpression(out: ByteWriter, expression: Expression): void {
   writeList(out, inputsFirst(expression), (node) => {
     writeChoice(out, NODES, node.kind);
     if (node.kind === "constant") {
       const { value } = node;
-      assert(!isTime(value), "times are fixed");
+      assert(!isTime(value), "time expressions are resolved");
       writeLiteral(out, value);
     } else if (node.kind === "call") {
       const { kind, number } = entryOf(node.function);
@@ -38,7 +38,7 @@ interface Part {
   readonly depth: number;
 }
 
-/** `operands` are the series that stand beside the expression, for messages. */
+/** Reads an expression. `operands` supplies its series names, for error messages. */
 export function readExpression(input: ByteReader, operands: readonly (readonly string[])[]): Expression {
   const parts: Part[] = [];
   let series = 0;
@@ -53,24 +53,24 @@ export function readExpression(input: ByteReader, operands: readonly (readonly s
     }
   });
   const [whole] = parts;
-  if (whole === undefined || parts.length > 1) input.fail(`an expression of ${parts.length} parts`);
-  if (series !== operands.length) input.fail(`an expression of ${series} series with ${operands.length} operands`);
+  if (whole === undefined || parts.length > 1) input.fail(`expression has ${parts.length} roots instead of 1`);
+  if (series !== operands.length) input.fail(`expression has ${series} series but ${operands.length} operands`);
   return (whole as Part).expression;
 }
 
-/** Takes its inputs from the end of `parts`. */
+/** Reads a call, and pops its inputs from `parts`. */
 function readCall(input: ByteReader, parts: Part[]): Part {
   const name = functionFrom(input);
   const count = input.u32();
   const { takes, optional = 0, more } = entryOf(name);
   const fits = count >= takes.length - optional && (count <= takes.length || more !== undefined);
-  if (!fits || count > parts.length) input.fail(`${count} inputs of ${name}`);
+  if (!fits || count > parts.length) input.fail(`invalid input count ${count} for ${name}`);
   const inputs = parts.splice(parts.length - count);
   const depth = inputs.reduce((most, part) => Math.max(most, part.depth), 0) + 1;
-  if (depth > MAX_DEPTH) input.fail(`an expression nested deeper than ${MAX_DEPTH}`);
+  if (depth > MAX_DEPTH) input.fail(`expression is nested deeper than ${MAX_DEPTH}`);
   const parameters = new Map(readList(input, 8, () => [input.text(), input.text()] as const));
   for (const [key, { default: fallback }] of Object.entries(entryOf(name).parameters ?? {}))
-    if (fallback === undefined && !parameters.has(key)) input.fail(`${name} without ${key}`);
+    if (fallback === undefined && !parameters.has(key)) input.fail(`${name} is missing the parameter ${key}`);
   return {
     depth,
     expression: {
@@ -85,6 +85,6 @@ function functionFrom(input: ByteReader): FunctionName {
   const kind = choiceFrom(input, KINDS);
   const number = input.u8();
   const name = OF_ROWS.find((known) => entryOf(known).kind === kind && entryOf(known).number === number);
-  if (name === undefined) input.fail(`${kind} ${number} is no function`);
+  if (name === undefined) input.fail(`unknown ${kind} function ${number}`);
   return name;
 }

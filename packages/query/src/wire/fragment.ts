@@ -30,20 +30,20 @@ function readWindows(input: ByteReader): WindowSpec {
     const interval = input.i64();
     const step = input.i64();
     const count = input.u53();
-    if (interval <= 0n || step <= 0n) input.fail("windows without a length");
+    if (interval <= 0n || step <= 0n) input.fail("window interval or step is not positive");
     return { kind, first, last, interval, step, count, label: choiceFrom(input, LABELS) };
   }
   const times = (): bigint[] => readList(input, 8, () => input.i64());
   const firsts = times();
   const lasts = times();
   const labels = times();
-  if (lasts.length !== firsts.length || labels.length !== firsts.length) input.fail("windows of unequal lists");
+  if (lasts.length !== firsts.length || labels.length !== firsts.length) input.fail("window lists differ in length");
   return { kind, firsts, lasts, labels };
 }
 
 type Condition = Pick<Fragment, "filterPatterns" | "predicate">;
 
-/** The steps of a group in the form that all nodes know: a condition, and one operation. */
+/** Converts a group's steps to the wire form that all releases understand: a condition and one operation. */
 export function operationFor(
   { source, below, above }: RowsPlan,
   group: GroupNumber,
@@ -77,25 +77,22 @@ function operationOf(last: StepBelow | undefined, filter: "here" | "mark" | "lat
   }
 }
 
-/** The version of fragments that all releases know. */
+/** The base fragment version, which all releases understand. The flags below are added to it. */
 const PLAIN = 2;
-/** Added to it when the replica is asked to name its columns, and to number its series. The fields are the same. */
+/** Ask the replica to identify its columns and to number its series. They add no fields. */
 const NAMES_COLUMNS = 1;
 const NUMBERS_SERIES = 2;
-/** Added when a list of visible paths follows the other fields. Replicas know it from cluster version 3 on. */
+/** A list of visible paths follows the base fields. Requires cluster version 3. */
 const HIDES_SERIES = 4;
-/** Added when the replica is asked to count blocks. Replicas know it from cluster version 3 on. */
+/** Asks the replica to count blocks. Requires cluster version 3. */
 const COUNTS_BLOCKS = 8;
-/** Added when questions about the properties of series come last. Replicas know it from cluster version 3 on. */
+/** The `AskedProperties` follow. Requires cluster version 3. */
 const HAS_PROPERTIES = 16;
-/** Added when the room for last points follows all that. Replicas know it from cluster version 3 on. */
+/** `TakesPoints` follows all other fields. Requires cluster version 3. */
 const TAKES_POINTS = 32;
 const KINDS = ["raw", "aggregate", "last", "fill", "listSeries", "listDevices", "listChildren", "count"] as const;
 const FILTERS = ["here", "mark", "later"] as const;
-/**
- * Replicas know `linear` and `untilLast` from cluster version 3 on. Before, they give a weighted mean of the values
- * around.
- */
+/** `linear` and `untilLast` require cluster version 3. Before that, FILL(linear) is sent as `weighted`. */
 const METHODS = ["previous", "weighted", "linear", "untilLast"] as const satisfies readonly FillRule["method"][];
 
 export function encodeFragment(fragment: Fragment): Uint8Array {
@@ -133,7 +130,7 @@ function encoderIn(input: ByteReader): EncoderVersion | undefined {
   return version === 0 ? undefined : commonEncoderVersion(version);
 }
 
-/** Throws FRAME_MALFORMED for anything that encodeFragment did not write, FORMAT_UNKNOWN for another version. */
+/** Throws FRAME_MALFORMED for bytes that `encodeFragment` did not write, and FORMAT_UNKNOWN for an unknown version. */
 export function decodeFragment(bytes: Uint8Array): Fragment {
   const input = new ByteReader(bytes, "query fragment");
   const version = input.u8();
@@ -141,7 +138,7 @@ export function decodeFragment(bytes: Uint8Array): Fragment {
   if (version < PLAIN || version > newest) {
     throw new RingtideError(
       "FORMAT_UNKNOWN",
-      `query fragment of version ${version}; this node knows ${PLAIN} to ${newest}`,
+      `query fragment has version ${version}; this node supports ${PLAIN} to ${newest}`,
     );
   }
   const fragment: Fragment = {
@@ -167,12 +164,12 @@ export function decodeFragment(bytes: Uint8Array): Fragment {
   input.end();
   const { operation } = fragment;
   if (operation.kind === "aggregate" && operation.items.some((item) => item.pattern >= fragment.patterns.length)) {
-    input.fail("an aggregate of a pattern that is not there");
+    input.fail("aggregate refers to an unknown pattern");
   }
   return fragment;
 }
 
-/** Marks a number that has a bit for each of several levels, 0 to 30. Replicas know it from cluster version 3 on. */
+/** Marks the number as a bit set of levels 0 to 30. Requires cluster version 3. */
 const SEVERAL_LEVELS = 0x80000000;
 
 function writeLevels(out: ByteWriter, levels: readonly number[]): void {

@@ -1,13 +1,13 @@
 import type { ByteReader, ByteWriter } from "@ringtide/common";
 
-/** A list: the number of items, then the items. */
+/** A list is encoded as its item count, followed by the items. */
 
 export function writeList<T>(out: ByteWriter, items: readonly T[], write: (item: T) => void): void {
   out.u32(items.length);
   items.forEach(write);
 }
 
-/** `minBytesEach` is the least size of an item. A count that the rest of the message cannot hold is refused. */
+/** Reads a list. Rejects a count that the rest of the message cannot hold at `minBytesEach` per item. */
 export function readList<T>(input: ByteReader, minBytesEach: number, read: () => T): T[] {
   const count = input.count(minBytesEach);
   const items: T[] = [];
@@ -31,6 +31,6 @@ export function writeChoice<T extends string>(out: ByteWriter, choices: readonly
 export function choiceFrom<T extends string>(input: ByteReader, choices: readonly T[]): T {
   const at = input.u8();
   const choice = choices[at];
-  if (choice === undefined) input.fail(`${at} is none of ${choices.join(", ")}`);
+  if (choice === undefined) input.fail(`code ${at} is not one of ${choices.join(", ")}`);
   return choice as T;
 }

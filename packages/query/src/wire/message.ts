@@ -32,14 +32,14 @@ import type { SentNames } from "../last-points.ts";
 import { type AggregateColumn, type ResolvedSeries, type RowsMessage, WHOLE } from "../model.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
 
-/** Which rows of a column have a value: all rows, those whose bit is set, or no row. */
+/** A column's presence code: all rows have a value, a bitmap says which do, or all are null. */
 const ALL = 0;
 const BITS = 1;
 const NONE = 2;
 
 /**
- * Writes columns as they lie in memory (little-endian), with a copy at each end. Used for small results, and for
- * results that are not ascending rows of one device.
+ * Writes columns in their in-memory layout (little-endian), which costs one copy at each end. Used for small results,
+ * and for results that are not ascending rows of one device.
  */
 function writeBatch(out: ByteWriter, batch: ColumnBatch): void {
   out.u32(batch.rows).u8(batch.times === undefined ? 0 : 1);
@@ -84,9 +84,8 @@ function readBatch(input: ByteReader): ColumnBatch {
 }
 
 /**
- * Copies of the parts of a message, in one buffer. Each part begins at a multiple of 8, so that typed arrays of any
- * width can lie over it. A separate buffer for each of a thousand short columns would cost more than all other work on
- * them.
+ * Copies the parts of a message into one buffer, each aligned to 8 bytes so that any typed array can view it. A
+ * separate buffer for each of a thousand short columns would cost more than all other work on them.
  */
 class Copies {
   readonly buffer: ArrayBuffer;
@@ -98,7 +97,7 @@ class Copies {
     this.#bytes = new Uint8Array(this.buffer);
   }
 
-  /** Copies the next bytes, and returns where the copy begins. */
+  /** Copies the next bytes, and returns the offset of the copy. */
   take(input: ByteReader, byteCount: number): number {
     const start = this.#end;
     this.#bytes.set(input.raw(byteCount), start);
@@ -110,11 +109,10 @@ class Copies {
 function readColumn(input: ByteReader, rows: number, blanks: Map<DataType, Column>, copies: Copies): Column {
   const type = dataTypeOf(input.u8());
   const presence = input.u8();
-  if (presence > NONE) input.fail(`presence ${presence}`);
+  if (presence > NONE) input.fail(`unknown presence code ${presence}`);
   if (presence === NONE) {
-    // Such a column takes no bytes for its rows, so the size of the message does not limit them. All such columns share
-    // memory.
-    if (rows > MAX_NULL_ROWS) input.fail(`${rows} rows without a value`);
+    // The message size does not bound the rows of an all-null column, so limit them here. Such columns share memory.
+    if (rows > MAX_NULL_ROWS) input.fail(`all-null column has too many rows: ${rows}`);
     const blank = blanks.get(type) ?? emptyColumn(type, rows);
     blanks.set(type, blank);
     return blank;
@@ -136,18 +134,18 @@ function readText(
 ): Column {
   const offsets = new Uint32Array(copies.buffer, copies.take(input, (rows + 1) * 4), rows + 1);
   for (let i = 0; i < rows; i++) {
-    if ((offsets[i + 1] as number) < (offsets[i] as number)) input.fail("offsets of texts that go back");
+    if ((offsets[i + 1] as number) < (offsets[i] as number)) input.fail("text offsets decrease");
   }
-  if (offsets[0] !== 0) input.fail("texts that do not begin at 0");
+  if (offsets[0] !== 0) input.fail("text offsets do not start at 0");
   const sizeBytes = offsets[rows] as number;
   const bytes = new Uint8Array(copies.buffer, copies.take(input, sizeBytes), sizeBytes);
   return { type, values: { offsets, bytes }, present };
 }
 
 export type Message =
-  /** Series of the group in path order. There may be several such messages: `last` is true in the last one. */
+  /** The group's series in path order. They may span several messages; `last` marks the final one. */
   | { readonly kind: "series"; readonly series: readonly ResolvedSeries[]; readonly last: boolean }
-  /** Blocks of the group that the query could use so far, and those of them that were decoded. */
+  /** The group's block counts so far. */
   | { readonly kind: "blocks"; readonly blocks: ReadBlocks }
   | RowsMessage;
 
@@ -155,20 +153,20 @@ const VERSION = 1;
 const SERIES = 1;
 const ROWS = 2;
 const BLOCK = 3;
-/** Like ROWS and BLOCK, but the names of the columns come first. */
+/** Like ROWS and BLOCK, but preceded by the column names. */
 const NAMED_ROWS = 4;
 const NAMED_BLOCK = 5;
 const COUNTS = 6;
-/** All last points of a group, and their names unless the coordinator has them. */
+/** All last points of a group, with their names unless the coordinator has them cached. */
 const POINTS = 7;
 /** Smaller batches are not worth a block's header and statistics. */
 const MIN_BLOCK_ROWS = 64;
-/** The number of series that are handled between two turns of the main loop. */
+/** The number of series to process before yielding to the event loop. */
 const SERIES_PER_MESSAGE = 1024;
-/** Larger batches are sent in halves, down to single rows. */
+/** Larger batches are split in half repeatedly, down to single rows. */
 const MAX_BATCH_BYTES = 2 << 20;
 
-/** Flags of a message with series. */
+/** Flags of a SERIES message. */
 const IS_LAST = 1;
 const IS_NUMBERED = 2;
 const HAS_TAGS = 4;
@@ -202,8 +200,8 @@ export function* encodeSeries(series: readonly ResolvedSeries[]): Generator<Uint
 }
 
 /**
- * `compact` is the newest encoder version that blocks may have. Undefined: rows travel as they lie in memory. Only the
- * first message has the names of `columns`.
+ * Encodes a batch as one or more messages; only the first carries `columns`. `compact` is the newest encoder version
+ * allowed for blocks. If it is undefined, rows are sent unencoded.
  */
 export function* encodeRows(
   device: number,
@@ -249,7 +247,7 @@ function readNames(input: ByteReader): AggregateColumn[] {
   }));
 }
 
-/** Names of last points, with the digest of the bytes in which they travel. */
+/** Returns the names of last points, together with the digest of their wire encoding. */
 export async function digestedNames(columns: readonly [Column, ...Column[]]): Promise<LastNames> {
   const batch = { rows: rowsOf(columns[0]), times: undefined, columns };
   return lastNamesOf(BigInt.asIntN(64, await digestOf(namesBytes(batch))), batch);
@@ -268,7 +266,7 @@ export function encodePoints({ digest, names }: SentNames, points: ColumnBatch):
   return out.view();
 }
 
-/** The names are read apart, so that they share no memory with the points: they are kept longer. */
+/** The names get their own buffer, because they are cached and outlive the points. */
 function readPoints(input: ByteReader): Message {
   const digest = input.i64();
   const names = readOptional(input, () => readBatch(new ByteReader(input.bytes(), "names of last points")));
@@ -280,7 +278,7 @@ export function encodeCounts({ inRange, decoded, rows, files }: BlockCounts): Ui
   return out.u53(inRange).u53(decoded).u53(rows).u53(files.size).finish();
 }
 
-/** The rows of a block ascend in time, so batches that descend are reversed on the way. */
+/** Blocks must ascend in time, so a descending batch is reversed for transport. */
 function blockMessage(
   device: number,
   batch: ColumnBatch,
@@ -303,7 +301,7 @@ export function decodeMessage(bytes: Uint8Array): Message {
   const input = new ByteReader(bytes, "query reply");
   const version = input.u8();
   if (version !== VERSION) {
-    throw new RingtideError("FORMAT_UNKNOWN", `query reply of version ${version}; this node knows ${VERSION}`);
+    throw new RingtideError("FORMAT_UNKNOWN", `query reply has version ${version}; this node supports ${VERSION}`);
   }
   const kind = input.u8();
   const read = READERS[kind];

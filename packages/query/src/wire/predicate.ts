@@ -5,11 +5,11 @@ import { readExpression, writeExpression } from "./expression.ts";
 import { choiceFrom, readList, writeChoice, writeList } from "./lists.ts";
 import { readLiteral, writeLiteral } from "./literal.ts";
 
-/** Replicas know `expression` from cluster version 3 on. */
+/** `expression` requires cluster version 3. */
 const PREDICATE_KINDS = ["and", "or", "time", "timeIn", "value", "valueIn", "expression"] as const;
 const QUANTIFIERS = ["every", "some"] as const;
 
-/** Deeper nesting is refused: reading it could exhaust the stack. */
+/** Deeper nesting is rejected, because decoding it could overflow the stack. */
 const MAX_DEPTH = 200;
 
 export function writePredicate(out: ByteWriter, predicate: Predicate): void {
@@ -48,7 +48,7 @@ export function writePredicate(out: ByteWriter, predicate: Predicate): void {
 }
 
 export function readPredicate(input: ByteReader, depth = 0): Predicate {
-  if (depth > MAX_DEPTH) input.fail(`a condition nested deeper than ${MAX_DEPTH}`);
+  if (depth > MAX_DEPTH) input.fail(`condition is nested deeper than ${MAX_DEPTH}`);
   const kind = choiceFrom(input, PREDICATE_KINDS);
   switch (kind) {
     case "and":

@@ -1,6 +1,6 @@
 import { askRandomly } from "./questions.ts";
 
-/** `node ask-questions.ts FIRST COUNT` asks with these seeds, and ends with code 1 when an answer is wrong. */
+/** `node ask-questions.ts FIRST COUNT` runs random queries with these seeds, and exits with 1 on a wrong result. */
 const [first, count] = process.argv.slice(2).map(Number) as [number, number];
 console.log(
   await askRandomly(

@@ -83,10 +83,7 @@ export class Engines {
     });
   }
 
-  /**
-   * Writes the series in pieces and out of order. Some pieces are written twice, and some are closed to files in
-   * between.
-   */
+  /** Writes the series in pieces and out of order. Some pieces are written twice, with occasional flushes. */
   async write(series: readonly NaiveSeries[], dice: Dice): Promise<void> {
     for (const one of series) {
       const { device } = one;
@@ -114,7 +111,7 @@ export class Engines {
     this.insert(device, [measurement], { rows: points.length, times, columns: [column] });
   }
 
-  /** Writes points before, among and behind those of the series, and deletes them again. */
+  /** Writes points before, among and after those of the series, and deletes them again. */
   #writeInVain({ device, measurement, type, points }: NaiveSeries): void {
     const [first] = points;
     const last = points.at(-1);

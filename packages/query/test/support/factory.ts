@@ -8,7 +8,7 @@ const pairs = (object: Readonly<Record<string, string>>) => new Map(Object.entri
 
 type Described = Omit<SeriesDefinition, "type" | "encoding" | "compression"> & {
   readonly type?: DataType;
-  /** From time 1 on. */
+  /** The values at times 1, 2 and so on. */
   readonly values?: readonly number[];
 };
 

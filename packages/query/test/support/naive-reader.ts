@@ -37,7 +37,7 @@ export class NaiveReader implements EngineReader {
   readonly group: GroupNumber;
   readonly appliedIndex = 1;
   readonly schema: SchemaView;
-  /** Streams that have begun and not ended. No query may leave any behind. */
+  /** The streams that are still open. No query may leak one. */
   openStreams = 0;
   readonly #series: readonly (NaiveSeries & Series)[];
   readonly #batchRows: number;

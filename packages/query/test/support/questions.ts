@@ -16,7 +16,7 @@ import { seriesTypeOf } from "@ringtide/tsfile";
 import { Engines } from "./engines.ts";
 import { TestCluster } from "./test-cluster.ts";
 
-/** A question, and what decides how it is answered. The answer must not depend on the latter. */
+/** A query, and the settings for how it is executed. The result must not depend on them. */
 interface AskedHow extends Asked {
   readonly batchRows: number;
   readonly computesHere: boolean;
@@ -51,7 +51,7 @@ interface Outcomes {
   undecided: number;
 }
 
-/** Asks random questions about random data. Throws for the first wrong answer. */
+/** Runs random queries over random data, and throws at the first wrong result. */
 export async function askRandomly(seeds: Iterable<number>, perSeed: number): Promise<Readonly<Outcomes>> {
   const outcomes = { compared: 0, undecided: 0 };
   for (const seed of seeds) {
@@ -62,7 +62,7 @@ export async function askRandomly(seeds: Iterable<number>, perSeed: number): Pro
   return outcomes;
 }
 
-/** The same over the real storage, with memtables and files. */
+/** Like `askRandomly`, but over the real storage, with memtables and files. */
 export async function askStored(seeds: Iterable<number>, perSeed: number): Promise<Readonly<Outcomes>> {
   const outcomes = { compared: 0, undecided: 0 };
   for (const seed of seeds) {
@@ -99,7 +99,7 @@ async function askAbout(
   how: { readonly data: RandomData; readonly batchRows: number },
   { seed, dice, perSeed, outcomes, clusterOf, smallerThan }: Run,
 ): Promise<void> {
-  // Where steps run never changes an answer.
+  // Where the steps run never changes a result.
   const clusters = [false, true].map((computesHere) => clusterOf({ ...how, computesHere }));
   const fixed = [randomLast, randomSearch, randomSearch, randomTagGroups].map((make) => make(dice, how.data));
   for (const [cluster, one] of clusters.flatMap((cluster) => fixed.map((one) => [cluster, one] as const)))

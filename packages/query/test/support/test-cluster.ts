@@ -24,8 +24,8 @@ export function groupOf(device: string): GroupNumber {
 }
 
 /**
- * Time passes only when it is read, and no timer fires. So the machine's speed decides neither where a query yields or
- * ends a message, nor whether it gives up waiting.
+ * Time advances only when the clock is read, and no timer fires. The machine's speed therefore affects neither where a
+ * query yields or ends a message, nor whether it times out.
  */
 function countingClock(): Clock {
   let nowMs = 0;

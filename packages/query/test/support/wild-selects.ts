@@ -3,7 +3,7 @@ import type { Dice } from "@ringtide/testkit/sql-model/dice";
 import { callText, FUNCTIONS } from "@ringtide/testkit/sql-model/function-places";
 import { TYPES } from "@ringtide/testkit/sql-model/random-expressions";
 
-/* SELECTs that follow the grammar, whether or not they have a meaning. They read the series of `placesData`. */
+/* Generates syntactically valid SELECTs, whether or not they make sense. They read the series of `placesData`. */
 
 const ODD_INPUTS = "time * ** nothing no* a1 device __endTime root.b.d1.i1 d1.i1 1 -0.5 'a' true X'61' now() NULL";
 const ODD_VALUES = ["", "0", "1", "-1", "0.5", "1e400", "9223372036854775807", "-9223372036854775808", "x1", "FALSE"];
@@ -22,7 +22,7 @@ function call(dice: Dice, name: FunctionName, input: (series: string) => string)
   return `${others.slice(0, -1)}, '${key}'='${dice.pick(ODD_PARAMETERS)}')`;
 }
 
-/** With `isAggregated`, series mostly stand in aggregates. */
+/** With `isAggregated`, series mostly appear inside aggregates. */
 function expression(dice: Dice, isAggregated: boolean, depth: number, series = "i1"): string {
   if (dice.chance(0.06)) return dice.pick(ODD_INPUTS.split(" "));
   const inner = (aggregated: boolean) => (one: string) => expression(dice, aggregated, depth - 1, one);

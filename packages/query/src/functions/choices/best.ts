@@ -8,12 +8,12 @@ import { type Points, valuesOf } from "../points.ts";
 import type { Chooser, ChooserMaker } from "./chooser.ts";
 import { HeldPoints } from "./held-points.ts";
 
-/** The k greatest or least values. Of equal ones the earliest stay. */
+/** Selects the k greatest or least values. Among equal values, the earliest are kept. */
 export function bestOf(which: "greatest" | "least"): ChooserMaker {
   return (_, parameters, budget) => new Best(which, Number(parameters.get("k")), budget);
 }
 
-/** Points to hold beyond twice the wanted ones, before the others are let go. */
+/** How many points to buffer beyond 2k before pruning to the best k. */
 const SPARE_POINTS = 512;
 
 class Best implements Chooser {
@@ -21,7 +21,7 @@ class Best implements Chooser {
   readonly #which: "greatest" | "least";
   readonly #k: number;
   readonly #held: HeldPoints;
-  /** What a further point has to fulfil. Undefined until there are k points. */
+  /** The test that a new point must pass to be a candidate. Undefined until there are k points. */
   #test: TypedComparison | undefined;
 
   constructor(which: "greatest" | "least", k: number, budget: MemoryBudget) {

@@ -5,10 +5,10 @@ import { extremesOf } from "../order.ts";
 import { type Points, valuesOf } from "../points.ts";
 import type { OfBuckets } from "./buckets.ts";
 
-/** Makes one value of the rows [from, to) of a column. */
+/** Reduces rows [from, to) of a column to one number. */
 type Joined = (from: number, to: number) => number;
 
-/** The aggregates of buckets, at the times of their first points. */
+/** The bucket aggregates. Each result has the timestamp of its bucket's first point. */
 export const BUCKET_AGGREGATES = {
   avg: ofNumbers((values) => (from, to) => sumOf(values, from, to) / (to - from)),
   variance: ofNumbers((values) => (from, to) => {
@@ -35,7 +35,7 @@ export const BUCKET_AGGREGATES = {
   }),
 } satisfies Record<string, OfBuckets>;
 
-/** True when the first value, which is not greater, is farther from 0. */
+/** True if `least` is farther from 0 than `greatest`. */
 function isFarther(least: Value | null, greatest: Value | null): boolean {
   if (typeof least === "bigint" && typeof greatest === "bigint") return -least > greatest;
   return -Number(least) > Number(greatest);
@@ -45,13 +45,13 @@ function startsOf({ rows }: Points, size: number): Uint32Array {
   return Uint32Array.from({ length: Math.ceil(rows / size) }, (_, bucket) => bucket * size);
 }
 
-/** One point for each bucket. */
+/** Returns one point per bucket. */
 function withValues(points: Points, size: number, values: Column): Points {
   const starts = startsOf(points, size);
   return { rows: starts.length, times: undefined, columns: [columnAt(takeRows(points, starts), 0), values] };
 }
 
-/** `prepare` gives the row whose value a bucket has. */
+/** The function that `prepare` returns picks the row that supplies a bucket's value. */
 function ofRows(prepare: (values: Column) => Joined): OfBuckets {
   return (points, size) => {
     const rowOf = prepare(valuesOf(points));
@@ -91,7 +91,7 @@ function sumsOf(column: Column, starts: Uint32Array, size: number): Column {
   }
 }
 
-/** Adds up the 32-bit halves: a BigInt for each row would be slow. No bucket has so many points that they lose digits. */
+/** Sums the 32-bit halves, because a BigInt per row is slow. No bucket is large enough to lose precision. */
 function wholeSums(values: BigInt64Array, starts: Uint32Array, size: number): BigInt64Array {
   const halves = halvesOf(values);
   return BigInt64Array.from(starts, (from) => {
@@ -108,5 +108,5 @@ function wholeSums(values: BigInt64Array, starts: Uint32Array, size: number): Bi
 
 function tooLarge(type: DataType): RingtideError {
   const name = typeName(type);
-  return new RingtideError("VALUE_OUT_OF_RANGE", `the sum of a bucket does not fit ${name}: use 'type'='avg'`);
+  return new RingtideError("VALUE_OUT_OF_RANGE", `the sum of a bucket overflows ${name}: use 'type'='avg'`);
 }

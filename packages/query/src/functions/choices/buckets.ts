@@ -4,10 +4,10 @@ import type { Points } from "../points.ts";
 import type { Chooser } from "./chooser.ts";
 import { HeldPoints } from "./held-points.ts";
 
-/** Makes the points of the result of those in some buckets. Only the last bucket may have fewer points than `size`. */
+/** Computes the result points for consecutive buckets. Only the last bucket may have fewer than `size` points. */
 export type OfBuckets = (points: Points, size: number) => Points;
 
-/** Cuts the points of a series into buckets with equal numbers of points. */
+/** Splits the points of a series into buckets of equal size. */
 export class Buckets implements Chooser {
   readonly #size: number;
   readonly #compute: OfBuckets;
@@ -28,7 +28,7 @@ export class Buckets implements Chooser {
     if (this.#held.rows < this.#size) return undefined;
     const all = this.#held.take() ?? points;
     const inFull = all.rows - (all.rows % this.#size);
-    // A copy: it may be held for long, and the full buckets should not be.
+    // Copy the remainder: it may be held for a long time, and a slice would retain the full buckets.
     this.#held.add(
       takeRows(
         all,
@@ -44,10 +44,10 @@ export class Buckets implements Chooser {
   }
 }
 
-/** Writes the rows that it chooses of [from, to), in ascending order, and returns the place behind the last one. */
+/** Writes the chosen rows of [from, to) to `out` at `place`, ascending, and returns the next free position. */
 export type ChooseRows = (from: number, to: number, out: Uint32Array, place: number) => number;
 
-/** Chooses points of each bucket, no more than `most`. */
+/** Chooses at most `most` points from each bucket. */
 export function choosing(most: number, prepare: (points: Points) => ChooseRows): OfBuckets {
   return (points, size) => {
     const choose = prepare(points);

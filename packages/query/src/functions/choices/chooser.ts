@@ -2,15 +2,15 @@ import type { DataType } from "@ringtide/tsfile";
 import type { MemoryBudget } from "../../budget.ts";
 import type { Points } from "../points.ts";
 
-/** Makes the points of a function whose values are known only after later points. */
+/** Computes the result points of a function whose values depend on later points. */
 export interface Chooser {
-  /** Takes the next points of the series. Returns the next ones of the result, as far as they are certain. */
+  /** Consumes the next points of the series, and returns the result points that are now final. */
   add(points: Points): Points | undefined;
-  /** The last ones of the result. */
+  /** Returns the remaining result points. */
   end(): Points | undefined;
-  /** True while a value may still come for a point that was taken. */
+  /** True while a point that was already consumed may still produce a value. */
   readonly isOpen: boolean;
 }
 
-/** Begins before the first point of a series of this type. Parameters are complete. */
+/** Creates a chooser for a series of this type. The parameters include all defaults. */
 export type ChooserMaker = (type: DataType, parameters: ReadonlyMap<string, string>, budget: MemoryBudget) => Chooser;

@@ -3,7 +3,7 @@ import type { MemoryBudget } from "../../budget.ts";
 import { batchBytes } from "../../columns.ts";
 import type { Points } from "../points.ts";
 
-/** Points that wait for later ones. They count in the memory of the query. */
+/** Buffers points until later ones arrive, and charges them to the query's memory. */
 export class HeldPoints {
   readonly #budget: MemoryBudget;
   #batches: Points[] = [];
@@ -23,7 +23,7 @@ export class HeldPoints {
     this.rows += points.rows;
   }
 
-  /** Hands out all of them. */
+  /** Removes and returns all points. */
   take(): Points | undefined {
     const [first, ...others] = this.#batches;
     this.#budget.release(this.#bytes);

@@ -5,7 +5,7 @@ import { type Points, ticksIn, valuesOf } from "../points.ts";
 import type { Chooser, ChooserMaker } from "./chooser.ts";
 import { partsIn, type Windows } from "./windows.ts";
 
-/** The first, the least, the greatest and the last point of each window. Windows have a number of points, or of ticks. */
+/** Selects the first, minimum, maximum and last point of each window. Windows are sized in points or in ticks. */
 export const m4: ChooserMaker = (_, parameters) => {
   const numberOf = (name: string) => BigInt(parameters.get(name) ?? 0);
   const [points, ticks] = [numberOf("windowSize"), numberOf("timeInterval")];
@@ -14,7 +14,7 @@ export const m4: ChooserMaker = (_, parameters) => {
   const size = points + ticks;
   const step = numberOf("slidingStep") || size;
   if (step < size)
-    throw new RingtideError("SQL_SEMANTIC", `windows of m4 do not overlap: 'slidingStep' has to be at least ${size}`);
+    throw new RingtideError("SQL_SEMANTIC", `m4 windows cannot overlap: 'slidingStep' must be at least ${size}`);
   if (ticks === 0n) return new M4({ begin: 0n, end: MAX_TIME, size, step }, "points");
   return new M4({ begin: numberOf("displayWindowBegin"), end: numberOf("displayWindowEnd"), size, step }, "ticks");
 };
@@ -23,7 +23,7 @@ class M4 implements Chooser {
   #windows: Windows;
   readonly #counts: "points" | "ticks";
   #seen = 0;
-  /** The last window, as far as it is known, and those of its points that its outline may need. */
+  /** The current, incomplete window, and those of its points that may still be selected. */
   #window = -1n;
   #open: Points | undefined;
 
@@ -81,13 +81,13 @@ class M4 implements Chooser {
   }
 }
 
-/** The rows of the first, the least, the greatest and the last value, each once. */
+/** Returns a function that finds the distinct rows of the first, minimum, maximum and last value. */
 function outlineOf(values: Column): (from: number, to: number, isWhole: boolean) => readonly number[] {
   const compare = comparerOf(values);
   const extremes = extremesOf(values);
   return (from, to, isWhole) => {
     const last = to - 1;
-    // The last point shows its value already. While more points may come, none is known to be the last one.
+    // Skip an extreme that equals the last value, but only once the window is complete and its last point is known.
     const isShown = (row: number) => isWhole && !isNaNAt(values, last) && compare(row, last) === 0;
     const between = extremes(from, to).filter((row) => !isShown(row));
     return [...new Set([from, ...between, last])].sort((a, b) => a - b);

@@ -6,11 +6,11 @@ import type { ChooseRows } from "./buckets.ts";
 
 interface Numbers {
   readonly values: Float64Array;
-  /** Ticks since the point before. */
+  /** The ticks since the previous point. */
   readonly ticks: Float64Array;
 }
 
-/** Writes how far the rows of [from, to) stand out. */
+/** Writes an outlier score for the rows in [from, to). */
 type Score = (numbers: Numbers, from: number, to: number, scores: Float64Array) => void;
 
 const SCORES = {
@@ -34,7 +34,7 @@ const SCORES = {
       scores[row] = Math.abs(height * x - width * ((values[row] as number) - start)) / length;
     }
   },
-  /** How sharp the line through the points turns. */
+  /** How sharply the line through the points turns. */
   cos: ({ values, ticks }, from, to, scores) => {
     for (let row = from + 1; row < to - 1; row++) {
       const [x1, x2] = [ticks[row] as number, ticks[row + 1] as number];
@@ -55,7 +55,7 @@ const SCORES = {
 
 type ScoreName = keyof typeof SCORES;
 
-/** The points of each bucket that stand out most, `wanted` of them. Of equal ones the earliest. */
+/** Selects the `wanted` highest-scoring points of each bucket. In a tie, the earliest wins. */
 export function outliers(type: string, wanted: number): (points: Points) => ChooseRows {
   const name = type as ScoreName;
   const score: Score = SCORES[name];
@@ -77,7 +77,7 @@ export function outliers(type: string, wanted: number): (points: Points) => Choo
   };
 }
 
-/** All but the mean compare a point with others around it, so the ends of a bucket count only when points are few. */
+/** All scores except `avg` need neighbors, so the ends of a bucket are candidates only if it has few points. */
 function candidates(from: number, to: number, wanted: number, hasMean: boolean): readonly [from: number, to: number] {
   const count = to - from;
   if (hasMean || count <= wanted) return [from, to];

@@ -5,14 +5,14 @@ import { type Points, timesIn, valuesOf } from "../points.ts";
 import type { Chooser, ChooserMaker } from "./chooser.ts";
 
 interface RunOptions {
-  /** Holds for the points of a run. */
+  /** The test that every point of a run passes. */
   readonly test: TypedComparison;
   readonly measure: "count" | "duration";
   readonly min: number;
   readonly max: number;
 }
 
-/** The length of each run of zeros, or of other values, at the time of its first point. */
+/** Returns the length of each run of zero (or nonzero) values, at the timestamp of its first point. */
 export function runsOf(what: "zeros" | "others", measure: RunOptions["measure"]): ChooserMaker {
   const comparison = what === "zeros" ? "=" : "!=";
   return (type, parameters) => {
@@ -22,10 +22,10 @@ export function runsOf(what: "zeros" | "others", measure: RunOptions["measure"])
   };
 }
 
-/** Works on the 32-bit halves of times: a BigInt for each row would be slow. */
+/** Measures runs. It works on the 32-bit halves of timestamps, because a BigInt per row is slow. */
 class Runs implements Chooser {
   readonly #options: RunOptions;
-  /** The points of the open run. Without one, its times mean nothing. */
+  /** The number of points in the current run. If it is 0, the times below are meaningless. */
   #count = 0;
   #firstLow = 0;
   #firstHigh = 0;
@@ -82,7 +82,7 @@ class Runs implements Chooser {
   }
 }
 
-/** Times of runs, and their lengths. */
+/** Collects the start times and lengths of runs. */
 class Lengths {
   readonly #times: BigInt64Array;
   readonly #lengths: BigInt64Array;

@@ -3,10 +3,7 @@ import { extremesOf } from "../order.ts";
 import { type Points, timesIn, valuesOf } from "../points.ts";
 import type { ChooseRows } from "./buckets.ts";
 
-/**
- * A random point of each bucket. The time of the first one decides which, so that a query gives the same answer again,
- * from every node.
- */
+/** Picks a pseudorandom point per bucket, seeded by its first timestamp, so that results are repeatable on any node. */
 export function randomPoints(points: Points): ChooseRows {
   const times = halvesOf(timesIn(points));
   return (from, to, out, place) => {
@@ -15,14 +12,14 @@ export function randomPoints(points: Points): ChooseRows {
   };
 }
 
-/** Spreads numbers evenly over [0, 2^32), also those that are close to each other. */
+/** Hashes a number uniformly onto [0, 2^32), even if inputs are close together. */
 function scrambled(value: number): number {
   const half = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
   const most = Math.imul(half ^ (half >>> 13), 0xc2b2ae35);
   return (most ^ (most >>> 16)) >>> 0;
 }
 
-/** The first and the last point of each bucket, and the least and the greatest of those between. */
+/** Picks the first and last point of each bucket, and the minimum and maximum of the points between them. */
 export function outlinePoints(points: Points): ChooseRows {
   const extremes = extremesOf(valuesOf(points));
   return (from, to, out, place) => {
@@ -33,7 +30,7 @@ export function outlinePoints(points: Points): ChooseRows {
 
   function outlineOf(from: number, to: number): readonly number[] {
     const [least, greatest] = extremes(from + 1, to - 1);
-    // Without a difference, the last point between stands for the other one.
+    // If the minimum and maximum are the same point, add the last inner point instead.
     const others = least === greatest ? [least, to - 2] : [Math.min(least, greatest), Math.max(least, greatest)];
     return [...new Set([from, ...others, to - 1])];
   }

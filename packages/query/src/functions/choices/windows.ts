@@ -1,23 +1,23 @@
 import { lowerBound } from "@ringtide/tsfile";
 
-/** Window i begins at `begin + i × step` and has `size` positions: ticks, or points. */
+/** Window i starts at `begin + i × step` and spans `size` positions, which are ticks or points. */
 export interface Windows {
   readonly begin: bigint;
-  /** No window goes beyond it. */
+  /** No window extends beyond this position. */
   readonly end: bigint;
   readonly size: bigint;
-  /** Not less than `size`: no position is in two windows. */
+  /** At least `size`, so that windows do not overlap. */
   readonly step: bigint;
 }
 
-/** Neighbouring rows of one window. */
+/** Consecutive rows of one window. */
 export interface WindowPart {
   readonly window: bigint;
   readonly from: number;
   readonly to: number;
 }
 
-/** The parts of the rows that lie in windows. Positions count from `first`, and ascend. */
+/** Splits rows into window parts, skipping rows outside any window. `positions` ascend and are relative to `first`. */
 export function partsIn(
   { begin, end, size, step }: Windows,
   first: bigint,

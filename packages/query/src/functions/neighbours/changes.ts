@@ -2,7 +2,7 @@ import { type Column, rowsOf, takeRows } from "@ringtide/tsfile";
 import { spreadColumn } from "../../columns.ts";
 import { comparerOf, isNaNAt } from "../order.ts";
 
-/** The values that differ from the one before. The first point has none before. NaN differs from everything. */
+/** Keeps the first value, and each value that differs from its predecessor. NaN differs from everything. */
 export function changesOf(column: Column): Column {
   const rows = rowsOf(column);
   const compare = comparerOf(column);

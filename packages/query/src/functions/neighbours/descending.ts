@@ -3,7 +3,7 @@ import type { Chooser } from "../choices/chooser.ts";
 import { type Points, pointsOf, timesOf, valuesOf } from "../points.ts";
 import type { Alongside } from "./neighbours.ts";
 
-/** A function of neighbours over points in descending order of time: each waits for the next one, which is earlier. */
+/** Evaluates a preceding-row function in descending time order: each point waits for the next, earlier one. */
 export class DescendingNeighbours implements Chooser {
   readonly #begin: () => Alongside;
   #waiting: Points | undefined;
@@ -29,7 +29,7 @@ export class DescendingNeighbours implements Chooser {
     return first && this.#computed(first, 0);
   }
 
-  /** The values from row `from` on. The points ascend. */
+  /** Computes the values from row `from` onward. The points must ascend. */
   #computed(points: Points, from: number): Points {
     const times = timesOf(points);
     const values = this.#begin()(valuesOf(points), () => times);

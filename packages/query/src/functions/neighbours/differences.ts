@@ -2,14 +2,13 @@ import { type Column, type ColumnValues, DataType, rowsOf } from "@ringtide/tsfi
 import { doublesOf, halvesOf } from "../numbers.ts";
 
 /**
- * Each value less the one before. The first row has none. Whole numbers that do not fit their type wrap around, as
- * counters do.
+ * Subtracts its predecessor from each value. The first row is null. Integers wrap around on overflow, like counters.
  */
 export function differencesOf(column: Column): Column {
   return { ...subtracted(column), present: allButFirst(rowsOf(column)) };
 }
 
-/** The same as doubles, which hold the difference of any two whole numbers. */
+/** Like `differencesOf`, but returns doubles, so integer differences cannot overflow. */
 export function doubleChangesOf(column: Column): {
   readonly changes: Float64Array;
   readonly present: Uint8Array | undefined;
@@ -22,7 +21,7 @@ export function doubleChangesOf(column: Column): {
   return { changes, present };
 }
 
-/** Marks all rows but the first. */
+/** Returns a presence bitmap with all rows but the first set. */
 function allButFirst(rows: number): Uint8Array | undefined {
   if (rows === 0) return undefined;
   const present = new Uint8Array((rows + 7) >>> 3).fill(0xff);
@@ -58,7 +57,7 @@ function subtracted(column: Column): ColumnValues {
     case DataType.BOOLEAN:
     case DataType.TEXT:
     case DataType.BLOB:
-      throw new TypeError("only numbers have differences");
+      throw new TypeError("differences require a numeric column");
   }
 }
 
@@ -68,7 +67,7 @@ function subtractNumbers(values: Numbers, out: Numbers): void {
   for (let i = 1; i < out.length; i++) out[i] = (values[i] as number) - (values[i - 1] as number);
 }
 
-/** Works on 32-bit halves: a BigInt for each row would be slow. */
+/** Works on 32-bit halves, because a BigInt per row is slow. */
 function subtractHalves(halves: Int32Array, out: Int32Array): void {
   for (let i = 2; i < out.length; i += 2) {
     const low = (halves[i] as number) >>> 0;
@@ -78,7 +77,7 @@ function subtractHalves(halves: Int32Array, out: Int32Array): void {
   }
 }
 
-/** Halves are subtracted before they are joined, so that close values lose no digits. */
+/** Subtracts the halves before combining them, so that close values lose no precision. */
 function subtractToDoubles(halves: Int32Array, out: Float64Array): void {
   for (let i = 1; i < out.length; i++) {
     const low = ((halves[i * 2] as number) >>> 0) - ((halves[i * 2 - 2] as number) >>> 0);

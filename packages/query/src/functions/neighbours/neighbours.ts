@@ -3,15 +3,15 @@ import { spreadColumn } from "../../columns.ts";
 import { rowsWithValue } from "../points.ts";
 
 /**
- * Computes a column from one of a batch, and from the times of its rows as INT64. It remembers earlier batches, which
- * come in ascending order of time.
+ * Computes a column from an input column and its INT64 timestamps. It keeps state across batches, which must arrive in
+ * ascending time order.
  */
 export type Alongside = (column: Column, times: () => Column) => Column;
 
-/** Begins before the first batch. Parameters are complete. */
+/** Creates the function with fresh state. The parameters include all defaults. */
 export type NeighbourMaker = (parameters: ReadonlyMap<string, string>) => Alongside;
 
-/** `compute` gives a value for each point, and none for the first. It may look at the point before. */
+/** `compute` returns a column with one row per point, and may use each point's predecessor. */
 export function ofValues(compute: (values: Column) => Column): NeighbourMaker {
   return () =>
     acrossBatches(
@@ -20,7 +20,7 @@ export function ofValues(compute: (values: Column) => Column): NeighbourMaker {
     );
 }
 
-/** The same with the times of the points as INT64. */
+/** Like `ofValues`, but `compute` also receives the timestamps as INT64. */
 export function ofValuesAndTimes(compute: (values: Column, times: Column) => Column): NeighbourMaker {
   return () =>
     acrossBatches(
@@ -29,7 +29,7 @@ export function ofValuesAndTimes(compute: (values: Column, times: Column) => Col
     );
 }
 
-/** Puts the last point before those of the next batch. Rows in which the column has no value are passed over. */
+/** Prepends the previous batch's last point to each batch. Null rows are skipped. */
 function acrossBatches<Columns extends readonly Column[]>(
   columnsOf: (column: Column, times: () => Column) => Columns,
   compute: (columns: Columns) => Column,

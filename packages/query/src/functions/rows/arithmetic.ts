@@ -15,18 +15,18 @@ export const times = ofTwoNumbers((out, a, b) => {
 export const over = ofTwoNumbers((out, a, b) => {
   for (let i = 0; i < out.length; i++) out[i] = (a[i] as number) / (b[i] as number);
 });
-/** What a division leaves. It has the sign of the left side. */
+/** The remainder has the sign of the dividend. */
 export const remainder = ofTwoNumbers((out, a, b) => {
   for (let i = 0; i < out.length; i++) out[i] = (a[i] as number) % (b[i] as number);
 });
 
-/** For functions that keep the type. Both loops change the values in their place. */
+/** Defines a function that preserves the input type. Both loops modify a copy of the values in place. */
 function keepingType(
   change: (values: Int32Array | Float32Array | Float64Array) => void,
   changeInt64: (halves: Int32Array) => void,
 ): Preparation {
   const kernel: Kernel = ([column]) => {
-    assert(column !== undefined && !hasBytes(column), "a column of numbers");
+    assert(column !== undefined && !hasBytes(column), "the column is numeric");
     const values = column.values.slice();
     if (values instanceof BigInt64Array) changeInt64(halvesOf(values));
     else if (!(values instanceof Uint8Array)) change(values);
@@ -36,7 +36,7 @@ function keepingType(
   return () => computation;
 }
 
-/** The least INT32 and the least INT64 stay as they are: what is opposite does not fit. */
+/** The minimum INT32 and INT64 values are unchanged, because their negation overflows. */
 export const negate = keepingType(
   (values) => {
     for (let i = 0; i < values.length; i++) values[i] = -(values[i] as number);
@@ -55,7 +55,7 @@ export const abs = keepingType(
   },
 );
 
-/** Works on 32-bit halves: a BigInt for each row would be slow. */
+/** Works on 32-bit halves, because a BigInt per row is slow. */
 function negateHalves(halves: Int32Array, low: number): void {
   const high = halves[low + 1] as number;
   halves[low + 1] = halves[low] === 0 ? -high : ~high;

@@ -22,7 +22,7 @@ import { doublesIn, halvesOf } from "../numbers.ts";
 import { withoutUnfit } from "../presence.ts";
 import { valueOfText } from "../value-text.ts";
 
-/** The value as another type. Decimals are cut off. What does not fit has no value: one bad row ends no query. */
+/** Implements CAST. Fractions are truncated. An unconvertible value becomes null, so one bad row fails no query. */
 export const cast: Preparation = ([input], parameters) => {
   assert(input !== undefined, "cast has an input");
   const type = seriesTypeNamed(parameters.get("type") ?? "");
@@ -31,7 +31,7 @@ export const cast: Preparation = ([input], parameters) => {
   if (input.type !== type && (isOfTimes || (to === DataType.BLOB && !isBytesType(from))))
     throw new RingtideError(
       "SQL_SEMANTIC",
-      `${input.name} is ${typeName(input.type)}: it cannot become ${typeName(type)}`,
+      `${input.name} is ${typeName(input.type)}: it cannot be cast to ${typeName(type)}`,
     );
   const ticks = input.constant?.kind === "text" ? input.constant.ticks : undefined;
   if (type === SeriesType.TIMESTAMP && ticks !== undefined) return oneByOne(type, () => ticks);
@@ -46,10 +46,10 @@ export const cast: Preparation = ([input], parameters) => {
   return from === to ? ofColumns([0], copy) : { ...ofColumns([0], CONVERSIONS[to]), doubles: [0] };
 };
 
-/** For texts and dates. What `convert` leaves undefined has no value. */
+/** Converts value by value, for texts and dates. If `convert` returns undefined, the row is null. */
 function oneByOne(type: SeriesType, convert: (value: Value) => Value | undefined): Computation {
   return ofColumns([0], ([column]) => {
-    assert(column !== undefined, "a column");
+    assert(column !== undefined, "the input column exists");
     return columnFromValues(
       type,
       valuesIn(column).map((value) => (value === null ? null : convert(value))),
@@ -57,7 +57,7 @@ function oneByOne(type: SeriesType, convert: (value: Value) => Value | undefined
   });
 }
 
-/** A BLOB is the text that it has in UTF-8, if it has one. */
+/** Formats a value as text. A BLOB is decoded as UTF-8, and gives undefined if it is not valid UTF-8. */
 function textOf(type: SeriesType, value: Value): string | undefined {
   if (type !== DataType.BLOB) return Object.is(value, -0) ? "-0.0" : valueText(type, value);
   const text = UTF8.decode(blobBytes(String(value)));
@@ -67,7 +67,7 @@ function textOf(type: SeriesType, value: Value): string | undefined {
 const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
 const copy: Kernel = ([column]) => {
-  assert(column !== undefined && !hasBytes(column), "a column without texts");
+  assert(column !== undefined && !hasBytes(column), "the column has a fixed-width type");
   return { ...valuesOver(column.type, column.values.slice().buffer), present: column.present };
 };
 

@@ -14,7 +14,7 @@ import { hasValue, inAny } from "../presence.ts";
 import { TextWriter } from "../text-writer.ts";
 import { literalOf, valueOfText } from "../value-text.ts";
 
-/** The value stands in each row in which one of the inputs has a value. */
+/** Produces the value in every row in which any input is non-null. */
 function constant(inputs: readonly Input[], type: SeriesType, value: Value): Computation {
   return ofColumns([...inputs.keys()], (columns, { rows }) => {
     const present = inAny(columns);
@@ -45,6 +45,6 @@ export const constantOf: Preparation = (inputs, parameters) => {
   const type = seriesTypeNamed(parameters.get("type") ?? "");
   const text = parameters.get("value") ?? "";
   const value = valueOfText(type, text);
-  if (value === undefined) throw new RingtideError("SQL_SEMANTIC", `const: '${text}' is no ${typeName(type)}`);
+  if (value === undefined) throw new RingtideError("SQL_SEMANTIC", `const: '${text}' is not a valid ${typeName(type)}`);
   return constant(inputs, type, value);
 };

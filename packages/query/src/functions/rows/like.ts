@@ -4,18 +4,18 @@ import { nextCharacter } from "../bytes.ts";
 import { type Preparation, withPauses } from "../kernel.ts";
 import { containing, textsIn } from "./texts.ts";
 
-/** Longer patterns would take long for each text. */
+/** Bounds the matching time per text. */
 export const MAX_PATTERN_CHARACTERS = 1_000;
 
-/** In a pattern, among bytes. */
+/** The wildcard codes, chosen outside the byte range. */
 const ANY_TEXT = 0x100;
 const ANY_CHARACTER = 0x101;
 
-/** `%` stands for any text, also the empty one and line breaks, and `_` for one character. */
+/** Implements LIKE. `%` matches any text, including empty text and line breaks, and `_` matches one character. */
 export const like: Preparation = (_, parameters) => {
   const pattern = parameters.get("pattern") ?? "";
   if (pattern.length > MAX_PATTERN_CHARACTERS)
-    throw new RingtideError("SQL_SEMANTIC", `LIKE takes patterns of at most ${MAX_PATTERN_CHARACTERS} characters`);
+    throw new RingtideError("SQL_SEMANTIC", `a LIKE pattern may have at most ${MAX_PATTERN_CHARACTERS} characters`);
   const parts = partsOf(utf8Bytes(pattern));
   const plain = parts.slice(1, -1);
   if (parts.length > 1 && parts[0] === ANY_TEXT && parts.at(-1) === ANY_TEXT && plain.every((part) => part < ANY_TEXT))
@@ -29,7 +29,7 @@ export const like: Preparation = (_, parameters) => {
   });
 };
 
-/** The bytes of the pattern, with ANY_TEXT and ANY_CHARACTER. A backslash makes `%`, `_` and `\` plain. */
+/** Parses a pattern into bytes, ANY_TEXT and ANY_CHARACTER. A backslash escapes `%`, `_` and `\`. */
 function partsOf(pattern: Uint8Array): Uint16Array {
   const parts: number[] = [];
   for (let at = 0; at < pattern.length; at++) {
@@ -47,21 +47,21 @@ const PERCENT = 0x25;
 const UNDERSCORE = 0x5f;
 const BACKSLASH = 0x5c;
 
-/** A text takes up to its length times that of the pattern. There is a pause after so many comparisons that failed. */
+/** Matching takes O(text length × pattern length), so it pauses after this many failed comparisons. */
 const STRETCH_COMPARISONS = 1 << 15;
 
-/** Where matching goes on after a pause. */
+/** The position at which matching resumes after a pause. */
 interface Progress {
   row: number;
   /** The next byte to compare. */
   at: number;
-  /** The part of the pattern behind the last `%` that was reached. −1: none. */
+  /** The pattern index after the last `%` reached, or −1 if none was. */
   afterAny: number;
 }
 
 /**
- * Writes 1 for the texts that match. False: it has paused. Never goes back beyond the last `%`: what fits before it also
- * fits when it begins later.
+ * Writes 1 for each matching text, and returns false if it paused. It never backtracks beyond the last `%`, because the
+ * part before it still matches if the rest starts later.
  */
 function matchRows(parts: Uint16Array, { offsets, bytes }: TextVector, out: Uint8Array, progress: Progress): boolean {
   let { row, at, afterAny } = progress;

@@ -8,7 +8,7 @@ import { hasValue, inAll, inAny } from "../presence.ts";
 import { TextWriter } from "../text-writer.ts";
 import { textsIn } from "./texts.ts";
 
-/** Control characters come before it, and are cut off like blanks. */
+/** The space character. All bytes up to it are trimmed, which includes control characters. */
 const SPACE = 0x20;
 
 export const trim: Preparation = () =>
@@ -26,7 +26,7 @@ export const trim: Preparation = () =>
     return writer.column(column?.present);
   });
 
-/** ASCII texts keep their lengths, and need no strings. */
+/** Changes case. ASCII texts keep their length, so they are converted as bytes, without creating strings. */
 function changingCase(first: number, change: (text: string) => string): Preparation {
   const kernel: Kernel = ([column]) => {
     const { offsets, bytes } = textsIn(column);
@@ -38,7 +38,7 @@ function changingCase(first: number, change: (text: string) => string): Preparat
         texts.map((text) => (text === null ? null : change(String(text)))),
       );
     }
-    // A part of a batch has the bytes of all of its texts.
+    // A sliced batch shares the bytes of the whole batch, so copy only this slice's range.
     const changed = bytes.slice(start, end);
     for (let i = 0; i < changed.length; i++) {
       const letter = (changed[i] as number) - first;
@@ -54,7 +54,7 @@ function changingCase(first: number, change: (text: string) => string): Preparat
 export const upper = changingCase(0x61, (text) => text.toUpperCase());
 export const lower = changingCase(0x41, (text) => text.toLowerCase());
 
-/** `substring(t, 1, 2)` has the first two characters. Without a length, it has all from there on. */
+/** Positions start at 1: `substring(t, 1, 2)` is the first two characters. Without a length, it takes the rest. */
 export const substring: Preparation = (inputs) => ({
   ...ofColumns([...inputs.keys()], cutOut),
   doubles: [1, 2].slice(0, inputs.length - 1),
@@ -83,14 +83,14 @@ const cutOut: Kernel = (columns) => {
   return writer.column(present);
 };
 
-/** Where bytes [from, to) go on after so many characters. */
+/** Returns the offset in bytes [from, to) after `count` characters. */
 function afterCharacters(count: number, bytes: Uint8Array, from: number, to: number): number {
   let at = from;
   for (let left = count; left > 0 && at < to; left--) at = nextCharacter(bytes, at, to);
   return at;
 }
 
-/** Puts a text in each place of another. The empty text has no place. */
+/** Replaces every occurrence of a text. An empty search text matches nowhere. */
 export const replace: Preparation = ([, replaced, other]) => {
   const sought = constantBytes(replaced);
   const instead = constantBytes(other);
@@ -117,10 +117,10 @@ export const replace: Preparation = ([, replaced, other]) => {
 
 function constantBytes(input: Input | undefined): Uint8Array {
   if (input?.constant?.kind === "text") return utf8Bytes(input.constant.value);
-  throw new RingtideError("SQL_SEMANTIC", `replace needs texts in quotes: ${input?.name} is none`);
+  throw new RingtideError("SQL_SEMANTIC", `replace needs quoted string literals, and ${input?.name} is not one`);
 }
 
-/** Joins the texts that there are, and those of the parameters `target`, `target2` and so on. */
+/** Concatenates the non-null texts and the parameters `target`, `target2` and so on. */
 export const concat: Preparation = (inputs, parameters) => {
   const targets = [...parameters].filter(([name]) => name.toLowerCase().startsWith("target")).map(([, text]) => text);
   const added = utf8Bytes(targets.join(""));

@@ -1,8 +1,6 @@
 import { ofNumber, ofTwoNumbers, type Preparation } from "../kernel.ts";
 
-/*
- * Each function has its own loop: a loop that is handed the function would call it for each row.
- */
+/* Each function has its own loop, because a shared loop would make an indirect call per row. */
 
 export const sign = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.sign(x[i] as number);
@@ -53,7 +51,7 @@ export const tanh = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.tanh(x[i] as number);
 });
 
-/** Degrees of an angle of 1. */
+/** Degrees per radian. */
 const DEGREES = 180 / Math.PI;
 
 export const degrees = ofNumber((out, x) => {
@@ -63,13 +61,13 @@ export const radians = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = (x[i] as number) / DEGREES;
 });
 
-/** From here on a DOUBLE has no decimals. */
+/** A DOUBLE of this magnitude or more has no fractional part. */
 const WHOLE_FROM = 2 ** 52;
 
-/** The nearest whole number. Halves go to the even one. */
+/** Rounds to the nearest integer, with ties to even. */
 function nearest(value: number): number {
   if (value === 0 || Math.abs(value) >= WHOLE_FROM) return value;
-  // Beside this sum there is no room for decimals, so the processor rounds them away.
+  // The intermediate sum has no bits for a fraction, so the CPU rounds it off.
   return value < 0 ? -(WHOLE_FROM - value - WHOLE_FROM) : value + WHOLE_FROM - WHOLE_FROM;
 }
 
@@ -89,10 +87,10 @@ function atPlace(value: number, places: number): number {
   }
   const power = 10 ** places;
   const scaled = value * power;
-  // With so many decimals nothing is left to round.
+  // If scaling overflows, the value has no digits to round at that position.
   return Number.isFinite(scaled) ? nearest(scaled) / power : value;
 }
 
-/** A second input says how many decimals stay: with -2, hundreds are left. */
+/** The optional second input is the number of decimal places; -2 rounds to hundreds. */
 export const round: Preparation = (inputs, parameters) =>
   (inputs.length === 1 ? toWhole : toPlaces)(inputs, parameters);

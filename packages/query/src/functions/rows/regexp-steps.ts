@@ -3,26 +3,26 @@ import type { RE2JS } from "re2js";
 import type { Work } from "../../work.ts";
 
 /*
- * re2js matches a text in one call, which cannot be interrupted. So long texts are fed to its automaton here, one
- * character at a time. The automaton is declared in the library's types, but not documented: long-texts.test.ts compares
- * the answers with those of the library, and has to pass with each new version.
+ * re2js matches a text in one uninterruptible call, so this file feeds long texts to its automaton one character at a
+ * time. The automaton is in the library's type declarations but is undocumented. long-texts.test.ts compares the
+ * results with the library's own, and must pass after every upgrade of re2js.
  */
 
 type Automaton = ReturnType<RE2JS["re2"]>["dfa"];
 
 interface State {
-  /** The pattern matches up to the character before the one that led here. */
+  /** True if the pattern matches up to, but excluding, the character that led to this state. */
   readonly isMatch: boolean;
   /** The instructions that can still lead to a match. */
   readonly nfaStates: readonly number[];
 }
 
-/** Constants of re2js: its flags for the beginning of a line and of the text, its anchors, and what follows the text. */
+/** Constants of re2js: the flags for start of line and start of text, the anchors, and the end-of-text marker. */
 const AT_BEGINNING = 1 | 4;
 const ANCHORS = { part: 0, all: 2 } as const;
 const END_OF_TEXT = -1;
 
-/** Whether the pattern matches a part of the text, or all of it. Pauses after each `stretch` characters. */
+/** Tests whether the pattern matches part or all of the text. Pauses every `stretch` characters. */
 export function* matchInSteps(pattern: RE2JS, text: string, wanted: "part" | "all", stretch: number): Work<boolean> {
   const { dfa, prog } = pattern.re2();
   const anchor = ANCHORS[wanted];
@@ -46,9 +46,9 @@ export function* matchInSteps(pattern: RE2JS, text: string, wanted: "part" | "al
 
 function next(dfa: Automaton, state: State, character: number, anchor: number): State {
   const kind = character === END_OF_TEXT ? dfa.numClasses : dfa.runeClass(character);
-  // The automaton gives null when its cache of states is full.
+  // The automaton returns null if its state cache is full.
   const made: State | null =
     dfa.step(state, kind, character, anchor) ?? dfa.step(dfa.resetCache(state), kind, character, anchor);
-  assert(made !== null, "an empty cache has room for two states");
+  assert(made !== null, "an empty cache can hold two states");
   return made;
 }

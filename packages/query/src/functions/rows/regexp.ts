@@ -8,13 +8,13 @@ import { MAX_PATTERN_CHARACTERS } from "./like.ts";
 import { matchInSteps } from "./regexp-steps.ts";
 import { textsIn } from "./texts.ts";
 
-/** Finds a part of the text. */
+/** Matches any part of the text. */
 export const regexp: Preparation = (_, parameters) => matching(parameters.get("pattern") ?? "", "part");
 
-/** Wants the whole text. */
+/** Matches the whole text. */
 export const stringMatches: Preparation = (_, parameters) => matching(parameters.get("regex") ?? "", "all");
 
-/** A text takes up to its length times the instructions of the pattern. There is a pause after so many of these steps. */
+/** Matching takes O(text length × instructions) steps, so it pauses after this many. */
 const STRETCH_STEPS = 1 << 15;
 
 function matching(text: string, wanted: "part" | "all"): Computation {
@@ -24,7 +24,7 @@ function matching(text: string, wanted: "part" | "all"): Computation {
   return withPauses(function* ([column]) {
     const texts = textsIn(column);
     const values = textsWith(word, texts);
-    // Reading all texts at once is much faster than one by one.
+    // Decoding all texts at once is much faster than one by one.
     const all = column !== undefined && word.length === 0 ? valuesIn(column) : undefined;
     let characters = 0;
     for (let i = 0; i < values.length; i++) {
@@ -41,7 +41,7 @@ function matching(text: string, wanted: "part" | "all"): Computation {
   });
 }
 
-/** Each character of a text may take a step for each instruction. */
+/** Bounds the matching time, because each character may take one step per instruction. */
 const MAX_INSTRUCTIONS = 1_000;
 
 function compile(text: string): RE2JS {
@@ -62,7 +62,7 @@ function refusal(pattern: string, problem: string): RingtideError {
   return new RingtideError("SQL_SEMANTIC", `the regular expression '${shown}' ${problem}`);
 }
 
-/** Says what a message of re2js is about, such as "error parsing regexp: invalid escape sequence: `\1`". */
+/** Rephrases an re2js error, such as "error parsing regexp: invalid escape sequence: `\1`". */
 function problemIn(message: string): string {
   const [, reason = message, part = ""] = /^error parsing regexp: (.*?): `(.*)`$/s.exec(message) ?? [];
   const [lookAround] = /^\(\?<?[=!]/.exec(part) ?? [];
@@ -71,18 +71,18 @@ function problemIn(message: string): string {
   return `is not valid: ${reason} at '${part}'`;
 }
 
-/** A part of what re2js has found out about a pattern. */
+/** The fields of an re2js prefilter that this file uses. */
 interface Filter {
   readonly type: number;
   readonly str: string;
   readonly subs: readonly Filter[];
 }
 
-/** Types of filters: the text has to contain `str`, or has to pass all of `subs`. */
+/** Prefilter types: the text must contain `str`, or must pass all of `subs`. */
 const EXACT = 1;
 const ALL = 2;
 
-/** A text that each match contains. Empty: there is none. */
+/** Returns a substring that every match contains, or "" if there is none. */
 function wordIn(filter: Filter | null): string {
   if (filter?.type === EXACT) return filter.str;
   if (filter?.type !== ALL) return "";

@@ -5,13 +5,13 @@ import { compareTexts } from "../compare-columns.ts";
 import { type Computation, type Kernel, ofColumns, type Preparation } from "../kernel.ts";
 import { inBoth } from "../presence.ts";
 
-/** The texts of a column. */
+/** Returns the values of a column that must be TEXT. */
 export function textsIn(column: Column | undefined): TextVector {
-  assert(column?.type === DataType.TEXT, "a TEXT");
+  assert(column?.type === DataType.TEXT, "the column is TEXT");
   return column.values;
 }
 
-/** Says of each text whether something holds. */
+/** Creates a kernel that maps each text to a BOOLEAN. */
 function judging(loop: (holds: Uint8Array, texts: TextVector) => void): Kernel {
   return ([column]) => {
     const texts = textsIn(column);
@@ -21,7 +21,7 @@ function judging(loop: (holds: Uint8Array, texts: TextVector) => void): Kernel {
   };
 }
 
-/** Makes a whole number of each text. */
+/** Creates a kernel that maps each text to an INT32. */
 function measuring(loop: (numbers: Int32Array, texts: TextVector) => void): Kernel {
   return ([column]) => {
     const texts = textsIn(column);
@@ -80,7 +80,7 @@ export const endsWith: Preparation = (_, parameters) => {
   );
 };
 
-/** The number of characters before the text that is looked for. −1: it is not there. */
+/** Returns the number of characters before the target, or −1 if the text does not contain it. */
 export const locate: Preparation = (_, parameters) => {
   const sought = soughtIn(parameters, "target");
   if (sought.length === 0) throw new RingtideError("SQL_SEMANTIC", "locate needs a target that is not empty");
@@ -97,7 +97,7 @@ export const locate: Preparation = (_, parameters) => {
   );
 };
 
-/** −1: the first text is less. 1: it is greater. 0: both are equal. */
+/** Returns −1, 0 or 1 if the first text is less than, equal to or greater than the second. */
 export const strcmp: Preparation = () =>
   ofColumns([0, 1], ([left, right]) => {
     const order = compareTexts(textsIn(left), textsIn(right), { less: 0, equal: 1, greater: 2 });
