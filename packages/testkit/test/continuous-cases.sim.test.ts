@@ -142,7 +142,7 @@ describe("CREATE CONTINUOUS QUERY", () => {
     ["SELECT top_k(v, 'k'='1') INTO root.t.b(v) FROM root.raw.d", "", "top_k"],
     ["SELECT sum(v) INTO root.t.c(v) FROM root.raw.d", "", "without windows"],
     ["SELECT sum(v) INTO root.t.d(v) FROM root.raw.d GROUP BY SESSION(1s)", "", "GROUP BY SESSION"],
-    ["SELECT sum(v) INTO root.t.e(v) FROM root.raw.d GROUP BY (1s) FILL(linear)", "", "later rows"],
+    ["SELECT sum(v) INTO root.t.e(v) FROM root.raw.d GROUP BY (1s) FILL(linear)", "", "rows after the range"],
     ["SELECT v INTO root.t.f(v) FROM root.raw.d", "FOR 1s", "shorter than EVERY"],
     ["SELECT v INTO root.t.g(v) FROM root.raw.d", "RANGE 2s, 1s", "shorter than EVERY"],
     ["SELECT count(v) * 1 INTO root.t.h(v) FROM root.t.h* GROUP BY (1s)", "", "reads what it writes"],
@@ -215,7 +215,7 @@ describe("continuous queries and TTL", () => {
     expect(await at.notes(beside("late"))).toMatch(expires("late"));
     expect(await at.notes(`ALTER DATABASE root.a WITH TTL=${DAY}`)).toMatch(expires("late"));
     expect(await at.notes(`CREATE DATABASE root.b WITH TTL=${DAY}`)).not.toContain("continuous");
-    expect(await at.notes("SET TTL TO root.a 60000")).toMatch(/early loses rows: those of root.a expire/);
+    expect(await at.notes("SET TTL TO root.a 60000")).toMatch(/early loses rows: the rows of root.a expire/);
     expect(await at.doctor()).toContainEqual(expect.stringMatching(/inexact: .*early loses rows/));
   });
 
@@ -269,7 +269,7 @@ describe("continuous queries and TTL", () => {
     expect(await notes()).not.toMatch(/secret|1s/);
     expect(await notes()).toContain("continuous query of another user");
     await at.sql("GRANT USER u PRIVILEGES MONITOR ON root");
-    expect(await notes()).toMatch(/query secret expire .* after 1s by the TTL of root.secret/);
+    expect(await notes()).toMatch(/query secret expire .* after 1s because of the TTL of root.secret/);
   });
 
   it("the first example of the manual keeps raw rows for a week, and their means forever", async () => {

@@ -30,7 +30,7 @@ it("every node refuses writes as soon as the cluster is read-only, and everythin
   await at.sql("FLUSH", "FULL MERGE", "CREATE USER ada 'secret'");
   expect([await at.rows(), await at.rows("SHOW DATABASES")]).toEqual([before, ["root.a"]]);
   expect(await at.problems()).toContainEqual(expect.objectContaining({ problem: "read-only" }));
-  expect(await refusal(at.sql("SET SYSTEM TO READONLY ON LOCAL"))).toMatch(/^UNSUPPORTED: one node/);
+  expect(await refusal(at.sql("SET SYSTEM TO READONLY ON LOCAL"))).toMatch(/^UNSUPPORTED: a single node/);
 
   await at.backUp();
   const restored = await at.connect(await at.restored(1, {}, { default_replica_num: "1" }));

@@ -112,7 +112,7 @@ it("a node without a majority takes writes and passwords as it knows them, and s
   const addresses = [clientAddress(alone.name)];
   await at.connect(cluster, { addresses, user: "ada", password: "new secret" });
   expect(await refusal(at.connect(cluster, { addresses, user: "ada", password: "old secret" }))).toMatch(
-    /^UNAUTHENTICATED: .*reaches no majority/,
+    /^UNAUTHENTICATED: .*cannot reach a majority/,
   );
   const { data, coordinator, self } = alone.node?.cluster ?? expect.unreachable();
   const device = DEVICES.find((each) => coordinator.leaderOf(data.placeOf(each).group) === self);

@@ -105,10 +105,13 @@ describe("a template", () => {
       ["SET TEMPLATE u TO root.g", "TEMPLATE_NOT_FOUND: there is no template u"],
       ["SHOW PATHS USING TEMPLATE u", "TEMPLATE_NOT_FOUND: there is no template u"],
       ["SET TEMPLATE t TO root.f.d", "TEMPLATE_CONFLICT: template t is set on root.f: a device has only one"],
-      ["SET TEMPLATE t TO root.g", "TEMPLATE_CONFLICT: template t cannot be set on root.g: root.g.x.d.b is in the way"],
+      [
+        "SET TEMPLATE t TO root.g",
+        "TEMPLATE_CONFLICT: template t cannot be set on root.g: root.g.x.d.b conflicts with it",
+      ],
       ["UNSET TEMPLATE t FROM root.f.d", "TEMPLATE_NOT_SET: template t is not set on root.f.d"],
       ["CREATE TIMESERIES OF TEMPLATE ON root.g.d", "TEMPLATE_NOT_SET: no template is set on root.g.d or above it"],
-      ["DEACTIVATE TEMPLATE t FROM root.f.*", "TEMPLATE_NOT_SET: no device of root.f.* uses the template"],
+      ["DEACTIVATE TEMPLATE t FROM root.f.*", "TEMPLATE_NOT_SET: no device matching root.f.* uses the template"],
       [
         "CREATE TIMESERIES root.f.d.a TEXT",
         "TEMPLATE_CONFLICT: root.f.d.a cannot be created: template t is set on root.f",

@@ -69,7 +69,7 @@ describe("the answer to a change of a TTL", () => {
     const { notes } = await oneNode({ default_ttl: String(DAY_MS) });
     expect(await notes(`SET TTL TO root.** ${30 * DAY_MS}`)).toContain("created later get default_ttl (1d)");
     expect(await notes("UNSET TTL TO root.a")).toMatch(
-      /^by the TTL of root.\*\*, rows of root.a still expire after 30d/,
+      /^under the TTL of root.\*\*, rows of root.a still expire after 30d/,
     );
     expect(await notes("UNSET TTL TO root.a.d0")).toMatch(/^root.a.d0 had no TTL of its own.*still expire/s);
     expect(await notes("UNSET TTL TO root.**")).toBe("rows of root.** do not expire");

@@ -112,7 +112,7 @@ describe("a template with nested series", () => {
       "INSERT INTO root.mixed.y.GPS(time, lat) VALUES (1, 1)",
     );
     expect(await rows("SET TEMPLATE tree TO root.mixed.taken")).toMatch(/there's timeseries under path/);
-    expect(await rows("DEACTIVATE TEMPLATE FROM root.mixed.*")).toMatch(/name the template/);
+    expect(await rows("DEACTIVATE TEMPLATE FROM root.mixed.*")).toMatch(/specify the template/);
     await run("DEACTIVATE TEMPLATE tree FROM root.mixed.*");
     expect(await rows("SHOW TIMESERIES root.mixed.*.GPS.*")).toEqual(["root.mixed.y.GPS.lat"]);
   });

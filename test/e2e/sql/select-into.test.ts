@@ -95,12 +95,12 @@ describe("SELECT INTO", () => {
   });
 
   it.each([
-    ["i, t INTO root.no.d(i), root.a.d2(i) FROM root.a.d1", "root.a.d2.i is INT32, and its column root.a.d1.t is TEXT"],
+    ["i, t INTO root.no.d(i), root.a.d2(i) FROM root.a.d1", "root.a.d2.i is INT32, but its column root.a.d1.t is TEXT"],
     ["i INTO root.no.d(::) FROM root.a.*", "names root.no.d.i twice"],
     ["i, t INTO root.no.d(i) FROM root.a.d1", "1 measurements for 2 columns"],
-    ["i INTO root.no.d(i) FROM root.a.* ALIGN BY DEVICE", "1 devices for 2"],
-    ["i, t INTO root.no.d(i), ALIGNED root.no.d(t) FROM root.a.d1", "with ALIGNED and without"],
-    ["i, t INTO root.no.d(::, t) FROM root.a.d1", "which column goes where"],
+    ["i INTO root.no.d(i) FROM root.a.* ALIGN BY DEVICE", "1 devices, but the query found 2"],
+    ["i, t INTO root.no.d(i), ALIGNED root.no.d(t) FROM root.a.d1", "both with and without ALIGNED"],
+    ["i, t INTO root.no.d(::, t) FROM root.a.d1", "INTO is ambiguous"],
     ["i INTO root.no.${4}(i) FROM root.a.d1", "${4} names no level of root.a.d1"],
     ["i INTO root.no.${x}(i) FROM root.a.d1", "is no placeholder"],
     ["i INTO root.::.d(i) FROM root.a.d1", "at the end of a device"],
@@ -154,7 +154,7 @@ describe("SELECT INTO", () => {
     const five = "v, v + 1, v + 2, v + 3, v + 4";
     expect(await lines(`SELECT ${five} INTO root.wide.d(v, b, c, d, e) FROM root.long.d`)).toHaveLength(5);
     expect(await lines(`SELECT ${five} INTO root.long.d(v, b, c, d, e) FROM root.long.d`)).toContain(
-      "has to hold its whole result",
+      "must buffer its whole result",
     );
     expect(await lines("COUNT TIMESERIES root.long")).toEqual(["1"]);
   });

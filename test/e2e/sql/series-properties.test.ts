@@ -100,7 +100,7 @@ describe("properties", () => {
     for (const [sql, code, words] of [
       ["CREATE TIMESERIES root.no.d.v(t) INT32", "ALIAS_EXISTS", "alias t"],
       ["CREATE ALIGNED TIMESERIES root.no.d(v(w) INT32, w INT32)", "SERIES_EXISTS", "root.no.d.w exists as an alias"],
-      ["CREATE TIMESERIES root.no.d.v TEXT ENCODING=RLE", "PROPERTY_INVALID", "RLE does not fit TEXT"],
+      ["CREATE TIMESERIES root.no.d.v TEXT ENCODING=RLE", "PROPERTY_INVALID", "RLE is not valid for TEXT"],
       ["CREATE TIMESERIES root.no.d.v INT32 LOSS=SDT", "DEADBAND_INVALID", "COMPDEV is missing"],
       [`${alter} UPSERT ALIAS=u TAGS(k=w)`, "ALIAS_EXISTS", "alias u"],
       [`${alter} SET k=w, other=1`, "PROPERTY_INVALID", "no tag or attribute 'other'"],
