@@ -17,7 +17,7 @@ it("a message begins with IoTDB's sentence where clients look for one", () => {
   const messageOf = (message: string, details = {}) =>
     new Statuses("iotdb-0.13").of(new RingtideError("SQL_SEMANTIC", message, { details })).message;
   const start = "Error occurred while parsing SQL to physical plan: ";
-  const ours = "SOFFSET 5 is behind the last column: the result has 2";
+  const ours = "SOFFSET 5 is past the last column: the result has 2";
   expect(messageOf(ours, { rule: "columnOffsetRange", skipped: 5, columns: 2 })).toBe(
     `${start}The value of SOFFSET (5) is equal to or exceeds the number of sequences (2) that can actually be returned. ${ours}`,
   );

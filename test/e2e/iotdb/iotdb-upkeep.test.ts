@@ -126,7 +126,7 @@ it("lists, chooses and ends the queries of another node", async () => {
   expect(longer?.[4]).toBe(`${SLOW_SQL} LIMIT 9999999`);
   await expect.poll(() => table(later, "SHOW QUERIES WHERE Statement LIKE '%LIMIT%'")).toHaveLength(2);
   expect(await later("SHOW QUERIES WHERE Size > 1")).toEqual({
-    error: expect.stringMatching(/^701 .*Size is no column/),
+    error: expect.stringMatching(/^701 .*Size is not a column/),
   });
   await table(later, `KILL QUERY '${longer?.[1]}'`);
   await expect(second.toArray()).rejects.toMatchObject({ code: "QUERY_CANCELLED" });
