@@ -43,7 +43,7 @@ const SCORES = {
       scores[row] = -(x1 * x2 + y1 * y2) / (Math.hypot(x1, y1) * Math.hypot(x2, y2));
     }
   },
-  /** The distances from both neighbours, in ticks and in values. */
+  /** The distances from both neighbors, in ticks and in values. */
   prenextdis: ({ values, ticks }, from, to, scores) => {
     for (let row = from + 1; row < to - 1; row++) {
       const y1 = Math.abs((values[row] as number) - (values[row - 1] as number));
