@@ -19,12 +19,12 @@ import {
   Word,
 } from "./tokens.ts";
 
-/** What GRANT and REVOKE say behind their first word. */
+/** The grantee, privileges and paths of a GRANT or REVOKE. */
 type PrivilegesOfOne = Omit<Extract<AccessStatement, { privileges: unknown }>, "kind">;
 
 const GRANTEE_WORDS: ReadonlySet<TokenType> = new Set([K.PRIVILEGES, K.USER, K.ROLE]);
 
-/** Rules of the statements about users, roles and privileges. */
+/** Grammar rules for users, roles and privileges. */
 export class AccessRules extends SelectRules {
   protected readonly newUser: ParserMethod<[], AccessStatement> = this.RULE("newUser", () => {
     this.CONSUME(K.USER);
@@ -143,7 +143,7 @@ export class AccessRules extends SelectRules {
     return [K.USER, K.ROLE].includes(this.LA(1).tokenType);
   }
 
-  /** The role of GRANT and REVOKE. IoTDB has WATERMARK_EMBEDDING at the same place. */
+  /** The role in GRANT or REVOKE. IoTDB also allows WATERMARK_EMBEDDING at this position. */
   private readonly roleToMove: ParserMethod<[], IToken> = this.RULE("roleToMove", () => {
     this.OPTION({ GATE: () => ![K.TO, K.FROM].includes(this.LA(2).tokenType), DEF: () => this.CONSUME(K.ROLE) });
     const role = this.SUBRULE(this.accessName);
@@ -152,7 +152,7 @@ export class AccessRules extends SelectRules {
         throw new Fault(
           "UNSUPPORTED",
           placeOf(role),
-          "WATERMARK_EMBEDDING is not supported: values are returned as they were written. The audit log tells who has logged in",
+          "WATERMARK_EMBEDDING is not supported: values are returned as they were written. The audit log records who logged in",
         );
     });
     return role;
@@ -183,7 +183,7 @@ export class AccessRules extends SelectRules {
     },
   );
 
-  /** Who may pass on a privilege has GRANT_USER_PRIVILEGE here. */
+  /** Rejects WITH GRANT OPTION. In Ringtide, granting privileges requires GRANT_USER_PRIVILEGE instead. */
   private readonly grantOption: ParserMethod<[], never> = this.RULE("grantOption", () => {
     const word = this.CONSUME(K.WITH);
     return this.ACTION(() => {
@@ -247,7 +247,7 @@ export class AccessRules extends SelectRules {
     return this.ACTION((): AccessStatement => ({ kind: "listPrivileges", ...one, paths }));
   });
 
-  /** LIST USER PRIVILEGES name, as IoTDB 0.12 has it. */
+  /** LIST USER PRIVILEGES name, the form of IoTDB 0.12. */
   private readonly allPrivileges: ParserMethod<[], AccessStatement> = this.RULE("allPrivileges", () => {
     const grantee = this.SUBRULE(this.grantee);
     this.CONSUME(K.PRIVILEGES);

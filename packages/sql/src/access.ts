@@ -20,17 +20,17 @@ function isText({ tokenType }: IToken): boolean {
 }
 
 /**
- * The name of a user or role that may exist: any text, or a word. Signs can be typed as one character or as two: both are
- * the same name.
+ * Returns the name of a user or role, from a string or a word. It is normalized, so that composed and decomposed forms
+ * of a character give the same name.
  */
 export function nameOf(token: IToken): string {
   if (typeof token.payload === "string") return token.payload.normalize("NFC");
   if (isText(token)) return unquote(token).normalize("NFC");
   if (isNode(token.image)) return token.image.normalize("NFC");
-  throw new Fault("SQL_SYNTAX", placeOf(token), `the name ${quote(token.image)} has to stand in quotes`);
+  throw new Fault("SQL_SYNTAX", placeOf(token), `the name ${quote(token.image)} must be quoted`);
 }
 
-/** The name of a user or role that is to be created. */
+/** Like `nameOf`, but also checks that the name is valid for a new user or role. */
 export function newNameOf(what: Grantee, token: IToken): string {
   const name = nameOf(token);
   locate(placeOf(token), () => checkAccessName(what, name));
@@ -43,7 +43,7 @@ export function newPasswordOf(token: IToken): string {
   return password;
 }
 
-/** The privileges that words or texts stand for, each once. `paths` are those behind ON. */
+/** Resolves privilege names to a list without duplicates. `paths` are those after ON. */
 export function privilegesIn(tokens: readonly IToken[], paths: readonly string[]): readonly Privilege[] {
   const names = tokens.map(nameOfPrivilege);
   const wide = tokens[names.findIndex((name) => name === "SYSTEM" || name === "SECURITY")];
@@ -51,7 +51,7 @@ export function privilegesIn(tokens: readonly IToken[], paths: readonly string[]
     throw new Fault(
       "ACCESS_INVALID",
       placeOf(wide),
-      `${nameOfPrivilege(wide)} holds for the whole cluster: say ON root.**`,
+      `${nameOfPrivilege(wide)} applies to the whole cluster: use ON root.**`,
     );
   const alone = names.includes("READ_DATA") || names.includes("READ") ? -1 : names.indexOf("READ_SCHEMA");
   const schema = tokens[alone];
@@ -59,7 +59,7 @@ export function privilegesIn(tokens: readonly IToken[], paths: readonly string[]
     throw new Fault(
       "UNSUPPORTED",
       placeOf(schema),
-      "READ_SCHEMA alone is not supported: who may see series may read them, so name READ",
+      "READ_SCHEMA alone is not supported: listing and reading series need the same privilege, so use READ",
     );
   return [...new Set(tokens.flatMap(privilegesOf))];
 }
@@ -77,20 +77,16 @@ function privilegesOf(token: IToken): readonly Privilege[] {
       name,
     )
   )
-    throw new Fault(
-      "UNSUPPORTED",
-      placeOf(token),
-      `${name} is not supported: there is nothing that needs it, so leave it out`,
-    );
+    throw new Fault("UNSUPPORTED", placeOf(token), `${name} is not supported: no operation needs it, so omit it`);
   const nearest = nearestPrivileges(name);
   const hint =
     nearest.length > 0
       ? `did you mean ${nearest.join(" or ")}?`
-      : `known are ALL, READ, WRITE, ${PATH_PRIVILEGES.join(", ")} and those for the whole cluster`;
+      : `use ALL, READ, WRITE, ${PATH_PRIVILEGES.join(", ")} or a cluster-wide privilege`;
   throw new Fault("ACCESS_INVALID", placeOf(token), `unknown privilege ${quote(name)}: ${hint}`, PRIVILEGE_NAMES);
 }
 
-/** Up to three privileges whose names are nearly the same, or contain the name as one of their words. */
+/** Suggests up to three privileges whose names are similar to `name` or contain it as a word. */
 function nearestPrivileges(name: string): string[] {
   const near = PRIVILEGE_NAMES.map((privilege) => ({ privilege, distance: editDistance(name, privilege) }));
   return near
@@ -101,15 +97,14 @@ function nearestPrivileges(name: string): string[] {
 }
 
 /**
- * The path for which a privilege holds, with everything below it. So `root.ln`, `root.ln.*` and `root.ln.**` mean the
- * same.
+ * Returns the path of a privilege. It covers the subtree, so `root.ln`, `root.ln.*` and `root.ln.**` are equivalent.
  */
 export function privilegePathOf(token: IToken): string {
   const path = patternOf(token).text.replace(/\.\*\*?$/, "");
   let offset = token.startOffset;
   for (const node of new PathPattern(path).nodes) {
     if (isWildcard(node)) {
-      const message = "a privilege holds for a path and everything below it: a wildcard can only be its end, .* or .**";
+      const message = "a privilege covers a path and everything below it: only a final .* or .** is allowed";
       throw new Fault("PATH_INVALID", { offset, length: node.length }, message);
     }
     offset += node.length + 1;

@@ -11,74 +11,74 @@ export type { SchemaSearch } from "./search.ts";
 export type * from "./series-statements.ts";
 export type * from "./template-statements.ts";
 
-/** Where a piece of the statement stands, for messages that point at it: UTF-16 offset from the start, and length. */
+/** A range of the statement's text, for error messages. Offset and length are in UTF-16 code units. */
 export interface Place {
   readonly offset: number;
   readonly length: number;
 }
 
 /**
- * A value as written. A whole number beyond signed 64 bits becomes a decimal. `text` is what was typed. It is there
- * only in rows and in what is computed, and only where the value alone does not show it (`1.50`, `TRUE`).
+ * A literal. An integer beyond signed 64 bits becomes a decimal. `text` is the source text. It is set only in INSERT
+ * rows and computed expressions, and only if it differs from the formatted value (`1.50`, `TRUE`).
  */
 export type Literal =
   | { readonly kind: "boolean"; readonly value: boolean; readonly text?: string }
   | { readonly kind: "integer"; readonly value: bigint; readonly text?: string }
   | { readonly kind: "decimal"; readonly value: number; readonly text?: string }
-  /** `ticks`: the time that the text reads as, if it does. */
+  /** `ticks` is set if the string is also a valid timestamp. */
   | { readonly kind: "text"; readonly value: string; readonly ticks?: bigint }
   /** `X'CAFE'` has the value `0xcafe`. */
   | { readonly kind: "blob"; readonly value: string; readonly text?: string }
   | { readonly kind: "null" };
 
 /**
- * A time as written: ticks of the cluster's precision, or `now()` with an offset (`now() - 1d`), which the coordinator
- * fixes once for a statement. The parser turns dates (`2020-01-01T00:00:00+08:00`) and durations (`1d2h`) into ticks:
- * it is told the precision and the time zone.
+ * A time: ticks of the cluster's precision, or `now()` with an offset (`now() - 1d`), which the coordinator resolves
+ * once per statement. The parser converts dates (`2020-01-01T00:00:00+08:00`) and durations (`1d2h`) to ticks, using
+ * the precision and time zone in `ParseOptions`.
  */
 export type TimeExpression =
   | { readonly kind: "ticks"; readonly value: bigint }
   | { readonly kind: "now"; readonly offset: bigint };
 
-/** A span: ticks, or calendar months (`1mo`, `1y`), whose length depends on where they start. */
+/** A duration in ticks, or in calendar months (`1mo`, `1y`), whose length depends on where they start. */
 export interface Duration {
   readonly months: number;
   readonly ticks: bigint;
   /**
-   * How many days the days and weeks of the span have. `ticks` contains them, with 24 hours each; windows use calendar
-   * days instead. Left out: none.
+   * The part of the duration that was written in days and weeks, as a number of days. Absent if 0. `ticks` includes
+   * them at 24 hours each, but windows use calendar days instead.
    */
   readonly days?: number;
 }
 
-/** A path (wildcards allowed) as written, with its place. */
+/** A path as written (wildcards allowed), with its position. */
 export interface PathText {
   readonly text: string;
   readonly place: Place;
 }
 
-/** What SELECT and WHERE are made of. */
+/** An expression, as in SELECT and WHERE. */
 export type Expression =
   | { readonly kind: "constant"; readonly value: Literal | TimeExpression }
   /** The time of a row. */
   | { readonly kind: "time" }
-  /** A suffix path (`s1`, `d1.s1`), which is joined to each FROM prefix, or in WHERE a full path from root. */
+  /** A suffix path (`s1`, `d1.s1`), which is appended to each FROM prefix, or in WHERE a full path from root. */
   | { readonly kind: "series"; readonly path: PathText }
   | Call;
 
 /**
- * A function with what it takes. Comparisons and lists have the time or the series first, then constants: `5 < s` is
- * `s > 5`.
+ * A function or operator with its inputs. Comparisons and IN lists have the time or series first, and then the
+ * constants: `5 < s` becomes `s > 5`.
  */
 export interface Call {
   readonly kind: "call";
   readonly function: FunctionName;
-  /** The name as it was typed: `COUNT`. Operators always have the one of the catalogue. */
+  /** The name as typed, such as `COUNT`. For operators, it is the name in the catalog. */
   readonly typed: string;
   readonly inputs: readonly Expression[];
-  /** Only those that were written: `top_k(s, 'k'='2')`. */
+  /** The parameters that were written, without defaults: `top_k(s, 'k'='2')`. */
   readonly parameters?: ReadonlyMap<string, string>;
-  /** Where the call stands, for messages. Left out of comparisons and of what joins conditions. */
+  /** The position of the call, for error messages. Absent for simple comparisons and logical operators. */
   readonly place?: Place;
 }
 
@@ -91,46 +91,46 @@ export interface SelectItem {
 export interface GroupByTime {
   readonly start: TimeExpression;
   readonly end: TimeExpression;
-  /** Which ends belong to the range and to each window. */
+  /** Which end of the range, and of each window, is inclusive. */
   readonly bounds: "[)" | "(]";
   readonly interval: Duration;
-  /** Equal to interval when left out. */
+  /** Defaults to `interval`. */
   readonly step: Duration;
   /**
-   * Only in the runs of continuous queries: calendar windows are counted from this time, and `start` is where one of them
-   * begins. Counted from a start on February 28, the months of a query from the 31st would stay on the 28th.
+   * Set only in runs of continuous queries. Calendar windows are counted from this time, and `start` is the start of
+   * one of them. Otherwise a monthly query that began on the 31st would stay on the 28th after February.
    */
   readonly origin?: bigint;
 }
 
-/** Windows whose borders come from rows. */
+/** Windows whose boundaries depend on the rows. */
 export type RowWindows =
-  /** Values that differ from the first one by `delta` at most. */
+  /** Consecutive values that differ from the window's first value by at most `delta`. */
   | { readonly kind: "variation"; readonly delta: number; readonly ignoresNull: boolean }
-  /** Neighbours for which a condition holds, if there are as many as `keep` says. */
+  /** Consecutive rows that satisfy a condition, if their number satisfies `keep`. */
   | {
       readonly kind: "condition";
       readonly keep: { readonly comparison: Comparison; readonly rows: number };
       readonly ignoresNull: boolean;
     }
-  /** Rows that follow each other within `gap` ticks. */
+  /** Consecutive rows that are at most `gap` ticks apart. */
   | { readonly kind: "session"; readonly gap: bigint }
-  /** So many rows each. Those that are left at the end are no window. */
+  /** A fixed number of rows per window. An incomplete last window is dropped. */
   | { readonly kind: "count"; readonly rows: number; readonly ignoresNull: boolean };
 
 /** GROUP BY VARIATION, CONDITION, SESSION or COUNT. */
 export interface GroupByRows {
   readonly windows: RowWindows;
-  /** What decides where windows end. Undefined: the time alone. */
+  /** The expression that determines where windows end. Undefined if only the time does. */
   readonly decider: Expression | undefined;
 }
 
 /** An item of FILL: `type[method]`. `ALL` in place of a type fills every type, and so does a method alone. */
 export interface FillItem {
   readonly type: TypeName | "ALL";
-  /** `untilLast`: the value before, for rows that have a value behind them, too. */
+  /** `untilLast` is like `previous`, but fills only up to the last value of the series. */
   readonly method: "previous" | "untilLast" | "linear" | "value";
-  /** How far before (and after) the filled time a value may be taken from. Undefined: any distance. */
+  /** How far before (and after) the filled time to look for a value. Undefined means no limit. */
   readonly before: Duration | undefined;
   readonly after: Duration | undefined;
   /** Only for the method `value`. */
@@ -139,18 +139,17 @@ export interface FillItem {
 
 /** A key of ORDER BY. */
 export interface OrderItem {
-  /** Also the name of a column that is no series: `device`, and those of SELECT LAST. */
+  /** May also name a column that is not a series: `device`, or a column of SELECT LAST. */
   readonly expression: Expression;
   readonly descending: boolean;
-  /** Rows without a value come first. */
   readonly nullsFirst: boolean;
   readonly place: Place;
 }
 
-/** WITHOUT NULL leaves out rows in which any of the columns has no value, or all of them. */
+/** WITHOUT NULL drops the rows in which any, or all, of the columns are null. */
 export interface WithoutNull {
   readonly quantifier: "any" | "all";
-  /** None: all columns of the result. */
+  /** Empty means all columns of the result. */
   readonly columns: readonly { readonly expression: Expression; readonly place: Place }[];
 }
 
@@ -159,34 +158,34 @@ export interface SelectStatement {
   readonly last: boolean;
   readonly items: readonly SelectItem[];
   readonly from: readonly PathText[];
-  /** A call that is true or false. */
+  /** A call with a boolean result. */
   readonly where: Expression | undefined;
   readonly groupBy: GroupByTime | undefined;
-  /** GROUP BY LEVEL = n, m. Ascending, each once. Only with aggregates. */
+  /** GROUP BY LEVEL = n, m, in ascending order and without duplicates. Requires aggregates. */
   readonly groupByLevels: readonly number[] | undefined;
   readonly groupByRows?: GroupByRows;
-  /** GROUP BY TAGS: the keys. Only with aggregates of series. */
+  /** The keys of GROUP BY TAGS. Requires aggregates of series. */
   readonly groupByTags?: readonly string[];
-  /** Which rows of aggregates stay. It is true or false. */
+  /** A boolean filter on the aggregated rows. */
   readonly having?: Expression;
   readonly fill: readonly FillItem[];
   readonly alignByDevice: boolean;
   readonly withoutNull?: WithoutNull;
   readonly orderBy?: readonly OrderItem[];
-  /** SLIMIT and SOFFSET: which columns the result has. */
+  /** SLIMIT and SOFFSET, which limit the columns of the result. */
   readonly columnLimit?: number;
   readonly columnOffset?: number;
-  /** Each series has its own times in the result, and LIMIT and OFFSET count its own points. */
+  /** DISABLE ALIGN: each series has its own time column, and LIMIT and OFFSET apply per series. */
   readonly disableAlign?: true;
-  /** Figures about the query come with its rows. */
+  /** TRACING: the result includes execution statistics. */
   readonly traces?: true;
-  /** The rows of each device begin with the last time. */
+  /** The rows of each device are in descending time order. */
   readonly descending: boolean;
   readonly limit: number | undefined;
   readonly offset: number;
 }
 
-/** A target of INTO with its measurements. Nodes and measurements may have `${n}`, or be `::`. */
+/** A target device of INTO, with its measurements. Nodes and measurements may contain `${n}`, or be `::`. */
 export interface IntoDevice {
   readonly isAligned: boolean;
   readonly device: readonly string[];
@@ -206,7 +205,7 @@ export interface SelectIntoStatement {
   readonly into: Into;
 }
 
-/** EXPLAIN shows the plan of a query. ANALYZE runs it, and shows what each step did. */
+/** EXPLAIN shows the plan of a query. EXPLAIN ANALYZE runs it and shows statistics for each step. */
 export interface ExplainStatement {
   readonly kind: "explain";
   readonly analyze: boolean;
@@ -218,7 +217,7 @@ export interface InsertStatement {
   readonly isAligned?: boolean;
   readonly device: string;
   readonly measurements: readonly string[];
-  /** Values are in the order of `measurements`. A row without a time gets a time of its own, at or after now(). */
+  /** Values are in the order of `measurements`. A row without a time gets a distinct time at or after now(). */
   readonly rows: readonly {
     readonly time: TimeExpression | undefined;
     readonly values: readonly (Literal | Extract<TimeExpression, { kind: "now" }>)[];
@@ -229,7 +228,7 @@ export interface InsertStatement {
 export interface DeleteDataStatement {
   readonly kind: "deleteData";
   readonly paths: readonly PathText[];
-  /** Both bounds belong to the range. Undefined: no bound. */
+  /** Both bounds are inclusive. Undefined means unbounded. */
   readonly from: TimeExpression | undefined;
   readonly to: TimeExpression | undefined;
 }
@@ -238,22 +237,21 @@ export interface CreateContinuousQueryStatement {
   readonly kind: "createContinuousQuery";
   readonly name: string;
   readonly every: Duration;
-  /** The range of a run begins and ends so long before its time. */
+  /** How long before a run's scheduled time its range starts and ends. */
   readonly startBefore: Duration;
   readonly endBefore: Duration;
-  /** The time of a run. None is earlier. */
+  /** The scheduled time of one run, from which the others are counted. No run is earlier. */
   readonly boundary: TimeExpression;
-  /** The boundary is where the range of that run begins, as in release 0.13. */
+  /** If true, `boundary` is instead the start of that run's range, as in IoTDB 0.13. */
   readonly boundaryBeginsRange: boolean;
-  /** TIMEOUT POLICY DISCARD: of the runs that are due, only the newest is done. */
+  /** TIMEOUT POLICY DISCARD: if several runs are due, only the newest is executed. */
   readonly discards: boolean;
-  /** It says nothing of time: each run gives it its range. */
+  /** The query has no time range of its own. Each run supplies one. */
   readonly body: SelectIntoStatement;
-  /** The query as release 0.13 shows it. Undefined when that release could not say it. */
+  /** The query as IoTDB 0.13 displays it. Undefined if that release cannot express it. */
   readonly earlierText: string | undefined;
 }
 
-/** A user or a role. */
 export type Grantee = "user" | "role";
 
 /** Statements about users, roles and their privileges. */
@@ -265,17 +263,17 @@ export type AccessStatement =
       readonly kind: "grantPrivileges" | "revokePrivileges";
       readonly grantee: Grantee;
       readonly name: string;
-      /** ALL stands for each of them. */
+      /** ALL is expanded to the individual privileges. */
       readonly privileges: readonly Privilege[];
-      /** Empty: root, which is every path. A path holds for everything below it. */
+      /** Each path covers its subtree. Empty means root. */
       readonly paths: readonly string[];
     }
   | { readonly kind: "grantRole" | "revokeRole"; readonly role: string; readonly user: string }
-  /** `role` undefined: all users. Else those that have the role. */
+  /** Lists the users that have `role`, or all users if it is undefined. */
   | { readonly kind: "listUsers"; readonly role: string | undefined }
-  /** `user` undefined: all roles. Else those of the user. */
+  /** Lists the roles of `user`, or all roles if it is undefined. */
   | { readonly kind: "listRoles"; readonly user: string | undefined }
-  /** `paths` empty: all privileges. Else those that matter for the paths. */
+  /** Lists the privileges that affect `paths`, or all privileges if it is empty. */
   | {
       readonly kind: "listPrivileges";
       readonly grantee: Grantee;
@@ -297,13 +295,13 @@ export type Statement =
   | CreateContinuousQueryStatement
   | { readonly kind: "dropContinuousQuery"; readonly name: string }
   | { readonly kind: "showContinuousQueries" }
-  /** Series of one device. They are created together or not at all, and stored like others. */
+  /** Series of one device. They are created atomically, and stored like any other series. */
   | { readonly kind: "createAlignedTimeseries"; readonly series: readonly CreateTimeseriesStatement[] }
   | {
       readonly kind: "createStorageGroup" | "alterStorageGroup";
       readonly path: string;
       readonly ttlMs?: number;
-      /** What else stands behind WITH, by its names in upper case. */
+      /** The other settings after WITH, by upper-case name. */
       readonly settings?: Readonly<Record<string, number>>;
     }
   | { readonly kind: "deleteStorageGroup"; readonly paths: readonly PathText[] }
@@ -317,9 +315,9 @@ export type Statement =
     }
   | {
       readonly kind: "showTimeseries";
-      /** LATEST: series come in the order of their last points, the latest first. */
+      /** LATEST: series are ordered by the time of their last point, newest first. */
       readonly isLatestFirst?: true;
-      /** DETAILS: there are more columns. */
+      /** DETAILS: the result has additional columns. */
       readonly isDetailed?: true;
       readonly path: PathText | undefined;
       readonly where?: Search;
@@ -331,7 +329,7 @@ export type Statement =
       readonly isDetailed?: true;
       readonly path: PathText | undefined;
       readonly where?: Search;
-      /** WITH DATABASE: each device has that of its storage group beside it, under this name. */
+      /** WITH DATABASE: adds a column of this name with each device's storage group. */
       readonly groupColumn?: "Database" | "storage group";
       readonly limit: number | undefined;
       readonly offset: number;
@@ -352,33 +350,33 @@ export type Statement =
   | { readonly kind: "countDevices"; readonly path: PathText | undefined; readonly where?: Search }
   | { readonly kind: "countStorageGroups"; readonly path: PathText | undefined }
   | { readonly kind: "showVersion" | "showDataNodes" }
-  /** What IoTDB can be extended by. Here there are only functions, and no others can be added. */
+  /** IoTDB's extension points. Ringtide has only built-in functions, and no triggers. */
   | { readonly kind: "showFunctions" | "showTriggers" }
-  /** `ttlMs` undefined: UNSET. `path` is without its `.**`, which `below` stands for. */
+  /** `ttlMs` is undefined for UNSET. A final `.**` is removed from `path`, and `reach` is then `below`. */
   | {
       readonly kind: "setTtl";
       readonly path: string;
       readonly reach: Syntax["ttlReach"] | "below";
       readonly ttlMs: number | undefined;
     }
-  /** `paths` undefined: all storage groups. */
+  /** If `paths` is undefined, shows all storage groups. */
   | { readonly kind: "showTtl"; readonly paths: readonly PathText[] | undefined }
   | { readonly kind: "flush"; readonly storageGroups: readonly string[] }
-  /** Merges data files: those that are due, or all. */
+  /** Compacts the data files that are due, or all of them. */
   | { readonly kind: "merge"; readonly all: boolean }
   | { readonly kind: "clearCache" }
-  /** `isLocal`: ON LOCAL, for the asked node only. */
+  /** `isLocal` is ON LOCAL: only the connected node changes its mode. */
   | { readonly kind: "setMode"; readonly isReadOnly: boolean; readonly isLocal: boolean }
-  /** The asked node reads its configuration again. */
+  /** The connected node, or with `isForAll` every node, reloads its configuration. */
   | { readonly kind: "loadConfiguration"; readonly isForAll?: true }
-  /** They ask for what is always so: a schema that is on the disk, and the tree model. */
+  /** No-ops: the schema is always on disk, and the tree model is the only one. */
   | { readonly kind: "snapshotSchema" | "useTreeModel" }
   | { readonly kind: "exportSchema"; readonly directory: string }
   | {
       readonly kind: "showCluster";
       readonly what: "nodes" | "details" | "id" | "meta group" | "variables" | "closes" | "compactions" | "locks";
     }
-  /** `paths` or `nodes` empty: all. */
+  /** An empty `paths` or `nodes` means no filter. */
   | {
       readonly kind: "showRegions";
       readonly isSchema: boolean;
@@ -386,11 +384,11 @@ export type Statement =
       readonly nodes: readonly number[];
     }
   | { readonly kind: "showSession"; readonly what: "time" | "model" | "user" | "addresses" }
-  /** The asked node logs its queries with their figures. */
+  /** The connected node logs its queries with their execution statistics. */
   | { readonly kind: "setTracing"; readonly on: boolean }
-  /** The queries of the asked node. */
+  /** These cover the queries of the connected node. */
   | { readonly kind: "showQueries" | "showQueryMemory" }
-  /** Those of all nodes. Series in the expressions are columns of the list. */
+  /** Lists the queries of all nodes. Series names in the expressions refer to columns of the list. */
   | {
       readonly kind: "showAllQueries";
       readonly where: Expression | undefined;
@@ -398,28 +396,28 @@ export type Statement =
       readonly limit: number | undefined;
       readonly offset: number;
     }
-  /** At any node. `id` is as SHOW QUERIES has it. Undefined: all queries. */
+  /** Kills a query on any node, by its id in SHOW QUERIES, or all queries if `id` is undefined. */
   | { readonly kind: "killQueries"; readonly id: string | undefined }
-  /** `id` undefined: all queries. */
+  /** Kills a query on the connected node, or all of them if `id` is undefined. */
   | { readonly kind: "killQuery"; readonly id: number | undefined };
 
-/** What the parser has to know to turn dates and durations into ticks. */
+/** The context that the parser needs, mainly to convert dates and durations to ticks. */
 export interface ParseOptions {
   readonly precision: Precision;
   /** IANA name or offset (`+08:00`) for dates without an offset. */
   readonly zone: string;
-  /** Left out: our own. */
+  /** Defaults to `OWN_SYNTAX`. */
   readonly syntax?: Syntax;
-  /** Keywords in back quotes are other names than without, as in the clusters that release 0.2 formed. */
+  /** A keyword in backquotes is a different name from the bare keyword, as in clusters formed by Ringtide 0.2. */
   readonly quotesKeywords?: boolean;
 }
 
-/** What can follow a piece of text, for the shell. */
+/** Suggestions for completing a statement in the shell. */
 export interface Completion {
   readonly keywords: readonly string[];
   /** True when a path can follow. */
   readonly path: boolean;
 }
 
-/** The WHERE of SHOW and COUNT. `time`: there is a point at a time for which the condition holds. */
+/** The WHERE of SHOW and COUNT. `time` matches series or devices with a point whose time satisfies the condition. */
 export type Search = SchemaSearch | { readonly kind: "time"; readonly condition: Expression };

@@ -2,13 +2,13 @@ import { isNode, MAX_PATH_LENGTH, nameOfNode, quotedNode } from "@ringtide/commo
 import type { Syntax } from "./syntax.ts";
 
 /*
- * Names of IoTDB stand in back quotes where ours stand in double quotes. Both spell the same names: the quotes are none
- * of them.
+ * Converts between IoTDB's quoting of names (backquotes) and Ringtide's (double quotes). Both spell the same names,
+ * because the quotes are not part of a name.
  */
 
 /**
- * The keywords of release 0.2. It stored such names with quotes when they stood in back quotes, and without when they did
- * not. In the clusters that it formed, that has to stay.
+ * The keywords of Ringtide 0.2. That release stored such a name with quotes if it was written in backquotes, and
+ * without quotes otherwise. Clusters that it formed must keep this behavior.
  */
 const QUOTED_KEYWORDS = new Set(
   (
@@ -20,7 +20,7 @@ const QUOTED_KEYWORDS = new Set(
   ).split(" "),
 );
 
-/** A path in another syntax, as our paths have it. Between double quotes, a back quote is a character like others. */
+/** Converts a path with backquotes to Ringtide's form. Inside double quotes, a backquote is an ordinary character. */
 export function ownPath(path: string, quotesKeywords = false): string {
   if (!path.includes("`")) return path;
   return path.replaceAll(/"(?:[^"]|"")+"|`((?:[^`]|``)+)`/g, (node, quoted: string | undefined) => {
@@ -35,12 +35,12 @@ export function ownPath(path: string, quotesKeywords = false): string {
 const IN_DOUBLE_QUOTES = String.raw`"(?:[^"\\]|\\.|"")+"`;
 export const IN_SINGLE_QUOTES = String.raw`'(?:[^'\\\n]|\\.)+'`;
 const IN_QUOTES = `${IN_DOUBLE_QUOTES}|${IN_SINGLE_QUOTES}`;
-/** A name in quotes, with or without back quotes around it; or another name in back quotes, which is skipped. */
+/** Matches a quoted name, optionally inside backquotes, or any other backquoted name, which is skipped. */
 const QUOTED_NAMES = new RegExp(`\`(${IN_QUOTES})\`(?!\`)|(${IN_QUOTES})|\`(?:[^\`]|\`\`)+\``, "g");
 
-/** Respells the names in quotes of a syntax with `namesKeepQuotes`, so that `ownPath` can read the path. */
+/** Rewrites the quoted names of a syntax with `namesKeepQuotes`, so that `ownPath` can read the path. */
 export function withOwnQuotes(path: string): string {
-  // A longer path is refused anyway, and quotes that are not closed take quadratic time.
+  // A longer path is rejected anyway, and matching unterminated quotes takes quadratic time.
   if (path.length > 2 * MAX_PATH_LENGTH) return path;
   return path.replaceAll(QUOTED_NAMES, (other, enclosed: string | undefined, bare: string | undefined) => {
     const name = enclosed ?? bare;
@@ -50,7 +50,7 @@ export function withOwnQuotes(path: string): string {
   });
 }
 
-/** How a statement has spelled its names in double quotes, by our nodes. Only for a syntax with `namesKeepQuotes`. */
+/** Maps each double-quoted node to its spelling in the statement. Only for a syntax with `namesKeepQuotes`. */
 export function spellingsIn(sql: string): ReadonlyMap<string, string> {
   const quoted = Array.from(sql.matchAll(/"(?:[^"\\]+|\\.?)*"?|'(?:[^'\\]+|\\.?)*'?/g), ([text]) => text);
   return new Map(quoted.filter((text) => text.startsWith('"')).map((text) => [withOwnQuotes(text), text]));
@@ -59,19 +59,16 @@ export function spellingsIn(sql: string): ReadonlyMap<string, string> {
 const NODE = String.raw`(?:"(?:[^"]|"")+"|[\w\-:@#$%&+/\u0080-\uffff]+)`;
 const NODES = new RegExp(NODE, "gu");
 const SINGLE_QUOTED_NAME = new RegExp(`^${IN_SINGLE_QUOTES}$`);
-/** Names that need no back quotes, whatever the syntax. */
+/** Matches names that need no backquotes in any syntax. */
 const IDENTIFIER = /^(?!\d+(?:e\d+)?$)[\w\u2e80-\u9fff]+$/i;
-/**
- * What the name of a column is made of: parameters and texts, functions, and paths. A minus may stand in front of the last
- * two.
- */
+/** Matches the parts of a column name: parameters, strings, functions and paths. The last two may follow a minus. */
 const PARTS = new RegExp(String.raw`"[^"]*"="[^"]*"|'[^']*'|-?\w+(?=\()|(-(?=root\.))?(${NODE}(?:\.${NODE})*)`, "gu");
-/** What is no path beside an operator or behind a comma. */
+/** Matches numbers and operators, which look like paths in the name of a computed column. */
 const CONSTANT_OR_SIGN = /^(?:-?\d+(?:\.\d*)?(?:e[-+]?\d+)?|[-+/%&])$/i;
 
 /**
- * A path, or the name of a column such as `count(root.a."b c") + 1`, with its paths as they are written in the syntax.
- * `spellings` are those of `spellingsIn`: clients look for a column under the name that they wrote.
+ * Rewrites a path, or the paths in a column name such as `count(root.a."b c") + 1`, in the given syntax. `spellings`
+ * comes from `spellingsIn`, because clients look up a column by the name that they wrote.
  */
 export function spelledName(name: string, syntax: Syntax, spellings?: ReadonlyMap<string, string>): string {
   if (!syntax.hasBackQuotes) return name;
@@ -86,7 +83,7 @@ function spelledNode(node: string, { quotesSigns, namesKeepQuotes }: Syntax): st
   if (!node.startsWith('"') && (!quotesSigns || IDENTIFIER.test(node))) return node;
   const name = nameOfNode(node);
   if (namesKeepQuotes && SINGLE_QUOTED_NAME.test(name)) return name;
-  // There, back quotes cannot hold these names, or would spell another one.
+  // In that syntax, backquotes cannot hold these names, or would spell a different name.
   if (namesKeepQuotes && (name.includes(".") || isNode(name) || /(?<!\\)"/.test(name)))
     return `"${node.slice(1, -1).replaceAll('""', '\\"')}"`;
   return `\`${name.replaceAll("`", "``")}\``;

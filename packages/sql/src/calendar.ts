@@ -15,9 +15,8 @@ const MAX_DATE_MS = 8.64e15;
 export type AddToCalendar = (time: bigint, months: number, days?: number) => bigint;
 
 /**
- * Calendar arithmetic in a time zone. The time of day stays. A day that the month does not have becomes its last day. A
- * local time that a clock change skips moves on by the change. Of a local time that occurs twice, the earlier one
- * counts.
+ * Returns a function for calendar arithmetic in a time zone. It preserves the time of day, and clamps the day to the
+ * end of the month. Skipped and repeated local times are resolved as in `localToEpochMs`.
  */
 export function monthAdder(options: CalendarOptions): AddToCalendar {
   const perMs = TICKS_PER_MS[options.precision];
@@ -34,7 +33,7 @@ export function monthAdder(options: CalendarOptions): AddToCalendar {
 
 function inDateRange(ms: number): number {
   if (Math.abs(ms) < MAX_DATE_MS - 2 * DAY_MS) return ms;
-  throw new RingtideError("TIME_OUT_OF_RANGE", "calendar days and months reach only 270,000 years from 1970");
+  throw new RingtideError("TIME_OUT_OF_RANGE", "calendar arithmetic is limited to 270,000 years from 1970");
 }
 
 function addWallMonths(wallMs: number, months: number): number {
@@ -49,11 +48,11 @@ function addWallMonths(wallMs: number, months: number): number {
   return date.getTime();
 }
 
-/** Within a week, no zone changes its clocks and changes them back. */
+/** No zone changes its offset and changes it back within a week. */
 const WEEK_MS = 7 * DAY_MS;
 const MAX_KEPT_WEEKS = 10_000;
 
-/** Asks for the offset once a week. Asks for each time only in weeks with a clock change. */
+/** Caches the offset per week. Only weeks with an offset change need a lookup for each time. */
 function keptByWeek(offsetAt: OffsetAt): OffsetAt {
   const kept = new Map<number, number>();
   const atStart = (week: number): number => {

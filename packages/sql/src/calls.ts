@@ -5,13 +5,13 @@ import { type Operand, seriesOf, timeAt, typedLiteralOf } from "./operand.ts";
 import { resultTypeIfKnown } from "./result-types.ts";
 import { DoubleQuoted, Fault, locate, shorten } from "./tokens.ts";
 
-/** The most calls that may stand in one another: each takes stack when the expression is computed. */
+/** The maximum nesting of calls. Each level uses stack when the expression is evaluated. */
 const MAX_DEPTH = 1_000;
 
-/** What becomes an input of a call. */
+/** An input of a call. */
 export interface Input {
   readonly expression: Expression;
-  /** Undefined while it depends on the types of series. */
+  /** Undefined if it depends on the types of series. */
   readonly type: TypeName | undefined;
   readonly depth: number;
   readonly place: Place;
@@ -27,7 +27,7 @@ const CONSTANT_TYPES = {
   now: "INT64",
 } as const;
 
-/** An operand that is computed with. With `isNumber`, a text in double quotes is the name of a series. */
+/** Converts an operand to an input of a call. With `isNumber`, a double-quoted string is a series name. */
 export function inputOf(operand: Operand, options: ParseOptions, isNumber = false): Input {
   const { place } = operand;
   const leaf = { depth: 0, place };
@@ -41,7 +41,7 @@ export function inputOf(operand: Operand, options: ParseOptions, isNumber = fals
   const value = constantOf(operand, options);
   if (value.kind !== "null")
     return { ...leaf, expression: { kind: "constant", value }, type: CONSTANT_TYPES[value.kind] };
-  throw new Fault("SQL_SEMANTIC", place, "NULL cannot be computed with; IS NULL finds rows without a value");
+  throw new Fault("SQL_SEMANTIC", place, "NULL cannot be an operand; use IS NULL to find rows without a value");
 }
 
 function constantOf(operand: Exclude<Operand, { kind: "call" | "series" }>, options: ParseOptions) {
@@ -49,7 +49,7 @@ function constantOf(operand: Exclude<Operand, { kind: "call" | "series" }>, opti
   return operand.kind === "time" ? operand.time : typedLiteralOf(operand, options);
 }
 
-/** A call of an operator or a function. Throws where inputs can be seen to have a wrong type. */
+/** Builds a call of an operator or function. Throws if an input is already known to have a wrong type. */
 export function callWith(
   name: FunctionName,
   inputs: readonly Input[],
@@ -72,7 +72,7 @@ function typeOf(
   parameters: ReadonlyMap<string, string> | undefined,
 ): TypeName | undefined {
   const { result } = entryOf(name);
-  // Nothing can be wrong with series whose types are not known.
+  // There is nothing to check while no input type is known.
   if (inputs.every(({ type }) => type === undefined) && typeof result === "string")
     return result === "input" ? undefined : result;
   const named = inputs.map(({ type, expression }) => ({
@@ -83,7 +83,7 @@ function typeOf(
   return locate(place, () => resultTypeIfKnown(name, named, parameters));
 }
 
-/** The call as an operand of others. */
+/** Wraps a call as an operand, and enforces `MAX_DEPTH`. */
 export function operandOf(
   call: Call,
   place: Place,
@@ -93,10 +93,10 @@ export function operandOf(
   let depth = 1;
   for (const input of inputs) depth = Math.max(depth, input.depth + 1);
   if (depth <= MAX_DEPTH) return { kind: "call", call, place, type, depth };
-  throw new Fault("SQL_SEMANTIC", place, `more than ${MAX_DEPTH} operators and functions stand in one another`);
+  throw new Fault("SQL_SEMANTIC", place, `operators and functions are nested deeper than ${MAX_DEPTH} levels`);
 }
 
-/** What messages about types call an input. */
+/** Returns the name of an input for type errors. */
 function nameOf(expression: Expression): string {
   switch (expression.kind) {
     case "series":

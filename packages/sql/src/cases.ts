@@ -6,9 +6,9 @@ import { K } from "./tokens.ts";
 interface CaseParts {
   /** `CASE x WHEN …` */
   readonly subject: Operand | undefined;
-  /** What stands behind WHEN and THEN, in turns. */
+  /** The operands after WHEN and THEN, alternating. */
   readonly pairs: readonly Operand[];
-  /** What stands behind ELSE. NULL is the same as no ELSE. */
+  /** The operand after ELSE. NULL is equivalent to no ELSE. */
   readonly other: Operand | undefined;
   readonly place: Place;
 }
@@ -26,7 +26,7 @@ function isNull(operand: Operand): boolean {
   return operand.kind === "word" && operand.token.tokenType === K.NULL;
 }
 
-/** Any type fits. */
+/** NULL has no type, so it is compatible with any other branch. */
 function nullAt({ place }: Operand): Input {
   return { expression: { kind: "constant", value: { kind: "null" } }, type: undefined, depth: 0, place };
 }

@@ -3,7 +3,7 @@ import type { Statement } from "./ast.ts";
 import { StorageGroupRules } from "./storage-group-rules.ts";
 import { Comma, K } from "./tokens.ts";
 
-/** What follows SHOW and consists of words only. Where one begins like another, the longer comes first. */
+/** The SHOW statements that consist only of keywords. If one is a prefix of another, the longer must come first. */
 const SHOWN: readonly (readonly [words: readonly TokenType[], statement: Statement])[] = [
   [[K.CLUSTER, K.DETAILS], { kind: "showCluster", what: "details" }],
   [[K.CLUSTER], { kind: "showCluster", what: "nodes" }],
@@ -22,13 +22,13 @@ const SHOWN: readonly (readonly [words: readonly TokenType[], statement: Stateme
 ];
 const MAX_WORDS = 3;
 
-/** Rules of what SHOW tells of the cluster, its queries and the session. */
+/** Grammar rules for the SHOW statements about the cluster, its queries and the session. */
 export class ClusterRules extends StorageGroupRules {
   protected readonly showOfCluster: ParserMethod<[], Statement> = this.RULE("showOfCluster", () =>
     this.OR([
       ...SHOWN.map(([words, statement], row) => ({
         ALT: () => {
-          // The parser tells the places of a token in a rule by their numbers.
+          // Chevrotain needs a distinct index for each occurrence of a token in a rule.
           for (const [at, word] of words.entries()) this.consume(row * MAX_WORDS + at, word);
           return statement;
         },

@@ -7,15 +7,15 @@ import { scan } from "./scan.ts";
 import { Fault, isOfferedKeyword, SingleValue, Word } from "./tokens.ts";
 
 /**
- * Cuts text at the semicolons outside of strings, quoted nodes and comments. `statements` have no semicolon and are
- * never blank. `rest` is what follows the last semicolon: "" when that is only blanks and closed comments.
+ * Splits text at the semicolons outside strings, quoted names and comments. `statements` have no semicolon and are
+ * never empty. `rest` is the text after the last semicolon, or "" if that is only whitespace and complete comments.
  */
 export function splitStatements(text: string): { readonly statements: string[]; readonly rest: string } {
   const { statements, rest } = findStatements(text);
   return { statements: statements.map((statement) => statement.text), rest };
 }
 
-/** Like `splitStatements`, but also says where each statement begins in the text. */
+/** Like `splitStatements`, but also returns the offset of each statement. */
 export function findStatements(text: string): {
   readonly statements: { readonly text: string; readonly offset: number }[];
   readonly rest: string;
@@ -43,12 +43,12 @@ export function findStatements(text: string): {
 
 const NOTHING: Completion = { keywords: [], path: false };
 const PATH_RULES = new Set(["pathFromRoot", "column"]);
-/** Longest text that is looked at: a person's line, not a batch. */
+/** Longer text gets no suggestions: completion is for typed lines, not for scripts. */
 const MAX_LENGTH = 10_000;
 
 /**
- * What can follow the text up to the cursor. A word that the cursor touches counts as unfinished: the keywords are
- * those that begin with it, and replace it. They include functions, with their opening parenthesis. Never throws.
+ * Suggests what can follow the text before the cursor. If the cursor touches a word, the suggestions are the keywords
+ * that start with that word, and replace it. Functions are included, with their opening parenthesis. Never throws.
  */
 export function complete(text: string): Completion {
   if (text.length > MAX_LENGTH) return NOTHING;
@@ -64,7 +64,7 @@ export function complete(text: string): Completion {
   let path = false;
   for (const { type, rules } of candidates) {
     const rule = rules.at(-1) ?? "";
-    // A user may be called root, which is no path there.
+    // A user may be named root, which is not a path in that position.
     if (PATH_RULES.has(rule) || (type.name === "RootPath" && rule !== "accessName")) path = true;
     if (type === SingleValue && rule !== "parameter") {
       path = true;
@@ -82,7 +82,7 @@ function isPath(token: IToken): boolean {
   return token.tokenType.name.endsWith("Path");
 }
 
-/** Undefined when the text has no tokens, for example because a string or comment is still open. */
+/** Returns undefined if the text cannot be tokenized, for example because a string or comment is unterminated. */
 function scanned(text: string): IToken[] | undefined {
   try {
     return scan(text, {});

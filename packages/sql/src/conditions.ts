@@ -24,8 +24,8 @@ const SIGNS: Readonly<Record<string, Comparison>> = {
 const INT64_MIN = -(2 ** 63);
 
 /**
- * `s1 > 5`, `5 < s1`, `time >= now() - 1d`: the time or a series is compared with a constant. Everything else, such as
- * `s1 > s2 + 1`, compares what is computed.
+ * Builds a comparison. In a simple one (`s1 > 5`, `5 < s1`, `time >= now() - 1d`), the time or a series is compared
+ * with a constant. Anything else, such as `s1 > s2 + 1`, becomes a general call.
  */
 export function comparisonOf(left: Operand, sign: IToken, right: Operand, options: ParseOptions): Operand {
   const comparison = SIGNS[sign.image] ?? "=";
@@ -40,7 +40,7 @@ export function comparisonOf(left: Operand, sign: IToken, right: Operand, option
   const test = isFlipped
     ? simpleTest(FLIPPED[comparison], right, [left], options)
     : simpleTest(comparison, left, [right], options);
-  // The name of a column has the sides as they were typed.
+  // Record the operator as typed, so that the column name keeps the original order of the operands.
   return conditionOf(isFlipped ? { ...test, typed: comparison } : test, place);
 }
 
@@ -48,7 +48,7 @@ function isComputed(operand: Operand): boolean {
   return operand.kind === "call";
 }
 
-/** `due > now() - 1d`: the constant is known only when the statement runs. */
+/** True for `due > now() - 1d`, whose constant is known only at execution time. */
 function meetsNow(subject: Operand, other: Operand): boolean {
   return subject.kind === "series" && !subject.isTime && other.kind === "time" && other.time.kind === "now";
 }
@@ -61,7 +61,7 @@ function conditionOf(call: Call, place: Place, inputs: readonly { readonly depth
   return operandOf(call, place, "BOOLEAN", inputs);
 }
 
-/** A condition on the time, or on one series. */
+/** Builds a condition that compares the time, or one series, with constants. */
 function simpleTest(name: FunctionName, subject: Operand, objects: readonly Operand[], options: ParseOptions): Call {
   const isTime = subject.kind === "series" && subject.isTime;
   const inputs: Expression[] = [isTime ? { kind: "time" } : { kind: "series", path: seriesOf(subject) }];
@@ -70,7 +70,7 @@ function simpleTest(name: FunctionName, subject: Operand, objects: readonly Oper
   return callOf(name, inputs);
 }
 
-/** `a + b` and its like, and times with durations: `now() - 1d`. */
+/** Builds an arithmetic call such as `a + b`, or shifts a time by a duration: `now() - 1d`. */
 export function arithmeticOf(left: Operand, sign: IToken, right: Operand, options: ParseOptions): Operand {
   const isTime = left.kind === "time" || left.kind === "date";
   if (isTime && right.kind === "series" && isSpan(right) && tokenMatcher(sign, Prefix)) {
@@ -81,7 +81,7 @@ export function arithmeticOf(left: Operand, sign: IToken, right: Operand, option
   return callWith(name, [inputOf(left, options, true), inputOf(right, options, true)], placeOver(left, right));
 }
 
-/** A value behind a sign. Numbers take it as a part of them, and a plus changes nothing. */
+/** Applies a unary sign. It becomes part of a numeric literal, and a plus has no effect. */
 export function signed(sign: IToken, value: Operand, options: ParseOptions): Operand {
   const place = { offset: sign.startOffset, length: value.place.offset + value.place.length - sign.startOffset };
   if ((value.kind === "integer" || value.kind === "decimal") && !/^[+-]/.test(value.text))
@@ -90,12 +90,12 @@ export function signed(sign: IToken, value: Operand, options: ParseOptions): Ope
   return sign.tokenType === Plus && value.kind !== "string" ? value : callWith("negate", [input], place);
 }
 
-/** Conditions joined with AND or OR. */
+/** Joins conditions with AND or OR. */
 export function joined(name: "and" | "or", operands: readonly Operand[], options: ParseOptions): Operand {
   return wordOf(name, operands, options);
 }
 
-/** NOT before a condition. */
+/** Applies NOT to a condition. */
 export function negated(operand: Operand, options: ParseOptions): Operand {
   return wordOf("not", [operand], options);
 }
@@ -130,8 +130,8 @@ export function membershipOf(
 }
 
 /**
- * `s1 BETWEEN 1 AND 5`: both ends belong to it. With `isFilter`, the time or a series between constants becomes two
- * comparisons, which can be judged where the series is read.
+ * Builds `s1 BETWEEN 1 AND 5`, which includes both ends. With `isFilter`, the time or a series between constants
+ * becomes two comparisons, which can be pushed down to the scan.
  */
 export function rangeOf(
   [subject, low, high]: readonly [Operand, Operand, Operand],
@@ -151,7 +151,7 @@ export function rangeOf(
   return conditionOf(callOf("and", ends), place);
 }
 
-/** Tests of one value: LIKE, REGEXP and IS NULL. */
+/** Builds LIKE, REGEXP or IS NULL. */
 export function testOf(
   name: "like" | "regexp" | "is null",
   subject: Operand,
@@ -163,9 +163,7 @@ export function testOf(
   return callWith(name, [inputOf(subject, options, true)], place, parameters);
 }
 
-/**
- * The condition of WHERE. A series without a comparison has to be true: `WHERE isOpen`.
- */
+/** Builds the condition of WHERE. A bare series is compared with true: `WHERE isOpen`. */
 export function conditionIn(operand: Operand, options: ParseOptions): Expression {
   return withComparisons(conditionExpression(inputOf(operand, options, true)));
 }
@@ -179,15 +177,15 @@ function withComparisons(expression: Expression): Expression {
 }
 
 /**
- * True for a name that is also a duration, such as `5m`. It was probably meant as a value, so the error about a value
- * helps more.
+ * True for a name that is also a duration, such as `5m`. It was probably meant as a value, so an error about the value
+ * is more helpful.
  */
 function isSpan(operand: Operand): boolean {
   return operand.kind === "series" && /^(?:\d+(?:m[os]|[un]s|[ywdhms]))+$/i.test(operand.path.text);
 }
 
 function comparableOf(operand: Operand, options: ParseOptions): Literal {
-  // The series decides whether it is a day or a time.
+  // Whether it is a date or a timestamp depends on the type of the series.
   if (operand.kind === "date")
     return { kind: "text", value: operand.token.image, ticks: ticksOf(timeAt(operand.token, options)) };
   const literal = literalOf(operand, options);
@@ -195,7 +193,7 @@ function comparableOf(operand: Operand, options: ParseOptions): Literal {
     throw new Fault("SQL_SEMANTIC", operand.place, "NULL cannot be compared: rows without a value never match");
   }
   if (operand.kind === "integer" && literal.kind === "decimal" && literal.value === INT64_MIN) {
-    // The number lies below all INT64 values. Rounded to a DOUBLE, it would equal the least of them.
+    // The number is below the INT64 range, but rounded to a DOUBLE it would equal the INT64 minimum.
     throw new Fault(
       "VALUE_OUT_OF_RANGE",
       operand.place,

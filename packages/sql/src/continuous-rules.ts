@@ -6,7 +6,7 @@ import { buildContinuousQuery, type Resample, type WrittenSpan } from "./continu
 import { placeBetween, placeOf } from "./operand.ts";
 import { Comma, K } from "./tokens.ts";
 
-/** Rules of continuous queries. */
+/** Grammar rules for continuous queries. */
 export class ContinuousRules extends AccessRules {
   protected readonly newContinuousQuery: ParserMethod<[], Statement> = this.RULE("newContinuousQuery", () => {
     const name = this.SUBRULE(this.continuousName);
@@ -46,7 +46,7 @@ export class ContinuousRules extends AccessRules {
     return this.SUBRULE(this.accessName);
   });
 
-  /** Release 0.13 has FOR before BOUNDARY, later ones have RANGE behind it. */
+  /** IoTDB 0.13 has FOR before BOUNDARY. Later releases have RANGE after it. */
   private readonly resample: ParserMethod<[], Resample> = this.RULE("resample", () => {
     this.CONSUME(K.RESAMPLE);
     const every = this.OPTION(() => {

@@ -26,7 +26,7 @@ export interface WrittenSpan {
 
 export interface Resample {
   readonly every?: WrittenSpan | undefined;
-  /** FOR */
+  /** The duration after FOR. */
   readonly length?: WrittenSpan | undefined;
   readonly boundary?: TimeExpression | undefined;
   readonly range?: { readonly start: WrittenSpan; readonly end: WrittenSpan | undefined } | undefined;
@@ -37,13 +37,13 @@ interface WrittenQuery {
   readonly resample: Resample;
   readonly discards: boolean;
   readonly body: SelectStatement | SelectIntoStatement;
-  /** From SELECT on. */
+  /** The tokens of the body, starting at SELECT. */
   readonly tokens: readonly IToken[];
-  /** That of BEGIN. */
+  /** The position of BEGIN. */
   readonly place: Place;
 }
 
-/** Stands in the windows of a continuous query, until a run has its range. */
+/** Placeholder for the GROUP BY range of a continuous query. Each run replaces it. */
 export const RANGE_OF_RUN: Pick<GroupByTime, "start" | "end" | "bounds"> = {
   start: { kind: "now", offset: -1n },
   end: { kind: "now", offset: 0n },
@@ -54,15 +54,15 @@ const MAX_NAME_LENGTH = 128;
 const LEAST_EVERY_MS = 1000n;
 const MONTH_MS = 30n * 86_400_000n;
 const NONE: Duration = { months: 0, ticks: 0n };
-/** A Monday at the beginning of a year: counted from its midnight, hours, days, weeks and months are those of the calendar. */
+/** A Monday, January 1, so that hours, days, weeks and months counted from it align with the calendar. */
 const OWN_BOUNDARY = "2018-01-01";
 
-/** The length of a span in ticks, with 30 days for a month. */
+/** Approximates a duration in ticks, counting a month as 30 days. */
 export function roughTicks({ months, ticks }: Duration, precision: Precision): bigint {
   return ticks + BigInt(months) * MONTH_MS * TICKS_PER_MS[precision];
 }
 
-/** Builds the statement, with the defaults of the client's release. */
+/** Builds the statement, with the defaults of the client's dialect. */
 export function buildContinuousQuery(written: WrittenQuery, options: ParseOptions): CreateContinuousQueryStatement {
   const { resample, discards, body, place } = written;
   const { schedules } = options.syntax ?? OWN_SYNTAX;
@@ -70,11 +70,11 @@ export function buildContinuousQuery(written: WrittenQuery, options: ParseOption
   const spans = spansOf(written, select.groupBy?.interval, options);
   if (body.kind === "select") refuse(place, "a continuous query needs INTO", { rule: "continuousWithoutInto" });
   if (select.groupBy !== undefined && select.groupBy.start !== RANGE_OF_RUN.start)
-    refuse(place, "GROUP BY has no range in a continuous query, because each run has its own: GROUP BY (1h)", {
+    refuse(place, "GROUP BY cannot have a range in a continuous query, since each run sets one: use GROUP BY (1h)", {
       rule: "continuousGroupByRange",
     });
   if (hasTime(select.where))
-    refuse(place, "WHERE cannot be about time in a continuous query: RANGE says what each run reads", {
+    refuse(place, "WHERE cannot filter by time in a continuous query: use RANGE to set what each run reads", {
       rule: "continuousTimeFilter",
     });
   const isEarlier = schedules === "earlier" && resample.range === undefined;
@@ -106,12 +106,12 @@ function spansOf(
     });
   const least = LEAST_EVERY_MS * TICKS_PER_MS[precision];
   if (ticks(every) < least)
-    refuse(resample.every?.place ?? place, `EVERY is ${every.ticks} ${precision}, and has to be at least ${least}`, {
+    refuse(resample.every?.place ?? place, `EVERY is ${every.ticks} ${precision}, but must be at least ${least}`, {
       rule: "continuousShortInterval",
       every: String(every.ticks),
       minimum: String(least),
     });
-  if (length !== undefined && range !== undefined) refuse(range.start.place, "FOR and RANGE say the same: use one");
+  if (length !== undefined && range !== undefined) refuse(range.start.place, "FOR and RANGE are synonyms: use one");
   const start = length ?? range?.start;
   if (start === undefined) {
     const windows = interval ?? every;
@@ -121,11 +121,15 @@ function spansOf(
   const [startBefore, endBefore] = [start.duration, range?.end?.duration ?? NONE];
   if (ticks(startBefore) === 0n) refuse(start.place, "the range of a run is empty", { rule: "continuousEmptyRange" });
   if (ticks(startBefore) <= ticks(endBefore))
-    refuse(start.place, "RANGE ends before it begins: both count back from the time of the run, the longer one first", {
-      rule: "continuousReversedRange",
-    });
+    refuse(
+      start.place,
+      "RANGE ends before it begins: both offsets count back from the run time, so put the larger first",
+      {
+        rule: "continuousReversedRange",
+      },
+    );
   if (range !== undefined && ticks(startBefore) < ticks(every))
-    refuse(start.place, "RANGE is shorter than EVERY, so rows between two runs would be left out", {
+    refuse(start.place, "RANGE is shorter than EVERY, so rows between two runs would be skipped", {
       rule: "continuousShortRange",
     });
   return { every, startBefore, endBefore };
@@ -135,12 +139,13 @@ function hasTime(expression: Expression | undefined): boolean {
   return expression?.kind === "time" || (expression?.kind === "call" && expression.inputs.some(hasTime));
 }
 
-/** What release 0.13 refuses. */
+/** Rejects what IoTDB 0.13 rejects. */
 function checkEarlier({ items, from: [from], groupByLevels }: SelectStatement, place: Place): void {
-  if (items.length > 1) refuse(place, "such a continuous query takes one aggregate", { rule: "continuousItemCount" });
+  if (items.length > 1)
+    refuse(place, "this form of continuous query takes only one aggregate", { rule: "continuousItemCount" });
   const level = groupByLevels?.at(-1) ?? 0;
   if (from !== undefined && level >= nodesOfTarget(from.text).length)
-    refuse(from.place, `LEVEL ${level} is below the path of FROM`, { rule: "continuousLevel" });
+    refuse(from.place, `LEVEL ${level} is deeper than the path in FROM`, { rule: "continuousLevel" });
 }
 
 function newName(token: IToken): string {
@@ -149,7 +154,7 @@ function newName(token: IToken): string {
   return refuse(placeOf(token), `a name needs 1 to ${MAX_NAME_LENGTH} characters, without control characters`);
 }
 
-/** The query as release 0.13 shows it. Undefined when that release could not say it. */
+/** Returns the query as IoTDB 0.13 displays it, or undefined if that release cannot express it. */
 function earlierText({ resample, tokens }: WrittenQuery, select: SelectStatement): string | undefined {
   if (select.groupBy === undefined || select.where !== undefined || resample.range !== undefined) return undefined;
   const at = (type: IToken["tokenType"]) => tokens.findLastIndex(({ tokenType }) => tokenType === type);

@@ -6,13 +6,13 @@ import { OWN_SYNTAX } from "./syntax.ts";
 import { shiftTime, ticksOf } from "./times.ts";
 import { Fault, K, quote, refuse } from "./tokens.ts";
 
-/** A row as written. */
+/** A row of INSERT, as written. */
 export interface Row {
   readonly values: readonly Operand[];
   readonly place: Place;
 }
 
-/** Builds the statement. Each row must have a value for each column. */
+/** Builds an INSERT statement. Each row must have a value for each column. */
 export function buildInsert(
   device: IToken,
   columns: readonly IToken[],
@@ -43,7 +43,7 @@ function hasTwins(columns: readonly IToken[]): boolean {
   return new Set(series.map(({ image }) => image)).size < series.length;
 }
 
-/** The last value of a column that stands several times counts. A row has one time in all releases. */
+/** Keeps only the last occurrence of a repeated column. No dialect allows a repeated time column. */
 function withoutTwins(columns: readonly IToken[], rows: readonly Row[]): [readonly IToken[], readonly Row[]] {
   const isLast = (_: unknown, i: number) => {
     const column = columns[i];
@@ -62,7 +62,7 @@ function measurementsOf(columns: readonly IToken[]): string[] {
   for (const column of columns) {
     const name = isTime(column) ? "time" : measurementOf(column);
     const key = isTime(column) ? "" : name;
-    if (seen.has(key)) throw new Fault("SQL_SEMANTIC", placeOf(column), `column ${quote(name)} stands twice`);
+    if (seen.has(key)) throw new Fault("SQL_SEMANTIC", placeOf(column), `column ${quote(name)} is given twice`);
     seen.add(key);
     if (key !== "") measurements.push(name);
   }
@@ -94,15 +94,12 @@ interface TimeRange {
   to: TimeExpression | undefined;
 }
 
-/**
- * The time range that is left by comparisons joined with AND. Both bounds belong to it. `place` is the place of the
- * condition.
- */
+/** Returns the inclusive time range selected by comparisons joined with AND. `place` is the condition's position. */
 export function timeRangeOf(condition: Expression | undefined, place: Place): Readonly<TimeRange> {
   const range: TimeRange = { from: undefined, to: undefined };
   if (condition === undefined) return range;
   const series: PathText | undefined = seriesIn(condition)[0];
-  if (series !== undefined) throw new Fault("SQL_SEMANTIC", series.place, "the WHERE of DELETE can only be about time");
+  if (series !== undefined) throw new Fault("SQL_SEMANTIC", series.place, "DELETE can only filter by time");
   narrow(range, condition, place);
   const { from, to } = range;
   if (from?.kind === to?.kind && from !== undefined && to !== undefined && ticksOf(from) > ticksOf(to))
@@ -123,13 +120,13 @@ function narrow(range: TimeRange, condition: Expression, place: Place): void {
       range.to = tighter(range.to, comparison === "<" ? shiftTime(time, -1n) : time, -1, place);
     }
   } else {
-    refuse(place, "DELETE takes one range of time: <, <=, =, >= and > joined by AND", { rule: "deleteRange" });
+    refuse(place, "DELETE takes one time range: <, <=, =, >= and > joined by AND", { rule: "deleteRange" });
   }
 }
 
 /**
- * The tighter one of two bounds: the later one for direction 1, the earlier one for -1. `other` is undefined when it
- * lies beyond all times.
+ * Returns the tighter of two bounds: the later one for direction 1, the earlier one for -1. `other` is undefined if it
+ * overflowed the time range.
  */
 function tighter(
   bound: TimeExpression | undefined,
@@ -140,12 +137,12 @@ function tighter(
   if (other === undefined) throw empty(place);
   if (bound === undefined) return other;
   if (bound.kind !== other.kind) {
-    throw new Fault("SQL_SEMANTIC", place, "DELETE cannot bound the same side by now() and by a fixed time");
+    throw new Fault("SQL_SEMANTIC", place, "DELETE cannot use both now() and a fixed time for the same bound");
   }
   const isLater = ticksOf(other) > ticksOf(bound);
   return isLater === (direction === 1) ? other : bound;
 }
 
 function empty(place: Place): Fault {
-  return new Fault("SQL_SEMANTIC", place, "the range of time to delete is empty");
+  return new Fault("SQL_SEMANTIC", place, "the time range to delete is empty");
 }

@@ -18,24 +18,24 @@ export interface Property {
   readonly value: PlacedText;
 }
 
-/** What a statement says of a new series. `type` is the data type of the short form (`CREATE TIMESERIES path DOUBLE`). */
+/** The definition of a new series. `type` is set by the short form, `CREATE TIMESERIES path DOUBLE`. */
 export interface SeriesDefinition extends WrittenProperties {
   readonly type: TypeName | undefined;
   readonly properties: readonly Property[];
 }
 
-/** With how many digits some encodings of IoTDB store decimals. Ours store the value. */
+/** The number of decimals that some IoTDB encodings keep. Ringtide's encodings are lossless. */
 const DIGITS = "MAX_POINT_NUMBER";
 const WHOLE_NUMBER = /^\d+$/;
 const KEYS = ["DATATYPE", "ENCODING", "COMPRESSION", "COMPRESSOR", DIGITS];
 const DEADBAND_KEYS = ["LOSS", "DEADBAND", "COMPDEV", "COMPMINTIME", "COMPMAXTIME"];
 
-/** The path of a series that is created with others of its device. */
+/** Returns the path of a series in CREATE ALIGNED TIMESERIES. */
 export function alignedPathOf(device: IToken, measurement: IToken): string {
   return `${exactPathOf(device, "device")}.${measurementOf(measurement)}`;
 }
 
-/** An alias is a name like that of a measurement. It may also be written as a text. */
+/** An alias follows the rules for measurement names, but may also be written as a string. */
 export function aliasOf(token: IToken): string {
   if (token.tokenType !== SingleQuoted) return measurementOf(token);
   const name = unquote(token);
@@ -43,7 +43,7 @@ export function aliasOf(token: IToken): string {
   return measurementOf({ ...token, image: isBare ? name : locate(placeOf(token), () => quotedNode(name)) });
 }
 
-/** Builds the statement. Errors about the whole series point at `name`. */
+/** Builds a CREATE TIMESERIES statement. Errors about the series as a whole point at `name`. */
 export function buildCreateTimeseries(
   name: IToken,
   path: string,
@@ -62,7 +62,7 @@ export function buildCreateTimeseries(
   }
   const known = DATA_TYPES.find((each) => each === dataType);
   if (known === undefined) {
-    const message = "the data type is missing: add WITH DATATYPE=… behind the path";
+    const message = "the data type is missing: add WITH DATATYPE=… after the path";
     throw new Fault("SQL_SEMANTIC", placeOf(name), message, DATA_TYPES);
   }
   const settings = others.length > 0 && { settings: pairsOf(others) };
@@ -79,29 +79,29 @@ export function pairsOf(properties: readonly Property[]): PairList {
 }
 
 function checkDigits({ text, place }: PlacedText): void {
-  if (!WHOLE_NUMBER.test(text)) throw new Fault("SQL_SEMANTIC", place, `${DIGITS} is a whole number from 0 on`);
+  if (!WHOLE_NUMBER.test(text)) throw new Fault("SQL_SEMANTIC", place, `${DIGITS} must be a non-negative integer`);
 }
 
 function oneOf(known: readonly string[], what: string, { key, value }: Property, earlier: string | undefined): string {
   if (earlier !== undefined) throw new Fault("SQL_SEMANTIC", key.place, `the ${what} is given twice`);
   const name = value.text.toUpperCase();
   if (known.includes(name)) return name;
-  const message = `unknown ${what} ${quote(value.text)}: known are ${known.join(", ")}`;
+  const message = `unknown ${what} ${quote(value.text)}: use one of ${known.join(", ")}`;
   throw new Fault("SQL_SEMANTIC", value.place, message, known);
 }
 
-/** True for a setting that Ringtide's own SQL can say. Clients of IoTDB may give a series any other. */
+/** True for a setting that Ringtide's own dialect can express. IoTDB clients may set arbitrary others. */
 export function isKnownSetting(key: string, value: string): boolean {
   return key === DIGITS ? WHOLE_NUMBER.test(value) : DEADBAND_KEYS.includes(key);
 }
 
-/** The key of a property in upper case. Unless `takesAny`, one that means nothing here is refused. */
+/** Returns a property's key in upper case. Rejects unknown keys unless `takesAny` is set. */
 export function propertyKeyOf(token: IToken, takesAny: boolean): PlacedText {
   const isQuoted = token.tokenType === SingleQuoted || token.tokenType === DoubleQuoted;
   const written = isQuoted ? unquote(token) : token.image;
   const text = written.toUpperCase();
   if (takesAny || KEYS.includes(text) || DEADBAND_KEYS.includes(text)) return { text, place: placeOf(token) };
   const known = [...DATA_TYPES, ...KEYS, ...DEADBAND_KEYS];
-  const message = `${quote(written)} is neither a data type nor a property: known are ${known.join(", ")}`;
+  const message = `${quote(written)} is neither a data type nor a property: use one of ${known.join(", ")}`;
   throw new Fault("SQL_SEMANTIC", placeOf(token), message, known);
 }

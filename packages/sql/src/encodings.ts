@@ -1,16 +1,16 @@
-/** IoTDB's encodings and compressions. The position of each is the number that its clients send. */
+/** IoTDB's encodings and compressions. The index of each is the number that IoTDB clients send. */
 export const ENCODINGS: readonly string[] =
   "PLAIN DICTIONARY RLE DIFF TS_2DIFF BITMAP GORILLA_V1 REGULAR GORILLA ZIGZAG FREQ CHIMP SPRINTZ RLBE CAMEL".split(
     " ",
   );
 export const COMPRESSIONS: readonly string[] = "UNCOMPRESSED SNAPPY GZIP LZO SDT PAA PLA LZ4 ZSTD LZMA2".split(" ");
 
-/** Release 0.12 calls DICTIONARY so. */
+/** The name of DICTIONARY in IoTDB 0.12. */
 export const OLD_DICTIONARY = "PLAIN_DICTIONARY";
 
 const OF_NUMBERS = ["PLAIN", "RLE", "TS_2DIFF", "GORILLA", "FREQ", "CHIMP", "SPRINTZ", "RLBE"];
 
-/** The encodings that some release of IoTDB takes for a type. */
+/** Returns the encodings that at least one IoTDB release accepts for a type. */
 export function encodingsFor(type: string): readonly string[] {
   if (type === "BOOLEAN") return ["PLAIN", "RLE"];
   if (type === "FLOAT") return [...OF_NUMBERS, "GORILLA_V1"];

@@ -32,17 +32,17 @@ import {
 /** A token that can come next. */
 interface Candidate {
   readonly type: TokenType;
-  /** The grammar rules that are open at this place, the innermost last. */
+  /** The grammar rules that are active at this position, innermost last. */
   readonly rules: readonly string[];
 }
 
-/** A place in the grammar: production `index` of a sequence. `outer` is where to continue after the sequence. */
+/** A position in the grammar: production `index` of a sequence. `outer` is where to continue after the sequence. */
 interface Position {
   readonly sequence: readonly IProduction[];
   readonly index: number;
   readonly rules: readonly string[];
   readonly outer: Position | undefined;
-  /** True when the repetition at `index` was passed at least once: it may end here, or begin again. */
+  /** True if the repetition at `index` has matched at least once, so it may either end or repeat. */
   readonly repeated: boolean;
 }
 
@@ -50,10 +50,10 @@ interface Step extends Candidate {
   readonly next: Position;
 }
 
-/** The most places to follow at the same time. The grammar is nearly unambiguous, so there are few. */
+/** The maximum number of positions tracked at once. The grammar is nearly unambiguous, so there are few. */
 const MAX_POSITIONS = 32;
 
-/** The tokens that can follow these, according to the grammar. Empty when no statement begins with them. */
+/** Walks the grammar and returns the tokens that can follow `tokens`. */
 function follow(tokens: readonly IToken[]): readonly Candidate[] {
   const start = grammar.getGAstProductions()["statement"]?.definition ?? [];
   let steps = stepsFrom({ sequence: start, index: 0, rules: [], outer: undefined, repeated: false });
@@ -70,9 +70,7 @@ function stepsFrom(position: Position): Step[] {
   return steps;
 }
 
-/**
- * Adds every token that can come first from this position on. This ends because no repetition of the grammar is empty.
- */
+/** Adds every token that can come first at this position. It terminates because no repetition can match nothing. */
 function collect(position: Position, steps: Step[]): void {
   const { sequence, index, rules, outer, repeated } = position;
   const production = sequence[index];
@@ -111,26 +109,23 @@ function enter(sequence: readonly IProduction[], outer: Position, steps: Step[])
   collect({ sequence, index: 0, rules: outer.rules, outer, repeated: false }, steps);
 }
 
-/** Following the grammar takes time for each token. So an error far behind in a long list gets no suggestions. */
+/** Walking the grammar costs time per token, so an error late in a long statement gets no suggestions. */
 const MAX_TOKENS = 2_000;
 
-/** The tokens that can follow these. Empty when no statement begins with them. */
+/** Returns the tokens that can follow `tokens`, or none if no statement begins with them. */
 export function candidatesAfter(tokens: readonly IToken[]): readonly Candidate[] {
   const short = withoutEarlierRows(tokens);
   if (short.length > MAX_TOKENS) return [];
   return follow(short).flatMap((candidate) => [candidate, ...keywordsOf(candidate)]);
 }
 
-/** The keywords that one token of the grammar stands for. */
+/** Expands a token category to the keywords in it. */
 function keywordsOf({ type, rules }: Candidate): Candidate[] {
   const keywords = type === Operator ? [K.AND, K.OR] : type === Prefix ? [K.NOT] : [];
   return keywords.map((keyword) => ({ type: keyword, rules }));
 }
 
-/**
- * Leaves out all rows of a long INSERT but the last. All rows look alike to the grammar, so the last one decides what
- * can follow.
- */
+/** Drops all rows of a long INSERT except the last, which alone determines what can follow. */
 function withoutEarlierRows(tokens: readonly IToken[]): readonly IToken[] {
   if (tokens.length <= MAX_TOKENS || tokens[0]?.tokenType !== K.INSERT) return tokens;
   const values = tokens.findIndex((token) => token.tokenType === K.VALUES);
@@ -140,7 +135,10 @@ function withoutEarlierRows(tokens: readonly IToken[]): readonly IToken[] {
   return values > 0 && row > values ? [...tokens.slice(0, values + 1), ...tokens.slice(row)] : tokens;
 }
 
-/** Rules whose tokens are one thing for a user, and what messages call it. The outermost rule counts. */
+/**
+ * Names for rules that users see as one item. The outermost matching rule wins. Do not reword these or the other names
+ * in this file: applications receive them in `details.expected`.
+ */
 const RULE_WORDS: ReadonlyMap<string, string> = new Map([
   ["pathFromRoot", "a path from root"],
   ["column", "a measurement"],
@@ -157,26 +155,23 @@ const RULE_WORDS: ReadonlyMap<string, string> = new Map([
   ["privilege", "a privilege"],
 ]);
 
-/** The same for rules that contain other rules. The name stands only for the rule's own first token. */
+/** Like `RULE_WORDS`, for rules that contain other rules. The name applies only to the rule's own first token. */
 const FIRST_TOKEN_WORDS: ReadonlyMap<string, string> = new Map([["property", "a property"]]);
 
-/** The rules in which values and operators stand. */
+/** The rules that consist of values and operators. */
 const EXPRESSIONS: ReadonlySet<string> = new Set(["expression", "border"]);
-/** What else can stand where a value can. Messages do not list it. */
+/** Other rules that can replace a value. Messages do not list them. */
 const OTHER_VALUES: ReadonlySet<string> = new Set(["parentheses", "caseExpression", "parameter"]);
-/** What else can stand behind a value, beside operators. */
+/** Rules, besides operators, that can follow a value. */
 const OTHER_OPERATORS: ReadonlySet<string> = new Set([
   ...["test", "membership", "between", "pattern", "nullTest"],
   ...["functionCall"],
 ]);
 
-/** Rules that exist only to refuse something by name. */
+/** Rules whose tokens messages never suggest. */
 const REFUSED_RULES: ReadonlySet<string> = new Set(["fillValue", "grantOption"]);
 
-/**
- * What messages call single tokens, where no rule gives them a name. Punctuation keeps its own name inside of such
- * rules too.
- */
+/** Names for single tokens that no rule names. Punctuation keeps its own name even inside a named rule. */
 const TYPE_WORDS: ReadonlyMap<string, string> = new Map([
   ["RootPath", "a path from root"],
   ["Integer", "a whole number"],
@@ -200,10 +195,7 @@ const PUNCTUATION: ReadonlySet<string> = new Set(
   VOCABULARY.map((type) => type.name).filter((name) => TYPE_WORDS.get(name)?.startsWith("'") === true),
 );
 
-/**
- * What a message calls the candidates: each name once, keywords as they are. `the end` means that the statement is
- * complete.
- */
+/** Returns the names of the candidates, without duplicates. `the end` means that the statement may end here. */
 export function wordsFor(candidates: readonly Candidate[]): string[] {
   const words = new Set<string>();
   let isComplete = false;
@@ -227,22 +219,22 @@ export function wordsFor(candidates: readonly Candidate[]): string[] {
 
 function wordFor(type: TokenType, rules: readonly string[]): string | undefined {
   if (rules.some((rule) => REFUSED_RULES.has(rule))) return undefined;
-  // A duration that is added to a time is part of a value, but is not called a value.
+  // A duration that is added to a time is part of a value, but is reported as a duration.
   if (type === DurationText && rules.at(-1) === "moment") return TYPE_WORDS.get(type.name);
-  // A sign inside of a value is optional. The message names the value, which says more.
+  // The sign of a value is optional, so naming the value is more helpful.
   const group =
     rules.map((rule) => RULE_WORDS.get(rule)).find((word) => word !== undefined) ??
     FIRST_TOKEN_WORDS.get(rules.at(-1) ?? "");
   if (group !== undefined && !PUNCTUATION.has(type.name)) return group;
   if (group !== undefined && (type.name === "Plus" || type.name === "Minus")) return group;
-  // With a parenthesis, any name could become a function. Behind a series that suggestion does not help.
+  // A parenthesis would turn any name into a function call, which is not a helpful suggestion after a series.
   if (type === OpenRound && rules.at(-1) === "functionCall") return undefined;
   const word = TYPE_WORDS.get(type.name);
   if (word !== undefined) return word;
   return isOfferedKeyword(type.name) ? type.name : undefined;
 }
 
-/** The expected keyword that was probably meant. Two letters may be wrong; in words of less than four letters, one. */
+/** Returns the keyword that was probably meant: within edit distance 2, or 1 for words of under four letters. */
 export function nearestKeyword(word: string, candidates: readonly Candidate[]): string | undefined {
   const upper = word.toUpperCase();
   if (upper.length < 2 || upper.length > 20) return undefined;

@@ -27,50 +27,49 @@ import {
 } from "./tokens.ts";
 import { ValueRules } from "./value-rules.ts";
 
-/** The deepest nesting of parentheses: each level takes stack. */
+/** The maximum nesting of parentheses. Each level uses stack. */
 const MAX_NESTING = 200;
 
-/** Words that judge the value before them. */
+/** Keywords that begin a predicate on the preceding value. */
 const TESTS: ReadonlySet<TokenType> = new Set([K.NOT, K.IN, K.CONTAINS, K.BETWEEN, K.LIKE, K.REGEXP, K.IS]);
 
-/** What stands between CASE and WHEN is longer only in parentheses, if it begins with a sign. */
+/** Lookahead limit for finding the WHEN of a CASE. A longer subject that begins with a sign needs parentheses. */
 const MAX_SUBJECT_TOKENS = 100;
 
-/** Words that begin something else behind an expression. They are names of series, too. */
+/** Keywords that can follow an expression. They are also valid series names. */
 const AFTER_EXPRESSION: ReadonlySet<TokenType> = new Set([
   ...[K.GROUP, K.HAVING, K.FILL, K.WITHOUT, K.ORDER, K.ASC, K.DESC, K.LIMIT, K.OFFSET, K.SLIMIT, K.SOFFSET],
   ...[K.ALIGN, K.DISABLE, K.THEN, K.ELSE, K.END],
 ]);
 
-/** What is nearly always a series. */
+/** Tokens that are almost always a series. */
 const ALONE: ReadonlySet<TokenType> = new Set([Identifier, SuffixPath, Star]);
-/** What can follow an expression, and is no operator. */
+/** Tokens that can follow an expression and are not operators. */
 const BEHIND_ALONE: ReadonlySet<TokenType> = new Set([Comma, CloseRound, K.FROM, K.AS]);
 
 const TEXTS: ReadonlySet<TokenType> = new Set([SingleQuoted, DoubleQuoted]);
 
-/** Says what a token is where the token alone does not tell. */
+/** Changes the type of a token whose meaning depends on its context. */
 function retype(token: IToken, type: TokenType): void {
   token.tokenType = type;
   token.tokenTypeIdx = type.tokenTypeIdx ?? 0;
 }
 
-/** `substring(s1 FROM 2 FOR 3)` means the same as with commas. */
+/** Only `substring(s1 FROM 2 FOR 3)` may use keywords instead of commas. */
 function requireSubstring(word: IToken, inputs: readonly Operand[], from: IToken): void {
   if (functionAt(word) === "substring" && inputs.length === 1) return;
-  throw new Fault("SQL_SYNTAX", placeOf(from), "only substring(s1 FROM 2 FOR 3) has FROM between parentheses");
+  throw new Fault("SQL_SYNTAX", placeOf(from), "only substring takes FROM as an argument: substring(s1 FROM 2 FOR 3)");
 }
 
-/** Rules of everything that is computed or compared. */
+/** Grammar rules for expressions and conditions. */
 export class ExpressionRules extends ValueRules {
   #depth = 0;
   readonly #terms = new Terms();
-  /** Series may be named from root. */
+  /** Whether series may be named by full paths from root. */
   protected takesFullPaths = true;
-  /** In a condition that chooses rows. */
+  /** True while parsing a condition that filters rows. */
   #isFilter = false;
 
-  /** What is true or false for each row. */
   protected readonly condition: ParserMethod<[], Expression> = this.RULE("condition", () => {
     this.#isFilter = true;
     const operand = this.SUBRULE(this.expression);
@@ -84,8 +83,8 @@ export class ExpressionRules extends ValueRules {
   });
 
   /**
-   * Most expressions are one series, or an aggregate of one. This is faster than what the rules do with them, and gives
-   * the same.
+   * Fast path for the most common expressions: a single series, or a function of one. The result is the same as that of
+   * the general rules.
    */
   #aloneValue(): Operand | undefined {
     if (ALONE.has(this.LA(1).tokenType) && BEHIND_ALONE.has(this.LA(2).tokenType))
@@ -104,14 +103,14 @@ export class ExpressionRules extends ValueRules {
     return functionCallOf(word, { inputs, parameters: [], type: undefined }, this.CONSUME1(CloseRound), this.options);
   }
 
-  /** A border of BETWEEN: the AND behind it belongs to BETWEEN. */
+  /** A bound of BETWEEN. It excludes AND, which belongs to the BETWEEN. */
   private readonly border: ParserMethod<[], Operand> = this.RULE("border", () => {
     return this.#joined(Arithmetic, false);
   });
 
   /**
-   * Values with operators between them. All operators have the same rule, so that a parenthesis takes little stack.
-   * `Terms` knows what binds tighter.
+   * Parses values separated by operators. All operators share one rule, so that each parenthesis uses little stack.
+   * `Terms` applies their precedence.
    */
   #joined(operators: TokenType, hasTests: boolean): Operand {
     const terms = this.#terms;
@@ -152,14 +151,14 @@ export class ExpressionRules extends ValueRules {
     return operand;
   });
 
-  /** What stands behind the name of a function. */
+  /** The argument list after a function name. */
   private readonly functionCall: ParserMethod<[IToken], Operand> = this.RULE("functionCall", (word: IToken) => {
     const inputs: Operand[] = [];
     const parameters: WrittenParameter[] = [];
     const open = this.CONSUME(OpenRound);
     this.#enter(open);
     this.ACTION(() => {
-      // What is no function is said before its arguments are looked at.
+      // Report an unknown function before any error in its arguments.
       if (word.tokenType !== K.NOW) functionAt(word);
     });
     this.MANY_SEP({
@@ -228,7 +227,7 @@ export class ExpressionRules extends ValueRules {
     return this.ACTION(() => caseOf({ subject, pairs, other, place: placeBetween(first, end) }, this.options));
   });
 
-  /** What can follow a value to judge it, apart from comparisons. */
+  /** A predicate that follows a value: IN, BETWEEN, LIKE, REGEXP or IS NULL. */
   private readonly test: ParserMethod<[], void> = this.RULE("test", () => {
     const isNegated = this.OPTION(() => this.CONSUME(K.NOT)) !== undefined;
     const judge = this.OR([
@@ -242,7 +241,7 @@ export class ExpressionRules extends ValueRules {
 
   private readonly membership: ParserMethod<[boolean], Judge> = this.RULE("membership", (isNegated: boolean) => {
     const members: Operand[] = [];
-    // IoTDB has both words for the same.
+    // In IoTDB, CONTAINS is a synonym of IN.
     this.OR([{ ALT: () => this.CONSUME(K.IN) }, { ALT: () => this.CONSUME(K.CONTAINS) }]);
     this.CONSUME(OpenRound);
     this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => members.push(this.SUBRULE(this.value)) });
@@ -284,7 +283,7 @@ export class ExpressionRules extends ValueRules {
 
   #valueAt(token: IToken): Operand {
     if (token.tokenType !== RootPath || this.takesFullPaths) return operandAt(token);
-    const message = "series in SELECT are named below the paths of FROM, not from root";
+    const message = "series in SELECT must be relative to the paths in FROM, not start with root";
     throw new Fault("SQL_SEMANTIC", placeOf(token), message);
   }
 
@@ -296,7 +295,7 @@ export class ExpressionRules extends ValueRules {
     });
   }
 
-  /** `case` is also the name of a series. */
+  /** Decides whether `case` is the keyword or a series name. */
   #tellCase(): void {
     const word = this.LA(1);
     if (word.tokenType !== K.CASE) return;
@@ -304,11 +303,11 @@ export class ExpressionRules extends ValueRules {
     const isValue = next.tokenType === OpenRound || (tokenMatcher(next, SingleValue) && !tokenMatcher(next, Operator));
     const isCase = next.tokenType === K.WHEN || (isValue && !AFTER_EXPRESSION.has(next.tokenType));
     if (isCase) return;
-    // `CASE -5 WHEN …`, unlike `case - 5`.
+    // Distinguish `CASE -5 WHEN …` from `case - 5`.
     if (!this.#hasWhen(2)) retype(word, Identifier);
   }
 
-  /** True if WHEN follows the expression at that token. Only its first tokens are looked at. */
+  /** True if WHEN follows the expression that starts at token `first`, within `MAX_SUBJECT_TOKENS`. */
   #hasWhen(first: number): boolean {
     let depth = 0;
     let needsValue = true;
@@ -329,7 +328,7 @@ export class ExpressionRules extends ValueRules {
     return false;
   }
 
-  /** A text before `=` is the name of a parameter, if a text follows. */
+  /** Marks a string before `=` as a parameter name. If it is double-quoted, a string must follow the `=`. */
   #tellParameter(): void {
     if (this.LA(2).tokenType !== Equal) return;
     const key = this.LA(1);
@@ -337,7 +336,7 @@ export class ExpressionRules extends ValueRules {
     if (key.tokenType === SingleQuoted || (key.tokenType === DoubleQuoted && isBeforeText)) retype(key, ParameterKey);
   }
 
-  /** Resets what a parse leaves behind when an error breaks it off. */
+  /** Resets any state left by a parse that failed. */
   protected restart(): void {
     this.#depth = 0;
     this.#terms.clear();

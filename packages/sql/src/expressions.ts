@@ -6,7 +6,7 @@ export function callOf(name: FunctionName, inputs: readonly Expression[], typed:
   return { kind: "call", function: name, typed, inputs };
 }
 
-/** The series that an expression reads, in the order in which they stand. */
+/** Returns the series that an expression reads, in source order. */
 export function seriesIn(expression: Expression | undefined): readonly PathText[] {
   const series: PathText[] = [];
   if (expression !== undefined) collectSeries(expression, series);
@@ -18,7 +18,7 @@ function collectSeries(expression: Expression, series: PathText[]): void {
   else if (expression.kind === "call") for (const input of expression.inputs) collectSeries(input, series);
 }
 
-/** The expression with bare measurements in place of the series of this device. */
+/** Replaces the full paths of this device's series with bare measurement names. */
 export function withMeasurements(expression: Expression, device: string): Expression {
   if (expression.kind === "call")
     return { ...expression, inputs: expression.inputs.map((input) => withMeasurements(input, device)) };
@@ -27,7 +27,7 @@ export function withMeasurements(expression: Expression, device: string): Expres
   return { kind: "series", path: { ...path, text: path.text.slice(device.length + 1) } };
 }
 
-/** The first series of an item of SELECT. Each item has one. */
+/** Returns the first series of a select item. Every item has one. */
 export function selectedSeries({ expression }: SelectItem): PathText {
   const [path] = seriesIn(expression);
   assert(path !== undefined, "an item of SELECT reads a series");
@@ -39,21 +39,21 @@ export function isDevice(expression: Expression): boolean {
   return expression.kind === "series" && expression.path.text.toLowerCase() === "device";
 }
 
-/** The time that `time` is compared with. */
+/** Returns the constant that `time` is compared with. */
 export function timeIn(expression: Expression | undefined): TimeExpression {
   const value = expression?.kind === "constant" ? expression.value : undefined;
   assert(value?.kind === "ticks" || value?.kind === "now", "time is compared with times");
   return value;
 }
 
-/** The value that a series is compared with. */
+/** Returns the constant that a series is compared with. */
 export function literalIn(expression: Expression | undefined): Literal {
   const value = expression?.kind === "constant" ? expression.value : undefined;
   assert(value !== undefined && value.kind !== "ticks" && value.kind !== "now", "series are compared with values");
   return value;
 }
 
-/** What `time > T` and its like say. Undefined for any other condition. */
+/** Returns the operator and time of a comparison such as `time > T`, or undefined for any other condition. */
 export function timeLimitOf(
   condition: Expression | undefined,
 ): { readonly comparison: Comparison; readonly time: TimeExpression } | undefined {
@@ -64,7 +64,7 @@ export function timeLimitOf(
     : undefined;
 }
 
-/** The time T of `WHERE time = T`. Undefined for any other condition. */
+/** Returns T for `WHERE time = T`, or undefined for any other condition. */
 export function singleTime(condition: Expression | undefined): TimeExpression | undefined {
   const limit = timeLimitOf(condition);
   return limit?.comparison === "=" ? limit.time : undefined;

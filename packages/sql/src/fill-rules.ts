@@ -8,7 +8,7 @@ import { CloseRound, CloseSquare, Comma, Fault, K, OpenRound, OpenSquare } from 
 
 type FillMethod = Omit<FillItem, "type">;
 
-/** Rules of FILL. */
+/** Grammar rules for FILL. */
 export class FillRules extends ExpressionRules {
   protected readonly fill: ParserMethod<[], ClauseBody> = this.RULE("fill", (): ClauseBody => {
     const items: { item: FillItem; place: Place }[] = [];
@@ -57,7 +57,7 @@ export class FillRules extends ExpressionRules {
     return this.ACTION((): FillMethod => {
       const value = literalOf(operand, this.options);
       if (value.kind === "null") throw new Fault("SQL_SEMANTIC", operand.place, "FILL needs a value, not NULL");
-      // A column of texts has a number as it was typed.
+      // A TEXT column is filled with the number as it was typed.
       const typed = operand.kind === "integer" || operand.kind === "decimal" ? { text: operand.text } : {};
       return { method: "value", before: undefined, after: undefined, value: { ...value, ...typed } };
     });

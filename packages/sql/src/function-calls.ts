@@ -16,7 +16,7 @@ export interface WrittenParameter {
   readonly value: IToken;
 }
 
-/** What stands between the parentheses of a call. */
+/** The arguments of a call, as written. */
 export interface Arguments {
   readonly inputs: readonly Operand[];
   readonly parameters: readonly WrittenParameter[];
@@ -24,7 +24,7 @@ export interface Arguments {
   readonly type: IToken | undefined;
 }
 
-/** The function of that name. Throws a Fault that says which names are similar. */
+/** Looks up a function by name. If it is unknown, throws a Fault that suggests similar names. */
 export function functionAt(word: IToken): FunctionName {
   const name = functionCalled(word.image);
   if (name !== undefined) return name;
@@ -32,15 +32,15 @@ export function functionAt(word: IToken): FunctionName {
   const typed = word.image;
   const broken = { rule: "unknownFunction", quoted: excerpt(typed) } as const;
   if (typed.toLowerCase() === "last") {
-    const hint = "the last point of a series is SELECT LAST s1 FROM …";
+    const hint = "for the last point of a series, use SELECT LAST s1 FROM …";
     throw new Fault("SQL_SEMANTIC", place, `unknown function ${quote(typed)}; ${hint}`, [], broken);
   }
   const similar = similarFunctions(typed);
-  const hint = similar.length === 0 ? "SHOW FUNCTIONS lists all" : `did you mean ${similar.join(" or ")}?`;
+  const hint = similar.length === 0 ? "SHOW FUNCTIONS lists all functions" : `did you mean ${similar.join(" or ")}?`;
   throw new Fault("SQL_SEMANTIC", place, `unknown function ${quote(typed)}: ${hint}`, similar, broken);
 }
 
-/** Names with at most two letters wrong, and those that begin or end alike. */
+/** Returns up to three names that are within edit distance 2, contain the typed name, or are contained in it. */
 function similarFunctions(typed: string): readonly FunctionName[] {
   const name = typed.toLowerCase().slice(0, 40);
   const distances = CALLED.map((called) => {
@@ -77,7 +77,7 @@ export function functionCallOf(
     if (fallback === undefined && !written.has(key))
       throw new Fault("SQL_SEMANTIC", place, `${name} needs the parameter '${key}': ${exampleOf(name)}`);
   }
-  // How many neighbours it takes is no input of count_if.
+  // The second argument of count_if is the run length. It becomes the `keep` parameter, not an input.
   const [, kept] = name === "count_if" ? inputs : [];
   if (kept !== undefined) written.set("keep", keepOf(kept));
   else if (written.has("keep")) written.set("keep", keepOfText(written.get("keep") ?? "", place));
@@ -96,14 +96,14 @@ function keepOf(operand: Operand): string {
   throw new Fault("SQL_SEMANTIC", operand.place, KEEP_EXPECTED);
 }
 
-/** The same as a parameter: `'keep'='3'`, or `'keep'='> 3'`. */
+/** Parses the parameter form: `'keep'='3'` or `'keep'='> 3'`. */
 function keepOfText(text: string, place: Place): string {
   const [, comparison = ">=", rows] = /^(<=?|>=?|!?=)?(\d+)$/.exec(text.replaceAll(/\s/g, "")) ?? [];
   if (rows !== undefined) return `${comparison}${rows}`;
   throw new Fault("SQL_SEMANTIC", place, KEEP_EXPECTED);
 }
 
-const KEEP_EXPECTED = "count_if takes a number of neighbours: count_if(s1 > 5, KEEP >= 3)";
+const KEEP_EXPECTED = "count_if takes a number of consecutive rows: count_if(s1 > 5, KEEP >= 3)";
 
 function isTime(operand: Operand): boolean {
   return operand.kind === "series" && operand.isTime;
@@ -121,11 +121,11 @@ function checkCount(word: IToken, { takes, optional = 0, more, example }: Functi
   const least = takes.length - optional;
   if (count >= least && (count <= takes.length || more !== undefined)) return;
   const limit = more !== undefined ? `at least ${least}` : optional > 0 ? `${least} to ${takes.length}` : `${least}`;
-  const values = limit === "1" ? "value" : "values";
+  const values = limit === "1" ? "argument" : "arguments";
   throw new Fault("SQL_SEMANTIC", placeOf(word), `${word.image} takes ${limit} ${values}, not ${count}: ${example}`);
 }
 
-/** The first input is a series, also when its name is a number. */
+/** With `isSeries`, the argument is read as a series even if its name looks like a number. */
 function argumentOf(operand: Operand, isSeries: boolean, options: ParseOptions): Input {
   const path = isSeries ? pathOf(operand) : undefined;
   if (path === undefined) return inputOf(operand, options);
@@ -148,7 +148,7 @@ function addParameter(
   if (written.has(key)) throw new Fault("SQL_SEMANTIC", place, `parameter '${key}' is given twice`);
   const wanted = wantedOf(entry);
   if (!fits(entry, value))
-    throw new Fault("SQL_SEMANTIC", place, `'${key}' of ${name} is ${wanted}, not ${quote(value)}`);
+    throw new Fault("SQL_SEMANTIC", place, `'${key}' of ${name} must be ${wanted}, not ${quote(value)}`);
   written.set(key, value);
 }
 
@@ -172,7 +172,7 @@ function fits({ kind, least = -Infinity, most = Infinity, oneOf }: ParameterEntr
   }
 }
 
-/** What a parameter may be, in words. */
+/** Describes the allowed values of a parameter. */
 function wantedOf({ kind, least, most, oneOf }: ParameterEntry): string {
   if (oneOf !== undefined) return `one of ${oneOf.join(", ")}`;
   if (kind === "boolean") return "true or false";

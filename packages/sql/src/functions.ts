@@ -17,9 +17,9 @@ type Catalogue = typeof CATALOGUE;
 export type FunctionName = keyof Catalogue;
 type NamesOf<Kind> = { [Name in FunctionName]: Catalogue[Name]["kind"] extends Kind ? Name : never }[FunctionName];
 export type Comparison = NamesOf<"comparison">;
-/** Functions that need only the values of a row, arithmetic included. */
+/** Scalar functions and arithmetic operators. */
 export type RowFunctionName = NamesOf<"row">;
-/** Functions that look at several points of a series. */
+/** Functions that use several points of a series. */
 export type ChoiceFunctionName = NamesOf<"neighbours" | "choice">;
 export type AggregateName = NamesOf<"aggregate">;
 
@@ -27,7 +27,7 @@ export function entryOf(name: FunctionName): FunctionEntry {
   return CATALOGUE[name];
 }
 
-/** The comparison that means the same when its sides are exchanged. */
+/** The equivalent comparison when the operands are swapped. */
 export const FLIPPED: Readonly<Record<Comparison, Comparison>> = {
   "<": ">",
   "<=": ">=",
@@ -51,19 +51,19 @@ export function isAggregate(name: FunctionName): name is AggregateName {
 }
 
 const NAMES = (Object.keys(CATALOGUE) as FunctionName[]).toSorted((a, b) => CATALOGUE[a].number - CATALOGUE[b].number);
-/** By their numbers. */
+/** These lists are ordered by `FunctionEntry.number`. */
 export const COMPARISONS: readonly Comparison[] = NAMES.filter(isComparison);
 export const AGGREGATES: readonly AggregateName[] = NAMES.filter(isAggregate);
 
 /** The functions and operators that need only the values of a row. */
 export const OF_ROWS: readonly FunctionName[] = NAMES.filter((name) => !isAggregate(name) && !isChoice(name));
 
-/** What is called by its name. Operators have signs or words of their own. */
+/** The functions that are called by name, which excludes operators. */
 export const CALLED: readonly FunctionName[] = NAMES.filter((name) => entryOf(name).example !== undefined);
 
 const CALLED_NAMES: ReadonlyMap<string, FunctionName> = new Map(CALLED.map((name) => [name, name]));
 
-/** The function with that name, in any case. Undefined when there is none. */
+/** Looks up a function by its case-insensitive name. */
 export function functionCalled(name: string): FunctionName | undefined {
   return CALLED_NAMES.get(name) ?? CALLED_NAMES.get(name.toLowerCase());
 }

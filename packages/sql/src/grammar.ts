@@ -7,8 +7,8 @@ import { TemplateRules } from "./template-rules.ts";
 import { CloseRound, Comma, K, OpenRound, RootPath, Semicolon } from "./tokens.ts";
 
 /**
- * The whole grammar: adds the rules of the statements. Built once and used for every parse, because it keeps nothing
- * between them.
+ * The complete grammar, which adds the top-level statement rules. One instance serves every parse, because it keeps no
+ * state between them.
  */
 export class Grammar extends TemplateRules {
   constructor(skipValidations?: boolean) {
@@ -17,7 +17,7 @@ export class Grammar extends TemplateRules {
   }
 
   readonly statement: ParserMethod<[], Statement> = this.RULE("statement", () => {
-    // IoTDB then logs how it reads.
+    // DEBUG makes IoTDB log details of its reads. Ringtide ignores it.
     this.OPTION1(() => this.CONSUME(K.DEBUG));
     const statement = this.OR([
       { ALT: (): Statement => this.SUBRULE(this.select) },

@@ -7,12 +7,12 @@ import type { Clause, ClauseBody } from "./select.ts";
 import { checkTagKeys } from "./tag-groups.ts";
 import { CloseRound, CloseSquare, Comma, Equal, Fault, K, OpenRound, OpenSquare } from "./tokens.ts";
 
-/** Messages between nodes have a bit for each of several levels. */
+/** The highest level in a list of several, because nodes send such a list as a bit mask. */
 const MAX_OF_SEVERAL = 30;
 
-/** Rules of GROUP BY. */
+/** Grammar rules for GROUP BY. */
 export class GroupingRules extends FillRules {
-  /** In the body of a continuous query, whose windows have no range. */
+  /** True while parsing the body of a continuous query, whose GROUP BY has no range. */
   protected isContinuous = false;
 
   protected readonly groupBy: ParserMethod<[], ClauseBody> = this.RULE("groupBy", () => {
@@ -32,7 +32,7 @@ export class GroupingRules extends FillRules {
     ]);
   });
 
-  /** GROUP BY VARIATION and its like. What stands in the parentheses is an expression, and options that look like one. */
+  /** GROUP BY VARIATION, CONDITION, SESSION or COUNT. Options such as `KEEP >= 3` are parsed as expressions. */
   private readonly groupByRows: ParserMethod<[], ClauseBody> = this.RULE("groupByRows", () => {
     const written: Operand[] = [];
     const word = this.OR([
@@ -81,7 +81,7 @@ export class GroupingRules extends FillRules {
         throw new Fault(
           "SQL_SEMANTIC",
           placeOf(this.LA(0)),
-          `several levels go up to ${MAX_OF_SEVERAL}, not to ${most}`,
+          `in a list of levels, the maximum is ${MAX_OF_SEVERAL}, not ${most}`,
         );
       return [...new Set(levels)].sort((a, b) => a - b);
     });
@@ -96,7 +96,7 @@ export class GroupingRules extends FillRules {
       this.CONSUME2(Comma);
       return this.SUBRULE1(this.duration);
     });
-    // Some releases of IoTDB have FILL here.
+    // Some IoTDB releases allow FILL here.
     const fill = this.OPTION2(() => {
       const first = this.LA(1);
       const body = this.SUBRULE(this.fill);
@@ -114,7 +114,7 @@ export class GroupingRules extends FillRules {
     });
     return this.ACTION((): ClauseBody => {
       if (range === undefined && !this.isContinuous)
-        throw new Fault("SQL_SEMANTIC", placeOf(open), "GROUP BY needs a range of time here: ([start, end), 1h)");
+        throw new Fault("SQL_SEMANTIC", placeOf(open), "GROUP BY needs a time range here: ([start, end), 1h)");
       const groupBy = { ...(range ?? RANGE_OF_RUN), interval, step: step ?? interval };
       return { kind: "groupByTime", groupBy, levels, others: [fill, tags].filter((one) => one !== undefined) };
     });
@@ -133,7 +133,7 @@ export class GroupingRules extends FillRules {
       throw new Fault(
         "SQL_SEMANTIC",
         placeBetween(left, right),
-        "a range of GROUP BY is [start, end) or (start, end]: exactly one end belongs to it",
+        "the range of GROUP BY must be [start, end) or (start, end]: exactly one end is inclusive",
       );
     });
   });

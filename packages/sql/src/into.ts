@@ -21,7 +21,7 @@ export interface WrittenInto {
 
 const AGGREGATES = "aggregates without windows";
 
-/** Builds the statement. Throws for what is wrong whatever series there are. */
+/** Builds a SELECT INTO statement. Throws for errors that do not depend on which series exist. */
 export function buildSelectInto(select: SelectStatement, written: WrittenInto, syntax: Syntax): SelectIntoStatement {
   const { place, targets } = written;
   const hasLists = targets[0]?.measurements.length !== 0;
@@ -33,11 +33,12 @@ export function buildSelectInto(select: SelectStatement, written: WrittenInto, s
   if (clause !== undefined) {
     const broken: QueryRule =
       clause === AGGREGATES ? { rule: "intoWithAggregates" } : { rule: "intoWithClause", clause };
-    refuse(place, `such an INTO cannot stand with ${clause}`, broken);
+    refuse(place, `this form of INTO cannot be combined with ${clause}`, broken);
   }
   return { kind: "selectInto", select, into };
 }
 
+/** Returns the clause that this form of INTO does not allow. Do not reword the keywords: they go into `details`. */
 function refusedClause(select: SelectStatement, { form }: Into, { limitsInto }: Syntax): string | undefined {
   if (select.last) return "LAST";
   if (select.groupByTags !== undefined) return "GROUP BY TAGS";
@@ -51,25 +52,25 @@ function refusedClause(select: SelectStatement, { form }: Into, { limitsInto }: 
   return select.descending ? "ORDER BY TIME DESC" : undefined;
 }
 
-/** `INTO a, root.b.${2}.c`. A path that does not begin with root lies below that of FROM, or below the last level. */
+/** `INTO a, root.b.${2}.c`. A path without root is relative to the FROM path, or to the last GROUP BY level. */
 function intoSeries(select: SelectStatement, { place, targets }: WrittenInto, { limitsInto }: Syntax): Into {
   const [from, second] = select.from;
   if (from === undefined || second !== undefined)
     refuse(second?.place ?? place, "INTO with a list of series takes one path after FROM", { rule: "intoFromPaths" });
   const late = targets.find(({ isAligned }, at) => isAligned && at > 0);
   if (late !== undefined)
-    throw new Fault("SQL_SYNTAX", placeOf(late.path), "ALIGNED stands once, in front of a list of series");
+    throw new Fault("SQL_SYNTAX", placeOf(late.path), "ALIGNED is allowed only before the first series of the list");
   const { length } = select.items;
   if (limitsInto && targets.length !== length)
-    refuse(place, `INTO names ${targets.length} series for ${length} items`, { rule: "intoSeriesCount" });
+    refuse(place, `INTO names ${targets.length} series for ${length} select items`, { rule: "intoSeriesCount" });
   const depth = select.groupByLevels?.at(-1) ?? new PathPattern(from.text).nodes.length - 1;
   const above = ["root", ...Array.from({ length: depth }, (_, at) => `\${${at + 1}}`)];
   const series = targets.map(({ path }) => {
     const nodes = nodesIn(path);
-    if (nodes.includes(SAME)) refuse(placeOf(path), ":: stands only in targets with (measurements)");
+    if (nodes.includes(SAME)) refuse(placeOf(path), ":: is allowed only in targets with (measurements)");
     const level = nodes.flatMap(levelsIn).find((one) => one < 1 || one > depth);
     if (level !== undefined)
-      refuse(placeOf(path), `\${${level}} is none of the ${depth} levels of FROM or GROUP BY`, {
+      refuse(placeOf(path), `\${${level}} is not one of the ${depth} levels of FROM or GROUP BY`, {
         rule: "placeholderBeyondFrom",
       });
     return nodes[0] === "root" ? nodes : [...above, ...nodes];
@@ -86,52 +87,50 @@ function intoDevices(select: SelectStatement, { place, targets }: WrittenInto, {
   const { alignByDevice, items } = select;
   const isComputed = items.some(({ expression }) => expression.kind !== "series");
   if (limitsInto && isComputed && (inMeasurements || (inDevices && !alignByDevice)))
-    refuse(place, "these placeholders stand for series, and SELECT has what is computed of them", {
+    refuse(place, "these placeholders require plain series in SELECT, not expressions", {
       rule: "placeholderWithExpression",
     });
   const single = alignByDevice ? withPlaceholders : inMeasurements ? devices : [];
   if (single.some(({ measurements }) => measurements.length > 1))
-    refuse(place, "INTO does not tell which column goes where: beside a placeholder, a list has no other measurement", {
+    refuse(place, "INTO is ambiguous: with a placeholder for measurements, a list must have exactly one entry", {
       rule: "intoAmbiguous",
     });
   if (inDevices && (inMeasurements || alignByDevice) && devices.length > 1)
-    refuse(
-      place,
-      "INTO does not tell which column goes where: a target with such placeholders has to be the only one",
-      { rule: "intoAmbiguous" },
-    );
+    refuse(place, "INTO is ambiguous: a target with these placeholders must be the only target", {
+      rule: "intoAmbiguous",
+    });
   return { form: "devices", devices };
 }
 
 function deviceOf({ isAligned, path, measurements }: WrittenTarget): IntoDevice {
   const nodes = nodesIn(path);
   if (nodes.slice(0, -1).includes(SAME))
-    refuse(placeOf(path), ":: stands at the end of a device only", { rule: "placeholderPosition" });
+    refuse(placeOf(path), ":: is allowed only at the end of a device path", { rule: "placeholderPosition" });
   return {
     isAligned,
     device: nodes[0] === "root" || nodes[0] === SAME ? nodes : ["root", ...nodes],
     measurements: measurements.map((token) => {
       if (nodesIn(token).length > 1)
-        refuse(placeOf(token), `${quote(token.image)} is no measurement: expected a single name`);
+        refuse(placeOf(token), `${quote(token.image)} is not a measurement: expected a single name`);
       return token.image;
     }),
   };
 }
 
-/** The nodes of a target, which are names once their placeholders are filled. */
+/** Splits a target into nodes, and checks that they are valid names once their placeholders are filled. */
 function nodesIn(token: IToken): readonly string[] {
   const place = placeOf(token);
   const text = token.image.replace(/^root(?=\.|$)/i, "root");
   const odd = /\$\{(?!\d{1,4}\})[^}.]*\}/.exec(text);
   if (odd !== null)
-    refuse(place, `${quote(odd[0])} is no placeholder: it has the number of a level, such as \${1}`, {
+    refuse(place, `${quote(odd[0])} is not a valid placeholder: use a level number, such as \${1}`, {
       rule: "placeholderSyntax",
     });
   locate(place, () => splitPath(`root.${text.replaceAll(/\$\{\d+\}/g, "x")}`));
   return nodesOfTarget(text);
 }
 
-/** The query of EXPLAIN or TRACING. */
+/** Returns the query of EXPLAIN or TRACING, which must not have INTO. */
 export function withoutInto(statement: SelectStatement | SelectIntoStatement, word: IToken): SelectStatement {
   if (statement.kind === "select") return statement;
   return refuse(placeOf(word), `${word.image.toUpperCase()} takes a query without INTO`);

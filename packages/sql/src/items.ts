@@ -6,7 +6,7 @@ import { isAggregate } from "./functions.ts";
 import { type Operand, pathOf, suffixAt, unquote } from "./operand.ts";
 import { quote, refuse } from "./tokens.ts";
 
-/** What an item of SELECT gives. A value alone is the name of a series: `SELECT 5`. */
+/** Returns the expression of a select item. A bare value is a series name: `SELECT 5`. */
 export function selectedOf(operand: Operand, options: ParseOptions): Expression {
   const path = pathOf(operand);
   if (path !== undefined) return { kind: "series", path };
@@ -14,10 +14,10 @@ export function selectedOf(operand: Operand, options: ParseOptions): Expression 
     return { kind: "series", path: suffixAt(operand.place, quotedNode(`'${unquote(operand.token)}'`)) };
   const { expression } = inputOf(operand, options);
   if (seriesIn(expression).length > 0) return expression;
-  return refuse(operand.place, "SELECT takes series and what is made of them; this has no series");
+  return refuse(operand.place, "the expression must refer to at least one series");
 }
 
-/** Throws when the items do not fit together. */
+/** Throws if the select items are incompatible or repeat an alias. */
 export function checkItems(items: readonly SelectItem[]): void {
   checkRows(items);
   const aliases = new Set<string>();
@@ -31,14 +31,14 @@ export function checkItems(items: readonly SelectItem[]): void {
   }
 }
 
-/** What has rows of its own. */
+/** A source of rows: an aggregate or a raw series. */
 type Source = Call | PathText;
 
 function isCall(source: Source): source is Call {
   return "function" in source;
 }
 
-/** Calls `see` for each series and aggregate, in the order in which they stand. */
+/** Calls `see` for each aggregate and each series outside aggregates, in source order. */
 function forEachSource(expression: Expression, see: (source: Source) => void): void {
   if (expression.kind === "series") see(expression.path);
   else if (expression.kind === "call") {
@@ -47,7 +47,7 @@ function forEachSource(expression: Expression, see: (source: Source) => void): v
   }
 }
 
-/** True for an item that is made of aggregates. */
+/** True for an item that contains an aggregate. */
 export function isAggregated({ expression }: Pick<SelectItem, "expression">): boolean {
   let isFound = false;
   if (expression.kind === "call")
@@ -57,7 +57,7 @@ export function isAggregated({ expression }: Pick<SelectItem, "expression">): bo
   return isFound;
 }
 
-/** Throws when some have rows of their own, and others are made of many rows. */
+/** Throws if the items mix raw series with aggregates, or nest aggregates. */
 export function checkRows(items: readonly Pick<SelectItem, "expression">[]): void {
   let first: Source | undefined;
   const see = (source: Source) => {
@@ -67,7 +67,7 @@ export function checkRows(items: readonly Pick<SelectItem, "expression">[]): voi
     const [aggregate, series] = isCall(source) ? [source, first] : [first, source];
     refuse(
       placeOf(source),
-      `series and aggregates cannot be selected together, because their rows are different: ${nameOf(series)} has its own, and ${nameOf(aggregate)} is made of many`,
+      `series and aggregates cannot be selected together: ${nameOf(series)} returns a row per point, but ${nameOf(aggregate)} combines many rows`,
       { rule: "seriesWithAggregates" },
     );
   };
@@ -78,13 +78,13 @@ function checkAggregate({ inputs, function: name }: Call): void {
   for (const input of inputs) {
     if (input.kind !== "series")
       forEachSource(input, (source) => {
-        if (isCall(source)) refuse(placeOf(source), `${name} takes series, and ${nameOf(source)} is an aggregate`);
+        if (isCall(source)) refuse(placeOf(source), `${name} takes series, but ${nameOf(source)} is an aggregate`);
       });
   }
 }
 
 function placeOf(source: Source): Place {
-  // An aggregate is shown at its series.
+  // Errors about an aggregate point at its series.
   const [series] = isCall(source) ? seriesIn(source) : [source];
   return series?.place ?? source.place ?? { offset: 0, length: 0 };
 }

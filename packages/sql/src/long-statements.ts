@@ -3,7 +3,7 @@ import type { ParseOptions, Statement } from "./ast.ts";
 import { parse } from "./parse.ts";
 import { bytesOfTree, treeOfBytes } from "./tree-bytes.ts";
 
-/** Longer statements are parsed in a worker thread: the longest one would take the main loop for a second. */
+/** Longer statements are parsed in a worker thread, because the longest would block the event loop for 1 s. */
 const LONG_STATEMENT = 32_768;
 
 interface ParseInput {
@@ -20,7 +20,7 @@ export function parseToBytes({ sql, options }: ParseInput): Uint8Array {
   return bytesOfTree(parse(sql, options));
 }
 
-/** The same as `parse`, without holding up the main loop for long. */
+/** Like `parse`, but does not block the event loop for long. */
 export async function parseInTurns(
   sql: string,
   options: ParseOptions,

@@ -4,7 +4,7 @@ import { exactPathOf, unquote } from "./operand.ts";
 import { SeriesRules } from "./series-rules.ts";
 import { Comma, DoubleQuoted, Equal, K, RootPath, SingleQuoted } from "./tokens.ts";
 
-/** Rules of the statements that look after a running cluster. */
+/** Grammar rules for the maintenance statements. */
 export class MaintenanceRules extends SeriesRules {
   protected readonly flush: ParserMethod<[], Statement> = this.RULE("flush", (): Statement => {
     const storageGroups: string[] = [];
@@ -18,7 +18,7 @@ export class MaintenanceRules extends SeriesRules {
         },
       }),
     );
-    // IoTDB's files for rows in the order of their times, or for the others. There is no such difference here.
+    // In IoTDB, TRUE and FALSE select sequence or unsequence data. Ringtide has no such distinction.
     this.OPTION1(() => this.OR([{ ALT: () => this.CONSUME(K.TRUE) }, { ALT: () => this.CONSUME(K.FALSE) }]));
     this.SUBRULE(this.onNodes);
     return { kind: "flush", storageGroups };
@@ -33,7 +33,7 @@ export class MaintenanceRules extends SeriesRules {
 
   protected readonly clearCache: ParserMethod<[], Statement> = this.RULE("clearCache", (): Statement => {
     this.CONSUME(K.CLEAR);
-    // There is one kind of cache here.
+    // Ringtide has only one kind of cache, so the qualifier is ignored.
     this.OPTION(() =>
       this.OR([
         { ALT: () => this.CONSUME(K.SCHEMA) },
@@ -79,7 +79,7 @@ export class MaintenanceRules extends SeriesRules {
     ]);
   });
 
-  /** IoTDB then rewrites files without their deleted rows. Merges do that here, for all storage groups. */
+  /** In IoTDB, SETTLE rewrites files without their deleted rows. Here it starts compaction, for all storage groups. */
   protected readonly settle: ParserMethod<[], Statement> = this.RULE("settle", (): Statement => {
     this.CONSUME(K.SETTLE);
     this.SUBRULE(this.pathFromRoot);
@@ -93,7 +93,7 @@ export class MaintenanceRules extends SeriesRules {
     return this.ACTION((): Statement => ({ kind: "exportSchema", directory: unquote(text) }));
   });
 
-  /** What follows CREATE. */
+  /** Follows CREATE. */
   protected readonly schemaSnapshot: ParserMethod<[], Statement> = this.RULE("schemaSnapshot", (): Statement => {
     this.CONSUME(K.SNAPSHOT);
     this.CONSUME(K.FOR);
@@ -101,7 +101,7 @@ export class MaintenanceRules extends SeriesRules {
     return { kind: "snapshotSchema" };
   });
 
-  /** What follows SET. */
+  /** Follows SET. */
   protected readonly treeModel: ParserMethod<[], Statement> = this.RULE("treeModel", (): Statement => {
     this.CONSUME(K.SQL_DIALECT);
     this.CONSUME(Equal);
@@ -121,7 +121,7 @@ export class MaintenanceRules extends SeriesRules {
     return { kind: "setMode", isReadOnly: mode.tokenType === K.READONLY, isLocal };
   });
 
-  /** Releases from 1.0 on may name the nodes that do it. Gives LOCAL or CLUSTER. */
+  /** The optional ON LOCAL or ON CLUSTER of IoTDB 1.0 and later. */
   private readonly onNodes: ParserMethod<[], TokenType | undefined> = this.RULE("onNodes", () => {
     const nodes = this.OPTION(() => {
       this.CONSUME(K.ON);
@@ -130,7 +130,7 @@ export class MaintenanceRules extends SeriesRules {
     return nodes?.tokenType;
   });
 
-  /** What IoTDB can be extended by. */
+  /** SHOW FUNCTIONS, TRIGGERS, CONTINUOUS QUERIES and TEMPLATES. */
   protected readonly showExtensions: ParserMethod<[], Statement> = this.RULE("showExtensions", () =>
     this.OR([
       {

@@ -5,7 +5,7 @@ import { OWN_SYNTAX } from "./syntax.ts";
 import { parseDuration, shiftTime } from "./times.ts";
 import { Fault, locate, Minus } from "./tokens.ts";
 
-/** `now() - 1d`: a time with a duration added or subtracted. */
+/** Adds a duration to a time or subtracts it: `now() - 1d`. */
 export function movedTime(
   time: TimeExpression,
   sign: IToken,
@@ -20,7 +20,7 @@ export function movedTime(
   const direction = sign.tokenType === Minus ? -1 : 1;
   if (months > 0 && time.kind === "ticks")
     return { ...time, value: locate(place, () => monthAdder(options)(time.value, direction * months)) };
-  // What month it is will be known later.
+  // The current month is unknown at parse time, so a month counts as 30 days.
   const ticks = months > 0 ? parseDuration(`${30 * months}d`, options).ticks : written;
   const moved = shiftTime(time, BigInt(direction) * ticks);
   if (moved !== undefined) return moved;

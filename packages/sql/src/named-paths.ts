@@ -2,13 +2,13 @@ import type { Expression, SelectStatement } from "./ast.ts";
 import { seriesIn } from "./expressions.ts";
 import { Fault } from "./tokens.ts";
 
-/** More are named with wildcards, or read with ALIGN BY DEVICE. */
+/** Queries over more series must use wildcards or ALIGN BY DEVICE. */
 const MOST_PATHS = 100_000;
 
-/** Each series of a SELECT stands for one of each path of FROM. Judges their product before anybody makes the paths. */
+/** Each series in a SELECT expands to one path per FROM prefix. Limits that product before the paths are built. */
 export function checkNamedPaths(statement: SelectStatement): SelectStatement {
   const { items, from, where, having, groupByRows, withoutNull, orderBy = [] } = statement;
-  // Mostly there is one path.
+  // Fast path for the common case.
   if (from.length === 1) return statement;
   const selected = items.flatMap(({ expression }) => seriesIn(expression));
   const others: readonly (Expression | undefined)[] = [
@@ -23,6 +23,6 @@ export function checkNamedPaths(statement: SelectStatement): SelectStatement {
   throw new Fault(
     "SQL_SEMANTIC",
     selected[0]?.place ?? { offset: 0, length: 0 },
-    `${count} series below each of ${from.length} paths of FROM: one statement names ${MOST_PATHS} at most; use wildcards, or several statements`,
+    `${count} series below each of ${from.length} paths in FROM: a statement can name at most ${MOST_PATHS}; use wildcards or several statements`,
   );
 }

@@ -2,7 +2,7 @@ import { endOfQuoted, skipBlank } from "@ringtide/common";
 
 const ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r" };
 
-/** The same statement on one line. Comments are left out, and line breaks inside of texts become escapes. */
+/** Returns the statement on one line, without comments. Line breaks inside strings become escapes. */
 export function oneLine(statement: string): string {
   let line = "";
   for (let at = skipBlank(statement, 0); at < statement.length; ) {

@@ -25,12 +25,12 @@ export function placeOf(token: IToken): Place {
   return { offset: token.startOffset, length: lengthOf(token) };
 }
 
-/** The place from the beginning of one token to the end of another. */
+/** Returns the range from the start of one token to the end of another. */
 export function placeBetween(first: IToken, last: IToken): Place {
   return { offset: first.startOffset, length: last.startOffset + lengthOf(last) - first.startOffset };
 }
 
-/** The place from the beginning of one operand to the end of another. */
+/** Returns the range from the start of one operand to the end of another. */
 export function placeOver({ place: { offset } }: Operand, { place: end }: Operand): Place {
   return { offset, length: end.offset + end.length - offset };
 }
@@ -43,9 +43,9 @@ export function patternOf(token: IToken): PathText {
   return { text, place };
 }
 
-/** A path below a prefix: nodes and wildcards, at least one. */
+/** A relative path of at least one node, wildcards allowed. */
 function suffixOf(token: IToken): PathText {
-  // The scanner has seen that it is a name.
+  // The scanner has already validated a short single name.
   const isName = token.tokenType === Identifier || token.tokenType === Star;
   if (isName && token.image.length < 100) return { text: token.image, place: placeOf(token) };
   return suffixAt(placeOf(token), token.image);
@@ -61,7 +61,7 @@ export function exactPathOf(token: IToken, what: string): string {
   const text = withRoot(token);
   const nodes = locate(placeOf(token), () => splitPath(text));
   if (nodes.length < 2) {
-    throw new Fault("PATH_INVALID", placeOf(token), `'root' alone is no ${what}: it needs at least one node more`);
+    throw new Fault("PATH_INVALID", placeOf(token), `'root' alone is not a ${what}: it needs at least one more node`);
   }
   return text;
 }
@@ -77,7 +77,11 @@ export function seriesPathOf(token: IToken): string {
 export function measurementOf(token: IToken): string {
   const nodes = locate(placeOf(token), () => splitPath(`root.${token.image}`));
   if (nodes.length !== 2) {
-    throw new Fault("SQL_SEMANTIC", placeOf(token), `${quote(token.image)} is no measurement: expected a single name`);
+    throw new Fault(
+      "SQL_SEMANTIC",
+      placeOf(token),
+      `${quote(token.image)} is not a measurement: expected a single name`,
+    );
   }
   return token.image;
 }
@@ -91,9 +95,7 @@ function withRoot(token: IToken): string {
   return token.image.startsWith("root") ? token.image : `root${token.image.slice(4)}`;
 }
 
-/**
- * One side of a comparison, or a value in a row. It is not known yet whether it means a time, a literal or a series.
- */
+/** An operand or a value in a row, before its context determines whether it is a time, a literal or a series. */
 export type Operand =
   | { readonly kind: "word" | "string"; readonly token: IToken; readonly place: Place }
   /** `text` includes the sign, if there is one. */
@@ -102,17 +104,17 @@ export type Operand =
   | { readonly kind: "date"; readonly token: IToken; readonly place: Place }
   | { readonly kind: "time"; readonly time: TimeExpression; readonly place: Place }
   | { readonly kind: "series"; readonly path: PathText; readonly isTime: boolean; readonly place: Place }
-  /** What is computed. `type` is known where it does not depend on series. */
+  /** A computed value. `type` is set if it does not depend on the types of series. */
   | {
       readonly kind: "call";
       readonly call: Call;
       readonly type: TypeName | undefined;
-      /** How many calls stand in one another. */
+      /** The nesting depth of calls. */
       readonly depth: number;
       readonly place: Place;
     };
 
-/** A constant or a series, without a sign. */
+/** Converts a token to an unsigned constant or a series. */
 export function operandAt(token: IToken): Operand {
   const place = placeOf(token);
   switch (token.tokenType) {
@@ -139,7 +141,7 @@ export function operandAt(token: IToken): Operand {
   }
 }
 
-/** The operand as a value. A date without quotes is its ticks. Throws for now() and series. */
+/** Converts an operand to a literal. An unquoted date becomes its ticks. Throws for now(), series and calls. */
 export function literalOf(operand: Operand, options: ParseOptions): Literal {
   switch (operand.kind) {
     case "word":
@@ -153,15 +155,15 @@ export function literalOf(operand: Operand, options: ParseOptions): Literal {
       return { kind: "integer", value: ticksOf(timeAt(operand.token, options)), text: operand.token.image };
     case "time":
       if (operand.time.kind === "ticks") return { kind: "integer", value: operand.time.value };
-      throw new Fault("SQL_SEMANTIC", operand.place, "now() cannot stand here: write the time itself");
+      throw new Fault("SQL_SEMANTIC", operand.place, "now() is not allowed here: use a fixed time");
     case "series":
       throw new Fault("SQL_SEMANTIC", operand.place, `${quote(operand.path.text)} is a series; a value was expected`);
     case "call":
-      throw new Fault("SQL_SEMANTIC", operand.place, "a value was expected, not something to compute");
+      throw new Fault("SQL_SEMANTIC", operand.place, "a value was expected, not an expression");
   }
 }
 
-/** A literal with the typed text, where the value alone does not show it. A TEXT series stores that text. */
+/** Like `literalOf`, but keeps the source text if it differs from the value. A TEXT series stores that text. */
 export function typedLiteralOf(operand: Operand, options: ParseOptions): Literal {
   const literal = literalOf(operand, options);
   if (literal.kind === "null" || literal.kind === "text") return literal;
@@ -169,7 +171,7 @@ export function typedLiteralOf(operand: Operand, options: ParseOptions): Literal
   return text === undefined || text === String(literal.value) ? literal : { ...literal, text };
 }
 
-/** A text as a value. If it reads as a time, it has its ticks for a TIMESTAMP: only here the time zone is known. */
+/** Builds a string literal. If it is a valid timestamp, its ticks are added now, while the time zone is known. */
 export function textLiteral(value: string, options: ParseOptions): Literal {
   if (!/^\d{4}[-/.]\d\d?[-/.]\d/.test(value)) return { kind: "text", value };
   try {
@@ -180,7 +182,7 @@ export function textLiteral(value: string, options: ParseOptions): Literal {
   }
 }
 
-/** The bytes of `X'CAFE'`, which may have blanks between its digits. Undefined for any other text. */
+/** Parses `X'CAFE'`, which may have spaces between its digits. Returns undefined if it is malformed. */
 function blobLiteral(text: string): Literal | undefined {
   const digits = /^[Xx]'([\dA-Fa-f\s]*)'$/.exec(text)?.[1]?.replaceAll(/\s/g, "");
   return digits === undefined || digits.length % 2 !== 0
@@ -196,7 +198,7 @@ function numberOf({ kind, text, place }: Extract<Operand, { text: string }>): Li
   throw new Fault("VALUE_OUT_OF_RANGE", place, `${shorten(text)} does not fit in a DOUBLE`);
 }
 
-/** The operand as a time: ticks, a date (in quotes or not) or now(). */
+/** Converts an operand to a time. It must be an integer, a date (quoted or not) or now(). */
 export function timeOf(operand: Operand, options: ParseOptions): TimeExpression {
   switch (operand.kind) {
     case "date":
@@ -220,19 +222,19 @@ export function timeOf(operand: Operand, options: ParseOptions): TimeExpression 
     case "decimal":
     case "series":
     case "call":
-      throw new Fault("SQL_SEMANTIC", operand.place, "a time is a whole number of ticks, a date, or now()");
+      throw new Fault("SQL_SEMANTIC", operand.place, "a time must be an integer, a date, or now()");
   }
 }
 
-/** The time of a token: a date without quotes, or the word NOW. */
+/** Converts an unquoted date or the keyword NOW to a time. */
 export function timeAt(token: IToken, options: ParseOptions): TimeExpression {
   if (token.tokenType !== DateTime) return { kind: "now", offset: 0n };
   return locate(placeOf(token), () => ({ kind: "ticks", value: parseTimestamp(token.image, options) }));
 }
 
 /**
- * How well the operand can be the series of a condition; 0: not at all. Text in double quotes can be a series (`"a.b" >
- * 5`), and so can a number with a letter (`12e4 > 5`), if the other side is no better one.
+ * Ranks how likely the operand is the series in a comparison, with 0 for impossible. A double-quoted string (`"a.b" >
+ * 5`) or a number with an exponent (`12e4 > 5`) is the series if the other side does not rank higher.
  */
 export function fitnessAsSeries(operand: Operand): number {
   if (operand.kind === "series") return 3;
@@ -240,9 +242,7 @@ export function fitnessAsSeries(operand: Operand): number {
   return operand.kind === "decimal" && /^\d+e\d+$/i.test(operand.text) ? 1 : 0;
 }
 
-/**
- * The operand where only a series can stand: `SELECT 5`, `count(2020-01-01)`. Undefined for what is no name.
- */
+/** Reads an operand where only a series is allowed: `SELECT 5`, `count(2020-01-01)`. Undefined if it is not a name. */
 export function pathOf(operand: Operand): PathText | undefined {
   switch (operand.kind) {
     case "series":
@@ -259,7 +259,7 @@ export function pathOf(operand: Operand): PathText | undefined {
   }
 }
 
-/** The operand as a series. Throws when it cannot be one. */
+/** Converts an operand to a series, or throws. */
 export function seriesOf(operand: Operand): PathText {
   if (operand.kind === "series") return operand.path;
   if (fitnessAsSeries(operand) > 0) {
@@ -267,11 +267,11 @@ export function seriesOf(operand: Operand): PathText {
     if (operand.kind === "decimal") return suffixAt(operand.place, operand.text);
   }
   const isNumber = operand.kind === "integer" || operand.kind === "decimal";
-  const hint = isNumber ? "; a series whose name is a number has its full path" : "";
+  const hint = isNumber ? "; use the full path for a series whose name is a number" : "";
   throw new Fault("SQL_SEMANTIC", operand.place, `a condition needs time or a series on one side${hint}`);
 }
 
-/** `\%` and `\_` mean something to LIKE, and stay as they are. */
+/** `\%` and `\_` are escapes of LIKE, so they stay unchanged. */
 const ESCAPES: Readonly<Record<string, string>> = {
   n: "\n",
   r: "\r",
@@ -284,8 +284,8 @@ const ESCAPES: Readonly<Record<string, string>> = {
 };
 
 /**
- * The text between the quotes, with doubled quotes and escapes (`\n \r \t \\ \' \" \uXXXX`) resolved. Regular
- * expressions have more escapes, which stay: `\d`.
+ * Returns the text between the quotes, with doubled quotes and escapes (`
+ *  \r \t \\ \' \" \uXXXX`) resolved. In a regular expression, other escapes such as `\d` stay unchanged.
  */
 export function unquote(token: IToken, isRegularExpression = false): string {
   const inner = token.image.slice(1, -1);
@@ -300,7 +300,7 @@ export function unquote(token: IToken, isRegularExpression = false): string {
       if (escaped !== undefined) return escaped;
       if (isRegularExpression) return match;
       const place = { offset: token.startOffset + 1 + at, length: match.length };
-      throw new Fault("SQL_SYNTAX", place, `unknown escape ${quote(match)}: a backslash itself is written \\\\`);
+      throw new Fault("SQL_SYNTAX", place, `unknown escape ${quote(match)}: write a literal backslash as \\\\`);
     },
   );
 }
@@ -309,7 +309,7 @@ function wordLiteral(token: IToken): Literal {
   if (token.tokenType === Bytes) {
     const blob = blobLiteral(token.image);
     if (blob !== undefined) return blob;
-    throw new Fault("SQL_SEMANTIC", placeOf(token), "a BLOB has two hexadecimal digits for each byte, as in X'CAFE'");
+    throw new Fault("SQL_SEMANTIC", placeOf(token), "a BLOB needs two hexadecimal digits per byte, as in X'CAFE'");
   }
   if (token.tokenType === K.NULL) return { kind: "null" };
   if (token.tokenType === K.NAN) return { kind: "decimal", value: Number.NaN };

@@ -9,14 +9,14 @@ import { scan } from "./scan.ts";
 import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 import { explain, Fault, lengthOf, quote, Semicolon, Word } from "./tokens.ts";
 
-/** The longest statement, in UTF-16 units. */
+/** The maximum length of a statement, in UTF-16 code units. */
 const MAX_LENGTH = 1_048_576;
 
 /**
- * The syntax tree of one statement. A semicolon may follow the statement. Throws a RingtideError: SQL_SYNTAX,
- * SQL_SEMANTIC, UNSUPPORTED, PATH_INVALID, VALUE_OUT_OF_RANGE or TIME_OUT_OF_RANGE. Its message shows the place.
- * `details` has the place as {line, column, offset, length, expected}, in UTF-16 units: line and column count from 1,
- * offset from 0. `expected` lists what could have stood there.
+ * Parses one statement, optionally followed by a semicolon. Throws a RingtideError (SQL_SYNTAX, SQL_SEMANTIC,
+ * UNSUPPORTED, PATH_INVALID, VALUE_OUT_OF_RANGE or TIME_OUT_OF_RANGE) whose message shows the position. Its `details`
+ * are {line, column, offset, length, expected}, in UTF-16 code units: line and column count from 1, offset from 0.
+ * `expected` lists what is allowed at that position.
  */
 export function parse(sql: string, options: ParseOptions): Statement {
   const { syntax = OWN_SYNTAX } = options;
@@ -33,8 +33,8 @@ export function parse(sql: string, options: ParseOptions): Statement {
 }
 
 /**
- * Where a backslash is a character like others and may also escape a quote, there are two ways to read one before a
- * quote. In the other way, the text ends there: `'C:\'`.
+ * In a syntax where a backslash is an ordinary character but may also escape a quote, `\'` is ambiguous. This retries
+ * the parse with the other reading, in which the string ends there: `'C:\'`.
  */
 function parseOtherwise(
   sql: string,
@@ -50,16 +50,16 @@ function parseOtherwise(
   }
 }
 
-/** Points at the text that makes the statement so long, if there is such a text. */
+/** Builds the error for an oversized statement. If one string is the cause, the error points at it. */
 function tooLong(sql: string): Fault {
-  const message = `the statement has ${sql.length} characters, ${MAX_LENGTH} are allowed`;
-  // A text that has more than half of the statement covers the middle. Look for the quotes before and after the middle.
+  const message = `the statement has ${sql.length} characters, but the limit is ${MAX_LENGTH}`;
+  // A string that makes up more than half of the statement covers its middle, so look for the quotes around that.
   const middle = sql.length >>> 1;
   const from = Math.max(sql.lastIndexOf("'", middle), sql.lastIndexOf('"', middle)) + 1;
   const ends = [sql.indexOf("'", middle + 1), sql.indexOf('"', middle + 1)].filter((end) => end > 0);
   const length = Math.min(...ends, sql.length) - from;
   if (from === 0 || length <= middle) return new Fault("SQL_SYNTAX", { offset: 0, length: 1 }, message);
-  const why = `the text that begins here has ${length}. The client library inserts longer ones`;
+  const why = `the string that begins here has ${length}. Use a tablet or writer of the client library to insert longer strings`;
   return new Fault("SQL_SYNTAX", { offset: from, length: 1 }, `${message}; ${why}`);
 }
 
@@ -72,7 +72,7 @@ function parseTokens(tokens: IToken[], options: ParseOptions): Statement {
   throw syntaxFault(tokens, found < 0 ? tokens.length : found);
 }
 
-/** `index` is where the parser gave up. That may be one token too early, because the parser looks ahead. */
+/** `index` is the token at which the parser failed. Because of lookahead, that may be one token too early. */
 function syntaxFault(tokens: readonly IToken[], index: number): Fault {
   let at = index;
   let candidates = candidatesAfter(tokens.slice(0, at));
@@ -86,14 +86,14 @@ function syntaxFault(tokens: readonly IToken[], index: number): Fault {
   }
   const isComplete = at === tokens.length && candidates.some(({ type }) => type === Semicolon);
   if (isComplete && index < at) {
-    // The grammar has two ways to read the statement, and the parser has taken the other one.
+    // The statement is ambiguous, and the parser chose the reading that fails.
     at = index;
     candidates = [];
   }
   const before = tokens[at - 1];
   if (before?.tokenType === Semicolon) {
     const place = placeOf(tokens[at] ?? before);
-    return new Fault("SQL_SYNTAX", place, "one statement at a time: the statement ends at the semicolon before this");
+    return new Fault("SQL_SYNTAX", place, "only one statement is allowed, but this follows a semicolon");
   }
   const found = tokens[at];
   const expected = wordsFor(candidates);

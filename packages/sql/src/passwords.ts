@@ -4,27 +4,27 @@ import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
 import { Fault } from "./tokens.ts";
 
 /*
- * Passwords stand at the end of their statements. So all from the password on is hidden, and a mistake in or behind the
- * password cannot reveal a part of it.
+ * Masks passwords in logs and errors. A password is the last part of its statement, so everything from the password on
+ * is masked. A mistake in or after the password then cannot reveal part of it.
  */
 
 const MASK = "***";
 const HIDDEN = `'${MASK}'`;
 
-/** Beginnings of statements that have no password. */
+/** Matches the first keywords of statements that never contain a password. */
 const WITHOUT_PASSWORD =
   /^(?:SELECT|INSERT|DELETE|DROP|SHOW|COUNT|FLUSH|FULL|MERGE|CLEAR|KILL|UNSET|GRANT|REVOKE|LIST|ALTER (?:STORAGE|DATABASE)|(?:CREATE|SET) (?:STORAGE|DATABASE|CONTINUOUS|CQ|TIMESERIES|ALIGNED|ROLE|TTL)) /;
 
 /**
- * The statement with `'***'` in place of its password and of all behind it, for logs and lists of statements. Statements
- * without a password stay as they are. A text that does not parse loses what may be a password. Never throws.
+ * Replaces the password, and everything after it, with `'***'`, for logs and query lists. Statements without a password
+ * are unchanged. In text that does not parse, anything that may be a password is masked. Never throws.
  */
 export function withoutPasswords(sql: string, syntax: Syntax = OWN_SYNTAX): string {
   const password = findPassword(sql, syntax.escapesQuotes);
   return password === undefined ? sql : sql.slice(0, password.offset) + HIDDEN;
 }
 
-/** The text and its fault, as an error may show them: without passwords. */
+/** Masks passwords in a statement and its fault, so that an error can show both. */
 export function withoutPasswordsIn(text: string, fault: Fault, { escapesQuotes }: Syntax): [string, Fault] {
   const password = findPassword(text, escapesQuotes);
   if (password === undefined) return [text, fault];
@@ -33,8 +33,8 @@ export function withoutPasswordsIn(text: string, fault: Fault, { escapesQuotes }
   if (offset + length <= password.offset) return [shown, fault];
   const start = Math.min(offset, password.offset);
   const isBehind = length > 0 && offset >= password.offset + password.text.length;
-  // Messages have all that they quote of the statement between apostrophes.
-  const message = (isBehind ? "behind the password: " : "") + fault.message.replace(/'.*'/s, HIDDEN);
+  // This relies on messages quoting statement text only in '…' and containing no other apostrophe (see `Fault`).
+  const message = (isBehind ? "after the password: " : "") + fault.message.replace(/'.*'/s, HIDDEN);
   const broken = fault.broken && "quoted" in fault.broken ? { ...fault.broken, quoted: MASK } : fault.broken;
   return [
     shown,
@@ -42,7 +42,7 @@ export function withoutPasswordsIn(text: string, fault: Fault, { escapesQuotes }
   ];
 }
 
-/** The first password in a text of one or more statements. */
+/** Finds the first password in one or more statements. */
 function findPassword(text: string, escapes: boolean): Piece | undefined {
   const pieces = piecesOf(text, escapes);
   let start = 0;
@@ -60,7 +60,7 @@ function passwordOf(statement: readonly Piece[]): Piece | undefined {
   const beginning = `${upper(first)} ${upper(second)} `;
   if (WITHOUT_PASSWORD.test(beginning)) return undefined;
   if (beginning === "CREATE USER " || beginning === "ALTER USER ") return behindName(statement.slice(2));
-  // Perhaps a mistyped statement about a user: `CRAETE USER jo 'password'`.
+  // This may be a mistyped user statement: `CRAETE USER jo 'password'`.
   for (const [at, piece] of statement.entries()) {
     if (isQuoted(piece)) return piece;
     if (isNearly("USER", piece) || isNearly("PASSWORD", piece)) return statement[at + 1];
@@ -70,20 +70,20 @@ function passwordOf(statement: readonly Piece[]): Piece | undefined {
 
 function behindName([name, ...rest]: readonly Piece[]): Piece | undefined {
   let at = upper(rest[0]) === "SET" ? 1 : 0;
-  // The only text in quotes may be the password of a statement whose name was forgotten.
+  // If there is only one quoted string, the user name may be missing and the string may be the password.
   if (at === 0 && isQuoted(name) && !rest.some(isQuoted)) return name;
   const isKeyword = upper(rest[at]) === "PASSWORD" || (isNearly("PASSWORD", rest[at]) && isQuoted(rest[at + 1]));
   if (isKeyword) at++;
   return rest[at];
 }
 
-/** True for the word, also with a typing mistake. */
+/** True if the piece is `word`, allowing for typos. */
 function isNearly(word: "USER" | "PASSWORD", piece: Piece | undefined): boolean {
   const typed = upper(piece);
   return Math.abs(typed.length - word.length) <= 2 && editDistance(typed, word) <= word.length / 4;
 }
 
-/** The word in upper case. No keyword is longer than 20 characters. */
+/** Returns the piece in upper case, or "" if it is longer than any keyword. */
 function upper(piece: Piece | undefined): string {
   return piece === undefined || piece.text.length > 20 ? "" : piece.text.toUpperCase();
 }

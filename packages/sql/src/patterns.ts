@@ -3,38 +3,38 @@ import { IN_SINGLE_QUOTES, ownPath, withOwnQuotes } from "./back-quotes.ts";
 import type { Syntax } from "./syntax.ts";
 
 /*
- * A path is one token, so that its nodes can be keywords, dates or numbers (`root.last.count`, `d1.2020-01-01`). The
- * patterns here also take wrong paths (`root..a`, `d*`). These are refused later, with one clear message instead of one
- * about a stray dot.
+ * The scanner's regular expressions. A path is a single token, so that its nodes can be keywords, dates or numbers
+ * (`root.last.count`, `d1.2020-01-01`). The patterns also match invalid paths (`root..a`, `d*`), which are rejected
+ * later with a clear message instead of one about a stray dot.
  */
 const BEYOND_ASCII = String.raw`(?!\s)[\u0080-\uffff]`;
-/** The first character of a node. Signs are left out: at that place, `&&`, `-5` and `+ 1d` are operators. */
+/** The first character of a node. It excludes `&`, `-` and `+`, which start operators there: `&&`, `-5`, `+ 1d`. */
 const NODE_START = String.raw`(?:[A-Za-z0-9_:@#$%*]|${BEYOND_ASCII}|\/(?!\*))`;
-/** The other characters of a node. Two dashes, two ampersands and the beginning of a comment end the node. */
+/** The other characters of a node. `--`, `&&` and the start of a comment end the node. */
 const NODE_CHAR = String.raw`(?:[A-Za-z0-9_:@#$%*+]|${BEYOND_ASCII}|-(?!-)|&(?!&)|\/(?!\*))`;
-/** A character of a name in double quotes, where a backslash may stand before any other. */
+/** A character of a double-quoted name in which a backslash escapes any character. */
 const ESCAPED_CHAR = String.raw`(?:[^"\\\n]|""|\\.)`;
-/** A name that ends at each sign. */
+/** A name that ends at any operator character. */
 const NAME = `(?:[A-Za-z0-9_:@#$]|${BEYOND_ASCII})+`;
-/** Words behind which no value of the same expression stands. */
+/** Keywords that can follow an operand, and so are not the second operand of a multiplication. */
 const NEXT_WORDS =
   "from|as|into|and|or|not|in|is|like|regexp|between|then|else|end|when|" +
   "group|having|fill|without|order|limit|offset|slimit|soffset|align|disable|asc|desc";
-/** A star behind a name belongs to it where no value follows: `SELECT a* FROM`, not `SELECT a*b FROM`. */
+/** A star after a name is a wildcard unless a value follows: `SELECT a* FROM`, but not `SELECT a*b FROM`. */
 const STAR_BEHIND = String.raw`(?:\*(?=\.|\s*(?:[,);<>=!&|]|$)|\s+(?:${NEXT_WORDS})\b))?`;
 const NODE_WITHOUT_SIGNS = String.raw`(?:\*{1,2}(?:${NAME}${STAR_BEHIND})?|${NAME}${STAR_BEHIND})`;
 
 const DATE = String.raw`\d{4}([-/.])\d{1,2}\2\d{1,2}`;
 const CLOCK = String.raw`\d{1,2}:\d{2}(?::\d{2}(?:\.\d+)?)?`;
 /**
- * The offset after a time of day. After a date alone, only the long form is an offset: `2020-01-31-02` more likely ends
- * with an hour.
+ * The offset after a time of day. After a bare date, only the long form is an offset, because `2020-01-31-02` more
+ * likely ends with an hour.
  */
 const OFFSET = String.raw`(?:[Zz]|[+\u2212-]\d{2}(?::?\d{2}(?::?\d{2})?)?)`;
 const DATE_OFFSET = String.raw`(?:[Zz]|[+\u2212-]\d{2}:\d{2}(?::\d{2})?)`;
 /**
- * A number that continues like this is part of a name: `5x`, `1-phase`. The third pattern is for whole numbers only:
- * `0-10v`, `5-6.x`.
+ * If one of these follows a number, the number is part of a name: `5x`, `1-phase`. The third pattern applies only to
+ * integers: `0-10v`, `5-6.x`.
  */
 const GOES_ON = `[A-Za-z0-9_@#$.:]|${BEYOND_ASCII}`;
 const GOES_ON_BEHIND_SIGN = `%|[-+/][A-Za-z_]`;
@@ -52,16 +52,16 @@ function numericPattern(signsEndNames: boolean): RegExp {
   );
 }
 
-/** How the tokens of one part of a statement look. */
+/** The token patterns for one part of a statement. */
 export interface Patterns {
   /** A path that begins with a word. */
   readonly word: RegExp;
   /** A path that begins with a name in double quotes. */
   readonly quoted: RegExp;
   readonly numeric: RegExp;
-  /** A path behind INTO, which may have `${1}`. */
+  /** A target path of INTO, which may contain `${1}`. */
   readonly target: RegExp;
-  /** The path as ours are. */
+  /** Converts a path to Ringtide's form. */
   readonly own: (written: string, quotesKeywords?: boolean) => string;
 }
 
@@ -94,13 +94,13 @@ function escaped(path: string): string {
 
 interface StatementPatterns {
   readonly paths: Patterns;
-  /** Where values are computed. */
+  /** Used where expressions are allowed. */
   readonly expressions: Patterns;
 }
 
 const BY_SYNTAX = new WeakMap<Syntax, StatementPatterns>();
 
-/** The patterns of a syntax, which are made once. */
+/** Returns the patterns of a syntax, which are built once and cached. */
 export function patternsFor(syntax: Syntax): StatementPatterns {
   const known = BY_SYNTAX.get(syntax);
   if (known !== undefined) return known;

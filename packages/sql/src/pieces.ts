@@ -1,6 +1,6 @@
 import { endOfQuoted, skipBlank } from "@ringtide/common";
 
-/** A word, a text in quotes, or a semicolon, with its offset in the statement. */
+/** A word, a quoted string or a semicolon, with its offset in the statement. */
 export interface Piece {
   readonly text: string;
   readonly offset: number;
@@ -8,12 +8,12 @@ export interface Piece {
 
 const QUOTES: ReadonlySet<string> = new Set(["'", '"', "`"]);
 
-/** What stands between blanks, quotes, semicolons and comments. */
+/** Matches a run of characters up to whitespace, a quote, a semicolon or a comment. */
 const WORD = /(?:[^\s'"`;/-]+|\/(?!\*)|-(?!-))+/y;
 
 /**
- * The first pieces of a text. Unlike the tokens of the parser, they are there for any text, also for one with an open
- * string. With `escapes`, a quote inside of a text may have a backslash before it.
+ * Splits text into at most `limit` pieces. Unlike the scanner, this accepts any text, even with an unterminated string.
+ * With `escapes`, a backslash escapes a quote inside a string.
  */
 export function piecesOf(text: string, escapes: boolean, limit = Number.POSITIVE_INFINITY): Piece[] {
   const pieces: Piece[] = [];
@@ -33,11 +33,11 @@ function endOfPiece(text: string, at: number, escapes: boolean): number {
     return end < 0 ? text.length : end;
   }
   WORD.lastIndex = at;
-  // Only a comment that is not closed is no word. It takes all that follows.
+  // Only an unterminated comment fails to match. It extends to the end of the text.
   return WORD.test(text) ? WORD.lastIndex : text.length;
 }
 
-/** True for a text in quotes of any kind, closed or not. */
+/** True for a piece in any kind of quotes, terminated or not. */
 export function isQuoted(piece: Piece | undefined): boolean {
   return piece !== undefined && QUOTES.has(piece.text.charAt(0));
 }

@@ -8,7 +8,7 @@ import { CloseRound, Comma, Fault, K, OpenRound } from "./tokens.ts";
 
 type NamedColumn = WithoutNull["columns"][number];
 
-/** Rules of the clauses that choose, order and arrange the rows of a result. */
+/** Grammar rules for the clauses that filter, order and align a result. */
 export class ResultRules extends GroupingRules {
   protected readonly orderBy: ParserMethod<[], ClauseBody> = this.RULE("orderBy", (): ClauseBody => {
     const items: OrderItem[] = [];
@@ -28,7 +28,7 @@ export class ResultRules extends GroupingRules {
     return { ...column, descending: order?.tokenType === K.DESC, nullsFirst: nulls?.tokenType === K.FIRST };
   });
 
-  /** What a column of the result has: named as in SELECT, or by its alias. */
+  /** A result column, named by its expression or its alias. */
   private readonly namedColumn: ParserMethod<[], NamedColumn> = this.RULE("namedColumn", () => {
     const operand = this.SUBRULE(this.expression);
     return this.ACTION((): NamedColumn => {
@@ -86,7 +86,7 @@ export class ResultRules extends GroupingRules {
       throw new Fault(
         "UNSUPPORTED",
         placeBetween(token, this.LA(0)),
-        "DISABLE ALIGN is not supported here: read each series by itself, or skip what has no value",
+        "DISABLE ALIGN is not supported here: query each series separately, or skip the null values",
       );
     });
   });

@@ -3,7 +3,7 @@ import type { FunctionEntry } from "./catalogue/entry.ts";
 import { sortOf, type TypeName, type TypeSet } from "./data-types.ts";
 import { type AggregateName, entryOf, type FunctionName, isComparison } from "./functions.ts";
 
-/** An input of a call. `name` is what messages call it. */
+/** An input of a call. `name` is used in error messages. */
 export interface TypedInput<Type = TypeName> {
   readonly type: Type;
   readonly name: string;
@@ -11,8 +11,8 @@ export interface TypedInput<Type = TypeName> {
 }
 
 /**
- * The type of what a call gives. Errors: SQL_SEMANTIC for inputs in which the function has no meaning, TYPE_MISMATCH for
- * those that cannot be compared.
+ * Returns the result type of a call. Throws SQL_SEMANTIC for an input type that the function does not accept, and
+ * TYPE_MISMATCH for inputs that cannot be compared.
  */
 export function resultTypeOf(
   name: FunctionName,
@@ -24,7 +24,7 @@ export function resultTypeOf(
   return type;
 }
 
-/** The same while the types of some inputs are not known. Undefined when the result depends on them. */
+/** Like `resultTypeOf`, but allows unknown input types. Returns undefined if the result depends on them. */
 export function resultTypeIfKnown(
   name: FunctionName,
   inputs: readonly TypedInput<TypeName | undefined>[],
@@ -48,14 +48,14 @@ export function resultTypeIfKnown(
   return result(types, completeParameters(name, parameters));
 }
 
-/** What stands for the function in a statement. Operators are signs, or words in capitals. */
+/** Returns the function's name as written in SQL. Operators are symbols or upper-case keywords. */
 function writtenName(name: FunctionName): string {
   if (name === "negate") return "-";
   if (name === "case of") return "CASE";
   return entryOf(name).example === undefined ? name.toUpperCase() : name;
 }
 
-/** The types that an input may have, of a call with so many inputs. Undefined: the function takes fewer. */
+/** Returns the accepted types of input `at` of `count`, or undefined if the function takes fewer inputs. */
 function typesOfInput({ takes, more }: FunctionEntry, at: number, count: number): TypeSet | undefined {
   if (at < takes.length) return takes[at];
   if (more === undefined) return undefined;
@@ -64,7 +64,7 @@ function typesOfInput({ takes, more }: FunctionEntry, at: number, count: number)
 }
 
 function checkComparable(name: FunctionName, all: readonly TypedInput[]): void {
-  // A constant may be a date as it is written. Whether it is one shows when it is compared.
+  // A string or integer constant may represent a date. That is checked when the comparison is evaluated.
   const hasDates = all.some(({ type }) => type === "DATE" || type === "TIMESTAMP");
   const inputs = all.filter(
     ({ type, isConstant }) => !(hasDates && isConstant && (type === "TEXT" || type === "INT64")),
@@ -80,17 +80,17 @@ function checkComparable(name: FunctionName, all: readonly TypedInput[]): void {
   }
   const hasOrder = first.type !== "BOOLEAN" && first.type !== "BLOB";
   if (!hasOrder && isComparison(name) && name !== "=" && name !== "!=")
-    throw new RingtideError("TYPE_MISMATCH", `${first.name} is ${first.type}: only = and != compare it, not ${name}`);
+    throw new RingtideError("TYPE_MISMATCH", `${first.name} is ${first.type}: it supports only = and !=, not ${name}`);
 }
 
-/** The type of an aggregate over series of a type. SQL_SEMANTIC where it has no meaning. */
+/** Returns the result type of an aggregate. Throws SQL_SEMANTIC if it does not accept the series type. */
 export function aggregateResultType(name: AggregateName, type: TypeName): TypeName {
   return resultTypeOf(name, [{ type, name: "the series" }]);
 }
 
 /**
- * The parameters of a call, with the defaults of those that were not written. Words of a list are in lower case. Those that
- * may be repeated (`target1`, `target2`) come last, in the order in which they were written.
+ * Returns the parameters of a call with defaults filled in, and enumeration values in lower case. Repeated parameters
+ * (`target1`, `target2`) come last, in source order.
  */
 export function completeParameters(
   name: FunctionName,

@@ -14,7 +14,7 @@ const EXAMPLES = {
   count: "COUNT(s1, 100)",
 } as const;
 
-/** What stands between the parentheses of GROUP BY VARIATION and its like. */
+/** Interprets the arguments of GROUP BY VARIATION, CONDITION, SESSION or COUNT. */
 export function rowWindowsOf(word: IToken, written: readonly Operand[], options: ParseOptions): GroupByRows {
   const kind = kindOf(word);
   const nulls = written.length > 1 ? ignoresNullIn(written.at(-1)) : undefined;
@@ -50,7 +50,7 @@ function kindOf({ tokenType }: IToken): RowWindows["kind"] {
   return tokenType === K.SESSION ? "session" : "count";
 }
 
-/** What decides is a series, or computed of series. */
+/** The deciding expression must be a series or be computed from series. */
 function deciderOf(operand: Operand, options: ParseOptions): Expression {
   const { expression, place } = inputOf(operand, options, true);
   if (expression.kind === "constant") throw new Fault("SQL_SEMANTIC", place, "a series was expected");
@@ -62,18 +62,18 @@ function numberIn(operand: Operand): number | undefined {
   return number >= 0 && Number.isFinite(number) ? number : undefined;
 }
 
-/** A number of rows: at least 1. */
+/** Returns a row count of at least 1, or undefined for any other operand. */
 function wholeIn(operand: Operand | undefined): number | undefined {
   const number = operand?.kind === "integer" ? Number(operand.text) : 0;
   return number >= 1 && Number.isSafeInteger(number) ? number : undefined;
 }
 
-/** `SESSION(10m)`: a number with a unit may also be the name of a series. */
+/** Parses the gap in `SESSION(10m)`, which arrives as a series, because a duration is also a valid name. */
 function gapOf(operand: Operand, options: ParseOptions): bigint | undefined {
   if (operand.kind !== "series" || !/^\d/.test(operand.path.text)) return undefined;
   const { months, ticks } = locate(operand.place, () => parseDuration(operand.path.text, options));
   if (months === 0) return ticks;
-  throw new Fault("SQL_SEMANTIC", operand.place, "SESSION takes no calendar months: use days");
+  throw new Fault("SQL_SEMANTIC", operand.place, "SESSION does not accept calendar months: use days");
 }
 
 interface NamedTest {
@@ -82,7 +82,7 @@ interface NamedTest {
   readonly value: bigint | number | boolean | string | undefined;
 }
 
-/** `KEEP >= 3` and `ignoreNull = false` are written as conditions on series with these names. */
+/** Reads an option such as `KEEP >= 3` or `ignoreNull = false`, which parses as a comparison of a series. */
 function testIn(operand: Operand): NamedTest | undefined {
   if (operand.kind !== "call" || !isComparison(operand.call.function)) return undefined;
   const [subject, object] = operand.call.inputs;
@@ -91,7 +91,7 @@ function testIn(operand: Operand): NamedTest | undefined {
   return { name: subject.path.text.toLowerCase(), comparison: operand.call.function, value };
 }
 
-/** The second name stands in the manuals of IoTDB. */
+/** The second spelling appears in IoTDB's manuals. */
 const IGNORE_NULL: readonly (string | undefined)[] = ["ignorenull", "ignoringnull"];
 
 function ignoresNullIn(operand: Operand | undefined): boolean | undefined {
@@ -100,7 +100,7 @@ function ignoresNullIn(operand: Operand | undefined): boolean | undefined {
   return typeof test.value === "boolean" ? test.value : undefined;
 }
 
-/** `KEEP >= 3`, or a number alone: at least so many rows. */
+/** Parses `KEEP >= 3`, or a bare number, which means at least that many rows. */
 export function keepIn(operand: Operand): Extract<RowWindows, { kind: "condition" }>["keep"] | undefined {
   const least = wholeIn(operand);
   if (least !== undefined) return { comparison: ">=", rows: least };

@@ -32,15 +32,12 @@ const BYTES = /[Xx]'[^']*'/y;
 
 interface ScanOptions extends Pick<ParseOptions, "syntax" | "quotesKeywords">, Pick<TextSyntax, "endsAtBackslashes"> {}
 
-/**
- * The tokens of a text. Throws a Fault (SQL_SYNTAX) for an open string or comment, and for characters without a
- * meaning.
- */
+/** Tokenizes a statement. Throws SQL_SYNTAX for an unterminated string or comment, or an invalid character. */
 export function scan(text: string, options: ScanOptions): IToken[] {
   return new Scanner(text, options).tokens();
 }
 
-/** Words of SELECT behind which a value begins, although they are also names of series. */
+/** Keywords in a SELECT that are followed by a value, although they are also valid series names. */
 const BEFORE_VALUE: ReadonlySet<TokenType> = new Set([K.BY, K.HAVING, K.CASE, K.WHEN, K.THEN, K.ELSE]);
 
 const { SELECT, FROM, INTO, LAST, INSERT, VALUES } = K;
@@ -55,12 +52,12 @@ class Scanner {
   readonly #paths: Patterns;
   readonly #expressions: Patterns;
   readonly #tokens: IToken[] = [];
-  /** In a SELECT, values are computed everywhere but behind FROM and INTO. */
+  /** In a SELECT, expressions are allowed everywhere except in the paths after FROM and INTO. */
   #isSelect = false;
   #isComputed = false;
-  /** Between INSERT and VALUES, where there are no texts. */
+  /** True between INSERT and VALUES, where quoted text is always a name. */
   #isInColumns = false;
-  /** Between INTO and FROM: outside of a list of measurements, or in one. */
+  /** Set between INTO and FROM: "list" inside a list of measurements, and "path" outside. */
   #target: "path" | "list" | undefined;
 
   constructor(text: string, { syntax = OWN_SYNTAX, quotesKeywords, endsAtBackslashes }: ScanOptions) {
@@ -85,7 +82,7 @@ class Scanner {
     }
   }
 
-  /** Notes where values are computed. */
+  /** Tracks which part of the statement the scanner is in. */
   #follow(type: TokenType): void {
     if (type === INSERT || type === VALUES) this.#isInColumns = type === INSERT && this.#tokens.length === 1;
     if (this.#isSelect) this.#followTargets(type);
@@ -103,7 +100,7 @@ class Scanner {
     else if (this.#target !== undefined && type === CloseRound) this.#target = "path";
   }
 
-  /** In targets, numbers and nearly all keywords are names. */
+  /** Scans a target of INTO, where numbers and nearly all keywords are names. */
   #targetAt(at: number): IToken | undefined {
     const written = matchAt(this.#paths.target, this.#text, at);
     if (written === undefined) return undefined;
@@ -137,8 +134,8 @@ class Scanner {
   }
 
   /**
-   * A sign that can also begin a name, where it stands behind a value. Two values never follow each other, so it is an
-   * operator: `a *5`.
+   * Scans `*`, `/` or `%` as an operator if it follows a value (`a *5`). It could also begin a name, but two values are
+   * never adjacent.
    */
   #operatorAt(at: number): IToken | undefined {
     const sign = this.#text.charAt(at);
@@ -155,11 +152,11 @@ class Scanner {
     return this.#tokens.at(-2)?.tokenType === SELECT;
   }
 
-  /** The token for a path. Its image is the path as ours are. */
+  /** Builds the token for a path. Its image is the path in Ringtide's form. */
   #pathToken(written: string, at: number, { own }: Patterns): IToken {
     const path = own(written, this.#quotesKeywords);
     const token = tokenOf(path, written.startsWith("`") ? backQuotedType(path) : wordType(path), at, written.length);
-    // Quotes inside back quotes are not part of a series' name, but they are part of the name of a user or role.
+    // Quotes inside backquotes are not part of a series name, but they are part of a user or role name.
     if (this.#namesKeepQuotes && QUOTES_IN_BACK_QUOTES.test(written))
       token.payload = written.slice(1, -1).replaceAll("``", "`");
     return token;
@@ -177,7 +174,7 @@ class Scanner {
     }
     const written = text.slice(at, end);
     if (this.#namesKeepQuotes && this.#isInColumns) return tokenOf(own(written), DoubleQuoted, at, end - at);
-    // A doubled quote means the same in a text, and also fits a name.
+    // A doubled quote means the same as `\"` in a string, and is also valid in a name.
     const image = this.#namesKeepQuotes && isDouble ? withDoubledQuotes(written) : ownText(written, this.#texts);
     return tokenOf(image, isDouble ? DoubleQuoted : SingleQuoted, at, end - at);
   }
@@ -202,7 +199,7 @@ function wordType(word: string): TokenType {
   return keywordOf(word) ?? symbolOf(word) ?? Identifier;
 }
 
-/** A name in back quotes is no keyword. */
+/** A backquoted name is never a keyword. */
 function backQuotedType(path: string): TokenType {
   if (!isNode(path)) return SuffixPath;
   return path.startsWith('"') ? DoubleQuoted : Identifier;

@@ -6,7 +6,7 @@ import { MaintenanceRules } from "./maintenance-rules.ts";
 import { placeBetween, placeOf } from "./operand.ts";
 import { CloseRound, Equal, excerpt, Fault, K, OpenRound, Operator, Prefix, quote, refuse } from "./tokens.ts";
 
-/** Rules of the WHERE of SHOW and COUNT. */
+/** Grammar rules for the WHERE of SHOW and COUNT. */
 export class SearchRules extends MaintenanceRules {
   protected readonly seriesSearch: ParserMethod<[], Search> = this.RULE("seriesSearch", () => {
     this.CONSUME(K.WHERE);
@@ -69,7 +69,7 @@ export class SearchRules extends MaintenanceRules {
     return this.ACTION((): Search => {
       const type = DATA_TYPES.find((one) => one === name.toUpperCase());
       if (type !== undefined) return { kind: "type", type };
-      const message = `${quote(name)} is no type to search for: there are ${DATA_TYPES.join(", ")}`;
+      const message = `${quote(name)} is not a data type: use one of ${DATA_TYPES.join(", ")}`;
       return refuse(placeOf(this.LA(0)), message, { rule: "unknownType", quoted: excerpt(name) });
     });
   });
@@ -105,12 +105,12 @@ export class SearchRules extends MaintenanceRules {
     const condition = this.SUBRULE(this.condition);
     return this.ACTION((): Search => {
       if (seriesIn(condition).length === 0) return { kind: "time", condition };
-      const message = "SHOW and COUNT look at the schema, or at the times of points, not at their values";
+      const message = "SHOW and COUNT can filter by schema or by time, but not by value";
       throw new Fault("SQL_SEMANTIC", placeBetween(first, this.LA(0)), message);
     });
   });
 
-  /** False for what begins like the key of a tag. A tag that is called `time` needs TAGS(time). */
+  /** Distinguishes a time condition from a tag condition. A tag named `time` needs TAGS(time). */
   #isAboutTime(): boolean {
     const [first, second, third] = [this.LA(1), this.LA(2), this.LA(3)];
     const isTime = ({ tokenType }: typeof first) => tokenType === K.TIME || tokenType === K.TIMESTAMP;

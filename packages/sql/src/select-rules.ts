@@ -21,10 +21,10 @@ import {
   Word,
 } from "./tokens.ts";
 
-/** What can follow a series of SELECT, apart from operators. */
+/** Tokens, besides operators, that can follow a series in the select list. */
 const BEHIND_SERIES: ReadonlySet<TokenType> = new Set([Comma, K.FROM, K.AS, K.INTO]);
 
-/** Rules of SELECT. */
+/** Grammar rules for SELECT. */
 export class SelectRules extends ResultRules {
   readonly select: ParserMethod<[], SelectStatement | SelectIntoStatement> = this.RULE("select", () => {
     const items: SelectItem[] = [];

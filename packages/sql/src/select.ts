@@ -29,7 +29,7 @@ export type ClauseBody =
       readonly kind: "groupByTime";
       readonly groupBy: GroupByTime;
       readonly levels: readonly number[] | undefined;
-      /** FILL that stands in its parentheses, and TAGS behind them. */
+      /** A FILL inside its parentheses, and a TAGS after them. */
       readonly others: readonly Clause[];
     }
   | { readonly kind: "groupByLevel"; readonly levels: readonly number[] }
@@ -47,9 +47,10 @@ export type ClauseBody =
   | { readonly kind: "alignByTime" }
   | { readonly kind: "disableAlign" };
 
-/** A clause behind WHERE, with its place. */
+/** A clause after WHERE, with its position. */
 export type Clause = ClauseBody & { readonly place: Place };
 
+/** Do not reword these names: errors carry them in `details.clause`. */
 const CLAUSE_NAMES: Readonly<Record<Clause["kind"], string>> = {
   groupByTime: "GROUP BY (…)",
   groupByLevel: "GROUP BY LEVEL",
@@ -76,7 +77,7 @@ interface SelectParts {
   readonly clauses: readonly Clause[];
 }
 
-/** Builds the statement. Throws when its clauses do not fit together. */
+/** Builds a SELECT statement. Throws if its clauses are incompatible. */
 export function buildSelect(written: SelectParts): SelectStatement {
   const { last, from } = written;
   const clauses = written.clauses.flatMap((each) => (each.kind === "groupByTime" ? [each, ...each.others] : [each]));
@@ -110,7 +111,7 @@ export function buildSelect(written: SelectParts): SelectStatement {
     groupByLevels: windows?.levels ?? clause("groupByLevel")?.levels,
     fill: checkedFill(clause("fill")?.items ?? []),
     alignByDevice,
-    // Joining objects takes long beside the rest, and most statements have no clause.
+    // Spreading objects is comparatively slow, and most statements have no clauses.
     ...(clauses.length === 0 ? undefined : rareParts(parts, clause)),
     descending: !last && orderBy !== undefined && isDescending(orderBy, alignByDevice),
     limit: clause("limit")?.count,
@@ -120,7 +121,7 @@ export function buildSelect(written: SelectParts): SelectStatement {
 
 type ClauseOf = <Kind extends Clause["kind"]>(kind: Kind) => Extract<Clause, { readonly kind: Kind }> | undefined;
 
-/** What is left out of a statement that does not have it. */
+/** Returns the optional properties, omitting those whose clause is absent. */
 function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatement> {
   const groupByRows = clause("groupByRows")?.groupBy;
   const groupByTags = clause("groupByTags")?.keys;
@@ -143,13 +144,13 @@ function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatemen
   };
 }
 
-/** The condition for each device. Where there is only one, its series may have their whole paths. */
+/** Returns the per-device condition. If FROM has a single device, its series may be named by full paths. */
 function whereOfDevices({ from: [device, ...others], where }: SelectParts): Expression | undefined {
   const isOne = device !== undefined && others.length === 0 && !device.text.includes("*");
   return isOne && where !== undefined ? withMeasurements(where, device.text) : where;
 }
 
-/** True when each device begins with its last time. */
+/** True if the rows of each device are in descending time order. */
 function isDescending(orderBy: readonly OrderItem[], alignByDevice: boolean): boolean {
   const first = orderBy.find(({ expression }) => !alignByDevice || !isDevice(expression));
   return first?.expression.kind === "time" && first.descending;
@@ -158,12 +159,12 @@ function isDescending(orderBy: readonly OrderItem[], alignByDevice: boolean): bo
 function checkOnce(clauses: readonly Clause[]): void {
   const seen = new Set<string>();
   for (const { kind, place } of clauses) {
-    if (seen.has(kind)) throw new Fault("SQL_SYNTAX", place, `${CLAUSE_NAMES[kind]} stands twice in the statement`);
+    if (seen.has(kind)) throw new Fault("SQL_SYNTAX", place, `${CLAUSE_NAMES[kind]} is given twice`);
     seen.add(kind);
   }
 }
 
-/** False for `__endTime`. It stands only with GROUP BY, whose own checks refuse it where it has no place. */
+/** False for `__endTime`. It occurs only with GROUP BY, whose own checks reject it where it is not allowed. */
 function hasSeries({ expression }: SelectItem): boolean {
   return seriesIn(expression).length > 0;
 }
@@ -173,12 +174,11 @@ function checkLast({ items: all, where, clauses }: SelectParts): void {
   const aggregate = items.find(isAggregated);
   if (aggregate !== undefined) refuse(selectedSeries(aggregate).place, "SELECT LAST takes series, not aggregates");
   const computed = items.find(({ expression }) => expression.kind !== "series");
-  if (computed !== undefined)
-    refuse(selectedSeries(computed).place, "SELECT LAST takes series, not what is computed of them");
+  if (computed !== undefined) refuse(selectedSeries(computed).place, "SELECT LAST takes series, not expressions");
   const clause = clauses.find(({ kind }) => !["orderBy", "limit", "offset"].includes(kind));
   if (clause !== undefined) refuse(clause.place, `SELECT LAST cannot have ${CLAUSE_NAMES[clause.kind]}`);
   const [series] = seriesIn(where);
-  if (series !== undefined) refuse(series.place, "the WHERE of SELECT LAST can only be about time");
+  if (series !== undefined) refuse(series.place, "SELECT LAST can only filter by time");
 }
 
 function checkGrouping({ items, clauses }: SelectParts): void {
@@ -187,22 +187,26 @@ function checkGrouping({ items, clauses }: SelectParts): void {
     if (!kind.startsWith("groupBy")) continue;
     const decider = clause.kind === "groupByRows" ? clause.groupBy.decider : undefined;
     if (decider !== undefined && isAggregated({ expression: decider }))
-      refuse(place, "single rows decide where such windows end, and aggregates are made of whole windows");
+      refuse(place, "the expression that determines where windows end cannot contain an aggregate");
     const other =
       kind === "groupByRows"
         ? clauses.find((each) => each.kind.startsWith("groupBy") && each.kind !== kind)
         : undefined;
-    if (other !== undefined) refuse(other.place, `${CLAUSE_NAMES[kind]} cannot stand with ${CLAUSE_NAMES[other.kind]}`);
+    if (other !== undefined)
+      refuse(other.place, `${CLAUSE_NAMES[kind]} cannot be combined with ${CLAUSE_NAMES[other.kind]}`);
     if (!items.some((item) => isAggregated(item) && seriesIn(item.expression).length > 0))
       refuse(place, `${CLAUSE_NAMES[kind]} needs aggregates such as avg(s1) in SELECT`);
     const level = kind === "groupByTime" && clauses.find((each) => each.kind === "groupByLevel");
     if (level !== false && level !== undefined) {
-      refuse(level.place, "the level of a GROUP BY over time stands behind it: GROUP BY ([…), 1d), LEVEL = 1");
+      refuse(
+        level.place,
+        "to group by time and level, put LEVEL after the time windows: GROUP BY ([…), 1d), LEVEL = 1",
+      );
     }
   }
 }
 
-/** The rows of tags are made last, so no clause can look at their columns. */
+/** Rows are grouped by tags in the last step, so no other clause can refer to the resulting columns. */
 function checkTags({ items, clauses }: SelectParts, { keys, place }: Extract<Clause, { kind: "groupByTags" }>): void {
   const fits = (clause: Clause) => {
     if (clause.kind === "groupByTime") return clause.levels === undefined;
@@ -212,13 +216,13 @@ function checkTags({ items, clauses }: SelectParts, { keys, place }: Extract<Cla
   const other = clauses.find((clause) => !fits(clause));
   if (other !== undefined) {
     const name = other.kind === "groupByTime" ? CLAUSE_NAMES.groupByLevel : CLAUSE_NAMES[other.kind];
-    const message = `GROUP BY TAGS cannot stand with ${name}${other.kind === "orderBy" ? " other than TIME" : ""}`;
+    const message = `GROUP BY TAGS cannot be combined with ${name}${other.kind === "orderBy" ? " other than TIME" : ""}`;
     refuse(other.place, message, { rule: "tagsWithClause", clause: name });
   }
   checkTagItems(items, keys, place);
 }
 
-/** ORDER BY and WITHOUT NULL look at rows of the result, also where they name what SELECT does not have. */
+/** ORDER BY and WITHOUT NULL apply to result rows, so even their unselected columns must match the select list. */
 function checkColumns({ items, clauses }: SelectParts): void {
   const isByDevice = clauses.some(({ kind }) => kind === "alignByDevice");
   const columns = clauses.flatMap((clause): WithoutNull["columns"] => {
@@ -230,14 +234,14 @@ function checkColumns({ items, clauses }: SelectParts): void {
   checkRows([...items, ...columns.filter((column) => !isAlias(column))]);
 }
 
-/** HAVING judges the rows of aggregates. It may name them by their aliases. */
+/** HAVING filters aggregated rows, and may refer to aggregates by their aliases. */
 function checkedHaving({ items }: SelectParts, { condition, place }: Extract<Clause, { kind: "having" }>): Expression {
   const having = withoutAliases(condition, items);
   const [series] = seriesOutside(having);
   if (series !== undefined)
     refuse(
       series.place,
-      `HAVING takes aggregates such as avg(s1); conditions on ${quote(series.text)} itself stand in WHERE`,
+      `HAVING takes aggregates such as avg(s1); put conditions on ${quote(series.text)} itself in WHERE`,
     );
   checkRows([{ expression: having }]);
   if (!items.some(isAggregated)) refuse(place, "HAVING needs aggregates such as avg(s1) in SELECT");
@@ -248,7 +252,7 @@ function checkDisableAlign({ items, clauses }: SelectParts, place: Place): void 
   const aggregate = items.filter(hasSeries).find(isAggregated);
   if (aggregate !== undefined) refuse(selectedSeries(aggregate).place, "DISABLE ALIGN takes series, not aggregates");
   const other = clauses.find(({ kind }) => ["fill", "withoutNull", "alignByDevice"].includes(kind));
-  if (other !== undefined) refuse(place, `DISABLE ALIGN cannot stand with ${CLAUSE_NAMES[other.kind]}`);
+  if (other !== undefined) refuse(place, `DISABLE ALIGN cannot be combined with ${CLAUSE_NAMES[other.kind]}`);
 }
 
 function checkWindow({ start, end, interval, step }: GroupByTime, place: Place): void {
@@ -269,7 +273,7 @@ function checkedFill(items: readonly { readonly item: FillItem; readonly place: 
     if (types.has(item.type)) refuse(place, `FILL has two methods for ${item.type}`);
     types.add(item.type);
     if (item.method === "linear" && (item.type === "BOOLEAN" || item.type === "TEXT")) {
-      refuse(place, `linear FILL has no meaning for ${item.type}: it needs numbers`);
+      refuse(place, `linear FILL is not defined for ${item.type}: it needs numbers`);
     }
   }
   return items.map(({ item }) => item);
@@ -279,16 +283,14 @@ function checkAlignByDevice({ items, where, clauses }: SelectParts): void {
   const level = clauses.find(
     (clause) => clause.kind === "groupByLevel" || (clause.kind === "groupByTime" && clause.levels !== undefined),
   );
-  if (level !== undefined) refuse(level.place, "GROUP BY LEVEL joins devices, so it cannot be aligned by device");
+  if (level !== undefined)
+    refuse(level.place, "GROUP BY LEVEL aggregates across devices, so it cannot be combined with ALIGN BY DEVICE");
   const conditions = clauses.map((clause) =>
     clause.kind === "having" ? clause.condition : clause.kind === "groupByRows" ? clause.groupBy.decider : undefined,
   );
   const paths = [...items.map(({ expression }) => expression), where, ...conditions].flatMap(seriesIn);
   const deep = paths.find((path) => path.text.startsWith("root.") || !isSingleNode(path.text));
   if (deep !== undefined) {
-    refuse(
-      deep.place,
-      `ALIGN BY DEVICE takes measurements, single names or *, not ${quote(deep.text)}: put devices in FROM`,
-    );
+    refuse(deep.place, `ALIGN BY DEVICE takes measurement names or *, not ${quote(deep.text)}: put devices in FROM`);
   }
 }

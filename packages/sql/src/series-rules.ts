@@ -30,7 +30,7 @@ import {
   Word,
 } from "./tokens.ts";
 
-/** Adds the rules that create series, and change their properties. */
+/** Grammar rules for creating series and changing their properties. */
 export class SeriesRules extends ClusterRules {
   protected readonly column: ParserMethod<[], IToken> = this.RULE("column", () =>
     this.OR([
@@ -72,7 +72,7 @@ export class SeriesRules extends ClusterRules {
     },
   );
 
-  /** What stands behind the name of a new series. */
+  /** The definition that follows the name of a new series. */
   protected readonly seriesDefinition: ParserMethod<[], SeriesDefinition> = this.RULE("seriesDefinition", () => {
     const properties: Property[] = [];
     const alias = this.OPTION(() => {
@@ -84,7 +84,7 @@ export class SeriesRules extends ClusterRules {
     this.OPTION1(() => this.CONSUME(K.WITH));
     const type = this.OPTION2(() => this.SUBRULE(this.dataType));
     this.MANY({
-      // Behind a comma, another aligned series may begin.
+      // A comma may also begin the next aligned series.
       GATE: () => this.LA(1).tokenType !== Comma || this.LA(3).tokenType === Equal,
       DEF: () => {
         this.OPTION3(() => this.CONSUME(Comma));

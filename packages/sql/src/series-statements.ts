@@ -1,9 +1,9 @@
 import type { TypeName } from "./data-types.ts";
 
-/** Keys with their values. No key stands twice. */
+/** Key-value pairs with unique keys. */
 export type PairList = readonly (readonly [key: string, value: string])[];
 
-/** What a statement does not say is left out. */
+/** The properties that a statement specifies. The others are absent. */
 export interface WrittenProperties {
   readonly alias?: string;
   readonly tags?: PairList;
@@ -14,10 +14,10 @@ export interface CreateTimeseriesStatement extends WrittenProperties {
   readonly kind: "createTimeseries";
   readonly path: string;
   readonly type: TypeName;
-  /** ENCODING=… and COMPRESSION=… are accepted and kept for SHOW; blocks choose their encoding themselves. */
+  /** ENCODING and COMPRESSION are stored only for SHOW. The actual encoding is chosen per block. */
   readonly encoding: string | undefined;
   readonly compression: string | undefined;
-  /** The other properties, such as `LOSS=SDT`. They are kept for SHOW, too. */
+  /** Other properties, such as `LOSS=SDT`. They are also stored only for SHOW. */
   readonly settings?: PairList;
 }
 

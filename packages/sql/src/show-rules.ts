@@ -3,7 +3,7 @@ import type { PathText, Statement } from "./ast.ts";
 import { SearchRules } from "./search-rules.ts";
 import { K } from "./tokens.ts";
 
-/** Rules of SHOW and COUNT. */
+/** Grammar rules for SHOW and COUNT. */
 export class ShowRules extends SearchRules {
   protected readonly show: ParserMethod<[], Statement> = this.RULE("show", () => {
     this.CONSUME(K.SHOW);

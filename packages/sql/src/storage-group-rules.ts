@@ -21,7 +21,7 @@ const SETTINGS = [
 const MAX_INT32 = 2 ** 31 - 1;
 const UNIT_WORD = /^(?:ms|mo|[ywdhms]|(?:millisecond|second|sec|minute|min|hour|day|week|month|year)s?)$/i;
 
-/** Rules of the statements that create and change storage groups, and set times to live. */
+/** Grammar rules for creating and altering storage groups, and for TTLs. */
 export class StorageGroupRules extends ContinuousRules {
   protected readonly storageGroup: ParserMethod<[], void> = this.RULE("storageGroup", () => {
     this.CONSUME(K.STORAGE);
@@ -77,7 +77,7 @@ export class StorageGroupRules extends ContinuousRules {
     },
   );
 
-  /** What follows SET. */
+  /** Follows SET. */
   protected readonly setTtl: ParserMethod<[], Statement> = this.RULE("setTtl", (): Statement => {
     this.CONSUME(K.TTL);
     this.CONSUME(K.TO);
@@ -113,7 +113,7 @@ export class StorageGroupRules extends ContinuousRules {
     const token = this.CONSUME(RootPath);
     return this.ACTION((): TtlTarget => {
       const image = token.image.replace(/\.\*\*$/, "");
-      // Alone, `root` stands for all storage groups.
+      // A bare `root` means all storage groups.
       const path = image.toLowerCase() === "root" ? "root" : exactPathOf({ ...token, image }, "storage group");
       const { ttlReach } = this.syntax;
       return { path, reach: image === token.image || ttlReach === "storage groups" ? ttlReach : "below" };
@@ -125,11 +125,11 @@ function amountOf(token: IToken): Amount {
   return { text: token.image, place: placeOf(token) };
 }
 
-/** `7 days` would otherwise be an error that only says "expected the end of the statement". */
+/** Explains the mistake in `7 days`, which would otherwise get a generic syntax error. */
 function refuseSeparateUnit(next: IToken): void {
   if (!UNIT_WORD.test(next.image)) return;
   const message =
-    "a duration is a whole number and its unit without a space, such as 7d: the units are y, mo, w, d, h, m, s and ms";
+    "write a duration as an integer and a unit without a space, such as 7d: the units are y, mo, w, d, h, m, s and ms";
   throw new Fault("SQL_SYNTAX", placeOf(next), message);
 }
 
@@ -143,7 +143,7 @@ function settingOf(key: IToken, value: Amount): number {
   const name = key.image.toUpperCase();
   if (name === "TTL") return ttlMsOf(value);
   if (!SETTINGS.includes(name)) {
-    const message = `a database has no setting ${quote(key.image)}: known are ${SETTINGS.join(", ")}`;
+    const message = `a database has no setting ${quote(key.image)}: use one of ${SETTINGS.join(", ")}`;
     throw new Fault("SQL_SEMANTIC", placeOf(key), message, SETTINGS);
   }
   const most = name === "TIME_PARTITION_INTERVAL" ? Number.MAX_SAFE_INTEGER : MAX_INT32;

@@ -1,43 +1,43 @@
-/** What the parser asks about how a statement is written. */
+/** The parser options that differ between Ringtide's dialect and those of the IoTDB releases. */
 export interface Syntax {
-  /** A backslash in a text is a character like others. */
+  /** A backslash in a string is an ordinary character. */
   readonly keepsBackslashes: boolean;
-  /** A quote inside of a text may have a backslash before it, in place of being doubled. */
+  /** A quote inside a string may be escaped with a backslash instead of being doubled. */
   readonly escapesQuotes: boolean;
-  /** Names may stand in back quotes. */
+  /** Names may be backquoted. */
   readonly hasBackQuotes: boolean;
   /**
-   * A name may stand in single or double quotes, with backslashes before quotes inside of it. Back quotes around such a
-   * name only say that it is no text: `"a,b"` in back quotes is "a,b".
+   * A name may be in single or double quotes, with inner quotes escaped by backslashes. Backquotes around such a name
+   * only mark it as a name rather than a string: `"a,b"` in backquotes is "a,b".
    */
   readonly namesKeepQuotes: boolean;
-  /** A text in single quotes may be an item of SELECT. It is read as a name, with its quotes. */
+  /** A single-quoted string may be a select item. It is read as a name that includes the quotes. */
   readonly selectsTexts: boolean;
-  /** Names with signs, and those that look like numbers, need back quotes. */
+  /** Names that contain special characters or look like numbers need backquotes. */
   readonly quotesSigns: boolean;
-  /** In expressions, `+ - * / %` end a name: `a-b` is a difference. Elsewhere they belong to names. */
+  /** In expressions, `+ - * / %` end a name, so `a-b` is a subtraction. Otherwise they are part of names. */
   readonly signsEndNames: boolean;
   /** INSERT may name a column several times. */
   readonly allowsTwins: boolean;
-  /** A year has 365 days, and times may be moved by months. */
+  /** A year is 365 days, and months may be added to a time. */
   readonly yearsHaveDays: boolean;
-  /** The days of a window follow the calendar: one may have 23 hours. */
+  /** Window durations use calendar days, so a day may have 23 or 25 hours. */
   readonly followsCalendar: boolean;
-  /** Every month may have 31 days: those that it lacks are its last day. */
+  /** Days up to 31 are accepted in any month, and are clamped to its last day. */
   readonly allowsDay31: boolean;
   /**
-   * What a path without `.**` means in SET TTL where no storage group is at or below it: the devices at and below it, that
-   * one device, or nothing.
+   * What SET TTL applies to if the path has no `.**` and there is no storage group at or below it: the devices at and
+   * below the path, only that device, or nothing.
    */
   readonly ttlReach: "all" | "device" | "storage groups";
-  /** A new series may have properties that mean nothing here. They are kept. */
+  /** A new series may have unknown properties, which are stored but have no effect. */
   readonly takesAnySetting: boolean;
   readonly hasDisableAlign: boolean;
-  /** TRACING SELECT gives the rows, and figures beside them. Elsewhere it means EXPLAIN ANALYZE SELECT. */
+  /** TRACING SELECT returns the rows plus execution statistics. If false, it means EXPLAIN ANALYZE SELECT. */
   readonly tracesRows: boolean;
-  /** INTO refuses what IoTDB refuses in its form, such as placeholders beside aggregates. */
+  /** INTO has IoTDB's restrictions, such as no placeholders with aggregates. */
   readonly limitsInto: boolean;
-  /** Whose defaults continuous queries have: ours, those of release 0.13, or those from 1.0 on. */
+  /** The defaults for continuous queries: Ringtide's, those of IoTDB 0.13, or those of IoTDB 1.0 and later. */
   readonly schedules: "own" | "earlier" | "later";
 }
 

@@ -2,7 +2,7 @@ import type { Place, SelectItem } from "./ast.ts";
 import { isAggregate } from "./functions.ts";
 import { excerpt, quote, refuse } from "./tokens.ts";
 
-/** GROUP BY TAGS: the keys, each once. */
+/** Rejects duplicate keys in GROUP BY TAGS. */
 export function checkTagKeys(keys: readonly string[], place: Place): readonly string[] {
   const seen = new Set<string>();
   for (const key of keys) {
@@ -16,7 +16,7 @@ export function checkTagKeys(keys: readonly string[], place: Place): readonly st
   return keys;
 }
 
-/** GROUP BY TAGS has a column for each key, and one for each aggregate of a measurement. */
+/** Checks the select items of GROUP BY TAGS, whose result has one column per key and one per aggregate. */
 export function checkTagItems(items: readonly SelectItem[], keys: readonly string[], place: Place): void {
   for (const { expression, alias } of items) {
     const isPlain =
@@ -24,9 +24,9 @@ export function checkTagItems(items: readonly SelectItem[], keys: readonly strin
       isAggregate(expression.function) &&
       (expression.typed === "__endTime" || expression.inputs.every(({ kind }) => kind === "series"));
     if (!isPlain)
-      refuse(place, "GROUP BY TAGS takes aggregates of series, not what is computed", { rule: "tagsWithExpression" });
+      refuse(place, "GROUP BY TAGS takes aggregates of series, not expressions", { rule: "tagsWithExpression" });
     if (alias !== undefined && keys.includes(alias))
-      refuse(place, `GROUP BY TAGS has a column for the key ${quote(alias)} already`, {
+      refuse(place, `GROUP BY TAGS already has a column for the key ${quote(alias)}`, {
         rule: "tagsKeyAsAlias",
         quoted: excerpt(alias),
       });

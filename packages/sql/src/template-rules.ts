@@ -6,9 +6,9 @@ import { ShowRules } from "./show-rules.ts";
 import type { TemplateChange, TemplateColumn, TemplateListing } from "./template-statements.ts";
 import { CloseRound, Comma, Fault, K, locate, OpenRound, quote, RootPath } from "./tokens.ts";
 
-/** Rules of the statements about templates. */
+/** Grammar rules for templates. */
 export class TemplateRules extends ShowRules {
-  /** Those whose second word tells that they are about templates. */
+  /** The template statements that can be recognized by their second word. */
   protected readonly templateStatement: ParserMethod<[], TemplateChange | TemplateListing> = this.RULE(
     "templateStatement",
     () =>
@@ -65,7 +65,7 @@ export class TemplateRules extends ShowRules {
     return { kind: "unsetTemplate", template, path: this.SUBRULE(this.templatePath) };
   });
 
-  /** Behind CREATE. */
+  /** Follows CREATE. */
   protected readonly newSeriesOfTemplate: ParserMethod<[], TemplateChange> = this.RULE(
     "newSeriesOfTemplate",
     (): TemplateChange => {
@@ -77,7 +77,7 @@ export class TemplateRules extends ShowRules {
     },
   );
 
-  /** Behind DELETE or DROP. */
+  /** Follows DELETE or DROP. */
   protected readonly oldSeriesOfTemplate: ParserMethod<[], TemplateChange> = this.RULE("oldSeriesOfTemplate", () => {
     this.CONSUME(K.TIMESERIES);
     this.CONSUME(K.OF);
@@ -123,7 +123,7 @@ export class TemplateRules extends ShowRules {
     ]);
   });
 
-  /** Release 0.13 may leave out the first word. From 1.3 on it may be DEVICE. */
+  /** [SCHEMA | DEVICE] TEMPLATE. IoTDB 0.13 may omit the first word, and 1.3 introduced DEVICE. */
   private readonly templateWord: ParserMethod<[], void> = this.RULE("templateWord", () => {
     this.OPTION(() => this.OR([{ ALT: () => this.CONSUME(K.SCHEMA) }, { ALT: () => this.CONSUME(K.DEVICE) }]));
     this.CONSUME(K.TEMPLATE);
@@ -141,7 +141,7 @@ export class TemplateRules extends ShowRules {
 
   private readonly templatePath: ParserMethod<[], string> = this.RULE("templatePath", () => {
     const path = this.CONSUME(RootPath);
-    return this.ACTION(() => exactPathOf(path, "place for a template"));
+    return this.ACTION(() => exactPathOf(path, "path for a template"));
   });
 
   private readonly templateColumns: ParserMethod<[], TemplateColumn[]> = this.RULE("templateColumns", () => {
@@ -175,7 +175,7 @@ export class TemplateRules extends ShowRules {
     return series;
   });
 
-  /** What follows `GPS` in `GPS [ALIGNED] (lat FLOAT, lon FLOAT)`. */
+  /** The part after `GPS` in `GPS [ALIGNED] (lat FLOAT, lon FLOAT)`. */
   private readonly alignedGroup: ParserMethod<[], [IToken, SeriesDefinition][]> = this.RULE("alignedGroup", () => {
     const members: [IToken, SeriesDefinition][] = [];
     this.OPTION(() => this.CONSUME(K.ALIGNED));
@@ -200,7 +200,7 @@ function templateNameOf(token: IToken): string {
   throw new Fault(
     "SQL_SEMANTIC",
     placeOf(token),
-    `${quote(token.image)} is no name of a template: put it in back quotes`,
+    `${quote(token.image)} is not a valid template name: put it in backquotes`,
   );
 }
 
@@ -219,7 +219,7 @@ function columnOf(name: IToken, definition: SeriesDefinition, group?: IToken): T
     throw new Fault(
       "UNSUPPORTED",
       placeOf(name),
-      `series of a template have no ${extra}: only a type, an encoding and a compression`,
+      `series in a template cannot have ${extra}: only a type, an encoding and a compression`,
     );
   const { type, encoding, compression } = series;
   return { measurement, type, encoding, compression, ...(group && { isAligned: true }) };

@@ -5,7 +5,7 @@ import { arithmeticOf, comparisonOf, joined, negated, signed } from "./condition
 import { type Operand, placeOf } from "./operand.ts";
 import { AndSign, Fault, K, Minus, OrSign, Percent, Plus, quote, Slash, Star } from "./tokens.ts";
 
-/** How tightly operators bind. A sign before a value binds tighter than all of them. */
+/** Operator precedence. Higher levels bind more tightly. */
 export const LEVELS = {
   or: 0,
   and: 1,
@@ -39,7 +39,7 @@ function levelOf({ tokenType }: IToken): number {
   }
 }
 
-/** Makes a condition of the value before it, such as `IN (…)`. */
+/** A postfix predicate, such as `IN (…)`. `judge` applies it to the preceding value. */
 export interface Judge {
   readonly level: number;
   readonly judge: (subject: Operand) => Operand;
@@ -48,54 +48,54 @@ export interface Judge {
 interface Waiting {
   readonly sign: IToken | undefined;
   readonly level: number;
-  /** How many values stand before it. */
+  /** The size of the value stack when the operator was pushed. */
   readonly after: number;
 }
 
-/** A sign before a value binds tighter than anything. */
+/** A unary sign has the highest precedence. */
 const SIGN = 10;
-/** Nothing is joined across an open parenthesis. */
+/** Marks the start of an expression, so that nothing is reduced across an opening parenthesis. */
 const BEGIN = -1;
 
 /**
- * Values and operators in the order in which they stand. They are joined as soon as it is clear what belongs together,
- * so that long expressions take no stack.
+ * An operator-precedence parser with explicit stacks of values and operators. It reduces them as soon as precedence
+ * allows, so that long expressions need no recursion.
  */
 export class Terms {
   #options: ParseOptions = { precision: "ms", zone: "Z" };
   readonly #values: Operand[] = [];
   readonly #operators: Waiting[] = [];
 
-  /** Forgets what an error has left. */
+  /** Discards the state left by a failed parse. */
   clear(): void {
     if (this.#operators.length === 0) return;
     this.#values.length = 0;
     this.#operators.length = 0;
   }
 
-  /** An expression begins, perhaps within another. */
+  /** Starts an expression, possibly nested in another. */
   begin(options: ParseOptions): void {
     this.#options = options;
     this.#wait(undefined, BEGIN);
   }
 
-  /** Comes before each value. `sign` is the operator between it and the value before. */
+  /** Called before each value. `sign` is the operator between it and the previous value. */
   next(sign: IToken): void {
     const last = this.#operators.at(-1);
     if (last?.level === BEGIN && last.after === this.#values.length) return;
     const level = levelOf(sign);
-    // AND and OR wait for all of their kind, to become one call.
+    // A chain of ANDs or ORs is reduced only when it is complete, so that it becomes one call.
     this.#join(level > LEVELS.and ? level : level + 1);
     this.#wait(sign, level);
   }
 
-  /** A sign or NOT before a value. */
+  /** Pushes a unary sign or NOT. */
   prefix(sign: IToken): void {
     const last = this.#operators.at(-1);
     if (sign.tokenType === Minus || sign.tokenType === Plus) this.#wait(sign, SIGN);
     else if (last?.level === SIGN)
       throw new Fault("SQL_SYNTAX", placeOf(sign), `expected a value or a series but found ${quote(sign.image)}`);
-    // One NOT undoes another, so that there may be any number.
+    // Two NOTs cancel out, so any number of them is allowed.
     else if (last?.level === LEVELS.not && last.after === this.#values.length) this.#operators.pop();
     else this.#wait(sign, LEVELS.not);
   }
@@ -105,14 +105,14 @@ export class Terms {
     if (this.#operators.at(-1)?.level === SIGN) this.#join(SIGN);
   }
 
-  /** What stands behind a value to judge it. */
+  /** Applies a postfix predicate. */
   test({ level, judge }: Judge, isNegated: boolean): void {
     this.#join(level);
     const result = judge(this.#take());
     this.#values.push(isNegated ? negated(result, this.#options) : result);
   }
 
-  /** What the expression that was begun last makes. */
+  /** Ends the innermost expression and returns its value. */
   end(): Operand {
     this.#join(0);
     this.#operators.pop();
@@ -123,7 +123,7 @@ export class Terms {
     this.#operators.push({ sign, level, after: this.#values.length });
   }
 
-  /** Joins what binds at least so tightly. */
+  /** Reduces all pending operators whose precedence is at least `level`. */
   #join(level: number): void {
     for (let last = this.#operators.at(-1); last !== undefined && last.level >= level; last = this.#operators.at(-1)) {
       if (last.level <= LEVELS.and) this.#joinAll(last.level);

@@ -1,18 +1,18 @@
 import { endOfQuoted } from "@ringtide/common";
 import type { Syntax } from "./syntax.ts";
 
-/** How texts in quotes are read. */
+/** How quoted strings are scanned. */
 export type TextSyntax = Pick<Syntax, "keepsBackslashes" | "escapesQuotes"> & {
-  /** A backslash before a quote ends the text, if the statement can go on there. Only where quotes can be escaped. */
+  /** `\'` ends the string if the statement can continue there. Only used with `escapesQuotes`. */
   readonly endsAtBackslashes?: boolean;
 };
 
-/** The position after a text in quotes; -1 when it is not closed. */
+/** Returns the position after a quoted string, or -1 if it is unterminated. */
 export function endOfText(sql: string, from: number, { escapesQuotes, endsAtBackslashes }: TextSyntax): number {
   return endsAtBackslashes === true ? endBehindBackslash(sql, from) : endOfQuoted(sql, from, escapesQuotes);
 }
 
-/** What can follow a value. */
+/** Matches text that can follow a value. */
 const AFTER_VALUE = /\s*(?:[,);&|]|$)|\s+[a-z]/iy;
 
 function endBehindBackslash(sql: string, from: number): number {
@@ -31,7 +31,7 @@ function endBehindBackslash(sql: string, from: number): number {
   return -1;
 }
 
-/** A text in quotes, written as ours are. */
+/** Converts a quoted string to Ringtide's escaping rules. */
 export function ownText(quoted: string, { keepsBackslashes, escapesQuotes }: TextSyntax): string {
   if (!keepsBackslashes || !quoted.includes("\\")) return quoted;
   if (!escapesQuotes) return quoted.replaceAll("\\", "\\\\");

@@ -3,7 +3,7 @@ import type { Duration, ParseOptions, TimeExpression } from "./ast.ts";
 import { OWN_SYNTAX } from "./syntax.ts";
 import { shorten } from "./tokens.ts";
 
-/** The range of signed 64 bits: that of times and of INT64 values. */
+/** The signed 64-bit range of times and INT64 values. */
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
@@ -11,9 +11,9 @@ function isInt64(value: bigint): boolean {
   return value >= INT64_MIN && value <= INT64_MAX;
 }
 
-/** The whole number in a text of digits, with or without a sign. Undefined beyond signed 64 bits. */
+/** Parses an integer with an optional sign. Returns undefined if it exceeds signed 64 bits. */
 export function parseInt64(text: string): bigint | undefined {
-  // Long texts must not reach BigInt: its cost grows with the square of the length.
+  // Long strings must not reach BigInt, whose cost is quadratic in their length.
   const digits = text.replace(/^[+-]/, "").replace(/^0+(?=\d)/, "");
   if (digits.length > 19) return undefined;
   const value = text.startsWith("-") ? -BigInt(digits) : BigInt(digits);
@@ -37,12 +37,12 @@ const NANOS_PER_UNIT: Readonly<Record<string, bigint>> = {
   ns: 1n,
 };
 
-/** More than any calendar needs. Month arithmetic is still exact there. */
+/** 10,000 years: more than anyone needs, and small enough for exact month arithmetic. */
 const MAX_MONTHS = 120_000n;
 
 /**
- * The span of a text such as `1d2h30m`, `10ms` or `1mo`. Throws SQL_SEMANTIC when it is no whole number of ticks, or
- * mixes calendar months with units of fixed length. Throws TIME_OUT_OF_RANGE beyond signed 64 bits of ticks.
+ * Parses a duration such as `1d2h30m`, `10ms` or `1mo`. Throws SQL_SEMANTIC if it is not a whole number of ticks, or
+ * mixes calendar months with fixed-length units. Throws TIME_OUT_OF_RANGE beyond signed 64 bits of ticks.
  */
 export function parseDuration(
   text: string,
@@ -75,7 +75,7 @@ export function parseDuration(
   if (nanos % nanosPerTick !== 0n) {
     throw new RingtideError(
       "SQL_SEMANTIC",
-      `duration ${shorten(text)} is no whole number of ${precision}, the time precision here`,
+      `duration ${shorten(text)} is not a whole number of ${precision}, the time precision of the cluster`,
     );
   }
   const ticks = nanos / nanosPerTick;
@@ -84,7 +84,7 @@ export function parseDuration(
 }
 
 function tooLong(text: string): RingtideError {
-  return new RingtideError("TIME_OUT_OF_RANGE", `duration ${shorten(text)} is longer than a time can be`);
+  return new RingtideError("TIME_OUT_OF_RANGE", `duration ${shorten(text)} exceeds the supported time range`);
 }
 
 /** Local time minus UTC, in seconds, at an instant in milliseconds since 1970. */
@@ -92,13 +92,13 @@ export type OffsetAt = (epochMs: number) => number;
 
 const UTC = /^(?:Z|UTC|GMT)$/i;
 const FIXED_OFFSET = /^(?:UTC|GMT)?([+\u2212-])(\d{2}|\d(?=:))(?::?(\d{2})(?::?(\d{2}))?)?$/i;
-/** Clients choose the names of zones, so the cache is bounded. */
+/** Zone names come from clients, so the cache must be bounded. */
 const MAX_CACHED_ZONES = 64;
 const cache = new Map<string, OffsetAt>();
 
 /**
- * The offsets of a zone: `Z`, `+08:00` (also `+0800`, `+08`) or an IANA name. Throws CONFIG_INVALID_VALUE for anything
- * else.
+ * Returns the offset function of a zone: `Z`, `+08:00` (also `+0800`, `+08`) or an IANA name. Throws
+ * CONFIG_INVALID_VALUE for anything else.
  */
 export function offsetsOf(zone: string): OffsetAt {
   const known = cache.get(zone);
@@ -109,7 +109,7 @@ export function offsetsOf(zone: string): OffsetAt {
   return offsets;
 }
 
-/** True for a zone that is a plain offset: its clocks never change. */
+/** True for a zone that is a fixed offset, without daylight saving time. */
 export function isFixedOffset(zone: string): boolean {
   return UTC.test(zone) || FIXED_OFFSET.test(zone);
 }
@@ -128,7 +128,7 @@ function fixedOffsets(zone: string): OffsetAt | undefined {
 function namedOffsets(zone: string): OffsetAt {
   const format = formatOf(zone);
   return (epochMs) => {
-    // `1/31/2024, GMT+01:00`. Only `GMT` when the offset is 0. Long ago, offsets had seconds too.
+    // The format is `1/31/2024, GMT+01:00`, or just `GMT` for offset 0. Historical offsets may have seconds.
     const [, sign, hours, minutes, seconds = "0"] =
       /GMT([+\u2212-])(\d+):(\d+)(?::(\d+))?/.exec(format.format(epochMs)) ?? [];
     if (sign === undefined) return 0;
@@ -149,14 +149,13 @@ function formatOf(zone: string): Intl.DateTimeFormat {
 function unknownZone(zone: string): RingtideError {
   return new RingtideError(
     "CONFIG_INVALID_VALUE",
-    `'${shorten(zone)}' is no time zone: expected a name such as Europe/Berlin, an offset such as +08:00, or Z`,
+    `'${shorten(zone)}' is not a time zone: expected a name such as Europe/Berlin, an offset such as +08:00, or Z`,
   );
 }
 
 /**
- * The instant of a local time. Both are in milliseconds, and the local time is counted as if it were UTC. Of a time
- * that occurs twice (clocks go back), the earlier one counts. A time that is skipped (clocks go forward) moves on by
- * the gap.
+ * Converts a local time, in milliseconds counted as if it were UTC, to an instant. If the time occurs twice (clocks go
+ * back), returns the earlier instant. If it is skipped (clocks go forward), shifts it by the gap.
  */
 export function localToEpochMs(localMs: number, offsetAt: OffsetAt): number {
   const dayMs = 86_400_000;
@@ -170,26 +169,26 @@ const NANOS_PER_MS = 1_000_000n;
 const FRACTION_DIGITS: Readonly<Record<ParseOptions["precision"], number>> = { ms: 3, us: 6, ns: 9 };
 const DATE = String.raw`(-?\d{4})([-/.])(\d{1,2})\2(\d{1,2})`;
 const CLOCK = String.raw`(\d{1,2}):(\d{2})(?::(\d{2})(?:\.(\d+))?)?`;
-/** `Z`, `+01`, `+0100` or `+01:00`. The typographic minus sign is allowed too, because ISO 8601 asks for it. */
+/** `Z`, `+01`, `+0100` or `+01:00`. The typographic minus sign is also allowed, because ISO 8601 specifies it. */
 const OFFSET = String.raw`(Z|[+\u2212-]\d{2}(?::?\d{2}(?::?\d{2})?)?)`;
-/** After a date alone, only the long form is an offset: `2020-01-31-02` more likely ends with an hour. */
+/** After a bare date, only the long form is an offset, because `2020-01-31-02` more likely ends with an hour. */
 const DATE_OFFSET = String.raw`(Z|[+\u2212-]\d{2}:\d{2}(?::\d{2})?)`;
 const TIMESTAMP = new RegExp(
   String.raw`^${DATE}(?:(?:T|[ \t]+)${CLOCK}(?:[ \t]?${OFFSET})?|(?:[ \t]?${DATE_OFFSET})?)$`,
   "i",
 );
 /**
- * Date.UTC takes the years 0 to 99 for 1900 to 1999. The calendar repeats every 400 years, so all years are moved
- * beyond these, and the result is moved back.
+ * Date.UTC reads the years 0 to 99 as 1900 to 1999. The calendar repeats every 400 years, so all years are shifted past
+ * that range, and the result is shifted back.
  */
 const SHIFT_YEARS = 12_000;
 const SHIFT_MS = (SHIFT_YEARS / 400) * 146_097 * 86_400_000;
 
 /**
- * The ticks of a time in a text. The text is a whole number of ticks, or a date (`2020-01-01`, also with / or .). A
- * time of day (` 10:00`, `T10:00:00.123`) and an offset (`Z`, `+08:00`, `+0800`, `+08`) may follow the date. Without an
- * offset the time is local to `options.zone`. Throws SQL_SYNTAX for any other text, SQL_SEMANTIC for a day or hour that
- * does not exist and for a fraction finer than the precision, TIME_OUT_OF_RANGE beyond signed 64 bits.
+ * Parses a timestamp to ticks. It is an integer number of ticks, or a date (`2020-01-01`, also with / or .) with an
+ * optional time of day (` 10:00`, `T10:00:00.123`) and offset (`Z`, `+08:00`, `+0800`, `+08`). Without an offset,
+ * `options.zone` applies. Throws SQL_SYNTAX for any other text, SQL_SEMANTIC for a nonexistent day or hour or a
+ * fraction finer than the precision, and TIME_OUT_OF_RANGE beyond signed 64 bits.
  */
 export function parseTimestamp(text: string, options: ParseOptions): bigint {
   const trimmed = text.trim();
@@ -198,7 +197,7 @@ export function parseTimestamp(text: string, options: ParseOptions): bigint {
   if (match === null) {
     throw new RingtideError(
       "SQL_SYNTAX",
-      `'${shorten(text)}' is no time: expected a whole number or a date such as 2020-01-31 10:00:00.000+08:00`,
+      `'${shorten(text)}' is not a valid time: expected a whole number or a date such as 2020-01-31 10:00:00.000+08:00`,
     );
   }
   const [, year = "", , month = "", day = "", hour = "0", minute = "0", second = "0", fraction = ""] = match;
@@ -213,7 +212,7 @@ export function parseTimestamp(text: string, options: ParseOptions): bigint {
   if (nanos % nanosPerTick !== 0n) {
     throw new RingtideError(
       "SQL_SEMANTIC",
-      `'${shorten(text)}' is finer than ${options.precision}, the time precision here`,
+      `'${shorten(text)}' is finer than ${options.precision}, the time precision of the cluster`,
     );
   }
   const ticks = nanos / nanosPerTick;
@@ -221,7 +220,7 @@ export function parseTimestamp(text: string, options: ParseOptions): bigint {
   return ticks;
 }
 
-/** The ticks of a time. TIME_OUT_OF_RANGE when `now()` with its offset leaves signed 64 bits. */
+/** Resolves a time to ticks. Throws TIME_OUT_OF_RANGE if `now()` plus its offset exceeds signed 64 bits. */
 export function fixTime(time: TimeExpression, now: bigint): bigint {
   if (time.kind === "ticks") return time.value;
   const ticks = now + time.offset;
@@ -230,12 +229,12 @@ export function fixTime(time: TimeExpression, now: bigint): bigint {
   return ticks;
 }
 
-/** A number that puts times of the same kind in order: their ticks, or their distance from now(). */
+/** Returns a sort key for times of the same kind: their ticks, or their offset from now(). */
 export function ticksOf(time: TimeExpression): bigint {
   return time.kind === "now" ? time.offset : time.value;
 }
 
-/** A time moved by ticks; undefined when it leaves signed 64 bits. */
+/** Shifts a time by `ticks`. Returns undefined if the result exceeds signed 64 bits. */
 export function shiftTime(time: TimeExpression, ticks: bigint): TimeExpression | undefined {
   const moved = ticksOf(time) + ticks;
   if (!isInt64(moved)) return undefined;
@@ -248,7 +247,7 @@ function ticksOfNumber(text: string): bigint {
   return ticks;
 }
 
-/** IoTDB takes 2020-02-30 as the last day of that month. */
+/** Returns the length of a month. It is needed because IoTDB reads 2020-02-30 as the last day of February. */
 function daysIn(year: number, month: number): number {
   return new Date(Date.UTC(year + SHIFT_YEARS, month, 0)).getUTCDate();
 }
@@ -273,8 +272,8 @@ function nanosOfFraction(digits: string, text: string): bigint {
 }
 
 /**
- * A time for people: `2020-01-01T10:00:00.123+08:00`, with as many decimals as the precision has. Exact for every
- * signed 64-bit value: a time outside of the years -9999 to 9999 is written as the plain number.
+ * Formats a time as `2020-01-01T10:00:00.123+08:00`, with as many decimals as the precision has. It is exact for every
+ * signed 64-bit value, because a time outside the years -9999 to 9999 is written as a plain number.
  */
 export function formatTimestamp(time: bigint, precision: ParseOptions["precision"], zone: string): string {
   const nanos = time * NANOS_PER_TICK[precision];

@@ -8,13 +8,16 @@ export function shorten(text: string): string {
 }
 
 /**
- * What is wrong with a statement, and where. Used only inside of this package: `explain` turns it into the error that
- * callers see.
+ * An error in a statement, with its position. It is internal: `explain` converts it to the error that callers see.
+ *
+ * A message must quote statement text only with `quote`, and contain no other apostrophe, because password masking
+ * replaces everything from the first apostrophe to the last. test/compat takes a message with the word "expected" for
+ * an unknown statement, so do not add that word to other errors.
  */
 export class Fault extends Error {
   readonly code: ErrorCode;
   readonly place: Place;
-  /** What could have stood there, in the user's words. */
+  /** What is allowed at that position, for `details.expected`. */
   readonly expected: readonly string[];
   /** Becomes part of the error's details. */
   readonly broken: QueryRule | undefined;
@@ -33,7 +36,7 @@ export function refuse(place: Place, message: string, broken?: QueryRule): never
   throw new Fault("SQL_SEMANTIC", place, message, [], broken);
 }
 
-/** Runs a step. When it throws a RingtideError, throws a Fault with this place instead. */
+/** Runs `step`, and converts a RingtideError that it throws to a Fault at `place`. */
 export function locate<T>(place: Place, step: () => T): T {
   try {
     return step();
@@ -43,7 +46,7 @@ export function locate<T>(place: Place, step: () => T): T {
   }
 }
 
-/** How long a token is in the statement. A name in back quotes has another image. */
+/** Returns the length of a token in the source. That differs from its image for a backquoted name. */
 export function lengthOf({ startOffset, endOffset, image }: IToken): number {
   return endOffset === undefined ? image.length : endOffset + 1 - startOffset;
 }
@@ -51,7 +54,10 @@ export function lengthOf({ startOffset, endOffset, image }: IToken): number {
 /** The longest part of a line that a message shows. */
 const MAX_SHOWN = 120;
 
-/** The error for a fault: `line 1:15: …`, the line, and a caret under the place. Columns count UTF-16 units from 1. */
+/**
+ * Converts a fault to an error: `line 1:15: …`, the source line, and carets under the position. Columns count UTF-16
+ * code units from 1. Do not change this format: the shell parses it, also in earlier releases.
+ */
 export function explain(text: string, fault: Fault): RingtideError {
   const offset = Math.min(fault.place.offset, text.length);
   const lineStart = offset === 0 ? 0 : text.lastIndexOf("\n", offset - 1) + 1;
@@ -72,7 +78,7 @@ export function explain(text: string, fault: Fault): RingtideError {
   });
 }
 
-/** A piece of the statement in quotes, short enough for a message. */
+/** Quotes and shortens a piece of the statement for a message. */
 export function quote(text: string): string {
   return `'${excerpt(text)}'`;
 }
@@ -82,14 +88,14 @@ export function excerpt(text: string): string {
   return printable(shorten(text));
 }
 
-/** Control characters would move a terminal's cursor away from the caret. */
+/** Replaces control characters, which would misalign the carets in a terminal. */
 function printable(text: string): string {
   return text.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, " ");
 }
 
 /**
- * Words that begin or join clauses. In SELECT and WHERE they cannot stand alone as the name of a series. Inside of a
- * path (`d1.from`, `root.sg.where`), in the column list of INSERT and as an alias, every word is just a name.
+ * Keywords that begin or join clauses. In SELECT and WHERE they cannot be a bare series name. Inside a path (`d1.from`,
+ * `root.sg.where`), in the column list of INSERT and as an alias, any word is a name.
  */
 const RESERVED = [
   "SELECT",
@@ -205,10 +211,10 @@ const NOT_RESERVED = [
   "BLOB",
 ] as const;
 
-/** Words of the statements about users and roles. They are not reserved either. */
+/** Non-reserved keywords for users and roles. */
 const ACCESS = ["ALTER", "GRANT", "REVOKE", "LIST", "USER", "ROLE", "PRIVILEGES", "PASSWORD", "OF"] as const;
 
-/** Words of the statements about a running cluster, and about what IoTDB can be extended by. They are not reserved either. */
+/** Non-reserved keywords for maintenance, continuous queries and templates. */
 const MAINTENANCE = [
   "EXPLAIN",
   "ANALYZE",
@@ -272,22 +278,22 @@ type KeywordName =
   | (typeof ACCESS)[number]
   | (typeof MAINTENANCE)[number];
 
-/** What an expression can consist of without operators: constants and series. */
+/** Category of constants and series. */
 export const SingleValue = createToken({ name: "SingleValue" });
-/** What can stand between two values. */
+/** Category of binary operators. */
 export const Operator = createToken({ name: "Operator" });
-/** What can stand before a value. */
+/** Category of unary operators. */
 export const Prefix = createToken({ name: "Prefix" });
-/** Operators that make a number of two. */
+/** Category of binary arithmetic operators. */
 export const Arithmetic = createToken({ name: "Arithmetic" });
 
 /** Any single word. */
 export const Word = createToken({ name: "Word" });
-/** A word that may stand alone as a series: any word that is not reserved. */
+/** Any word that is not reserved, and so can be a bare series name. */
 export const Name = createToken({ name: "Name", categories: [Word, SingleValue] });
 export const Identifier = createToken({ name: "Identifier", categories: Name });
 
-/** The reserved words that stand in expressions, and as what. */
+/** The categories of the reserved words that occur in expressions. */
 const IN_EXPRESSIONS: Partial<Record<KeywordName, TokenType>> = {
   AND: Operator,
   OR: Operator,
@@ -312,18 +318,18 @@ function keywordTokens(): Record<KeywordName, TokenType> {
 /** Token types of the keywords, by name. */
 export const K: Readonly<Record<KeywordName, TokenType>> = keywordTokens();
 
-/** Words of IoTDB's language that are refused by name, or have no effect. They are never suggested. */
+/** IoTDB keywords that are rejected or ignored. They are never suggested. */
 const REFUSED: ReadonlySet<string> = new Set<KeywordName>(["DISABLE", "DEBUG", "VERBOSE"]);
 
 const keywordByText: ReadonlyMap<string, TokenType> = new Map(Object.entries(K));
-/** For each first letter, a bit for each length of a keyword. Few other words have both in common with one. */
+/** For each first letter, a bit mask of keyword lengths. It rules out most other words without a map lookup. */
 const keywordLengths = new Int32Array(32);
 for (const word of keywordByText.keys()) {
   const letter = word.charCodeAt(0) & 31;
   keywordLengths[letter] = (keywordLengths[letter] ?? 0) | (1 << word.length);
 }
 
-/** The token type of a keyword, in any case. Undefined for other words. */
+/** Returns the token type of a keyword, ignoring case, or undefined for other words. */
 export function keywordOf(word: string): TokenType | undefined {
   const lengths = keywordLengths[word.charCodeAt(0) & 31] ?? 0;
   if (word.length > 31 || (lengths & (1 << word.length)) === 0) return undefined;
@@ -348,7 +354,7 @@ export const RootPath = single("RootPath");
 export const SuffixPath = single("SuffixPath");
 export const SingleQuoted = single("SingleQuoted");
 export const DoubleQuoted = single("DoubleQuoted");
-/** `'k'` in `top_k(s, 'k'='2')`. The grammar tells it from other texts. */
+/** `'k'` in `top_k(s, 'k'='2')`. The grammar, not the scanner, distinguishes it from other strings. */
 export const ParameterKey = createToken({ name: "ParameterKey" });
 /** `X'CAFE'`. */
 export const Bytes = single("Bytes");
@@ -357,7 +363,6 @@ export const DurationText = single("DurationText");
 export const Decimal = single("Decimal");
 export const Integer = single("Integer");
 
-/** Signs that compare two values. */
 const ComparisonSign = createToken({ name: "ComparisonSign", categories: Operator });
 export const Equal = createToken({ name: "Equal", categories: ComparisonSign });
 const Unequal = createToken({ name: "Unequal", categories: ComparisonSign });
@@ -366,9 +371,9 @@ export const OrSign = createToken({ name: "OrSign", categories: Operator });
 const NotSign = createToken({ name: "NotSign", categories: Prefix });
 export const Plus = createToken({ name: "Plus", categories: [Operator, Arithmetic, Prefix] });
 export const Minus = createToken({ name: "Minus", categories: [Operator, Arithmetic, Prefix] });
-/** Alone: all series, or multiplied by. */
+/** A lone `*`: a wildcard or multiplication. */
 export const Star = createToken({ name: "Star", categories: [SuffixPath, Operator, Arithmetic] });
-/** Alone: the series of that name, or divided by. */
+/** A lone `/`: a series name or division. */
 export const Slash = createToken({ name: "Slash", categories: [Identifier, Operator, Arithmetic] });
 export const Percent = createToken({ name: "Percent", categories: [Identifier, Operator, Arithmetic] });
 export const Comma = createToken({ name: "Comma" });
@@ -410,7 +415,7 @@ export function symbolOf(text: string): TokenType | undefined {
   return SYMBOLS.get(text);
 }
 
-/** Everything that the grammar knows. */
+/** All token types of the grammar. */
 export const VOCABULARY: TokenType[] = [
   SingleValue,
   Operator,

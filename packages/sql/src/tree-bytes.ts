@@ -1,8 +1,8 @@
 import { ByteReader, ByteWriter, type Pacer } from "@ringtide/common";
 
 /*
- * Syntax trees as bytes, to be handed from one thread to another. Objects would be copied in one go, and a long statement
- * has a million of them. Bytes are read in slices.
+ * Serializes syntax trees to pass them between threads. A structured clone would copy all objects in one blocking step,
+ * and a long statement has a million of them. Bytes can be decoded in slices.
  */
 
 const UNDEFINED = 0;
@@ -10,20 +10,20 @@ const NULL = 1;
 const FALSE = 2;
 const TRUE = 3;
 const NUMBER = 4;
-/** Places in the text are such numbers, and most others. */
+/** An unsigned 32-bit integer. Source positions and most other numbers are of this kind. */
 const WHOLE_NUMBER = 5;
 const BIGINT = 6;
 const TEXT = 7;
-/** A text that was written before: keywords, names and kinds repeat. */
+/** A reference to an earlier string. Keywords, names and kinds repeat often. */
 const SAME_TEXT = 8;
 const ARRAY = 9;
 const OBJECT = 10;
 const MAP = 11;
 
-/** Longer texts are values, which seldom repeat. */
+/** Longer strings are values, which rarely repeat. */
 const LONGEST_NAME = 32;
 
-/** The bytes of a tree of plain objects, lists, maps and values. */
+/** Serializes a tree of plain objects, arrays, maps and primitives. */
 export function bytesOfTree(tree: unknown): Uint8Array {
   const out = new ByteWriter(65_536);
   writeValue(tree, out, new Map());
@@ -55,7 +55,7 @@ function writeValue(value: unknown, out: ByteWriter, texts: Map<string, number>)
       else writeParts(OBJECT, Object.entries(value).flat(), out, texts);
       break;
     default:
-      throw new TypeError(`a syntax tree has no ${typeof value}`);
+      throw new TypeError(`a syntax tree cannot contain a ${typeof value}`);
   }
 }
 
@@ -69,7 +69,7 @@ function writeText(text: string, out: ByteWriter, texts: Map<string, number>): v
   out.u8(TEXT).text(text);
 }
 
-/** The length in bytes comes first, so that a reader knows where to pause. */
+/** The byte length comes first, so that the reader can tell whether to decode the value in slices. */
 function writeParts(kind: number, parts: readonly unknown[], out: ByteWriter, texts: Map<string, number>): void {
   out.u8(kind);
   const start = out.length;
@@ -78,10 +78,10 @@ function writeParts(kind: number, parts: readonly unknown[], out: ByteWriter, te
   out.patchU32(start, out.length - start);
 }
 
-/** What is longer is read in slices. */
+/** Larger values are decoded in slices. */
 const LONG_BYTES = 16_384;
 
-/** The tree of the bytes. Gives up the turn between slices. */
+/** Deserializes a tree, yielding to the event loop between slices. */
 export function treeOfBytes(bytes: Uint8Array, pacer: Pacer): Promise<unknown> {
   return new TreeReader(bytes, pacer).inSlices();
 }
@@ -111,7 +111,7 @@ class TreeReader {
     return kind === MAP ? new Map(pairsOf(parts)) : Object.fromEntries(pairsOf(parts));
   }
 
-  /** True when a long list, map or object comes next. */
+  /** True if the next value is a large array, map or object. */
   #isLong(): boolean {
     const at = this.#in.offset;
     return this.#view.getUint8(at) >= ARRAY && this.#view.getUint32(at + 1, true) > LONG_BYTES;
@@ -146,7 +146,7 @@ class TreeReader {
     }
   }
 
-  /** Makes no more objects than the tree has. */
+  /** Builds objects directly, without temporary arrays. */
   #parts(kind: number, count: number): unknown {
     if (kind === OBJECT) {
       const object: Record<string, unknown> = {};

@@ -31,9 +31,8 @@ import {
 const MAX_COUNT = 2 ** 31 - 1;
 
 /**
- * Rules for the parts of statements: paths, values, times, durations, counts. The classes that extend this one add
- * clauses and statements. While chevrotain records the grammar, tokens are dummies. So code that looks into a token has
- * to stand in an ACTION.
+ * The base of the grammar: rules for paths, values, times, durations and counts. Subclasses add clauses and statements.
+ * While Chevrotain records the grammar, tokens are dummies, so code that inspects a token must be inside an ACTION.
  */
 export class ValueRules extends EmbeddedActionsParser {
   /** Set before each parse. */
@@ -43,7 +42,7 @@ export class ValueRules extends EmbeddedActionsParser {
     return this.options.syntax ?? OWN_SYNTAX;
   }
 
-  /** Looking for mistakes in the grammar would cost each program a part of its start. So only a test does that. */
+  /** Validating the grammar would slow down the start of every program, so only a test enables it. */
   constructor(skipValidations = true) {
     super(VOCABULARY, { recoveryEnabled: false, maxLookahead: 2, nodeLocationTracking: "none", skipValidations });
   }
@@ -85,7 +84,7 @@ export class ValueRules extends EmbeddedActionsParser {
     return this.ACTION(() => timeOf(operand, this.options));
   });
 
-  /** A count such as that of LIMIT. `minimum` is the least that is allowed. */
+  /** A count, such as that of LIMIT. `clause` goes into the error's `details`, so do not reword it. */
   readonly count: ParserMethod<[string, number], number> = this.RULE("count", (clause: string, minimum: number) => {
     const operand = this.SUBRULE(this.number);
     return this.ACTION(() => {
@@ -98,7 +97,7 @@ export class ValueRules extends EmbeddedActionsParser {
     });
   });
 
-  /** A key or a value of a tag. It is a text, whatever it looks like, and needs quotes only if it is no single token. */
+  /** A tag key or value. It is always read as a string, and needs quotes only if it is not a single token. */
   protected readonly tagText: ParserMethod<[], string> = this.RULE("tagText", () => {
     const sign = this.OPTION(() => this.OR([{ ALT: () => this.CONSUME(Minus) }, { ALT: () => this.CONSUME(Plus) }]));
     const token = this.OR1([

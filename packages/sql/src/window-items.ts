@@ -4,7 +4,7 @@ import { isAggregate } from "./functions.ts";
 
 const END = "__endTime";
 
-/** `__endTime` is the end of a window: the time of its last row, or the last time that belongs to it. */
+/** Rewrites `__endTime`, the end of a window: the time of its last row, or the last time that it covers. */
 export function withWindowEnds(items: readonly SelectItem[]): readonly SelectItem[] {
   return items.map((item) => {
     const { expression, alias } = item;
@@ -13,14 +13,14 @@ export function withWindowEnds(items: readonly SelectItem[]): readonly SelectIte
   });
 }
 
-/** The series that do not stand in an aggregate. */
+/** Returns the series that are not inside an aggregate. */
 export function seriesOutside(expression: Expression): readonly PathText[] {
   if (expression.kind === "series") return [expression.path];
   if (expression.kind !== "call" || isAggregate(expression.function)) return [];
   return expression.inputs.flatMap(seriesOutside);
 }
 
-/** The condition with items in place of their aliases. */
+/** Replaces the aliases in a condition with their expressions. */
 export function withoutAliases(condition: Expression, items: readonly SelectItem[]): Expression {
   const named = new Map(items.flatMap(({ alias, expression }) => (alias === undefined ? [] : [[alias, expression]])));
   const replaced = (expression: Expression): Expression => {

@@ -82,7 +82,7 @@ describe("the name of a user or role", () => {
     );
     fc.assert(
       fc.property(names, fc.constantFrom(...DIALECTS), (name, dialect) => {
-        // In 0.12 a backslash is kept, and so is the one that a quote needs before it.
+        // IoTDB 0.12 keeps backslashes, including one that escapes a quote.
         const text = dialect === "iotdb-0.12" ? name.replaceAll("\\", "/") : name;
         const escaped = dialect === "iotdb-1" ? text : text.replaceAll("\\", "\\\\");
         const written = [`'${escaped.replaceAll("'", "''")}'`, `"${escaped.replaceAll('"', '""')}"`];
@@ -118,7 +118,7 @@ describe("words of these statements", () => {
     expect(tree(`SELECT count(${word}) FROM root.a`)).toMatchObject({ items: [{ expression: ["count", word] }] });
   });
 
-  it.each(WORDS)("%s in back quotes is the same series as without", (word) => {
+  it.each(WORDS)("%s in backquotes is the same series as without", (word) => {
     const sql = `SELECT \`${word}\` FROM root.\`${word}\``;
     for (const dialect of ["iotdb-0.13", "iotdb-1"] as const) {
       expect(tree(sql, { ...MS, syntax: syntaxOf(dialect) })).toMatchObject({
@@ -133,21 +133,16 @@ describe("what is refused", () => {
   it.each<[string, ErrorCode, string, string]>([
     ["GRANT USER jo PRIVILEGES READ_TIMSERIES", "ACCESS_INVALID", "1:26", "did you mean READ_TIMESERIES?"],
     ["GRANT USER jo PRIVILEGES 'user' ON root.a", "ACCESS_INVALID", "1:26", "did you mean"],
-    [
-      "GRANT USER jo PRIVILEGES ALL, WATCH_ALL",
-      "ACCESS_INVALID",
-      "1:31",
-      "unknown privilege 'WATCH_ALL': known are ALL,",
-    ],
-    ["GRANT USER jo PRIVILEGES ALL ON root.a.*.b", "PATH_INVALID", "1:40", "a wildcard can only be its end"],
-    ["GRANT USER jo PRIVILEGES ALL ON root.a.b*", "PATH_INVALID", "1:40", "a wildcard can only be its end"],
-    ["LIST PRIVILEGES USER jo ON root.**.b.**", "PATH_INVALID", "1:33", "a wildcard can only be its end"],
+    ["GRANT USER jo PRIVILEGES ALL, WATCH_ALL", "ACCESS_INVALID", "1:31", "unknown privilege 'WATCH_ALL': use ALL,"],
+    ["GRANT USER jo PRIVILEGES ALL ON root.a.*.b", "PATH_INVALID", "1:40", "only a final .* or .** is allowed"],
+    ["GRANT USER jo PRIVILEGES ALL ON root.a.b*", "PATH_INVALID", "1:40", "only a final .* or .** is allowed"],
+    ["LIST PRIVILEGES USER jo ON root.**.b.**", "PATH_INVALID", "1:33", "only a final .* or .** is allowed"],
     ["GRANT USER jo PRIVILEGES ALL ON a.b", "SQL_SYNTAX", "1:33", "expected a path from root"],
     ["GRANT WATERMARK_EMBEDDING TO a, b", "UNSUPPORTED", "1:7", "WATERMARK_EMBEDDING is not supported"],
     ["revoke watermark_embedding from a", "UNSUPPORTED", "1:8", "WATERMARK_EMBEDDING is not supported"],
     ["GRANT reader", "SQL_SYNTAX", "1:13", "expected TO, ',' or ON but found the end"],
     ["LIST USERS", "SQL_SYNTAX", "1:6", "did you mean USER?"],
-    ["CREATE USER jo.doe 'secret'", "SQL_SYNTAX", "1:13", "the name 'jo.doe' has to stand in quotes"],
+    ["CREATE USER jo.doe 'secret'", "SQL_SYNTAX", "1:13", "the name 'jo.doe' must be quoted"],
     ["CREATE USER ' jo' 'secret'", "ACCESS_INVALID", "1:13", "invalid user name"],
     ["CREATE ROLE ''", "ACCESS_INVALID", "1:13", "invalid role name"],
     ["CREATE USER jo 'abc'", "ACCESS_INVALID", "1:16", "a password needs 4 to 256 characters"],

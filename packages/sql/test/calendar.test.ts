@@ -15,7 +15,7 @@ describe("calendar months", () => {
     expect(plus("UTC", "1969-12-31T23:59:59.999Z", 1)).toBe("1970-01-31T23:59:59.999Z");
   });
 
-  it("follow the changes of clocks", () => {
+  it("follow daylight saving time", () => {
     // Berlin is an hour ahead in winter, two in summer.
     expect(plus("Europe/Berlin", "2024-03-14T23:00:00Z", 1)).toBe("2024-04-14T22:00:00.000Z");
     expect(plus("Europe/Berlin", "2024-09-30T22:00:00Z", 1)).toBe("2024-10-31T23:00:00.000Z");

@@ -33,7 +33,7 @@ describe("continuous queries", () => {
     expect(read(`CREATE CONTINUOUS QUERY q ${BODY}`, schedules)).toMatchObject({ boundary, boundaryBeginsRange });
   });
 
-  it("compute in their body, whose series may have the names of their words", () => {
+  it("allow expressions in their body, and series named like their keywords", () => {
     const sql = `CREATE CONTINUOUS QUERY begin RESAMPLE EVERY 1m BOUNDARY now() - 1s TIMEOUT POLICY DISCARD
       BEGIN SELECT range *2, every INTO root.b.d(x, y) FROM root.a.d WHERE end > 1 END;`;
     expect(read(sql)).toMatchObject({
@@ -44,7 +44,7 @@ describe("continuous queries", () => {
     });
   });
 
-  it("have the text that release 0.13 shows", () => {
+  it("have the text that IoTDB 0.13 shows", () => {
     const sql =
       "CREATE CQ q RESAMPLE FOR 20s BEGIN SELECT avg(t) INTO a FROM root.ln.*.* GROUP BY time(10s), level=2 END";
     expect(read(sql, "earlier")).toMatchObject({
@@ -66,10 +66,13 @@ describe("continuous queries", () => {
     [`CREATE CQ '' ${BODY}`, "1 to 128 characters"],
     ["CREATE CQ q BEGIN SELECT s INTO t FROM root.a.d END", "needs RESAMPLE EVERY"],
     ["CREATE CQ q BEGIN SELECT avg(s) FROM root.a.d GROUP BY (1h) END", "needs INTO"],
-    ["CREATE CQ q BEGIN SELECT avg(s) INTO t FROM root.a.d GROUP BY ([0, 9), 1h) END", "has no range"],
-    ["CREATE CQ q BEGIN SELECT avg(s) INTO t FROM root.a.d WHERE s > 1 OR time > 1 GROUP BY (1h) END", "about time"],
+    ["CREATE CQ q BEGIN SELECT avg(s) INTO t FROM root.a.d GROUP BY ([0, 9), 1h) END", "cannot have a range"],
+    [
+      "CREATE CQ q BEGIN SELECT avg(s) INTO t FROM root.a.d WHERE s > 1 OR time > 1 GROUP BY (1h) END",
+      "cannot filter by time",
+    ],
     ["CREATE CQ q BEGIN SELECT avg(s) INTO t FROM root.a.d GROUP BY (0s) END", "is zero"],
-    ["SELECT avg(s) FROM root.a.d GROUP BY (1h)", "needs a range"],
+    ["SELECT avg(s) FROM root.a.d GROUP BY (1h)", "needs a time range"],
   ])("refuse %s", (sql, words) => {
     expect(() => read(sql)).toThrow(words);
   });

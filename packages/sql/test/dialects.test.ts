@@ -16,7 +16,7 @@ function insertedText(sql: string, dialect: DialectName): unknown {
 }
 
 describe("a statement of IoTDB", () => {
-  it("keeps backslashes in texts, where its release does", () => {
+  it("keeps backslashes in strings, where its release does", () => {
     const sql = String.raw`INSERT INTO root.a.d(time, s) VALUES (1, 'C:\temp\new')`;
     expect(insertedText(sql, "iotdb-0.12")).toBe(String.raw`C:\temp\new`);
     expect(insertedText(sql, "iotdb-1")).toBe(String.raw`C:\temp\new`);
@@ -28,7 +28,7 @@ describe("a statement of IoTDB", () => {
     );
   });
 
-  it("traces a query beside its rows from release 0.13 on, and elsewhere explains it", () => {
+  it("returns rows and statistics for TRACING since 0.13, and otherwise explains the query", () => {
     const sql = "TRACING SELECT s FROM root.a.d";
     for (const name of ["iotdb-0.13", "iotdb-1"] as const)
       expect(statement(sql, name)).toMatchObject({ kind: "select", traces: true });
@@ -36,7 +36,7 @@ describe("a statement of IoTDB", () => {
       expect(statement(sql, name)).toMatchObject({ kind: "explain", analyze: true, select: { kind: "select" } });
   });
 
-  it("may have names in back quotes, but not in 0.12", () => {
+  it("may have names in backquotes, but not in 0.12", () => {
     const sql = "SELECT `s-1`, `my ``name` FROM root.`my-dev`.`from` WHERE `s-1` > '`'";
     for (const name of ["ringtide", "iotdb-0.13"] as const)
       expect(tree(sql, { ...MS, syntax: syntaxOf(name) })).toMatchObject({
@@ -48,7 +48,7 @@ describe("a statement of IoTDB", () => {
   });
 
   it.each(["ringtide", "iotdb-0.13", "iotdb-1"] as const)(
-    "has back quotes as characters between double quotes: %s",
+    "has backquotes as characters between double quotes: %s",
     (name) => {
       const sql = 'SELECT "`count`" FROM root.a."`b`".c';
       expect(tree(sql, { ...MS, syntax: syntaxOf(name) })).toMatchObject({
@@ -58,7 +58,7 @@ describe("a statement of IoTDB", () => {
     },
   );
 
-  it("may have any name in back quotes, which is the same name as without where it needs none", () => {
+  it("may have any name in backquotes, which do not change a name that needs none", () => {
     const rules = syntaxOf("iotdb-1");
     const names = fc.oneof(
       fc.constantFrom(
@@ -88,7 +88,7 @@ describe("a statement of IoTDB", () => {
           from: [path, "root.b"],
           where: [">", node, { value: 5n }],
         });
-        // What results show can be sent back.
+        // Names in results can be used in statements.
         expect(ownPath(spelledName(path, rules))).toBe(path);
       }),
       { numRuns: 500 },
@@ -98,7 +98,7 @@ describe("a statement of IoTDB", () => {
     ).toEqual(["root.`my-dev`.s", "root.`123`.s", "root.`12e4`.s", "root.a1.s", "root.温度.s", "root.`a b`.s"]);
   });
 
-  it("keeps the names that release 0.2 gave to keywords in back quotes, in the clusters that it formed", () => {
+  it("keeps the names that Ringtide 0.2 gave to keywords in backquotes, in the clusters that it formed", () => {
     const options = { ...MS, syntax: syntaxOf("iotdb-1"), quotesKeywords: true } as const;
     expect(tree("SELECT `count`, s FROM root.a.`my-dev`.`from`", options)).toMatchObject({
       items: [{ expression: '"count"' }, { expression: "s" }],
@@ -107,7 +107,7 @@ describe("a statement of IoTDB", () => {
     expect(spelledName('root.a.my-dev."from"', syntaxOf("iotdb-1"))).toBe("root.a.`my-dev`.`from`");
   });
 
-  it("of 0.12 may end a text with a backslash, also where another escapes a quote", () => {
+  it("of 0.12 may end a string with a backslash, also where another escapes a quote", () => {
     const values = (sql: string) => {
       const parsed = statement(`INSERT INTO root.a.d(time, s, t) VALUES (1, ${sql})`, "iotdb-0.12");
       return parsed.kind === "insert" ? parsed.rows[0]?.values.map((value) => "value" in value && value.value) : [];
@@ -126,9 +126,9 @@ describe("a statement of IoTDB", () => {
     const insert = (columns: string, dialect: DialectName) =>
       statement(`INSERT INTO root.a.d(${columns}) VALUES (5, 6, 7)`, dialect);
     for (const dialect of ["ringtide", "iotdb-0.12", "iotdb-0.13", "iotdb-1"] as const) {
-      expect(() => insert("time, a, time", dialect)).toThrow("column 'time' stands twice");
-      expect(() => insert("time, a, timestamp", dialect)).toThrow("column 'time' stands twice");
-      if (dialect !== "iotdb-0.12") expect(() => insert("time, a, a", dialect)).toThrow("column 'a' stands twice");
+      expect(() => insert("time, a, time", dialect)).toThrow("column 'time' is given twice");
+      expect(() => insert("time, a, timestamp", dialect)).toThrow("column 'time' is given twice");
+      if (dialect !== "iotdb-0.12") expect(() => insert("time, a, a", dialect)).toThrow("column 'a' is given twice");
     }
     expect(insert("time, a, a", "iotdb-0.12")).toMatchObject({
       measurements: ["a"],
@@ -143,11 +143,11 @@ describe("a statement of IoTDB", () => {
     expect(() => statement(sql, "ringtide")).toThrow(/DISABLE ALIGN is not supported/);
     expect(() => statement("SELECT sum(a) FROM root.x DISABLE ALIGN", "iotdb-0.13")).toThrow(/not aggregates/);
     expect(() => statement("SELECT a FROM root.x DISABLE ALIGN ALIGN BY DEVICE", "iotdb-0.13")).toThrow(
-      /cannot stand with ALIGN BY DEVICE/,
+      /cannot be combined with ALIGN BY DEVICE/,
     );
   });
 
-  it("sets the time to live of all below a storage group from release 1.0 on", () => {
+  it("sets the time to live of everything below a storage group since 1.0", () => {
     const sql = "SET TTL TO root.x.** 1000";
     expect(statement(sql, "iotdb-1")).toEqual({ kind: "setTtl", path: "root.x", reach: "below", ttlMs: 1000 });
     expect(statement("SET TTL TO root.** 1000", "iotdb-1")).toEqual({
@@ -159,7 +159,7 @@ describe("a statement of IoTDB", () => {
     expect(statement(sql, "iotdb-0.13")).toMatchObject({ path: "root.x", reach: "storage groups" });
   });
 
-  it("ends names at signs from release 0.13 on, but not in the paths of FROM", () => {
+  it("ends names at operators since 0.13, but not in the paths of FROM", () => {
     const items = (sql: string, dialect: DialectName) => {
       const { items, where, from } = tree(sql, { ...MS, syntax: syntaxOf(dialect) }) as Record<string, unknown[]>;
       return [...(items ?? []).map((item) => (item as { expression: unknown }).expression), where, from];
@@ -197,7 +197,7 @@ describe("a statement of IoTDB", () => {
     }
   });
 
-  it("is shown in errors as it was written, with a place that fits", () => {
+  it("is shown in errors as it was written, with the correct position", () => {
     expect(() => statement(String.raw`INSERT INTO root.a(time, b) VALUES (1, 'C:\x') x`, "iotdb-1")).toThrow(
       /^line 1:48: /,
     );

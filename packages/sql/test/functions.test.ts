@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { AGGREGATES, aggregateResultType, COMPARISONS } from "../src/index.ts";
 import { errorOf } from "./helpers.ts";
 
-it("has the numbers that messages between nodes have for functions", () => {
+it("keeps the numbers that identify functions in messages between nodes", () => {
   expect(COMPARISONS.join(" ")).toBe("< <= > >= = !=");
   const byNumber =
     "count sum avg min_value max_value min_time max_time first_value last_value extreme stddev stddev_pop " +
@@ -10,7 +10,7 @@ it("has the numbers that messages between nodes have for functions", () => {
   expect(AGGREGATES.join(" ")).toBe(byNumber);
 });
 
-it("knows the type of an aggregate, and where it has no meaning", () => {
+it("computes the result type of an aggregate, and rejects unsupported input types", () => {
   expect(aggregateResultType("count", "TEXT")).toBe("INT64");
   expect(aggregateResultType("max_time", "BOOLEAN")).toBe("INT64");
   expect(aggregateResultType("sum", "INT32")).toBe("DOUBLE");

@@ -67,7 +67,7 @@ const BROKEN = fc
 const LENGTH = amount(30_000, 1_000_000);
 const SELECT = "SELECT s FROM root.sg WHERE ";
 
-/** A statement of nearly 1 MiB, with one piece again and again. */
+/** A statement of nearly 1 MiB, made by repeating one piece. */
 function filled(start: string, piece: string, end = ""): string {
   return start + piece.repeat((LENGTH - start.length - end.length) / piece.length) + end;
 }
@@ -114,7 +114,7 @@ describe("any text", () => {
   it.each([
     ["random pieces", TEXT],
     ["broken statements", BROKEN],
-  ])("parses or is refused with a place, splits and completes: %s", (_, texts) => {
+  ])("parses or is rejected with a position, splits and completes: %s", (_, texts) => {
     fc.assert(
       fc.property(texts, (text) => {
         parses(text);
@@ -128,7 +128,7 @@ describe("any text", () => {
     );
   });
 
-  it("means the same in any case of its keywords and with any blanks and comments between", () => {
+  it("means the same in any case of its keywords and with any whitespace and comments", () => {
     const blank = fc.constantFrom(" ", "\n", "\t ", " /* c */ ", " -- c\n", "\u00a0");
     fc.assert(
       fc.property(fc.constantFrom(...STATEMENTS), blank, fc.boolean(), (sql, between, lower) => {
@@ -143,7 +143,7 @@ describe("any text", () => {
     );
   });
 
-  it("answers to deep, wide and hostile statements without delay", () => {
+  it("handles deep, wide and hostile statements without delay", () => {
     const worst = { ms: 0, ofTime: "", bytes: 0, ofMemory: "" };
     for (const text of HOSTILE) {
       const name = text.length > 60 ? `${text.slice(0, 40)}…${text.slice(-15)}` : text;

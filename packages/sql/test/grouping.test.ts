@@ -33,10 +33,10 @@ describe("GROUP BY of rows", () => {
     ["CONDITION(s1 > 5, KEEP + 1)", "expected GROUP BY CONDITION(s1 > 5, KEEP >= 3)"],
     ["CONDITION(s1 > 5, 2, 3)", "expected GROUP BY CONDITION(s1 > 5, KEEP >= 3)"],
     ["SESSION(s1)", "expected GROUP BY SESSION(10m)"],
-    ["SESSION(1mo)", "SESSION takes no calendar months"],
+    ["SESSION(1mo)", "SESSION does not accept calendar months"],
     ["COUNT(s1)", "expected GROUP BY COUNT(s1, 100)"],
     ["COUNT(s1, 0)", "expected GROUP BY COUNT(s1, 100)"],
-    ["COUNT(s1, 5) GROUP BY LEVEL = 1", "cannot stand with GROUP BY LEVEL"],
+    ["COUNT(s1, 5) GROUP BY LEVEL = 1", "cannot be combined with GROUP BY LEVEL"],
   ])("refuses %s", (clause, message) => {
     const error = errorOf(() => grouped(`GROUP BY ${clause}`));
     expect(error.code).toBe("SQL_SEMANTIC");
@@ -59,12 +59,12 @@ describe("GROUP BY of rows", () => {
   });
 });
 
-it("FILL may stand in the parentheses of GROUP BY, too", () => {
+it("FILL is also allowed inside the parentheses of GROUP BY", () => {
   const inside = grouped("GROUP BY ([0, 10), 1ms, 2ms FILL(int32[previous, 5ms], ALL[linear])) LIMIT 5");
   expect(inside).toEqual(grouped("GROUP BY ([0, 10), 1ms, 2ms) FILL(int32[previous, 5ms], ALL[linear]) LIMIT 5"));
   expect(inside.fill).toHaveLength(2);
   const error = errorOf(() => grouped("GROUP BY ([0, 10), 1ms FILL(previous)) FILL(linear)"));
-  expect(error.message).toContain("FILL stands twice in the statement");
+  expect(error.message).toContain("FILL is given twice");
 });
 
 describe("several levels", () => {
@@ -84,7 +84,7 @@ describe("HAVING", () => {
   });
 
   it.each([
-    ["avg(s1)", "HAVING s1 > 5", "HAVING takes aggregates such as avg(s1); conditions on 's1' itself stand in WHERE"],
+    ["avg(s1)", "HAVING s1 > 5", "HAVING takes aggregates such as avg(s1); put conditions on 's1' itself in WHERE"],
     ["s1", "HAVING avg(s1) > 5", "HAVING needs aggregates"],
   ])("refuses SELECT %s … %s", (items, clause, message) => {
     const error = errorOf(() => grouped(clause, items));
@@ -95,19 +95,19 @@ describe("HAVING", () => {
 
 describe("series and aggregates have different rows, so", () => {
   it.each([
-    ["avg(s1)", "GROUP BY ([0, 10), 1ms) ORDER BY s1", "s1 has its own, and avg(s1) is made of many"],
-    ["avg(s1)", "GROUP BY VARIATION(s1) WITHOUT NULL ANY (s2)", "s2 has its own"],
-    ["avg(s1)", "ORDER BY device", "device has its own"],
-    ["s1", "ORDER BY avg(s2)", "avg(s2) is made of many"],
-    ["avg(s1)", "GROUP BY VARIATION(avg(s1), 1)", "single rows decide"],
-    ["avg(s1)", "GROUP BY CONDITION(count(s1) > 1)", "single rows decide"],
+    ["avg(s1)", "GROUP BY ([0, 10), 1ms) ORDER BY s1", "s1 returns a row per point, but avg(s1) combines many rows"],
+    ["avg(s1)", "GROUP BY VARIATION(s1) WITHOUT NULL ANY (s2)", "s2 returns a row per point"],
+    ["avg(s1)", "ORDER BY device", "device returns a row per point"],
+    ["s1", "ORDER BY avg(s2)", "avg(s2) combines many rows"],
+    ["avg(s1)", "GROUP BY VARIATION(avg(s1), 1)", "where windows end cannot contain an aggregate"],
+    ["avg(s1)", "GROUP BY CONDITION(count(s1) > 1)", "where windows end cannot contain an aggregate"],
   ])("SELECT %s … %s is refused", (items, clause, message) => {
     const error = errorOf(() => grouped(clause, items));
     expect(error.code).toBe("SQL_SEMANTIC");
     expect(error.message).toContain(message);
   });
 
-  it("ORDER BY takes aliases, devices and times beside either", () => {
+  it("ORDER BY takes aliases, devices and times with either", () => {
     expect(grouped("GROUP BY ([0, 10), 1ms) ORDER BY m, time", "avg(s1) AS m").orderBy).toHaveLength(2);
     expect(grouped("ORDER BY device, time, avg(s2) ALIGN BY DEVICE", "avg(s1)").orderBy).toHaveLength(3);
   });

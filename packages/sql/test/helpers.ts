@@ -14,8 +14,8 @@ export function runs(count: number): { numRuns: number } {
 }
 
 /**
- * The tree without places: other tests check those. Of expressions, series are their paths, constants their values, and
- * calls lists that begin with the function: `s > 5` is [">", "s", { kind: "integer", value: 5n }].
+ * Simplifies a tree for comparison. Positions are dropped, series become their paths, constants their values, and
+ * calls become arrays that begin with the function: `s > 5` is [">", "s", { kind: "integer", value: 5n }].
  */
 export function tree(sql: string, options: ParseOptions = MS): Record<string, unknown> {
   return withoutPlaces(parse(sql, options)) as Record<string, unknown>;
@@ -34,7 +34,7 @@ function withoutPlaces(value: unknown): unknown {
     if (value.kind === "call") return [value.function, ...value.inputs.map(withoutPlaces)];
   }
   const entries = Object.entries(value).filter(([key]) => key !== "place");
-  // Without its place, a path is only its text.
+  // Without its position, a path is only its text.
   if (entries.length === 1 && entries[0]?.[0] === "text") return entries[0][1];
   return Object.fromEntries(entries.map(([key, each]) => [key, withoutPlaces(each)]));
 }

@@ -2,11 +2,11 @@ import { expect, it } from "vitest";
 import { KEYWORDS } from "../src/index.ts";
 import { tree } from "./helpers.ts";
 
-/** The manual lists them: they need their device before them. */
+/** Reserved words, as listed in the manual. As series names they need a device prefix. */
 const RESERVED = new Set(
   "AND AS BETWEEN FALSE FROM IN INTO IS LIKE NAN NOT NULL OR REGEXP SELECT TRUE VALUES WHERE".split(" "),
 );
-/** Beside an operator they mean the time of the row. */
+/** Next to an operator, these mean the time of the row. */
 const TIMES = new Set(["TIME", "TIMESTAMP"]);
 
 it.each(KEYWORDS.filter((word) => !RESERVED.has(word) && !TIMES.has(word)).map((word) => word.toLowerCase()))(
@@ -33,14 +33,14 @@ it.each(KEYWORDS.filter((word) => !RESERVED.has(word) && !TIMES.has(word)).map((
   },
 );
 
-it("CASE may judge what begins with a sign, and WHEN may be a series in it", () => {
+it("the subject of CASE may begin with a sign, and WHEN may be a series in it", () => {
   for (const subject of ["-s * 2", "-abs(s)", "-(s + when) * when", "- s IN (1)", "+s > 1 AND NOT t LIKE 'a'"])
     expect(tree(`SELECT CASE ${subject} WHEN 1 THEN 1 END FROM root.a`), subject).toEqual(
       tree(`SELECT CASE (${subject}) WHEN 1 THEN 1 END FROM root.a`),
     );
 });
 
-it("CASE may judge what has a sign, and a series can be subtracted from `case`", () => {
+it("the subject of CASE may be signed, and a series can be subtracted from `case`", () => {
   const one = { kind: "integer", value: 1n };
   expect(
     tree("SELECT CASE -5 WHEN s THEN 1 END, CASE -0e0 WHEN s THEN 1 END, CASE -s WHEN 1 THEN 1 END FROM root.a"),

@@ -20,7 +20,7 @@ it("a whole number beyond signed 64 bits is a decimal", () => {
   });
 });
 
-it("a number that rounds to the least INT64 can be stored, but not compared: it would equal a greater number", () => {
+it("a number that rounds to the INT64 minimum can be stored, but not compared: it would equal a greater number", () => {
   expect(literalOf("-9223372036854775809")).toEqual({ kind: "decimal", value: -(2 ** 63) });
   const comparison = (text: string) => tree(`SELECT v FROM root.h WHERE v = ${text}`);
   expect(errorOf(() => comparison("-9223372036854775809"))).toMatchObject({ code: "VALUE_OUT_OF_RANGE" });

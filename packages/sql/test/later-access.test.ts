@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { parse } from "../src/index.ts";
 import { errorOf, MS, syntaxOf } from "./helpers.ts";
 
-/** GRANT, REVOKE and LIST as IoTDB has them from release 1.3 on. */
+/** GRANT, REVOKE and LIST in the syntax of IoTDB 1.3 and later. */
 
 const DIALECTS: readonly DialectName[] = ["ringtide", "iotdb-0.12", "iotdb-0.13", "iotdb-1"];
 const WRITE = ["INSERT_TIMESERIES", "CREATE_TIMESERIES", "DELETE_TIMESERIES", "ALTER_TIMESERIES"];
@@ -41,7 +41,7 @@ it.each<[string, object]>([
 
 it.each<[string, string, string]>([
   ["GRANT READ ON root.a TO USER jo WITH GRANT OPTION", "UNSUPPORTED", "WITH GRANT OPTION is not supported"],
-  ["GRANT READ_SCHEMA ON root.a TO USER jo", "UNSUPPORTED", "name READ"],
+  ["GRANT READ_SCHEMA ON root.a TO USER jo", "UNSUPPORTED", "use READ"],
   ["GRANT USE_PIPE ON root.a TO USER jo", "UNSUPPORTED", "USE_PIPE is not supported"],
   ["GRANT READ ON root.a TO jo", "SQL_SYNTAX", "expected USER or ROLE"],
   ["GRANT READ ON root.a FROM USER jo", "SQL_SYNTAX", "expected"],

@@ -17,7 +17,7 @@ it.each([
   "SELECT avg(s) FROM root.a GROUP BY ([0, 10), 5ms, 1mo) FILL(linear, 5ms, 6ms) ORDER BY TIME DESC LIMIT 5",
   "INSERT INTO root.a.b(time, s, t, u) VALUES (1, NaN, 'ä😀', NULL), (now(), -9223372036854775808, '', TRUE)",
   `INSERT INTO root.a.b(time, s) VALUES ${"(1, 'a text that is longer than a name'), ".repeat(500)}(2, 'x')`,
-])("a tree comes back from its bytes as it was: %#", async (sql) => {
+])("a tree survives serialization unchanged: %#", async (sql) => {
   const tree = parse(sql, MS);
   expect(await treeOfBytes(bytesOfTree(tree), new Pacer(systemClock))).toEqual(tree);
 });
@@ -30,7 +30,7 @@ it("parses long statements in a worker thread, with the same trees and errors", 
   await expect(inTurns(wrong)).rejects.toMatchObject({ code, message, details });
 });
 
-it("leaves the main loop its turns while the longest statement is parsed", async () => {
+it("does not block the event loop while the longest statement is parsed", async () => {
   const list = listOf(amount(50_000, 500_000));
   const counted = { ms: 0, turns: 0 };
   // Time passes only when the clock is read, so the count does not depend on the machine.
@@ -48,7 +48,7 @@ it("leaves the main loop its turns while the longest statement is parsed", async
   if (checksSpeed) expect(await longestTurnMs(() => inTurns(list))).toBeLessThan(60);
 });
 
-/** The most processor time that one turn of the main loop takes during the work. */
+/** The most CPU time that one event loop iteration takes during the work. */
 async function longestTurnMs(work: () => Promise<unknown>): Promise<number> {
   const cpuMs = () => process.threadCpuUsage().user / 1000;
   let sinceMs = cpuMs();

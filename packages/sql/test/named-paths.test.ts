@@ -9,7 +9,7 @@ it.each([
   ["SELECT", `SELECT ${list(400, (at) => `s${at}`)} FROM ${devices(300)}`],
   ["WHERE", `SELECT s FROM ${devices(300)} WHERE ${Array.from({ length: 400 }, (_, at) => `s${at} > 1`).join(" OR ")}`],
 ])("a product of %s and FROM that is too large is an error with both numbers", (_, sql) => {
-  expect(() => parse(sql, OPTIONS)).toThrow(/40[01] series below each of 300 paths of FROM/);
+  expect(() => parse(sql, OPTIONS)).toThrow(/40[01] series below each of 300 paths in FROM/);
 });
 
 it.each([

@@ -48,7 +48,7 @@ describe("a series whose name looks like a number", () => {
       const { code, message } = errorOf(() => tree(`SELECT a FROM root.h WHERE ${condition}`));
       expect(code).toBe("SQL_SEMANTIC");
       expect(message).toContain(
-        "needs time or a series on one side; a series whose name is a number has its full path",
+        "needs time or a series on one side; use the full path for a series whose name is a number",
       );
     }
     expect(tree("SELECT a FROM root.h.d WHERE root.h.d.1 = 1")).toMatchObject({
@@ -59,6 +59,6 @@ describe("a series whose name looks like a number", () => {
   it("cannot be used as a time", () => {
     const { code, message } = errorOf(() => tree("SELECT a FROM root.h WHERE time > 5m"));
     expect(code).toBe("SQL_SEMANTIC");
-    expect(message).toContain("a time is a whole number of ticks, a date, or now()");
+    expect(message).toContain("a time must be an integer, a date, or now()");
   });
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { formatTimestamp, parseTimestamp } from "../src/index.ts";
 import { errorOf, MS, tree } from "./helpers.ts";
 
-/** Offsets as ISO 8601 and databases write them behind a time of day, in seconds. */
+/** Offsets as ISO 8601 and databases write them after a time of day, in seconds. */
 const OFFSETS: readonly [string, number][] = [
   ["Z", 0],
   ["z", 0],
@@ -22,7 +22,7 @@ const LOCAL = Date.UTC(2023, 1, 10, 15, 45, 31);
 describe.each(OFFSETS)("the offset %s", (offset, seconds) => {
   const expected = BigInt(LOCAL - seconds * 1000);
 
-  it.each(["", " "])("stands behind a time of day, with '%s' between", (blank) => {
+  it.each(["", " "])("may come after a time of day, with '%s' between", (blank) => {
     for (const date of ["2023-02-10 15:45:31", "2023-02-10T15:45:31.000", "2023/02/10 15:45:31.0"]) {
       const text = `${date}${blank}${offset}`;
       expect(parseTimestamp(text, { precision: "ms", zone: "+08:00" }), text).toBe(expected);
@@ -43,7 +43,7 @@ describe.each(OFFSETS)("the offset %s", (offset, seconds) => {
   });
 });
 
-it("a duration behind a time is not taken for an offset", () => {
+it("a duration after a time is not taken for an offset", () => {
   for (const [span, ms] of [
     ["-10m", -600_000],
     [" -10d", -864_000_000],

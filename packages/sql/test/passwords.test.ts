@@ -37,7 +37,7 @@ describe("withoutPasswords", () => {
     expect(withoutPasswords(sql)).toBe(sql);
   });
 
-  it("knows where a text ends in the dialect", () => {
+  it("knows where a string ends in the dialect", () => {
     const sql = "SELECT a FROM root.a WHERE b = 'C:\\'; CREATE USER jo 'secret'";
     expect(withoutPasswords(sql, syntaxOf("iotdb-1"))).toBe(
       "SELECT a FROM root.a WHERE b = 'C:\\'; CREATE USER jo '***'",
@@ -46,10 +46,10 @@ describe("withoutPasswords", () => {
 });
 
 describe("an error about a statement with a password", () => {
-  it("shows the rest of the statement, and its place", () => {
+  it("shows the rest of the statement, and the position", () => {
     const error = errorOf(() => parse("CREATE USER jo 'secret' 'again'", MS));
     expect(error.message.split("\n")).toEqual([
-      "line 1:16: behind the password: expected the end but found '***'",
+      "line 1:16: after the password: expected the end but found '***'",
       "CREATE USER jo '***'",
       "               ^^^^^",
     ]);
@@ -61,7 +61,7 @@ describe("an error about a statement with a password", () => {
     ]);
   });
 
-  /** Stands in each password, and nowhere else. */
+  /** Occurs in each password, and nowhere else. */
   const MARK = "Zq9xKw7";
   const AROUND = fc.oneof(
     fc.string({ unit: "binary", maxLength: 20 }),
@@ -84,7 +84,7 @@ describe("an error about a statement with a password", () => {
     }
   }
 
-  it("never shows a password that is a text, whatever is wrong with the statement", () => {
+  it("never shows a password that is a string, whatever is wrong with the statement", () => {
     const beginnings = [
       ...[
         "CREATE USER jo ",
@@ -123,7 +123,7 @@ describe("an error about a statement with a password", () => {
         fc.constantFrom(...endings),
         DIALECT,
         (beginning, password, ending, dialect) => {
-          // With a text behind it, the first text is the name of the user.
+          // If another string follows, the first one is the name of the user.
           fc.pre(beginning !== "CREATE USER " || ending !== " 'x'");
           const escaped = dialect === "iotdb-1" ? password : password.replaceAll("\\", "\\\\");
           expectHidden(`${beginning}'${escaped.replaceAll("'", "''")}'${ending}`, dialect);

@@ -26,7 +26,7 @@ describe("a name in quotes, for clients of 0.13,", () => {
     [String.raw`"a\"b"`, '"a""b"'],
     ["'a.b'", `"'a.b'"`],
     [String.raw`'a\'b'`, String.raw`"'a\\'b'"`],
-  ])("is the same in all statements, also in back quotes: %s", (name, own) => {
+  ])("is the same in all statements, also in backquotes: %s", (name, own) => {
     for (const sql of [
       `CREATE TIMESERIES root.a.${name} INT32`,
       `INSERT INTO root.a(time, ${name}) VALUES (1, 'x')`,

@@ -2,12 +2,12 @@ import { describe, expect, it } from "vitest";
 import { parse } from "../src/index.ts";
 import { errorOf, MS, syntaxOf } from "./helpers.ts";
 
-/* The statements in the grammars of IoTDB 0.12 to 2.0 that look after a server: each is understood, or refused by name. */
+/* Every administrative statement of IoTDB 0.12 to 2.0 is either supported or rejected by name. */
 
 const DIALECTS = ["ringtide", "iotdb-0.12", "iotdb-0.13", "iotdb-1"] as const;
 const lines = (text: string) => text.trim().split(/\s*\n\s*/);
 
-/** A word of the advice, and statements. `|` stands behind the words that the refusal names. */
+/** Statements, by a word of the advice that they get. `|` follows the words that the error names. */
 const REFUSED = {
   "SHOW FUNCTIONS": `CREATE FUNCTION| f AS 'a.B' USING URI 'x'
     drop function| f
@@ -103,7 +103,7 @@ describe.each(DIALECTS)("in the dialect %s", (dialect) => {
     ["SELECT s FROM root.a.d WHERE s LIKE (1, 2)", "top_k"],
     ["SELECT s FROM root.a.d WHERE s CONTAIN (1, 2) WITH TOLERANCE 1", "top_k"],
     ["SELECT s FROM root.a.d WHERE s LIKE 'a#%' ESCAPE '#'", "backslash"],
-    ["ALTER USER ada RENAME TO eve", "Create another"],
+    ["ALTER USER ada RENAME TO eve", "Create a new user"],
     ["ALTER TIMESERIES root.a.d.s SET DATA TYPE DOUBLE", "INTO"],
     ["GRANT WATERMARK_EMBEDDING TO ada, eve", "as they were written"],
     ["GRANT USE_PIPE ON root.** TO USER ada", "USE_PIPE"],
@@ -143,12 +143,12 @@ describe.each(DIALECTS)("in the dialect %s", (dialect) => {
   });
 });
 
-it("words for the whole cluster are not granted on a part of it", () => {
+it("cluster-wide privileges cannot be granted on a subtree", () => {
   for (const sql of ["GRANT SYSTEM ON root.a.** TO USER ada", "GRANT USER ada PRIVILEGES READ, 'security' ON root.a"])
     expect(errorOf(() => parse(sql, MS)).code, sql).toBe("ACCESS_INVALID");
 });
 
-it("a mistake in a statement of ours stays one", () => {
+it("a mistake in a supported statement is not reported as unsupported", () => {
   for (const sql of ["SELECT top FROM", "LOAD", "SHOW PIPELINE", "UPDATED x", "ALTER USER ada SET"])
     expect(errorOf(() => parse(sql, MS)).code, sql).toBe("SQL_SYNTAX");
   for (const settings of ["TTL=0", "SIZE=1", "DATA_REPLICATION_FACTOR=4294967296", "__proto__=1"])

@@ -21,7 +21,7 @@ it.each([
   ["ALTER DEVICE root.a.d RENAME TO root.a.e", "SELECT ** INTO"],
   ["ALTER DATABASE root.a RENAME TO root.b", "SELECT ** INTO"],
   ["ALTER STORAGE GROUP root.a RENAME TO root.b", "SELECT ** INTO"],
-  ["RENAME USER ada TO eve", "Create another"],
+  ["RENAME USER ada TO eve", "Create a new user"],
 ])("%s says what to do instead", (sql, advice) => {
   const { code, message } = errorOf(() => parse(sql, MS));
   expect([code, message]).toEqual(["UNSUPPORTED", expect.stringContaining(advice)]);

@@ -154,7 +154,7 @@ it("fills", () => {
   );
 });
 
-it("takes whole paths in the WHERE of one device", () => {
+it("accepts full paths in the WHERE of one device", () => {
   const where = (condition: string, device = "root.sg.d1") =>
     tree(`SELECT s1 FROM ${device} WHERE ${condition} ALIGN BY DEVICE`)["where"];
   expect(where("root.sg.d1.s2 > 5 AND s1 < 2")).toEqual(where("s2 > 5 AND s1 < 2"));
@@ -162,7 +162,7 @@ it("takes whole paths in the WHERE of one device", () => {
   expect(() => where("root.sg.d1.s2 > 5", "root.sg.d1, root.sg.d2")).toThrow(/not 'root\.sg\.d1\.s2'/);
 });
 
-it("takes the clauses behind WHERE in any order", () => {
+it("accepts the clauses after WHERE in any order", () => {
   const expected = { descending: true, limit: 10, offset: 5, alignByDevice: true };
   expect(tree("SELECT * FROM root.sg.* ORDER BY TIME DESC LIMIT 10 OFFSET 5 ALIGN BY DEVICE")).toMatchObject(expected);
   expect(tree("SELECT * FROM root.sg.* ALIGN BY DEVICE OFFSET 5 LIMIT 10 ORDER BY timestamp desc")).toMatchObject(
@@ -193,7 +193,7 @@ it("reads the clauses for the rows of a result", () => {
   expect(clauses("ALIGN BY TIME")).toMatchObject({ alignByDevice: false });
 });
 
-it("takes other words of IoTDB for the same", () => {
+it("accepts IoTDB's synonyms", () => {
   for (const [sql, same] of [
     [
       "SELECT substring(t FROM 2 FOR 3), substring(t from 2) FROM root.a",

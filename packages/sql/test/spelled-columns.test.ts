@@ -19,11 +19,11 @@ describe("the name of a column", () => {
     "CASE WHEN root.a.d.s = 1 THEN 'no-1' ELSE '2' END",
     "count(root.*.d.s)",
     "s + 1",
-  ])("has operators, constants and parameters without back quotes: %s", (name) => {
+  ])("has operators, constants and parameters without backquotes: %s", (name) => {
     for (const dialect of ["iotdb-0.13", "iotdb-1"] as const) expect(spelledName(name, syntaxOf(dialect))).toBe(name);
   });
 
-  it("has names that need back quotes in them, also beside operators", () => {
+  it("backquotes the names that need it, also next to operators", () => {
     const names = ['root."a b".d.s + 1', 'top_k(root.a."it\'s".s, "k"="2")', 'max_value("a b")'];
     const quoted = ["root.`a b`.d.s + 1", 'top_k(root.a.`it\'s`.s, "k"="2")', "max_value(`a b`)"];
     for (const dialect of ["iotdb-0.13", "iotdb-1"] as const)

@@ -117,7 +117,7 @@ describe("INSERT", () => {
     return statement.kind === "insert" ? statement.rows[0]?.values : undefined;
   };
 
-  it("takes several rows, the time column at any place", () => {
+  it("accepts several rows, with the time column at any position", () => {
     expect(tree("INSERT INTO root.sg.d(s1, timestamp, s2) VALUES (1, 100, 'a'), (2.5, -200, NULL)")).toEqual({
       kind: "insert",
       device: "root.sg.d",
@@ -176,7 +176,7 @@ describe("INSERT", () => {
     ]);
   });
 
-  it("gives the place of each row", () => {
+  it("records the position of each row", () => {
     const sql = "INSERT INTO root.sg.d(time, s1) VALUES (1, 2), (3, 4)";
     const statement = parse(sql, MS);
     const places = statement.kind === "insert" ? statement.rows.map(({ place }) => place) : [];

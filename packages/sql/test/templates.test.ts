@@ -65,18 +65,18 @@ describe("statements about templates", () => {
   it.each([
     ["CREATE TEMPLATE t (GPS.* FLOAT)", "'root.GPS.*' is not a valid path"],
     ["CREATE TEMPLATE t (GPS..lat FLOAT)", "is not a valid path"],
-    ["CREATE TEMPLATE t (GPS (lat FLOAT TAGS(k=v)))", "series of a template have no tags"],
-    ["CREATE TEMPLATE t (a (other) FLOAT)", "series of a template have no alias"],
-    ["CREATE TEMPLATE t (a FLOAT TAGS(k=v))", "series of a template have no tags"],
+    ["CREATE TEMPLATE t (GPS (lat FLOAT TAGS(k=v)))", "series in a template cannot have tags"],
+    ["CREATE TEMPLATE t (a (other) FLOAT)", "series in a template cannot have alias"],
+    ["CREATE TEMPLATE t (a FLOAT TAGS(k=v))", "series in a template cannot have tags"],
     ["CREATE TEMPLATE t (a)", "the data type is missing"],
-    ["CREATE TEMPLATE a.b (a FLOAT)", "'a.b' is no name of a template"],
+    ["CREATE TEMPLATE a.b (a FLOAT)", "'a.b' is not a valid template name"],
     ["SET TEMPLATE t TO root.*", "'root.*' is not a valid path"],
-    ["SET TEMPLATE t TO root", "'root' alone is no place for a template"],
+    ["SET TEMPLATE t TO root", "'root' alone is not a path for a template"],
   ])("%s is refused", (sql, message) => {
     expect(() => tree(sql)).toThrow(message);
   });
 
-  it("leave their words to series", () => {
+  it("allow their keywords as series names", () => {
     expect(tree("SELECT template, using, deactivate FROM root.template.using")).toMatchObject({ kind: "select" });
   });
 });

@@ -71,7 +71,7 @@ describe("parseTimestamp", () => {
   });
 
   it("refuses unknown zones by name", () => {
-    expect(errorOf(() => at("2020-01-01", "Mars/Olympus")).message).toContain("'Mars/Olympus' is no time zone");
+    expect(errorOf(() => at("2020-01-01", "Mars/Olympus")).message).toContain("'Mars/Olympus' is not a time zone");
   });
 });
 

@@ -36,7 +36,7 @@ it.each([
   expect(defaultTtlOf(text)).toBe(ttlMs === FOREVER_MS ? -1 : ttlMs);
 });
 
-it("reads the settings behind a duration", () => {
+it("reads the settings after a duration", () => {
   expect(outcomeOf(() => parse("CREATE DATABASE root.a WITH TTL=1d DATA_REGION_GROUP_NUM=2", MS))).toMatchObject({
     ttlMs: DAY_MS,
     settings: { DATA_REGION_GROUP_NUM: 2 },

@@ -1,7 +1,7 @@
 import { ANYTHING, CONDITIONS, NUMBERS, RANKED } from "../data-types.ts";
 import type { FunctionEntries } from "./entry.ts";
 
-/** Functions that make one value of all points, or of those in a window. */
+/** Functions that reduce all points, or those of a window, to one value. */
 export const AGGREGATE_FUNCTIONS = {
   count: {
     kind: "aggregate",
@@ -18,7 +18,7 @@ export const AGGREGATE_FUNCTIONS = {
     number: 3,
     takes: [RANKED],
     result: "input",
-    about: "least value",
+    about: "minimum value",
     example: "min_value(s)",
   },
   max_value: {
@@ -26,7 +26,7 @@ export const AGGREGATE_FUNCTIONS = {
     number: 4,
     takes: [RANKED],
     result: "input",
-    about: "greatest value",
+    about: "maximum value",
     example: "max_value(s)",
   },
   min_time: {
@@ -74,7 +74,7 @@ export const AGGREGATE_FUNCTIONS = {
     number: 10,
     takes: [NUMBERS],
     result: "DOUBLE",
-    about: "standard deviation of a sample",
+    about: "sample standard deviation",
     example: "stddev(s)",
   },
   stddev_pop: {
@@ -82,7 +82,7 @@ export const AGGREGATE_FUNCTIONS = {
     number: 11,
     takes: [NUMBERS],
     result: "DOUBLE",
-    about: "standard deviation of all values",
+    about: "population standard deviation",
     example: "stddev_pop(s)",
   },
   stddev_samp: {
@@ -90,7 +90,7 @@ export const AGGREGATE_FUNCTIONS = {
     number: 12,
     takes: [NUMBERS],
     result: "DOUBLE",
-    about: "the same as `stddev`",
+    about: "same as `stddev`",
     example: "stddev_samp(s)",
   },
   variance: {
@@ -98,7 +98,7 @@ export const AGGREGATE_FUNCTIONS = {
     number: 13,
     takes: [NUMBERS],
     result: "DOUBLE",
-    about: "variance of a sample",
+    about: "sample variance",
     example: "variance(s)",
   },
   var_pop: {
@@ -106,7 +106,7 @@ export const AGGREGATE_FUNCTIONS = {
     number: 14,
     takes: [NUMBERS],
     result: "DOUBLE",
-    about: "variance of all values",
+    about: "population variance",
     example: "var_pop(s)",
   },
   var_samp: {
@@ -114,7 +114,7 @@ export const AGGREGATE_FUNCTIONS = {
     number: 15,
     takes: [NUMBERS],
     result: "DOUBLE",
-    about: "the same as `variance`",
+    about: "same as `variance`",
     example: "var_samp(s)",
   },
   time_duration: {
@@ -140,7 +140,7 @@ export const AGGREGATE_FUNCTIONS = {
     optional: 1,
     parameters: { keep: { kind: "text", default: ">=1" }, ignoreNull: { kind: "boolean", default: "true" } },
     result: "INT64",
-    about: "how often a condition holds for so many neighbours",
+    about: "number of runs of consecutive true values whose length satisfies `keep`",
     example: "count_if(s > 5, 3)",
   },
   count_time: {
@@ -148,7 +148,7 @@ export const AGGREGATE_FUNCTIONS = {
     number: 19,
     takes: [ANYTHING],
     result: "INT64",
-    about: "number of times at which any of the series has a point",
+    about: "number of timestamps at which any of the series has a point",
     example: "count_time(s)",
   },
   max_by: {
@@ -156,7 +156,7 @@ export const AGGREGATE_FUNCTIONS = {
     number: 20,
     takes: [ANYTHING, RANKED],
     result: "input",
-    about: "value of the first series where the second one is greatest",
+    about: "value of the first series at the maximum of the second",
     example: "max_by(t, s)",
   },
   min_by: {
@@ -164,7 +164,7 @@ export const AGGREGATE_FUNCTIONS = {
     number: 21,
     takes: [ANYTHING, RANKED],
     result: "input",
-    about: "value of the first series where the second one is least",
+    about: "value of the first series at the minimum of the second",
     example: "min_by(t, s)",
   },
 } as const satisfies FunctionEntries;

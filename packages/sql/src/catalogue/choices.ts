@@ -1,7 +1,7 @@
 import { NUMBERS, ORDERED, type TypeSet } from "../data-types.ts";
 import type { FunctionEntries, ResultRule } from "./entry.ts";
 
-const ZEROS: TypeSet = { types: [...NUMBERS.types, "BOOLEAN"], words: "numbers or conditions" };
+const ZEROS: TypeSet = { types: [...NUMBERS.types, "BOOLEAN"], words: "numbers or booleans" };
 
 const LEAST = "-9223372036854775808";
 const MOST = "9223372036854775807";
@@ -20,7 +20,7 @@ const PROPORTION = { proportion: { kind: "number", default: "0.1", least: 1e-6, 
 const ofAggregates: ResultRule = ([input = "DOUBLE"], parameters) =>
   ["avg", "variance"].includes(parameters.get("type") ?? "avg") ? "DOUBLE" : input;
 
-/** Functions whose values are known only after later points. They have values at some of the times of their input. */
+/** Whole-series functions. Their values depend on later points, and they return only some of the input's times. */
 export const CHOICE_FUNCTIONS = {
   top_k: {
     kind: "choice",
@@ -28,7 +28,7 @@ export const CHOICE_FUNCTIONS = {
     takes: [ORDERED],
     parameters: K,
     result: "input",
-    about: "the k greatest values",
+    about: "the k largest values",
     example: "top_k(s, 'k'='2')",
   },
   bottom_k: {
@@ -37,7 +37,7 @@ export const CHOICE_FUNCTIONS = {
     takes: [ORDERED],
     parameters: K,
     result: "input",
-    about: "the k least values",
+    about: "the k smallest values",
     example: "bottom_k(s, 'k'='2')",
   },
   zero_count: {
@@ -46,7 +46,7 @@ export const CHOICE_FUNCTIONS = {
     takes: [ZEROS],
     parameters: COUNTS,
     result: "INT64",
-    about: "number of points of each run of 0 or false",
+    about: "number of points in each run of 0 or false",
     example: "zero_count(s, 'min'='2')",
   },
   non_zero_count: {
@@ -55,7 +55,7 @@ export const CHOICE_FUNCTIONS = {
     takes: [ZEROS],
     parameters: COUNTS,
     result: "INT64",
-    about: "number of points of each run without 0 or false",
+    about: "number of points in each run without 0 or false",
     example: "non_zero_count(b)",
   },
   zero_duration: {
@@ -103,7 +103,7 @@ export const CHOICE_FUNCTIONS = {
     takes: [NUMBERS],
     parameters: PROPORTION,
     result: "input",
-    about: "the first, least, greatest and last point of each bucket; buckets have 4/proportion points",
+    about: "the first, minimum, maximum and last point of each bucket; buckets have 4/proportion points",
     example: "equal_size_bucket_m4_sample(s, 'proportion'='0.5')",
   },
   equal_size_bucket_outlier_sample: {
@@ -116,7 +116,7 @@ export const CHOICE_FUNCTIONS = {
       number: { kind: "whole number", default: "3", least: 1, most: 100_000 },
     },
     result: "input",
-    about: "the points that stand out most in each bucket; buckets have number/proportion points",
+    about: "the strongest outliers of each bucket; buckets have number/proportion points",
     example: "equal_size_bucket_outlier_sample(s, 'type'='avg', 'number'='1', 'proportion'='0.5')",
   },
   m4: {
@@ -131,7 +131,7 @@ export const CHOICE_FUNCTIONS = {
       displayWindowEnd: { kind: "whole number", default: MOST },
     },
     result: "input",
-    about: "the first, least, greatest and last point of each window of windowSize points or timeInterval ticks",
+    about: "the first, minimum, maximum and last point of each window of windowSize points or timeInterval ticks",
     example: "m4(s, 'windowSize'='4')",
   },
 } as const satisfies FunctionEntries;

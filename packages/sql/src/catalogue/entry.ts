@@ -1,45 +1,45 @@
 import type { TypeName, TypeSet } from "../data-types.ts";
 
-/** A parameter of a function: `top_k(s, 'k'='2')`. Its value is always written as a text. */
+/** A named parameter of a function: `top_k(s, 'k'='2')`. Its value is always written as a string. */
 export interface ParameterEntry {
   readonly kind: "whole number" | "number" | "text" | "boolean" | "data type";
-  /** What holds when it is left out. Without one, it has to be given. */
+  /** A parameter without a default is required. */
   readonly default?: string;
   readonly least?: number;
   readonly most?: number;
-  /** The values that are allowed, if there are only some. */
+  /** The allowed values, if they are an enumeration. */
   readonly oneOf?: readonly string[];
-  /** There may be more of them, whose names begin with this one: `target1`, `target2`. */
+  /** The parameter may be repeated with suffixes: `target1`, `target2`. */
   readonly repeats?: true;
 }
 
-/** What the language knows of a function. What the function does stands in the package query. */
+/** The signature of a function. Its implementation is in the `query` package. */
 export interface FunctionEntry {
   /**
-   * `condition`: operators that are words, such as AND, IN and CASE. `row`: it needs only the values of a row.
-   * `neighbours`: it also needs earlier rows. `choice`: it chooses points of the whole series.
+   * `condition`: a keyword operator, such as AND, IN or CASE. `row`: a scalar function, which needs only one row.
+   * `neighbours`: also needs preceding rows. `choice`: selects points from the whole series.
    */
   readonly kind: "comparison" | "condition" | "row" | "neighbours" | "choice" | "aggregate";
-  /** Its place among those of its kind, in lists and in messages between nodes. It never changes. */
+  /** Orders the functions of one kind in lists, and identifies them in messages between nodes. Never change it. */
   readonly number: number;
-  /** What it takes: a set of types for each input. */
+  /** The accepted types of each input. */
   readonly takes: readonly TypeSet[];
-  /** How many of the last inputs may be left out. Left out: none. */
+  /** The number of trailing inputs that are optional. Default: 0. */
   readonly optional?: number;
-  /** There may be any number of further inputs like the last one, or pairs like the last two. */
+  /** The last input, or the last pair of inputs, may be repeated. */
   readonly more?: true | "pairs";
-  /** Its inputs are compared: they are all numbers, all texts, or all true or false. */
+  /** The inputs are compared with each other, so their types must be comparable (see `sortOf`). */
   readonly compares?: true;
   readonly parameters?: Readonly<Record<string, ParameterEntry>>;
   /** `input`: the type of the first input. */
   readonly result: TypeName | "input" | ResultRule;
-  /** What it gives, in a few words, for lists. Operators have none. */
+  /** A short description for docs/functions.md. Operators have none. */
   readonly about?: string;
-  /** A call as users write it, with series `s` (a number), `t` (a text) and `b` (true or false). */
+  /** An example call, with the series `s` (numeric), `t` (text) and `b` (boolean). */
   readonly example?: string;
 }
 
-/** For functions whose result has a type that depends on more than the first input. */
+/** Computes a result type that depends on more than the first input. */
 export type ResultRule = (inputs: readonly TypeName[], parameters: ReadonlyMap<string, string>) => TypeName;
 
 export type FunctionEntries = Readonly<Record<string, FunctionEntry>>;

@@ -1,14 +1,14 @@
 import { ANYTHING, NUMBERS } from "../data-types.ts";
 import type { FunctionEntries } from "./entry.ts";
 
-/** Functions that also look at the point before. Rows in which their input has no value are passed over. */
+/** Functions that also use the previous point. They skip rows in which their input is null. */
 export const NEIGHBOUR_FUNCTIONS = {
   difference: {
     kind: "neighbours",
     number: 0,
     takes: [NUMBERS],
     result: "input",
-    about: "value less the value before",
+    about: "value minus the previous value",
     example: "difference(s)",
   },
   non_negative_difference: {
@@ -16,7 +16,7 @@ export const NEIGHBOUR_FUNCTIONS = {
     number: 1,
     takes: [NUMBERS],
     result: "input",
-    about: "distance from the value before",
+    about: "absolute difference from the previous value",
     example: "non_negative_difference(s)",
   },
   time_difference: {
@@ -24,7 +24,7 @@ export const NEIGHBOUR_FUNCTIONS = {
     number: 2,
     takes: [ANYTHING],
     result: "INT64",
-    about: "ticks since the point before",
+    about: "ticks since the previous point",
     example: "time_difference(s)",
   },
   derivative: {
@@ -40,7 +40,7 @@ export const NEIGHBOUR_FUNCTIONS = {
     number: 4,
     takes: [NUMBERS],
     result: "DOUBLE",
-    about: "change of the value per tick, without its sign",
+    about: "absolute change of the value per tick",
     example: "non_negative_derivative(s)",
   },
   diff: {
@@ -49,7 +49,7 @@ export const NEIGHBOUR_FUNCTIONS = {
     takes: [NUMBERS],
     parameters: { ignoreNull: { kind: "boolean", default: "true" } },
     result: "DOUBLE",
-    about: "value less the value before; without ignoreNull, only if the row before has one",
+    about: "value minus the previous value; if `ignoreNull` is false, null after a null row",
     example: "diff(s, 'ignoreNull'='false')",
   },
   change_points: {
@@ -57,7 +57,7 @@ export const NEIGHBOUR_FUNCTIONS = {
     number: 6,
     takes: [ANYTHING],
     result: "input",
-    about: "values that differ from the value before",
+    about: "values that differ from the previous value",
     example: "change_points(s)",
   },
 } as const satisfies FunctionEntries;

@@ -5,7 +5,7 @@ import type { FunctionEntries, ResultRule } from "./entry.ts";
 const comparison = { kind: "comparison", compares: true, result: "BOOLEAN" } as const;
 const condition = { kind: "condition", result: "BOOLEAN" } as const;
 
-/** Comparisons, and operators that are words. */
+/** Comparison and keyword operators. */
 export const OPERATORS = {
   "<": { ...comparison, number: 0, takes: [ANYTHING, ANYTHING] },
   "<=": { ...comparison, number: 1, takes: [ANYTHING, ANYTHING] },
@@ -16,17 +16,17 @@ export const OPERATORS = {
   and: { ...condition, number: 0, takes: [CONDITIONS], more: true },
   or: { ...condition, number: 1, takes: [CONDITIONS], more: true },
   not: { ...condition, number: 2, takes: [CONDITIONS] },
-  /** The first input is one of the others. */
+  /** True if the first input equals one of the others. */
   in: { ...condition, number: 3, takes: [ANYTHING], more: true, compares: true },
   "not in": { ...condition, number: 4, takes: [ANYTHING], more: true, compares: true },
-  /** The first input lies between the others, which belong to the range. */
+  /** True if the first input is between the other two, inclusive. */
   between: { ...condition, number: 5, takes: [ORDERED, ORDERED, ORDERED], compares: true },
   "is null": { ...condition, number: 6, takes: [ANYTHING] },
   like: { ...condition, number: 7, takes: [TEXTS], parameters: { pattern: { kind: "text" } } },
   regexp: { ...condition, number: 8, takes: [TEXTS], parameters: { pattern: { kind: "text" } } },
-  /** `CASE WHEN a THEN b … ELSE c END`: pairs of a condition and a value, then perhaps the value for all other rows. */
+  /** `CASE WHEN a THEN b … ELSE c END`. Inputs: pairs of condition and value, then the optional ELSE value. */
   case: { kind: "condition", number: 9, takes: [CONDITIONS, ANYTHING], more: "pairs", result: valueOfCase(0) },
-  /** `CASE x WHEN a THEN b … ELSE c END`: x, then pairs of what it is compared with and a value, then the other value. */
+  /** `CASE x WHEN a THEN b … ELSE c END`. Inputs: x, pairs of comparand and value, then the optional ELSE value. */
   "case of": {
     kind: "condition",
     number: 10,
@@ -36,7 +36,7 @@ export const OPERATORS = {
   },
 } as const satisfies FunctionEntries;
 
-/** The values of CASE are all numbers, which become DOUBLE, all texts, or all of one other type. */
+/** The branches of CASE must all be numbers (giving DOUBLE), all be strings, or all have one other type. */
 function valueOfCase(firstPair: 0 | 1): ResultRule {
   return (types) => {
     const isValue = (at: number) => at > firstPair && ((at - firstPair) % 2 === 1 || at === types.length - 1);
@@ -44,6 +44,6 @@ function valueOfCase(firstPair: 0 | 1): ResultRule {
     const sorts = new Set(values.map((type) => (type === "TIMESTAMP" ? type : sortOf(type))));
     const [sort = "DOUBLE"] = sorts;
     if (sorts.size < 2) return sort;
-    throw new RingtideError("SQL_SEMANTIC", `CASE gives ${[...sorts].join(" and ")}: its values need one type`);
+    throw new RingtideError("SQL_SEMANTIC", `CASE returns ${[...sorts].join(" and ")}: its branches need one type`);
   };
 }

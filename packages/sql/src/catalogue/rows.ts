@@ -8,7 +8,7 @@ const typeParameter: ResultRule = (_, parameters) => {
   return DATA_TYPES.find((type) => type === name) ?? "TEXT";
 };
 
-/** Operators and functions that need only the values of a row. */
+/** Arithmetic operators and scalar functions, which need only the values of one row. */
 export const ROW_FUNCTIONS = {
   "+": { kind: "row", number: 0, takes: [NUMBERS, NUMBERS], result: "DOUBLE" },
   "-": { kind: "row", number: 1, takes: [NUMBERS, NUMBERS], result: "DOUBLE" },
@@ -23,7 +23,7 @@ export const ROW_FUNCTIONS = {
     takes: [ANYTHING],
     parameters: { type: { kind: "data type" } },
     result: typeParameter,
-    about: "the value as another type; what does not fit has no value",
+    about: "converts the value to `type`; null if that is not possible",
     example: "cast(s, 'type'='INT32')",
   },
   const: {
@@ -33,7 +33,7 @@ export const ROW_FUNCTIONS = {
     more: true,
     parameters: { value: { kind: "text" }, type: { kind: "data type" } },
     result: typeParameter,
-    about: "the same value in all rows that have an input",
+    about: "the constant `value`, in every row that has an input",
     example: "const(s, 'value'='5', 'type'='INT32')",
   },
   e: { kind: "row", number: 28, takes: [ANYTHING], more: true, result: "DOUBLE", about: "2.718…", example: "e(s)" },
@@ -44,7 +44,7 @@ export const ROW_FUNCTIONS = {
     takes: [NUMBERS],
     parameters: { lower: { kind: "number" }, upper: { kind: "number" } },
     result: "BOOLEAN",
-    about: "whether it lies between `lower` and `upper`, which belong to the range",
+    about: "whether the value is between `lower` and `upper`, inclusive",
     example: "in_range(s, 'lower'='1', 'upper'='5')",
   },
   on_off: {
@@ -53,7 +53,7 @@ export const ROW_FUNCTIONS = {
     takes: [NUMBERS],
     parameters: { threshold: { kind: "number" } },
     result: "BOOLEAN",
-    about: "whether it is at least `threshold`",
+    about: "whether the value is at least `threshold`",
     example: "on_off(s, 'threshold'='5')",
   },
   ...TEXT_FUNCTIONS,
