@@ -31,7 +31,7 @@ describe("a task is refused", () => {
       [{ destination: "file:///etc" }, "EXPORT_REFUSED", "outside the SyncTool's allowed destinations"],
       [{ destination: `${LAKE}/${"a".repeat(3000)}` }, "EXPORT_REFUSED", "longer than 2000 characters"],
       [{ mode: "INCREMENTAL_BY_TIMESTAMP" }, "CONFIG_INVALID_VALUE", "needs -ts"],
-      [{ mode: "INCREMENTAL_BY_TIMESTAMP", from: "soon" }, "SQL_SYNTAX", "is no time"],
+      [{ mode: "INCREMENTAL_BY_TIMESTAMP", from: "soon" }, "SQL_SYNTAX", "is not a valid time"],
       [{ from: "5" }, "CONFIG_INVALID_VALUE", "applies only to mode 1"],
       [{ path: "plant" }, "PATH_INVALID", "plant"],
     ] as const)

@@ -52,7 +52,7 @@ describe("aggregates of several columns, or with parameters", () => {
 
   it.each([
     ["SELECT min_by(s, t) FROM root.a.d1", "min_by needs numbers: root.a.d1.t is TEXT"],
-    ["SELECT count_if(s > 4, s > 3) FROM root.a.d1", "count_if takes a number of neighbours"],
+    ["SELECT count_if(s > 4, s > 3) FROM root.a.d1", "count_if takes a number of consecutive rows"],
     ["SELECT count_time(*) FROM root.a.* GROUP BY LEVEL = 1", "count_time counts the rows of all series together"],
   ])("refuses %s", async (sql, message) => {
     await expect(async () => await TestCluster.naive(SMALL, ["root.a"], 2).rows(sql)).rejects.toThrow(message);

@@ -40,10 +40,10 @@ it.each([
   ["TYPE_MISMATCH", call("<", [number, text]), "root.a.d.s is DOUBLE and root.a.d.t is TEXT: they cannot be compared"],
   ["SQL_SEMANTIC", call("+", [number, text]), "+ needs numbers: root.a.d.t is TEXT"],
   ["TYPE_MISMATCH", call("<", [number, quoted("y")]), "root.a.d.s is DOUBLE and 'y' is TEXT"],
-  ["SQL_SEMANTIC", call("and", [flag, number]), "AND needs conditions: root.a.d.s is DOUBLE"],
-  ["SQL_SEMANTIC", call("like", [number], { pattern: "x" }), "LIKE needs texts: root.a.d.s is DOUBLE"],
+  ["SQL_SEMANTIC", call("and", [flag, number]), "AND needs booleans: root.a.d.s is DOUBLE"],
+  ["SQL_SEMANTIC", call("like", [number], { pattern: "x" }), "LIKE needs strings: root.a.d.s is DOUBLE"],
   ["SQL_SEMANTIC", call("negate", [text]), "- needs numbers: root.a.d.t is TEXT"],
-  ["SQL_SEMANTIC", call("upper", [number]), "upper needs texts: root.a.d.s is DOUBLE"],
+  ["SQL_SEMANTIC", call("upper", [number]), "upper needs strings: root.a.d.s is DOUBLE"],
   [
     "SQL_SEMANTIC",
     call("replace", [text, text, quoted("y")]),

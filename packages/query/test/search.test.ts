@@ -113,8 +113,8 @@ describe("SHOW and COUNT", () => {
   });
 
   it.each([
-    ["SHOW TIMESERIES WHERE DATATYPE = INT", "no type to search for"],
-    ["SHOW DEVICES WHERE s1 > 1", "not at their values"],
+    ["SHOW TIMESERIES WHERE DATATYPE = INT", "is not a data type"],
+    ["SHOW DEVICES WHERE s1 > 1", "but not by value"],
     ["SHOW DEVICES WHERE TEMPLATE < 't'", "TEMPLATE takes"],
   ])("refuse %s", async (sql, message) => {
     await expect(factory.found(sql)).rejects.toThrow(message);
@@ -197,12 +197,12 @@ describe("GROUP BY TAGS", () => {
   it.each([
     ["SELECT max_value(s2) FROM root.f.* GROUP BY TAGS(city)", "would mix INT32 and DOUBLE"],
     ["SELECT s1 FROM root.f.* GROUP BY TAGS(city)", "needs aggregates"],
-    ["SELECT avg(s1) + 1 FROM root.f.* GROUP BY TAGS(city)", "not what is computed"],
+    ["SELECT avg(s1) + 1 FROM root.f.* GROUP BY TAGS(city)", "not expressions"],
     ["SELECT avg(s1) AS city FROM root.f.* GROUP BY TAGS(city)", "has a column for the key"],
     ["SELECT count(*) AS n FROM root.f.* GROUP BY TAGS(city)", "would name 4 columns"],
     ["SELECT avg(s1) FROM root.f.* GROUP BY TAGS(city, 'city')", "twice"],
-    ["SELECT avg(s1) FROM root.f.* GROUP BY TAGS(city) ALIGN BY DEVICE", "cannot stand with ALIGN BY DEVICE"],
-    ["SELECT avg(s1) FROM root.f.* GROUP BY TAGS(city) HAVING avg(s1) > 1", "cannot stand with HAVING"],
+    ["SELECT avg(s1) FROM root.f.* GROUP BY TAGS(city) ALIGN BY DEVICE", "cannot be combined with ALIGN BY DEVICE"],
+    ["SELECT avg(s1) FROM root.f.* GROUP BY TAGS(city) HAVING avg(s1) > 1", "cannot be combined with HAVING"],
     ["SELECT avg(s1) FROM root.f.* GROUP BY ([1, 5), 2ms), TAGS(city) GROUP BY LEVEL = 1", "GROUP BY LEVEL"],
     ["SELECT max_by(s1, s1) FROM root.f.* GROUP BY TAGS(city)", "does not support max_by"],
   ])("refuses %s", async (sql, message) => {

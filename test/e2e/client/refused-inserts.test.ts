@@ -29,7 +29,7 @@ it("a text of any size is stored, or refused with its size, the limit and its pl
   await expect(session.insert(rawTabletFromArrays(rows(6_000_000)))).rejects.toThrow(tooLong);
   await expect(
     session.execute(`INSERT INTO root.texts.d(time, s) VALUES (1, '${"x".repeat(6_000_000)}')`),
-  ).rejects.toThrow(/1048576 are allowed; the text that begins here has 6000000/);
+  ).rejects.toThrow(/the limit is 1048576; the string that begins here has 6000000/);
   expect(await session.insert(rows(limit - 1000))).toEqual({ affected: 1 });
   const [row, ...rest] = await (await session.execute("SELECT s FROM root.texts.d")).toArray();
   expect([String(row?.values[0]).length, rest.length]).toEqual([limit - 1000, 0]);

@@ -101,14 +101,14 @@ describe("SELECT INTO", () => {
     ["i INTO root.no.d(i) FROM root.a.* ALIGN BY DEVICE", "1 devices, but the query found 2"],
     ["i, t INTO root.no.d(i), ALIGNED root.no.d(t) FROM root.a.d1", "both with and without ALIGNED"],
     ["i, t INTO root.no.d(::, t) FROM root.a.d1", "INTO is ambiguous"],
-    ["i INTO root.no.${4}(i) FROM root.a.d1", "${4} names no level of root.a.d1"],
-    ["i INTO root.no.${x}(i) FROM root.a.d1", "is no placeholder"],
+    ["i INTO root.no.${4}(i) FROM root.a.d1", "${4} is not a level of root.a.d1"],
+    ["i INTO root.no.${x}(i) FROM root.a.d1", "is not a valid placeholder"],
     ["i INTO root.::.d(i) FROM root.a.d1", "at the end of a device"],
     ["i INTO root.no.*(i) FROM root.a.d1", "is not a valid path"],
     ["i, t INTO root.no.d(i), root.no.d.t FROM root.a.d1", "not both"],
-    ["LAST i INTO root.no.d(i) FROM root.a.d1", "cannot stand with LAST"],
-    ["count(i) INTO root.no.d(i) FROM root.a.* GROUP BY TAGS(k)", "cannot stand with GROUP BY TAGS"],
-    ["i INTO root.no.d(i) FROM root.a.d1 SLIMIT 1", "cannot stand with SLIMIT"],
+    ["LAST i INTO root.no.d(i) FROM root.a.d1", "cannot be combined with LAST"],
+    ["count(i) INTO root.no.d(i) FROM root.a.* GROUP BY TAGS(k)", "cannot be combined with GROUP BY TAGS"],
+    ["i INTO root.no.d(i) FROM root.a.d1 SLIMIT 1", "cannot be combined with SLIMIT"],
   ])("refuses before it writes anything: SELECT %s", async (rest, words) => {
     expect(await lines(`SELECT ${rest}`)).toContain(words);
     expect(await lines("COUNT TIMESERIES root.no")).toEqual(["0"]);

@@ -164,7 +164,7 @@ describe("queries", () => {
     ["SELECT date FROM root.a.d1 WHERE blob = 'cafe'", "cannot be compared with a string"],
     ["SELECT date FROM root.a.d1 WHERE date > '2026-02-30'", "a date such as"],
     ["SELECT date FROM root.a.d1 WHERE date > due", "cannot be compared"],
-    ["SELECT CASE WHEN time = 1 THEN due ELSE 5 END FROM root.a.d1", "CASE gives TIMESTAMP and DOUBLE"],
+    ["SELECT CASE WHEN time = 1 THEN due ELSE 5 END FROM root.a.d1", "CASE returns TIMESTAMP and DOUBLE"],
     ["SELECT cast(due AS DATE) FROM root.a.d1", "cannot be cast to DATE"],
     ["INSERT INTO root.a.d1(time, date) VALUES (9, '2026-02-29')", "2026-02-29 is not a day"],
     ["INSERT INTO root.a.d1(time, date) VALUES (9, 5)", "5 is not a day"],

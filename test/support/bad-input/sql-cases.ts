@@ -20,10 +20,10 @@ const ROWS: readonly Row[] = [
   ["an empty statement", "SQL_SYNTAX", /^line 1:1: .*empty/, ""],
   ["a fault in the second line", "SQL_SYNTAX", /^line 2:6: /, "select s\nfrom 5"],
   ["an open string", "SQL_SYNTAX", /^line 1:8: .*closing/, "select 's from root.ok.d"],
-  ["two statements", "SQL_SYNTAX", /^line 1:26: one statement/, "select s from root.ok.d; flush"],
+  ["two statements", "SQL_SYNTAX", /^line 1:26: only one statement/, "select s from root.ok.d; flush"],
   ["a NUL character", "SQL_SYNTAX", /^line 1:8: /, "select \0 from root.ok.d"],
   ["a row too short", "SQL_SEMANTIC", /^line 1:\d+: row 1/, "insert into root.ok.d(timestamp,s) values(1)"],
-  ["a column twice", "SQL_SEMANTIC", /'s' stands twice/, "insert into root.ok.d(timestamp,s,s) values(1,2,3)"],
+  ["a column twice", "SQL_SEMANTIC", /'s' is given twice/, "insert into root.ok.d(timestamp,s,s) values(1,2,3)"],
   ["an unknown function", "SQL_SEMANTIC", /^line 1:8: .*'median'/, "select median(s) from root.ok.d"],
   ["a zero interval", "SQL_SEMANTIC", /zero/, "select count(s) from root.ok.d group by ([0,10),0ms)"],
   ["too many windows", "QUERY_TOO_LARGE", /./, "select count(s) from root.ok.d group by ([0,9223372036854775807),1ms)"],
@@ -72,7 +72,7 @@ const ROWS: readonly Row[] = [
   [
     "a statement that is too long",
     "SQL_SYNTAX",
-    /1048576 are allowed/,
+    /the limit is 1048576/,
     `select s from root.ok.d ${" ".repeat(1_048_576)}`,
   ],
   [
