@@ -5,10 +5,7 @@ import type { Status } from "./generated/messages.ts";
 /** The limit on notes per call, since a batch may have any number of statements. */
 const MAX_NOTES = 10;
 
-/**
- * Collects the notes of one call. IoTDB's protocol has no warnings, so they are appended to the status message, and the
- * status code is unchanged.
- */
+/** Collects a call's notes. IoTDB's protocol has no warnings, so they are appended to the status message. */
 export class CallNotes {
   readonly #describe: (expired: ExpiredRows) => string;
   #expired: ExpiredRows | undefined;

@@ -78,7 +78,6 @@ export class ClientConnection {
     this.#start(this.#session.principal, this.#session.zone, "iotdb-1");
   }
 
-  /** Throws when the client has not logged in. */
   get session(): ClientSession {
     if (this.#session === undefined) throw notLoggedIn();
     return this.#session;

@@ -19,7 +19,6 @@ export class Cursor {
   readonly #names: ClientNames;
   /** Rows of the last batch that did not fit in the page. */
   #rest: ColumnBatch | undefined;
-  /** True once the client has all rows. */
   isDone = false;
 
   constructor(rows: ResultSet, names: ClientNames, counts?: PointCounts) {

@@ -104,7 +104,6 @@ function rowsOfDevice<Values>(client: ClientConnection, lists: RowLists<Values> 
   return rowsOfDevices(client, { ...lists, devices: lists.times.map(() => lists.device) });
 }
 
-/** The handlers that write rows. */
 export const insertCalls = {
   insertRecord: async ({ request }, client) => {
     const { device, measurements, values, time } = request;

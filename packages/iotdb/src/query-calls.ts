@@ -101,7 +101,6 @@ async function metadata(client: ClientConnection, type: string, path: string) {
   }
 }
 
-/** The handlers that execute statements and fetch their rows. */
 export const queryCalls = {
   executeStatement: ({ request }, client) => run(request, client, "any", "rows"),
   executeQueryStatement: ({ request }, client) => run(request, client, "queries", "rows"),

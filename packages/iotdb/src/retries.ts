@@ -2,9 +2,7 @@ import { asRingtideError, type Clock, Deadline, retry } from "@ringtide/common";
 
 const BACKOFF = { firstPauseMs: 10, longestPauseMs: 500 };
 
-/**
- * Retries on transient errors, because IoTDB clients do not. Use it only for reads. Throws the last error on timeout.
- */
+/** Retries a read on transient errors, because IoTDB clients do not. Throws the last error on timeout. */
 export function untilAnswered<T>(
   { clock, limitMs, gone }: { readonly clock: Clock; readonly limitMs: number; readonly gone: AbortSignal },
   ask: (leftMs: number) => Promise<T>,

@@ -110,7 +110,6 @@ async function seriesOf(session: ClientSession, path: string) {
   return found;
 }
 
-/** The handlers for storage groups and series. */
 export const schemaCalls = {
   setStorageGroup: ({ path }, client) =>
     perform(client.session, { kind: "createStorageGroup", path: checked(client.session, path) }),

@@ -9,7 +9,6 @@ const PROTOCOL = 2;
 /** The connection type that is reported for all connections. */
 const THRIFT = 0;
 
-/** The handlers for login, logout and session settings. */
 export const sessionCalls = {
   openSession: async ({ request }, client) => {
     const session = await client.open(request);

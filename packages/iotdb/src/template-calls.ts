@@ -118,7 +118,6 @@ async function answerTo(
   return { result: question === "exists" ? all.some((name) => isPrefixPath(asked, name)) : all.includes(asked) };
 }
 
-/** The handlers for schema templates. */
 export const templateCalls = {
   createSchemaTemplate: ({ request }, { session }) => {
     const { isAligned, series } = templateIn(request);

@@ -7,10 +7,7 @@ import { unlessAborted } from "./unless-aborted.ts";
 const PAUSE_MS = 200;
 const REPORT_EVERY_MS = 10_000;
 
-/**
- * All nodes use the same request id, so only the first request takes effect. Otherwise a slow node could undo a later
- * password change.
- */
+/** All nodes use this one request id, so that a slow node cannot undo a later password change. */
 const ONCE: RequestId = { session: CLUSTER_SESSION, sequence: 1, acknowledged: 0, retry: false };
 
 /**

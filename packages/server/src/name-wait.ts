@@ -24,7 +24,6 @@ export class NameWait {
     this.#limit = formationTimeoutMs === 0 ? undefined : new Deadline(options.ports.clock, formationTimeoutMs);
   }
 
-  /** Returns when the name resolves. */
   async until(host: string): Promise<void> {
     const { ports, signal } = this.#options;
     while ((await this.unresolvedOf([{ host }])).length > 0) await sleep(ports.clock, PAUSE_MS, signal);

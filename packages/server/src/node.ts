@@ -71,7 +71,6 @@ export class Node {
     }
   }
 
-  /** Stops the node cleanly. */
   close(): Promise<void> {
     return this.#stop();
   }

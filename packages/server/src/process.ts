@@ -19,10 +19,7 @@ const SHORTEST_CHECK_MS = 100;
 /** The assumed maximum rate at which memory fills (1 GB/s). */
 const FILLED_BYTES_PER_MS = 1_000_000;
 
-/**
- * Lets V8 postpone collections while live memory plus garbage is below a share of the budget. V8 rereads the flag at
- * each collection.
- */
+/** Lets V8 postpone collections while memory use is below `GARBAGE_SHARE`. V8 rereads the flag each time. */
 export function letGarbageWait(memoryBudgetBytes: number): void {
   const limitBytes = memoryBudgetBytes * GARBAGE_SHARE;
   let isWaiting = false;

@@ -29,7 +29,6 @@ interface ColumnWriteOptions {
   readonly nextRequest: () => RequestId;
 }
 
-/** Rows of one device, column by column. */
 export interface DeviceRows {
   readonly device: string;
   readonly measurements: readonly string[];

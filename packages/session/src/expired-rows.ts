@@ -2,7 +2,6 @@ import type { ExpiredRows } from "@ringtide/cluster";
 import { expiredRowsText, type Precision, ttlText } from "@ringtide/common";
 import { formatTimestamp } from "@ringtide/sql";
 
-/** Adds up the expired rows of two writes. */
 export function addExpired(one: ExpiredRows | undefined, other: ExpiredRows | undefined): ExpiredRows | undefined {
   return one === undefined || other === undefined ? (one ?? other) : { ...one, rows: one.rows + other.rows };
 }

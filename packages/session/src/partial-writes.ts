@@ -58,9 +58,7 @@ export async function writePartially<Part extends object, Result>(
   return { result: undefined, refused, error: first };
 }
 
-/**
- * Returns the series that a write error lists. A long list is truncated in transit; the next round reports the rest.
- */
+/** Returns the series that a write error lists. If the list was truncated, the next round reports the rest. */
 export function refusedSeries({ message, details }: RingtideError): readonly RefusedSeries[] {
   const { path, refused = path === undefined ? [] : [{ ...details, message }] } = details;
   if (!Array.isArray(refused)) return [];

@@ -32,10 +32,7 @@ export interface QueryTimeLimits {
   readonly end: (error: RingtideError) => void;
 }
 
-/**
- * The timer of one query. It runs while the query executes, and pauses while the query waits for its client, which has
- * a separate time limit.
- */
+/** The timer of one query. It pauses while the query waits for its client, which has a separate time limit. */
 export class QueryTime {
   readonly deadline: Deadline;
   readonly #limits: QueryTimeLimits;

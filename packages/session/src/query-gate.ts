@@ -26,7 +26,6 @@ class FairLine<Item extends { readonly owner: object }> {
     return true;
   }
 
-  /** Removes and returns the next item. */
   next(): Item | undefined {
     for (const [owner, items] of this.#itemsOf) {
       for (const item of items) {

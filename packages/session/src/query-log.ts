@@ -12,9 +12,7 @@ interface LoggedQuery {
   readonly isTraced: boolean;
 }
 
-/**
- * Returns a function to call when a query ends, which logs it if it was slow or is traced. Only the first call counts.
- */
+/** Returns a function that logs the query at its end, if it was slow or is traced. Only the first call counts. */
 export function queryLog(
   options: Pick<SessionServiceOptions, "logger" | "slowQueryMs">,
   { sql, deadline, isTraced }: LoggedQuery,

@@ -3,9 +3,7 @@ import type { NodeId } from "@ringtide/common";
 import type { QueryResult, ResultSet } from "@ringtide/query";
 import type { Fallback } from "./read-places.ts";
 
-/**
- * The number of a request within its session, so that a retry takes effect only once. Callers that never retry omit it.
- */
+/** A request's number in its session, so that a retry takes effect only once. Callers that never retry omit it. */
 export interface Numbering {
   readonly sequence: number;
   readonly acknowledged: number;

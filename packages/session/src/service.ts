@@ -128,7 +128,6 @@ export class SessionService {
     return this.#sessions.require(id);
   }
 
-  /** The storage group that contains the path. */
   storageGroupOf(path: string): string | undefined {
     return this.#options.cluster.metaState.storageGroupOf(path);
   }
@@ -248,7 +247,6 @@ export class SessionService {
     this.#sweep = this.#options.clock.setTimer(SWEEP_MS, () => this.#closeIdle());
   }
 
-  /** Cancels all statements, and closes all sessions. */
   shutdown(): void {
     this.#sweep.cancel();
     this.#executors.continuous.stop();

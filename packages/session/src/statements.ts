@@ -191,7 +191,6 @@ async function changeGroup(
   return ttlMs === undefined ? { affected: await run() } : changeTtl({ path, reach: "all", ttlMs }, execution, run);
 }
 
-/** The executor for each kind of statement. */
 const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>> } = {
   select: query,
   selectInto: (statement, { into, session, request, now }) => into.answer(session, statement, request, now),

@@ -4,10 +4,7 @@ import type { Address, Clock, DoorName, NodeId } from "@ringtide/common";
 /** How long the addresses are cached. */
 const KNOWN_MS = 10_000;
 
-/**
- * Caches the listener addresses of all nodes. It refreshes them in the background while clients write, so the first
- * writes get no redirect address.
- */
+/** Caches all nodes' listener addresses. It fills in the background, so the first writes get no redirect. */
 export class KnownDoors {
   readonly #cluster: RunningCluster;
   readonly #clock: Clock;

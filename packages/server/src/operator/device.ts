@@ -2,10 +2,7 @@ import { splitSeries } from "@ringtide/common";
 import { valueAt } from "@ringtide/tsfile";
 import type { Serving } from "../readiness.ts";
 
-/**
- * Returns the device for a path: the path itself, or its parent if it is a series. Returns undefined if there are
- * devices below the path.
- */
+/** Returns the path itself, or its device if it is a series. Undefined if there are devices below the path. */
 export async function deviceOf(serving: Serving, path: string): Promise<string | undefined> {
   if ((await firstOf(serving, `SHOW TIMESERIES ${path} LIMIT 1`)) === path) return splitSeries(path).device;
   const device = await firstOf(serving, `SHOW DEVICES ${path} LIMIT 1`);

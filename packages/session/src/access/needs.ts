@@ -30,10 +30,7 @@ export type StatementOf<Kind, Each = Statement> = Each extends { readonly kind: 
     : never
   : never;
 
-/**
- * The privileges that each statement needs. `user` is the caller: users may view themselves and change their own
- * password.
- */
+/** The privileges for each statement. The caller, `user`, may view their own account and change its password. */
 export type Needs = {
   readonly [Kind in Statement["kind"]]: (statement: StatementOf<Kind>, user: string) => readonly Need[];
 };

@@ -65,9 +65,7 @@ export class Rights {
     return new View([...paths], isPart);
   }
 
-  /**
-   * Aliases are resolved only for a user with the privilege on each whole device, since one can point to any series.
-   */
+  /** Aliases work only for a user with the privilege on each whole device, as one can point to any series. */
   aliasesCount(user: string, privilege: PathPrivilege, written: readonly { readonly device: string }[]): boolean {
     const { access } = this.#options.cluster.metaState;
     return user === ROOT_USER || written.every(({ device }) => access.may(user, privilege, device));

@@ -123,10 +123,7 @@ const NEWER: Partial<Record<Privilege, Parameters<typeof knows>[1]>> = {
   UPDATE_TEMPLATE: "templates",
 };
 
-/**
- * Applies the defaults: no path means root. ALL means every privilege that all nodes know; on a path, only those that
- * take a path.
- */
+/** No path means root. ALL means every privilege that all nodes know; on a path, only the path privileges. */
 function meantBy(
   { privileges: named, paths }: Pick<PrivilegeChange, "privileges" | "paths">,
   metaState: UsersFront["metaState"],

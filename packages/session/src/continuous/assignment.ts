@@ -91,9 +91,7 @@ export class Assignment {
     this.#note({ ...progress, next: String(border) });
   }
 
-  /**
-   * Records a failure. Returns false, and reports nothing to the meta group, if the previous run failed the same way.
-   */
+  /** Records a failure. If the previous run failed the same way, returns false and saves no progress note. */
   failed(error: RingtideError, nowMs: number): boolean {
     this.notBeforeMs = nowMs + this.#pauseMs;
     this.#pauseMs = Math.min(this.#pauseMs * 2, LONGEST_PAUSE_MS);

@@ -97,9 +97,7 @@ export class Chains {
     return slowest;
   }
 
-  /**
-   * The longest wait of a run, in ticks, while all queries are on time. It is shorter if their windows end together.
-   */
+  /** The longest wait of a run, in ticks, while all queries are on time. Aligned windows make it shorter. */
   longestWaitOf(definition: Definition): bigint {
     const known = this.#waits.get(definition);
     if (known !== undefined) return known;
@@ -146,9 +144,7 @@ export class Chains {
     return rewritten;
   }
 
-  /**
-   * Returns the queries to wait for. Excludes those in a cycle, which earlier releases accepted, to avoid a deadlock.
-   */
+  /** Returns the queries to wait for, except those in a cycle (which earlier releases accepted). */
   #upstreamOf(definition: Definition): readonly Definition[] {
     let upstream = this.#upstream.get(definition);
     if (upstream === undefined) {

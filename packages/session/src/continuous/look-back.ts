@@ -166,9 +166,7 @@ export class LookBack {
     return { series: pathOf(device, column), scope, edge, first: undefined, isNeeded: false, isPartial: false };
   }
 
-  /**
-   * Returns how far back a range must reach to include each column's last point before `time`. Reads only statistics.
-   */
+  /** Returns how far back to read to include each column's last point before `time`. Uses only statistics. */
   async #lastTimeBefore(select: SelectStatement, columns: readonly Seen[], time: bigint): Promise<bigint | undefined> {
     const expressions = select.items.map(({ expression }) => expression);
     const paths = new Map(expressions.flatMap(seriesIn).map((path) => [path.text, path]));

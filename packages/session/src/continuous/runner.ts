@@ -41,9 +41,7 @@ export class Runner {
   readonly #defined = new WeakMap<Assignment, Definition>();
   readonly #upstream: UpstreamProgress;
   #followed: readonly ContinuousQuery[] | undefined;
-  /**
-   * An earlier process on this node may have used the request numbers of attempts below this, or of any if undefined.
-   */
+  /** An earlier process on this node may have used the attempts below this one, or any if it is undefined. */
   #firstAttempt: number | undefined;
   #renewAtMs = 0;
   #lookAtMs = 0;
@@ -176,9 +174,7 @@ export class Runner {
     assignment.done(border, schedule, outcome);
   }
 
-  /**
-   * Returns the next run if it is due, and either upstream queries have written its input or that is about to expire.
-   */
+  /** Returns the next run if it is due, and its input is either written upstream or about to expire. */
   async #readyRun(assignment: Assignment, definition: Definition, now: bigint): Promise<ReadyRun | undefined> {
     const { schedule, grid, statement } = definition;
     await this.#parts.chains.follow();

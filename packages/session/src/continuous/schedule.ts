@@ -34,7 +34,7 @@ const NONE: Duration = { months: 0, ticks: 0n };
 export class Schedule {
   /** The first border at or after the query's creation. */
   readonly first: bigint;
-  /** BOUNDARY. */
+  /** The time that BOUNDARY specifies. */
   readonly origin: bigint;
   /** True when the ranges are shorter than EVERY, so that no run reads the rows between them. */
   readonly leavesGaps: boolean;

@@ -1,4 +1,3 @@
-/** The functions of IoTDB 0.12. */
 export const FUNCTIONS_0_12: ReadonlySet<string> = new Set([
   ...["count", "sum", "avg", "extreme", "min_value", "max_value", "first_value", "last_value", "min_time", "max_time"],
   ...["abs", "sign", "ceil", "floor", "round", "exp", "ln", "log10", "sqrt"],

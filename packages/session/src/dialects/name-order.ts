@@ -49,9 +49,7 @@ export function inOrderOfTags<Group extends { readonly values: TagValues }>(
   );
 }
 
-/**
- * Sorts entries by their bucket in a table sized for `size` entries. The hash's upper half is mixed into the bucket.
- */
+/** Sorts entries by their bucket in a Java HashMap that is sized for `size` entries. */
 function inTable<T>(entries: readonly T[], hashOfEntry: (entry: T) => number, size = entries.length): T[] {
   let places = FIRST_PLACES;
   while (size > places * FULL) places *= 2;

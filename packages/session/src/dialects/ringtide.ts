@@ -3,7 +3,6 @@ import { OWN_ANSWERS } from "@ringtide/query";
 import { OWN_SYNTAX } from "@ringtide/sql";
 import type { Dialect } from "./dialect.ts";
 
-/** Ringtide's own dialect. */
 export const RINGTIDE: Dialect = {
   name: "ringtide",
   release: VERSION,

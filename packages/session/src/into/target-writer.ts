@@ -41,7 +41,6 @@ export class TargetWriter {
     if (bytes >= SHARED_BYTES) await this.#send();
   }
 
-  /** Resolves when everything is written. */
   async finish(): Promise<void> {
     await this.#send();
     await Promise.all(this.#underWay);

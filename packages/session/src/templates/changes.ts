@@ -229,9 +229,7 @@ export class TemplateChanges {
     return created;
   }
 
-  /**
-   * Deletes before checking, because a device may have series of a template that is not set here, such as synced ones.
-   */
+  /** Deletes before checking: a device may have series of a template that is not set, such as synced ones. */
   async #deactivate({ template, devices }: StatementOf<"deactivateTemplate">, asked: Asked): Promise<number> {
     const { data, metaState } = this.#options.cluster;
     const patterns = patternsOf(

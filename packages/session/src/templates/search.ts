@@ -51,10 +51,7 @@ export async function* pathsFound(
     yield columns[0] === undefined ? [] : valuesIn(columns[0]).map(String);
 }
 
-/**
- * Yields the batches of a SHOW, read at the leaders and regardless of privileges. Time spent in the caller does not
- * count against the query.
- */
+/** Runs a SHOW at the leaders, ignoring privileges. Time spent in the caller does not count against its deadline. */
 export async function* rowsFound(
   { cluster, clock, precision, queryMemoryBytes: maxMemoryBytes, queryTimeoutMs }: SearchOptions,
   statement: QueryStatement,

@@ -3,9 +3,7 @@ import { knows, type RequestId, RingtideError } from "@ringtide/common";
 import type { Statement } from "@ringtide/sql";
 import { knownEverywhere } from "./known-everywhere.ts";
 
-/**
- * Implements SET SYSTEM TO READONLY and WRITABLE. Once all live nodes have applied it, returns 1, or 0 if unchanged.
- */
+/** Sets READONLY or WRITABLE mode, and waits for all live nodes. Returns 1, or 0 if the mode was unchanged. */
 export async function setMode(
   cluster: ClusterFront,
   request: RequestId | undefined,

@@ -38,10 +38,7 @@ export class RunningQueries {
     };
   }
 
-  /**
-   * Kills one query or all, which then fail with QUERY_CANCELLED, and returns their number. Throws STATEMENT_UNKNOWN if
-   * the query is not running.
-   */
+  /** Kills one query or all, and returns their number. Throws STATEMENT_UNKNOWN if `id` is not running. */
   kill(id: number | undefined): number {
     const killed = id === undefined ? Array.from(this.#queries.values()) : [this.#queries.get(id)];
     for (const query of killed) {
@@ -62,9 +59,7 @@ export class RunningQueries {
     }));
   }
 
-  /**
-   * Formats an id such as `20260131_100000_00012_3`: UTC date and time, number, node. Numbers restart with the node.
-   */
+  /** Formats an id like `20260131_100000_00012_3`: UTC time, number, node. Numbers restart with the node. */
   #nameOf({ id, since }: RunningQuery): string {
     const date = new Date(Number(since / TICKS_PER_MS[this.#precision])).toISOString().slice(0, 19);
     return `${date.replaceAll(/[-:]/g, "").replace("T", "_")}_${String(id).padStart(5, "0")}_${this.#node}`;
