@@ -174,16 +174,10 @@ export class DataRouter {
         });
       case "import":
         if (!knows(this.#parts.metaState, "feeds"))
-          throw new RingtideError(
-            "UNSUPPORTED",
-            "rows can be received from other clusters once all nodes have this version",
-          );
+          throw new RingtideError("UNSUPPORTED", "synced rows can be received once all nodes have this version");
         // Groups discard their import progress for sources that the cluster does not know.
         if (!this.#parts.metaState.sources.has(what.origin.feed))
-          throw new RingtideError(
-            "SESSION_UNKNOWN",
-            "this source cluster is unknown to the target cluster, or was removed",
-          );
+          throw new RingtideError("SESSION_UNKNOWN", "the source cluster is unknown here, or was removed");
         return this.#perGroup(request, what.items, (items) => commandEncoder({ ...what, items }), {
           isOnce: true,
           creates: ({ kind }) => kind === "series" || kind === "rows",
@@ -405,9 +399,7 @@ export class DataRouter {
       if (deadline.isOver)
         throw request === undefined
           ? error
-          : new RingtideError("WRITE_TIMEOUT", "the write timed out while waiting for a group to split", {
-              cause: error,
-            });
+          : new RingtideError("WRITE_TIMEOUT", "the write timed out waiting for a group split", { cause: error });
       await coordinator.otherTable(table, deadline, new AbortController().signal);
       // The group may have applied an earlier attempt before it split, and its parts know that. Without such an attempt
       // this must not be marked as a retry, which a group that has evicted sessions would reject.
