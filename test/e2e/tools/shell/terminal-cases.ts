@@ -84,7 +84,7 @@ export function terminalCases(shared: () => Shared): void {
         "Time,root.csv.meter.kWh(DOUBLE)\n2026-04-03T00:00:00.000Z,1.5\n",
       );
       expect(await answerTo("\\export x.csv DELETE STORAGE GROUP root.csv")).toContain("cannot be exported");
-      expect(await answerTo("\\export SELECT * FROM root")).toContain("write \\export FILE SELECT");
+      expect(await answerTo("\\export SELECT * FROM root")).toContain("usage: \\export FILE SELECT");
       await session.execute("DELETE STORAGE GROUP root.csv");
     });
 
