@@ -141,7 +141,7 @@ describe("a restore", () => {
       const stopped = restored.node(outcomes.findIndex((text) => text !== "no error"));
       stopped.start();
       await restored.run(1000);
-      expect(stopped.failure?.message).toMatch(/has a part of a backup: run restore.sh again/);
+      expect(stopped.failure?.message).toMatch(/has only a part of a backup: run restore.sh again/);
       for (const node of restored.nodes)
         if (outcomes[restored.nodes.indexOf(node)] === "no error") node.machine.disk.clear();
       for (const node of restored.nodes) await at.restoreOn(node, { acceptsLoss: true });

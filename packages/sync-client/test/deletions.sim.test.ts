@@ -52,7 +52,7 @@ it("keeps the rows that a TTL hides on the source, and reports them", async () =
   const { left, report } = await deleteAfter("ttl", keepADay);
   expect(left).toEqual(each(YEARS));
   expect(report.heldBack).toBe(DELETIONS.length);
-  expect(edge.said).toContainEqual(expect.stringMatching(/root\.ttl3\.d\.s: the series stays with 3 rows/));
+  expect(edge.said).toContainEqual(expect.stringMatching(/root\.ttl3\.d\.s: the series is kept with 3 rows/));
 });
 
 it("keeps the rows that expired on the source, also after its TTL was removed", async () => {

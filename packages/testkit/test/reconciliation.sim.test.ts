@@ -26,12 +26,12 @@ it("nodes log what a lost leader left: the index that a majority has, and the en
   network.healAll();
   const found = (message: string) =>
     logs.lines.filter((line) => line.message === message && line.fields["group"] === "meta");
-  const dropped = "entries that no majority had are dropped";
+  const dropped = "uncommitted entries dropped";
   await cluster.runUntil(() => found(dropped).length > 0, 20_000, "the old leader drops its entry");
 
   expect(found(dropped)).toMatchObject([
     { process: leader.name, fields: { from: commit + 1, through: commit + 1, count: 1 } },
   ]);
-  const isAgreed = () => found("a majority has the log of the new leader").at(-1)?.fields["through"] === commit + 1;
+  const isAgreed = () => found("new leader's log replicated to a majority").at(-1)?.fields["through"] === commit + 1;
   await cluster.runUntil(isAgreed, 20_000, "the new leader says up to where a majority has its log");
 });

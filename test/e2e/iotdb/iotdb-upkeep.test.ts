@@ -146,7 +146,7 @@ it("from release 1.0 on, a time to live without .** is that of one device", asyn
     "INF",
   ]);
   expect(await lines(earlier, "SHOW TTL ON root.t")).toEqual(["storage group ttl(ms)", "root.t null"]);
-  expect(await earlier("SET TTL TO root.t.d 1")).toEqual({ error: expect.stringContaining("no storage group") });
+  expect(await earlier("SET TTL TO root.t.d 1")).toEqual({ error: expect.stringContaining("not a storage group") });
 });
 
 it("a read-only cluster refuses with the status of each release, and tablets too", async () => {

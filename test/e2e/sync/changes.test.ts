@@ -69,7 +69,7 @@ it("reports held-back deletions and conflicts in the client and in nodetool", as
   await from.execute("DELETE FROM root.line.m2.s WHERE time <= 10");
   const { code, err } = await client("--verify", "root.line.m2");
   expect([code, await timesOf("root.f7.line.m2")], err).toEqual([0, [1, 2, 11]]);
-  expect(err).toContain("the centre keeps 2 rows in the deleted time range");
+  expect(err).toContain("the target cluster keeps 2 rows in the deleted time range");
   expect(err).toContain("the target cluster also has 2 points");
   const { out } = await runScript("nodetool.sh", ["-p", `${addressOf(edge.nodes[0]?.rpc ?? "").port}`, "sync"]);
   expect(out).toContain(`root.line.m2.s: ${conflict}`);
@@ -92,8 +92,8 @@ it("keeps its rows and properties when the sync client is of release 0.3.0", asy
   const answer = await sender.items([deletion(1, MIN_TIME, 2n), deletion(2, 3n, 3n), deletion(3, MIN_TIME, MAX_TIME)]);
   expect(await timesOf(device)).toEqual([1, 2]);
   expect(answer.refused.map(({ reason }) => reason)).toEqual([
-    expect.stringContaining("not deleted: the centre keeps 2 rows"),
-    expect.stringContaining("not deleted: the series stays with 2 rows"),
+    expect.stringContaining("not deleted: the target cluster keeps 2 rows"),
+    expect.stringContaining("not deleted: the series is kept with 2 rows"),
   ]);
   const series = {
     path: `${device}.s`,

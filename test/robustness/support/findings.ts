@@ -40,13 +40,14 @@ const FOUND: Readonly<Record<string, (line: Line, upMs: number | undefined) => s
   "the key-value store is damaged": () => "the start",
   "part of the log is damaged or missing": () => "the start",
   "replicas differ, though they have applied the same log": () => "the comparison of states",
-  "this replica lacks entries that it had acknowledged: it has no vote until it has caught up": () => "its leader",
+  "acknowledged entries are missing from this replica's log; it will not vote until it has caught up": () =>
+    "its leader",
 };
 
 const REPAIRED: Readonly<Record<string, (line: Line) => string>> = {
   "data file repaired": ({ blocks = 0 }) => (blocks > 0 ? "blocks of other replicas" : "another replica's file"),
   "the key-value store was rebuilt": () => "snapshots of the others",
-  "this replica has caught up, and may vote": () => "the log of the leader",
+  "replica has caught up and may vote": () => "the log of the leader",
   "a replica that differed agrees with the others again": () => "a snapshot of the majority",
 };
 

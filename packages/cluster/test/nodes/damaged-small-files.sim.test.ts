@@ -58,7 +58,7 @@ it("starts with any small file damaged, or names the file, the problem and the r
         const outcome = await startDamaged();
         if (refused.includes(damage)) {
           expect(outcome).toMatch(
-            new RegExp(`^DISK_CORRUPT: ${home.path(name)}.* Put back a copy .* add-node\\.sh --replace`),
+            new RegExp(`^DISK_CORRUPT: ${home.path(name)}.* Restore a copy .* add-node\\.sh --replace`),
           );
           home.write(name, good);
         } else expect(outcome, `${name}, ${damage}`).toBe("works");

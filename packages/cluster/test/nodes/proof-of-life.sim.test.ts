@@ -52,7 +52,7 @@ it("another node takes over from a leader whose disk hangs while its event loop 
     // A disk that hung may hang again. Balancing, which runs every 3 s, must not return leadership yet.
     await nodes.pass(3500);
     const movesBack = () =>
-      nodes.logged("moving leadership").filter(({ atMs, fields }) => atMs >= releasedMs && fields["to"] === 1);
+      nodes.logged("transferring leadership").filter(({ atMs, fields }) => atMs >= releasedMs && fields["to"] === 1);
     expect(movesBack()).toEqual([]);
     await nodes.until("leadership moves back later", () => movesBack().length > 0, 120_000);
   }));

@@ -16,7 +16,7 @@ const EVENTS: Readonly<Record<string, string>> = {
   "switched to a newer encoder, which all members support": "newer encoder used",
   "disk space is low; inserts are rejected": "disk nearly full",
   "disk is almost full; all writes are rejected": "disk nearly full",
-  "this replica has caught up, and may vote": "damaged log recovered",
+  "replica has caught up and may vote": "damaged log recovered",
 };
 
 export function countLogLine({ message }: SimLogLine, coverage: Coverage): void {
