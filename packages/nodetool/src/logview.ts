@@ -8,9 +8,7 @@ export const logview: Command = {
   usage: "logview",
   isForOneNode: true,
   describe: "show the Raft log positions of each replica on the contacted node",
-  options: {
-    detail: { alias: "d", type: "boolean", default: false, describe: "also show votes, members and followers" },
-  },
+  options: { detail: { alias: "d", type: "boolean", default: false, describe: "add votes, members and followers" } },
   run: async ({ address, access, args }) => {
     const report = await operate<LogsReport>(address, { do: "logs" }, access);
     return { json: report, text: args["detail"] === true ? logDetails(report) : logsTable(report) };

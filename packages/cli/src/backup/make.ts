@@ -36,10 +36,7 @@ const OTHERS = 0o007;
 function refuseDataDirectory(folder: string): void {
   for (let path = resolve(folder); path !== dirname(path); path = dirname(path))
     if (existsSync(`${path}/identity.json`) && existsSync(`${path}/kv`))
-      throw new RingtideError(
-        "BACKUP_REFUSED",
-        `${path} is the data directory of a node: choose a backup location outside it`,
-      );
+      throw new RingtideError("BACKUP_REFUSED", `${path} is the data directory of a node: choose another location`);
 }
 
 function parse(words: readonly string[]) {
@@ -63,9 +60,7 @@ function parse(words: readonly string[]) {
 /** A node of a release without backups rejects the call as an unknown method. */
 export function explainFailure(error: unknown, credentials: Credentials | undefined): unknown {
   if (!lacksMethod(error, "Backup")) return explainRefusal(error, credentials);
-  return new RingtideError("UNSUPPORTED", "backups can be made once all nodes have this version", {
-    cause: error,
-  });
+  return new RingtideError("UNSUPPORTED", "backups can be made once all nodes have this version", { cause: error });
 }
 
 export async function make(words: readonly string[], signal: AbortSignal): Promise<void> {

@@ -30,11 +30,7 @@ export const STORE_FLAGS = {
 export const PLACE = "backup location: a directory or s3://bucket/path";
 
 export const CHOICE_FLAGS = {
-  backup: {
-    type: "string",
-    coerce: wholeFlag("backup", 1),
-    describe: "number from backup.sh list (default: the newest)",
-  },
+  backup: { type: "string", coerce: wholeFlag("backup", 1), describe: "backup number (default: the newest)" },
   "accept-loss": { type: "boolean", default: false, describe: "read the whole backup first, and skip damaged files" },
 } as const;
 

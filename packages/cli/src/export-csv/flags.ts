@@ -34,34 +34,16 @@ export function parseFlags(argv: readonly string[]) {
       describe: "output directory (also -td, -t)",
     })
     .option("query", { type: "string", describe: "query to export (also -q)" })
-    .option("sql-file", {
-      alias: "s",
-      type: "string",
-      describe: "file of queries, separated by semicolons or one per line",
-    })
-    .option("prefix-file-name", {
-      type: "string",
-      default: "dump",
-      describe: "prefix of the file names (also -f, -pfn)",
-    })
+    .option("sql-file", { alias: "s", type: "string", describe: "file of queries, one per line or ending in ;" })
+    .option("prefix-file-name", { type: "string", default: "dump", describe: "file name prefix (also -f, -pfn)" })
     .option("time-format", {
       type: "string",
       default: "ISO8601",
       describe: "ISO8601, timestamp, or a pattern such as 'yyyy-MM-dd HH:mm:ss' (also -tf)",
     })
-    .option("zone", {
-      type: "string",
-      describe: "time zone of the output (default: UTC) and of dates in SQL (also -tz)",
-    })
-    .option("datatype", {
-      type: "boolean",
-      default: true,
-      describe: "include types in the column headers (also -datatype, -dt)",
-    })
-    .option("lines-per-file", {
-      type: "number",
-      describe: "split into dump0_0.csv, dump0_1.csv, … with this many rows each (also -lpf)",
-    })
+    .option("zone", { type: "string", describe: "zone of the output (default: UTC) and of SQL dates (also -tz)" })
+    .option("datatype", { type: "boolean", default: true, describe: "add types to headers (also -datatype, -dt)" })
+    .option("lines-per-file", { type: "number", describe: "rows per file: dump0_0.csv, dump0_1.csv… (also -lpf)" })
     .option("quotes", {
       choices: ["doubled", "backslash"] as const,
       default: "doubled" as const,

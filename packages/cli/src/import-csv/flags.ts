@@ -35,11 +35,7 @@ export function parseFlags(argv: readonly string[]) {
       default: BATCH_FIELDS,
       describe: "maximum number of fields per request (also -batch)",
     })
-    .option("aligned", {
-      type: "boolean",
-      default: false,
-      describe: "create new devices as aligned (also -aligned true)",
-    })
+    .option("aligned", { type: "boolean", default: false, describe: "create aligned devices (also -aligned true)" })
     .option("lines-per-failed-file", { type: "number", hidden: true }) // ignored: rejected rows go to one file
     .option("thread-num", { type: "number", hidden: true }) // ignored: files are imported in order
     .example("$0 dump0.csv", "import a file from export-csv.sh or IoTDB's export tool")

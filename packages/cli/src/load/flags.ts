@@ -27,43 +27,20 @@ export function parseFlags(argv: readonly string[]) {
     .usage(USAGE)
     .options(SESSION_FLAGS)
     .option("source", { alias: ["s", "f"], type: "string", describe: "file or directory; same as FILE|DIR" })
-    .option("recover", {
-      type: "boolean",
-      default: false,
-      describe: "load the readable parts of unsealed and damaged files",
-    })
+    .option("recover", { type: "boolean", default: false, describe: "salvage unsealed and damaged files" })
     .option("timestamp-precision", {
       choices: ["ms", "us", "ns"] as const,
       describe: "timestamp precision of the files (default: from the data directory, else ms)",
     })
     .option("release", { type: "string", describe: "IoTDB release, such as 0.12 (default: from the data directory)" })
-    .option("database", {
-      type: "string",
-      describe: "database below root for tables (default: from the data directory)",
-    })
+    .option("database", { type: "string", describe: "database for tables (default: from the data directory)" })
     .option("sg-level", { type: "number", describe: "create storage groups at this level: 1 is root.a, 2 is root.a.b" })
-    .option("time-encoder", {
-      choices: TIME_ENCODERS,
-      default: TIME_ENCODERS[0],
-      describe: "IoTDB's time_encoder setting",
-    })
-    .option("progress", {
-      type: "string",
-      default: "load-tsfile.json",
-      describe: "resume file that records the progress",
-    })
-    .option("on-success", { choices: ACTIONS, default: ACTIONS[0], describe: "action for files that were loaded" })
-    .option("success-dir", {
-      type: "string",
-      default: "success",
-      describe: "target directory for --on-success mv or cp",
-    })
-    .option("on-fail", {
-      choices: ACTIONS,
-      default: ACTIONS[0],
-      describe: "action for files that were not fully loaded",
-    })
-    .option("fail-dir", { type: "string", default: "fail", describe: "target directory for --on-fail mv or cp" })
+    .option("time-encoder", { choices: TIME_ENCODERS, default: TIME_ENCODERS[0], describe: "IoTDB's time_encoder" })
+    .option("progress", { type: "string", default: "load-tsfile.json", describe: "resume file" })
+    .option("on-success", { choices: ACTIONS, default: ACTIONS[0], describe: "action for loaded files" })
+    .option("success-dir", { type: "string", default: "success", describe: "target of --on-success mv or cp" })
+    .option("on-fail", { choices: ACTIONS, default: ACTIONS[0], describe: "action for the other files" })
+    .option("fail-dir", { type: "string", default: "fail", describe: "target of --on-fail mv or cp" })
     .option("thread-num", { type: "number", hidden: true }) // ignored: files are loaded in order
     .option("verify", { type: "boolean", hidden: true }) // ignored: types are always checked
     .example("$0 /opt/iotdb/data", "load a whole IoTDB data directory")

@@ -23,10 +23,7 @@ async function loadAll(disk: Disk, session: Session, flags: Flags, files: readon
   say(`${counted(files.length, "file")}, ${bytesText(sizeOf(files))}, with timestamps in ${[...units].join(" and ")}`);
   let doneBytes = 0;
   const firstBytes = sizeOf(files.slice(0, first.files)) + (first.offset ?? 0);
-  if (firstBytes > 0)
-    say(
-      `resuming after ${bytesText(firstBytes)}, as recorded in ${flags.progress}; remove that file to start from scratch`,
-    );
+  if (firstBytes > 0) say(`resuming after ${bytesText(firstBytes)}; remove ${flags.progress} to start from scratch`);
   for (const number of first.partly) say(`the previous run skipped part of ${files[number]?.path}`);
   const show = byteProgress(firstBytes);
   const allBytes = sizeOf(files);

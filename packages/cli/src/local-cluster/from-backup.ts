@@ -18,10 +18,7 @@ export interface BackupFlags extends StoreFlags {
 /** Extends the start options so that each node is restored from a backup before it starts. */
 export async function fromBackup(start: StartOptions, place: string, flags: BackupFlags): Promise<StartOptions> {
   if (readState(resolve(start.directory)) !== undefined)
-    throw new RingtideError(
-      "CONFIG_CONFLICT",
-      `${start.directory} already contains a cluster: --from requires a new --dir`,
-    );
+    throw new RingtideError("CONFIG_CONFLICT", `${start.directory} already has a cluster: --from requires a new --dir`);
   const repository = await Repository.open(await repositoryOptions(place, flags, new AbortController().signal));
   const backup = await repository.choose(flags.backup);
   const chosen = { repository, backup, acceptsLoss: flags.acceptLoss, withoutTtl: flags.withoutTtl };

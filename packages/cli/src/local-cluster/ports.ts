@@ -39,10 +39,7 @@ export async function choosePorts(
     const isTaken = taken.some((port) => port > start - PORTS_PER_NODE && port < start + span);
     if (!isTaken && (await allFree(start, span))) return portsFrom(start, count);
   }
-  throw new RingtideError(
-    "ADDRESS_IN_USE",
-    `could not find ${span} consecutive free ports between ${FIRST} and ${LAST}`,
-  );
+  throw new RingtideError("ADDRESS_IN_USE", `found no ${span} consecutive free ports between ${FIRST} and ${LAST}`);
 }
 
 async function checkPorts(start: number, span: number): Promise<void> {

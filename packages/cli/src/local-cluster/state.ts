@@ -58,13 +58,9 @@ function parse(path: string): LocalClusterState {
   try {
     return JSON.parse(readFileSync(path, "utf8")) as LocalClusterState;
   } catch (error) {
-    throw new RingtideError(
-      "DISK_CORRUPT",
-      `${path} cannot be read: stop its nodes manually and remove the directory`,
-      {
-        cause: error,
-      },
-    );
+    throw new RingtideError("DISK_CORRUPT", `cannot read ${path}: stop its nodes manually and remove the directory`, {
+      cause: error,
+    });
   }
 }
 

@@ -9,12 +9,7 @@ function parse(argv: readonly string[]) {
       "$0 [--data DIR] [-h HOST] [-p PORT]\n\nSet a new password for the user root. Instead of the old password, this requires read access to the data directory of a running node.",
     )
     .option("data", { type: "string", default: "data", describe: "data directory (data_dirs) of a running node" })
-    .option("host", {
-      alias: "h",
-      type: "string",
-      default: "127.0.0.1",
-      describe: "address of that node: HOST or HOST:PORT",
-    })
+    .option("host", { alias: "h", type: "string", default: "127.0.0.1", describe: "that node: HOST or HOST:PORT" })
     .option("port", SESSION_FLAGS.port)
     .option("password-file", {
       type: "string",

@@ -31,10 +31,7 @@ async function* standardInput(signal: AbortSignal): AsyncGenerator<Uint8Array> {
 
 function precisionOf(text: string): Precision {
   if (text === "ms" || text === "us" || text === "ns") return text;
-  throw new RingtideError(
-    "UNSUPPORTED",
-    `the cluster uses timestamp precision '${text}', which this shell does not support`,
-  );
+  throw new RingtideError("UNSUPPORTED", `this shell does not support the cluster's precision '${text}'`);
 }
 
 interface Input {

@@ -12,10 +12,7 @@ import { collectorsText, historyText, statusText, toolsText } from "./text.ts";
 function orderOfTask(usage: "delete" | "retry", describe: string, outcome: string): Command {
   return {
     ...{ usage, describe },
-    options: {
-      table: PATH_FLAG,
-      dest: { alias: "d", type: "string", describe: "destination, if the path has several" },
-    },
+    options: { table: PATH_FLAG, dest: { alias: "d", type: "string", describe: "destination, if ambiguous" } },
     run: async (call) => {
       const { table, dest } = call.args;
       const named = typeof dest === "string" && { destination: await wholeUrl(dest, await exportsOf(call)) };
