@@ -11,7 +11,7 @@ const REPLACED = line("the state of a replica is kept aside");
 
 it("lets nodes find only injected differences, and replace only the replica that has one", () => {
   const differences = new DifferenceCheck();
-  expect(() => differences.look(FOUND, 1)).toThrow("no difference that was not planted");
+  expect(() => differences.look(FOUND, 1)).toThrow("no difference that was not injected");
   expect(() => differences.look(REPLACED, 3)).toThrow("only a minority replaces itself");
   differences.plant({ node: 3, group: GROUP, index: 10 });
   differences.look(FOUND, 1);

@@ -427,9 +427,9 @@ export class Simulation {
   /** Adds the counts of the run to the coverage. */
   finish(): void {
     for (const [kind, count] of this.nemesis.counts) this.#coverage.add(`fault: ${kind}`, count);
-    for (const observer of this.#allObservers) this.#coverage.add("file closed", observer.flushes);
+    for (const observer of this.#allObservers) this.#coverage.add("memtable flushed", observer.flushes);
     this.#coverage.add("state digest confirmed", this.#files.agreements);
-    for (const observer of this.#allObservers) this.#coverage.add("group fell quiet", observer.quietTimes);
+    for (const observer of this.#allObservers) this.#coverage.add("group became quiescent", observer.quietTimes);
     for (const { refusals } of this.#answers.values()) this.#coverage.add("write refused for lack of memory", refusals);
     const { leaderChanges, catchUps, configurations } = this.#consensus;
     this.#coverage.add("leader change", leaderChanges - this.#firstLeaders);

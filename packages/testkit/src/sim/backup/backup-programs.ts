@@ -91,7 +91,7 @@ export class BackupPrograms {
     // The low rate stretches a backup over seconds, so that faults can hit it.
     const bytesPerSecond = process.random.pick([2000, 1_000_000]);
     const { backup } = await site.backUp(process, { store: { ...store, create }, bytesPerSecond });
-    this.#options.coverage.add("backup made");
+    this.#options.coverage.add("backup created");
     if (!this.made.some(({ number }) => number === backup.number))
       throw new Violation("a backup that has ended well is listed", `backup ${backup.number} never was`);
   }

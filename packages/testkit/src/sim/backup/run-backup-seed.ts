@@ -49,10 +49,10 @@ export async function runBackupSeed(seed: number, options: SeedOptions = {}): Pr
     failure = failureOf(seed, error);
   }
   coverage.add("answer of the store lost", site.store.lostAnswers);
-  coverage.add("group taken again", site.said.filter((line) => line.startsWith("retrying data(")).length);
-  coverage.add("tidying came in between", site.said.filter((line) => line.includes("was pruned during")).length);
+  coverage.add("group retried", site.said.filter((line) => line.startsWith("retrying data(")).length);
+  coverage.add("pruning ran during a backup", site.said.filter((line) => line.includes("was pruned during")).length);
   const { nowMs: virtualMs, eventCount: events, trace } = site.cluster.world.scheduler;
-  const operations = coverage.get("backup made");
+  const operations = coverage.get("backup created");
   return { seed, virtualMs, events, operations, traceHash: trace.text, failure, coverage: coverage.toJSON() };
 }
 
@@ -136,5 +136,6 @@ async function requireHarmlessLinks(site: BackupSite, session: Session): Promise
     throw new Violation("the links of a backup hold no log", `${uncut()?.name} begins at ${uncut()?.firstIndex}`);
   machine.kill();
   await cluster.run(BACKUP_LINKS_MS + 5000);
-  if (linked().length > 0) throw new Violation("links go when their program is gone", `${linked()[0]?.path} is there`);
+  if (linked().length > 0)
+    throw new Violation("hard links are released after their program exits", `${linked()[0]?.path} is there`);
 }

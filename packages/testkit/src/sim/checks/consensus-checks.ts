@@ -234,7 +234,7 @@ export class ConsensusChecks {
     const { checkpointIndex } = view;
     if (firstIndex - 1 > checkpointIndex || checkpointIndex > applied || applied > commit || commit > lastIndex)
       throw new Violation(
-        "cut ≤ checkpoint ≤ applied ≤ committed ≤ last",
+        "truncated ≤ checkpoint ≤ applied ≤ committed ≤ last",
         `${where(view)}: ${firstIndex - 1}, ${checkpointIndex}, ${applied}, ${commit}, ${lastIndex}`,
       );
     if (ignored.contradictions > 0)

@@ -106,7 +106,7 @@ export class DifferenceCheck {
     if (message === UNCOMPARED && this.#open !== undefined && groupName(this.#open.group) === group)
       this.#maySpread ||= this.carries(node);
     if (message === FOUND && ofGroup.length === 0)
-      throw new Violation("no difference that was not planted", `${process}: ${JSON.stringify(fields)}`);
+      throw new Violation("no difference that was not injected", `${process}: ${JSON.stringify(fields)}`);
     if (REPLACED.test(message) && !this.#decided.has(group) && !ofGroup.some((one) => one.node === node))
       throw new Violation("only a minority replaces itself", `${process}, ${group}, agrees with the majority`);
   }

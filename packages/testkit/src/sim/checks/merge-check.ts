@@ -31,7 +31,7 @@ export class MergeCheck {
         const isBehind = merged.map(({ order }) => order > border.index);
         if (!isBehind.includes(true) || !isBehind.includes(false)) continue;
         this.#violation ??= new Violation(
-          "no merge across a border",
+          "no compaction across a feed position",
           `${name}, ${groupName(group)}: files up to entries ${merged.map(({ order }) => order).join(", ")} span the feed position ${border.index}`,
         );
       }

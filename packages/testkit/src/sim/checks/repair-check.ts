@@ -16,5 +16,5 @@ export async function checkRepair({ message, fields }: SimLogLine, { name, machi
   const digest = await createDigest();
   digest.update(bytes);
   if (digest.hex() !== file.digest)
-    throw new Violation("a repaired file is whole", `${name}, ${file.name}: ${digest.hex()}, not ${file.digest}`);
+    throw new Violation("a repaired file is intact", `${name}, ${file.name}: ${digest.hex()}, not ${file.digest}`);
 }

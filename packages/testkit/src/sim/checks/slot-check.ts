@@ -14,13 +14,13 @@ export function checkSlotOwners(cluster: SimCluster): void {
   for (const { name, table, strategy, replicas } of running) {
     const differing = table.slots.findIndex((owner, slot) => owner !== first?.table.slots[slot]);
     if (differing >= 0 || table.slots.length !== strategy.slotCount)
-      throw new Violation("one owner a slot", `${name} and ${first?.name} differ on slot ${differing}`);
+      throw new Violation("one owner per slot", `${name} and ${first?.name} differ on slot ${differing}`);
     for (const { group, storage } of replicas)
       for (const { device } of storage?.schema.match(EVERYTHING, { prefix: true }) ?? []) {
         const owner = table.groupOfSlot(slotOf(device, strategy));
         if (owner !== group)
           throw new Violation(
-            "one owner a slot",
+            "one owner per slot",
             `${groupName(group)} has ${device} on ${name}, whose slot ${groupName(owner)} owns`,
           );
       }

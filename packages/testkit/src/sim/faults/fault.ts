@@ -37,7 +37,7 @@ export const FAULT_KINDS = [
   "flush",
 ] as const;
 /** Every seed has this fault. It waits for moments so rare that other faults hardly ever hit them. */
-export const UPKEEP_KIND = "crash in upkeep";
+export const UPKEEP_KIND = "crash in background work";
 /** A third of the seeds have this fault, once or a few times. */
 export const STATE_KIND = "differing replica";
 /** Faults of the seeds in which nodes join and leave. */

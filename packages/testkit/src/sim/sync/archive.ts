@@ -10,7 +10,7 @@ const DEVICES = Array.from({ length: 4 }, (_, i) => `archive.d${i}`);
 const OLD_TIMES = [1, 2, 3];
 const FIRST_TIME = 100;
 const TIMES = 200;
-const CENTRE_TAG = '"owner":"centre"';
+const CENTRE_TAG = '"owner":"target"';
 
 /*
  * Series for which the target cluster has older rows and its own tag. Both must survive whatever the source cluster
@@ -20,7 +20,7 @@ const CENTRE_TAG = '"owner":"centre"';
 export async function prepareArchive(centre: WorkloadSession, targetPath: string): Promise<void> {
   await centre.execute(`SET STORAGE GROUP TO ${targetPath}.archive`);
   for (const device of DEVICES) {
-    await centre.execute(`CREATE TIMESERIES ${targetPath}.${device}.v WITH DATATYPE=DOUBLE TAGS(owner=centre)`);
+    await centre.execute(`CREATE TIMESERIES ${targetPath}.${device}.v WITH DATATYPE=DOUBLE TAGS(owner=target)`);
     const rows = OLD_TIMES.map((time) => `(${time}, 0)`).join(", ");
     await centre.execute(`INSERT INTO ${targetPath}.${device}(time, v) VALUES ${rows}`);
   }
@@ -62,7 +62,7 @@ export async function archiveDifference(
       .join();
     if (!OLD_TIMES.every((time) => there.includes(time)) || !series.includes(CENTRE_TAG))
       throw new Violation(
-        "the centre keeps its older rows and its tags",
+        "the target keeps its older rows and its tags",
         `${device} has the times ${there}, and is ${series}`,
       );
     if (there.join() !== [...OLD_TIMES, ...here].join())

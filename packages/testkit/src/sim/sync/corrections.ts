@@ -57,7 +57,7 @@ export class Corrections {
       sent.push(...(await timesOf(session, `${targetPath}.${device}`, SENT)));
     const undone = sent.filter((time) => this.#expected.has(time));
     if (undone.length > 0)
-      throw new Violation("what the centre has corrected stays so", `the points at ${undone} are as they were sent`);
+      throw new Violation("corrections at the target are kept", `the points at ${undone} are as they were sent`);
   }
 
   get count(): number {

@@ -49,7 +49,7 @@ export async function runSyncSeed(seed: number, options: SeedOptions = {}): Prom
   try {
     await story(clusters, random, new SyncFaults(clusters, random.fork(), { coverage, say, isElastic }), coverage);
     coverage.add("group that has split at the edge", splitGroups(clusters.edge));
-    coverage.add("group that has split at the centre", splitGroups(clusters.centre));
+    coverage.add("group split at the target", splitGroups(clusters.centre));
   } catch (error) {
     failure = failureOf(seed, error);
     options.trace?.(`failure: ${failure.invariant}: ${failure.message}`);
@@ -98,7 +98,7 @@ async function story(
     (await archiveDifference(sessions, targetPath)) ??
     (isRoomy ? kept.missing({ session: sessions.centre }, targetPath) : undefined);
   await edge.runFor(becomeEqual(clusters, sessions, missing, EQUAL_LIMIT_MS), EQUAL_LIMIT_MS * 2);
-  coverage.add("point corrected at the centre", corrections.count);
+  coverage.add("point corrected at the target", corrections.count);
   await edge.runFor(corrections.check({ session: sessions.centre }, targetPath), REQUEST_TIMEOUT_MS);
   for (const sender of clusters.senders) sender.kill();
   for (const cluster of [edge, centre])

@@ -59,7 +59,7 @@ export class SyncFaults {
     const { edge, centre, world } = this.#clusters;
     this.#repair();
     const namesOf = ({ nodes }: SimCluster) => nodes.map(({ name }) => name);
-    this.#say("edge and centre are parted");
+    this.#say("source and target are partitioned");
     this.#coverage.add("link cut");
     this.#repair = this.#troubles.part(namesOf(edge), namesOf(centre));
     const { random, repair } = { random: this.#random, repair: this.#repair };

@@ -130,7 +130,7 @@ export async function becomeEqual(
   for (;;) {
     const difference = (await clusters.difference(sessions.edge, sessions.centre)) ?? (await alsoMissing());
     if (difference === undefined) return;
-    if (clusters.world.nowMs > untilMs) throw new Violation("the centre gets what the edge has", difference);
+    if (clusters.world.nowMs > untilMs) throw new Violation("the target receives all source data", difference);
     await sleep(clock, 1000);
   }
 }
