@@ -67,7 +67,7 @@ describe("insert", () => {
     const many = { ...rows(0), times: Array.from({ length: 3_000_000 }, (_, i) => i) };
     const values = many.times.map(Math.sin);
     await expect(session.insert({ ...many, columns: [{ name: "s", type: "DOUBLE", values }] })).rejects.toThrow(
-      /^a write of \d+ bytes is above raft_log_buffer_size, 16777216: send fewer rows at once$/,
+      /^a write of \d+ bytes exceeds raft_log_buffer_size \(16777216\): send fewer rows per write$/,
     );
   });
 });

@@ -89,6 +89,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   // From here on, stop-node.sh can stop this process. That matters because the wait for other seeds may be long.
   writeRunFile(args.home, "node", { metaPort: config.internalMetaPort });
   const ownerKey = newOwnerKey();
+  const fail = (error: unknown) => die(logger, error);
   const stop = new AbortController();
   const removal = Promise.withResolvers<Error>();
   const giveUp =
@@ -102,7 +103,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     ownerKey,
     ...firstPassword,
     ...accessOptions(args.home, config, logger),
-    onFatal: (error) => die(logger, error),
+    onFatal: fail,
     onRemoved: removal.resolve,
     join: args.join,
     signal: stop.signal,
@@ -110,23 +111,14 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     sockets,
   });
   // The timers of this clock keep the process alive, so a hung shutdown cannot exit as if it were clean.
-  const stopOptions = { clock: holdingClock, logger, graceMs: config.shutdownGraceMs };
-  const heed = stopBySignal({ ...stopOptions, die: (error) => die(logger, error) }, (signal) => {
+  const heed = stopBySignal({ clock: holdingClock, logger, graceMs: config.shutdownGraceMs, die: fail }, (signal) => {
     stop.abort(new RingtideError("SHUTTING_DOWN", `stopped by ${signal}`));
-    node
-      .then((running) => running.close())
-      .then(
-        () => process.exit(0),
-        (error: unknown) => die(logger, error),
-      );
+    node.then((running) => running.close()).then(() => process.exit(0), fail);
   });
-  removal.promise.then(
-    () => {
-      process.stderr.write("this node was removed from the cluster and is stopping\n");
-      heed("its removal from the cluster");
-    },
-    (error: unknown) => die(logger, error),
-  );
+  removal.promise.then(() => {
+    process.stderr.write("this node was removed from the cluster and is stopping\n");
+    heed("its removal from the cluster");
+  }, fail);
   stayAliveUntil(node);
   const { cluster } = await node;
   giveUp?.cancel();

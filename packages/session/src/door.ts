@@ -3,7 +3,7 @@ import type { Address, Clock, Config, Logger, NodeId, Random } from "@ringtide/c
 import type { Guests, OpenDoorPort } from "@ringtide/rpc";
 import type { SessionService } from "./service.ts";
 
-/** A listener for one client protocol, called a door in the code. It translates to calls of `SessionService`. */
+/** A listener for one client protocol, which translates its requests to calls of `SessionService`. */
 export interface Door {
   /** True if it opens before the node knows its cluster, and closes last. */
   readonly isEarly: boolean;

@@ -25,14 +25,14 @@ const DAY_MS = 86_400_000n;
 const NONE: Duration = { months: 0, ticks: 0n };
 
 /**
- * When a continuous query runs, and the range of each run. A run's scheduled time is called its border. All times are
+ * When a continuous query runs, and the range of each run. `border` is a run's scheduled time. All times are
  * in ticks.
  *
- * Borders and both ends of each range are computed directly from BOUNDARY. If each were computed from the previous one,
+ * Run times and both ends of each range come directly from BOUNDARY. If each were computed from the previous one,
  * the 31st would drift to the 28th, and 02:30 to 03:30 after a daylight saving change.
  */
 export class Schedule {
-  /** The first border at or after the query's creation. */
+  /** The first run time at or after the query's creation. */
   readonly first: bigint;
   /** The time that BOUNDARY specifies. */
   readonly origin: bigint;
@@ -58,17 +58,17 @@ export class Schedule {
     return this.#time(0n, this.#timing.startBefore);
   }
 
-  /** The first border after a time. */
+  /** The first run time after a time. */
   after(time: bigint): bigint {
     return this.#time(this.#numberAt(time) + 1n);
   }
 
-  /** The last border at or before a time. */
+  /** The last run time at or before a time. */
   upTo(time: bigint): bigint {
     return this.#time(this.#numberAt(time));
   }
 
-  /** Counts the runs whose borders are in [from, to). */
+  /** Counts the runs scheduled in [from, to). */
   runsBetween(from: bigint, to: bigint): number {
     return Number(this.#numberAt(to) - this.#numberAt(from));
   }
@@ -82,12 +82,12 @@ export class Schedule {
     return { start: withoutGap, end: this.#time(number, endBefore) };
   }
 
-  /** Returns the first border whose range ends after `time`. */
+  /** Returns the first run time whose range ends after `time`. */
   firstReading(time: bigint): bigint {
     return this.#time(this.#numberAt(time, this.#timing.endBefore) + 1n);
   }
 
-  /** Returns the number of the last border that, moved back by `before`, is at or before `time`. */
+  /** Returns the number of the last run time that, moved back by `before`, is at or before `time`. */
   #numberAt(time: bigint, before = NONE): bigint {
     const guessFrom = (number: bigint) =>
       number + (time - this.#time(number, before)) / roughTicks(this.#timing.every, this.#precision);
@@ -98,7 +98,7 @@ export class Schedule {
     return number;
   }
 
-  /** Returns the border with that number, moved back by `before`. */
+  /** Returns the run time with that number, moved back by `before`. */
   #time(number: bigint, before = NONE): bigint {
     const { every, startBefore, boundaryBeginsRange } = this.#timing;
     const shift = boundaryBeginsRange ? startBefore : NONE;
