@@ -3,8 +3,8 @@ import { ask } from "@ringtide/testkit/sql-model/model";
 import { eventually } from "@ringtide/testkit/testing";
 
 /**
- * Waits until every node knows that all nodes have this version. Until then, queries answer like the first release:
- * FILL looks only at the range.
+ * Waits until every node knows that all nodes run this version. Until then, queries behave as in the first release:
+ * FILL uses only points inside the query's time range.
  */
 export async function untilAllAreNew(sessions: readonly Session[]): Promise<void> {
   await sessions[0]?.execute("INSERT INTO root.ready.d(time, s) VALUES (1, 1)");

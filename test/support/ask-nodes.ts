@@ -20,12 +20,12 @@ import { SeriesType, type SeriesTypeName, type Value } from "@ringtide/tsfile";
 import { caughtUp } from "./cluster.ts";
 
 const QUESTIONS_PER_ROUND = 100;
-/** Of each hundred. The others are plain SELECTs. */
+/** The number of queries of each kind per round. The rest are plain SELECTs. */
 const SHARES = { searches: 10, tagGroups: 6, intos: 6 };
-/** SELECT LAST. They are not counted. */
+/** SELECT LAST queries come on top of `QUESTIONS_PER_ROUND`. */
 const LASTS_PER_ROUND = 6;
 
-/** Questions about the data that the nodes have. */
+/** A random data set, and random queries on it. */
 export interface Round {
   readonly seed: number;
   readonly data: RandomData;
@@ -35,15 +35,12 @@ export interface Round {
 }
 
 interface Outcomes {
-  /** The last round, whose data the nodes still have. */
+  /** The last round, whose data is still in the cluster. */
   readonly last: Round | undefined;
   readonly undecided: number;
 }
 
-/**
- * Asks so many random questions at the nodes. After each hundred, other data take the place of the old ones. Throws for
- * the first wrong answer.
- */
+/** Runs `count` random queries on the nodes, with new data after every 100. Throws on the first wrong result. */
 export async function askNodes(addresses: readonly string[], seed: number, count: number): Promise<Outcomes> {
   let last: Round | undefined;
   let undecided = 0;
@@ -73,10 +70,10 @@ function randomRound(dice: Dice, data: RandomData, count: number): Omit<Round, "
 
 const LEVELS = ["strong", "mid", "weak"] as const;
 
-/** Asks each question at one node. Returns how many answers could not be judged. */
+/** Runs each query on one of the nodes. Returns the number of results that rounding makes impossible to check. */
 export async function askRound(addresses: readonly string[], round: Round): Promise<number> {
   const { seed, data, questions, fixed } = round;
-  // At `weak`, a node answers by itself.
+  // At `weak`, a node reads its own replicas, so they must be up to date.
   await caughtUp(addresses);
   let undecided = 0;
   await withSessions(addresses, data.zone, async (sessions) => {
@@ -108,7 +105,7 @@ export async function askRound(addresses: readonly string[], round: Round): Prom
   return undecided;
 }
 
-/** They come last, and leave nothing behind. Returns how many could not be judged. */
+/** Runs the SELECT INTO queries, and deletes their targets. Returns the number of results that could not be checked. */
 async function askIntos(sessions: readonly Session[], { seed, intos }: Round): Promise<number> {
   const differences = await Promise.all(
     intos.map(async (asked, at) => {
@@ -117,7 +114,7 @@ async function askIntos(sessions: readonly Session[], { seed, intos }: Round): P
         askInto(asked, { select, below: `${TARGETS}.q${at}` }, ask),
       );
       if (difference === undefined || difference === UNDECIDED) return difference;
-      // Most differences are those of the query itself, which can be made smaller.
+      // Most differences also occur without INTO, and a plain query can be shrunk.
       const plain = { question: asked.question, data: asked.data };
       const compare = async (one: Asked) => await differenceOf(one, ask);
       const own = await compare(plain);
@@ -133,7 +130,7 @@ async function askIntos(sessions: readonly Session[], { seed, intos }: Round): P
   return differences.filter((difference) => difference === UNDECIDED).length;
 }
 
-/** A value of the client as the model has it. */
+/** Converts a value from the client to the model's representation. */
 function plainValue(value: Value | Uint8Array | null, type: string | undefined): Value | null {
   if (value instanceof Uint8Array) return `0x${Buffer.from(value).toString("hex")}`;
   return type === "DATE" && value !== null ? Number(String(value).replaceAll("-", "")) : value;
@@ -154,7 +151,7 @@ async function answerOf(session: Session, sql: string, consistency: (typeof LEVE
   };
 }
 
-/** Times and days mean those of the zone. */
+/** Calls `use` with one session per node, each in the given time zone. */
 async function withSessions(
   addresses: readonly string[],
   zone: string,

@@ -11,7 +11,7 @@ export const DEVICES = Array.from({ length: 12 }, (_, i) => `root.a.d${i}`);
 /** Simulated disks are small. */
 const FLAGS = { disk_low_water_bytes: "4194304", disk_reserve_bytes: "1048576" };
 
-/** A simulated cluster with a row in each of some devices, and a store for its backups. */
+/** Starts a simulated cluster with one row in each of `DEVICES`, and a store for its backups. */
 export async function backingUp(options: Partial<SimClusterOptions> = {}) {
   const replicas = { default_replica_num: String(Math.min(3, options.nodes ?? 3)) };
   const site = new BackupSite({ seed: 1, ...options, flags: { ...FLAGS, ...replicas, ...options.flags } });
@@ -59,7 +59,7 @@ export async function backingUp(options: Partial<SimClusterOptions> = {}) {
   };
 }
 
-/** Code and message of the error that the work ends with. */
+/** Returns the code and message of the error that `work` rejects with. */
 export function refusal(work: Promise<unknown>): Promise<string> {
   return work.then(
     () => "no error",

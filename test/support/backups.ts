@@ -7,7 +7,7 @@ import { portsFor } from "./ports.ts";
 import { type Finished, PROJECT, runScript } from "./scripts.ts";
 import type { Writer } from "./writers.ts";
 
-/** Throws what a script has said, unless it has ended well. */
+/** Waits for a script, and throws an error with its output unless it exits with 0. */
 export async function succeeded(running: Promise<Finished>): Promise<Finished> {
   const finished = await running;
   if (finished.code !== 0) throw new Error(`exit code ${finished.code}: ${finished.out}${finished.err}`);
@@ -16,18 +16,18 @@ export async function succeeded(running: Promise<Finished>): Promise<Finished> {
 
 interface Restoring {
   readonly nodes: number;
-  /** What all machines give to restore.sh, such as `--from`. */
+  /** The arguments of restore.sh that are the same for all nodes, such as `--from`. */
   readonly words: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
   /** Configuration keys of all nodes. */
   readonly flags?: Readonly<Record<string, string>>;
-  /** Runs restore.sh for one node. Default: once, to its end. */
+  /** Runs restore.sh for one node. By default it runs once, to completion. */
   readonly run?: (args: readonly string[]) => Promise<unknown>;
-  /** Where the directory of the cluster is made. */
+  /** The parent of the cluster's directory. */
   readonly within?: string;
 }
 
-/** Runs restore.sh for each node of a new cluster, as on a machine of its own. Then starts them. */
+/** Runs restore.sh for each node of a new cluster, as if on separate machines, and then starts the nodes. */
 export async function restoreCluster(restoring: Restoring): Promise<LocalClusterState> {
   const { nodes, words, env = {}, flags = {}, within = tmpdir() } = restoring;
   const { run = (args) => succeeded(runScript("restore.sh", args, { env })) } = restoring;
@@ -49,12 +49,12 @@ export async function restoreCluster(restoring: Restoring): Promise<LocalCluster
   }
 }
 
-/** How many rows of each writer are acknowledged now. */
+/** Returns the number of rows acknowledged to each writer so far. */
 export const acknowledgedBy = (writers: readonly Writer[]) => writers.map(({ acknowledged }) => acknowledged.size);
 
 /**
- * Compares a restored cluster with what the writers have noted. It has to have the first rows of each, without a gap, and at
- * least `before` of them. Returns how many it has of each.
+ * Compares a restored cluster with the writers' records. The cluster must have a prefix of each writer's rows, without
+ * gaps and at least `before[i]` long. Returns the length of each prefix.
  */
 export async function compareWithWriters(
   how: ConnectOptions,

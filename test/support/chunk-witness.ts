@@ -5,12 +5,12 @@ import { zstdCompression } from "@ringtide/common/node";
 import { decodeItems } from "@ringtide/engine";
 import { decodeMessage, type MessageType, SyncAnswer, type SyncChunk, SyncPart } from "@ringtide/proto";
 
-/** What an HTTP/2 client sends first. */
+/** The length of the preface that an HTTP/2 client sends first. */
 const PREFACE_BYTES = 24;
 const FRAME_HEAD_BYTES = 9;
 const DATA = 0;
 const PADDED = 8;
-/** A flag and the length before each gRPC message. */
+/** Each gRPC message starts with a flag and its length. */
 const MESSAGE_HEAD_BYTES = 5;
 
 /** Finds the gRPC messages in one direction of an HTTP/2 connection. */
@@ -55,7 +55,7 @@ class Messages {
   }
 }
 
-/** Undefined: it is a message of another call. */
+/** Decodes a message. Returns undefined if it has another type, because it belongs to another call. */
 function readAs<T>(type: MessageType<T>, message: Uint8Array): T | undefined {
   try {
     return decodeMessage(type, message, "message");
@@ -65,21 +65,21 @@ function readAs<T>(type: MessageType<T>, message: Uint8Array): T | undefined {
   }
 }
 
-/** The places of the items: they are the same however the chunks are cut. */
+/** Returns the positions of a chunk's items, which do not depend on how the items are divided into chunks. */
 async function placesOf(range: string, { items, decompressedBytes }: SyncChunk): Promise<readonly string[]> {
   const decompressed = decompressedBytes === 0 ? items : await zstdCompression.decompress(items, decompressedBytes);
   return decodeItems(decompressed).map(({ place: { major, minor } }) => `${range} ${major} ${minor}`);
 }
 
-/** Stands right beside a sender, and sees whether it sends something that it was told the centre has. */
+/** A proxy in front of a sync client that detects when the client resends an item that the server has acknowledged. */
 export class ChunkWitness {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
-  /** By group, range, and place in it. */
+  /** The acknowledged items, each identified by its group, its change range and its position in that range. */
   readonly acknowledged = new Set<string>();
-  /** What was sent although it had been acknowledged. */
+  /** The items that were sent again after they had been acknowledged. */
   readonly repeated: string[] = [];
-  /** What cannot be read as it should. */
+  /** The first error in decoding a chunk. */
   problem: unknown;
 
   private constructor(target: number) {
@@ -101,7 +101,7 @@ export class ChunkWitness {
 
   #pass(near: Socket, target: number): void {
     const far = new Socket({ allowHalfOpen: true });
-    /** The places in each chunk, by its stream and sequence. */
+    /** The item positions of each chunk, keyed by its stream and sequence number. */
     const sent = new Map<string, Promise<readonly string[]>>();
     let range = "";
     const up = new Messages(PREFACE_BYTES, (stream, message) => {
@@ -127,7 +127,7 @@ export class ChunkWitness {
     ] as const) {
       this.#sockets.add(socket);
       socket.on("error", () => undefined); // "close" follows
-      // What has come before still arrives.
+      // `destroySoon` still delivers the bytes that are already buffered.
       socket.on("close", () => {
         this.#sockets.delete(socket);
         other.destroySoon();

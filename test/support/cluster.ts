@@ -13,7 +13,7 @@ interface TestClusterOptions {
   readonly nodes?: number;
   readonly replicas?: number;
   readonly flags?: Readonly<Record<string, string>>;
-  /** Where its directory is made. Default: beside those of other tests. */
+  /** The parent of the cluster's directory. Default: the temporary directory of the test run. */
   readonly within?: string;
 }
 
@@ -30,7 +30,7 @@ export async function startTestCluster(options: TestClusterOptions = {}) {
   });
 }
 
-/** Ends every process of the cluster by its pid, and removes the directory. */
+/** Kills every process of the cluster by its pid, and removes the directory. */
 export async function endTestCluster(state: LocalClusterState | undefined): Promise<void> {
   if (state !== undefined) await destroyCluster(state.directory);
 }
@@ -39,7 +39,7 @@ export function rpcAddresses(state: LocalClusterState): string[] {
   return state.nodes.map((node) => node.rpc);
 }
 
-/** The status according to the first node that answers. */
+/** Returns the status from the first node that responds. */
 export async function statusOf(addresses: readonly string[]): Promise<StatusReport> {
   let last: unknown;
   for (const address of addresses) {
@@ -52,7 +52,7 @@ export async function statusOf(addresses: readonly string[]): Promise<StatusRepo
   throw last;
 }
 
-/** Polls the status until it is `complete`: the report omits the figures of nodes that take over a second to answer. */
+/** Polls the status until `complete` holds. A report omits the figures of nodes that take over 1 s to respond. */
 export async function statusWhen(
   addresses: readonly string[],
   what: string,
@@ -76,7 +76,7 @@ function allReplicasReport({ groups }: StatusReport): boolean {
   return groups.every(({ replicas }) => replicas.every(({ appliedIndex }) => appliedIndex !== undefined));
 }
 
-/** Waits until every group of a new cluster is led by the node that it is named after. From then on, leaders stay. */
+/** Waits until every group of a new cluster is led by its header node. After that, leaders do not change. */
 export async function ledAtHome(addresses: readonly string[], limitMs?: number): Promise<void> {
   await eventually(
     "every group is led by its header",
@@ -102,7 +102,7 @@ export async function caughtUp(addresses: readonly string[], limitMs?: number): 
   );
 }
 
-/** FLUSH answers when the leaders have their files. Waits until the other replicas have them too. */
+/** Waits until all replicas have flushed. FLUSH itself returns as soon as the leaders have. */
 export async function filesEverywhere(addresses: readonly string[], limitMs?: number): Promise<void> {
   const newest = ({ replicas }: StatusReport["groups"][number]) =>
     Math.max(...replicas.map(({ checkpointIndex = 0 }) => checkpointIndex));

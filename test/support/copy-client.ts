@@ -18,7 +18,7 @@ import { eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 
 const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
 
-/** Asks a node as a program that copies its rows elsewhere, and finds it by its data directory. */
+/** Sends a command as the sync client does: it finds the node's address and owner key in its data directory. */
 export async function askToCopy<T>(
   dataDirectory: string,
   command: CopyCommand,
@@ -41,10 +41,10 @@ export async function askToCopy<T>(
   }
 }
 
-/** What the copy `centre` is begun with. */
+/** The settings of the sync target named `centre`. */
 export const CENTRE: CopySettings = { kind: "sync", clusterName: "centre", targetPath: "root.f7" };
 
-/** Begins a copy as soon as the nodes of a new cluster know that all of them can. */
+/** Registers a sync target. Retries until the nodes of a new cluster know that all of them support sync. */
 export async function beginCopy(dataDirectory: string, name = "centre", settings = CENTRE): Promise<CopyFeed> {
   let feed: CopyFeed | undefined;
   await eventually("the cluster knows what copies are", async () => {

@@ -2,7 +2,7 @@ import { connect, type Session } from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
 
-/** A continuous query that counts the rows of each second. So each window has a point, and a missing one shows. */
+/** A continuous query that counts rows per second. Every window gets a point, so a skipped window is detectable. */
 export class CountingQuery {
   readonly #session: Session;
 
@@ -27,12 +27,12 @@ export class CountingQuery {
     }
   }
 
-  /** The node that runs it. */
+  /** Returns the node that runs the query. */
   async node(): Promise<number> {
     return Number(await this.#shown("node"));
   }
 
-  /** What its last run has written. Undefined while the cluster does not keep that. */
+  /** Returns the number of points that the last run wrote, or undefined if the cluster does not record it yet. */
   async points(): Promise<unknown> {
     return (await this.#shown("points")) ?? undefined;
   }
@@ -43,7 +43,7 @@ export class CountingQuery {
     return row?.values[result.columns.findIndex(({ name }) => name === column)];
   }
 
-  /** Waits until the present second is written. No window before it is missing. */
+  /** Waits until the window of the current second is written, and checks that no earlier window is missing. */
   async catchesUp(): Promise<void> {
     const nowMs = Date.now();
     let starts: number[] = [];

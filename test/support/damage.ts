@@ -3,7 +3,7 @@ import { join } from "node:path";
 
 const TRAILER_BYTES = 48;
 
-/** Flips a bit of the file in place, as a disk does. */
+/** Flips one bit of the file in place, as a faulty disk would. */
 export function flip(path: string, position: number): void {
   const file = openSync(path, "r+");
   const byte = Buffer.alloc(1);
@@ -19,7 +19,7 @@ export function partsOf(bytes: Buffer) {
   return { index: Number(bytes.readBigUInt64LE(directory)), directory, trailer: bytes.length - TRAILER_BYTES };
 }
 
-/** The data files of all groups of a node, by their path below `groups` of its data directory, largest first. */
+/** Returns the data files of a node, largest first, as paths relative to `groups` in its data directory. */
 export function dataFilesIn(dataDirectory: string): string[] {
   const groups = join(dataDirectory, "groups");
   const files = readdirSync(groups, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".tsfile"));

@@ -14,7 +14,7 @@ import type { DoorHost } from "@ringtide/session";
 export const HOST = "127.0.0.1";
 
 interface NodeSettings {
-  /** The port of the door. Default: none. */
+  /** The port to listen on. Default: none. */
   readonly port?: number;
   readonly maxConnections?: number;
   readonly rules?: PortRules;
@@ -22,14 +22,14 @@ interface NodeSettings {
   readonly metrics?: Metrics;
 }
 
-/** What a door gets from a node whose cluster has not formed. */
+/** Returns the `DoorHost` that a listener gets from a node whose cluster has not formed yet. */
 export function unformedNode(
   door: DoorName,
   { port = 0, maxConnections = 5, rules = {}, logger = nullLogger, metrics = createMetrics() }: NodeSettings,
 ): DoorHost {
   const flags = { [DOORS[door].port]: String(port), max_concurrent_client_num: String(maxConnections) };
   const { config } = loadConfig({ clusterText: "", engineText: "", clusterFile: "", engineFile: "", flags });
-  // Time stands still for the port, so that a test falls into one period of its limit on log lines.
+  // Freeze the port's clock, so that the whole test falls into one period of its log rate limit.
   const opener = new PortOpener(rules, { logger, metrics, clock: { ...systemClock, monotonicMs: () => 0 } });
   return {
     config,

@@ -12,14 +12,14 @@ import {
 } from "@ringtide/proto";
 import { createNet } from "@ringtide/rpc";
 
-/** A port for clients that checks who calls, and notes the statements. */
+/** A mock of the client port that authenticates callers and records their statements. */
 export interface GuardedNode {
   readonly address: Address;
   readonly statements: readonly string[];
   close(): Promise<void>;
 }
 
-/** Answers the users of `passwords`, and nobody else. */
+/** Starts a mock that accepts only the users in `passwords`. */
 export async function startGuardedNode(passwords: Readonly<Record<string, string>>): Promise<GuardedNode> {
   const statements: string[] = [];
   const check = (user: string, password: string) => {

@@ -6,7 +6,7 @@ type Methods = typeof METHODS;
 type ArgumentsOf<M> = M extends Method<infer Arguments, infer _> ? Arguments : never;
 type ResultOf<M> = M extends Method<infer _, infer Result> ? Result : never;
 
-/** Speaks the protocol of IoTDB's clients, one call after the other, as they do. */
+/** A minimal client for the IoTDB protocol. Like IoTDB's own clients, it makes one call at a time. */
 export class IotdbClient {
   readonly socket: Socket;
   readonly #frames = new Frames(1 << 29);
@@ -36,7 +36,7 @@ export class IotdbClient {
     return client;
   }
 
-  /** A connection without a session. */
+  /** Opens a connection without a session. */
   static async open(address: string): Promise<IotdbClient> {
     const [host = "", port = ""] = address.split(":");
     const socket = connect({ host, port: Number(port), noDelay: true });
@@ -53,7 +53,7 @@ export class IotdbClient {
     return decodeAnswer(message, method as Method<never, ResultOf<Methods[Name]>>);
   }
 
-  /** Sends bytes as they are. Returns the next message that comes back. */
+  /** Sends raw bytes, and returns the next message from the node. */
   send(bytes: Uint8Array): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       this.#waiting = { resolve, reject };

@@ -6,7 +6,7 @@ import { IotdbClient } from "./iotdb-client.ts";
 
 interface FuzzOptions {
   readonly address: string;
-  /** Of the node, whose memory is watched. */
+  /** The pid of the node, for measuring its memory. */
   readonly pid: number;
   readonly cases: number;
   readonly seed: number;
@@ -16,7 +16,7 @@ interface FuzzResult {
   readonly seed: number;
   readonly cases: number;
   readonly answered: number;
-  /** The connection ended, because the bytes were no call. */
+  /** The number of messages that were not valid calls, and made the node close the connection. */
   readonly closed: number;
   readonly worstMs: number;
   readonly grownMiB: number;
@@ -24,7 +24,10 @@ interface FuzzResult {
 
 const HEAD_BYTES = 4;
 
-/** Sends damaged, cut, random, nested and boastful messages. Fails when the node does not answer a good call any more. */
+/**
+ * Sends corrupted, truncated, random and deeply nested messages, and ones with huge element counts. Fails if the node
+ * stops responding to valid calls.
+ */
 export async function fuzz({ address, pid, cases, seed }: FuzzOptions): Promise<FuzzResult> {
   const random = new SeededRandom(seed);
   const below = (limit: number): number => random.below(limit);
@@ -69,7 +72,7 @@ const times = new Uint8Array(16);
 const device = "root.fuzz.d";
 const texts = { device, measurements: ["a", "b"], values: ["1", "x"], time: 1n };
 const records = { devices: [device, device], measurements: [["a"], ["b"]], times: [1n, 2n] };
-/** Good calls with all kinds of fields. */
+/** Valid calls that cover all field types. */
 const CALLS = {
   executeStatement: { request: { sql: "SELECT * FROM root.fuzz", statement: 1n, fetchSize: 5 } },
   executeBatchStatement: {
@@ -98,14 +101,14 @@ function messageOf(below: (limit: number) => number): Uint8Array {
     case 0: // some bytes changed
       for (let i = 0; i <= below(4); i++) good[HEAD_BYTES + below(good.length - HEAD_BYTES)] = below(256);
       return good;
-    case 1: // cut, with a length that fits
+    case 1: // truncated, with a matching frame length
       return framed(good.subarray(HEAD_BYTES, HEAD_BYTES + below(good.length - HEAD_BYTES)));
-    case 2: // anything, behind a good beginning
+    case 2: // random bytes after a valid start
       return framed(Uint8Array.from({ length: 4 + below(2000) }, (_, i) => [0x80, 1, 0, 1][i] ?? below(256)));
-    case 3: // a count of up to two thousand million
+    case 3: // an element count of about 2 billion
       for (let i = 0; i < 4; i++) good[HEAD_BYTES + 20 + below(good.length - 28) + i] = i === 0 ? 0x7f : 0xff;
       return good;
-    default: // structs in structs
+    default: // deeply nested structs
       return framed(Uint8Array.from([...good.subarray(HEAD_BYTES, 32), ...Array(3000).fill([12, 0, 99]).flat()]));
   }
 }

@@ -4,13 +4,13 @@ import type { Address } from "@ringtide/common";
 import { CLIENT_SERVICE, ExecuteRequest, encodeMessage } from "@ringtide/proto";
 import { letTimePass } from "@ringtide/testkit/testing";
 
-/** The client accepts so few unread bytes that a node is held up in the first message of a wide result. */
+/** The flow control window is so small that the node blocks in the first message of a wide result. */
 const WINDOW_BYTES = 1024;
 
 /** Time for the node to read the first rows. */
 const PAUSE_MS = 100;
 
-/** Asks for a result over a new connection, and leaves when only the first bytes of the header have arrived. */
+/** Runs a query on a new connection, and cancels it after the first bytes of the result header. */
 export async function leaveInHeader(address: Address, session: number, sql: string): Promise<void> {
   const connection = connect(`http://${address.host}:${address.port}`, {
     settings: { initialWindowSize: WINDOW_BYTES },

@@ -3,16 +3,16 @@ import { createServer, type Server, Socket } from "node:net";
 import { type Direction, Flow } from "../robustness/support/flow.ts";
 
 export interface LinkOptions {
-  /** In each direction. Default: there is no limit. */
+  /** The bandwidth in each direction. Default: unlimited. */
   readonly bytesPerSecond?: number;
   readonly delayMs?: number;
-  /** Share of the packets that are lost. */
+  /** The fraction of packets that are lost. */
   readonly loss?: number;
-  /** The address from which connections leave the link. Default: any. */
+  /** The source address of the outgoing connections. Default: any. */
   readonly localAddress?: string;
 }
 
-/** A link to ports of this machine that may be slow, lossy or gone. Connections go to one port after the other. */
+/** A TCP proxy that imitates a slow, lossy or broken network link. It uses its target ports round-robin. */
 export class Link {
   readonly #targets: readonly number[];
   readonly #localAddress: string | undefined;
@@ -22,7 +22,7 @@ export class Link {
   readonly #sockets = new Set<Socket>();
   #isDown = false;
   #connections = 0;
-  /** Bytes that have entered the link towards its target. */
+  /** The number of bytes that clients have sent into the link. */
   sentBytes = 0;
 
   private constructor(targets: readonly number[], options: LinkOptions) {
@@ -42,7 +42,7 @@ export class Link {
     return link;
   }
 
-  /** Where the link begins. */
+  /** The port that clients connect to. */
   get port(): number {
     const address = this.#server.address();
     if (address === null || typeof address === "string") throw new Error("the link has no port");
@@ -73,7 +73,7 @@ export class Link {
     new Flow(far, near, this.#down);
   }
 
-  /** Ends all connections. New ones are refused until `mend`. */
+  /** Resets all connections, and rejects new ones until `mend` is called. */
   break(): void {
     this.#isDown = true;
     for (const socket of this.#sockets) socket.resetAndDestroy();

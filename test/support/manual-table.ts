@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect } from "vitest";
 import { PROJECT } from "./scripts.ts";
 
-/** Checks that a page of the manual has this table between two marks. `npm run generate` writes it there. */
+/** Checks that a page of the manual has this table between two markers. `npm run generate` writes it there. */
 export function compareWithManual(name: string, [begin, end]: readonly [string, string], table: string): void {
   const path = join(PROJECT, "docs", name);
   const [before = "", rest = ""] = readFileSync(path, "utf8").split(begin);

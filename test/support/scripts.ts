@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 
 export const PROJECT = resolve(dirname(fileURLToPath(import.meta.url)), "../..");
 
-/** The name contains a blank, because scripts often handle blanks wrongly. */
+/** Creates a temporary directory. Its name contains a space, because scripts often mishandle spaces. */
 export function temporaryDirectory(): string {
   return mkdtempSync(join(tmpdir(), "ringtide test-"));
 }
@@ -17,7 +17,7 @@ export interface ScriptOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** Standard input. Default: none. */
   readonly input?: string | Uint8Array;
-  /** A command that replaces itself with the script, such as `unshare --mount`. */
+  /** A wrapper command that execs the script, such as `unshare --mount`. */
   readonly through?: readonly string[];
 }
 
@@ -61,19 +61,19 @@ export class Script {
     return this.#finished;
   }
 
-  /** Ends the script if it is still running, for example after a failed test. */
+  /** Kills the script if it is still running, for example after a failed test. */
   async end(): Promise<void> {
     if (this.child.exitCode === null && this.child.signalCode === null) this.child.kill("SIGKILL");
     await this.#finished;
   }
 }
 
-/** Runs a script of `sbin` to its end. */
+/** Runs a script of `sbin` to completion. */
 export function runScript(name: string, args: readonly string[], options: ScriptOptions = {}): Promise<Finished> {
   return new Script(name, args, { input: "", ...options }).finished();
 }
 
-/** True while the process runs. False also when it has ended but its parent has not read the exit code yet. */
+/** Returns whether the process is running. A zombie counts as not running. */
 export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);

@@ -10,7 +10,10 @@ interface StartOptions extends ScriptOptions {
   readonly flags?: Readonly<Record<string, string | number>>;
 }
 
-/** Nodes that a test starts one by one, to see them before they serve. They count from 0, and end with the test. */
+/**
+ * Nodes that a test starts individually, to observe them before they serve clients. They are numbered from 0, and are
+ * killed when the test ends.
+ */
 export class Seeds {
   readonly directory = temporaryDirectory();
   readonly #hosts: readonly string[];
@@ -28,7 +31,7 @@ export class Seeds {
     });
   }
 
-  /** A node for each of the hosts, which all stand for 127.0.0.1. The first ones are the seeds. */
+  /** Reserves ports for one node per host. All hosts must resolve to 127.0.0.1. The first `seeds` nodes are seeds. */
   static async of(hosts: readonly string[], seeds = hosts.length): Promise<Seeds> {
     return new Seeds(hosts, seeds, await portsFor(hosts.length));
   }
@@ -63,19 +66,19 @@ export class Seeds {
     return started;
   }
 
-  /** Status and text of a page of http_port. Empty while that is closed. */
+  /** Returns the status and body of a page on `http_port`, or "" while the port is closed. */
   async page(node: number, path: string): Promise<string> {
     const answer = await fetch(`http://127.0.0.1:${this.portsOf(node).rpc + 1}${path}`).catch(() => undefined);
     return answer === undefined ? "" : `${answer.status} ${(await answer.text()).trim()}`;
   }
 
-  /** Waits until /ready has these words. */
+  /** Waits until the response of /ready contains the text. */
   says(node: number, words: string): Promise<void> {
     return eventually(`node ${node} says '${words}'`, async () => (await this.page(node, "/ready")).includes(words));
   }
 }
 
-/** Waits until a node has printed these words. Fails at once when it has ended. */
+/** Waits until a node has printed the text. Fails immediately if the node has exited. */
 export function prints(node: Script, words: string): Promise<void> {
   return eventually(`a node prints '${words}'`, async () => {
     if (node.child.exitCode !== null) throw new Error(`the node has ended: ${node.err}`);

@@ -1,9 +1,9 @@
 /**
- * Clusters with default settings, shared by the test files of one worker, which run one after another. The run's watchdog
- * ends them, so a file calls `sharedCluster()` in `beforeAll` and needs no `afterAll`.
+ * Clusters with default settings, shared by the test files of one worker, which run one at a time. The run's watchdog
+ * kills them, so a file calls `sharedCluster()` in `beforeAll` and needs no `afterAll`.
  *
- * Start a cluster of your own to stop, add or remove nodes, to change the password of root, to create sync targets or
- * exports, or to assert on log files, counters or data files: these keep the traces of earlier test files.
+ * Start your own cluster to stop, add or remove nodes, to change root's password, or to create sync targets or exports.
+ * Do the same to assert on log files, counters or data files, because these keep traces of earlier test files.
  */
 import { isNodeRunning, type LocalClusterState } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
@@ -20,7 +20,7 @@ import {
 
 const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 
-/** What tests leave behind, in the order in which it can be removed. `list` has the names in its first column. */
+/** The kinds of objects that tests leave behind, in removal order. `list` returns their names in its first column. */
 const LEFTOVERS: readonly { readonly list: string; readonly remove: (name: string) => string }[] = [
   { list: "SHOW CONTINUOUS QUERIES", remove: (name) => `DROP CONTINUOUS QUERY ${quoted(name)}` },
   { list: "SHOW DATABASES", remove: (name) => `DELETE DATABASE ${name}` },
@@ -31,12 +31,12 @@ const LEFTOVERS: readonly { readonly list: string; readonly remove: (name: strin
   { list: "LIST ROLE", remove: (name) => `DROP ROLE ${quoted(name)}` },
 ];
 
-/** By the number of nodes. */
+/** The running clusters, keyed by their number of nodes. */
 const clusters = new Map<number, LocalClusterState>();
 
 /**
- * Returns a cluster without storage groups, continuous queries, TTLs, templates, roles, and users other than root. Each node
- * has a replica of every group.
+ * Returns a cluster with no storage groups, continuous queries, TTLs, templates or roles, and with root as its only
+ * user. Each node has a replica of every group.
  */
 export async function sharedCluster({ nodes = 3 }: { readonly nodes?: number } = {}): Promise<LocalClusterState> {
   const used = clusters.get(nodes);
@@ -71,7 +71,7 @@ async function empty(cluster: LocalClusterState): Promise<void> {
   await Promise.all(addresses.map(emptyAt));
 }
 
-/** Returns how many there were. */
+/** Returns the number of objects that it removed. */
 async function removeLeftovers(session: Session): Promise<number> {
   let removed = 0;
   for (const { list, remove } of LEFTOVERS) {

@@ -5,7 +5,7 @@
 import { existsSync } from "node:fs";
 
 const POLL_MS = 5;
-/** Lets the program do some work that the file does not know of. */
+/** Lets the program get ahead of the progress that the file records. */
 const POLLS_AFTER_FILE = 10;
 
 let polls = 0;

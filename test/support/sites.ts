@@ -5,14 +5,14 @@ import { rpcAddresses } from "./cluster.ts";
 import { Link, type LinkOptions } from "./link.ts";
 import { type Finished, Script } from "./scripts.ts";
 
-/** Connections that come through the link come from here. So a centre that takes no others is reached in no other way. */
+/** The source address of connections through the link. If the target allows only it, nothing bypasses the link. */
 export const LINK_ADDRESS = "127.0.0.2";
-/** The rows of the edge arrive below this path. */
+/** The path in the target cluster under which the synced rows are stored. */
 export const TARGET = "root.far";
 
-/** An edge, a centre that takes what comes from `LINK_ADDRESS`, the link between them, and the programs that send. */
+/** A source cluster (`edge`) with sync clients, linked to a target cluster (`centre`) that allows `LINK_ADDRESS`. */
 export class Sites {
-  /** Set it anew when nodes have come or gone. */
+  /** Reassign this after adding or removing nodes. */
   edge: LocalClusterState;
   readonly centre: LocalClusterState;
   readonly link: Link;
@@ -46,12 +46,12 @@ export class Sites {
     await this.#senders.get(node)?.end();
   }
 
-  /** The program beside a node, to its end. */
+  /** Runs the sync client of a node to completion. */
   run(node: number, ...flags: string[]): Promise<Finished> {
     return new Script("start-sync-client.sh", [...this.#flags(node), ...flags]).finished();
   }
 
-  /** What differs from the writers' own records. "": nothing. */
+  /** Compares the row counts of both clusters with the writers' records. Returns the first difference, or "". */
   async missing(writers: readonly SyncWriter[]): Promise<string> {
     for (const { device, rows } of writers) {
       const here = await countAt(this.edge, device);

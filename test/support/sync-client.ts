@@ -29,14 +29,14 @@ import { type Column, columnFromValues, DataType, encodeBlock, timesFromBigints,
 
 const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
 
-/** Another cluster with one feed, as its greeting describes it. */
+/** The greeting of a made-up source cluster with one change feed. */
 export const EDGE = {
   ...{ protocolMin: 1, protocolMax: 1, version: "0" },
   ...{ clusterUuid: "00000000-0000-4000-8000-000000000001", clusterName: "edge" },
   ...{ precision: "ms", feed: 1, targetPath: "root" },
 } satisfies Init<SyncGreeting>;
 
-/** Speaks with the door for other clusters as `user`. Close it. */
+/** Connects to the sync port as `user`. The caller must close the connection. */
 export function syncConnection(address: Address, user = "root", password = "root", service = SYNC_SERVICE): Connection {
   return net.connect(address, {
     service,
@@ -60,11 +60,11 @@ export async function sumsOf(connection: Connection, request: Init<SyncSumsReque
   return sums;
 }
 
-/** One stream of ranges. */
+/** One `Send` stream, which carries change ranges. */
 export class Sender {
   readonly #stream: MessageStream;
   readonly #answers = new Map<number, Deferred<SyncAnswer>>();
-  /** With the error that ended it. */
+  /** Resolves when the stream closes, with its error if it failed. */
   readonly closed: Promise<Error | undefined>;
   #sequence = 0;
 
@@ -82,7 +82,7 @@ export class Sender {
     });
   }
 
-  /** Begins a range of a group. */
+  /** Starts a change range of a group. */
   range(range: Init<SyncRange>): Promise<SyncAnswer> {
     return this.part({ range: { group: 1, cut: 1, feed: EDGE.feed, targetPath: EDGE.targetPath, ...range } });
   }
@@ -116,7 +116,7 @@ export async function compressedChunk(items: readonly ImportItem[]): Promise<Ini
 
 type Columns = Readonly<Record<string, readonly [keyof typeof DataType, readonly (Value | null)[]]>>;
 
-/** Rows of a device as an item of a range. */
+/** Encodes rows of a device as an item of a change range. */
 export function rowsOf(place: RangePlace, device: string, times: readonly bigint[], columns: Columns): ImportItem {
   const made = Object.values(columns).map(([type, values]): Column => columnFromValues(DataType[type], values));
   const block = encodeBlock({ rows: times.length, times: timesFromBigints(times), columns: made });

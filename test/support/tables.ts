@@ -1,4 +1,4 @@
-/** Replaces the table of the page that has the same columns. */
+/** Replaces the table in `page` that has the same column headers as `table`. */
 export function withTable(page: string, table: string): string {
   const [columns = ""] = table.split("\n", 1);
   const lines = page.split("\n");

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { stripVTControlCharacters } from "node:util";
 import { eventually } from "@ringtide/testkit/testing";
 
-/** Number of characters of the screen in the message of a failure. */
+/** The maximum number of screen characters that a failure message shows. */
 const SHOWN_MAX = 2000;
 
 type Maker = (command: string) => { readonly program: string; readonly args: readonly string[] };
@@ -29,7 +29,7 @@ const MAKERS: readonly { readonly has: () => boolean; readonly make: Maker }[] =
 
 const maker = MAKERS.find(({ has }) => has());
 
-/** False when the machine has no program that can make a terminal. */
+/** Whether the machine has a program that can create a pseudo-terminal. */
 export const hasTerminal = maker !== undefined;
 
 export interface TerminalOptions {
@@ -39,9 +39,7 @@ export interface TerminalOptions {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/**
- * A command at a real terminal. Input is typed text, and output is the text of the screen without control sequences.
- */
+/** Runs a command in a pseudo-terminal. Tests type input, and read the screen's text without control sequences. */
 export class Terminal {
   readonly #child: ChildProcess;
   readonly #ended: Promise<number | null>;
@@ -67,8 +65,8 @@ export class Terminal {
   }
 
   /**
-   * Waits until the text appears on the screen, after the text that the last call found. Returns everything up to its
-   * end.
+   * Waits until the text appears on the screen after the previous match. Returns the output from the previous match to
+   * the end of this one.
    */
   async sees(text: string): Promise<string> {
     let shown = "";
@@ -94,7 +92,7 @@ export class Terminal {
     return this.#screen;
   }
 
-  /** Resolves with the exit code when the command has ended by itself. */
+  /** Resolves with the exit code when the command exits. */
   ended(): Promise<number | null> {
     return this.#ended;
   }

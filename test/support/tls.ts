@@ -16,7 +16,7 @@ export const foreignAuthority = await createAuthority(validNow());
 
 export const LOCAL = ["localhost", "127.0.0.1", "::1"];
 
-/** The three files of a node, in a directory that lasts as long as the test. */
+/** The three TLS files of a node, in a directory that is removed when the test ends. */
 export class CertificateDirectory {
   readonly #directory = mkdtempSync(join(tmpdir(), "ringtide-tls-"));
   readonly files = {
@@ -48,7 +48,7 @@ interface Given {
   readonly pollMs?: number;
 }
 
-/** The certificates of a node that others reach as its first host. */
+/** Creates and loads the certificates of a node whose advertised host is the first of `hosts`. */
 export async function certificatesOf(given: Given = {}, directory = new CertificateDirectory()): Promise<Certificates> {
   const { hosts = LOCAL, signedBy = authority, logger = nullLogger, pollMs = 10 } = given;
   directory.write(await createCertificate(signedBy, hosts, validNow()), given.trusts ?? signedBy.certificate);
@@ -64,7 +64,7 @@ export interface Line {
   readonly fields: LogFields;
 }
 
-/** A logger that keeps what it is told. */
+/** Returns a logger that records its lines. */
 export function keepLines(): { readonly logger: Logger; readonly lines: Line[] } {
   const lines: Line[] = [];
   const at =

@@ -4,8 +4,8 @@ import { asDiskError, createDisk } from "@ringtide/common/node";
 import { isFull } from "@ringtide/testkit/testing";
 
 /**
- * The real file system without fsync, which takes most of a storage test's time and has no effect that a running process
- * can see. A test can still wrap this disk to observe the syncs. `npm run test:full` makes real ones.
+ * The real file system without fsync, which takes most of a storage test's time and has no effect that a running
+ * process can see. A test can still wrap this disk to observe the syncs. Under `npm run test:full`, the syncs are real.
  */
 export function unsyncedDisk(): Disk {
   const disk = createDisk();

@@ -17,7 +17,7 @@ export function number(line: Line, name: string): number {
   return Number(field(line, name));
 }
 
-/** Parses comma-separated text without quotes. The first line has the names. */
+/** Parses comma-separated text without quotes. The first line has the column headers. */
 export function linesOf(text: string): Record<string, string>[] {
   const [names = "", ...lines] = text.trimEnd().split(/\r?\n/);
   return lines.map((line) => {

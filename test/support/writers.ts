@@ -3,19 +3,19 @@ import { isFull, letTimePass } from "@ringtide/testkit/testing";
 
 const PAUSE_MS = 20;
 
-/** Between the requests of a client. Without it, a few of them take all processors from the elections that tests wait for. */
+/** Pauses between requests. Otherwise a few clients use all CPUs, and starve the elections that tests wait for. */
 export async function pauseBriefly(): Promise<void> {
   if (!isFull) await letTimePass(PAUSE_MS);
 }
 
-/** A writer that sends tablets to its own device, one after the other, and remembers every acknowledged row. */
+/** A writer that sends tablets to its own device, one at a time, and records every acknowledged row. */
 export class Writer {
   readonly device: string;
   /** The acknowledged value at each time. */
   readonly acknowledged = new Map<number, number>();
-  /** Longest time between two acknowledgements, in ms. */
+  /** The longest time between two acknowledgments. */
   longestPauseMs = 0;
-  /** When the last acknowledged tablet was sent, in time of performance.now(). */
+  /** The `performance.now()` at which the last acknowledged tablet was sent. */
   acknowledgedSentMs = Number.NEGATIVE_INFINITY;
   readonly #addresses: readonly string[];
   readonly #rows: number;
@@ -26,7 +26,7 @@ export class Writer {
   #session: Session | undefined;
   #lastMs = 0;
 
-  /** `how`: who writes, and over which connections. */
+  /** `how` has further connection options, such as the user and TLS. */
   constructor(device: string, addresses: readonly string[], rows = 20, how: Omit<ConnectOptions, "addresses"> = {}) {
     this.device = device;
     this.#addresses = addresses;
@@ -38,7 +38,7 @@ export class Writer {
     this.#session = await connect({ addresses: this.#addresses, ...this.#how });
     this.#lastMs = performance.now();
     this.#done = this.#run(this.#session);
-    // `stop` reports it. A test that fails before would leave the error to the next one.
+    // `stop` rethrows the error. If the test fails before that, an unhandled rejection would fail the next test.
     this.#done.catch(() => undefined);
   }
 
@@ -61,14 +61,14 @@ export class Writer {
     }
   }
 
-  /** The longest pause since the last call. */
+  /** Returns the longest pause since the previous call. */
   takePause(): number {
     const pause = Math.max(this.longestPauseMs, performance.now() - this.#lastMs);
     this.longestPauseMs = 0;
     return pause;
   }
 
-  /** Stops after the current tablet. Fails when a write has failed for good. */
+  /** Stops after the current tablet. Throws if a write has failed despite retries. */
   async stop(): Promise<void> {
     this.#running = false;
     await this.#done;

@@ -1,7 +1,7 @@
 import type { DeviceBlock } from "@ringtide/proto";
 import { columnFromValues, DataType, encodeBlock, timesFromNumbers, type Value } from "@ringtide/tsfile";
 
-/** Makes a block of one device with the column `s`. */
+/** Creates a block for one device, with the single column `s`. */
 export function block(device: string, times: readonly number[], values: readonly Value[], type: DataType): DeviceBlock {
   const batch = { rows: times.length, times: timesFromNumbers(times), columns: [columnFromValues(type, values)] };
   return { device, measurements: ["s"], block: encodeBlock(batch), meanings: [] };
@@ -16,7 +16,7 @@ export function doubles(device: string, times: readonly number[]): DeviceBlock {
   );
 }
 
-/** Doubles that no encoding can compress: about 8 bytes a row. */
+/** Creates a block of doubles that no encoding can compress: about 8 bytes per row. */
 export function incompressible(device: string, rows: number): DeviceBlock {
   let state = 1;
   const values = Array.from({ length: rows }, () => {
@@ -36,7 +36,7 @@ const STATISTICS_AT = HEADER_BYTES + 12;
 
 type Lie = (view: DataView) => void;
 
-/** Changes a field of the block to a false value and corrects the checksums, as a faulty sender could do. */
+/** Sets a field of the block to a wrong value and recomputes the checksum, as a buggy client might. */
 export function lying(honest: DeviceBlock, lie: Lie): DeviceBlock {
   const bytes = honest.block.slice();
   const view = new DataView(bytes.buffer);

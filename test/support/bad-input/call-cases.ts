@@ -99,7 +99,7 @@ const GROUP = dataGroup(2, 0);
 const PLAN = 1;
 const utf8 = new TextEncoder();
 
-/** A command of the meta group: an empty session, then a text. */
+/** Encodes a command for the meta group: an empty session, followed by the JSON text. */
 function metaPayload(json: string): Uint8Array {
   const text = utf8.encode(json);
   const bytes = new Uint8Array(29 + text.length);
@@ -113,17 +113,17 @@ const FORWARDS: readonly (readonly [string, Door, ErrorCode, Init<ForwardRequest
   ["half of a command", "data", "FRAME_MALFORMED", { group: GROUP, kind: PLAN, payload: Uint8Array.of(1, 0, 1, 9) }],
   ["no command", "data", "FRAME_MALFORMED", { group: GROUP, kind: PLAN }],
   ["an entry of unknown kind", "data", "FRAME_MALFORMED", { group: GROUP, kind: 99, payload: GARBAGE }],
-  ["a change of configuration", "data", "FRAME_MALFORMED", { group: GROUP, kind: 3, payload: GARBAGE }],
+  ["a configuration change", "data", "FRAME_MALFORMED", { group: GROUP, kind: 3, payload: GARBAGE }],
   ["a group that does not exist", "data", "NOT_LEADER", { group: 4711, kind: PLAN, payload: GARBAGE }],
 ];
 
 const META_FORWARDS: readonly (readonly [string, ErrorCode, Uint8Array])[] = [
   ["garbage", "FRAME_MALFORMED", GARBAGE],
-  ["a command that is no JSON", "FRAME_MALFORMED", metaPayload("{")],
+  ["a command that is not JSON", "FRAME_MALFORMED", metaPayload("{")],
   ["null", "FRAME_MALFORMED", metaPayload("null")],
   ["a command of unknown kind", "FRAME_MALFORMED", metaPayload('{"kind":"explode","path":"root.x"}')],
   ["a command without its path", "FRAME_MALFORMED", metaPayload('{"kind":"createStorageGroup"}')],
-  ["paths that are none", "FRAME_MALFORMED", metaPayload('{"kind":"deleteStorageGroups","paths":[1]}')],
+  ["paths that are not strings", "FRAME_MALFORMED", metaPayload('{"kind":"deleteStorageGroups","paths":[1]}')],
   ["a malformed path", "PATH_INVALID", metaPayload('{"kind":"createStorageGroup","path":"root..x"}')],
 ];
 
@@ -147,11 +147,11 @@ const STRANGERS: readonly (readonly [string, ErrorCode, Record<string, string>])
   ["no cluster UUID", "CLUSTER_MISMATCH", { "ringtide-cluster": "" }],
   ["a wrong node UUID", "NODE_MISMATCH", { "ringtide-uuid": "00000000-0000-4000-8000-000000000000" }],
   ["an unknown node", "NODE_MISMATCH", { "ringtide-node": "9" }],
-  ["a node that is no number", "NODE_MISMATCH", { "ringtide-node": "one" }],
+  ["a node id that is not a number", "NODE_MISMATCH", { "ringtide-node": "one" }],
   ["a wrong secret", "UNAUTHENTICATED", { "ringtide-secret": "guessed" }],
 ];
 
-/** Nodes that are no members may call the others. */
+/** The methods that only members may call. Hello and Join are also open to nodes outside the cluster. */
 const PEER_METHODS = METHODS.filter(
   ([door, method]) => door !== "client" && door !== "sync" && method !== "Hello" && method !== "Join",
 );
@@ -185,7 +185,7 @@ export const CALL_CASES: readonly OnlineCase[] = [
     ([name, code, payload]): OnlineCase => ({
       name: `forward to the meta group: ${name}`,
       code,
-      // The leader refuses the command. The other nodes refuse because they do not lead.
+      // Send it to the leader: any other node would reject it with NOT_LEADER, without looking at the command.
       send: async (target) => {
         const leader = (await target.status()).groups[0]?.leader ?? 0;
         const address = target.address(leader, "meta");
@@ -210,7 +210,7 @@ export const CALL_CASES: readonly OnlineCase[] = [
   ),
   raft("a message of unknown type", () => ({ messages: [{ type: 99, group: GROUP, from: 1, to: 2 }] }), /type 99/),
   raft(
-    "entries that are none",
+    "malformed log entries",
     () => ({ messages: [{ type: RaftMessageType.APPEND, group: GROUP, from: 1, to: 2, records: [GARBAGE] }] }),
     /log entry/,
   ),
@@ -228,7 +228,7 @@ export const CALL_CASES: readonly OnlineCase[] = [
     says: /protocol/,
     send: (target) => openSession(target, { session: 5, protocolMin: 7, protocolMax: 9 }),
   },
-  { name: "a session without number", code: "SEQUENCE_INVALID", send: (target) => openSession(target, {}) },
+  { name: "a session without an id", code: "SEQUENCE_INVALID", send: (target) => openSession(target, {}) },
   {
     name: "a session in an unknown time zone",
     code: "CONFIG_INVALID_VALUE",
@@ -238,7 +238,7 @@ export const CALL_CASES: readonly OnlineCase[] = [
   {
     name: "more sessions than allowed",
     code: "TOO_MANY_CONNECTIONS",
-    // Over one connection: their number has a limit of its own.
+    // All sessions share one connection, because connections have a separate limit.
     send: (target) =>
       asPeer(target, "client", async (connection) => {
         const numbers = Array.from({ length: MAX_CONNECTIONS }, (_, i) => 100 + i);
@@ -250,7 +250,7 @@ export const CALL_CASES: readonly OnlineCase[] = [
       }),
   },
   {
-    name: "a statement to cancel that does not run",
+    name: "canceling a statement that is not running",
     code: "STATEMENT_UNKNOWN",
     send: (target) => {
       const request = { session: target.client(2).session, statementId: 999 };
@@ -258,14 +258,14 @@ export const CALL_CASES: readonly OnlineCase[] = [
     },
   },
   {
-    name: "the removal of a node without which there are too few",
+    name: "removing a node when too few would remain",
     code: "CLUSTER_TOO_SMALL",
     says: /without node 3 there would be 2 nodes, but each slot has 3 replicas/,
     metaEntries: 1,
     send: (target) => operate(target.address(1, "client"), { do: "remove", node: 3 }),
   },
   {
-    name: "the removal of a node that is none",
+    name: "removing an unknown node",
     code: "NODE_UNKNOWN",
     says: /127\.0\.0\.1:1; the members are /,
     send: (target) => operate(target.address(1, "client"), { do: "remove", host: "127.0.0.1", metaPort: 1 }),

@@ -24,7 +24,7 @@ export function dial(address: Address, service: string, metadata: Readonly<Recor
   return net.connect(address, { service, metadata, maxMessageBytes: 16 << 20, connectTimeoutMs: HANG_LIMIT_MS });
 }
 
-/** Runs `work` with a connection, and closes the connection afterwards. */
+/** Runs `work` with a connection, and then closes the connection. */
 export async function withConnection<T>(connection: Connection, work: (connection: Connection) => Promise<T>) {
   try {
     return await work(connection);
@@ -33,7 +33,7 @@ export async function withConnection<T>(connection: Connection, work: (connectio
   }
 }
 
-/** Sends one message on a new stream. Resolves with the first answer. */
+/** Sends one message on a new stream. Resolves with the first response. */
 export function exchange(connection: Connection, method: string, message: Uint8Array): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const stream = connection.duplex(method);
@@ -63,7 +63,7 @@ export function call(connection: Connection, method: string, request: Uint8Array
   return connection.unary(method, request, { timeoutMs: HANG_LIMIT_MS });
 }
 
-/** An error in the answer to an Insert or Execute call, with its code. */
+/** An error that a node returned inside a response message. */
 export class Refused extends Error {
   readonly code: string;
   constructor(code: string, message: string) {
@@ -74,7 +74,7 @@ export class Refused extends Error {
 
 let lastSession = 0;
 
-/** A node takes a write for a repeat if it knows its session and number, so no two tests may share a session. */
+/** Tests must not share a session, because a node treats a known session and sequence number as a retry. */
 export function newSessionId(): number {
   return ++lastSession;
 }
@@ -103,7 +103,6 @@ export class RawClient {
     return client;
   }
 
-  /** The next sequence number of the session. */
   nextSequence(): number {
     return ++this.#sequence;
   }
@@ -127,7 +126,7 @@ export class RawClient {
     return rows;
   }
 
-  /** Inserts blocks. Rejects with the error code of the answer. */
+  /** Inserts blocks. Throws `Refused` if the response has an error. */
   async insert(blocks: readonly Init<DeviceBlock>[], changes: Init<InsertRequest> = {}): Promise<number> {
     const sequence = changes.sequence ?? this.nextSequence();
     const request = { session: this.session, ...changes, sequence, blocks: [...blocks] };

@@ -30,19 +30,19 @@ export function sendRaw(port: number, bytes: Uint8Array, end: boolean): Promise<
   });
 }
 
-/** Bytes that are no call: their name, the bytes, and whether the sender closes its side afterwards. */
+/** Byte sequences that are not valid calls. `end` says whether the client closes its side after sending them. */
 export const RAW_GARBAGE: readonly (readonly [name: string, bytes: Uint8Array, end: boolean])[] = [
   ["random bytes", Buffer.from("deadbeef00010203ffffffff", "hex"), false],
   ["an HTTP/1.1 request", Buffer.from("GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n"), false],
   ["half of the HTTP/2 preface", PREFACE.subarray(0, 11), true],
   ["frames of garbage after the preface", Buffer.concat([PREFACE, Buffer.alloc(3000, 0xa5)]), false],
-  ["a frame cut in the middle", Buffer.concat([PREFACE, EMPTY_SETTINGS, HALF_FRAME]), true],
+  ["a truncated frame", Buffer.concat([PREFACE, EMPTY_SETTINGS, HALF_FRAME]), true],
 ];
 
-/** A frame that is cut in the middle. The sender stays connected and sends nothing more. */
+/** A truncated frame, after which the client stays connected and sends nothing more. */
 export const HALF_FRAME_KEPT_OPEN = Buffer.concat([PREFACE, EMPTY_SETTINGS, HALF_FRAME.subarray(0, 5)]);
 
-/** Opens connections that only greet the node and stay open. Returns a function that closes them. */
+/** Opens connections that only send the HTTP/2 preface and stay open. Returns a function that closes them. */
 export async function occupy(port: number, count: number): Promise<() => void> {
   const sockets = Array.from({ length: count }, () => connect(port, "127.0.0.1"));
   await Promise.all(
@@ -65,8 +65,8 @@ export async function occupy(port: number, count: number): Promise<() => void> {
 
 /** Malformed gRPC messages: flags and length, then fewer or other bytes than announced. */
 export const RAW_MESSAGES: readonly (readonly [name: string, bytes: Uint8Array, isCut: boolean])[] = [
-  ["a message cut in the middle", Buffer.from("000000100001020304", "hex"), true],
-  ["a message said to be compressed", Buffer.from("0100000004ffffffff", "hex"), false],
+  ["a truncated message", Buffer.from("000000100001020304", "hex"), true],
+  ["a message wrongly flagged as compressed", Buffer.from("0100000004ffffffff", "hex"), false],
   ["a message with unknown flags", Buffer.from("7f00000002ffff", "hex"), false],
   ["a message of 4 GiB", Buffer.from("00ffffffff00", "hex"), false],
 ];
@@ -91,7 +91,7 @@ export function sendMessage(port: number, path: string, bytes: Uint8Array, isCut
       session.destroy();
       resolve();
     });
-    // The answer to the ping shows that the node has read the bytes. A reset before that would discard them.
+    // The ping response shows that the node has read the bytes. An earlier reset would discard them.
     const cut = () => {
       if (!session.destroyed) session.ping(() => socket.destroy());
     };

@@ -4,7 +4,7 @@ import type { OnlineCase } from "./types.ts";
 
 const MANY = 20_000;
 
-/** Nested conditions, `levels` deep, with `and` and `or` in turn. */
+/** Builds a condition that is nested `levels` deep, alternating `and` and `or`. */
 function nested(levels: number): string {
   let condition = "s > 1";
   for (let i = 0; i < levels; i++) condition = `(s < ${i} ${i % 2 === 0 ? "or" : "and"} ${condition})`;
@@ -15,15 +15,15 @@ type Row = readonly [name: string, code: ErrorCode, says: RegExp, sql: string];
 
 /** `root.ok.d` has the series i (INT32), f (FLOAT), l (INT64), b (BOOLEAN), t (TEXT) and s (DOUBLE). */
 const ROWS: readonly Row[] = [
-  ["a misspelt keyword", "SQL_SYNTAX", /^line 1:1: .*did you mean SELECT/, "selec s from root.ok.d"],
-  ["a statement that breaks off", "SQL_SYNTAX", /^line 1:14: expected a path/, "select s from"],
+  ["a misspelled keyword", "SQL_SYNTAX", /^line 1:1: .*did you mean SELECT/, "selec s from root.ok.d"],
+  ["an incomplete statement", "SQL_SYNTAX", /^line 1:14: expected a path/, "select s from"],
   ["an empty statement", "SQL_SYNTAX", /^line 1:1: .*empty/, ""],
-  ["a fault in the second line", "SQL_SYNTAX", /^line 2:6: /, "select s\nfrom 5"],
-  ["an open string", "SQL_SYNTAX", /^line 1:8: .*closing/, "select 's from root.ok.d"],
+  ["an error in the second line", "SQL_SYNTAX", /^line 2:6: /, "select s\nfrom 5"],
+  ["an unterminated string", "SQL_SYNTAX", /^line 1:8: .*closing/, "select 's from root.ok.d"],
   ["two statements", "SQL_SYNTAX", /^line 1:26: only one statement/, "select s from root.ok.d; flush"],
   ["a NUL character", "SQL_SYNTAX", /^line 1:8: /, "select \0 from root.ok.d"],
   ["a row too short", "SQL_SEMANTIC", /^line 1:\d+: row 1/, "insert into root.ok.d(timestamp,s) values(1)"],
-  ["a column twice", "SQL_SEMANTIC", /'s' is given twice/, "insert into root.ok.d(timestamp,s,s) values(1,2,3)"],
+  ["a duplicate column", "SQL_SEMANTIC", /'s' is given twice/, "insert into root.ok.d(timestamp,s,s) values(1,2,3)"],
   ["an unknown function", "SQL_SEMANTIC", /^line 1:8: .*'median'/, "select median(s) from root.ok.d"],
   ["a zero interval", "SQL_SEMANTIC", /zero/, "select count(s) from root.ok.d group by ([0,10),0ms)"],
   ["too many windows", "QUERY_TOO_LARGE", /./, "select count(s) from root.ok.d group by ([0,9223372036854775807),1ms)"],
@@ -84,16 +84,16 @@ const ROWS: readonly Row[] = [
   ["an unclosed chain of conditions", "SQL_SYNTAX", /./, `select s from root.ok.d where ${"s>1 and ".repeat(MANY)}`],
 ];
 
-/** Statements that are expensive but correct: they must be answered. */
+/** Statements that are expensive but valid, and must succeed. */
 const EXTREMES: readonly (readonly [name: string, sql: string])[] = [
-  ["conditions nested as deep as it goes", `select s from root.ok.d where ${nested(199)}`],
+  ["conditions nested to the maximum depth", `select s from root.ok.d where ${nested(199)}`],
   ["a long chain of conditions", `select s from root.ok.d where ${"s>=0 and ".repeat(5000)}s>=0`],
   ["a long chain of negations", `select s from root.ok.d where ${"not ".repeat(MANY)}s>=0`],
   ["many wildcards", `select s from root.${"**.".repeat(300)}d`],
-  ["a path many times", `select ${"s,".repeat(2000)}s from root.ok.d`],
+  ["a path repeated many times", `select ${"s,".repeat(2000)}s from root.ok.d`],
 ];
 
-/** Correct deletes that find nothing. Each adds an entry to the log of every data group. */
+/** Valid deletes that match nothing. Each adds an entry to the log of every data group. */
 const ASKS_EVERY_GROUP: ReadonlySet<string> = new Set([
   "an unknown path to delete from",
   "an unknown series to delete",
@@ -128,7 +128,7 @@ export const SQL_CASES: readonly OnlineCase[] = [
     send: (target) => target.client(2).execute("select s from root.ok.d", { session: 77 }),
   },
   {
-    name: "a write whose number was answered long ago",
+    name: "a retry of a write that was acknowledged long ago",
     code: "OUTCOME_UNKNOWN",
     entries: 2,
     send: async (target) => {
@@ -139,7 +139,7 @@ export const SQL_CASES: readonly OnlineCase[] = [
     },
   },
   {
-    name: "a write that claims its own answer",
+    name: "a write that acknowledges its own sequence number",
     code: "SEQUENCE_INVALID",
     says: /request 5/,
     send: (target) =>

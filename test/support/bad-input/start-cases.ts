@@ -9,11 +9,11 @@ import { MAX_WRITE_BYTES, type Target } from "./target.ts";
 /** DNS allows 63 characters in a label, so the system rejects this name without asking a name server. */
 const UNKNOWN_HOST = `${"x".repeat(64)}.no-such-host.invalid`;
 
-/** A start that a node must refuse. */
+/** A way of starting a node that must fail. */
 export interface StartCase {
   readonly name: string;
   readonly code: ErrorCode;
-  /** Text on standard error: it names the file and line or the flag, and how to correct it. */
+  /** The expected standard error, which names the file and line or the flag, and says how to correct it. */
   readonly says: RegExp;
   readonly start: (target: Target) => Promise<StartResult>;
 }
@@ -26,10 +26,10 @@ interface Place {
   readonly ports: readonly [meta: number, data: number, client: number];
 }
 
-/** The ports of a node: meta, data and client, each with the one after it. */
+/** The number of ports per node: meta, data and client, and the port after each of them. */
 const NODE_PORTS = 6;
 
-/** Reserves the ports of two nodes: some cases name a second one that does not run. */
+/** Reserves ports for two nodes, because some cases refer to a second node that is not running. */
 async function newPlace(): Promise<Place> {
   const at = await freePorts(2 * NODE_PORTS);
   return { home: temporaryDirectory(), ports: [at, at + 2, at + 4] };
@@ -65,7 +65,7 @@ function flag(name: string, code: ErrorCode, says: RegExp, changes: (place: Plac
   };
 }
 
-/** Has a node with an empty data directory join the running cluster. */
+/** A case in which a node with an empty data directory tries to join the running cluster. */
 function add(
   name: string,
   code: ErrorCode,
@@ -85,13 +85,13 @@ function add(
   };
 }
 
-/** A node of the running cluster, as seed_nodes names it. */
+/** Returns the `seed_nodes` entry for a node of the running cluster. */
 function seedOf(target: Target, node: number): string {
   const [meta, data, client] = (["meta", "data", "client"] as const).map((door) => target.address(node, door).port);
   return `127.0.0.1:${meta}:${data}:${client}`;
 }
 
-/** Starts a node with the default configuration and a change in one file. */
+/** A case that starts a node with the default configuration and a change in one file. */
 function file(
   name: string,
   code: ErrorCode,
@@ -113,7 +113,7 @@ function file(
   };
 }
 
-/** Starts a node in a data directory that has the identity of another node. */
+/** A case that starts a node in a data directory with the given identity file. */
 function identity(
   name: string,
   code: ErrorCode,
@@ -170,7 +170,7 @@ export const START_CASES: readonly StartCase[] = [
     (text) => text.replace(/^tick_ms=.*$/m, "tick_ms=fast"),
   ),
   file(
-    "a line that is none",
+    "a line that is not key=value",
     "CONFIG_INVALID_VALUE",
     /cluster\.properties:\d+: 'hello' is not a key=value/,
     CLUSTER_FILE,
@@ -225,7 +225,7 @@ export const START_CASES: readonly StartCase[] = [
     (target) => identityOf(target, 2),
     { default_replica_num: "3" },
   ),
-  identity("an identity that is no JSON", "DISK_CORRUPT", /identity\.json/, () => "{"),
+  identity("an identity file that is not JSON", "DISK_CORRUPT", /identity\.json/, () => "{"),
   identity("an identity of a later format", "FORMAT_UNKNOWN", /format 2/, () => '{"format":2}'),
   add("another cluster name", "CLUSTER_MISMATCH", /cluster_name 'default'.*'mine'|'mine'.*'default'/, () => ({
     cluster_name: "mine",
@@ -248,17 +248,17 @@ export const START_CASES: readonly StartCase[] = [
       return {};
     },
   ),
-  add("a seed that nobody can reach", "NET_UNREACHABLE", /127\.0\.0\.1:\d+/, (place) => ({
+  add("an unreachable seed", "NET_UNREACHABLE", /127\.0\.0\.1:\d+/, (place) => ({
     seed_nodes: seed(place, "127.0.0.1", NODE_PORTS),
   })),
   add("no seed but itself", "CONFIG_CONFLICT", /seed_nodes names no other node/, (place) => ({
     seed_nodes: seed(place),
   })),
-  add("the address of a member that runs", "ADDRESS_IN_USE", /another node answers at/, portsOfMemberAt("127.0.0.2")),
-  add("the same, to replace it", "ADDRESS_IN_USE", /another node answers at/, portsOfMemberAt("127.0.0.3"), [
+  add("the address of a running member", "ADDRESS_IN_USE", /another node answers at/, portsOfMemberAt("127.0.0.2")),
+  add("replacing a running member", "ADDRESS_IN_USE", /another node answers at/, portsOfMemberAt("127.0.0.3"), [
     "--replace",
   ]),
-  add("nobody to replace", "NODE_UNKNOWN", /no member has the address/, undefined, ["--replace"]),
+  add("no member to replace", "NODE_UNKNOWN", /no member has the address/, undefined, ["--replace"]),
   occupied("add-node: an occupied port", 0, 0, ["add"]),
   {
     name: "an empty node among the seeds of a formed cluster",
@@ -274,7 +274,10 @@ export const START_CASES: readonly StartCase[] = [
   },
 ];
 
-/** The member's ports on another interface: the node could open them there. The cases run side by side. */
+/**
+ * Uses a member's port numbers on another interface, where the node can bind them. The cases run concurrently, so each
+ * needs its own interface.
+ */
 function portsOfMemberAt(address: string): (place: Place, target: Target) => Flags {
   return (_, target) => ({
     bind_address: address,
@@ -284,7 +287,7 @@ function portsOfMemberAt(address: string): (place: Place, target: Target) => Fla
   });
 }
 
-/** `pair` chooses the meta, data or client port. `by` is 1 for the heartbeat port behind it. */
+/** A case in which a port is in use. `pair` selects the meta, data or client port, and `by: 1` its heartbeat port. */
 function occupied(name: string, pair: 0 | 1 | 2, by: 0 | 1, first: readonly string[] = []): StartCase {
   return {
     name,

@@ -7,9 +7,7 @@ import { PROJECT } from "../scripts.ts";
 
 const MAIN = join(PROJECT, "packages/server/src/main.ts");
 
-/**
- * How the start of a node ended. `exit` is undefined when the node was still running at the time limit and was ended.
- */
+/** The outcome of starting a node. `exit` is undefined if the node was still running at the timeout and was killed. */
 export interface StartResult {
   readonly exit: number | undefined;
   readonly stderr: string;
@@ -27,7 +25,7 @@ export function removeTemporaryDirectories(): void {
   for (const directory of directories.splice(0)) rmSync(directory, { recursive: true, force: true });
 }
 
-/** Starts a node that should refuse to start, and waits until it has ended. */
+/** Starts a node that should refuse to start, and waits until it exits. */
 export function startNode(args: readonly string[]): Promise<StartResult> {
   return new Promise((done, reject) => {
     const child = spawn(process.execPath, [MAIN, ...args], { cwd: PROJECT, stdio: ["ignore", "ignore", "pipe"] });

@@ -5,7 +5,7 @@ import { type Address, dataGroup, groupName } from "@ringtide/common";
 import { eventually } from "@ringtide/testkit/testing";
 import { newSessionId, RawClient } from "./raw-client.ts";
 
-/** Number of connections that a door accepts in this test. */
+/** The number of connections that a port accepts in this test. */
 export const MAX_CONNECTIONS = 20;
 /** The value of raft_log_buffer_size in this test. */
 export const MAX_WRITE_BYTES = 128 * 1024;
@@ -87,7 +87,7 @@ export class Target {
     return lines.filter((line) => line.includes('"code":"FRAME_MALFORMED"') && line.includes(`"port":${port}`)).length;
   }
 
-  /** Waits until each node leads the group of which it is the header. After that, leaders do not change. */
+  /** Waits until each node leads the group that is named after it. After that, leaders do not change. */
   async settle(): Promise<void> {
     await eventually("every group is led by its header", async () => {
       const { groups } = await this.status();

@@ -4,18 +4,18 @@ import type { Door, Target } from "./target.ts";
 /** Bad input for a running cluster. */
 export interface OnlineCase {
   readonly name: string;
-  /** The code of the refusal. Undefined when the input need not be refused, and only must not do harm. */
+  /** The expected error code. If undefined, the input may be accepted, and must only do no harm. */
   readonly code: ErrorCode | undefined;
-  /** Text of the message: the place of the mistake, or the value. */
+  /** The expected message, which names the position of the mistake or the wrong value. */
   readonly says?: RegExp;
   /**
-   * Number of entries that the input adds to the logs of the data groups. It is 0 unless only the replicated state can
-   * refuse the request.
+   * The number of entries that the input adds to the logs of the data groups. It is 0 unless the request can only be
+   * rejected when its entry is applied.
    */
   readonly entries?: number;
-  /** The most entries that it adds to the log of the meta group. */
+  /** The maximum number of entries that the input adds to the log of the meta group. */
   readonly metaEntries?: number;
-  /** The port whose node must log a line with FRAME_MALFORMED. */
+  /** The node and port for which a FRAME_MALFORMED line must be logged. */
   readonly logs?: { readonly node: number; readonly door: Door };
   readonly send: (target: Target) => Promise<unknown>;
 }

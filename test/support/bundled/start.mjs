@@ -1,6 +1,6 @@
 /**
- * Node loads this file first in each process that a test starts. If the process is one of our programs, it runs from the
- * bundle that users install, which starts in half the time.
+ * Node.js preloads this file in each process that a test starts. If the process is one of our programs, it runs from
+ * the bundle that users install, which starts in half the time.
  */
 import { readFileSync } from "node:fs";
 import * as nodeModule from "node:module";
@@ -12,7 +12,7 @@ const BUNDLES = {
   "packages/testkit/src/failpoints/main.ts": "failpoints.js",
 };
 
-// Older versions of Node run clients only.
+// Older versions of Node.js lack this hook, but tests use them only to run clients.
 nodeModule.registerHooks?.({
   resolve(specifier, context, next) {
     const bundle = context.parentURL === undefined && BUNDLES[specifier.slice(PROJECT.length)];

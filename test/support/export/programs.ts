@@ -10,9 +10,9 @@ import { type Finished, runScript, Script, type ScriptOptions } from "../scripts
 
 export const STORE_PORTS = { disk: createDisk(), clock: holdingClock, random: systemRandom };
 
-/** Collectors and SyncTools of a cluster, as processes. Their home is the directory of the cluster. */
+/** Runs collectors and SyncTools for a cluster, as processes whose home is the cluster's directory. */
 export class ExportPrograms {
-  /** A folder that tasks may write to. */
+  /** A directory that export tasks may write to. */
   readonly lake: string;
   readonly #home: string;
   readonly #nodes: readonly string[];
@@ -43,7 +43,7 @@ export class ExportPrograms {
     );
   }
 
-  /** Each position has a port of its own. */
+  /** Returns the port reserved for the program with this index. */
   port(position: number): number {
     const port = this.#ports[position];
     if (port === undefined) throw new Error(`there is no port for program ${position}`);
@@ -54,7 +54,7 @@ export class ExportPrograms {
     return this.#start("start-data-collector.sh", ["--endpoint", `127.0.0.1:${this.port(position)}`, ...flags]);
   }
 
-  /** Flags that are given hold in place of those for the lake and a short interval. */
+  /** Starts a SyncTool. By default it may write to `lake` and commits often; `flags` override that. */
   tool(position: number, flags: Readonly<Record<string, string>> = {}, options: ScriptOptions = {}): Script {
     const all = {
       ...{ nodes: this.#nodes.join(), "server.port": String(this.port(position)) },
@@ -78,7 +78,7 @@ export class ExportPrograms {
     return runScript("synctool-helper.sh", ["-h", hosts.join(), ...words]);
   }
 
-  /** For when this process ends. */
+  /** Kills the programs without waiting, for use when this process exits. */
   kill(): void {
     for (const { child } of this.#started) child.kill("SIGKILL");
   }
@@ -88,7 +88,7 @@ export class ExportPrograms {
   }
 }
 
-/** The values of a column in a table on the disk, in no certain order. */
+/** Returns the values of a column of a local table, in unspecified order. */
 export async function columnOf(lake: string, folder: string, column: string): Promise<readonly unknown[]> {
   const store = await openStore(lake, { ...STORE_PORTS, environment: {} });
   const { state } = await DeltaTable.open({ store, folder, clock: holdingClock });

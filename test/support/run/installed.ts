@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { PROJECT } from "../scripts.ts";
 
 const LOCK_FILE = join(PROJECT, "package-lock.json");
-/** What npm has installed. It leaves out what only other systems need. */
+/** npm's record of the installed packages. It omits optional packages for other platforms. */
 const INSTALLED = join(PROJECT, "node_modules/.package-lock.json");
 
 interface Package {
@@ -17,8 +17,9 @@ function packagesOf(path: string): Readonly<Record<string, Package>> {
 }
 
 /**
- * Runs before all tests with real processes. quickstart.sh installs the packages when the lock file is newer than they are, as
- * after a change of branch. That would pull them away from the tests beside it.
+ * Runs before all tests with real processes, and marks the installed packages as current if they match the lock file.
+ * Otherwise quickstart.sh would reinstall them under the running tests whenever the lock file is newer, as it is after
+ * a change of branch.
  */
 export default function checkInstallation(): void {
   if (statSync(LOCK_FILE).mtimeMs <= statSync(INSTALLED).mtimeMs) return;

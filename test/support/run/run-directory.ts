@@ -12,7 +12,7 @@ export default function startRun(): () => Promise<void> {
   const outside = tmpdir();
   // Short, because the path of a Unix socket is limited to about 100 bytes.
   const directory = mkdtempSync(join(outside, "rt-"));
-  chmodSync(directory, 0o1777); // as /tmp: some tests run programs as another user
+  chmodSync(directory, 0o1777); // like /tmp, because some tests run programs as another user
   const watchdog = spawn(process.execPath, [join(import.meta.dirname, "watchdog.ts"), directory], {
     detached: true,
     stdio: ["pipe", "ignore", "inherit"],

@@ -9,7 +9,7 @@ interface Span {
 
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1).padStart(8)} s`;
 
-/** The files that took longest, one a line, with their share of the time of all. */
+/** Formats the slowest files, one per line, with their share of the total time. */
 export function slowestFiles(files: readonly { readonly path: string; readonly ms: number }[]): string {
   const allMs = files.reduce((sum, { ms }) => sum + ms, 0);
   const lines = files
@@ -19,7 +19,7 @@ export function slowestFiles(files: readonly { readonly path: string; readonly m
   return ["The slowest files, and their share of the time of all:", ...lines].join("\n");
 }
 
-/** Ends a run with the slowest files and the time of each stage, so that a run that grows is noticed. */
+/** Prints the slowest files and the time of each stage after a run, so that a slowdown is noticed. */
 export default class TimeReport implements Reporter {
   readonly #stages = new Map<string, Span>();
 

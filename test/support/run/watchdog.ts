@@ -1,8 +1,9 @@
 /**
- * Waits until its standard input closes, which the system does even when the test runner is killed with SIGKILL. Then
- * kills every process of the run and removes the run's directory, its one argument.
+ * Cleans up after a test run. It waits until its standard input closes, which happens even if the test runner is killed
+ * with SIGKILL. It then kills every process of the run and removes the run's directory, which is its only argument.
  *
- * A process belongs to the run if its TMPDIR or HOME is in that directory, or if it is a node whose data lies there.
+ * A process belongs to the run if its TMPDIR or HOME is in that directory, or if it is a node that stores its data
+ * there.
  */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
@@ -44,12 +45,12 @@ function kill(pid: number): void {
   try {
     process.kill(pid, "SIGKILL");
   } catch (error) {
-    // It has ended already, or may not be killed. If it stays, the last round reports it.
+    // The process has already exited, or we may not kill it. If it survives, the last round reports it.
     if (!["ESRCH", "EPERM"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
   }
 }
 
-/** The small disks that tests of the machine tier have mounted in the directory, the latest first. */
+/** Returns the small disks that tests of the machine tier have mounted in the directory, newest first. */
 function mounts(): string[] {
   return procFile("self", "mounts")
     .split("\n")
