@@ -40,7 +40,7 @@ describe("smoke: three nodes", () => {
   describe("backup", () => backupScenarios(cluster));
   describe("export", () => exportScenarios(cluster));
 
-  describe("beside a node with TLS and users", () => {
+  describe("with a separate node that requires TLS and passwords", () => {
     const secured = new SecuredNode();
     beforeAll(() => secured.start());
     afterAll(() => secured.destroy());

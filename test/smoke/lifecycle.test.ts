@@ -11,7 +11,7 @@ import { Cluster } from "./support/cluster.ts";
 
 describe("smoke: three nodes under writes", () => {
   const cluster = new Cluster();
-  // With short logs a new replica needs a snapshot. Without compaction a damaged file stays until it is repaired.
+  // Short logs make a new replica need a snapshot. Without compaction, a damaged file stays until it is repaired.
   beforeAll(() => cluster.create(3, { ...SHORT_LOGS, compaction_files: "1000" }));
   afterAll(() => cluster.destroy());
 

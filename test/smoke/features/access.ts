@@ -26,7 +26,7 @@ export function accessScenarios(node: SecuredNode): void {
     expect(await ada.rows("SELECT s FROM root.*.d")).toEqual([[1, 1]]);
     await isRefused("SELECT s FROM root.payroll.d");
     await isRefused(insert);
-    // Tablets are checked apart from statements.
+    // Tablets take a different path through the privilege checks than statements.
     const tablet = { device: "root.pay.d", times: [2], columns: [{ name: "s", type: "DOUBLE", values: [3] }] } as const;
     await expect(ada.session.insert(tablet)).rejects.toMatchObject({ code: "NO_PERMISSION" });
     await isRefused("DELETE FROM root.pay.d.s");

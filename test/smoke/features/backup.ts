@@ -9,7 +9,7 @@ import type { Sql } from "../support/sql.ts";
 
 const DEVICES = Array.from({ length: 8 }, (_, i) => `root.saved.d${i}`);
 
-/** What a restored cluster has to answer like the original. */
+/** Runs the queries whose results must be the same in the original cluster and the restored one. */
 const contentOf = (db: Sql) =>
   Promise.all(
     [

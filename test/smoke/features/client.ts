@@ -35,7 +35,7 @@ export function clientScenarios(cluster: Cluster): void {
     );
   });
 
-  it("writes row by row, and reports only the row that does not fit", async () => {
+  it("writes row by row, and reports only the row with the wrong type", async () => {
     const db = await cluster.connect();
     const failures: WriteFailure[] = [];
     const writer = db.session.writer({ types: { n: "INT32" }, onFailure: (failure) => void failures.push(failure) });
@@ -73,7 +73,7 @@ export function clientScenarios(cluster: Cluster): void {
     }
   });
 
-  it("gets the code of each refusal, and a refused row is not written", async () => {
+  it("reports each error with its code, and writes no row of a rejected statement", async () => {
     const db = await cluster.connect();
     await db.run("CREATE TIMESERIES root.refusals.d.n INT32");
     for (const [statement, code] of [

@@ -23,7 +23,7 @@ export function exportScenarios(cluster: Cluster): void {
     await Promise.all([printed(collector, "collecting"), printed(tool, "is now active")]);
     const task = ["-t", "root.exported.*.s"];
     expect(await programs.helper("create", ...task, "-m", "2", "-d", programs.lake)).toMatchObject({ code: 0 });
-    // Tables have microseconds.
+    // Timestamps in exported tables are in microseconds.
     await expect
       .poll(table)
       .toEqual([

@@ -2,11 +2,11 @@ import { expect, it, onTestFinished } from "vitest";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import type { Cluster } from "../support/cluster.ts";
 
-/** IoTDB's numbers of types and status codes. */
+/** IoTDB's type codes and status codes. */
 const [INT32, DOUBLE] = [1, 4];
 const [OK, PATH_EXISTS, WRONG_PASSWORD, NOT_LOGGED_IN] = [200, 300, 600, 601];
 
-/** The protocol is big-endian. Spaces are for the reader. */
+/** Parses hex, ignoring spaces. The protocol is big-endian. */
 const bytes = (hex: string): Uint8Array => Uint8Array.from(Buffer.from(hex.replaceAll(" ", ""), "hex"));
 const hex = (data: Uint8Array = new Uint8Array()): string => Buffer.from(data).toString("hex");
 const times = (...values: readonly number[]): string => values.map((t) => t.toString(16).padStart(16, "0")).join("");
@@ -26,7 +26,7 @@ export function iotdbScenarios(cluster: Cluster): void {
     expect((await client.execute("SHOW STORAGE GROUP")).status.code).toBe(NOT_LOGGED_IN);
   });
 
-  it("takes records, text records and tablets", async () => {
+  it("accepts records, text records and tablets", async () => {
     const client = await open(1, "V_0_13");
     const device = "root.iotdb_writes.d";
     const series = { path: `${device}.n`, type: INT32, encoding: 0, compression: 1 };
@@ -75,7 +75,7 @@ export function iotdbScenarios(cluster: Cluster): void {
     const recent = await open(3, "V_1_0");
     const request = { sql: "SELECT n FROM root.iotdb_reads.d", statement: 1n, fetchSize: 10 };
     const { blocks } = await recent.call("executeQueryStatementV2", { request });
-    // One INT32 column, three rows, the encodings of both columns, and then each column behind its flag for nulls.
+    // One INT32 column, three rows, the encodings of the time and value columns, then each column after its null flag.
     const block = bytes(`00000001 01 00000003 02 01 00 ${times(1, 2, 3)} 00 00000007 ffffffff 00000009`);
     expect(blocks?.map((one) => hex(one))).toEqual([hex(block)]);
   });

@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import type { Cluster } from "../support/cluster.ts";
 import { scratchDirectory } from "../support/programs.ts";
 
-/** It has sequence files, unsequence files and deletions, in the storage groups root.plant and root.fleet. */
+/** An IoTDB directory with sequence files, unsequence files and deletions, in root.plant and root.fleet. */
 const SERVER = `${FIXTURES}/servers/0.12.0-merged`;
 
 export function loadScenarios(cluster: Cluster): void {

@@ -40,7 +40,7 @@ export function queryScenarios(cluster: Cluster): void {
     expect((await select("v", "ORDER BY v DESC")).map(([time]) => time)).toEqual([60, 30, 10, 20]);
   });
 
-  it("joins devices by time, or lists them one after the other", async () => {
+  it("aligns series by time, or by device", async () => {
     const db = await sampleIn("root.joins");
     expect(await db.rows("SELECT v FROM root.joins.* WHERE time < 30")).toEqual([
       [10, 4, 100],

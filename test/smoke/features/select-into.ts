@@ -13,7 +13,7 @@ export function selectIntoScenarios(cluster: Cluster): void {
     ]);
   });
 
-  it("runs a continuous query again and again, until it is dropped", async () => {
+  it("runs a continuous query periodically, until it is dropped", async () => {
     const db = await cluster.connect();
     const copied = async () => (await db.rows("SELECT * FROM root.continuous.copy")).map(([, value]) => value);
     const body = "SELECT s * 2 INTO root.continuous.copy(s) FROM root.continuous.raw";

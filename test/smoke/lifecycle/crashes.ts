@@ -7,7 +7,7 @@ import { isAlive } from "../../support/scripts.ts";
 import type { Cluster } from "../support/cluster.ts";
 import { Load } from "../support/load.ts";
 
-/** How long a read waits for a majority that does not exist. */
+/** The timeout of a read that is expected to fail because no majority is available. */
 const READ_TIMEOUT_MS = 500;
 
 async function killAtOnce(nodes: readonly LocalNode[]): Promise<void> {

@@ -14,14 +14,14 @@ const ROWS = 5000;
 
 interface DamagedFile {
   readonly name: string;
-  /** The rows of the device in it. */
+  /** The device's rows in the file. */
   readonly rows: readonly Cells[];
-  /** True once the file has its former bytes again. */
+  /** Returns true once the file has its original bytes again. */
   readonly isRepaired: () => boolean;
 }
 
 export function repairScenarios(cluster: Cluster): void {
-  /** Flushes rows of a device to a file, and flips a bit of them on one node. */
+  /** Flushes rows of a device to a file, and flips one bit in their block on one node. */
   async function damageFileOf(device: string): Promise<DamagedFile> {
     const db = await cluster.connect();
     const { dataDirectory } = cluster.node(DAMAGED_NODE);

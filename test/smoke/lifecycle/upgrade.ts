@@ -10,7 +10,7 @@ import { flagsOf, printed } from "../support/programs.ts";
 const WRITTEN_BY_0_2_0 = "c8c11993/one-node";
 
 export function upgradeScenarios(): void {
-  it("opens a directory of 0.2.0 with the same answers, takes new features, and restarts", async () => {
+  it("opens a 0.2.0 data directory with the same query results, uses new features, and restarts", async () => {
     const released = releasedDirectories().find(({ name }) => name === WRITTEN_BY_0_2_0);
     if (released === undefined) throw new Error(`test/upgrade/versions has no ${WRITTEN_BY_0_2_0}`);
     const cluster = new Cluster(copyOf(released, await portsFor(1)));
@@ -23,7 +23,7 @@ export function upgradeScenarios(): void {
     expect(await db.rows("LIST USER")).toContainEqual(["keeper"]);
     expect(await sameAgain(db.session, released.answers)).toEqual(released.answers);
 
-    // Tags and the type DATE came with 0.3.0.
+    // Tags and the DATE type were added in 0.3.0.
     await db.run(
       "CREATE TIMESERIES root.upgraded.d.day DATE TAGS(since='0.3.0')",
       "INSERT INTO root.upgraded.d(time, day) VALUES (1, '2026-12-31')",

@@ -34,7 +34,7 @@ export class Cluster {
     return node;
   }
 
-  /** Starts a new cluster. Every node gets the settings. */
+  /** Starts a new cluster, with the same settings on every node. */
   async create(nodes: number, settings: Readonly<Record<string, string>> = {}): Promise<void> {
     const [ports] = await portsFor(nodes);
     const keys = Object.entries(settings).flatMap(([key, value]) => ["--set", `${key}=${value}`]);

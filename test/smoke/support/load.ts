@@ -7,7 +7,7 @@ import type { Cluster } from "./cluster.ts";
 const WRITERS = 3;
 const ROWS_PER_TABLET = 5;
 
-/** Clients that write to a storage group without a break, and remember which rows were acknowledged. */
+/** Clients that write to a storage group continuously, and record which rows were acknowledged. */
 export class Load {
   readonly #cluster: Cluster;
   readonly #writers: readonly Writer[];
@@ -29,7 +29,7 @@ export class Load {
     return load;
   }
 
-  /** Waits until each writer has an acknowledgement for a tablet that it sent after this call. */
+  /** Waits until each writer has an acknowledgment for a tablet that it sent after this call. */
   progresses(): Promise<void> {
     const sinceMs = performance.now();
     return eventually("every writer makes progress", () =>

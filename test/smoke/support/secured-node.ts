@@ -8,7 +8,7 @@ const ROOT_PASSWORD = "root's password";
 
 /** One node that accepts only TLS connections, and only callers with a password. */
 export class SecuredNode extends Cluster {
-  /** The certificate of the authority that signed the node's. */
+  /** The certificate of the CA that signed the node's certificate. */
   get caFile(): string {
     return `${this.directory}/certs/ca.crt`;
   }

@@ -13,7 +13,7 @@ export class Sql {
     this.session = session;
   }
 
-  /** The session is closed when the test ends. */
+  /** Opens a session that is closed when the test ends. */
   static async connect(options: ConnectOptions): Promise<Sql> {
     const session = await connect({ ...NO_TIMEOUTS, ...options });
     onTestFinished(() => session.close());
