@@ -7,7 +7,7 @@ import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cl
 const DEVICES = 12;
 const ROWS = Array.from({ length: DEVICES }, (_, i) => `INSERT INTO root.level.d${i}(time, s) VALUES (1, ${i})`);
 const QUERY = "SELECT s FROM root.level.*";
-/** Time limit of a query, and what a busy machine may add to it. */
+/** The query timeout, and the extra time allowed for a busy machine. */
 const TIMEOUT_MS = 3000;
 const SLACK_MS = 2000;
 
@@ -34,7 +34,7 @@ async function ask(session: Session, sql: string, options = {}) {
   return { rows: await result.toArray(), served: result.served };
 }
 
-it("reads at strong where that is the node's default, at every node right after each write", async () => {
+it("with strong as the default level, every node sees each write immediately", async () => {
   for (let round = 1; round <= 10; round++) {
     await at((round % 3) + 1).execute(`INSERT INTO root.level.d0(time, s) VALUES (${round + 1}, ${round})`);
     await at((round % 3) + 1).execute(`CREATE STORAGE GROUP root.made${round}`);
@@ -49,7 +49,7 @@ it("reads at strong where that is the node's default, at every node right after 
   }
 });
 
-it("fails at strong and falls back at mid within one time-out, over all groups, with two of three nodes down", async () => {
+it("with two of three nodes down, strong fails and mid falls back, within one timeout for all groups", async () => {
   await killNode(state.directory, 2);
   await killNode(state.directory, 3);
   for (const sql of [QUERY, "SHOW STORAGE GROUP", "COUNT TIMESERIES root.level"]) {

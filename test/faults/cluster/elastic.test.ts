@@ -21,7 +21,7 @@ beforeAll(async () => {
 });
 afterAll(() => endTestCluster(state));
 
-/** Rows that nobody changes. Each query has to see every one of them once. */
+/** Writes rows that never change. Every query must see each of them exactly once. */
 async function writeStill(session: Session): Promise<void> {
   const times = Array.from({ length: STILL_ROWS }, (_, i) => i);
   for (let i = 0; i < STILL_DEVICES; i++) {
@@ -35,7 +35,7 @@ async function numberOf(session: Session, sql: string, consistency: "strong" | "
   return Number(row?.values[0] ?? 0);
 }
 
-/** Asks again and again, and checks each answer. */
+/** Runs a query and its check in a loop. */
 class Asker {
   answers = 0;
   longestMs = 0;
@@ -44,7 +44,7 @@ class Asker {
 
   constructor(ask: () => Promise<void>) {
     this.#done = this.#run(ask);
-    this.#done.catch(() => undefined); // `stop` reports it
+    this.#done.catch(() => undefined); // `stop` rethrows the error
   }
 
   async #run(ask: () => Promise<void>): Promise<void> {
@@ -63,7 +63,7 @@ class Asker {
   }
 }
 
-/** One asker counts the rows that nobody changes. The other wants all rows that a writer knew before the question. */
+/** Starts two query loops. One counts the unchanging rows; the other expects all rows acknowledged before its query. */
 function ask(session: Session, writer: Writer): readonly Asker[] {
   return [
     new Asker(async () => {
@@ -78,7 +78,7 @@ function ask(session: Session, writer: Writer): readonly Asker[] {
   ];
 }
 
-/** The rows of a device at one node, and where they were read. */
+/** Reads a device's rows on one node, and returns them with the kind of replica that served them. */
 async function rowsAt(address: string, device: string) {
   const session = await connect({ addresses: [address] });
   try {
@@ -96,7 +96,7 @@ async function rowsAt(address: string, device: string) {
   }
 }
 
-it("keeps every row once, and answers, while nodes join, die, leave and restart", { timeout: 900_000 }, async () => {
+it("keeps each row once and serves queries as nodes join, die, leave and restart", { timeout: 900_000 }, async () => {
   const { directory } = state;
   const addresses = rpcAddresses(state);
   const session = await connect({ addresses });

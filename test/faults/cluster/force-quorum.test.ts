@@ -12,7 +12,7 @@ afterEach(async () => {
   state = undefined;
 });
 
-it("nodetool force-quorum lets one node of three go on alone, and says first what may be lost", async () => {
+it("nodetool force-quorum lets one node of three continue alone, and first reports what may be lost", async () => {
   state = await startTestCluster();
   const [first, ...others] = state.nodes;
   if (first === undefined) throw new Error("no node");

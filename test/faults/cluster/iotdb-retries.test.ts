@@ -4,7 +4,7 @@ import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { pauseBriefly } from "../../support/writers.ts";
 
-/** Clients made for IoTDB do not send a row again that was refused for the moment: it would be lost. */
+/** IoTDB clients do not retry after a transient error, so the node must retry for them or their rows are lost. */
 
 let state: LocalClusterState | undefined;
 afterEach(() => endTestCluster(state));
@@ -22,7 +22,7 @@ function clientsOf(
   );
 }
 
-/** A tablet of one column of DOUBLEs that are all different, with times from `first` on. */
+/** Creates a tablet with one column of distinct DOUBLEs, and timestamps starting at `first`. */
 function tablet(device: string, first: number, rows: number) {
   const times = new DataView(new ArrayBuffer(8 * rows));
   const values = new DataView(new ArrayBuffer(8 * rows));
@@ -34,7 +34,7 @@ function tablet(device: string, first: number, rows: number) {
   return { device, measurements: ["s"], types: [4], rows, times: bytes(times), values: bytes(values) };
 }
 
-/** How often each outcome came up. */
+/** Counts the occurrences of each outcome. */
 function counted(outcomes: readonly string[]): Readonly<Record<string, number>> {
   return Object.fromEntries(
     Array.from(
@@ -44,8 +44,8 @@ function counted(outcomes: readonly string[]): Readonly<Record<string, number>> 
   );
 }
 
-describe("a client of IoTDB loses nothing", { timeout: 300_000 }, () => {
-  it("while the memory for rows is used up", async () => {
+describe("an IoTDB client loses no rows", { timeout: 300_000 }, () => {
+  it("while memtable memory is exhausted", async () => {
     const flags = {
       memory_budget_bytes: String(64 * MIB),
       memtable_memory_percent: "10",
@@ -67,7 +67,7 @@ describe("a client of IoTDB loses nothing", { timeout: 300_000 }, () => {
     for (const client of clients) client.close();
   });
 
-  it.each(["iotdb", "rpc"] as const)("while its user has as much under way as he may, at the port %s", async (door) => {
+  it.each(["iotdb", "rpc"] as const)("while its user is at the statement limit, on the %s port", async (door) => {
     state = await startTestCluster({ nodes: 1, flags: { max_statements_per_user: "2" } });
     const clients = await clientsOf(state, 8, door);
     const outcomes = await Promise.all(
@@ -82,7 +82,7 @@ describe("a client of IoTDB loses nothing", { timeout: 300_000 }, () => {
     for (const client of clients) client.close();
   });
 
-  it("while a name is being deleted", async () => {
+  it("while its storage group is being deleted", async () => {
     state = await startTestCluster();
     const [deleter, ...writers] = await clientsOf(state, 4);
     const outcomes: string[] = [];

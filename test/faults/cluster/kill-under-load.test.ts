@@ -7,7 +7,7 @@ import { Writer } from "../../support/writers.ts";
 
 /** The goal is 3 s. The limit is generous because test machines are shared. */
 const PAUSE_BOUND_MS = 15_000;
-/** A longer pause fails the test at once. Shorter ones are measured to their end. */
+/** A longer stall fails the test immediately. Shorter ones are measured in full. */
 const STALL_BOUND_MS = 60_000;
 /** How long the remaining nodes are under load after each kill. */
 const LOAD_MS = 1500;
@@ -23,7 +23,7 @@ async function pause(ms: number): Promise<void> {
   await new Promise((done) => setTimeout(done, ms));
 }
 
-/** Waits until each writer has an acknowledgement for a tablet that it sent after this call. */
+/** Waits until each writer has an acknowledgment for a tablet that it sent after this call. */
 async function allWriteOn(what: string, writers: readonly Writer[]): Promise<void> {
   const sinceMs = performance.now();
   await eventually(

@@ -24,7 +24,7 @@ async function rowsAt(address: string): Promise<number> {
   }
 }
 
-/** Starts the node of that directory with a script, as on a machine of its own. */
+/** Starts a node on its data directory with the given script, as if on a separate machine. */
 function startBy(name: string, { nodes }: LocalClusterState, node: LocalNode, ...more: readonly string[]): Script {
   const home = temporaryDirectory();
   const { host, port } = addressOf(node.rpc);
@@ -47,7 +47,7 @@ function startBy(name: string, { nodes }: LocalClusterState, node: LocalNode, ..
   return script;
 }
 
-it("an older copy of a node's directory is refused, and add-node.sh --replace leads back to a whole cluster", async () => {
+it("a stale copy of a data directory is rejected, and add-node.sh --replace restores all replicas", async () => {
   const state = await startTestCluster();
   onTestFinished(() => endTestCluster(state));
   const [first, , third] = state.nodes;

@@ -11,7 +11,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster?.end());
 
-it("rows that are written one by one are all there, though nodes are killed meanwhile", async () => {
+it("the row writer loses no row while nodes are killed", async () => {
   const result = await rowRun(cluster, { runMs: 5000, devices: 50, sensors: 10 });
   const { kills, writtenRows, foundRows, longestPauseMs } = result;
   console.log(`${kills} kills; rows written ${writtenRows}, found ${foundRows}; longest pause ${longestPauseMs} ms`);

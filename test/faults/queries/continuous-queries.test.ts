@@ -14,7 +14,7 @@ it("a continuous query misses no window when its node is killed", async () => {
   const heir = await query.node();
   expect(heir).not.toBe(killed);
   await restartNode(cluster.directory, killed);
-  // A node that is back soon keeps the query, and must not use the numbers of its writes again.
+  // A node that restarts quickly keeps the query, and must not reuse the sequence numbers of its writes.
   await killNode(cluster.directory, heir);
   await restartNode(cluster.directory, heir);
   await query.catchesUp();

@@ -34,7 +34,7 @@ afterAll(async () => {
   await endTestCluster(state);
 });
 
-it("three nodes answer random queries as a plain evaluation of each row does", {
+it("three nodes return the same results for random queries as a row-by-row evaluation", {
   timeout: 60_000 + 100 * QUESTIONS,
 }, async () => {
   const outcomes = await askNodes(rpcAddresses(state), SEED, QUESTIONS);
@@ -43,13 +43,13 @@ it("three nodes answer random queries as a plain evaluation of each row does", {
   expect(outcomes.undecided).toBeLessThanOrEqual(QUESTIONS / 100);
 });
 
-it("they answer the same after kill -9 of all nodes", async () => {
+it("the results are the same after kill -9 of all nodes", async () => {
   await Promise.all(state.nodes.map(({ number }) => killNode(state.directory, number)));
   state = await startCluster({ directory: state.directory, nodes: 3, replicas: 3, basePort: undefined, flags: {} });
   await askAgain();
 });
 
-it("they answer the same once everything is in files, and while these are merged", async () => {
+it("the results are the same after a flush, and during compaction", async () => {
   await execute("FLUSH");
   await askAgain();
   await execute("FULL MERGE", "CLEAR CACHE");

@@ -27,10 +27,10 @@ beforeAll(async () => {
 });
 afterAll(() => endTestCluster(state));
 
-/** Numbers that take their full size in a file. */
+/** Values that do not compress. */
 const valueAt = (device: number, time: number) => Math.sin(time * (device + 1)) * 1e6;
 
-/** Each group has two files afterwards. */
+/** Writes the rows that the readers check, so that each group has two data files. */
 async function writeBase(session: Session): Promise<void> {
   for (const half of [0, 1]) {
     for (let device = 0; device < DEVICES; device++) {
@@ -43,7 +43,7 @@ async function writeBase(session: Session): Promise<void> {
   }
 }
 
-/** Reads whole devices again and again, and compares each value. */
+/** Reads whole devices in a loop, and checks every value. */
 class Reader {
   readonly failures: string[] = [];
   queries = 0;
@@ -63,7 +63,7 @@ class Reader {
         this.queries++;
       } catch (error) {
         const { code, message, spec } = asRingtideError(error);
-        // A node was killed: programs ask again.
+        // Retryable errors are expected when a node is killed.
         if (!spec.retryable) this.failures.push(`${consistency}: ${code}: ${message}`);
       }
     }
@@ -88,7 +88,7 @@ class Reader {
 
 const filesOf = (node: number) => dataFilesIn(state.nodes[node - 1]?.dataDirectory ?? "");
 
-/** Has each node read all rows from its own disk. The other readers may all ask one node. */
+/** Makes each node read all rows from its own disk, because the `Reader`s may all use the same node. */
 async function readEverywhere(): Promise<void> {
   for (const address of rpcAddresses(state)) {
     const session = await connect({ addresses: [address] });
@@ -105,7 +105,7 @@ async function readEverywhere(): Promise<void> {
 
 const pathAt = (node: number, name: string) => join(state.nodes[node - 1]?.dataDirectory ?? "", "groups", name);
 
-it("fails no query and no write, loses no row, and has whole files again after any damage to them", async () => {
+it("repairs every kind of damage to data files, without a failed query, a failed write or a lost row", async () => {
   const addresses = rpcAddresses(state);
   const session = await connect({ addresses });
   await writeBase(session);
@@ -128,7 +128,7 @@ it("fails no query and no write, loses no row, and has whole files again after a
   for (const [i, reader] of readers.entries())
     reader.start([...addresses.slice(i), ...addresses.slice(0, i)], i * DEVICES);
 
-  // Under running nodes, of which each leads a group.
+  // First damage files while the nodes are running. Each node leads one group.
   for (const node of [1, 2, 3]) {
     for (const name of [a, b, c]) flip(pathAt(node, name), Math.floor(partsOf(soundOf(name)).index * 0.3 * node));
     if (node < 3) await eventually(`blocks of node ${node} are whole again`, areWhole, { limitMs: REPAIR_LIMIT_MS });

@@ -69,12 +69,12 @@ async function counts(state: LocalClusterState): Promise<Readonly<Record<string,
 const without = (lost: string | undefined) =>
   Object.fromEntries(DEVICES.map((device) => [device, device === lost ? 0 : ROWS]));
 
-it.each([1, 3])("on %i nodes, what was named is gone, and every other row is there", async (count) => {
+it.each([1, 3])("on %i nodes, accepting a loss removes the reported rows and keeps all others", async (count) => {
   const state = await started(count);
   const [path = ""] = filesOf(state, 0);
   const file = basename(path);
   const copies = () => state.nodes.flatMap((_, node) => filesOf(state, node).filter((name) => basename(name) === file));
-  // Each replica closes it at its own time.
+  // The replicas do not flush at the same moment.
   await eventually("all replicas have the file", async () => copies().length === count, { limitMs: 30_000 });
   for (const copy of copies()) damage(copy);
   const shown = await nodetool(state, path);
@@ -103,7 +103,7 @@ it.each([1, 3])("on %i nodes, what was named is gone, and every other row is the
   expect(await counts(state)).toEqual(without(device));
 });
 
-it("ends with the old file or the new one when the node is killed meanwhile", { timeout: 300_000 }, async () => {
+it("killing the node while it accepts a loss leaves the old file or the new one", { timeout: 300_000 }, async () => {
   const state = await started(1);
   const [path = ""] = filesOf(state, 0);
   damage(path);

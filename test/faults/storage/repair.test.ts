@@ -8,7 +8,7 @@ import { endTestCluster, filesEverywhere, ledAtHome, rpcAddresses, startTestClus
 import { dataFilesIn, flip } from "../../support/damage.ts";
 import { type Finished, runScript, Script } from "../../support/scripts.ts";
 
-/** The tests go on with the cluster as the one before left it. */
+/** The tests share this cluster, and each continues from the state that the previous one left. */
 let state: LocalClusterState;
 const DEVICES = 6;
 const ROWS = 20_000;
@@ -47,7 +47,7 @@ function rot(node: number): string {
   return basename(path);
 }
 
-it("verify --deep finds a flipped bit that nobody has read, and it is mended", async () => {
+it("verify --deep finds a flipped bit that no query has read, and the file is repaired", async () => {
   const file = rot(2);
   expect(await nodetool(1, "verify")).toMatchObject({ code: 0 });
   const { code, out, err } = await nodetool(1, "verify", "--deep");
@@ -56,7 +56,7 @@ it("verify --deep finds a flipped bit that nobody has read, and it is mended", a
   await eventually("it is mended", async () => (await nodetool(3, "verify", "--deep")).code === 0, { limitMs: 30_000 });
 });
 
-it("a repair goes on after kill -9 of the program, of the node that it asked, and of the node that it mends", async () => {
+it("a repair resumes after kill -9 of nodetool, of the node it contacted, and of the node being repaired", async () => {
   const file = rot(2);
   const program = new Script("nodetool.sh", [...at(1), "repair", "--limit", "200000"]);
   await eventually("it has begun", async () => program.err.includes("--status"), { limitMs: 20_000 });
@@ -87,7 +87,7 @@ it("a repair goes on after kill -9 of the program, of the node that it asked, an
   expect(groups.flatMap(({ replicas }) => replicas.flatMap(({ problems }) => problems))).toEqual([]);
 });
 
-it("says that a storage group without devices has nothing to repair", async () => {
+it("reports that a storage group without devices has nothing to repair", async () => {
   const session = await connect({ addresses: rpcAddresses(state).slice(0, 1) });
   await session.execute("SET STORAGE GROUP TO root.empty");
   await session.close();
@@ -95,7 +95,7 @@ it("says that a storage group without devices has nothing to repair", async () =
   expect(err).toContain("storage group root.empty has no devices");
 });
 
-it("refuses what is unknown, by its name", async () => {
+it("rejects an unknown node, group or storage group, and names it", async () => {
   const [node, group, storageGroup, trial] = await Promise.all([
     nodetool(1, "repair", "--node", "9"),
     nodetool(1, "repair", "--group", "data(9,0)"),
@@ -108,7 +108,7 @@ it("refuses what is unknown, by its name", async () => {
   expect(trial.out).toMatch(/repair will take about .*:\n {2}node 1 will read .*all replicas agree/s);
 });
 
-it("a repair ends with a comparison of all that the replicas have", async () => {
+it("a repair ends by comparing the replicas of every group", async () => {
   const { code, out, err } = await nodetool(1, "--json", "repair");
   expect(code, out + err).toBe(0);
   const { groups } = JSON.parse(out) as VerifyReport;

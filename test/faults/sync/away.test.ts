@@ -7,7 +7,7 @@ import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../
 import { LINK_ADDRESS, Sites, TARGET } from "../../support/sites.ts";
 
 const DEVICES = Array.from({ length: 12 }, (_, i) => `root.line${i % 3}.d${i}`);
-/** Of each device, before the link goes away. Then as many come again. */
+/** Rows per device before the link goes down. The same number is written while it is down. */
 const ROWS = amount(20_000, 150_000);
 const BYTES_PER_SECOND = amount(1_000_000, 5_000_000);
 const PERIOD_SECONDS = 2;
@@ -45,14 +45,14 @@ async function write(writers: readonly SyncWriter[], rows: number): Promise<void
   await Promise.all(writers.map(one));
 }
 
-/** Writes all files anew. Returns the bytes that they have then, at one replica of each group. */
+/** Compacts all files. Returns their total size afterward, counting one replica per group. */
 async function merge(): Promise<number> {
   await from.execute("FULL MERGE");
   await caughtUp(rpcAddresses(edge));
   return (await groups()).reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** Each node hands its groups to others, one after the other. Returns how often another node led a group. */
+/** Drains the nodes one at a time, so that their groups change leaders. Returns the number of leader changes. */
 async function changeLeaders(): Promise<number> {
   let changes = 0;
   for (const { rpc } of edge.nodes) {
@@ -73,7 +73,7 @@ async function changeLeaders(): Promise<number> {
   return changes;
 }
 
-/** A node joins, so groups split and replicas move. Returns how many groups there are more. */
+/** Adds a node, so that groups split and replicas move. Returns the number of additional groups. */
 async function split(): Promise<number> {
   const before = (await groups()).length;
   edge = await addNode(edge.directory);
@@ -87,7 +87,7 @@ async function rowsOf(session: Session, path: string) {
   return rows.map(({ time, values }) => [time, ...values]);
 }
 
-it(`sends each row once, whatever the edge does while the link is away (SEED=${SEED})`, async () => {
+it(`sends each row once, whatever the source cluster does while the link is down (SEED=${SEED})`, async () => {
   const random = new SeededRandom(SEED);
   const writers = await Promise.all(
     DEVICES.map((device) => SyncWriter.open(device, rpcAddresses(edge), random.fork())),
@@ -111,7 +111,7 @@ it(`sends each row once, whatever the edge does while the link is away (SEED=${S
   const fileBytes = await merge();
   const changes = await changeLeaders();
   expect(changes).toBeGreaterThan(0);
-  // A node takes long to join.
+  // Only the full run adds a node, because that is slow.
   const parts = isFull ? await split() : 0;
   if (isFull) expect(parts).toBeGreaterThan(0);
   await merge();
@@ -137,7 +137,7 @@ it(`sends each row once, whatever the edge does while the link is away (SEED=${S
     `${points} points; the link went away after ${sentBefore} bytes, leaders changed ${changes} times, ${parts} groups more; ` +
       `${seconds} s later all were there: ${sentBytes} bytes sent, data files of ${fileBytes} bytes, ${(sentBytes / fileBytes).toFixed(2)} x`,
   );
-  // What takes the link two seconds was under way. Before the first answer, each program takes a guess.
+  // Up to 2 s of traffic was in flight when the link broke, plus each client's initial window.
   const window = 2 * BYTES_PER_SECOND + edge.nodes.length * 128 * 1024;
   expect(sentBytes).toBeLessThan(1.05 * fileBytes + window);
 }, 1_200_000);

@@ -7,7 +7,7 @@ import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { Link } from "../../support/link.ts";
 import { type Finished, runScript } from "../../support/scripts.ts";
 
-/* The sync client over links that are slow, lossy or gone. */
+/* Tests of the sync client over links that are slow, lossy or broken. */
 
 let edge: LocalClusterState;
 let centre: LocalClusterState;
@@ -15,7 +15,7 @@ let from: Session;
 let to: Session;
 beforeAll(async () => {
   edge = await startTestCluster({ nodes: 1 });
-  // It has one node, because the client would reach others past the link.
+  // The target has one node, because the sync client would connect to other nodes directly, bypassing the link.
   centre = await startTestCluster({ nodes: 1 });
   from = await connect({ addresses: [edge.nodes[0]?.rpc ?? ""] });
   to = await connect({ addresses: [centre.nodes[0]?.rpc ?? ""] });
@@ -25,12 +25,12 @@ afterAll(async () => {
   for (const state of [edge, centre]) await endTestCluster(state);
 });
 
-/** Rows of a block. A link has to carry at least one between two breaks. */
+/** Rows per block. The link must carry at least one block between two outages. */
 const BLOCK_ROWS = 4000;
 
 const random = new SeededRandom(SEED);
 
-/** Writes rows that take about 8 bytes each, however they are compressed. */
+/** Writes incompressible rows of about 8 bytes each. */
 async function write(device: string, rows: number): Promise<void> {
   const step = BLOCK_ROWS;
   for (let at = 0; at < rows; at += step) {
@@ -57,13 +57,13 @@ async function countOf(device: string): Promise<unknown> {
   return (await (await to.execute(`SELECT count(s) FROM ${device}`)).toArray())[0]?.values[0];
 }
 
-it("uses nine tenths of a link of 10 Mbit/s", async () => {
+it("uses 90% of a 10 Mbit/s link", async () => {
   const bytesPerSecond = 1_248_000;
   await write("root.fast.d", 1_400_000);
   const link = await linkTo({ bytesPerSecond, delayMs: 20 });
   const run = send(link);
   await expect.poll(() => link.sentBytes, { timeout: 20_000 }).toBeGreaterThan(1_000_000);
-  // Other tests take the processors now and then: the best of some seconds says what the client can do.
+  // Other tests compete for the CPUs, so take the best of several seconds.
   let best = 0;
   for (let second = 0; second < 4; second++) {
     const [sinceMs, sinceBytes] = [performance.now(), link.sentBytes];
@@ -75,14 +75,14 @@ it("uses nine tenths of a link of 10 Mbit/s", async () => {
   expect(await countOf("root.fast.d")).toBe(1_400_000n);
 });
 
-/** The link carries what is sent in a little more than three times `breakMs`. */
+/** Sending these rows over this link takes a little over 3x `breakMs`. */
 const BREAKING = {
   bytesPerSecond: amount(60_000, 12_500),
   breakMs: amount(4000, 30_000),
   rows: amount(48_000, 144_000),
 };
 
-it("sends nothing twice that was acknowledged over a slow link that breaks again and again", async () => {
+it("resends nothing that was acknowledged, over a slow link that breaks repeatedly", async () => {
   const { bytesPerSecond, breakMs, rows } = BREAKING;
   await write("root.slow.d", rows);
   const link = await linkTo({ bytesPerSecond, delayMs: 100 });
@@ -106,12 +106,12 @@ it("sends nothing twice that was acknowledged over a slow link that breaks again
   expect(await countOf("root.slow.d")).toBe(BigInt(rows));
   expect(witness).toMatchObject({ repeated: [], problem: undefined });
   expect(witness.acknowledged.size).toBeGreaterThanOrEqual(rows / BLOCK_ROWS);
-  // What takes the link two seconds is under way when it breaks. Before the first answer, that is a guess.
+  // Up to 2 s of traffic is in flight at each break. Before its first response, the client uses an initial window.
   const windows = 128 * 1024 + breaks * 2 * bytesPerSecond;
   expect(link.sentBytes).toBeLessThan(1.05 * 8 * rows + windows);
 }, 600_000);
 
-it("comes to an end over a link that loses every fifth packet", async () => {
+it("finishes over a link that loses 20% of its packets", async () => {
   await write("root.lossy.d", 32_000);
   const link = await linkTo({ bytesPerSecond: 125_000, delayMs: 20, loss: 0.2 });
   expect(await send(link)).toMatchObject({ code: 0 });

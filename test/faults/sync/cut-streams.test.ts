@@ -31,7 +31,7 @@ afterAll(async () => {
 
 type Points = Map<string, number>;
 
-/** What the sender has of a device, before it is cut into blocks. */
+/** The rows of a device at the source, before they are divided into blocks. */
 type Rows = ReadonlyMap<number, readonly (number | null)[]>;
 
 interface Range {
@@ -69,7 +69,7 @@ function applyTo(points: Points, { deletions, rows }: Range): void {
       });
 }
 
-/** The items of the range, with the rows of each device cut anywhere. */
+/** Returns the items of the range, with each device's rows divided into blocks at random. */
 function itemsOf({ deletions, rows }: Range): readonly ImportItem[] {
   const blocks = [...rows].flatMap(([device, ofDevice]) => {
     const all = [...ofDevice];
@@ -92,7 +92,7 @@ function itemsOf({ deletions, rows }: Range): readonly ImportItem[] {
   return [...deletions, ...blocks];
 }
 
-/** Items of one kind, of any number. */
+/** Groups items into chunks of random size, each with items of one kind. */
 function chunksOf(items: readonly ImportItem[]): readonly (readonly ImportItem[])[] {
   const chunks: ImportItem[][] = [];
   for (const item of items) {
@@ -109,7 +109,7 @@ interface Sending {
   readonly cut: number;
 }
 
-/** Sends the items, and may be cut off anywhere. Returns how many of them were acknowledged, and the rows that were new. */
+/** Sends the items, and may disconnect at any point. Returns the number of acknowledged items and of new rows. */
 async function send({ border, done, cut }: Sending, items: readonly ImportItem[], mayBreak: boolean) {
   const connection = syncConnection(addressOf(random.pick(state.nodes).sync ?? ""));
   const sender = new Sender(connection);
@@ -127,7 +127,7 @@ async function send({ border, done, cut }: Sending, items: readonly ImportItem[]
       affected += some;
     }
   } catch (error) {
-    // A node that was killed. The sender goes on elsewhere.
+    // The node was killed. The next attempt picks a node again.
     expect(error).toMatchObject({ code: expect.stringMatching(/^NET_/) as string });
   }
   connection.close();
@@ -146,7 +146,7 @@ async function pointsThere(): Promise<Points> {
   return points;
 }
 
-it(`has every row once, however often senders are cut off and repeat (SEED=${SEED})`, async () => {
+it(`stores every row once, however often sync clients disconnect and resend (SEED=${SEED})`, async () => {
   const expected: Points = new Map();
   let done: Sending["done"] = null;
   let killed: Promise<unknown> = Promise.resolve();
@@ -161,7 +161,7 @@ it(`has every row once, however often senders are cut off and repeat (SEED=${SEE
     }
     for (let from = 0, tries = 0; from < items.length || tries === 0; tries++) {
       if (from < items.length && random.chance(0.3)) {
-        // Another replica cuts the blocks otherwise: the device in the middle begins anew.
+        // Another source replica divides the blocks differently, so the partly sent device starts from scratch.
         const major = items[from]?.place.major ?? 0;
         cut++;
         items = itemsOf(range);
@@ -172,7 +172,7 @@ it(`has every row once, however often senders are cut off and repeat (SEED=${SEE
     }
     await killed;
     applyTo(expected, range);
-    // What the centre changes itself stays so, although the sender repeats.
+    // A change made directly in the target cluster survives when the sync client resends the range.
     const point = `${random.pick(DEVICES)}.a ${random.below(TIMES)}`;
     const [path = "", time] = point.split(" ");
     if (random.chance(0.5)) {
@@ -182,7 +182,7 @@ it(`has every row once, however often senders are cut off and repeat (SEED=${SEE
       expected.set(point, -r);
       await session.execute(`INSERT INTO ${path.slice(0, -2)}(time, a) VALUES (${time}, ${-r}.0)`);
     }
-    // A group cannot tell whether it has the whole last device when the blocks were cut otherwise since.
+    // If the block boundaries have changed, the group cannot tell whether it has all of the last device.
     const again = cut === 1 ? items.slice(random.below(items.length + 1)) : [];
     expect((await send({ border, done, cut }, again, false)).affected).toBe(0);
     done = border;

@@ -19,13 +19,13 @@ beforeAll(async () => {
 });
 afterAll(() => endTestCluster(state));
 
-/** The most memory that the node's process ever had. */
+/** Returns the peak resident memory of the node's process. */
 function mostMemoryMib(): number {
   const status = readFileSync(`/proc/${state.nodes[0]?.pid}/status`, "utf8");
   return Number(/VmHWM:\s+(\d+) kB/.exec(status)?.[1]) / 1024;
 }
 
-/** Chunks of 32 KiB that cannot be compressed. All senders have the same: making them is not what is tried. */
+/** The chunks are 32 KiB of incompressible data. All clients send the same ones, to save the time of creating them. */
 const random = new SeededRandom(SEED);
 const CONTENT = Array.from({ length: CHUNKS }, (_, i) => {
   const times = Array.from({ length: ROWS }, (_, row) => BigInt(i * ROWS + row));
@@ -35,13 +35,13 @@ const CONTENT = Array.from({ length: CHUNKS }, (_, i) => {
 });
 
 interface Served {
-  /** The first connection may take seconds: a busy machine drops some of many that come at once. */
+  /** When the greeting succeeded. That may take seconds: a busy machine drops some simultaneous connections. */
   readonly greetedMs: number;
   readonly answeredMs: readonly number[];
 }
 
-/** Sends everything, within the window, and again what was not answered when a connection ended, as senders do. */
 let repeats = 0;
+/** Sends all chunks within the window. Like a real sync client, it resends unacknowledged ones after a disconnect. */
 async function sendAll(feed: number): Promise<Served> {
   const answeredMs: number[] = [];
   let greetedMs = Infinity;
@@ -79,7 +79,7 @@ async function sendAll(feed: number): Promise<Served> {
   return { greetedMs, answeredMs };
 }
 
-it(`${SENDERS} senders at once take turns within the memory of the node, also after its restart`, async () => {
+it(`${SENDERS} concurrent sync clients are served fairly in bounded memory, also after a restart`, async () => {
   for (const firstFeed of [1, 1 + SENDERS]) {
     const startedMs = performance.now();
     const served = await Promise.all(Array.from({ length: SENDERS }, (_, i) => sendAll(firstFeed + i)));
@@ -94,9 +94,9 @@ it(`${SENDERS} senders at once take turns within the memory of the node, also af
     console.log(
       `${SENDERS} senders ended after ${((inOrder.at(-1) ?? 0) - startedMs).toFixed()} ms; one waited for ${longestMs.toFixed()} ms for its first answer, while others got ${(100 * mostPassedBy).toFixed()} % of all; the node had ${memoryMib.toFixed()} MiB; ${repeats} repeats`,
     );
-    // Nobody is served completely while others wait for their first turn.
+    // No client is starved: each gets its first response before 75% of all chunks have been served ahead of it.
     expect(mostPassedBy).toBeLessThan(0.75);
-    // A sender that waits has little there: its window gets smaller, the more there are.
+    // A waiting client uses little of the node's memory, because its window shrinks as the number of clients grows.
     expect(memoryMib).toBeLessThan(BUDGET_MIB + 350 + SENDERS * 0.4);
     state = await restartNode(state.directory, 1);
   }

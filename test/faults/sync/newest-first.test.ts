@@ -12,7 +12,7 @@ let from: Session;
 let to: Session;
 beforeAll(async () => {
   edge = await startTestCluster({ nodes: 1 });
-  // It has one node, because the client would reach others past the link.
+  // The target has one node, because the sync client would connect to other nodes directly, bypassing the link.
   centre = await startTestCluster({ nodes: 1 });
   from = await connect({ addresses: [edge.nodes[0]?.rpc ?? ""] });
   to = await connect({ addresses: [centre.nodes[0]?.rpc ?? ""] });
@@ -28,7 +28,7 @@ const PERIOD_SECONDS = 8;
 
 const random = new SeededRandom(SEED);
 
-/** Rows that take about 8 bytes each, however they are compressed. */
+/** Creates incompressible rows of about 8 bytes each. */
 function backlogOf(device: string) {
   const times = Array.from({ length: ROWS }, (_, i) => i);
   const values = times.map(() => random.unit() * 1e9);
@@ -40,7 +40,7 @@ async function countOf(condition: string): Promise<number> {
   return (rows[0]?.values ?? []).reduce<number>((sum, count) => sum + Number(count), 0);
 }
 
-it("brings new rows within two periods, while most of what an outage has left waits", async () => {
+it("sends new rows within two periods, ahead of most of the backlog from an outage", async () => {
   for (const device of DEVICES) await from.insert(backlogOf(device));
   const { port } = addressOf(centre.nodes[0]?.sync ?? "");
   const link = await Link.to(port, { bytesPerSecond: 20_000, delayMs: 20 });
@@ -60,7 +60,7 @@ it("brings new rows within two periods, while most of what an outage has left wa
   const { host, port: door } = addressOf(edge.nodes[0]?.rpc ?? "");
   const report = await runScript("nodetool.sh", ["-h", host, "-p", `${door}`, "sync", "--json"]);
   expect((JSON.parse(report.out) as SyncReport).copies).toMatchObject([{ state: "sends" }]);
-  // The rest goes past the slow link, to save time.
+  // Send the rest without the slow link, to save time.
   await client.end();
   expect(await start(port, "--once").finished()).toMatchObject({ code: 0 });
   expect(await countOf("")).toBe(DEVICES.length * (ROWS + 1));
