@@ -17,34 +17,35 @@ import { pause } from "./support/load.ts";
 
 const USAGE = `Usage: npm run robustness -- backup [--store disk|s3] [--kills N]
 
-Makes, tidies and restores backups of three nodes under load, while programs, nodes and the store are killed, a node joins and leaves, and files
-are merged. Each backup that is listed is verified and restored. In the end all nodes are lost, and the last backup goes to one, three and five
-nodes. Exit code 1 when something is missing or differs, 2 when it could not be run.`;
+Creates, prunes and restores backups of three nodes under load. Meanwhile programs, nodes and the store are killed,
+a node joins and leaves, and files are compacted. Every listed backup is verified and restored. Finally the cluster
+is destroyed, and the last backup is restored to one, three and five nodes.
+Exit code 1 if data is missing or differs; 2 if the test could not run.`;
 
 const DEVICES = Array.from({ length: 12 }, (_, i) => `root.plant.d${i}`);
-/** The writers remember each row, and a run takes a quarter of an hour. */
+/** Small, because the writers keep every row in memory and a run takes 15 minutes. */
 const ROWS_A_TABLET = 10;
 const DOWN_MS = 1000;
-/** A program has not begun its work before. */
+/** A program needs about this long to start working. */
 const START_MS = 400;
-/** So a backup takes some seconds. */
+/** Low enough that a backup takes several seconds. */
 const BYTES_PER_SECOND = "20000";
 const PROGRAMS = ["backup", "backup", "backup", "tidy", "restore"] as const;
 type Program = (typeof PROGRAMS)[number];
 
-/** A cluster under load, and the store of its backups. */
+/** A cluster under load and its backup store. */
 class Site {
   state: LocalClusterState;
   readonly writers: readonly Writer[];
   readonly kills = new Map<string, number>();
-  /** Nodes are not killed while one joins or leaves: the launcher does one thing at a time. */
+  /** No node is killed while one joins or leaves, because the launcher handles one operation at a time. */
   isChanging = false;
   readonly #destination: Destination;
   readonly #random: SeededRandom;
   readonly #directory: string;
-  /** What was acknowledged before each backup began, by its number. */
+  /** By backup number: the rows that were acknowledged before the backup began. */
   readonly #before = new Map<number, readonly number[]>();
-  /** How long each program took when it last ran to its end. */
+  /** The duration of each program's last complete run. */
   readonly #tookMs = { backup: 2000, tidy: 1000, restore: 1000 };
 
   constructor(state: LocalClusterState, destination: Destination, random: SeededRandom, directory: string) {
@@ -72,7 +73,7 @@ class Site {
     return succeeded(runScript(script, words, { env: this.#destination.environment }));
   }
 
-  /** Runs a program, and kills it, a node or the store meanwhile. True when it has ended by itself. */
+  /** Runs a program and kills it, a node or the store meanwhile. Returns true if the program finished. */
   async #runUnderFault(program: Program, words: readonly string[]): Promise<boolean> {
     const { environment: env, server } = this.#destination;
     const beganMs = performance.now();
@@ -110,7 +111,7 @@ class Site {
     return ["--to", this.#destination.url, "-h", rpcAddresses(this.state).slice(0, 3).join(",")];
   }
 
-  /** One program under one fault. Then all that is listed has to be good, and what is new has to restore. */
+  /** Runs one program with one fault. Afterward, every listed backup must verify and every new one must restore. */
   async round(): Promise<void> {
     const program = this.#random.pick(PROGRAMS);
     const before = acknowledgedBy(this.writers);
@@ -123,7 +124,7 @@ class Site {
     await this.judge(before);
   }
 
-  /** `before` was acknowledged before any backup began that is not known yet. */
+  /** Verifies the backups and restores each new one. `before` has the rows acknowledged before the new ones began. */
   async judge(before: readonly number[]): Promise<void> {
     const { out } = await this.run("backup.sh", ["verify", ...this.#from, "--deep", "--json"]);
     for (const number of (JSON.parse(out) as { good: number[] }).good) {
@@ -139,7 +140,7 @@ class Site {
     return this.restore(1, run).then(() => undefined);
   }
 
-  /** Restores the last backup, and compares it. Returns the number of rows of each device. */
+  /** Restores the last backup and compares it with the written rows. Returns the row count of each device. */
   async restore(nodes: number, run?: (args: readonly string[]) => Promise<unknown>): Promise<readonly number[]> {
     const [number, before] = Array.from(this.#before).at(-1) ?? [0, []];
     const [words, env] = [[...this.#from, "--backup", `${number}`], this.#destination.environment];
@@ -166,7 +167,7 @@ async function killAll(site: Site, kills: number): Promise<void> {
         Object.assign(site, { state, isChanging: false });
         console.log(`the cluster has ${state.nodes.length} nodes now`);
       });
-      changing.catch(() => undefined); // it is awaited below
+      changing.catch(() => undefined); // awaited below
     }
     await site.round();
     if (round % 5 === 0)
@@ -209,9 +210,9 @@ async function run(site: Site, kills: number): Promise<void> {
 
 runCommand(async () => {
   const args = readArguments(USAGE, {
-    store: { value: "KIND", help: "disk or s3; disk when left out" },
-    kills: { value: "N", help: "200 when left out" },
-    seed: { value: "N", help: "of the random choices" },
+    store: { value: "KIND", help: "disk (default) or s3" },
+    kills: { value: "N", help: "number of kills (default: 200)" },
+    seed: { value: "N", help: "random seed (default: random)" },
   });
   if (args === undefined) return;
   const store = wordOf(args.values["store"], ["disk", "s3"], "disk", "store");
@@ -221,7 +222,7 @@ runCommand(async () => {
   const directory = mkdtempSync(join(tmpdir(), "ringtide-backups-"));
   atExit(() => rmSync(directory, { recursive: true, force: true }));
   const state = await startTestCluster({ flags: args.settings });
-  // A run that gets to its end has removed the cluster.
+  // A run that completes has already removed the cluster.
   atExit(() => existsSync(state.directory) && endNow(state.directory));
   const destination = await startDestination(store, directory);
   atExit(() => destination.server?.kill());

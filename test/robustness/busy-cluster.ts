@@ -11,18 +11,19 @@ import { machineLoad } from "./support/summary.ts";
 
 const USAGE = `Usage: npm run robustness -- busy [--processes N] [--sync-ms N] [--project DIR]
 
-Two nodes join a cluster of three real processes and leave again, on a busy machine, while six clients write. Prints the longest time for which
-one of them waited. Needs a C compiler. Exit code 1 when a write failed, 2 when it could not be run.`;
+Adds two nodes to a three-node cluster on a busy machine and removes them again, while six clients write. Prints the
+longest write stall. Needs a C compiler.
+Exit code 1 if a write failed; 2 if the test could not run.`;
 
 const WRITERS = 6;
-/** The numbers that the launcher gives to the nodes that join. */
+/** The numbers that the launcher assigns to the joining nodes. */
 const JOINING = [4, 5];
 const UNCHANGED_MS = 5000;
 const LONGEST_RUN_MS = 900_000;
 
 type Launcher = Pick<typeof import("@ringtide/cli"), "startCluster" | "addNode" | "removeNode" | "destroyCluster">;
 
-/** What starts the nodes of a checkout: their programs are bundled, as for users. */
+/** Loads the launcher of a checkout. Its nodes run bundled, as they do for users. */
 async function launcherOf(project: string): Promise<Launcher> {
   const programs = await import(`${project}/scripts/distribution/programs.ts`);
   await programs.bundleTestPrograms();
@@ -59,10 +60,10 @@ function seconds(ms: number): string {
 
 runCommand(async () => {
   const args = readArguments(USAGE, {
-    processes: { value: "N", help: "other processes that compute all the time; 10 when left out" },
-    "sync-ms": { value: "N", help: "how much longer each sync of a file takes; 200 when left out" },
-    project: { value: "DIR", help: "takes the nodes of that checkout, to compare two commits" },
-    logs: { value: "DIR", help: "keeps the nodes' logs there" },
+    processes: { value: "N", help: "number of competing CPU-bound processes (default: 10)" },
+    "sync-ms": { value: "N", help: "delay added to each file sync, in ms (default: 200)" },
+    project: { value: "DIR", help: "run the nodes of this checkout, to compare two commits" },
+    logs: { value: "DIR", help: "copy the nodes' logs to this directory" },
   });
   if (args === undefined) return;
   const { project = join(import.meta.dirname, "../.."), logs } = args.values;

@@ -3,11 +3,11 @@ import { expect, it } from "vitest";
 import { CASES, type CaseName, changeWithKill } from "./changing-cluster.ts";
 
 const ALL = Object.keys(CASES) as CaseName[];
-/** A leader that dies between the steps of a split: most of what a change needs is under way then. */
+/** A short run kills a leader between the steps of a split, when most parts of a change are in progress. */
 const SHORT: readonly CaseName[] = ["split-leader"];
 
 it.each(isFull ? ALL : SHORT)(
-  "keeps every row once when a node is killed while the cluster changes: %s",
+  "loses and duplicates no row when a node is killed during a membership change: %s",
   {
     timeout: 600_000,
   },

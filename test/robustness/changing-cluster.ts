@@ -14,26 +14,27 @@ import { machineLoad } from "./support/summary.ts";
 
 const USAGE = `Usage: npm run robustness -- changing [--case CASE]
 
-Adds a node to clusters of three real processes under load, or removes it again, and kills a node meanwhile. Then looks for every acknowledged
-row on every node that should have it. Prints a table. Exit code 1 when something that must hold does not, 2 when it could not be run.`;
+Adds a fourth node to a cluster under load, or removes it, and kills a node meanwhile. Then checks that every
+replica has every acknowledged row, and prints a table.
+Exit code 1 if an invariant is violated; 2 if the test could not run.`;
 
-/** The number that the launcher gives to the fourth node. */
+/** The number that the launcher assigns to the fourth node. */
 const JOINING = 4;
-/** New replicas need files, and get them slowly enough to be caught at it. */
+/** New replicas need snapshots, and the transfer is slow enough for a kill to interrupt it. */
 const SETTINGS = { ...SMALL_FILES, ...SHORT_LOGS, snapshot_bytes_per_second: String(1024 * 1024) };
-/** What the cluster has before it changes. */
+/** The data that is written before the change. */
 const FILL = { storageGroup: "root.before", writers: 18, rows: 20, textBytes: 1000, paceMs: 200 };
 const FILL_ROWS = 5000;
 const LOAD = { writers: 6, rows: 10, textBytes: 100, paceMs: 100 };
 const DOWN_MS = 1000;
 const MOMENT_MS = 60_000;
 const POLL_MS = 5;
-/** A node that was just started is still reported for a while. */
+/** `nodetool doctor` reports a restarted node for a while. */
 const WELL_MS = 60_000;
 /** The longest random wait before a kill: about as long as a few groups take to split. */
 const SPLITS_MS = 600;
 
-/** Which node is to die, and why now. */
+/** The node to kill, and a description of the moment. */
 interface Moment {
   readonly node: number;
   readonly when: string;
@@ -42,14 +43,14 @@ interface Moment {
 interface ChangeCase {
   readonly change: "join" | "leave";
   readonly dies: string;
-  /** Returns when the node is to die. */
+  /** Resolves when it is time to kill the node. */
   readonly moment: (watch: Watch, random: SeededRandom) => Promise<Moment>;
 }
 
 export interface ChangeResult extends Moment {
   readonly changeMs: number;
   readonly longestPauseMs: number;
-  /** Rows that were acknowledged. Each was found once on every node that has its group. */
+  /** The number of acknowledged rows. Each must be on every replica of its group exactly once. */
   readonly rows: number;
   readonly problems: readonly string[];
 }
@@ -59,7 +60,7 @@ interface LogLine {
   readonly group: string;
 }
 
-/** What the nodes do from now on. */
+/** Observes what the nodes do after this object is created. */
 class Watch {
   readonly #state: LocalClusterState;
   readonly #begins: ReadonlyMap<number, number>;
@@ -95,7 +96,7 @@ class Watch {
     );
   }
 
-  /** The node that leads a group which fits, and the name of the group. */
+  /** Finds a group whose name matches, and returns it with its leader. */
   async leader(fits: (group: string) => boolean): Promise<LogLine> {
     const { groups, nodes } = await statusOf(rpcAddresses(this.#state));
     const found = groups.find(({ group, leader }) => leader !== 0 && fits(group));
@@ -112,7 +113,7 @@ class Watch {
 
 const SPLIT = "a group has split";
 
-/** The leader of a group that comes after the first dies while the groups split, one after the other. */
+/** Groups split one at a time. Shortly after the first split, this picks the leader of another group. */
 async function whileSplitting(watch: Watch, random: SeededRandom): Promise<Moment> {
   const first = await watch.logged(SPLIT);
   const { node, group } = await watch.leader((name) => /^data\(\d/.test(name) && name !== first.group);
@@ -160,7 +161,7 @@ export const CASES = {
 
 export type CaseName = keyof typeof CASES;
 
-/** Changes a cluster, kills a node meanwhile, and starts it again. */
+/** Adds or removes a node, and kills and restarts a node meanwhile. */
 export async function changeWithKill(name: CaseName, seed: number): Promise<ChangeResult> {
   const one: ChangeCase = CASES[name];
   let state = await startTestCluster({ flags: SETTINGS });
@@ -185,7 +186,7 @@ export async function changeWithKill(name: CaseName, seed: number): Promise<Chan
       throw new Error("the change was over before the node was to die");
     });
     const moment = await Promise.race([one.moment(watch, new SeededRandom(seed)), early]);
-    early.catch(() => undefined); // from now on the change may end
+    early.catch(() => undefined); // from here on, the change may finish
     await killNode(directory, moment.node);
     await pause(DOWN_MS);
     await restartNode(directory, moment.node);
@@ -206,7 +207,7 @@ export async function changeWithKill(name: CaseName, seed: number): Promise<Chan
   }
 }
 
-/** Copies the logs to a directory that stays, and returns its path. */
+/** Copies the logs to a directory that outlives the cluster, and returns its path. */
 function keepLogs({ directory }: LocalClusterState): string {
   const kept = mkdtempSync(join(tmpdir(), "ringtide-logs-"));
   for (const name of readdirSync(directory).filter((each) => existsSync(`${directory}/${each}/node.log`)))
@@ -214,14 +215,14 @@ function keepLogs({ directory }: LocalClusterState): string {
   return kept;
 }
 
-/** Ends the processes that the launcher knows of. For when this process is interrupted. */
+/** Kills the launcher's processes and removes the directory. Synchronous, so that it works in an exit handler. */
 export function endNow(directory: string): void {
   const { nodes } = JSON.parse(readFileSync(`${directory}/cluster.json`, "utf8")) as LocalClusterState;
   for (const { pid } of nodes) if (pid !== 0) process.kill(pid, "SIGKILL");
   rmSync(directory, { recursive: true, force: true });
 }
 
-/** What does not hold of a cluster that has changed. */
+/** Returns the invariants that the cluster violates after a change. */
 async function problemsOf(state: LocalClusterState, loads: readonly Load[]): Promise<string[]> {
   const addresses = rpcAddresses(state);
   await caughtUp(addresses);
@@ -251,7 +252,7 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** Reads a writer's device at each node that has its group. */
+/** Checks a writer's rows on every replica of its group. */
 async function rowProblems(state: LocalClusterState, writer: LoadWriter): Promise<string[]> {
   const { device } = writer;
   const first = addressOf(state.nodes[0]?.rpc ?? "");
@@ -306,7 +307,7 @@ async function main(): Promise<void> {
   const names = Object.keys(CASES) as CaseName[];
   const args = readArguments(USAGE, {
     case: { value: "CASE", help: `one of ${names.join(", ")}, or all (default)` },
-    seed: { value: "N", help: "of the random moments" },
+    seed: { value: "N", help: "random seed (default: random)" },
   });
   if (args === undefined) return;
   const wanted = wordOf(args.values["case"], [...names, "all"], "all", "case");
@@ -315,7 +316,7 @@ async function main(): Promise<void> {
   console.log([`seed ${seed}`, "", ...HEADING].join("\n"));
   for (const [i, name] of names.entries()) {
     if (wanted !== "all" && wanted !== name) continue;
-    // A single case has the seed that a run of all of them printed for it.
+    // A single case uses the seed as given, so the seed that a full run printed for it reproduces it.
     const own = wanted === "all" ? seed + i : seed;
     await mustHold(async () => {
       const result = await changeWithKill(name, own);

@@ -12,7 +12,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-/** Starts the program in this file by its name, as `npm run robustness` does. */
+/** Starts the program in `file` by name, as `npm run robustness` does. */
 function start(file: string, ...args: readonly string[]) {
   const command = [join(import.meta.dirname, "run.ts"), basename(file, ".ts"), ...args];
   return spawn(process.execPath, command, { stdio: ["ignore", "pipe", "ignore"] });
@@ -23,12 +23,12 @@ it.each([
   ["mixed.ts", "--history", "/dev/null/history.jsonl"],
   ["kill.ts", "--round", "3"],
   ["leader.ts", "--fault", "flood"],
-])("a command that could not be run says so by its exit code: %s %s %s", async (program, ...args) => {
+])("exits with code 2 if the command cannot run: %s %s %s", async (program, ...args) => {
   const [code] = await once(start(program, ...args), "exit");
   expect(code).toBe(2);
 });
 
-it("a run that is ended by a signal leaves what its clients saw", async () => {
+it("a run that is interrupted by a signal still writes its history", async () => {
   const path = join(directory, "new", "history.jsonl");
   const run = start("mixed.ts", "--minutes", "60", "--history", path);
   const ended = once(run, "exit");

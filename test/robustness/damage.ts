@@ -4,9 +4,10 @@ import { machineLoad } from "./support/summary.ts";
 
 const USAGE = `Usage: npm run robustness -- damage [--only NAME]
 
-Does one damage after the other to a cluster of three real processes under load, each to a new cluster, and prints what found it and what mended it.
-Then looks for every acknowledged row on every node. Exit code 1 when a query or write has failed for good, a row is lost or the damage stays, 2
-when it could not be run.`;
+Applies each kind of damage to a new three-node cluster under load, and prints what detected and what repaired it.
+Then checks that every node has every acknowledged row.
+Exit code 1 if a query or write failed permanently, a row is lost, or the damage is not repaired; 2 if the test
+could not run.`;
 
 const HEAD = `| damage | when | found by | after | mended by | after | failed queries | failed writes | lost rows |
 |---|---|---|--:|---|--:|--:|--:|--:|`;
@@ -21,7 +22,7 @@ function cellsOf({ foundBy, foundMs, repairedBy, mendedMs, ...rest }: DamageResu
 
 runCommand(async () => {
   const args = readArguments(USAGE, {
-    only: { value: "NAME", help: `those whose name begins so: ${Array.from(DAMAGES.keys()).join(", ")}` },
+    only: { value: "NAME", help: `only the cases with this name prefix: ${Array.from(DAMAGES.keys()).join(", ")}` },
   });
   if (args === undefined) return;
   const { only = "" } = args.values;

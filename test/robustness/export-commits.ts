@@ -13,8 +13,9 @@ import { factsOf, readTable, requireSeries } from "./support/table-readers.ts";
 
 const USAGE = `Usage: npm run robustness -- commits [--commits N]
 
-Makes many small commits in one month of an exported table, and tidies it as a SyncTool does. Then counts its files, and has DuckDB, pandas
-and Spark read it. Exit code 1 when it has more than 50 small files or a reader finds other rows, 2 when it could not be run.`;
+Writes many small commits to one month of an exported table, and maintains the table as a SyncTool does. Then counts
+its files, and reads it with DuckDB, pandas and Spark.
+Exit code 1 if it has more than 50 small files or a reader returns wrong rows; 2 if the test could not run.`;
 
 const FOLDER = "root.plant";
 const DEVICE = `${FOLDER}.d`;
@@ -26,7 +27,7 @@ async function commitMany(directory: string, commits: number): Promise<void> {
   const owner = { cluster: "none", path: FOLDER, storageGroup: FOLDER };
   const options = { ...STORE_PORTS, store, folder: FOLDER, owner, workDirectory: `${directory}/work` };
   mkdirSync(options.workDirectory);
-  // A week has 2,000 commits. Here they take moments, so files that were replaced go sooner.
+  // In production, the week of retention spans 2,000 commits. Commits are much faster here, so retention is shorter.
   const logger = createLogger({ level: "warn", destination: "stdout", sync: true });
   const table = await TableExport.open({ ...options, logger, precision: "ms", keepRemovedMs: 10_000 });
   const times = Array.from({ length: commits * ROWS }, (_, i) => i * 1000);
@@ -48,7 +49,7 @@ async function commitMany(directory: string, commits: number): Promise<void> {
 }
 
 runCommand(async () => {
-  const args = readArguments(USAGE, { commits: { value: "N", help: "10,000 when left out" } });
+  const args = readArguments(USAGE, { commits: { value: "N", help: "number of commits (default: 10,000)" } });
   if (args === undefined) return;
   const commits = numberOf(args.values["commits"], 10_000, "commits");
   const directory = mkdtempSync(join(tmpdir(), "ringtide-test-"));

@@ -16,17 +16,18 @@ import { factsOf, readersPython, readTable, requireSeries, type SeriesFacts } fr
 
 const USAGE = `Usage: npm run robustness -- export [--store disk|s3|hdfs] [--faults N]
 
-Exports new, late, changed and deleted rows while collectors, SyncTools, nodes and the destination are killed, a node joins, and files are
-merged. Then DuckDB, pandas and Spark read the table. Exit code 1 when something is missing, differs or is there twice, 2 when it could not be run.`;
+Exports new, late, overwritten and deleted rows. Meanwhile collectors, SyncTools, nodes and the destination are
+killed, a node joins, and files are compacted. Then DuckDB, pandas and Spark read the table.
+Exit code 1 if a row is missing, wrong or duplicated; 2 if the test could not run.`;
 
 const TABLE = "root.plant";
 const DEVICES = Array.from({ length: 6 }, (_, i) => `${TABLE}.d${i}`);
 const DOWN_MS = 1000;
 const WRITE_EVERY_MS = 1500;
-/** Beyond this, a device gets only late, changed and deleted rows. */
+/** Above this row count, a device gets only late rows, overwrites and deletions. */
 const ROWS_A_DEVICE = 30_000;
 const PATIENCE_MS = 10 * 60_000;
-/** Positions of the two SyncTools. Each collector has the number of its node. */
+/** The positions of the two SyncTools. A collector's position is the number of its node. */
 const TOOLS = [6, 7];
 const FAULTS = [
   "collector",
@@ -41,7 +42,7 @@ const FAULTS = [
   "destination",
 ] as const;
 
-/** A cluster, its programs and their destination. */
+/** A cluster with its export programs and their destination. */
 class Site {
   state: LocalClusterState;
   readonly programs: ExportPrograms;
@@ -54,7 +55,7 @@ class Site {
     this.#destination = destination;
   }
 
-  /** Kills the program at this position, if there is one, and starts it. */
+  /** Starts the program at this position, after killing the previous one. */
   async restart(position: number): Promise<void> {
     const { url, environment: env } = this.#destination;
     const old = this.#running.get(position);
@@ -69,12 +70,12 @@ class Site {
     );
   }
 
-  /** The SyncTool that works. One that is killed is missed only after a while, and so is often none. */
+  /** The SyncTool that runs the task. Often there is none, because it takes a while to detect a killed one. */
   get workingTool(): number | undefined {
     return TOOLS.find((position) => this.#running.get(position)?.out.includes("task started"));
   }
 
-  /** Returns false when there is nothing to kill. */
+  /** Injects the fault. Returns false if there is nothing to kill. */
   async suffer(fault: (typeof FAULTS)[number], random: SeededRandom): Promise<boolean> {
     const { number } = random.pick(this.state.nodes);
     const { server } = this.#destination;
@@ -152,7 +153,7 @@ async function run(site: Site, destination: Destination, faults: number, random:
     async () => {
       const quietSeconds = (performance.now() - writtenMs) / 1000;
       const subtasks = (await site.status())?.subtasks ?? [];
-      // The status may be some seconds old.
+      // The status may be several seconds old.
       return subtasks.length > 0 && subtasks.every(({ lagSeconds = quietSeconds }) => lagSeconds < quietSeconds - 20);
     },
     { limitMs: PATIENCE_MS },
@@ -166,9 +167,9 @@ async function run(site: Site, destination: Destination, faults: number, random:
 
 runCommand(async () => {
   const args = readArguments(USAGE, {
-    store: { value: "KIND", help: `one of ${STORES.join(", ")}; disk when left out` },
-    faults: { value: "N", help: "100 when left out" },
-    seed: { value: "N", help: "of the random choices" },
+    store: { value: "KIND", help: `one of ${STORES.join(", ")} (default: disk)` },
+    faults: { value: "N", help: "number of faults (default: 100)" },
+    seed: { value: "N", help: "random seed (default: random)" },
   });
   if (args === undefined) return;
   const store = wordOf(args.values["store"], STORES, "disk", "store");

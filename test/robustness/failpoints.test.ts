@@ -5,13 +5,13 @@ import { type Kill, killDuringFormation, killUnderLoad, type RunResult, type Tar
 import { killInRepairs } from "./support/repair-kills.ts";
 import { killInSnapshots } from "./support/snapshot-kills.ts";
 
-/** The whole catalogue takes several minutes. Without it, the pattern in FAILPOINTS or a selection decides. */
+/** The full catalog takes several minutes. Other runs use the pattern in FAILPOINTS, or else a fixed selection. */
 const pattern = process.env["FAILPOINTS"];
 const isLong = isFull || pattern !== undefined;
 const FULL_MS = 30 * 60_000;
 const SHORT_MS = 180_000;
 const NODES = 3;
-/** Few enough that the run tells which crash broke something. */
+/** Few enough to tell which crash caused a failure. */
 const TARGETS_PER_LOAD = 10;
 
 /** One failpoint for each kind of step. */
@@ -43,8 +43,8 @@ const SHORT: readonly string[] = [
 ];
 
 /**
- * How often a file is written during formation. The identity is written for the UUID, for the record, and after log and
- * store were made.
+ * How often each step occurs during formation. The identity file is written three times: for the UUID, for the record,
+ * and after the log and the store are created.
  */
 const FORMATION_HITS: Readonly<Record<string, number>> = { "identity.replace": 3, "group.dir.make": 3 };
 
@@ -57,7 +57,6 @@ function targetsOf(...occasions: readonly Occasion[]): Target[] {
   );
 }
 
-/** The targets of this run. */
 function chosen(targets: readonly Target[], selection: readonly string[]): Target[] {
   if (isFull) return [...targets];
   if (pattern !== undefined) return targets.filter(({ name }) => new RegExp(pattern).test(name));
@@ -84,7 +83,7 @@ function chunks<T>(items: readonly T[], size: number): T[][] {
   return Array.from({ length: Math.ceil(items.length / size) }, (_, i) => items.slice(i * size, (i + 1) * size));
 }
 
-/** Uses a new cluster for every few targets. */
+/** Starts a new cluster for each batch of targets. */
 async function killAtAll(
   all: readonly Target[],
   run: (targets: readonly Target[]) => Promise<RunResult>,
@@ -108,16 +107,16 @@ afterAll(() => {
   console.log([...rows, `${kills().length} kills, ${acknowledged} acknowledged rows, none lost`].join("\n"));
 });
 
-describe("a node that dies between two durable steps, and is started again", () => {
+describe("a node that is killed between two durable steps and restarted", () => {
   it(
-    "forms the cluster nevertheless",
+    "still forms the cluster",
     async () => {
       let left = formationTargets();
       for (let attempt = 0; attempt < NODES && left.length > 0; attempt++) {
         const missed: Target[] = [];
         for (const targets of chunks(left, NODES)) {
-          // Which node passes a step may depend on its place in the list: each attempt gives the target to another
-          // node.
+          // Whether a node reaches a step may depend on its position in the seed list, so each attempt assigns the
+          // target to a different node.
           const turned = Array.from({ length: NODES }, (_, i) => targets[(i + attempt) % NODES]);
           const result = await killDuringFormation(turned);
           results.push(result);
@@ -139,7 +138,7 @@ describe("a node that dies between two durable steps, and is started again", () 
   );
 
   it.runIf(isLong)(
-    "catches up by a snapshot that its sender or its receiver died over",
+    "catches up from a snapshot whose sender or receiver was killed",
     async () => {
       await killAtAll(snapshotTargets(), killInSnapshots);
     },
@@ -147,7 +146,7 @@ describe("a node that dies between two durable steps, and is started again", () 
   );
 
   it.runIf(isLong)(
-    "ends a repair that either side died over, without a new order",
+    "ends a repair without a new request, whichever side was killed",
     async () => {
       await killAtAll(chosen(targetsOf("repair"), SELECTION.repair), killInRepairs);
     },

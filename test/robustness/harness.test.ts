@@ -12,8 +12,8 @@ import { Proxies } from "./support/proxies.ts";
 import { FAST } from "./support/settings.ts";
 import { filesAgree, lossOf } from "./support/verify.ts";
 
-/** Plants the errors that the other tests look for, to show that the harness finds them. */
-describe("the checks of the harness", () => {
+/** Injects the errors that the other tests look for, to show that the harness detects them. */
+describe("the harness checks", () => {
   let cluster: Cluster;
   let load: Load;
   beforeAll(async () => {
@@ -25,13 +25,13 @@ describe("the checks of the harness", () => {
   });
   afterAll(() => cluster?.end());
 
-  it("find every acknowledged row where nothing is wrong, and the same files everywhere", async () => {
+  it("find every acknowledged row and identical files in a healthy cluster", async () => {
     expect(load.acknowledgedRows).toBeGreaterThan(0);
     expect(await lossOf(cluster, load)).toEqual({ lostRows: 0, wrongRows: 0, examples: [] });
     expect(await filesAgree(cluster)).toBeGreaterThan(0);
   });
 
-  it("see a file of which one node has other bytes", async () => {
+  it("detect a file that differs on one node", async () => {
     const groups = `${cluster.node(2).spec.dataDirectory}/groups`;
     const name = readdirSync(groups, { recursive: true, encoding: "utf8" }).find((each) => each.endsWith(".tsfile"));
     const bytes = readFileSync(`${groups}/${name}`);
@@ -41,7 +41,7 @@ describe("the checks of the harness", () => {
     await filesAgree(cluster);
   });
 
-  it("miss a row that is gone, and see one that has another value, on each node", async () => {
+  it("detect a missing row and a wrong value on each node", async () => {
     const device = load.writers[0]?.device;
     const session = await connect({ addresses: cluster.addresses });
     await session.execute(`DELETE FROM ${device}.* WHERE time = 3`);
@@ -53,7 +53,7 @@ describe("the checks of the harness", () => {
     expect(examples).toContain(`${device} at 3 on ${cluster.node(1).rpc}: acknowledged, not found`);
   });
 
-  it("have sessions that ask one node, and no other while it is down", async () => {
+  it("use pinned sessions, which do not fail over while their node is down", async () => {
     const node = cluster.node(2);
     const session = await connectPinned(node.rpc, 500);
     const read = async () =>
@@ -85,7 +85,7 @@ describe("the relays", () => {
     await network.close();
   });
 
-  /** Everything that has arrived at one end of a connection. */
+  /** One end of a connection, with all the text that it has received. */
   class End {
     readonly socket: Socket;
     text = "";
@@ -104,7 +104,7 @@ describe("the relays", () => {
     }
   }
 
-  /** A connection that node 1 has opened to node 2. */
+  /** Opens a connection from node 1 to node 2 through a relay. */
   async function connectThrough(): Promise<{ near: End; far: End }> {
     network = new Proxies();
     const ports = await portsFor(2);
@@ -123,7 +123,7 @@ describe("the relays", () => {
   const arrives = (end: End, text: string) =>
     eventually(`'${text}' arrives, not '${end.text}'`, () => Promise.resolve(end.text === text), { limitMs: 10_000 });
 
-  it("cut one direction and leave the other; what was held back comes in order", async () => {
+  it("block only one direction, and deliver the blocked data in order after healing", async () => {
     const { near, far } = await connectThrough();
     near.socket.write("a");
     await arrives(far, "a");
@@ -139,7 +139,7 @@ describe("the relays", () => {
     await arrives(far, "abc");
   });
 
-  it("delay what goes one way", async () => {
+  it("delay one direction", async () => {
     const { near, far } = await connectThrough();
     network.slow(1, 2, 150, 0);
     const sinceMs = performance.now();
@@ -148,14 +148,14 @@ describe("the relays", () => {
     expect(performance.now() - sinceMs).toBeGreaterThan(140);
   });
 
-  it("end the connections between two nodes", async () => {
+  it("reset the connections between two nodes", async () => {
     const { near, far } = await connectThrough();
     network.reset(2, 1);
     await eventually("both ends are closed", () => Promise.resolve(near.isClosed && far.isClosed), { limitMs: 10_000 });
   });
 });
 
-it("measures short time-outs as the manual gives them", () => {
+it("--fast uses the short timeouts from the manual", () => {
   const manual = readFileSync("docs/operations.md", "utf8");
   const block = /## Faster failover\n.*?```properties\n(.*?)```/s.exec(manual)?.[1] ?? "";
   expect(

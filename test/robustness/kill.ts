@@ -6,18 +6,19 @@ import { allWell, filesAgree, lossOf } from "./support/verify.ts";
 
 const USAGE = `Usage: npm run robustness -- kill [--rounds N]
 
-Kills a node of a cluster of real processes under load with SIGKILL and starts it again, N times. Then looks for every acknowledged row on
-every node. Exit code 1 when one is lost or the cluster does not go on, 2 when it could not be run.`;
+Kills a node of a cluster under load with SIGKILL and restarts it, N times. Then checks that every node has every
+acknowledged row.
+Exit code 1 if a row is lost or the cluster does not recover; 2 if the test could not run.`;
 
-/** How long the load runs in each round, on the remaining nodes and then on all. */
+/** The average time for which the load runs on the remaining nodes before the restart. */
 const LEFT_MS = 300;
 
 runCommand(async () => {
   const args = readArguments(USAGE, {
-    rounds: { value: "N", help: "how many kills; 200 when left out" },
-    victim: { value: "WHICH", help: "random (default), or leader: of the first data group" },
-    writers: { value: "N", help: "clients that write all the time; 4 when left out" },
-    rows: { value: "N", help: "rows of one write; 20 when left out" },
+    rounds: { value: "N", help: "number of kills (default: 200)" },
+    victim: { value: "WHICH", help: "random (default), or leader (of the first data group)" },
+    writers: { value: "N", help: "number of continuously writing clients (default: 4)" },
+    rows: { value: "N", help: "rows per write (default: 20)" },
   });
   if (args === undefined) return;
   const rounds = numberOf(args.values["rounds"], 200, "rounds");
@@ -58,7 +59,7 @@ runCommand(async () => {
   await cluster.end();
 });
 
-/** Kills and restarts one node. Returns the longest pause of each writer. */
+/** Kills and restarts one node. Returns the longest stall of each writer. */
 async function killOnce(cluster: Cluster, load: Load, victim: "random" | "leader"): Promise<number[]> {
   const leader =
     victim === "leader" ? (await cluster.status()).groups.find(({ group }) => group !== "meta")?.leader : 0;

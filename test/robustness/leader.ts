@@ -5,13 +5,14 @@ import { machineLoad, summarise, summaryText } from "./support/summary.ts";
 
 const USAGE = `Usage: npm run robustness -- leader [--fault FAULT] [--runs N]
 
-Takes the leader of data groups away from a cluster of real processes under load, N times, and tells how long it took until others led all
-of its groups, and how long writers waited. Exit code 1 when an acknowledged row is lost or nobody leads, 2 when it could not be run.`;
+Fails the leader of data groups in a cluster under load, N times. Prints the time until all of its groups had a new
+leader, and the longest write stall.
+Exit code 1 if an acknowledged row is lost or no leader is elected; 2 if the test could not run.`;
 
 runCommand(async () => {
   const args = readArguments(USAGE, {
     fault: { value: "FAULT", help: `one of ${FAULTS.join(", ")}, or all (default)` },
-    runs: { value: "N", help: "how often each; 5 when left out" },
+    runs: { value: "N", help: "runs per fault (default: 5)" },
   });
   if (args === undefined) return;
   const runs = numberOf(args.values["runs"], 5, "runs");

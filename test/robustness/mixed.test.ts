@@ -7,7 +7,7 @@ import { SHORT_ELECTIONS } from "./support/settings.ts";
 
 const RUN_MS = 10_000;
 
-it("keeps its promises while nodes die, stand still and lose each other", async () => {
+it("keeps its guarantees while nodes are killed, paused and partitioned", async () => {
   const kept: (readonly Operation[])[] = [];
   const result = await mixedRun({
     runMs: RUN_MS,

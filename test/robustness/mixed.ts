@@ -8,21 +8,22 @@ import { machineLoad } from "./support/summary.ts";
 
 const USAGE = `Usage: npm run robustness -- [--minutes N] [--history FILE]
 
-Runs clients against a cluster of real processes to which all kinds of things happen, and checks what they saw: that it is linearizable, that
-no acknowledged row is lost, and that replicas have the same files. Exit code 1 when one of these does not hold, 2 when it could not be run.`;
+Runs clients against a cluster of real processes under mixed faults. Checks that their history is linearizable, that
+no acknowledged row is lost, and that replicas have identical files.
+Exit code 1 if a check fails; 2 if the test could not run.`;
 
 const MINUTE_MS = 60_000;
 
 runCommand(async () => {
   const args = readArguments(USAGE, {
-    minutes: { value: "N", help: "how long; 1 when left out" },
-    history: { value: "FILE", help: "where what clients saw is written, one JSON object a line" },
+    minutes: { value: "N", help: "duration (default: 1)" },
+    history: { value: "FILE", help: "write the clients' history to this file, one JSON object per line" },
     consistency: {
       value: "LEVEL",
-      help: "of the reads: strong (default), or mid or weak, whose history is not judged",
+      help: "read consistency: strong (default), mid or weak; the history is checked only at strong",
     },
-    faults: { value: "LIST", help: `comma-separated, of ${FAULT_NAMES.join(", ")}; all when left out` },
-    seed: { value: "N", help: "of the faults and the clients; random when left out" },
+    faults: { value: "LIST", help: `comma-separated list of ${FAULT_NAMES.join(", ")} (default: all)` },
+    seed: { value: "N", help: "random seed of the faults and the clients (default: random)" },
   });
   if (args === undefined) return;
   const seed = numberOf(args.values["seed"], 1 + Math.floor(Math.random() * 1e6), "seed");
@@ -41,7 +42,7 @@ runCommand(async () => {
   if (result.problems.length > 0) process.exitCode = 1;
 });
 
-/** Opens the file at once, so that a wrong path fails at the start and not after many minutes. */
+/** Opens the file immediately, so that a wrong path fails at the start and not after many minutes. */
 function historyWriter(path: string | undefined): (operations: readonly Operation[]) => void {
   if (path === undefined) return () => undefined;
   mkdirSync(dirname(path), { recursive: true });

@@ -3,7 +3,7 @@ import { Cluster } from "./support/cluster.ts";
 import { cutLeadersOff, PARTITIONS } from "./support/partitions.ts";
 import { Proxies } from "./support/proxies.ts";
 
-it("replaces a leader that is isolated, that nobody hears, or that hears nobody", async () => {
+it("replaces a leader that is isolated, cannot send, or cannot receive", async () => {
   const network = new Proxies();
   const cluster = await Cluster.start({ program: "failpoints", network });
   try {

@@ -5,14 +5,15 @@ import { machineLoad } from "./support/summary.ts";
 
 const USAGE = `Usage: npm run robustness -- rows [--seconds N]
 
-Writes a row of each device a second, one by one, through the client library's writer, while the nodes of a cluster of real processes are killed and
-started again in turn. Then looks for every row. Exit code 1 when one is missing or was not written, 2 when it could not be run.`;
+Writes single rows, one per device per second, through the client library's writer, while the nodes are killed and
+restarted in turn. Then checks every row.
+Exit code 1 if a row is missing or was not written; 2 if the test could not run.`;
 
 runCommand(async () => {
   const args = readArguments(USAGE, {
-    seconds: { value: "N", help: "how long; 60 when left out" },
-    devices: { value: "N", help: "50 when left out" },
-    sensors: { value: "N", help: "of each device; 10 when left out" },
+    seconds: { value: "N", help: "duration (default: 60)" },
+    devices: { value: "N", help: "number of devices (default: 50)" },
+    sensors: { value: "N", help: "sensors per device (default: 10)" },
   });
   if (args === undefined) return;
   const runMs = numberOf(args.values["seconds"], 60, "seconds") * 1000;

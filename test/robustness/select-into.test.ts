@@ -9,7 +9,7 @@ const KILLS = amount(2, 50);
 const DEVICES = ["d1", "d2", "d3"];
 const ROWS = 100_000;
 const POINTS = DEVICES.length * ROWS;
-/** A statement that is done before its kill is tried again with an earlier one. */
+/** If a statement finishes before the kill, it is retried with an earlier kill. */
 const MAX_ATTEMPTS = 5;
 
 const copyTo = (target: string) => `SELECT v * 3, t INTO ${target}.::(v, t) FROM root.source.* ALIGN BY DEVICE`;
@@ -25,7 +25,7 @@ async function writeSource(session: Session): Promise<void> {
   }
 }
 
-/** Every point, as a text for each row. */
+/** Returns every row of the target as a string. */
 async function rowsOf(session: Session, target: string): Promise<readonly string[]> {
   const rows: string[] = [];
   for await (const { time, values } of await session.execute(`SELECT v, t FROM ${target}.* ALIGN BY DEVICE`))
@@ -38,7 +38,7 @@ async function pointsOf(session: Session, target: string): Promise<number> {
   return (row?.values ?? []).reduce<number>((sum, count) => sum + Number(count), 0);
 }
 
-it("SELECT INTO, killed and repeated, writes what a run without a kill does", { timeout: 3_600_000 }, async () => {
+it("a killed and retried SELECT INTO writes the same rows as a clean run", { timeout: 3_600_000 }, async () => {
   let state = await startTestCluster();
   onTestFinished(() => endTestCluster(state));
   const addresses = rpcAddresses(state);
@@ -49,9 +49,9 @@ it("SELECT INTO, killed and repeated, writes what a run without a kill does", { 
   const expected = await rowsOf(session, "root.whole");
   expect(expected).toHaveLength(POINTS);
 
-  /** Kills a node once the target has so many points. False when the statement was done before. */
+  /** Kills a node once the target has `points` points. Returns false if the statement finished first. */
   const killAt = async (target: string, points: number, kill: number): Promise<boolean> => {
-    // A node that only has replicas is killed every fourth time, otherwise the one that runs the statement.
+    // Usually the coordinator of the statement is killed; every fourth time, a node that only holds replicas.
     const [runs, dies] = [kill % 3, (kill + (kill % 4 === 3 ? 1 : 0)) % 3];
     const asker = await connect({ addresses: [addresses[runs] ?? ""] });
     const gone = new AbortController();
@@ -63,7 +63,7 @@ it("SELECT INTO, killed and repeated, writes what a run without a kill does", { 
     while (outcome === undefined && (await pointsOf(session, target)) < points);
     const isInTime = outcome === undefined;
     if (isInTime) {
-      // The client must not repeat it: what the kill has left is to be seen.
+      // The client must not retry the statement, because the test inspects the state that the kill leaves.
       await killNode(state.directory, dies + 1);
       if (runs === dies) gone.abort();
       await statement;

@@ -6,7 +6,7 @@ import { Cluster } from "./support/cluster.ts";
 let cluster: Cluster | undefined;
 afterEach(() => cluster?.end());
 
-/** A node that cannot stop cleanly: its disk no longer completes syncs of the log, and a write is waiting for one. */
+/** Starts a node that cannot stop cleanly: its log syncs hang, and a write is waiting for one. */
 async function hangingNode(settings: Readonly<Record<string, string>> = {}) {
   cluster = await Cluster.start({ program: "failpoints", nodes: 1, settings });
   const node = cluster.node(1);
@@ -31,7 +31,7 @@ async function hangingNode(settings: Readonly<Record<string, string>> = {}) {
   return { node, end };
 }
 
-it("a second SIGTERM ends a node that does not come to a clean stop, and nothing acknowledged is lost", async () => {
+it("a second SIGTERM ends a node that cannot stop cleanly, and no acknowledged write is lost", async () => {
   const { node, end } = await hangingNode();
   process.kill(node.pid, "SIGTERM");
   await eventually("it is stopping", () => Promise.resolve(node.logTail().includes('"message":"stopping"')), {
@@ -53,7 +53,7 @@ it("a second SIGTERM ends a node that does not come to a clean stop, and nothing
   await session.close();
 });
 
-it("a node that does not come to a clean stop ends all the same, some seconds after its grace", async () => {
+it("a node that cannot stop cleanly exits a few seconds after its grace period", async () => {
   const { node, end } = await hangingNode({ shutdown_grace_ms: "100" });
   process.kill(node.pid, "SIGTERM");
   expect(await end()).toEqual({ code: 1, signal: null });

@@ -11,8 +11,9 @@ import { COLUMNS, SyncWriter } from "./support/sync-writer.ts";
 
 const USAGE = `Usage: npm run robustness -- sync [--points N] [--faults N]
 
-Writes to an edge of real nodes whose rows go to a centre, while nodes of both, the programs that send and the link between them die. Then
-compares both. Exit code 1 when something is missing or differs, 2 when it could not be run.`;
+Writes to a source cluster that syncs to a target cluster, while nodes of both, the sync clients and the network
+between them fail. Then compares the two clusters.
+Exit code 1 if data is missing or differs; 2 if the test could not run.`;
 
 const DOWN_MS = 1000;
 const PERIOD_SECONDS = 5;
@@ -44,7 +45,7 @@ async function happens(sites: Sites, fault: Fault, random: SeededRandom): Promis
   }
 }
 
-/** Writes until `points` are written and `faults` have happened. Returns the writers, which know what there has to be. */
+/** Writes until `points` are written and `faults` have happened. Returns the writers, which track the expected rows. */
 async function writeUnderFaults(sites: Sites, points: number, faults: number, random: SeededRandom) {
   const addresses = rpcAddresses(sites.edge);
   const devices = Array.from({ length: DEVICES }, (_, i) => `root.line${i % 3}.d${i}`);
@@ -53,7 +54,7 @@ async function writeUnderFaults(sites: Sites, points: number, faults: number, ra
   let happened = 0;
   const share = points / COLUMNS / DEVICES;
   const writing = writers.map(async (writer) => {
-    // Each fault meets some writes.
+    // Pace the writes so that every fault overlaps some of them.
     while (writer.written < share || happened < faults) {
       const isAhead = writer.written > (share * (happened + 1)) / faults;
       await writer.step(!isAhead);
@@ -73,7 +74,7 @@ async function writeUnderFaults(sites: Sites, points: number, faults: number, ra
   return writers;
 }
 
-/** Groups that a killed program was sending are left to it for a while. So it takes several rounds. */
+/** Needs several rounds, because a group stays assigned to a killed sync client for a while. */
 async function compare(sites: Sites, writers: readonly SyncWriter[]): Promise<void> {
   const untilMs = performance.now() + PATIENCE_MS;
   for (let problem = "no round yet"; problem !== ""; ) {
@@ -89,9 +90,9 @@ async function compare(sites: Sites, writers: readonly SyncWriter[]): Promise<vo
 
 runCommand(async () => {
   const args = readArguments(USAGE, {
-    points: { value: "N", help: "at least so many are written; 100 million when left out" },
-    faults: { value: "N", help: "200 when left out" },
-    seed: { value: "N", help: "of the random choices" },
+    points: { value: "N", help: "minimum number of points to write (default: 100 million)" },
+    faults: { value: "N", help: "number of faults (default: 200)" },
+    seed: { value: "N", help: "random seed (default: random)" },
   });
   if (args === undefined) return;
   const points = numberOf(args.values["points"], 1e8, "points");

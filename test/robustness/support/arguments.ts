@@ -2,21 +2,21 @@ import { parseArgs } from "node:util";
 import { FAST } from "./settings.ts";
 
 interface Flag {
-  /** Name of the flag's value. Missing for a switch. */
+  /** The placeholder for the flag's value. A switch has none. */
   readonly value?: string;
   readonly help: string;
 }
 
-/** Flags of all commands. */
+/** The flags that all commands accept. */
 const COMMON: Readonly<Record<string, Flag>> = {
-  set: { value: "KEY=VALUE", help: "a configuration key of every node; may come several times" },
+  set: { value: "KEY=VALUE", help: "set a configuration key on all nodes; repeatable" },
   fast: {
-    help: `short time-outs: ${Object.entries(FAST)
+    help: `use short timeouts: ${Object.entries(FAST)
       .map((pair) => pair.join("="))
       .join(" ")}`,
   },
   json: { help: "print one JSON object as the last line" },
-  help: { help: "show this" },
+  help: { help: "show this help" },
 };
 
 export interface Arguments {
@@ -25,7 +25,7 @@ export interface Arguments {
   readonly isJson: boolean;
 }
 
-/** Parses the command line of a robustness command. When it asks for help, prints the help and returns undefined. */
+/** Parses the command line of a robustness command. With `--help`, prints the help and returns undefined. */
 export function readArguments(usage: string, own: Readonly<Record<string, Flag>>): Arguments | undefined {
   const flags = { ...own, ...COMMON };
   const options = Object.fromEntries(
@@ -58,14 +58,14 @@ export function readArguments(usage: string, own: Readonly<Record<string, Flag>>
   };
 }
 
-/** Parses a number above 0. */
+/** Parses a positive number. */
 export function numberOf(text: string | undefined, otherwise: number, flag: string): number {
   const number = text === undefined ? otherwise : Number(text);
   if (!(number > 0)) throw new Error(`--${flag} takes a number above 0, not '${text}'`);
   return number;
 }
 
-/** Parses one of a few words. */
+/** Parses a value that must be one of `words`. */
 export function wordOf<T extends string>(text: string | undefined, words: readonly T[], otherwise: T, flag: string): T {
   if (text === undefined) return otherwise;
   const found = words.find((word) => word === text);
@@ -73,7 +73,7 @@ export function wordOf<T extends string>(text: string | undefined, words: readon
   return found;
 }
 
-/** Runs a check. An error in it is a finding about the cluster: exit code 1. */
+/** Runs a check. If it throws, the cluster has violated an invariant, and the exit code is 1. */
 export async function mustHold(run: () => Promise<void>): Promise<void> {
   try {
     await run();
@@ -84,8 +84,8 @@ export async function mustHold(run: () => Promise<void>): Promise<void> {
 }
 
 /**
- * Runs a command to its end. Exit code 2 means that the command itself failed, and so found nothing. When it is
- * interrupted, everything that it started is ended.
+ * Runs a command and exits. Exit code 2 means that the command itself failed, which says nothing about the cluster. On
+ * an interrupt, the exit handlers kill everything that it started.
  */
 export function runCommand(command: () => Promise<void>): void {
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => process.exit(130));

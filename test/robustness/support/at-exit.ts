@@ -1,7 +1,7 @@
 const cleanups = new Set<() => void>();
 
 process.on("exit", () => {
-  // In reverse order: processes end before the directories in which they run are removed.
+  // Reverse order kills processes before their directories are removed.
   for (const cleanup of [...cleanups].reverse()) {
     try {
       cleanup();
@@ -11,9 +11,7 @@ process.on("exit", () => {
   }
 });
 
-/**
- * Runs `cleanup` when this process ends, unless the returned function was called before. `cleanup` must be synchronous.
- */
+/** Runs `cleanup`, which must be synchronous, when this process exits. The returned function cancels that. */
 export function atExit(cleanup: () => void): () => void {
   const own = () => cleanup();
   cleanups.add(own);

@@ -4,10 +4,7 @@ import { atExit } from "./at-exit.ts";
 
 const LOOP = "const untilMs = Date.now() + Number(process.argv[1]); while (Date.now() < untilMs);";
 
-/**
- * Starts processes that compete for the processors. They end by themselves after `forMs`, or when the returned function
- * is called.
- */
+/** Starts processes that compete for the CPUs. They exit after `forMs`, or when the returned function is called. */
 export function keepBusy(processes: number, forMs: number): () => void {
   const children = Array.from({ length: processes }, () =>
     spawn(process.execPath, ["-e", LOOP, String(forMs)], { stdio: "ignore" }),
@@ -22,7 +19,7 @@ export function keepBusy(processes: number, forMs: number): () => void {
   };
 }
 
-/** The environment of nodes whose syncs take longer, by a library that is compiled into the directory. */
+/** Compiles a library that slows down file syncs into `directory`, and returns the environment that preloads it. */
 export function slowSyncs(directory: string, syncMs: number): Readonly<Record<string, string>> {
   const library = join(directory, "slow-syncs.so");
   const source = join(import.meta.dirname, "slow-syncs.c");

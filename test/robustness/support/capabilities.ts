@@ -27,7 +27,7 @@ const PROBES: Readonly<Record<Capability, { readonly needs: string; readonly com
   },
 };
 
-/** The reason why the machine lacks a capability. Undefined when it has the capability. */
+/** Returns why the machine lacks a capability, or undefined if it has it. */
 function lacks(capability: Capability): string | undefined {
   const { needs, commands } = PROBES[capability];
   for (const [command = "", ...args] of commands) {
@@ -37,7 +37,7 @@ function lacks(capability: Capability): string | undefined {
   return undefined;
 }
 
-/** Reports that a test is skipped because the machine lacks something. With ROBUSTNESS_MACHINE=required it throws instead. */
+/** Reports a test as skipped for a missing prerequisite. Throws instead with ROBUSTNESS_MACHINE=required. */
 export function skipOrFail(what: string, reason: string): void {
   if (process.env["ROBUSTNESS_MACHINE"] === "required") throw new Error(`cannot test ${what}: ${reason}`);
   console.warn(`SKIPPED: ${what}; ${reason}`);

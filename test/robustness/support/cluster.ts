@@ -15,7 +15,7 @@ export interface ClusterOptions {
   readonly nodes?: number;
   /** Configuration keys of all nodes that differ from the defaults. */
   readonly settings?: Readonly<Record<string, string>>;
-  /** Configuration keys of single nodes, by their number. */
+  /** Overrides for individual nodes, by node number. */
   readonly settingsOf?: Readonly<Record<number, Readonly<Record<string, string>>>>;
   readonly network?: Network;
 }
@@ -23,7 +23,7 @@ export interface ClusterOptions {
 const READY_MS = 60_000;
 const REVIVALS = 3;
 
-/** A cluster of real processes. `end` stops it and removes everything that it has made. */
+/** A cluster of real processes. `end` stops it and removes everything that it created. */
 export class Cluster {
   readonly nodes: readonly NodeProcess[];
   readonly directory: string;
@@ -80,7 +80,7 @@ export class Cluster {
     return new Cluster(nodes, directory, network);
   }
 
-  /** Starts a cluster. Returns when it serves. */
+  /** Starts a cluster and waits until it serves. */
   static async start(options: ClusterOptions): Promise<Cluster> {
     const cluster = await Cluster.create(options);
     try {
@@ -103,12 +103,12 @@ export class Cluster {
     return found;
   }
 
-  /** The status according to the first node that answers. */
+  /** Returns the status from the first node that responds. */
   status(): Promise<StatusReport> {
     return statusOf(this.nodes.filter((node) => node.isRunning).map((node) => node.rpc));
   }
 
-  /** Waits until these nodes serve, or all nodes by default. Fails at once when one of their processes has ended. */
+  /** Waits until the given nodes (default: all) serve. Fails immediately if one of their processes has exited. */
   async ready(nodes: readonly NodeProcess[] = this.nodes): Promise<void> {
     let problem = "";
     for (const node of nodes) {
@@ -127,7 +127,7 @@ export class Cluster {
     }
   }
 
-  /** Starts all nodes that have ended, also those that end while this waits. Returns when all nodes serve. */
+  /** Restarts every node that has exited or exits meanwhile, and waits until all nodes serve. */
   async revive(): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       for (const node of this.nodes) if (!node.isRunning) node.start();
@@ -141,7 +141,7 @@ export class Cluster {
     }
   }
 
-  /** Starts a node again. Returns when it serves and has everything that was committed before. */
+  /** Restarts a node, and waits until it serves and has caught up. */
   async restart(node: NodeProcess): Promise<void> {
     node.start();
     await this.ready([node]);
@@ -152,7 +152,7 @@ export class Cluster {
     return caughtUp(this.addresses, timeoutMs);
   }
 
-  /** Waits until no node reports a full disk. After a write that did not fit, a node reports one for some seconds. */
+  /** Waits until no node reports a full disk. A node keeps reporting one for a few seconds after a failed write. */
   haveRoom(): Promise<void> {
     return eventually(
       "all nodes have room",
@@ -173,7 +173,7 @@ export class Cluster {
       .sort();
   }
 
-  /** Number of passes of each failpoint, over all nodes. */
+  /** The hit count of each failpoint, summed over all nodes. */
   hits(): ReadonlyMap<string, number> {
     const hits = new Map<string, number>();
     for (const node of this.nodes)
@@ -181,7 +181,7 @@ export class Cluster {
     return hits;
   }
 
-  /** Ends every process by its pid. Removes the network and the directory. */
+  /** Kills every process by its pid, and removes the network and the directory. */
   async end(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.kill()));
     await this.#network.close();
@@ -190,7 +190,7 @@ export class Cluster {
   }
 }
 
-/** The reason why a node does not serve. Empty when it serves. */
+/** Returns why a node does not serve, or an empty string if it does. */
 async function problemOf(node: NodeProcess): Promise<string> {
   let status: StatusReport;
   try {

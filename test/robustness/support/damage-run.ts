@@ -15,14 +15,14 @@ import { allWell, filesAgree, lossOf } from "./verify.ts";
 
 interface Scene {
   readonly cluster: Cluster;
-  /** The node to which it happens. It leads a group. */
+  /** The node to damage. It leads a group. */
   readonly node: NodeProcess;
   readonly load: Load;
   readonly findings: Findings;
 }
 
 interface Story {
-  /** When the damage was done, or when the node was started with it. Wall-clock time. */
+  /** The wall-clock time of the damage, or of the node's start with the damage. */
   readonly sinceMs: number;
   readonly found: Event;
   readonly mended: Event;
@@ -31,7 +31,7 @@ interface Story {
 export interface Damage {
   readonly what: string;
   readonly when: string;
-  /** Planted in the node from the beginning. */
+  /** A bug that is injected into the node from its first start. */
   readonly mutation?: string;
   readonly happens: (scene: Scene) => Promise<Story>;
 }
@@ -51,18 +51,18 @@ export interface DamageResult {
 const VICTIM = 3;
 const OTHER = 2;
 const GROUP = dataGroup(VICTIM, 0);
-/** A data file stays until the end, so that it has to be mended. */
+/** Prevents compaction, so that the damaged file stays and has to be repaired. */
 const SETTINGS = { ...SMALL_FILES, compaction_files: "1000", scrub_days: "1" };
-/** Rows of each device before anything happens, in two data files of each group. */
+/** Rows per device before the damage. They fill two data files per group. */
 const BASE_ROWS = 1000;
-/** The scrub begins a minute after the start of a node, and pauses while the machine is busy. */
+/** The scrub begins a minute after a node starts, and pauses while the machine is busy. */
 const FIND_MS = 300_000;
 const REPAIR_MS = 120_000;
 const HOME_MS = 120_000;
-/** On a busy machine, it takes long until a majority is back. */
+/** On a busy machine, it takes long to regain a majority. */
 const RETRY_MS = 120_000;
 const SCRUB_MS = 40_000;
-/** Several times what the mutation of the older copies makes of an hour. */
+/** Several "hours" for a node with the injected bug `AGES`, whose generation rises every few seconds. */
 const HOURS_MS = 10_000;
 
 const now = (by: string): Event => ({ by, atMs: Date.now() });
@@ -79,7 +79,7 @@ async function mended({ findings }: Scene, times = 1): Promise<Event> {
   return findings.mended.at(-1) as Event;
 }
 
-/** Damage to a file under a running node. */
+/** Damages a file while its node runs. */
 function running(inflict: (scene: Scene) => void, { times = 1, isDeep = false } = {}): Damage["happens"] {
   return async (scene) => {
     const sinceMs = Date.now();
@@ -88,7 +88,7 @@ function running(inflict: (scene: Scene) => void, { times = 1, isDeep = false } 
   };
 }
 
-/** Damage to a file of a node that is down. */
+/** Damages a file while its node is down. */
 function before(inflict: (scene: Scene) => void): Damage["happens"] {
   return async (scene) => {
     const { cluster, node, findings } = scene;
@@ -100,7 +100,7 @@ function before(inflict: (scene: Scene) => void): Damage["happens"] {
   };
 }
 
-/** A file that belongs to no replica does no harm, and goes with the next start. */
+/** An orphaned file is harmless, and the next start deletes it. */
 async function oneMore({ cluster, node, findings }: Scene, isRunning: boolean): Promise<Story> {
   const place = placeOn(node, GROUP);
   const name = place.other.slice(place.other.lastIndexOf("/"));
@@ -116,7 +116,7 @@ async function oneMore({ cluster, node, findings }: Scene, isRunning: boolean): 
   return { sinceMs, found: found ?? started, mended: found === undefined ? started : now("the next start") };
 }
 
-/** The node applies the row of an INSERT in another way than the others. Then a file is closed, as happens all the time. */
+/** The node applies an INSERT differently from the others. Then a routine flush follows. */
 function appliesOtherwise(isLeader: boolean): Damage["happens"] {
   return async (scene) => {
     const { cluster, load, findings } = scene;
@@ -132,13 +132,13 @@ function appliesOtherwise(isLeader: boolean): Damage["happens"] {
 }
 
 interface Copy {
-  /** The node has started again since the copy was made. */
+  /** Whether the node has restarted since the copy was taken. */
   readonly hasStarted: boolean;
-  /** Only one other node is up, which has met the newer one. */
+  /** Whether only one other node is up. That node has seen the newer generation. */
   readonly isWithOne: boolean;
 }
 
-/** Copies the directory of a running node as it is at one moment, or between two starts. */
+/** Copies a node's data directory consistently, while the node is paused or between a kill and a restart. */
 async function copyOf({ cluster, node }: Scene, hasStarted: boolean): Promise<string> {
   const copy = `${node.spec.dataDirectory}-copy`;
   if (hasStarted) await node.kill();
@@ -155,7 +155,7 @@ async function putBack(node: NodeProcess, copy: string): Promise<void> {
   cpSync(copy, node.spec.dataDirectory, { recursive: true });
 }
 
-/** The older copy does not start. The way out is the one that its message names. */
+/** A node must refuse to start on a stale copy. It is then replaced, as the error message advises. */
 function olderCopy({ hasStarted, isWithOne }: Copy): Damage["happens"] {
   return async (scene) => {
     const { cluster, node, load } = scene;
@@ -188,7 +188,7 @@ function olderCopy({ hasStarted, isWithOne }: Copy): Damage["happens"] {
   };
 }
 
-/** Within an hour, the age does not tell. The leaders then notice what the node has forgotten. */
+/** Within an hour the generation is unchanged, so the leaders must detect that the node has lost entries. */
 const olderCopyWithinTheHour: Damage["happens"] = async (scene) => {
   const { cluster, node, load, findings } = scene;
   const copy = await copyOf(scene, false);
@@ -204,12 +204,12 @@ const RUNNING = "while the node runs";
 const STOPPED = "before the node starts";
 const AGES = "age-rises-every-few-seconds";
 
-/** By name. */
+/** The damage cases, by name. */
 export const DAMAGES: ReadonlyMap<string, Damage> = new Map<string, Damage>([
   ...Object.entries(FILE_DAMAGES).flatMap(([name, { what, inflict }]): [string, Damage][] => {
     const isMore = name === "one-more";
     const damage = ({ node }: Scene) => inflict(placeOn(node, GROUP));
-    // Nodes have the ends of their files in memory. An operator need not wait for the scrub.
+    // Nodes cache file trailers, so no read detects this. `verify --deep` does, without waiting for the scrub.
     const isDeep = name === "end";
     return [
       [
@@ -266,7 +266,7 @@ export const DAMAGES: ReadonlyMap<string, Damage> = new Map<string, Damage>([
   ]),
 ]);
 
-/** Starts a cluster with rows in its data files, of which one node may have a planted bug. */
+/** Starts a cluster. The victim node runs with the injected bug, if one is given. */
 async function startCluster(
   mutation: string | undefined,
   settings: Readonly<Record<string, string>>,
@@ -294,7 +294,7 @@ async function writeBase(cluster: Cluster, load: Load): Promise<void> {
   await cluster.caughtUp();
 }
 
-/** Does one damage to a cluster under load. Then looks for every row on every node, and for whole files. */
+/** Applies one damage to a cluster under load. Then checks that every node has every row and intact files. */
 export async function damageRun(
   { mutation, happens }: Damage,
   settings: Readonly<Record<string, string>> = {},
@@ -309,7 +309,7 @@ export async function damageRun(
     const readers = await Readers.start(addresses, load);
     await readers.goRound();
     await ledAtHome(addresses, HOME_MS);
-    // The scrub has to begin behind the damage.
+    // The scrub must start after the damage. A restart postpones it.
     if (mutation === undefined && performance.now() - startedMs > SCRUB_MS) {
       await node.kill();
       await cluster.restart(node);

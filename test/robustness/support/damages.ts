@@ -4,7 +4,7 @@ import { dataFilesIn, flip, partsOf } from "../../support/damage.ts";
 import type { Cluster } from "./cluster.ts";
 import type { NodeProcess } from "./node-process.ts";
 
-/** A data file, by its path below `groups` of a data directory. */
+/** A data file of a node. Paths are relative to `groups` in the data directory. */
 interface Place {
   readonly node: NodeProcess;
   readonly file: string;
@@ -14,7 +14,7 @@ interface Place {
 
 const pathOf = ({ node }: Place, file: string) => join(node.spec.dataDirectory, "groups", file);
 
-/** What can happen to one data file of a node. */
+/** The kinds of damage to a single data file. */
 export const FILE_DAMAGES = {
   block: {
     what: "a byte flipped in a block",
@@ -54,7 +54,7 @@ function flipIn(place: Place, position: (parts: ReturnType<typeof partsOf>) => n
   flip(path, Math.floor(position(partsOf(readFileSync(path)))));
 }
 
-/** The largest data file of the group that the node leads, and one of another group. */
+/** Picks the largest data file of `group`, and a file of another group. */
 export function placeOn(node: NodeProcess, group: number): Place {
   const files = dataFilesIn(node.spec.dataDirectory);
   const isOwn = (file: string) => file.startsWith(`${group}/`);
@@ -63,7 +63,7 @@ export function placeOn(node: NodeProcess, group: number): Place {
   return { node, file, other };
 }
 
-/** Damages the same file on all nodes, each in another block. */
+/** Damages the same file on all nodes, in a different block on each. */
 export function flipEverywhere({ nodes }: Cluster, { file }: Place): void {
   for (const [i, node] of nodes.entries()) {
     const path = join(node.spec.dataDirectory, "groups", file);
@@ -77,7 +77,7 @@ export function flipInStore({ spec }: NodeProcess): void {
   flipInMiddle(path, (name) => /\.(ldb|log)$/.test(name));
 }
 
-/** Flips a byte in a part of the log that is not its end: there, damage looks like what a crash leaves. */
+/** Flips a byte in the log, but not at its tail, where damage looks like a torn write. */
 export function flipInLog({ spec }: NodeProcess): void {
   const path = join(spec.dataDirectory, "log");
   const segments = readdirSync(path).filter((name) => name.endsWith(".log"));
@@ -95,7 +95,7 @@ function flipInMiddle(directory: string, isMeant: (name: string) => boolean): vo
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
-/** Makes the node believe that it has read none of its data files for a day. It begins to do so a minute after its start. */
+/** Makes the last scrub appear a day old, so that the node starts a scrub a minute after its start. */
 export function letScrub({ spec }: NodeProcess): void {
   writeFileSync(join(spec.dataDirectory, "scrub.json"), JSON.stringify({ format: 1, doneMs: Date.now() - DAY_MS }));
 }

@@ -7,15 +7,15 @@ import { STORE_PORTS } from "../../support/export/programs.ts";
 
 export const STORES = ["disk", "s3", "hdfs"] as const;
 
-/** Where a task writes, with the server behind it. */
+/** The destination of an export or a backup, and its server. */
 export interface Destination {
   readonly url: string;
-  /** What a SyncTool needs to reach it. */
+  /** The environment variables that a program needs to reach the destination. */
   readonly environment: Readonly<Record<string, string>>;
   readonly server?: { restart(downMs: number): Promise<void>; kill(): void; end(): Promise<void> };
 }
 
-/** Fails where the server cannot be installed. */
+/** Fails if the server cannot be installed. */
 export async function startDestination(store: (typeof STORES)[number], directory: string): Promise<Destination> {
   if (store === "disk") return { url: `file://${directory}/lake`, environment: {} };
   Object.assign(process.env, { S3_SERVER: "required", HDFS_SERVER: "required" });
@@ -41,7 +41,7 @@ export async function startDestination(store: (typeof STORES)[number], directory
   };
 }
 
-/** Copies a table to the disk. Its paths are relative, so it is the same table there. */
+/** Copies a table to the local disk. The copy is valid because a table uses relative paths. */
 export async function download({ url, environment }: Destination, folder: string, to: string): Promise<string> {
   const store = await openStore(url, { ...STORE_PORTS, environment });
   for await (const { name, sizeBytes } of store.list(folder)) {

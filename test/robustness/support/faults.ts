@@ -15,13 +15,13 @@ interface Scene {
 
 interface Fault {
   begin(scene: Scene): Promise<void> | void;
-  /** Ends the fault. The caller then starts nodes that have ended, and heals the network. */
+  /** Ends the fault. The caller then heals the network and restarts nodes that have exited. */
   end(scene: Scene): Promise<void> | void;
 }
 
 const nothing = () => undefined;
 
-/** The faults of a mixed run. Each affects a minority of the nodes, except `power`, which ends all nodes at once. */
+/** The faults of a mixed run. Each affects a minority of the nodes, except `power`, which kills all of them. */
 const FAULTS = {
   kill: { begin: ({ node }) => node.kill(), end: nothing },
   power: {
@@ -69,13 +69,13 @@ export interface Trouble {
   readonly proxies: Proxies;
   readonly random: SeededRandom;
   readonly names: readonly FaultName[];
-  /** End of the faults, in time of performance.now(). */
+  /** When the faults end, on the `performance.now()` clock. */
   readonly untilMs: number;
   /** Counts how often each fault happened. */
   readonly done: Map<FaultName, number>;
 }
 
-/** Causes one fault after the other. The cluster serves again after each. */
+/** Injects faults one at a time, and waits after each until the cluster serves again. */
 export async function makeTrouble({ cluster, proxies, random, names, untilMs, done }: Trouble): Promise<void> {
   while (performance.now() < untilMs) {
     await pause(random.between(QUIET_MS.least, QUIET_MS.most));

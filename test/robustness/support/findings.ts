@@ -6,7 +6,7 @@ import { LogReader } from "./leaders.ts";
 import { pause } from "./load.ts";
 import type { NodeProcess } from "./node-process.ts";
 
-/** What found or mended a damage, and when, in wall-clock time. */
+/** The mechanism that detected or repaired damage, and the wall-clock time at which it did. */
 export interface Event {
   readonly by: string;
   readonly atMs: number;
@@ -21,18 +21,18 @@ interface Line {
   readonly blocks?: number;
 }
 
-/** When nothing has found the damage by then, an operator begins to ask `nodetool verify`. */
+/** If nothing has detected the damage after this time, the test runs `nodetool verify`, as an operator would. */
 const ASK_AFTER_MS = 15_000;
 const ASK_EVERY_MS = 5000;
 const LOOK_MS = 100;
-/** The scrub begins so long after the start of its node. */
+/** The delay between a node's start and its scrub. */
 const SCRUB_MS = 60_000;
 
-/** What lines of the nodes' logs say of damage. `upMs`: so long after the start of the node; undefined during it. */
+/** Maps a log message to the mechanism that detected the damage. `upMs` is the uptime, or undefined during startup. */
 const FOUND: Readonly<Record<string, (line: Line, upMs: number | undefined) => string>> = {
   "a data file is damaged": ({ reason = "" }, upMs) => {
     if (upMs === undefined) return "the start";
-    // Reads meet a wrong checksum. Whatever compares whole files speaks of the manifest.
+    // A read reports a wrong checksum. Checks of entire files report a mismatch with the manifest.
     if (!/does not match (\S+ in )?the manifest/.test(reason)) return "a read";
     if (!reason.includes("its digest is")) return "`nodetool verify`";
     return upMs < SCRUB_MS ? DEEP : "the scrub";
@@ -51,13 +51,13 @@ const REPAIRED: Readonly<Record<string, (line: Line) => string>> = {
   "a replica that differed agrees with the others again": () => "a snapshot of the majority",
 };
 
-/** Reads from the nodes' logs what they find and mend, from now on. */
+/** Collects from the nodes' logs the detections and repairs that happen after this object is created. */
 export class Findings {
   readonly found: Event[] = [];
   readonly mended: Event[] = [];
   readonly #cluster: Cluster;
   readonly #logs: readonly LogReader[];
-  /** When the last start of each node was over. */
+  /** When each node last finished starting. */
   readonly #upSinceMs = new Map<NodeProcess, number>();
 
   constructor(cluster: Cluster) {
@@ -85,8 +85,8 @@ export class Findings {
   }
 
   /**
-   * Waits until a node says that it has found something. After a while, asks `nodetool verify` again and again, too; with
-   * `isDeep`, it reads all data.
+   * Waits until a node reports damage. After a while, it also runs `nodetool verify` periodically, with `--deep` if
+   * `isDeep` is set.
    */
   async first(timeoutMs: number, isDeep = false): Promise<Event> {
     const beganMs = Date.now();
@@ -105,7 +105,7 @@ export class Findings {
     }
   }
 
-  /** True when a file belongs to no replica. Other damage also appears in the log of its node. */
+  /** Returns true if `verify` finds an orphaned file. Any other damage also appears in the node's log. */
   async #verify(isDeep: boolean): Promise<boolean> {
     const { host, port } = addressOf(this.#cluster.node(1).rpc);
     const how = ["-h", host, "-p", `${port}`, "--format", "json"];

@@ -1,26 +1,26 @@
 import type { Socket } from "node:net";
 
-/** One direction between two machines. */
+/** One direction of the link between two machines. */
 export interface Direction {
   isCut: boolean;
-  /** Delay of each piece. */
+  /** The delay of each chunk of data. */
   delayMs: number;
   /**
-   * Share of the pieces that are lost. TCP sends them again, so they and all later pieces arrive one time-out later.
+   * The fraction of chunks that are lost. TCP retransmits them, so they and all later chunks arrive a timeout later.
    */
   loss: number;
-  /** What passes in a second, all connections together. Default: there is no limit. */
+  /** The bandwidth that all connections share. Default: unlimited. */
   readonly bytesPerSecond?: number;
-  /** Until then, the bytes of before take all of it. */
+  /** Earlier data uses all of the bandwidth until this time. */
   busyUntilMs?: number;
   readonly flows: Set<Flow>;
 }
 
-/** TCP's first time-out before it sends lost data again. */
+/** TCP's initial retransmission timeout. */
 const RETRANSMIT_MS = 200;
-/** Data of one packet. On a limited link, each is lost or passes by itself. */
+/** The payload of a packet. On a link with limited bandwidth, loss is decided per packet. */
 const PACKET_BYTES = 1400;
-/** A flow that holds more than this stops reading, and the sender's socket fills up. */
+/** A flow that buffers more than this stops reading, so the sender's socket fills up. */
 const MAX_HELD_BYTES = 256 * 1024;
 
 /** The bytes of one connection in one direction. */
@@ -63,7 +63,7 @@ export class Flow {
     this.pump();
   }
 
-  /** The piece takes all of the direction for `sendMs`. */
+  /** Queues a chunk, which occupies the link for `sendMs`. */
   #hold(bytes: Buffer, sendMs: number): void {
     const direction = this.#direction;
     const { delayMs, loss } = direction;
@@ -75,7 +75,7 @@ export class Flow {
     this.#heldBytes += bytes.length;
   }
 
-  /** Passes on all pieces that are due, unless the direction is cut. */
+  /** Forwards all chunks that are due, unless the direction is blocked. */
   pump(): void {
     clearTimeout(this.#timer);
     while (!this.#direction.isCut && !this.#to.destroyed) {
@@ -96,7 +96,7 @@ export class Flow {
     }
   }
 
-  /** Resets the connection, as when a machine on the way has forgotten it. */
+  /** Resets the connection, as a middlebox does that has lost its state. */
   reset(): void {
     this.#from.resetAndDestroy();
     this.#to.resetAndDestroy();

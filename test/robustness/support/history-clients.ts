@@ -17,9 +17,9 @@ import { connectPinned } from "./pinned-session.ts";
 const CLIENTS = 4;
 const PREPARE_MS = 30_000;
 const REQUEST_TIMEOUT_MS = 10_000;
-/** Short, so that a client soon goes to another node when one is down. */
+/** Short, so that a client soon moves to another node when one is down. */
 const RETRY_MS = 1000;
-/** After the faults, only a busy machine can explain a read without an answer. */
+/** Long, because after the faults only a busy machine can delay a read. */
 const FINAL_TIMEOUT_MS = 30_000;
 const THINK_MS = 15;
 /** Few points, so that several clients use each point within a minute. */
@@ -74,12 +74,11 @@ export class HistoryClients {
     return new HistoryClients(options, clients);
   }
 
-  /** The operations so far. */
   operations(): Operation[] {
     return this.#recorder.operations();
   }
 
-  /** Ends the clients after their current requests. */
+  /** Stops the clients after their current requests. */
   async stop(): Promise<Tally> {
     this.#stop.abort();
     try {
@@ -109,7 +108,7 @@ export class HistoryClients {
   }
 }
 
-/** Opens one session for each node, which stays at that node. */
+/** Opens one pinned session per node. */
 function sessionsAt(addresses: readonly string[], retryTimeoutMs: number): Promise<Session[]> {
   return Promise.all(addresses.map((address) => connectPinned(address, retryTimeoutMs)));
 }

@@ -6,11 +6,11 @@ import type { NodeProcess } from "./node-process.ts";
 import { SHORT_ELECTIONS, SMALL_FILES } from "./settings.ts";
 import { verify } from "./verify.ts";
 
-/** A failpoint at which a node is to die. */
+/** A failpoint at which to kill a node. */
 export interface Target {
   readonly name: string;
   readonly occasion: Occasion;
-  /** The pass at which the node dies. */
+  /** The node dies when it reaches the failpoint for the nth time. */
   readonly hit: number;
 }
 
@@ -33,13 +33,10 @@ const DEATH_MS: Readonly<Record<Occasion, number>> = {
 const ATTEMPTS = 5;
 const TORN_WRITE: Target = { name: "log.segment.write.partial", occasion: "load", hit: 1 };
 const FLUSH_EVERY_MS = 400;
-/** More entries than the meta group takes before it writes a checkpoint. */
+/** Enough entries to make the meta group write a checkpoint. */
 const META_ENTRIES = 280;
 
-/**
- * Checks what must hold after any number of crashes. A failure names the crashes. Returns the number of acknowledged
- * rows.
- */
+/** Checks the invariants after the kills, and lists the kills on failure. Returns the number of acknowledged rows. */
 export async function verifyAfter(kills: readonly Kill[], cluster: Cluster, load: Load): Promise<number> {
   try {
     await verify(cluster, load);
@@ -50,7 +47,7 @@ export async function verifyAfter(kills: readonly Kill[], cluster: Cluster, load
   return load.acknowledgedRows;
 }
 
-/** Fails unless the process that has just ended died at its failpoint. */
+/** Fails unless the process that has just exited died at its failpoint. */
 export async function died(node: NodeProcess, target: Target): Promise<Kill> {
   const { code, signal } = await node.ended;
   const diedAt = node.report()?.diedAt;
@@ -61,7 +58,7 @@ export async function died(node: NodeProcess, target: Target): Promise<Kill> {
   return { ...target, node: node.number };
 }
 
-/** True when the process ends within the time limit. */
+/** Returns true if the process exits within the time limit. */
 export async function endsWithin(node: NodeProcess, timeoutMs: number): Promise<boolean> {
   const timeout = pause(timeoutMs).then(() => false);
   return await Promise.race([node.ended.then(() => true), timeout]);
@@ -69,16 +66,13 @@ export async function endsWithin(node: NodeProcess, timeoutMs: number): Promise<
 
 export interface RunResult {
   readonly kills: readonly Kill[];
-  /** Targets that no node passed. */
+  /** Targets that no node reached. */
   readonly missed: readonly Target[];
   readonly acknowledgedRows: number;
   readonly hits: ReadonlyMap<string, number>;
 }
 
-/**
- * Forms a cluster whose nodes die on the way, each at one of the targets, and are started again. There must not be more
- * targets than nodes.
- */
+/** Forms a cluster in which each node dies at its target and is restarted. Takes at most one target per node. */
 export async function killDuringFormation(targets: readonly (Target | undefined)[]): Promise<RunResult> {
   const cluster = await Cluster.create({ program: "failpoints", settings: SETTINGS });
   try {
@@ -110,7 +104,7 @@ export async function killDuringFormation(targets: readonly (Target | undefined)
   }
 }
 
-/** Starts nodes again that have died, until all nodes serve. */
+/** Restarts dead nodes until all nodes serve. */
 async function untilReady(cluster: Cluster, revive: () => Promise<void>): Promise<void> {
   const deadlineMs = performance.now() + DEATH_MS.formation;
   for (;;) {
@@ -125,7 +119,7 @@ async function untilReady(cluster: Cluster, revive: () => Promise<void>): Promis
   }
 }
 
-/** Runs one cluster under load whose nodes die at one target after the other. */
+/** Runs one cluster under load, and kills a node at each target in turn. */
 export async function killUnderLoad(targets: readonly Target[]): Promise<RunResult> {
   const cluster = await Cluster.start({ program: "failpoints", settings: SETTINGS });
   try {
@@ -175,16 +169,16 @@ class KillRun {
     return (this.#turn++ % this.#cluster.nodes.length) + 1;
   }
 
-  /** Kills a node at the target. When no node passes the target, tries again. */
+  /** Kills a node at the target. Retries if no node reaches it. */
   async kill(target: Target): Promise<boolean> {
     for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
       const node = this.#cluster.node(this.nextNode());
       const hit = attempt === 1 ? target.hit : 1;
-      // The node that was elected in its place gives leadership back. That may be any of the other nodes.
+      // Any of the other nodes may be elected in this node's place, and then hand leadership back.
       const armed = target.occasion === "balance" ? this.#cluster.nodes.filter((each) => each !== node) : [node];
       for (const each of armed) await each.order({ die: { name: target.name, hit } });
-      // A single other node may lead nothing at the moment. Without both, the groups that this node leads lose their
-      // quorum, and so have elections too.
+      // One other node may lead no group at the moment. Restarting both also costs this node's groups their quorum,
+      // which forces elections there too.
       if (target.occasion === "election")
         await Promise.all(this.#cluster.nodes.filter((each) => each !== node).map((each) => this.#takeAway(each)));
       if (target.occasion === "balance") await this.#takeAway(node);
@@ -200,8 +194,8 @@ class KillRun {
   }
 
   /**
-   * Kills a node in the middle of a batch, and again at the target during its start. Half of a batch may happen to
-   * consist of complete records: then it is killed once more.
+   * Kills a node halfway through a log write, and again at the target during its restart. Retries if the partial write
+   * happens to end at a record boundary.
    */
   async killWhereTorn(target: Target): Promise<void> {
     for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
@@ -211,18 +205,14 @@ class KillRun {
     }
   }
 
-  /**
-   * Takes a node away for as long as it needs to start. Its groups elect other leaders, which give leadership back
-   * later.
-   */
+  /** Restarts a node. Meanwhile its groups elect other leaders, which later hand leadership back. */
   async #takeAway(node: NodeProcess): Promise<void> {
     await node.kill();
     node.start();
   }
 
   /**
-   * Starts all nodes that have ended. One of them dies at `target` on its way and is started again. Returns when all
-   * nodes serve.
+   * Restarts all nodes that have exited, and waits until all serve. One of them first dies at `target` during startup.
    */
   async reviveAll(target?: Target): Promise<void> {
     let left = target;
@@ -241,7 +231,7 @@ class KillRun {
   }
 }
 
-/** Makes nodes take rare steps: flushes all the time, and changes the meta group on demand. */
+/** Triggers steps that are otherwise rare: it flushes continuously, and changes the meta group on demand. */
 export class Chores {
   readonly #session: Session;
   readonly #flushing: Promise<void>;
@@ -274,7 +264,7 @@ export class Chores {
     }
   }
 
-  /** Makes enough changes for every node to write a checkpoint of the meta group. Does not wait for them. */
+  /** Starts enough changes for every node to write a checkpoint of the meta group. Does not wait for them. */
   changeMeta(): void {
     this.#changing = this.#changing.then(async () => {
       for (let left = META_ENTRIES; left > 0 && this.#isRunning; left -= 20)

@@ -6,9 +6,9 @@ import { verify } from "./verify.ts";
 
 /**
  * The faults of a leader:
- * - `kill`: its process ends, as in a crash;
- * - `pause`: its process stands still (SIGSTOP), and its sockets stay open;
- * - `hang`: its disk no longer completes syncs of the log, and the rest of the node works;
+ * - `kill`: its process crashes;
+ * - `pause`: its process is suspended (SIGSTOP), and its sockets stay open;
+ * - `hang`: its log syncs never complete, while the rest of the node works;
  * - `full`: every write fails as on a full disk.
  */
 export const FAULTS = ["kill", "pause", "hang", "full"] as const;
@@ -18,9 +18,9 @@ export interface LeaderLoss {
   readonly fault: LeaderFault;
   readonly node: number;
   readonly groups: readonly string[];
-  /** Time until the last of its groups had another leader. */
+  /** The time until all of the node's groups had a new leader. */
   readonly otherLeadsMs: number;
-  /** Longest time in which a writer got no acknowledgement. */
+  /** The longest time that a writer waited for an acknowledgment. */
   readonly longestPauseMs: number;
 }
 
@@ -40,8 +40,8 @@ async function strike(node: NodeProcess, fault: LeaderFault): Promise<void> {
 }
 
 /**
- * Ends the fault, and starts the node again if it has died. Returns when all nodes serve and none is short of disk
- * space, so that only one node has a fault at a time.
+ * Ends the fault, and restarts the node if it has died. Waits until all nodes serve and have disk space, so that faults
+ * do not overlap.
  */
 async function mend(cluster: Cluster, node: NodeProcess, fault: LeaderFault): Promise<void> {
   if (fault === "pause") node.thaw();

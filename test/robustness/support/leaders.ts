@@ -3,7 +3,7 @@ import { eventually } from "@ringtide/testkit/testing";
 import type { Cluster } from "./cluster.ts";
 import type { NodeProcess } from "./node-process.ts";
 
-/** A node that began to lead a group. */
+/** The event of a node becoming the leader of a group. */
 export interface Election {
   readonly node: number;
   readonly group: string;
@@ -13,8 +13,8 @@ export interface Election {
 }
 
 /**
- * Reads from the nodes' logs when each node began to lead a group. The times are exact to the millisecond, because all
- * nodes use this machine's clock.
+ * Reads elections from the nodes' logs. The times are comparable to the millisecond, because all nodes use this
+ * machine's clock.
  */
 export class LeaderWatch {
   readonly #logs: readonly LogReader[];
@@ -35,10 +35,7 @@ export class LeaderWatch {
     return this.#elections;
   }
 
-  /**
-   * Waits until each of the groups has another leader than `old`. Returns the time from `sinceMs` until the last of
-   * them had one.
-   */
+  /** Waits until every group has a leader other than `old`. Returns the time from `sinceMs` to the last election. */
   async allLedByOthers(groups: readonly string[], old: number, sinceMs: number, timeoutMs: number): Promise<number> {
     const firstMs = new Map<string, number>();
     await eventually(
@@ -54,7 +51,7 @@ export class LeaderWatch {
   }
 }
 
-/** Reads the new lines of a log that grows. */
+/** Reads the new lines of a growing log. */
 export class LogReader {
   readonly node: NodeProcess;
   #position = 0;

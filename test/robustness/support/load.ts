@@ -11,11 +11,10 @@ export interface LoadOptions {
   readonly textBytes?: number;
   /** Shortest time between two tablets. */
   readonly paceMs?: number;
-  /** Longest wait for the answer to one attempt. Default: that of the client library. */
+  /** The timeout of one attempt. Default: that of the client library. */
   readonly requestTimeoutMs?: number;
-  /** A write that fails is sent again for so long. Default: that of the client library. */
+  /** How long a failed write is retried. Default: that of the client library. */
   readonly retryTimeoutMs?: number;
-  /** Storage group of the devices. */
   readonly storageGroup?: string;
 }
 
@@ -23,7 +22,7 @@ export interface LoadOptions {
 const FAILURE_PAUSE_MS = 50;
 const STOP_MS = 90_000;
 
-/** The value of a row, which follows from its time. */
+/** The value of a row is derived from its time. */
 export function valueAt(time: number): number {
   return time * 3 + 0.5;
 }
@@ -43,21 +42,21 @@ export function textAt(time: number, bytes: number): string {
   return text.slice(0, bytes);
 }
 
-/** Acknowledged times from `first` to `last`, both included. */
+/** A range of acknowledged timestamps. Both ends are inclusive. */
 interface Range {
   readonly first: number;
   last: number;
 }
 
-/** A client that writes tablets to its own device, one after the other. It remembers what was acknowledged. */
+/** A client that writes tablets to its own device, one at a time, and records which rows were acknowledged. */
 export class LoadWriter {
   readonly device: string;
   readonly textBytes: number;
-  /** Acknowledged times. The outcome of all times in between is unknown. */
+  /** The acknowledged timestamps. Writes in the gaps have an unknown outcome. */
   readonly acknowledged: Range[] = [];
   /** Number of failed writes for each error code. */
   readonly failures = new Map<string, number>();
-  /** When the last acknowledged tablet was sent, in time of performance.now(). */
+  /** When the last acknowledged tablet was sent, on the `performance.now()` clock. */
   acknowledgedSentMs = Number.NEGATIVE_INFINITY;
   readonly #options: LoadOptions;
   readonly #session: Session;
@@ -130,7 +129,7 @@ export class LoadWriter {
     this.acknowledgedSentMs = sentMs;
   }
 
-  /** Longest time between two acknowledgements since the last call. The current pause counts too. */
+  /** Returns the longest gap between acknowledgments since the last call, including the current gap. */
   takePauseMs(): number {
     const pauseMs = Math.max(this.#longestPauseMs, performance.now() - this.#lastMs);
     this.#longestPauseMs = 0;
@@ -150,7 +149,7 @@ export const SLOTS = { name: "device-hash", slotCount: 10_000, salt: 2333 } as c
 /** Number of data groups in a cluster of three nodes. */
 export const GROUPS = 3;
 
-/** Names of devices that belong to the groups in turn, so that every group has a writer. */
+/** Picks device names that map to the groups round-robin, so that every group has a writer. */
 function deviceNames(storageGroup: string, count: number): string[] {
   const names: string[] = [];
   for (let i = 0; names.length < count; i++) {
@@ -160,7 +159,6 @@ function deviceNames(storageGroup: string, count: number): string[] {
   return names;
 }
 
-/** Several writers. */
 export class Load {
   readonly writers: readonly LoadWriter[];
 
@@ -176,7 +174,7 @@ export class Load {
     };
     const started: LoadWriter[] = [];
     for (const [i, device] of deviceNames(storageGroup, writers).entries()) {
-      // Each writer begins at another node, so that some write through a node that does not lead.
+      // Each writer starts at a different node, so that some write through a node that is not the leader.
       const turned = addresses.map((_, k) => addresses[(i + k) % addresses.length] ?? "");
       started.push(new LoadWriter(await connect({ addresses: turned, ...timeouts }), device, options));
     }
@@ -193,12 +191,12 @@ export class Load {
     return all;
   }
 
-  /** Longest pause of each writer since the last call. */
+  /** Returns the longest stall of each writer since the last call. */
   takePausesMs(): number[] {
     return this.writers.map((writer) => writer.takePauseMs());
   }
 
-  /** Waits until each writer has an acknowledgement for a tablet that it sent after this call. */
+  /** Waits until each writer has an acknowledgment for a tablet that it sent after this call. */
   async goesOn(after: string, timeoutMs = STOP_MS): Promise<void> {
     const sinceMs = performance.now();
     await eventually(

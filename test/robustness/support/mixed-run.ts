@@ -20,26 +20,23 @@ export interface MixedOptions {
   readonly consistency: Consistency;
   readonly faults: readonly FaultName[];
   readonly settings: Readonly<Record<string, string>>;
-  /**
-   * Called once with the history: when the clients have stopped, or when this process ends before that. Must be
-   * synchronous.
-   */
+  /** Called once with the history, when the clients have stopped or this process exits early. Must be synchronous. */
   readonly onHistory?: (operations: readonly Operation[]) => void;
 }
 
 export interface MixedResult {
   readonly faults: ReadonlyMap<FaultName, number>;
   readonly operations: readonly Operation[];
-  /** Undefined when the clients could not go on. */
+  /** Undefined if the clients failed. */
   readonly tally: Tally | undefined;
-  /** Undefined unless the clients read at `strong`: a history at other levels promises nothing. */
+  /** Undefined unless the clients read at `strong`, because the other levels are not linearizable. */
   readonly verdict: CheckResult | undefined;
   readonly acknowledgedRows: number;
-  /** What should hold but does not. Empty when the cluster made no mistake. */
+  /** The violated invariants. */
   readonly problems: readonly string[];
 }
 
-/** Runs clients and all kinds of faults on a cluster of real processes. Then checks everything that must hold. */
+/** Runs clients against a cluster of real processes under mixed faults, and then checks all invariants. */
 export async function mixedRun(options: MixedOptions): Promise<MixedResult> {
   const { runMs, seed, consistency, settings, onHistory = () => undefined } = options;
   const proxies = new Proxies();

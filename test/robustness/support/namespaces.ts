@@ -9,16 +9,16 @@ const run = promisify(execFile);
 const ip = (...args: readonly string[]) => run("ip", args);
 
 const HOST_NUMBER = 254;
-/** An address that nothing on the bridge has. Packets sent to it are lost. */
+/** A hardware address that no interface on the bridge has. Packets sent to it are lost. */
 const NOBODY = "02:00:00:00:00:01";
 const NAME = /^rt(\d+)[bn]\d*/;
 
 /**
- * A network in which each node has its own network namespace and address. The nodes are connected by a bridge in
- * another namespace, and this process reaches them through one more link.
+ * A network in which each node has its own network namespace and address. A bridge in another namespace connects the
+ * nodes, and this process reaches them through one more link.
  *
- * To cut a direction, its packets are sent to a hardware address that nothing has. They are lost silently, as in a
- * broken network, and no packet filter is needed.
+ * To block a direction, its packets are sent to an unused hardware address. They are lost silently, as in a broken
+ * network, and no packet filter is needed.
  */
 export class Namespaces implements Network {
   readonly #prefix = `rt${process.pid}`;
@@ -108,7 +108,7 @@ export class Namespaces implements Network {
     await ip("-n", this.#namespace(from), "neigh", "replace", ...rule);
   }
 
-  /** Cuts a node off from all other nodes in both directions. This process can still reach it. */
+  /** Partitions a node from all other nodes in both directions. This process can still reach it. */
   async isolate(node: number): Promise<void> {
     for (let other = 1; other <= this.#nodes; other++) {
       if (other === node) continue;
@@ -121,7 +121,7 @@ export class Namespaces implements Network {
     for (let node = 1; node <= this.#nodes; node++) {
       for (let other = 1; other <= this.#nodes; other++) {
         if (other === node) continue;
-        // Deletes the entry. Where nothing was cut, there is no entry, or a correct one that comes back by itself.
+        // If this direction was not blocked, the entry is either missing or valid, and ARP restores a valid one.
         await ip("-n", this.#namespace(node), "neigh", "del", this.hostOf(other), "dev", "eth0").catch(() => undefined);
       }
     }

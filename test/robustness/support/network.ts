@@ -4,15 +4,15 @@ import type { NodePorts } from "@ringtide/cli";
 export interface Network {
   /** Address of this process, as the nodes reach it. */
   readonly here: string;
-  /** Address under which all others know a node. */
+  /** The address that a node advertises. */
   hostOf(node: number): string;
-  /** The command through which a node's process is started. */
+  /** The command prefix that starts a node's process. */
   commandOf(node: number): readonly string[];
-  /** For the addresses of other nodes: the addresses that a node dials instead. */
+  /** Maps the addresses of other nodes to the addresses that this node dials instead. */
   dialOf(node: number): Readonly<Record<string, string>>;
   /** Called when the ports are known. */
   open(ports: readonly NodePorts[]): Promise<void>;
-  /** Removes everything that the network has made. */
+  /** Removes everything that the network created. */
   close(): Promise<void>;
 }
 

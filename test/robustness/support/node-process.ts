@@ -23,25 +23,24 @@ export interface NodeSpec {
   /** Counted from 1. Becomes the node's id when the cluster forms. */
   readonly number: number;
   readonly program: Program;
-  /** The command through which the program is started, such as one that enters a network namespace. May be empty. */
+  /** A command prefix, such as one that enters a network namespace. May be empty. */
   readonly command: readonly string[];
   /** Directory for log, control and report files. */
   readonly directory: string;
   readonly dataDirectory: string;
-  /** Address of the clients' door. */
+  /** The address of the client port. */
   readonly rpc: string;
   readonly flags: Readonly<Record<string, string>>;
-  /** Addresses that the node dials through others, in the form that the server with failpoints takes. */
+  /** Maps peer addresses to the addresses to dial instead, in the format of the server with failpoints. */
   readonly dial: Readonly<Record<string, string>>;
 }
 
-/** How one start differs from the others. */
 interface StartOptions {
-  /** The process dies there. */
+  /** The failpoint at which the process dies. */
   readonly failpoint?: Death | undefined;
-  /** This bug is planted in the program: a name of the catalogue of mutations. */
+  /** The name of a bug to inject, from the catalog of mutations. */
   readonly mutation?: string | undefined;
-  /** It joins in the place of the member that had this data directory, as by `add-node.sh --replace`. */
+  /** Joins as the replacement of the member that had this data directory, like `add-node.sh --replace`. */
   readonly replaces?: boolean;
 }
 
@@ -51,14 +50,14 @@ export interface Ending {
   readonly signal: NodeJS.Signals | null;
 }
 
-/** A node as a separate process. It can be killed, paused, and started again with its data. */
+/** A node as a separate process. It can be killed, paused, and restarted with its data. */
 export class NodeProcess {
   readonly spec: NodeSpec;
   readonly logFile: string;
   #child: ChildProcess | undefined;
   #ended: Promise<Ending> = Promise.resolve({ code: 0, signal: null });
   #orders: Orders = { version: 0 };
-  /** Passes of failpoints by the processes that have ended. */
+  /** The failpoint hit counts of this node's earlier processes. */
   readonly #pastHits = new Map<string, number>();
 
   constructor(spec: NodeSpec) {
@@ -75,7 +74,7 @@ export class NodeProcess {
   get isRunning(): boolean {
     return this.#child !== undefined;
   }
-  /** Resolves when the last process has ended. */
+  /** Resolves when the most recent process has exited. */
   get ended(): Promise<Ending> {
     return this.#ended;
   }
@@ -135,7 +134,7 @@ export class NodeProcess {
       this.#pastHits.set(name, (this.#pastHits.get(name) ?? 0) + count);
   }
 
-  /** Number of passes of each failpoint, over all processes of this node. */
+  /** The hit count of each failpoint, summed over all processes of this node. */
   hits(): ReadonlyMap<string, number> {
     const hits = new Map(this.#pastHits);
     if (this.isRunning)
@@ -150,7 +149,7 @@ export class NodeProcess {
     await this.#ended;
   }
 
-  /** Stops the process cleanly. Fails when it does not end, or ends with another code than 0. */
+  /** Stops the process cleanly. Fails unless it exits with code 0 in time. */
   async stop(): Promise<void> {
     if (this.#child === undefined) return;
     const child = this.#child;
@@ -171,10 +170,7 @@ export class NodeProcess {
     this.#child?.kill("SIGCONT");
   }
 
-  /**
-   * Gives orders to a process of the server with failpoints. Returns when they are in force. Orders that are left out
-   * end.
-   */
+  /** Sends orders to a server with failpoints, and waits until they take effect. They replace all earlier orders. */
   async order(orders: Omit<Orders, "version">): Promise<void> {
     this.#orders = { ...orders, version: this.#orders.version + 1 };
     const { version } = this.#orders;

@@ -3,7 +3,7 @@ import { LeaderWatch } from "./leaders.ts";
 import { Load } from "./load.ts";
 import { verify } from "./verify.ts";
 
-/** A network in which each direction can be cut. */
+/** A network in which each direction can be blocked. */
 interface Cuttable {
   cut(from: number, to: number): Promise<void> | void;
   isolate(node: number): Promise<void> | void;
@@ -12,7 +12,7 @@ interface Cuttable {
 
 const OTHER_LEADS_MS = 60_000;
 
-/** The ways to cut off a leader: from all nodes, from being heard, or from hearing. */
+/** The ways to partition a leader: it can neither send nor receive, cannot send, or cannot receive. */
 export const PARTITIONS = ["isolated", "mute", "deaf"] as const;
 
 async function partition(network: Cuttable, cluster: Cluster, leader: number, how: string): Promise<void> {
@@ -25,9 +25,8 @@ async function partition(network: Cuttable, cluster: Cluster, leader: number, ho
 }
 
 /**
- * Cuts off the leader of a data group in each of the ways, while clients write through all nodes. Each time, other
- * nodes must lead and the clients go on. After the network is whole again, nothing may be lost. Returns the time in ms
- * until others led.
+ * Partitions the leader of a data group in each way, while clients write through all nodes. Each time, other nodes must
+ * take over and the writes must resume. No row may be lost. Returns the failover time of each way, in ms.
  */
 export async function cutLeadersOff(
   cluster: Cluster,

@@ -4,8 +4,8 @@ import { createMetrics, holdingClock } from "@ringtide/common/node";
 import { createNet } from "@ringtide/rpc";
 
 /**
- * Opens a session that always asks the same node. Ordinary sessions leave a node that fails, and then stay away. This
- * session also learns of other nodes and is redirected to them, but whatever it dials, it reaches this node.
+ * Opens a session that always uses the same node. A normal session leaves a failed node and does not return. This one
+ * also learns of other nodes and follows redirects, but every address that it dials leads to this node.
  */
 export function connectPinned(address: string, retryTimeoutMs: number): Promise<Session> {
   const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: holdingClock });

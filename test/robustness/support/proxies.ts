@@ -5,11 +5,11 @@ import { type Direction, Flow } from "./flow.ts";
 import { directNetwork, type Network } from "./network.ts";
 
 /**
- * A network in which nodes reach each other through relays in this process. The relays can cut or delay each direction,
- * and reset connections.
+ * A network in which nodes reach each other through relays in this process. The relays can block or delay each
+ * direction, and reset connections.
  *
- * It needs the server with failpoints, which can be told what to dial. The nodes are on the network `below`: the
- * loopback interface, which needs no special rights, or namespaces.
+ * It needs the server with failpoints, which can dial a relay instead of its peer. The nodes run on the network
+ * `below`: the loopback interface, which needs no privileges, or namespaces.
  */
 export class Proxies implements Network {
   readonly #below: Network;
@@ -87,15 +87,12 @@ export class Proxies implements Network {
     return direction;
   }
 
-  /**
-   * Holds back everything that `from` sends to `to`. The other direction stays open. The data arrives when the cut
-   * ends.
-   */
+  /** Holds back everything that `from` sends to `to` until `heal`. The other direction stays open. */
   cut(from: number, to: number): void {
     this.direction(from, to).isCut = true;
   }
 
-  /** Cuts a node off from all other nodes in both directions. */
+  /** Partitions a node from all other nodes in both directions. */
   isolate(node: number): void {
     for (let other = 1; other <= this.#nodes; other++) {
       if (other === node) continue;
@@ -104,12 +101,12 @@ export class Proxies implements Network {
     }
   }
 
-  /** Delays everything that `from` sends to `to`. Lost pieces arrive much later. */
+  /** Delays everything that `from` sends to `to`. Lost chunks arrive after a retransmission timeout. */
   slow(from: number, to: number, delayMs: number, loss: number): void {
     Object.assign(this.direction(from, to), { delayMs, loss });
   }
 
-  /** Ends all connections between the two nodes at once. */
+  /** Resets all connections between the two nodes. */
   reset(one: number, other: number): void {
     for (const direction of [this.direction(one, other), this.direction(other, one)])
       for (const flow of direction.flows) flow.reset();

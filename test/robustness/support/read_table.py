@@ -58,7 +58,7 @@ def series_of(frame):
 
 
 def doubles_in_versions(table):
-    """Replays the log, and looks at the files of each version."""
+    """Replays the log, and counts the duplicate rows in each version."""
     files, doubles = set(), 0
     commits = sorted(glob.glob(f"{table}/_delta_log/*.json"))
     for commit in commits:

@@ -6,22 +6,22 @@ import { rowsAt } from "./verify.ts";
 const LEVELS = ["strong", "mid", "weak"] as const;
 const PAGE_ROWS = 1000;
 const PACE_MS = 100;
-/** A program asks again for this long when it is told to. */
+/** How long a reader retries after retryable errors. */
 const RETRY_MS = 30_000;
 
-/** What one writer's device had when the readers began. */
+/** The rows that a writer's device had when the readers started. */
 interface Stored {
   readonly writer: LoadWriter;
   readonly until: number;
 }
 
 /**
- * Clients that read all rows that were there when they began, again and again, through each node and at each consistency
- * level, and compare each value.
+ * Clients that repeatedly read all rows that existed when they started, through each node and at each consistency
+ * level, and check every value.
  */
 export class Readers {
   queries = 0;
-  /** Queries that failed for good, and those that gave other rows than there are. */
+  /** Queries that failed permanently or returned wrong rows. */
   readonly failures: string[] = [];
   readonly #stored: readonly Stored[];
   #done: Promise<unknown> = Promise.resolve();

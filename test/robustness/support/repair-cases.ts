@@ -1,24 +1,30 @@
-/** One way in which a repair leads a node to a failpoint. */
+/** A repair scenario that leads a node to a failpoint. */
 export interface RepairCase {
-  /** `slow`: a partial one that takes long enough to note its progress. */
+  /** `slow` is a partial repair that takes long enough to record its progress. */
   readonly repair: "partial" | "slow" | "full";
-  /** `asked`: the node that is mended, when it also takes the order. `givers`: the second dies when it stands in. */
+  /**
+   * The node to kill:
+   * - `mended`: the repaired node;
+   * - `asked`: the repaired node, which also receives the repair request;
+   * - `giver`: the node that supplies the data;
+   * - `givers`: that node, and then the one that takes over from it.
+   */
   readonly dies: "mended" | "asked" | "giver" | "givers";
-  /** One repair for each pass of the failpoint, not only for the first. */
+  /** Runs one repair per hit of the failpoint, instead of only for the first hit. */
   readonly isAtEachPass?: boolean;
-  /** Passes count only after this failpoint was passed. */
+  /** Hits count only after the node has reached this other failpoint. */
   readonly behind?: string;
-  /** The node dies here first, and at the failpoint while it starts again. */
+  /** The node dies at this failpoint first, and at the target during its restart. */
   readonly first?: string;
 }
 
 const REPAIRED = { repair: "partial", dies: "mended" } as const;
 const GIVER = { repair: "partial", dies: "giver" } as const;
 const FULL = { repair: "full", dies: "mended" } as const;
-/** The next answer is the one to the order. */
+/** The first response after this failpoint is the one to the repair request. */
 const ORDERED = "job.replace.after";
 
-/** Every row that fits the name of a failpoint counts. */
+/** A failpoint is tested with every case whose pattern matches its name. */
 const CASES: readonly (readonly [pattern: RegExp, how: RepairCase])[] = [
   [/^(job|install|repair(?!\.dir))\./, { ...REPAIRED, isAtEachPass: true }],
   [/^group\.dir\./, { ...REPAIRED, behind: "install.rename.after" }],

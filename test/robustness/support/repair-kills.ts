@@ -14,20 +14,20 @@ import type { NodeProcess } from "./node-process.ts";
 import { casesOf, type RepairCase } from "./repair-cases.ts";
 import { lossOf } from "./verify.ts";
 
-/** No merge takes the damaged file away, and no scrub finds it: only the job can have it mended. */
+/** Prevents compaction and scrub, so that only the repair job can fix the damaged file. */
 const ONLY_JOBS_REPAIR = { compaction_files: "1000", scrub_days: "0" };
 const FILE_ROWS = 900;
 const LEAST_BLOCKS = 3;
 const SLOW_BYTES_PER_SECOND = 1_000_000;
 const STEP_MS = 60_000;
-/** When the node dies that hands out the order, the others may hear of the job only a minute later. */
+/** If the node that distributes the job dies, the others may learn of the job only a minute later. */
 const END_MS = 120_000;
-/** nodetool says this when the order is acknowledged. */
+/** nodetool prints this when the repair request is acknowledged. */
 const ACKNOWLEDGED = "The job continues if you interrupt this command";
 
 /**
- * Runs one cluster under load in which a data file is damaged and repaired again and again. A node dies in each repair,
- * at one target after the other.
+ * Runs one cluster under load, and repeatedly damages and repairs a data file. Each repair kills a node at one of the
+ * targets.
  */
 export async function killInRepairs(targets: readonly Target[]): Promise<RunResult> {
   const cluster = await Cluster.start({ program: "failpoints", settings: { ...SETTINGS, ...ONLY_JOBS_REPAIR } });
@@ -53,7 +53,7 @@ export async function killInRepairs(targets: readonly Target[]): Promise<RunResu
   }
 }
 
-/** Gives each group a data file of several blocks. Returns the record of its rows. */
+/** Writes a data file of several blocks in each group. Returns the load, which knows the rows. */
 async function fill(cluster: Cluster): Promise<Load> {
   const { addresses } = cluster;
   const load = await Load.start({ addresses, storageGroup: "root.old", writers: 3, textBytes: 500, paceMs: 30 });
@@ -64,7 +64,7 @@ async function fill(cluster: Cluster): Promise<Load> {
   ).finally(() => load.stop());
   const session = await connect({ addresses });
   await session.execute("FLUSH").finally(() => session.close());
-  // FLUSH waits only for the file of the leader.
+  // FLUSH waits only for the leader's file.
   await eventually(
     "each replica has the checkpoint",
     async () => {
@@ -77,13 +77,13 @@ async function fill(cluster: Cluster): Promise<Load> {
   return load;
 }
 
-/** The parts that the nodes play in one repair. */
+/** The roles of the nodes in one repair. */
 interface Roles {
   readonly mended: NodeProcess;
-  /** It takes the order. */
+  /** The node that receives the repair request. */
   readonly asked: NodeProcess;
   readonly victims: readonly NodeProcess[];
-  /** It does not die, and tells how far the job is. */
+  /** A node that stays up and reports the job's progress. */
   readonly witness: NodeProcess;
 }
 
@@ -91,7 +91,7 @@ class RepairRun {
   readonly kills: Kill[] = [];
   readonly #cluster: Cluster;
   readonly #filled: Load;
-  /** The file that is damaged, by its path below `groups`, and what it has to contain. */
+  /** The file to damage, relative to `groups`, and its correct content. */
   readonly #file: string;
   readonly #bytes: Buffer;
   #turn = 0;
@@ -109,7 +109,7 @@ class RepairRun {
     return `${node.spec.dataDirectory}/groups/${this.#file}`;
   }
 
-  /** False when no node passed the target. */
+  /** Returns false if no node reached the target. */
   async kill(target: Target, how: RepairCase): Promise<boolean> {
     for (let hit = 1; ; hit++) {
       const roles = await this.#nextRoles(how);
@@ -122,13 +122,13 @@ class RepairRun {
     }
   }
 
-  /** The nodes are mended in turn, so leaders and followers are. */
+  /** Repairs the nodes round-robin, to cover both leaders and followers. */
   async #nextRoles({ dies }: RepairCase): Promise<Roles> {
     const cluster = this.#cluster;
     const mended = cluster.node((this.#turn++ % cluster.nodes.length) + 1);
     const name = groupName(Number(dirname(this.#file)));
     const { replicas = [] } = (await cluster.status()).groups.find(({ group }) => group === name) ?? {};
-    // In this order they are asked to give.
+    // The repaired node requests data from the other replicas in this order.
     const [giver, other] = replicas.map(({ node }) => cluster.node(node)).filter((node) => node !== mended);
     if (giver === undefined || other === undefined) throw new Error(`${name} has no three replicas`);
     if (dies === "mended" || dies === "asked")
@@ -136,7 +136,7 @@ class RepairRun {
     return { mended, asked: mended, victims: dies === "giver" ? [giver] : [giver, other], witness: mended };
   }
 
-  /** Damages the file, and has it repaired. False when the job ended before the victims came to the target. */
+  /** Damages the file and runs a repair. Returns false if the job ended before the victims reached the target. */
   async #repair(target: Target, how: RepairCase, roles: Roles): Promise<boolean> {
     const { mended, victims, witness } = roles;
     const { since: last } = await jobAt(witness);
@@ -155,7 +155,7 @@ class RepairRun {
     const dead = victims.filter((node) => !node.isRunning);
     for (const node of dead) await this.#startAgain(node, { ...target, name, hit }, target);
     await this.#cluster.ready();
-    // Only an order that was not acknowledged, and that no node has, may be lost.
+    // A request may be lost only if it was not acknowledged and no node has recorded it.
     if (!isAcknowledged && (await jobAt(witness)).since === last) await order(how, roles);
     await eventually("the job ends by itself", isOver, { limitMs: END_MS }).catch(async (error: unknown) => {
       throw new Error(`${String(error)}: ${JSON.stringify(await jobAt(witness))}`);
@@ -164,7 +164,7 @@ class RepairRun {
     return dead.length === victims.length;
   }
 
-  /** A node that has died on the way to the target comes to it during its start. */
+  /** Restarts a node. If it died at an earlier failpoint, it must reach the target during startup. */
   async #startAgain(node: NodeProcess, diedAt: Target, target: Target): Promise<void> {
     this.kills.push(await died(node, diedAt));
     if (diedAt.name !== target.name) {
@@ -175,11 +175,11 @@ class RepairRun {
     node.start();
   }
 
-  /** The file comes first: a query would have it mended too. */
+  /** Checks the file before the rows, because a query would also trigger a repair. */
   async #requireWhole(mended: NodeProcess): Promise<void> {
     const path = this.#pathAt(mended);
     if (!readFileSync(path).equals(this.#bytes)) throw new Error(`the job is done, and ${path} is still damaged`);
-    // After a start, a node calls a file mended only when it has read it again.
+    // After a restart, a node reports a file as repaired only once it has read it again.
     await eventually(
       "the job calls the file mended",
       async () => (await jobAt(mended)).damages.every(({ isMended }) => isMended),
@@ -204,12 +204,12 @@ function jobAt(node: NodeProcess): Promise<JobReport> {
   return operate<JobReport>(addressOf(node.rpc), { do: "job" });
 }
 
-/** The whole job is also called done while a node is away, so each node has to say so. */
+/** The job's state can be "done" while a node is down, so the state of each node is checked too. */
 function isDone({ state, since, nodes }: JobReport, sinceOfLast: string | undefined): boolean {
   return since !== sinceOfLast && state === "done" && nodes.every((node) => node.state === "done");
 }
 
-/** Orders the repair, and ends the program. False when the node died before it had acknowledged the order. */
+/** Requests the repair, and then kills nodetool. Returns false if the node died before acknowledging the request. */
 async function order({ repair }: RepairCase, { asked, mended }: Roles): Promise<boolean> {
   const { host, port } = addressOf(asked.rpc);
   const options = {

@@ -17,23 +17,20 @@ export interface RowRunResult {
   readonly unknownRows: number;
   /** Written rows that the cluster has, with all their values. */
   readonly foundRows: number;
-  /** Longest time in which rows were waiting but none was acknowledged. */
+  /** The longest time during which rows were pending and none was acknowledged. */
   readonly longestPauseMs: number;
   readonly examples: readonly string[];
 }
 
-/** Each device has one row in each second. The devices take turns within it. */
+/** Each device writes one row per second. The devices are spread evenly over the second. */
 const SECOND_MS = 1000;
 const WATCH_MS = 5;
-/** Time between the kill of a node and its restart, and from there to the next kill. */
+/** The time from a kill to the restart, and from the restart to the next kill. */
 const DOWN_MS = 1500;
 
 const reading = (time: number, device: number, sensor: number) => (time % 100_000) / 4 + device * 100 + sensor;
 
-/**
- * Writes row by row, like a gateway, while the nodes are killed and restarted one after the other. Then looks for every
- * row.
- */
+/** Writes single rows, like a gateway, while the nodes are killed and restarted in turn. Then checks every row. */
 export async function rowRun(cluster: Cluster, options: RowRunOptions): Promise<RowRunResult> {
   const session = await connect({ addresses: cluster.addresses });
   const failures: WriteFailure[] = [];

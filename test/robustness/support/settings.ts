@@ -1,4 +1,4 @@
-/** Small segments and memtables, so that a short test closes files and cuts the log many times. */
+/** Small segments and memtables, so that even a short test flushes and truncates the log many times. */
 export const SMALL_FILES: Readonly<Record<string, string>> = {
   raft_log_buffer_size: String(1024 * 1024),
   max_raft_log_persist_data_size_per_file: String(1024 * 1024),
@@ -6,7 +6,7 @@ export const SMALL_FILES: Readonly<Record<string, string>> = {
   log_close_bytes: String(2 * 1024 * 1024),
 };
 
-/** Logs so short that a node needs snapshots after being away for seconds. */
+/** Logs so short that a node needs snapshots after a few seconds of downtime. */
 export const SHORT_LOGS: Readonly<Record<string, string>> = {
   max_persist_raft_log_number_on_disk: "20",
   min_num_of_logs_in_mem: "4",
@@ -20,7 +20,7 @@ export const SHORT_ELECTIONS: Readonly<Record<string, string>> = {
   election_timeout_max_ms: "1000",
 };
 
-/** The settings that the documentation gives for a quiet network and a fast disk. */
+/** The settings that the manual recommends for a reliable network and a fast disk. */
 export const FAST: Readonly<Record<string, string>> = {
   tick_ms: "20",
   heartbeat_interval_ms: "60",

@@ -1,4 +1,4 @@
-/* Preloaded into a node: each sync takes SYNC_MS longer, as on a disk that others keep busy. */
+/* Preloaded into a node to delay each sync by SYNC_MS, as on a disk that other processes keep busy. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -14,7 +14,7 @@ static void wait_longer(void) {
   nanosleep(&time, NULL);
 }
 
-/* The log writes to files whose writes are syncs. */
+/* The log opens its files for synchronous writes, so these writes count as syncs. */
 static int is_durable(int file) {
   const int flags = fcntl(file, F_GETFL);
   return flags >= 0 && (flags & O_DSYNC) != 0;

@@ -9,7 +9,7 @@ const run = promisify(execFile);
 const PIECE = Buffer.alloc(256 * 1024, 1);
 const MIB = 1024 * 1024;
 
-/** A separate file system that is small enough to fill: ext4 in a file on a loop device, or memory. */
+/** A separate file system that is small enough to fill: ext4 on a loop device, or tmpfs. */
 export class SmallDisk {
   readonly directory: string;
   readonly #home: string;

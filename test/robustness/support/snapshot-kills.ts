@@ -9,13 +9,13 @@ import { SHORT_LOGS } from "./settings.ts";
 
 const META = groupName(META_GROUP);
 const BEHIND_MS = 60_000;
-/** With the settings SHORT_LOGS, logs do not go back this far behind the checkpoint. */
+/** With `SHORT_LOGS`, a log keeps fewer entries than this before its checkpoint. */
 const BEHIND_ENTRIES = 25;
-/** Time from the moment when the receiver serves to the last step of its snapshots. */
+/** How long the last snapshot steps may take after the receiver has begun to serve. */
 const TRAILING_MS = 2000;
 const ROUNDS = 3;
 
-/** Steps that also happen on other occasions. Their passes count only after the failpoint beside them was passed. */
+/** Steps that also occur outside snapshots. Their hits count only after the node has reached the paired failpoint. */
 const BEHIND: readonly (readonly [pattern: RegExp, place: string])[] = [
   [/^log\.cuts\./, "kv.install.write.after"],
   [/^group\.dir\./, "install.link.after"],
@@ -26,7 +26,7 @@ const GATHERED: Target = { name: "incoming.dir.sync.before", occasion: "snapshot
 
 const isMeta = ({ name }: Target) => /^(kv\.meta|snapshot\.replace)\./.test(name);
 const isOfSender = ({ name }: Target) => /^(send\.snapshot|snapshots?)\./.test(name);
-/** Steps that happen only when the new snapshot differs from the one that the receiver had begun to gather. */
+/** Steps that occur only if the new snapshot differs from the one that the receiver had begun to download. */
 const needsOther = ({ name }: Target) => name.startsWith("incoming.unlink.");
 
 function deathAt({ name, hit }: Target): Death {
@@ -35,8 +35,8 @@ function deathAt({ name, hit }: Target): Death {
 }
 
 /**
- * Runs one cluster under load in which a node falls so far behind that it needs snapshots. The node or the sender dies
- * at one target after the other.
+ * Runs one cluster under load in which a node falls so far behind that it needs snapshots. That node or the sender dies
+ * at each target in turn.
  */
 export async function killInSnapshots(targets: readonly Target[]): Promise<RunResult> {
   const cluster = await Cluster.start({ program: "failpoints", settings: { ...SETTINGS, ...SHORT_LOGS } });
@@ -73,10 +73,7 @@ class SnapshotRun {
     this.#chores = chores;
   }
 
-  /**
-   * Leaves a node behind, and removes those of `targets` at which a node died before the receiver had caught up.
-   * Returns when all have caught up.
-   */
+  /** Lets a node fall behind and catch up. Removes from `targets` those at which a node died meanwhile. */
   async round(targets: Target[]): Promise<void> {
     const receiver = this.#cluster.node((this.#turn++ % this.#cluster.nodes.length) + 1);
     const [first] = targets;
@@ -92,7 +89,7 @@ class SnapshotRun {
     await this.#cluster.caughtUp();
   }
 
-  /** Ends a node. Returns when the logs of the others begin behind its last entry. */
+  /** Kills a node, and waits until the others have truncated their logs past its last entry. */
   async #leaveBehind(receiver: NodeProcess, withMeta: boolean): Promise<void> {
     const { groups } = await this.#cluster.status();
     const has = new Map(
@@ -114,7 +111,7 @@ class SnapshotRun {
     );
   }
 
-  /** Restarts the other nodes. A snapshot that is held keeps the log behind it, so no node may hold one. */
+  /** Restarts the other nodes to release their snapshots, because a retained snapshot blocks log truncation. */
   async #restartOthers(receiver: NodeProcess): Promise<void> {
     const others = this.#cluster.nodes.filter((node) => node !== receiver);
     await Promise.all(others.map((node) => node.kill()));
@@ -122,7 +119,7 @@ class SnapshotRun {
     await this.#cluster.ready(others);
   }
 
-  /** Lets the receiver die after gathering a complete snapshot that nobody sends any more. */
+  /** Kills the receiver after it has downloaded a complete snapshot, and makes that snapshot obsolete. */
   async #interrupt(receiver: NodeProcess): Promise<void> {
     receiver.start(GATHERED);
     if (!(await this.#ends(receiver, receiver))) return;
@@ -131,8 +128,8 @@ class SnapshotRun {
   }
 
   /**
-   * Starts the receiver. Returns false when it caught up and no node died. Otherwise the victim has ended, and all
-   * others run.
+   * Starts the receiver. Returns false if it caught up and no node died. Otherwise the receiver is down and the other
+   * nodes run.
    */
   async #kill(target: Target, receiver: NodeProcess): Promise<boolean> {
     const victim = isOfSender(target) ? await this.#leader(receiver, isMeta(target)) : receiver;

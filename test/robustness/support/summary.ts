@@ -8,7 +8,7 @@ export interface Summary {
   readonly max: number;
 }
 
-/** Summarises measurements in ms, rounded. */
+/** Summarizes measurements, rounded to whole ms. */
 export function summarise(values: readonly number[]): Summary {
   const sorted = values.toSorted((a, b) => a - b);
   const at = (share: number) => Math.round(sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0);
@@ -19,7 +19,7 @@ export function summaryText({ count, min, median, p99, max }: Summary): string {
   return `min ${min}, median ${median}, p99 ${p99}, max ${max} ms (${count})`;
 }
 
-/** How busy the machine is: a measurement says little without it. */
+/** Returns the machine's load, which is needed to interpret a measurement. */
 export function machineLoad(): { readonly cores: number; readonly load1: number; readonly load5: number } {
   const [load1 = 0, load5 = 0] = loadavg();
   return { cores: availableParallelism(), load1: round(load1), load5: round(load5) };

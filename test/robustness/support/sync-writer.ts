@@ -7,14 +7,14 @@ const TABLET_ROWS = 5000;
 const CHANGED_ROWS = 500;
 
 /**
- * Writes one device, and knows exactly which rows it has: new ones, late ones, changed ones and deleted ones. It repeats
- * each order until it has an answer.
+ * Writes new rows, late rows, overwrites and deletions to one device, and tracks exactly which rows it has. It retries
+ * each request until it gets a definite result.
  */
 export class SyncWriter {
   readonly device: string;
   readonly #session: Session;
   readonly #random: SeededRandom;
-  /** 1 for each time that has a row. */
+  /** 1 for each timestamp that has a row. */
   #present = new Uint8Array(1 << 16);
   #next = 0;
   written = 0;
@@ -34,14 +34,14 @@ export class SyncWriter {
     return this.#present.reduce((sum, one) => sum + one, 0);
   }
 
-  /** `grows`: mostly writes new rows, else only late, changed and deleted ones. */
+  /** Sends one request. With `grows` it usually appends rows; otherwise it only backfills, overwrites or deletes. */
   async step(grows: boolean): Promise<void> {
     const kind = this.#random.unit() * (grows ? 1 : 0.2);
     const from = this.#next === 0 ? 0 : this.#random.below(this.#next);
     if (kind < 0.05) await this.#delete(from, from + this.#random.below(CHANGED_ROWS));
     else if (kind < 0.2) await this.#insert(from, CHANGED_ROWS);
     else {
-      // A gap stays, which late rows may fill.
+      // Leave a gap for late rows to fill.
       const first = this.#next + this.#random.below(50);
       await this.#insert(first, TABLET_ROWS);
     }
@@ -51,7 +51,7 @@ export class SyncWriter {
     const times = Array.from({ length: rows }, (_, i) => first + i);
     const columns = Array.from({ length: COLUMNS }, (_, c) => {
       const salt = this.#random.below(1000);
-      // The last column is noise, which takes bytes.
+      // The last column is random, so that the data does not compress away.
       const valueAt = c === COLUMNS - 1 ? () => this.#random.unit() : (time: number) => time + c + salt / 7;
       return { name: `s${c}`, type: "DOUBLE" as const, values: times.map(valueAt) };
     });
@@ -67,7 +67,7 @@ export class SyncWriter {
     this.#mark(from, to + 1, 0);
   }
 
-  /** Each order gives the same when it is carried out again, and no other one is under way. */
+  /** Retrying is safe, because each request is idempotent and no other is in flight. */
   async #repeated(act: () => Promise<unknown>): Promise<void> {
     for (;;) {
       try {

@@ -19,14 +19,14 @@ export interface SeriesFacts {
 }
 
 interface ReadTable {
-  /** By reader, and by the path of the series. */
+  /** Keyed by reader, then by series path. */
   readonly readers: Readonly<Record<string, Readonly<Record<string, SeriesFacts>>>>;
-  /** With `--versions`: how many there are, and the rows that one of them has twice. */
+  /** With `--versions`: the number of table versions, and of rows that are duplicated within a version. */
   readonly versions?: number;
   readonly doubles?: number;
 }
 
-/** A Python that has DuckDB, pandas and Spark. The first call installs them, which needs python3, Java and Maven. */
+/** Returns a Python with DuckDB, pandas and Spark. The first call installs them, using python3, Java and Maven. */
 export function readersPython(): string {
   if (!existsSync(`${HOME}/installed`)) {
     execFileSync("python3", ["-m", "venv", HOME]);
@@ -44,7 +44,7 @@ export function readersPython(): string {
   return `${HOME}/bin/python`;
 }
 
-/** What the readers find in a table on the disk. */
+/** Reads a table on the local disk with each reader. */
 export async function readTable(folder: string, ...flags: readonly string[]): Promise<ReadTable> {
   const python = readersPython();
   const env = { ...process.env, DELTA_JARS: `${HOME}/jars`, SPARK_LOCAL_IP: "127.0.0.1", PYSPARK_PYTHON: python };
@@ -53,7 +53,7 @@ export async function readTable(folder: string, ...flags: readonly string[]): Pr
   return JSON.parse(stdout.trim().split("\n").at(-1) ?? "") as ReadTable;
 }
 
-/** As the readers compute them. Times are in milliseconds, and ascend. */
+/** Computes the same summary as the readers. Times are in ms, in ascending order. */
 export function factsOf(times: readonly number[], values: readonly number[]): SeriesFacts {
   const digest = createHash("sha256").update(Float64Array.from(times)).update(Float64Array.from(values)).digest("hex");
   return { count: values.length, sum: values.reduce((sum, value) => sum + value, 0), digest };

@@ -10,7 +10,7 @@ const AGREE_MS = 60_000;
 const PAGE_ROWS = 20_000;
 const MAX_EXAMPLES = 10;
 
-/** Rows that a node lacks or has wrong. */
+/** Rows that are missing or wrong on a node. */
 export interface Loss {
   readonly lostRows: number;
   readonly wrongRows: number;
@@ -53,7 +53,7 @@ export async function lossOf(cluster: Cluster, load: Load): Promise<Loss> {
   return { lostRows, wrongRows, examples };
 }
 
-/** Reads the rows of a writer's device with times in [from, to). Says for each whether it has the value that belongs to its time. */
+/** Reads a writer's rows with times in [from, to), and returns for each whether its value is correct. */
 export async function rowsAt(
   session: Session,
   { device, textBytes }: LoadWriter,
@@ -73,10 +73,7 @@ export async function rowsAt(
   return { rows, served: result.served };
 }
 
-/**
- * Flushes, and waits until the replicas of every group have the same files, byte for byte. Returns the number of files
- * of a node.
- */
+/** Flushes, and waits until the replicas of every group have identical files. Returns the file count of one node. */
 export async function filesAgree(cluster: Cluster, timeoutMs = AGREE_MS): Promise<number> {
   const session = await connect({ addresses: cluster.addresses });
   try {
@@ -118,7 +115,7 @@ function digestOf(path: string): string {
   return createHash("sha256").update(readFileSync(path)).digest("hex").slice(0, 16);
 }
 
-/** Checks that all nodes answer and that no group has stopped on any node. */
+/** Checks that all nodes respond and that no group has stopped on any node. */
 export async function allWell(cluster: Cluster): Promise<void> {
   const { nodes, groups } = await cluster.status();
   const problems = [
@@ -131,8 +128,8 @@ export async function allWell(cluster: Cluster): Promise<void> {
 }
 
 /**
- * Ends the load and waits until all nodes have caught up. Fails unless every row is there, the files are equal, and no
- * group has stopped.
+ * Stops the load and waits until all nodes have caught up. Fails if a row is missing or wrong, files differ, or a group
+ * has stopped.
  */
 export async function verify(cluster: Cluster, load: Load): Promise<void> {
   await load.stop();
