@@ -15,7 +15,7 @@ async function answersOf(state: Parameters<typeof rpcAddresses>[0], like: Parame
   return sameAgain(session, like).finally(() => session.close());
 }
 
-/** Undefined for a cluster that was formed before 0.3.0. */
+/** Returns undefined for a cluster that was formed before 0.3.0. */
 function formedAtVersion(directory: string): number | undefined {
   return JSON.parse(readFileSync(`${directory}/node-1/data/identity.json`, "utf8")).formation.formedAtVersion;
 }

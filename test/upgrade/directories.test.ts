@@ -13,13 +13,13 @@ import { merged } from "./support/merged.ts";
 import { useStoredSchema } from "./support/stored-schema.ts";
 import { copyOf, MAX_NODES, releasedDirectories } from "./support/versions.ts";
 
-/** Times that no row of a released directory has. */
+/** Timestamps that no released directory uses. */
 const NEW_TIMES = Array.from({ length: 50 }, (_, i) => 5000 + i);
 const GROWING = ["root.made.d1", "root.tail.d3"];
 
 const all = releasedDirectories();
 
-/** Today's nodes on a released directory, with a session for each node that asks only this node. */
+/** Current nodes on a released directory, with one pinned session per node. */
 class Opened {
   readonly #directory: string;
   #state: LocalClusterState | undefined;
@@ -48,12 +48,12 @@ class Opened {
   }
 }
 
-/** The answer for a device after `allTypes(device, NEW_TIMES)` was written to it. */
+/** The expected result for a device after `allTypes(device, NEW_TIMES)` is written to it. */
 function grown(answer: Answer, device: string): Answer {
   const { columns } = allTypes(device, NEW_TIMES);
   const values = answer.columns.map((name) => columns.find((column) => name.startsWith(`${device}.${column.name} `)));
   const added = NEW_TIMES.map((time, row) => [time, ...values.map((column) => plain(column?.values[row]))]);
-  // A row without any value does not exist.
+  // A row without values is not stored.
   const rows = [...answer.rows, ...added.filter(([, ...of]) => of.some((value) => value !== null))];
   return { ...answer, rows: rows.sort((a, b) => Number(a[0]) - Number(b[0])) };
 }
@@ -66,22 +66,19 @@ function withNewRows(answers: readonly Answer[]): Answer[] {
   });
 }
 
-it.for(all)(
-  "a copy of $name has none of the ports with which it was made",
-  async (released, { expect, onTestFinished }) => {
-    const ports = await portsFor(MAX_NODES);
-    const directory = copyOf(released, ports);
-    onTestFinished(() => rmSync(directory, { recursive: true }));
-    const named = readFileSync(`${directory}/cluster.json`, "utf8").matchAll(/127\.0\.0\.1:(\d+)/g);
-    const chosen = ports.flatMap(({ meta, data, rpc, iotdb, sync }) => [meta, data, rpc, iotdb, sync]);
-    expect(chosen).toEqual(expect.arrayContaining(Array.from(named, ([, port]) => Number(port))));
-  },
-);
+it.for(all)("a copy of $name uses none of its original ports", async (released, { expect, onTestFinished }) => {
+  const ports = await portsFor(MAX_NODES);
+  const directory = copyOf(released, ports);
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const named = readFileSync(`${directory}/cluster.json`, "utf8").matchAll(/127\.0\.0\.1:(\d+)/g);
+  const chosen = ports.flatMap(({ meta, data, rpc, iotdb, sync }) => [meta, data, rpc, iotdb, sync]);
+  expect(chosen).toEqual(expect.arrayContaining(Array.from(named, ([, port]) => Number(port))));
+});
 
-// The clusters mostly wait, so they run at the same time.
+// The clusters mostly wait, so they run concurrently.
 describe.concurrent("the data directory", () => {
   it.for(all)(
-    "$name opens with every row, and goes on: writes, deletions, files, merges, restarts",
+    "$name opens with every row, and supports writes, deletions, flushes, compactions and restarts",
     async (released, { expect, onTestFinished }) => {
       const { name, answers } = released;
       const directory = copyOf(released, await portsFor(MAX_NODES));

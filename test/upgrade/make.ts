@@ -1,7 +1,7 @@
 /**
- * Makes `versions/COMMIT`: the node and the client library of that commit as bundles, its configuration, messages and
- * examples, what its users see, and directories that it has written. Also makes `backups/COMMIT`. Takes some minutes.
- * README.md says when to do this.
+ * Generates `versions/COMMIT`: bundles of that commit's node and client library, its configuration, protocol files and
+ * examples, its observed behavior, and data directories that it wrote. Also generates `backups/COMMIT`. Takes several
+ * minutes. README.md says when to run this.
  */
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -34,7 +34,7 @@ async function make(commit: string, installed: string | undefined): Promise<void
     writeCompressed(`${target}/node.js.br`, Buffer.from(await bundleNode(checkout)));
     writeCompressed(`${target}/client.js.br`, Buffer.from(await bundleClient(checkout)));
     writeExamples(checkout, `${target}/programs`);
-    // Programs run from here find the client library of the commit.
+    // Programs in this directory resolve to the commit's client library.
     const programs = `${checkout}/.tsbuild/programs`;
     cpSync(`${target}/programs`, programs, { recursive: true });
     const observed = await observe({
@@ -56,7 +56,7 @@ async function make(commit: string, installed: string | undefined): Promise<void
 const [commit, installed, ...others] = process.argv.slice(2);
 if (commit === undefined || others.length > 0) {
   process.stderr.write(
-    "Usage: node test/upgrade/make.ts COMMIT [DIRECTORY]\n\nDIRECTORY: that commit, installed already\n",
+    "Usage: node test/upgrade/make.ts COMMIT [DIRECTORY]\n\nDIRECTORY: an existing checkout with its packages installed\n",
   );
   process.exitCode = 1;
 } else {

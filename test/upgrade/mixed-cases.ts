@@ -1,24 +1,24 @@
 /**
- * A case in which nodes of an earlier version and of today must behave alike while they run together. `$d` stands for a
- * device that only this case uses.
+ * A case in which released and current nodes must behave alike in one cluster. `$d` stands for a device that only this
+ * case uses, and `$g` for its parent path.
  *
- * Nodes of both versions write it. Then each node reads, from the leader and from its own replica. All answers must be the
- * same.
+ * The case is written through nodes of both versions. Then each node reads it, from the leader and from its own
+ * replica. All results must be equal.
  */
 export interface MixedCase {
   readonly name: string;
   readonly write: readonly string[];
   readonly read: readonly string[];
-  /** The release that all members need for this case. It is skipped while an earlier one is among them. */
+  /** The release that all members must run. The case is skipped while any member runs an earlier one. */
   readonly needs?: string;
-  /** Nodes accept or refuse other writes since then. Writes through an earlier release are compared only with each other. */
+  /** A change in which writes are accepted. Writes through an earlier release are compared only with each other. */
   readonly writesCorrected?: Correction;
-  /** Nodes give other answers for the same data since then. An earlier release's answers are compared only with each other. */
+  /** A change in the results for the same data. Results of an earlier release are compared only with each other. */
   readonly answersCorrected?: Correction;
 }
 
 export interface Correction {
-  /** The first release with today's behaviour. For a change that is not released yet, the number of the next one. */
+  /** The first release with the current behavior. For an unreleased change, use the next release number. */
   readonly since: string;
   readonly reason: string;
 }

@@ -39,7 +39,7 @@ interface Site {
   readonly session: Session;
 }
 
-/** The feeds of which a table has recorded positions. A task that starts over gets a new feed. */
+/** The change feeds for which a table has recorded positions. A task that restarts from scratch gets a new feed. */
 async function feedsOf(lake: string): Promise<Set<string>> {
   const store = await openStore(lake, { ...STORE_PORTS, environment: {} });
   const { state } = await DeltaTable.open({ store, folder: STORAGE_GROUP, clock: holdingClock });
@@ -86,8 +86,8 @@ describe.each(WITH_PIPELINES)("the work that version %s was doing when it was ki
     }
   });
 
-  it("goes on: continuous queries resume at their saved position, and skip no window", async () => {
-    // Otherwise `sums` would keep the node busy with every second since the release.
+  it("resumes: continuous queries start at their saved position, and skip no window", async () => {
+    // Otherwise `sums` would keep the node busy computing every window since the release.
     onTestFinished(async () => void (await edge.session.execute("DROP CQ sums")));
     const startedMs = Date.now();
     const rowsOf = async (target: string) => (await answerOf(edge.session, `SELECT * FROM root.runs.${target}`)).rows;
@@ -101,7 +101,7 @@ describe.each(WITH_PIPELINES)("the work that version %s was doing when it was ki
     await reaches("newest", startedMs);
   });
 
-  it("goes on: sync sends the rest of the backlog and new rows, each once", async () => {
+  it("resumes: sync sends the rest of the backlog and new rows, each once", async () => {
     const write = `INSERT INTO ${AT_CENTRE}.m0(time, v) VALUES (-1, 1)`;
     await expect(centre.session.execute(write)).rejects.toMatchObject({ code: "READ_ONLY" });
     await centre.session.execute("SET SYSTEM TO WRITABLE");
@@ -115,7 +115,7 @@ describe.each(WITH_PIPELINES)("the work that version %s was doing when it was ki
     const before = await identities();
     expect(before).toEqual({ targets: [expect.any(String)], sources: [expect.any(String)] });
 
-    /** Runs one round, and returns how many rows the centre lacked. */
+    /** Runs one sync round, and returns how many rows the target was missing. */
     const round = async (): Promise<number> => {
       const expected = (await readLine(edge.session, STORAGE_GROUP)).filter(({ time }) => time !== DELETED_AT_CENTRE);
       const present = new Set((await readLine(centre.session, AT_CENTRE)).map(({ value }) => value));
@@ -138,7 +138,7 @@ describe.each(WITH_PIPELINES)("the work that version %s was doing when it was ki
     ]);
   });
 
-  it("goes on: the export continues the tables of the release", async () => {
+  it("resumes: the export continues the tables of the release", async () => {
     const programs = await ExportPrograms.of(edge.state);
     onTestFinished(() => programs.end());
     const feeds = await feedsOf(programs.lake);
@@ -163,7 +163,7 @@ describe.each(WITH_PIPELINES)("the work that version %s was doing when it was ki
     expect(await feedsOf(programs.lake)).toEqual(feeds);
   });
 
-  it("goes on: a backup is added to the store of the release, whose own backup restores its continuous queries", async () => {
+  it("resumes: the release's store takes a new backup, and its old backup restores continuous queries", async () => {
     const store = `${edge.state.directory}/backups`;
     await succeeded(runScript("backup.sh", ["--to", store, "-h", edge.node.rpc]));
     await succeeded(runScript("backup.sh", ["verify", "--deep", "--from", store]));

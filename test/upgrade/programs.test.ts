@@ -9,7 +9,7 @@ import { settingsOf } from "./support/settings.ts";
 import { brokenShape } from "./support/shape.ts";
 import { VERSIONS } from "./support/versions.ts";
 
-describe.each(readdirSync(VERSIONS))("what was written for version %s", (version) => {
+describe.each(readdirSync(VERSIONS))("user code written for version %s", (version) => {
   const released = `${VERSIONS}/${version}`;
   const then = JSON.parse(readFileSync(`${released}/observed.json`, "utf8")) as Observed;
   let programs: ReleasedPrograms;
@@ -17,8 +17,7 @@ describe.each(readdirSync(VERSIONS))("what was written for version %s", (version
 
   beforeAll(async () => {
     programs = new ReleasedPrograms(version);
-    // In this directory, programs find the client library of that version. In the directory where they are kept, they
-    // find today's.
+    // The copy resolves to that version's client library, and the original to the current one.
     cpSync(`${released}/programs`, `${programs.directory}/programs`, { recursive: true });
     now = await observe({
       home: PROJECT,
@@ -32,7 +31,7 @@ describe.each(readdirSync(VERSIONS))("what was written for version %s", (version
 
   afterAll(() => programs.remove());
 
-  it("runs: programs with the client library of that version and with today's", () => {
+  it("runs: programs with the client library of that version and with the current one", () => {
     const [printed] = then.programs;
     expect(now.programs).toEqual([printed, printed]);
   });
@@ -52,7 +51,7 @@ describe.each(readdirSync(VERSIONS))("what was written for version %s", (version
     expect(now.statements.filter(([statement]) => worked.some(([each]) => each === statement))).toEqual(worked);
   });
 
-  it("is understood: its messages have the same fields, numbers and types", () => {
+  it("stays compatible: its RPC messages have the same fields, numbers and types", () => {
     for (const file of globSync(`${released}/proto/*.proto`)) {
       const today = new Set(messagesOf(readFileSync(`${PROJECT}/proto/${basename(file)}`, "utf8")));
       const before = messagesOf(readFileSync(file, "utf8"));

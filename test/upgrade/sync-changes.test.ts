@@ -12,13 +12,13 @@ import { runScript } from "../support/scripts.ts";
 import { ReleasedPrograms } from "./support/released-programs.ts";
 import { SEEDS, UpgradableNode } from "./support/upgradable-node.ts";
 
-/* Deletions and properties between a cluster of today and one of 0.3.0, in both directions, while the latter is upgraded. */
+/* Syncs deletions and properties both ways between a current cluster and a 0.3.0 cluster that is being upgraded. */
 
 type Site = Pick<UpgradableNode, "address" | "sync" | "dataDirectory">;
 
 const DAY = 86_400_000;
 const NOW = Date.now();
-/** So many devices lie in groups with each of the leaders. */
+/** Enough devices that every node leads a group with some of them. */
 const DEVICES = Array.from({ length: 8 }, (_, i) => `d${i}`);
 
 const programs = new ReleasedPrograms("7e4ced9c");
@@ -55,14 +55,17 @@ async function run({ address }: Site, ...statements: readonly string[]) {
   }
 }
 
-/** Returns what the client has said. */
+/** Runs one sync round, and returns the sync client's stderr. */
 async function send(from: Site, to: Site, group: string): Promise<string> {
   const flags = ["--home", home, "--data_dirs", from.dataDirectory, "--server_port", `${addressOf(to.sync).port}`];
   const what = ["--target_path", "root.far", "--sync_storage_groups", `root.${group}`, "--once"];
   return (await succeeded(runScript("start-sync-client.sh", [...flags, ...what]))).err;
 }
 
-/** The edge sends three rows of each device, keeps a day, and then deletes in every way. The centre has a tag of its own. */
+/**
+ * The source syncs three rows per device, sets a TTL of one day, deletes in every way, and syncs again. The target has
+ * a tag of its own.
+ */
 async function story(edge: Site, centre: Site, group: string, meanwhile: () => Promise<void> = async () => {}) {
   const each = (sql: (device: string) => string) => DEVICES.map((device) => sql(`${group}.${device}`));
   const create = each((device) => `CREATE TIMESERIES root.far.${device}.s WITH DATATYPE=DOUBLE TAGS(hall=7)`);
@@ -97,12 +100,12 @@ async function upgrade(some: readonly UpgradableNode[]): Promise<void> {
 
 const OWN = '{"hall":"7"}';
 const MERGED = '{"hall":"7","unit":"rpm"}';
-/** d0 and d1 have lost the rows that were visible at the edge. */
+/** d0 and d1 have lost the rows that were visible at the source. */
 const LIMITED = [1, 1, 2, 2, 2, 2, 2, 2];
 /** 0.3.0 does not record which rows were visible, so only the deletion with a start time takes effect. */
 const HELD_BACK = DEVICES.map(() => 2);
 
-it("a centre of 0.3.0 keeps its older rows, and the tags of series that the edge does not alter", async () => {
+it("a 0.3.0 target keeps its older rows, and the tags of series that the source does not alter", async () => {
   const { said, ...left } = await story(today, older, "a");
   expect(left).toEqual({ counts: LIMITED, tags: [OWN, OWN, '{"unit":"rpm"}'] });
   expect(said).toContain("the series is kept, because a 0.3.0 target cannot check");

@@ -16,41 +16,38 @@ const MAX_ROWS = 1000;
 const endsWithFiller = ({ dataDirectory }: UpgradableNode) =>
   readFileSync(`${dataDirectory}/log/segment-0000000001.log`).subarray(-FILLER.length).equals(FILLER);
 
-it.each(readdirSync(VERSIONS))(
-  "version %s goes on with the log of a node of today that was killed",
-  async (version) => {
-    const programs = new ReleasedPrograms(version);
-    onTestFinished(() => programs.remove());
-    const home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
-    onTestFinished(() => rmSync(home, { recursive: true, force: true }));
-    const ports = await portsFor(SEEDS);
-    const nodes = ports.map((_, i) => new UpgradableNode(i + 1, home, ports, programs));
-    onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.stop("SIGKILL")))));
-    const [tried, other] = nodes as [UpgradableNode, UpgradableNode];
-    const addresses = nodes.map(({ address }) => address);
-    await Promise.all(nodes.map((node) => node.start("released")));
-    await tried.stop();
-    await tried.start("today");
-    await caughtUp(addresses);
+it.each(readdirSync(VERSIONS))("version %s starts on the log of a current node that was killed", async (version) => {
+  const programs = new ReleasedPrograms(version);
+  onTestFinished(() => programs.remove());
+  const home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
+  onTestFinished(() => rmSync(home, { recursive: true, force: true }));
+  const ports = await portsFor(SEEDS);
+  const nodes = ports.map((_, i) => new UpgradableNode(i + 1, home, ports, programs));
+  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.stop("SIGKILL")))));
+  const [tried, other] = nodes as [UpgradableNode, UpgradableNode];
+  const addresses = nodes.map(({ address }) => address);
+  await Promise.all(nodes.map((node) => node.start("released")));
+  await tried.stop();
+  await tried.start("today");
+  await caughtUp(addresses);
 
-    const session = await connect({ addresses: [other.address] });
-    onTestFinished(() => session.close());
-    let rows = 0;
-    do {
-      for (const until = rows + 50; rows < until; rows++)
-        await session.execute(`INSERT INTO root.back.d(time, s) VALUES (${rows}, 1.5)`);
-      await caughtUp(addresses);
-    } while (!endsWithFiller(tried) && rows < MAX_ROWS);
-    await tried.stop("SIGKILL");
-    expect(endsWithFiller(tried)).toBe(true);
-
-    await tried.start("released");
+  const session = await connect({ addresses: [other.address] });
+  onTestFinished(() => session.close());
+  let rows = 0;
+  do {
+    for (const until = rows + 50; rows < until; rows++)
+      await session.execute(`INSERT INTO root.back.d(time, s) VALUES (${rows}, 1.5)`);
     await caughtUp(addresses);
-    // Only releases that do not write the filler themselves take it for a torn record.
-    expect(tried.log.includes("torn tail of the log cut")).toBe(isBefore(programs.release, "0.3.0"));
-    expect(tried.log).not.toMatch(/damaged or missing|entries are missing|lacks entries/);
-    const reader = await connect({ addresses: [tried.address] });
-    onTestFinished(() => reader.close());
-    expect(await (await reader.execute("SELECT s FROM root.back.d")).toArray()).toHaveLength(rows);
-  },
-);
+  } while (!endsWithFiller(tried) && rows < MAX_ROWS);
+  await tried.stop("SIGKILL");
+  expect(endsWithFiller(tried)).toBe(true);
+
+  await tried.start("released");
+  await caughtUp(addresses);
+  // Only releases that do not write the filler themselves mistake it for a torn record.
+  expect(tried.log.includes("torn tail of the log cut")).toBe(isBefore(programs.release, "0.3.0"));
+  expect(tried.log).not.toMatch(/damaged or missing|entries are missing|lacks entries/);
+  const reader = await connect({ addresses: [tried.address] });
+  onTestFinished(() => reader.close());
+  expect(await (await reader.execute("SELECT s FROM root.back.d")).toArray()).toHaveLength(rows);
+});

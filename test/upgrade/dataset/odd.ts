@@ -25,7 +25,7 @@ export function allTypes(device: string, times: readonly number[], shift = 0): T
 
 const upTo = (count: number, first = 0, step = 1) => Array.from({ length: count }, (_, i) => first + i * step);
 
-/** The limits of every type, and values that are hard to write as text. */
+/** The limits of every type, and values that are hard to represent as text. */
 const EXTREMES: TabletInput = {
   device: 'root.odd."a.b".extremes',
   times: [-62_135_596_800_000, -1, 0, 1, 253_402_300_799_999],
@@ -38,14 +38,16 @@ const EXTREMES: TabletInput = {
   ],
 };
 
-/** Not short decimals, so they are packed in another way. */
+/** These values are not short decimals, so they use a different encoding. */
 const WAVES: TabletInput = {
   device: "root.waves.d",
   times: upTo(2000, 1_600_000_000_000, 1000),
   columns: [{ name: "height", type: "DOUBLE", values: upTo(2000).map((i) => Math.sin(i / 100)) }],
 };
 
-/** Written first and then merged. The merge carries out deletions, and a series has come back with another type. */
+/**
+ * Written first and then compacted. The compaction applies deletions, and one series is recreated with another type.
+ */
 export const MERGED: readonly Step[] = [
   "CREATE STORAGE GROUP root.made",
   "CREATE TIMESERIES root.made.d1.b WITH DATATYPE=BOOLEAN, ENCODING=PLAIN",
@@ -80,8 +82,8 @@ export const MERGED: readonly Step[] = [
 ];
 
 /**
- * Written next, into files that are not merged. Later files have older times, and overwrite and delete points of
- * earlier files.
+ * Written second, into files that are not compacted. Later files have older timestamps, and overwrite and delete points
+ * of earlier files.
  */
 export const FILES: readonly Step[] = [
   allTypes("root.made.d1", upTo(100, 250), 2),
@@ -94,9 +96,7 @@ export const FILES: readonly Step[] = [
   "FLUSH",
 ];
 
-/**
- * Written last, so that only the log has it.
- */
+/** Written last, so that it is only in the log. */
 export const TAIL: readonly Step[] = [
   allTypes("root.tail.d3", upTo(200, 1_700_000_000_000, 250)),
   allTypes("root.made.d1", upTo(30, 280), 1),

@@ -1,40 +1,45 @@
 import type { Session, TabletInput } from "@ringtide/client";
 
 /*
- * The rows of a cluster `edge` that syncs them to a cluster `centre` and exports them to a table. `make/write-pipelines.ts`
- * stops that work halfway, and `pipelines.test.ts` resumes it.
+ * The data of a source cluster `edge`, which syncs it to a target cluster `centre` and exports it to a table.
+ * `make/write-pipelines.ts` stops that work halfway, and `pipelines.test.ts` resumes it.
  */
 
 export const STORAGE_GROUP = "root.line";
 export const AT_CENTRE = "root.edge.line";
 export const DEVICES = Array.from({ length: 8 }, (_, i) => i);
-/** Rows of each device that the release has synced, exported and backed up. The later ones are the backlog. */
+/** Rows per device that the release has synced, exported and backed up. Later rows are the backlog. */
 export const FIRST_ROWS = 100;
 export const ALL_ROWS = 7000;
-/** Rows of one device that the edge has deleted after they were synced and exported. */
+/** Rows of one device that were deleted at the source after they were synced and exported. */
 export const DELETED_ROWS = 10;
 
-/** The cluster stores a task's destination as an absolute URL. This one follows the SyncTool's working directory. */
+/**
+ * The cluster stores a task's destination as an absolute URL. This one resolves to the SyncTool's working directory.
+ */
 export const DESTINATION = "file:///proc/self/cwd/lake";
 
-/** The centre has deleted each device's row at this time after it arrived. It would come back if sync started over. */
+/** The target has deleted each device's row at this time. The rows would reappear if sync restarted from scratch. */
 export const DELETED_AT_CENTRE = 1;
 
-/** What differs each time that the directories are made. */
+/** The values that differ each time the directories are generated. */
 export interface PipelineFacts {
-  /** The first window of the continuous query `sums`. Its result was deleted, and would come back if the query started over. */
+  /**
+   * The first window of the continuous query `sums`. Its result was deleted, and would reappear if the query restarted
+   * from scratch.
+   */
   readonly deletedWindowMs: number;
   readonly stoppedMs: number;
-  /** The name of the sync client's directory, which has the centre's port in it. */
+  /** The name of the sync client's directory, which contains the target's port. */
   readonly syncClient: string;
 }
 
-/** The source of `sums` has one row a second, with this value. */
+/** The source series of `sums` has one row per second, with this value. */
 export const valueOfSecond = (timeMs: number): number => (timeMs / 1000) % 1000;
 
 /**
- * Rows [from, to) of a device. No two rows have the same `v`. The column `noise` hardly compresses, so the backlog takes
- * several of sync's chunks of 256 KiB.
+ * Rows [from, to) of a device. No two rows have the same `v`. The column `noise` barely compresses, so the backlog
+ * spans several 256 KiB sync chunks.
  */
 export function lineRows(device: number, from: number, to: number): TabletInput {
   const times = Array.from({ length: to - from }, (_, i) => from + i);
@@ -62,7 +67,7 @@ export async function readLine(session: Session, path: string): Promise<LineRow[
   }));
 }
 
-/** The flags of the sync client, for the release and for today's. */
+/** The flags of the sync client. They work for both the release and the current version. */
 export function syncFlags(edgeDirectory: string, centrePort: number): string[] {
   return [
     ...["--home", edgeDirectory, "--data_dirs", `${edgeDirectory}/node-1/data`],

@@ -14,7 +14,7 @@ const OVERVIEW = [
 ];
 const REGULAR = /^root\.plant\./;
 
-/** Everything that the cluster has, except the rows of the regular devices. */
+/** Reads everything in the cluster except the rows of the regular devices. */
 export async function readOdd(session: Session, options?: ExecuteOptions): Promise<Answer[]> {
   const devices = firstColumn(await answerOf(session, "SHOW DEVICES")).filter((device) => !REGULAR.test(device));
   const statements = [...OVERVIEW, ...devices.map((device) => `SELECT * FROM ${device}`)];

@@ -1,8 +1,8 @@
 import type { TabletInput } from "@ringtide/client";
 
 /**
- * A million points as machines produce them: 20 devices with 10,000 rows each, in five types. Each value follows from
- * the device and the row.
+ * One million points of typical sensor data: 20 devices with 10,000 rows each, in five types. Each value is derived
+ * from the device and the row.
  */
 export const DEVICES = 20;
 export const ROWS = 10_000;

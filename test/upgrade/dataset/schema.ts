@@ -1,8 +1,9 @@
 import type { Step } from "./odd.ts";
 
 /*
- * What releases store from 0.3.0 on: aliases, tags, attributes, templates, the later types, TTLs of any path, and the new
- * privileges. Each stage has some, so they are in compacted files, in other files, and in the log alone.
+ * Data that releases store since 0.3.0: aliases, tags, attributes, templates, the newer types, TTLs on any path, and
+ * the new privileges. Each stage writes some, so it ends up in compacted files, in uncompacted files, and only in the
+ * log.
  */
 
 export const SCHEMA_MERGED: readonly Step[] = [
@@ -45,7 +46,7 @@ export const SCHEMA_TAIL: readonly Step[] = [
   "INSERT INTO root.later.d(time, string, day, due, raw) VALUES (4, 'log', '2000-02-29', 8, X'00')",
 ];
 
-/** Their answers are recorded with those of `readOdd`. */
+/** Their results are recorded together with those of `readOdd`. */
 export const SCHEMA_QUERIES: readonly string[] = [
   "SHOW TIMESERIES DETAILS root.tagged",
   "SHOW DEVICES DETAILS",

@@ -3,13 +3,13 @@ import { FILES, MERGED, type Step, TAIL } from "./odd.ts";
 import { DEVICES, ROWS, regularTablet } from "./regular.ts";
 import { SCHEMA_FILES, SCHEMA_MERGED, SCHEMA_TAIL } from "./schema.ts";
 
-/** What this needs of a client library of any version. */
+/** What `writeDataset` needs from a cluster and its client library, of any version. */
 export interface Writing {
   readonly session: Session;
   readonly tabletFromArrays: (input: TabletInput) => Parameters<Session["insert"]>[0];
   /** Waits for the compaction that FULL MERGE has started. */
   readonly merged: () => Promise<void>;
-  /** Stops all nodes and starts them again. This moves the data in the key-value store's log into its tables. */
+  /** Restarts all nodes, which moves the data in the key-value store's log into its tables. */
   readonly restart: () => void;
 }
 
@@ -32,7 +32,7 @@ async function regular({ session, tabletFromArrays }: Writing, from: number, to:
   }
 }
 
-/** Writes the whole data set: first merged files, then unmerged ones, then rows that only the log has. */
+/** Writes the data set: first compacted files, then uncompacted files, then rows that are only in the log. */
 export async function writeDataset(writing: Writing, withRegular: boolean): Promise<void> {
   if (withRegular) await regular(writing, 0, MERGED_ROWS);
   await steps(writing, [...SCHEMA_MERGED, ...MERGED]);

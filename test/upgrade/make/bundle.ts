@@ -4,9 +4,7 @@ import { rolldown } from "rolldown";
 const ENTRY = "\0entry";
 const WORKER_URL = 'new URL("./compute-worker.ts", import.meta.url)';
 
-/**
- * Packages with native code are not bundled. The bundles find them in the node_modules of the project that runs them.
- */
+/** Native packages are not bundled. A bundle loads them from the node_modules of the project that runs it. */
 const isExternal = (id: string) => /^(node:|classic-level|@node-rs\/)/.test(id) || id.endsWith(".node");
 
 /** Bundles `entry` with everything that it imports into one minified file. `edit` can change each module. */

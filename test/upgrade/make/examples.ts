@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 
-/** The pages on which a version shows programs to its users, and the names for these programs. */
+/** The pages that contain example programs, and the names under which the programs are stored. */
 const SOURCES = {
   "README.md": "readme",
   "docs/client.md": "manual",
@@ -8,7 +8,7 @@ const SOURCES = {
 } as const;
 
 const BLOCK = /```(\w+)\n([\s\S]*?)```/g;
-/** Programs have to print the same each time. */
+/** Replaced by a constant, because a program must print the same output every time. */
 const NOW = /new Date\(\)/g;
 const ADDRESS = /"127\.0\.0\.1:\d+"/g;
 
@@ -17,7 +17,7 @@ const blocksOf = (text: string, language: string): string[] =>
     .filter(([, name]) => name === language)
     .map(([, , code = ""]) => code);
 
-/** Blocks that do not connect are only parts of a program. */
+/** A code block that does not connect is only a fragment. */
 const isComplete = (code: string): boolean => code.startsWith("import ") && code.includes("await connect(");
 
 /** Writes the complete programs of a version's documentation as files that take the address of a node. */
@@ -35,7 +35,7 @@ export function writeExamples(checkout: string, target: string): void {
 /** The optional parts of a statement. */
 const OPTIONAL = / \[(path|LIMIT n|OFFSET m|GROUP BY LEVEL = n)\]/g;
 
-/** The statements on the manual's page about SQL. The page has one on each line. */
+/** Extracts the statements from the manual's SQL page, which has one per line. */
 export function statementsOf(checkout: string): string[] {
   return blocksOf(readFileSync(`${checkout}/docs/sql.md`, "utf8"), "sql")
     .flatMap((block) => block.split("\n"))

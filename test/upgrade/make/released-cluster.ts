@@ -6,13 +6,13 @@ interface ReportedNode {
   readonly sync: string;
 }
 
-/** A local cluster that the scripts of a checked-out release run. */
+/** A local cluster that is run by the scripts of a checked-out release. */
 export class ReleasedCluster {
   readonly directory: string;
   readonly nodes: readonly ReportedNode[];
   readonly #checkout: string;
 
-  /** Starts it. `settings` are KEY=VALUE. */
+  /** Starts the cluster. Each setting has the form KEY=VALUE. */
   constructor(checkout: string, directory: string, nodes: number, settings: readonly string[]) {
     this.#checkout = checkout;
     this.directory = directory;
@@ -24,7 +24,7 @@ export class ReleasedCluster {
     return this.nodes.map(({ rpc }) => rpc);
   }
 
-  /** Runs a script of the release to its end, and returns its output. */
+  /** Runs a script of the release and returns its output. */
   run(script: string, ...args: readonly string[]): string {
     return execFileSync(`${this.#checkout}/sbin/${script}`, args, { encoding: "utf8" });
   }

@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { BACKUPS } from "../support/versions.ts";
 import type { ReleasedCluster } from "./released-cluster.ts";
 
-/** Has the release make `backups/COMMIT`: an encrypted backup of a running cluster, whose packed directory is `kind`. */
+/** Writes `backups/COMMIT`, an encrypted backup by the release. `kind` names the cluster's packed directory. */
 export function writeBackup(cluster: ReleasedCluster, commit: string, kind: string): void {
   const target = `${BACKUPS}/${commit}`;
   mkdirSync(target);

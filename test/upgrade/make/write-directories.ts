@@ -14,7 +14,7 @@ interface Kind {
   readonly withRegular: boolean;
   /** Configuration keys that differ from the defaults. */
   readonly settings: readonly string[];
-  /** How the nodes end: with SIGTERM, or with SIGKILL, which leaves the log as after a crash. */
+  /** How the nodes are stopped: with SIGTERM, or with SIGKILL, which leaves the log as a crash would. */
   readonly end: "stop" | "kill";
 }
 
@@ -38,13 +38,10 @@ const KINDS: readonly Kind[] = [
   },
 ];
 
-/** The kind of which the release also makes a backup. */
+/** The kind of directory that the release also backs up. */
 const BACKED_UP = "three-nodes";
 
-/**
- * Lets a cluster of the checkout's version write the data set, once for each kind of directory. Packs what is then on
- * the disks.
- */
+/** Writes the data set with a cluster of the checkout, once per kind of directory, and packs the directories. */
 export async function writeDirectories(checkout: string, temporary: string, commit: string): Promise<void> {
   const { connect, tabletFromArrays } = await import(`${checkout}/packages/client/src/index.ts`);
   for (const kind of KINDS) {
@@ -66,7 +63,7 @@ export async function writeDirectories(checkout: string, temporary: string, comm
       if (kind.end === "stop") cluster.launch("stop");
       else cluster.kill();
       cluster.pack(`${target}.tar.br`);
-      // After packing, because a backup flushes the rows that only the log is meant to have.
+      // The backup comes after packing, because it flushes the rows that should be only in the log.
       if (kind.name === BACKED_UP) {
         cluster.launch("start");
         writeBackup(cluster, commit, kind.name);

@@ -23,7 +23,10 @@ import type { Client } from "../support/released-programs.ts";
 import { ReleasedCluster } from "./released-cluster.ts";
 
 const SOURCE_SECONDS = 600;
-/** A node saves the progress of its continuous queries every 10 s. After this many runs, it is past the first one. */
+/**
+ * A node saves the progress of its continuous queries every 10 s. After this many runs, the saved position is past the
+ * first window.
+ */
 const SAVED_RUNS = 25;
 /** Slow enough to kill the sync client while it sends the backlog. */
 const SYNC_BYTES_PER_SECOND = 20_000;
@@ -59,7 +62,7 @@ async function createContinuousQueries({ session }: Site): Promise<void> {
   );
 }
 
-/** Returns the time of that window. */
+/** Returns the time of the deleted window. */
 async function deleteFirstWindow({ session }: Site): Promise<number> {
   const windows = async () => (await answerOf(session, "SELECT * FROM root.runs.sums")).rows;
   await eventually("the continuous query has saved its progress", async () => (await windows()).length >= SAVED_RUNS);
@@ -118,7 +121,7 @@ async function write(edge: Site, centre: Site): Promise<Omit<PipelineFacts, "sto
   await centre.session.execute(`DELETE FROM ${AT_CENTRE}.*.* WHERE time = ${DELETED_AT_CENTRE}`);
   await exportFirstRows(edge);
   edge.cluster.run("backup.sh", "--to", `${directory}/backups`, "-h", addresses.join());
-  // These leave digests in the log, and the state of a job.
+  // These leave digests in the log and a job state on disk.
   for (const depth of ["--advanced", "--deep"])
     edge.cluster.run("nodetool.sh", "-h", addresses.join(), "verify", depth);
 
@@ -130,7 +133,7 @@ async function write(edge: Site, centre: Site): Promise<Omit<PipelineFacts, "sto
   return { syncClient, deletedWindowMs: await deleteFirstWindow(edge) };
 }
 
-/** Has the release run continuous queries, sync, an export and a backup. Kills all its programs, and packs both clusters. */
+/** Runs continuous queries, sync, an export and a backup on the release. Then kills it all and packs both clusters. */
 export async function writePipelines(checkout: string, temporary: string, target: string): Promise<void> {
   const { connect } = (await import(`${checkout}/packages/client/src/index.ts`)) as Client;
   const clusters = new Map<string, ReleasedCluster>();

@@ -9,8 +9,8 @@ describe("a cluster of version 7a5a97a", () => {
   });
   afterAll(() => cluster.end());
 
-  it("is replaced node by node under load: nothing is refused, lost, doubled or answered wrongly", () =>
+  it("is upgraded node by node under load, with no rejected request, lost or duplicate row, or wrong result", () =>
     replaceNodes(cluster, { reports: { itself: null, others: undefined }, wildcard: 703, user: "UNSUPPORTED" }));
 
-  it("then takes a new node under the same load, and has every row", () => addNode(cluster));
+  it("then adds a node under the same load, and has every row", () => addNode(cluster));
 });

@@ -9,8 +9,8 @@ describe("a cluster of version 7e4ced9c", () => {
   });
   afterAll(() => cluster.end());
 
-  it("is replaced node by node under load: nothing is refused, lost, doubled or answered wrongly", () =>
+  it("is upgraded node by node under load, with no rejected request, lost or duplicate row, or wrong result", () =>
     replaceNodes(cluster, { reports: { itself: "0.3.0", others: "0.3.0" }, wildcard: 200, user: "" }));
 
-  it("then takes a new node under the same load, and has every row", () => addNode(cluster));
+  it("then adds a node under the same load, and has every row", () => addNode(cluster));
 });

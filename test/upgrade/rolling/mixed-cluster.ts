@@ -15,11 +15,10 @@ import { ReleasedPrograms } from "../support/released-programs.ts";
 import type { Release } from "../support/releases.ts";
 import { SEEDS, UpgradableNode, type Version } from "../support/upgradable-node.ts";
 
-/** Three nodes of a release, under load from its client library and from today's. */
+/** Three nodes of a release, under load from both its client library and the current one. */
 export class MixedCluster {
   readonly release: Release;
   readonly home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
-  /** The members. */
   readonly nodes: UpgradableNode[] = [];
   readonly loads: Load[] = [];
   readonly #programs: ReleasedPrograms;
@@ -40,7 +39,7 @@ export class MixedCluster {
     console.log(this.#report.join("\n"));
   }
 
-  /** The requests of the loads that were refused so far, and the wrong answers. */
+  /** The rejected requests and wrong results of all loads so far. */
   get failures(): string[] {
     return this.loads.flatMap(({ refused, wrong }) => [...refused, ...wrong]);
   }
@@ -88,7 +87,7 @@ export class MixedCluster {
     this.say(`${answers} answers are the same at ${this.nodes.map((node) => node.version).join(", ")}`);
   }
 
-  /** It polls, because a node that takes long to answer is shown without a version. */
+  /** Polls, because a node that responds slowly is shown without a version. */
   showsVersions(asked: UpgradableNode, versions: readonly unknown[]): Promise<void> {
     return eventually(`node ${this.nodes.indexOf(asked) + 1} shows the versions ${versions.join()}`, async () => {
       const shown = (await statusOf([asked.address])).nodes.map((node) => node.version);
@@ -100,7 +99,7 @@ export class MixedCluster {
     return runScript("backup.sh", ["--to", join(this.home, "backups"), "-h", at.address]);
   }
 
-  /** Adds a fourth node, with today's program. */
+  /** Adds a fourth node, which runs the current version. */
   async join(): Promise<UpgradableNode> {
     const joining = this.#joining as UpgradableNode;
     this.nodes.push(joining);
@@ -114,7 +113,7 @@ export class MixedCluster {
     return joining;
   }
 
-  /** Also compares every row that they have written. */
+  /** Stops the loads, and checks every row that they wrote. */
   async stopLoads(): Promise<void> {
     for (const load of this.loads) await load.stop();
     for (const { name, rows, rounds, reads, refused, wrong, longestPauseMs } of this.loads)

@@ -15,17 +15,17 @@ import type { UpgradableNode } from "../support/upgradable-node.ts";
 import { becomesReadOnly, refusesNewUpkeep } from "../support/upkeep.ts";
 import type { MixedCluster } from "./mixed-cluster.ts";
 
-/** What a cluster answers while only some of its nodes are replaced. */
+/** The expected responses of a cluster in which only some nodes are upgraded. */
 interface WhileMixed {
-  /** The version that the release's nodes report of themselves, and that they show of others. */
+  /** The version that a released node reports for itself, and the version that it shows for other nodes. */
   readonly reports: { readonly itself: string | null; readonly others: string | undefined };
   /** The status that an IoTDB client gets for a path with a wildcard. */
   readonly wildcard: number;
-  /** The error that a new user gets, if any. */
+  /** The error code from creating a user and reading as that user, or "". */
   readonly user: string;
 }
 
-/** The cluster, and the programs that run beside it once its first node is replaced. */
+/** The cluster, and the programs that run alongside it once its first node is upgraded. */
 interface Site {
   readonly cluster: MixedCluster;
   readonly first: UpgradableNode;
@@ -34,11 +34,11 @@ interface Site {
   readonly exporter: Exporter;
 }
 
-/** While the second node runs a release before 0.3.0, what came with cluster version 3 is refused. */
+/** Checks that the features of cluster version 3 are rejected while the second node runs a release before 0.3.0. */
 async function refusesVersion3({ cluster, first, second, partner, exporter }: Site, hasUsers: boolean): Promise<void> {
   expect(await verifiedFrom(first), "old nodes do not know what that is").toEqual(["done", "unknown", "unknown"]);
   expect(await comparedFrom(first)).toBe("not compared");
-  // Old replicas do not know how to leave out what a user may not see.
+  // Old replicas cannot filter results by a user's privileges.
   if (hasUsers) expect(await groupsFor("early", first)).toBe("NO_PERMISSION");
   await refusesNewUpkeep(first);
   await expect(CountingQuery.create([first.address])).rejects.toThrow(
@@ -59,7 +59,7 @@ function replicasAgree(at: UpgradableNode, when: string): Promise<void> {
   return eventually(`all replicas agree ${when}`, async () => (await comparedFrom(at)) === "agrees");
 }
 
-/** Verification, users, sync and backups work. `user` is one that `readAsUser` has created. */
+/** Checks that verification, users, sync and backups work. `user` was created by `readAsUser`. */
 async function operates({ cluster, first, second, partner }: Site, user: string): Promise<void> {
   expect(await verifiedFrom(second)).toEqual(["done", "done", "done"]);
   await replicasAgree(second, "on what they had before the upgrade");
@@ -69,7 +69,7 @@ async function operates({ cluster, first, second, partner }: Site, user: string)
   cluster.say("the replicas agree, sync works in both directions, and a backup is made");
 }
 
-/** Begins to use what came with cluster version 3. The export and the continuous query then keep running. */
+/** Starts to use the features of cluster version 3. The export and the continuous query keep running afterward. */
 async function startsVersion3({ cluster, second, exporter }: Site): Promise<CountingQuery> {
   await tagsWork(cluster.addresses);
   await setTemplate(second.address);
@@ -81,7 +81,7 @@ async function startsVersion3({ cluster, second, exporter }: Site): Promise<Coun
   return counting;
 }
 
-/** For a release without exports and continuous queries: shows that they survive restarts of today's nodes. */
+/** For a release without exports and continuous queries: starts them, and restarts current nodes under them. */
 async function startsVersion3AndRestarts(site: Site): Promise<CountingQuery> {
   const { cluster } = site;
   const counting = await startsVersion3(site);
@@ -90,7 +90,7 @@ async function startsVersion3AndRestarts(site: Site): Promise<CountingQuery> {
   return counting;
 }
 
-/** Starts the cluster, and replaces its nodes one by one. */
+/** Starts the cluster, and upgrades its nodes one at a time. */
 export async function replaceNodes(cluster: MixedCluster, whileMixed: WhileMixed): Promise<void> {
   const { release, nodes } = cluster;
   const [first, second, third] = await cluster.start();
@@ -127,7 +127,7 @@ export async function replaceNodes(cluster: MixedCluster, whileMixed: WhileMixed
   await caughtUp(cluster.addresses);
   await cluster.compare("all");
   expect(await askAsIotdb(third, "late")).toBe(200);
-  // Programs that name no user go on: the old client writes until the end.
+  // Clients without a login keep working: the old client writes until the end.
   expect(await readAsUser("late", third, second)).toBe("");
   await operates(site, "late");
   await partner.end();
@@ -141,7 +141,7 @@ export async function replaceNodes(cluster: MixedCluster, whileMixed: WhileMixed
   expect(cluster.failures).toEqual([]);
 }
 
-/** Follows `replaceNodes`, whose load is still running. */
+/** Runs after `replaceNodes`, whose load is still running. */
 export async function addNode(cluster: MixedCluster): Promise<void> {
   const { nodes } = cluster;
   expect(nodes.map(({ version }) => version)).toEqual(["today", "today", "today"]);

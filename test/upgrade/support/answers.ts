@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { ExecuteOptions, Session } from "@ringtide/client";
 
-/** The answer to a statement in a form for JSON that loses nothing. Types distinguish the text "1" from the number. */
+/** The result of a statement in a lossless JSON form. The column types distinguish the text "1" from the number. */
 export interface Answer {
   readonly statement: string;
   readonly columns: readonly string[];

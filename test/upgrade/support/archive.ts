@@ -5,7 +5,7 @@ import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
 const MAX_TAR_BYTES = 1024 * 1024 * 1024;
 
 export function writeCompressed(path: string, content: Uint8Array): void {
-  // The longest window: replicas have the same files, which lie megabytes apart.
+  // Use the largest window, because the replicas' identical files are megabytes apart in the archive.
   writeFileSync(path, brotliCompressSync(content, { params: { [constants.BROTLI_PARAM_LGWIN]: 24 } }));
 }
 

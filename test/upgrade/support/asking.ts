@@ -5,7 +5,7 @@ import { expect } from "vitest";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import type { UpgradableNode } from "./upgradable-node.ts";
 
-/** The status of a path with a wildcard, which means one level here. Other statements must work in any case. */
+/** Writes and reads as an IoTDB 0.13 client. Returns the status of a query whose wildcard matches one level. */
 export async function askAsIotdb(node: UpgradableNode, device: string): Promise<number> {
   const client = await IotdbClient.connect(node.iotdb, "V_0_13");
   const statusOfStatement = async (sql: string) => (await client.execute(sql)).status;
@@ -19,7 +19,7 @@ export async function askAsIotdb(node: UpgradableNode, device: string): Promise<
   return code;
 }
 
-/** Creates a user who may read, and reads as him at another node. Returns the code of an error, or "". */
+/** Creates a user with read privileges, and reads as that user on another node. Returns an error code, or "". */
 export async function readAsUser(user: string, at: UpgradableNode, other: UpgradableNode): Promise<string> {
   const root = await connect({ addresses: [at.address] });
   try {
@@ -36,7 +36,7 @@ export async function readAsUser(user: string, at: UpgradableNode, other: Upgrad
   }
 }
 
-/** The storage groups that a node shows to a user of `readAsUser`, or the code of an error. */
+/** Returns the storage groups that a node shows to a user from `readAsUser`, or an error code. */
 export async function groupsFor(user: string, at: UpgradableNode): Promise<string> {
   const reader = await connect({ addresses: [at.address], user, password: "secret" });
   try {
@@ -49,7 +49,7 @@ export async function groupsFor(user: string, at: UpgradableNode): Promise<strin
   }
 }
 
-/** What becomes of each node's part when everything is verified on order. */
+/** Runs a verification job, and returns the final state of each node's part. */
 export async function verifiedFrom({ address }: UpgradableNode): Promise<readonly string[]> {
   const at = parseAddress(address);
   await operate(at, { do: "beginJob", kind: "verify" });
@@ -62,7 +62,7 @@ export async function verifiedFrom({ address }: UpgradableNode): Promise<readonl
   return report?.nodes.map(({ state }) => state) ?? [];
 }
 
-/** Compares all that the replicas have, while the load goes on. Returns the results that there are. */
+/** Compares the full state of the replicas under load. Returns the distinct results. */
 export async function comparedFrom({ address }: UpgradableNode): Promise<string> {
   const order = { do: "verify", isAdvanced: true } as const;
   const { groups } = await operate<VerifyReport>(parseAddress(address), order);

@@ -7,7 +7,7 @@ import type { UpgradableNode } from "./upgradable-node.ts";
 const TABLE = "root.iotdb";
 const PATH = `${TABLE}.exported`;
 
-/** Exports rows of a cluster that is being upgraded. Its programs run from when the first node is new. */
+/** Exports rows from a cluster that is being upgraded. Its programs start once the first node is upgraded. */
 export class Exporter {
   readonly #programs: ExportPrograms;
   readonly #node: UpgradableNode;
@@ -28,7 +28,7 @@ export class Exporter {
     return this.#programs.helper("create", "-t", PATH, "-m", "2", "-d", this.#programs.lake);
   }
 
-  /** Writes a row, and waits until the table has it, and all others once. */
+  /** Writes a row, and waits until the table has every row exactly once. */
   async follows(time: number): Promise<void> {
     const session = await connect({ addresses: [this.#node.address] });
     await session.execute(`INSERT INTO ${PATH}(time, s) VALUES (${time}, 1)`);

@@ -4,16 +4,16 @@ import type { Client } from "./released-programs.ts";
 
 const ROWS = 20;
 /**
- * Pause between rows without a time, and between reads. Such rows get their time from a clock in ms, and cluster versions
- * before 2 may give two close rows the same time. The short test leaves the processors to the elections that it waits for.
+ * The pause between rounds and between reads. A row without a time is stamped by a millisecond clock, and cluster
+ * versions before 2 may give two close rows the same time. The short run pauses longer, to leave CPU time for the
+ * elections that it waits for.
  */
 const APART_MS = amount(100, 3);
 const ATTEMPTS = 5;
 
 /**
- * Writes, again and again: tablets with the rows 1, 2, 3, …, every twentieth alone; a point with the number of the last row;
- * and a row without a time. Reads at the same time.
- * Only this client writes to its devices, so every answer can be judged.
+ * Writes and reads concurrently. Each round writes the next 20 rows (19 in one tablet, the last alone), a point with
+ * the round number, and a row without a time. No other client writes to its devices, so every result can be checked.
  */
 export class Load {
   readonly name: string;
@@ -74,7 +74,7 @@ export class Load {
     await letTimePass(APART_MS);
   }
 
-  /** Nodes of the first release end running queries when they stop, so such a query is repeated. */
+  /** Returns the first row. Retries, because 0.1.0 nodes abort running queries when they stop. */
   async #first(sql: string): Promise<readonly unknown[]> {
     for (let attempt = 1; ; attempt++) {
       try {
@@ -93,7 +93,7 @@ export class Load {
       const [count = 0, end = 0, last = 0] = await this.#first(
         `SELECT count(v), max_time(v), last_value(v) FROM root.load.${name}`,
       );
-      // The answer must have all rows up to some number, each once, and at least the rows acknowledged before.
+      // The result must be a prefix of the rows, without duplicates, that includes all rows acknowledged earlier.
       if (count !== end || last !== valueOfRow(Number(end)) || Number(count) < rows || Number(count) > this.#sentRows)
         this.wrong.push(`${name}: ${count} rows up to ${end} with ${last}, after ${rows} were acknowledged`);
       const [point = 0] = await this.#first(`SELECT v FROM root.load.${name}_last`);
@@ -106,12 +106,12 @@ export class Load {
     await letTimePass(APART_MS);
   }
 
-  /** Sends no more requests. For a test that has failed. */
+  /** Stops sending requests. Used when a test has failed. */
   abandon(): void {
     this.#running = false;
   }
 
-  /** Ends the load and compares every row. Adds rows that differ to `wrong`. */
+  /** Stops the load and checks every row. Differences are added to `wrong`. */
   async stop(): Promise<void> {
     this.#running = false;
     await this.#done;

@@ -11,7 +11,7 @@ interface Asked {
   readonly session: Session;
 }
 
-/** What a case has written through one node. */
+/** The outcome of writing a case through one node. */
 interface Written {
   readonly at: Asked;
   readonly group: string;
@@ -25,11 +25,11 @@ interface Seen {
   readonly text: string;
 }
 
-/** Runs each case at every node. Returns all differences that are not allowed, and the number of compared answers. */
+/** Runs each case on every node. Returns the differences that are not allowed, and the number of results compared. */
 export async function compareNodes(step: string, asked: readonly Asked[], release: Release) {
   const isMixed = asked.some(({ node }) => node.version === "released");
   const cases = MIXED_CASES.filter(({ needs }) => !(isMixed && needs !== undefined && isBefore(release, needs)));
-  // At the short length, one node of each version writes. All nodes read.
+  // In a short run, only one node of each version writes. All nodes read.
   const writers = isFull ? asked : Array.from(new Map(asked.map((at) => [at.node.version, at])).values());
   const written = await Promise.all(
     cases.map((one, c) => Promise.all(writers.map((at, i) => write(one, at, `root.${step}${c}via${i}`)))),
@@ -67,7 +67,7 @@ async function readEverywhere(one: MixedCase, written: readonly Written[], asked
 
 const named = (sql: string, group: string): string => sql.replaceAll("$d", `${group}.d`).replaceAll("$g", group);
 
-/** The error code. A refusal is an answer too, but an error that is not the product's fails the test. */
+/** Returns the error code, which is compared like any result. An error without a code fails the test. */
 function codeOf(error: unknown): string {
   if (error instanceof Error && "code" in error) return String(error.code);
   throw error;

@@ -6,15 +6,13 @@ import { portsFor } from "../../support/ports.ts";
 import type { Client } from "./released-programs.ts";
 import { shapeOf } from "./shape.ts";
 
-/**
- * The result of a script: its exit code and its output. For JSON with changing values, only the shape of the output.
- */
+/** The exit code and output of a script. For JSON with varying values, only the shape of the output is kept. */
 interface Outcome {
   readonly code: number;
   readonly out: string | readonly string[];
 }
 
-/** What the users of a version see. */
+/** The user-visible behavior of a version. */
 export interface Observed {
   readonly scripts: Readonly<Record<string, Outcome>>;
   /** The output of the programs, for each directory with programs. */
@@ -26,7 +24,7 @@ export interface Observed {
 export interface Observing {
   /** The installation whose scripts are run. */
   readonly home: string;
-  /** A directory for the cluster, which is created. */
+  /** The directory to create for the cluster. */
   readonly directory: string;
   readonly settings: readonly string[];
   /** Directories with programs that take the address of a node. */
@@ -48,10 +46,7 @@ function run(file: string, args: readonly string[], input = ""): Promise<{ code:
 
 const lastLine = (text: string): string => text.trimEnd().split("\n").at(-1) ?? "";
 
-/**
- * The scripts that need a cluster, with the flags of the first version. Users may have any of these lines in their own
- * scripts.
- */
+/** Script invocations with the flags of the first release. Users may have any of them in their own scripts. */
 function commands(port: string, closedPort: string): Record<string, [Kind, string, string[], string?]> {
   const sql = "INSERT INTO root.cli.d(time, s, t) VALUES (1, 1.5, 'a,b'), (2, NULL, 'ä')";
   const select = "SELECT s, t FROM root.cli.d";
@@ -92,7 +87,7 @@ function commands(port: string, closedPort: string): Record<string, [Kind, strin
   };
 }
 
-/** Starts a cluster as the manual of that version says, and does what its users do. */
+/** Starts a cluster as that version's manual describes, and records how its scripts, programs and statements behave. */
 export async function observe(observing: Observing): Promise<Observed> {
   const { home, directory: cluster, settings, programs, client, statements } = observing;
   const scripts: Record<string, Outcome> = {};
@@ -111,7 +106,7 @@ export async function observe(observing: Observing): Promise<Observed> {
     return report;
   };
 
-  /** A node that is slow to answer is shown without its details, so the shape is taken when `answering` nodes have them. */
+  /** A node that responds slowly is shown without details, so this waits until `answering` nodes have them. */
   const status = (name: string, port: string, answering: number) =>
     eventually(`nodetool shows the versions of ${answering} nodes`, async () => {
       const out = await script(name, ["shape", "nodetool.sh", ["-p", port, "status", "--format", "json"]]);
@@ -157,9 +152,7 @@ const SPOKEN_OF = [
   "INSERT INTO root.sg.d2(time, s1, s2) VALUES (100, 2.5, 'off')",
 ];
 
-/**
- * The outcome of each statement. A statement that fails is run again when everything that the manual mentions exists.
- */
+/** Returns the outcome of each statement. A failed statement is retried after the `SPOKEN_OF` statements have run. */
 async function outcomesOf(session: Session, statements: readonly string[]) {
   const outcomeOf = (statement: string): Promise<string> =>
     session.execute(statement).then(

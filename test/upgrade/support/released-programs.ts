@@ -11,13 +11,10 @@ export type Client = typeof import("@ringtide/client");
 /** Native packages. The bundles of earlier versions use those of this project. */
 const NATIVE = ["classic-level", "@node-rs/crc32"];
 
-/**
- * The node and the client library of an earlier version. Programs in this directory find that client library as
- * `@ringtide/client`.
- */
+/** The node and the client library of a release. In `directory`, `@ringtide/client` resolves to that library. */
 export class ReleasedPrograms {
   readonly directory = mkdtempSync(join(tmpdir(), "ringtide-test-"));
-  /** Takes the arguments of start-node.sh. */
+  /** The node program, which takes the arguments of start-node.sh. */
   readonly node = `${this.directory}/node.js`;
   readonly conf: string;
   readonly release: Release;

@@ -2,11 +2,11 @@ import type { ClusterVersion } from "@ringtide/cluster";
 
 export interface Release {
   readonly number: string;
-  /** The newest cluster version that its nodes know. */
+  /** The newest cluster version that its nodes support. */
   readonly clusterVersion: ClusterVersion;
 }
 
-/** By commit, which is the name of its directory in `versions/`. */
+/** Keyed by commit, which is also the name of the release's directory in `versions/`. */
 const RELEASES: Readonly<Record<string, Release>> = {
   "7a5a97a": { number: "0.1.0", clusterVersion: 1 },
   c8c11993: { number: "0.2.0", clusterVersion: 2 },

@@ -1,6 +1,6 @@
 /**
- * The shape of a JSON value: each place with the types that occur there, such as `nodes[].diskLevel: number`. All
- * elements of a list count as one place.
+ * Returns the shape of a JSON value: each path with the types that occur there, such as `nodes[].diskLevel: number`.
+ * All elements of a list share one path.
  */
 export function shapeOf(value: unknown, path = ""): string[] {
   if (Array.isArray(value)) return unique([`${path}: list`, ...value.flatMap((each) => shapeOf(each, `${path}[]`))]);
@@ -11,7 +11,7 @@ export function shapeOf(value: unknown, path = ""): string[] {
 const unique = (lines: readonly string[]): string[] => [...new Set(lines)].sort();
 const placeOf = (line: string): string => line.slice(0, line.lastIndexOf(": "));
 
-/** The places of `released` that are missing in `today` or have other types there. New places are allowed. */
+/** Returns the paths of `released` that are missing in `today` or have different types. New paths are allowed. */
 export function brokenShape(released: readonly string[], today: readonly string[]): string[] {
   const places = new Set(released.map(placeOf));
   const missing = released.filter((line) => !today.includes(line)).map((line) => `missing ${line}`);

@@ -2,7 +2,7 @@ import type { Session } from "@ringtide/client";
 import { expect } from "vitest";
 import { answerOf, firstColumn } from "./answers.ts";
 
-/** Uses and changes the aliases, tags, templates and TTLs that `dataset/schema.ts` has had a release store. */
+/** Uses and changes the aliases, tags, templates and TTLs that a release stored from `dataset/schema.ts`. */
 export async function useStoredSchema(session: Session): Promise<void> {
   const ask = (statement: string) => answerOf(session, statement, { consistency: "strong" });
 

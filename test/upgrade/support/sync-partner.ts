@@ -7,12 +7,14 @@ import { Script } from "../../support/scripts.ts";
 import type { UpgradableNode } from "./upgradable-node.ts";
 
 const OWN = "root.partner";
-/** Clusters that send to each other need paths of their own. */
+/** Clusters that sync to each other need separate paths. */
 const TARGET = "root.far";
-/** Each period closes files, which takes time from the other tests. */
+/** Each period triggers a flush, which takes CPU time from the other tests. */
 const PERIOD_SECONDS = amount(3, 2);
 
-/** A cluster of today that sends its rows to one that is being upgraded, and gets rows of it, all the time. */
+/**
+ * A cluster of the current version that syncs continuously, in both directions, with a cluster that is being upgraded.
+ */
 export class SyncPartner {
   readonly #state: LocalClusterState;
   readonly #node: UpgradableNode;
@@ -31,7 +33,7 @@ export class SyncPartner {
     this.#senders = [send(dataDirectory, node.sync, [OWN]), send(node.dataDirectory, sync, theirs)];
   }
 
-  /** `theirs`: the storage groups that `node` sends. */
+  /** `theirs` lists the storage groups that `node` sends. */
   static async start(node: UpgradableNode, theirs: readonly string[]): Promise<SyncPartner> {
     const state = await startTestCluster({ nodes: 1, flags: { cluster_name: "partner" } });
     const session = await connect({ addresses: [state.nodes[0]?.rpc ?? ""] });
@@ -40,13 +42,13 @@ export class SyncPartner {
     return new SyncPartner(state, node, theirs);
   }
 
-  /** While a member runs a release before 0.3.0, nothing is sent, and both programs say why. */
+  /** Checks that both sync clients report being rejected, as they must while a member runs a release before 0.3.0. */
   async isRefused(): Promise<void> {
     for (const sender of this.#senders)
       await this.#until("the sender is refused", async () => sender.err.includes("have this version"));
   }
 
-  /** Both clusters have what the other one had when this was called, though nobody has started the programs again. */
+  /** Waits until each cluster has the other's rows as of this call. The sync clients are not restarted. */
   async hasAll(devices: readonly string[]): Promise<void> {
     const here = this.#state.nodes[0]?.rpc ?? "";
     await this.#arrives(here, this.#node.address, `${OWN}.d`);

@@ -24,7 +24,7 @@ export function createUntagged(address: string): Promise<void> {
   });
 }
 
-/** Ask a node of today while node 2 runs a release before 0.3.0. */
+/** `address` must be a current node, and node 2 must run a release before 0.3.0. */
 export function tagsAreRefused(address: string): Promise<void> {
   return at(address, async (session) => {
     const searches = ["SHOW TIMESERIES WHERE hall = 7", `SELECT sum(s) FROM ${DEVICE} GROUP BY TAGS(hall)`];
@@ -36,7 +36,7 @@ export function tagsAreRefused(address: string): Promise<void> {
   });
 }
 
-/** Once all nodes know tags: the series from before gets its tag and alias, and each node writes and finds it by them. */
+/** Once all nodes support tags, adds a tag and an alias to the existing series, and uses them through each node. */
 export async function tagsWork(addresses: readonly string[]): Promise<void> {
   for (const address of addresses)
     await at(address, async (session) => {

@@ -18,18 +18,18 @@ async function ask(address: string, sql: string): Promise<unknown> {
   }
 }
 
-/** Ask a node of today while node 2 runs a release before 0.3.0. */
+/** `address` must be a current node, and node 2 must run a release before 0.3.0. */
 export async function templatesAreRefused(address: string): Promise<void> {
   expect(await ask(address, CREATE)).toMatch(/^UNSUPPORTED: .*node 2 (runs 0\.[12]\.0|does not answer)/);
   expect(await ask(address, "SHOW SCHEMA TEMPLATES")).toEqual([]);
 }
 
-/** Once all nodes know templates. */
+/** All nodes must support templates. */
 export async function setTemplate(address: string): Promise<void> {
   for (const sql of [CREATE, "SET SCHEMA TEMPLATE upgraded TO root.fleet"]) expect(await ask(address, sql)).toEqual([]);
 }
 
-/** Each node begins the use by a new device below `root.fleet.STEP`. */
+/** Activates the template through each node, by writing to a new device below `root.fleet.STEP`. */
 export async function templateWorks(step: string, addresses: readonly string[]): Promise<void> {
   for (const [i, address] of addresses.entries()) {
     const device = `root.fleet.${step}.d${i}`;

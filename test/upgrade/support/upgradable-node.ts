@@ -7,20 +7,17 @@ import { PROJECT } from "../../support/scripts.ts";
 import type { ReleasedPrograms } from "./released-programs.ts";
 import { isBefore } from "./releases.ts";
 
-/** The nodes that form the cluster. Later ones join it. */
+/** The number of nodes that form the cluster. Further nodes join it. */
 export const SEEDS = 3;
 
 export type Version = "released" | "today";
 
-/**
- * A node that runs the program of one version, and later that of another, in the same directory and with the same
- * flags.
- */
+/** A node that can be restarted with a different version, in the same directory and with the same flags. */
 export class UpgradableNode {
   readonly address: string;
-  /** Its port for IoTDB clients, from 0.2.0 on. */
+  /** The address for IoTDB clients, since 0.2.0. */
   readonly iotdb: string;
-  /** Its port for sync clients, from 0.3.0 on. */
+  /** The address for sync clients, since 0.3.0. */
   readonly sync: string;
   readonly dataDirectory: string;
   version: Version = "released";
@@ -60,7 +57,7 @@ export class UpgradableNode {
     return readFileSync(this.#log, "utf8");
   }
 
-  /** Starts the node. Returns when it is ready. When it ends before that, fails and shows its log. */
+  /** Starts the node and waits until it is ready. If it exits first, fails with its log. */
   async start(version: Version): Promise<void> {
     this.version = version;
     const program = version === "today" ? `${PROJECT}/packages/server/src/main.ts` : this.#programs.node;

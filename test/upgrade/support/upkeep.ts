@@ -3,7 +3,7 @@ import { asRingtideError } from "@ringtide/common";
 import { expect } from "vitest";
 import type { UpgradableNode } from "./upgradable-node.ts";
 
-/** Code and message of the error of a statement, or "". */
+/** Returns the code and message of the statement's error, or "". */
 async function outcomeOf({ address }: UpgradableNode, sql: string): Promise<string> {
   const session = await connect({ addresses: [address] });
   try {
@@ -16,7 +16,7 @@ async function outcomeOf({ address }: UpgradableNode, sql: string): Promise<stri
   }
 }
 
-/** At a node of today, while node 2 runs a release before 0.3.0. `root.iotdb` is a storage group. */
+/** `node` must be current, node 2 must run a release before 0.3.0, and `root.iotdb` must be a storage group. */
 export async function refusesNewUpkeep(node: UpgradableNode): Promise<void> {
   for (const sql of [
     "SET SYSTEM TO READONLY",
@@ -36,7 +36,7 @@ export async function refusesNewUpkeep(node: UpgradableNode): Promise<void> {
     expect(await outcomeOf(node, sql), sql).toBe("");
 }
 
-/** Once all nodes are of today, and nobody writes. */
+/** All nodes must be current, and no client may be writing. */
 export async function becomesReadOnly(one: UpgradableNode, other: UpgradableNode): Promise<void> {
   const insert = "INSERT INTO root.iotdb.writable(time, s) VALUES (1, 1)";
   expect(await outcomeOf(one, "SET SYSTEM TO READONLY")).toBe("");

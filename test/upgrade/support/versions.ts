@@ -7,14 +7,14 @@ import type { Answer } from "./answers.ts";
 import { unpackDirectory } from "./archive.ts";
 
 export const VERSIONS = join(import.meta.dirname, "../versions");
-/** Backups as earlier versions have made them. They are never made again. */
+/** Backups that earlier versions created. They are never regenerated. */
 export const BACKUPS = join(import.meta.dirname, "../backups");
 
 /** The directory of a local cluster that an earlier version has written. */
 export interface ReleasedDirectory {
   readonly name: string;
   readonly archive: string;
-  /** The answers that the version itself gave. */
+  /** The results that the version itself returned. */
   readonly answers: readonly Answer[];
 }
 
@@ -32,7 +32,7 @@ export function releasedDirectories(): ReleasedDirectory[] {
 }
 
 interface Identity {
-  /** From 0.3.0 on. */
+  /** Present since 0.3.0. */
   readonly checksum?: number;
   readonly formation: { readonly members: { addresses: object }[] };
 }
