@@ -22,7 +22,7 @@ afterAll(() => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-it.runIf(isClosed)("a node says at its start which directory it may not write, and what names it", async () => {
+it.runIf(isClosed)("a node reports at startup which directory is not writable, and its setting", async () => {
   const start = (...args: string[]) => runScript("start-node.sh", ["-c", `${PROJECT}/conf`, ...args]);
   for (const [key, path, ...args] of [
     ["--home", closed, "--home", `${closed}/home`],
@@ -37,7 +37,7 @@ it.runIf(isClosed)("a node says at its start which directory it may not write, a
   }
 });
 
-it.runIf(isClosed)("a local cluster says which directory it may not make", async () => {
+it.runIf(isClosed)("a local cluster reports which directory it cannot create", async () => {
   const { code, err } = await runScript("local-cluster.sh", ["start", "--nodes", "1", "--dir", `${closed}/cluster`]);
   expect(code).toBe(1);
   expect(err).toMatch(/^DISK_DENIED: mkdir of [^\n]*closed\/cluster failed: [^\n]* \((EROFS|EACCES)\)\n$/);

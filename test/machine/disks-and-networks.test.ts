@@ -13,14 +13,14 @@ import { verify } from "../robustness/support/verify.ts";
 /** The goal is 3 s. The limit is generous because test machines are shared. */
 const OTHER_LEADS_MS = 60_000;
 const MIB = 1024 * 1024;
-/** Twice the space that a node keeps free for work that must go on when its disk is nearly full. */
+/** Twice the low watermark, the space that a node reserves for essential work when its disk is nearly full. */
 const DISK_MIB = 512;
 const LOW_WATER_BYTES = 256 * MIB;
 
-/** `network.test.ts` has all three partitions too. Here `npm run test:full` runs them all. */
+/** Only a full run tries all three partitions here, because `network.test.ts` covers them too. */
 const WAYS = isFull ? PARTITIONS : PARTITIONS.slice(0, 1);
 
-/** Delay and loss on every link. A lost piece arrives later, as after a retransmission. */
+/** Delay and packet loss on every link. Lost data arrives late, as after a retransmission. */
 const SLOW = { delayMs: 20, loss: 0.02 };
 
 let cluster: Cluster | undefined;
@@ -32,7 +32,7 @@ afterEach(async () => {
 /** Runs the server as it is shipped, with resources that only root can provide. */
 describe("the server", () => {
   it.runIf(canTest("nodes on machines of their own, and real partitions", "namespaces"))(
-    "replaces a leader that is isolated, that nobody hears, or that hears nobody",
+    "replaces a leader that is isolated, cannot send, or cannot receive",
     async () => {
       const network = new Namespaces();
       cluster = await Cluster.start({ program: "server", network });
@@ -43,7 +43,7 @@ describe("the server", () => {
   );
 
   it.runIf(canTest("a leader whose disk is really full", "mounts"))(
-    "loses nothing when the disk of a leader is full, and goes on everywhere once there is room",
+    "loses nothing when a leader's disk is full, and recovers on all nodes once space is freed",
     async () => {
       const disk = await SmallDisk.mount("ext4", DISK_MIB);
       try {
@@ -60,7 +60,7 @@ describe("the server", () => {
 });
 
 it.runIf(canTest("a slow network with losses between machines of their own", "namespaces"))(
-  "replaces leaders that are cut off while all that is left of the network is slow and loses packets",
+  "replaces partitioned leaders while the rest of the network is slow and loses packets",
   async () => {
     const network = new Proxies(new Namespaces());
     cluster = await Cluster.start({ program: "failpoints", network });
@@ -87,7 +87,7 @@ it.runIf(canTest("a slow network with losses between machines of their own", "na
   },
 );
 
-/** Fills the leader's disk at once, before the node notices that space is running out. */
+/** Fills the leader's disk in one step, so that the node gets no warning that space is running out. */
 async function fillLeader(running: Cluster, disk: SmallDisk): Promise<void> {
   const watch = new LeaderWatch(running);
   const load = await Load.start({ addresses: running.addresses, writers: 6, textBytes: 200, paceMs: 20 });

@@ -6,15 +6,15 @@ import { prints, Seeds } from "../support/seeds.ts";
 
 const WAITS = "waiting for host names to resolve";
 const READY = "ready: clients on";
-/** Far below the 20 s and more for which resolvers of gRPC keep a failure. */
+/** Far below the 20 s or more for which gRPC's resolvers cache a failure. */
 const SOON_MS = 10_000;
-/** A node that joins gives up on members that do not answer after 10 s. */
+/** A joining node gives up on unresponsive members after 10 s. */
 const BEYOND_RETRY_TIMEOUT_MS = 12_000;
 
 const WITH_OWN_HOSTS =
   'mount --bind "$0/hosts" /etc/hosts && mount --bind "$0/nsswitch.conf" /etc/nsswitch.conf && exec "$@"';
 
-/** Has nodes look up names in a file of the test, and nowhere else. */
+/** Makes the nodes resolve names only through a hosts file that the test controls. */
 function namesFor({ directory }: Seeds) {
   writeFileSync(`${directory}/nsswitch.conf`, "hosts: files\n");
   const forget = () => writeFileSync(`${directory}/hosts`, "");
@@ -27,11 +27,11 @@ function namesFor({ directory }: Seeds) {
 }
 
 describe.runIf(canTest("host names that resolve late", "namespaces"))("a name that does not resolve yet", () => {
-  it("is waited for by a seed, which says so, and goes on soon after", async () => {
+  it("makes a seed wait and report it; the seed continues soon after it resolves", async () => {
     const seeds = await Seeds.of(["a.test", "b.test"]);
     const { through, publish } = namesFor(seeds);
     const a = seeds.start(0, { through, flags: { bind_address: "127.0.0.1" } });
-    // This one cannot even open a port without its name.
+    // Without `bind_address`, this node cannot open a port until its name resolves.
     const b = seeds.start(1, { through });
     await seeds.says(0, "host name 'a.test' does not resolve yet");
     expect(await seeds.page(0, "/health")).toBe("200 the process works");
@@ -49,7 +49,7 @@ describe.runIf(canTest("host names that resolve late", "namespaces"))("a name th
     for (const node of [0, 1]) await seeds.says(node, "200 ready");
   });
 
-  it("is waited for by a node that joins, longer than a member that is down", async () => {
+  it("makes a joining node wait longer than it would for a member that is down", async () => {
     const seeds = await Seeds.of(["a.test", "b.test"], 1);
     const { through, publish } = namesFor(seeds);
     publish("b.test");
@@ -62,7 +62,7 @@ describe.runIf(canTest("host names that resolve late", "namespaces"))("a name th
     await prints(joining, READY);
   });
 
-  it("is waited for by a member that starts again, if it is its own; SIGTERM ends that cleanly", async () => {
+  it("makes a restarting member wait if it is its own name; SIGTERM ends the wait cleanly", async () => {
     const seeds = await Seeds.of(["a.test"]);
     const { through, publish, forget } = namesFor(seeds);
     publish("a.test");

@@ -8,13 +8,13 @@ import { endTestCluster, startTestCluster } from "../support/cluster.ts";
 import { runScript } from "../support/scripts.ts";
 import { LINK_ADDRESS, Sites, TARGET } from "../support/sites.ts";
 
-/* An edge that writes more than its disk holds while the link is away. */
+/* A source cluster writes more than its disk can hold while its link to the sync target is down. */
 
 const MIB = 1024 * 1024;
 const DISK_MIB = 192;
 const LOW_WATER_MIB = 16;
 const TTL_MS = 20_000;
-/** Each device has a row for each ms. Each value takes 8 bytes, however it is compressed. */
+/** Each device gets one row per millisecond. The values are random, so each takes 8 bytes even when compressed. */
 const DEVICES = Array.from({ length: 10 }, (_, i) => `root.line.d${i}`);
 const COLUMNS = 15;
 const TURN_MS = 1000;
@@ -30,7 +30,7 @@ const FLAGS = {
   max_raft_log_persist_data_size_per_file: String(4 * MIB),
 };
 
-/** The disk has to be full by what the edge writes, which takes minutes. */
+/** Only a full run has this test, because filling the disk with writes takes minutes. */
 const isPossible = isFull && canTest("an edge whose disk fills up while it cannot send", "mounts");
 
 const random = new SeededRandom(SEED);
@@ -63,7 +63,7 @@ async function copy(): Promise<CopyReport | undefined> {
   return (await operate<SyncReport>(addressOf(edge.nodes[0]?.rpc ?? ""), { do: "sync" })).copies[0];
 }
 
-/** Writes a row for each ms since `since`. Returns the time of the next one. */
+/** Writes one row per millisecond from `since` until now. Returns the next timestamp. */
 async function writeSince(since: number): Promise<number> {
   await new Promise((done) => setTimeout(done, Math.max(0, since + TURN_MS - Date.now())));
   const now = Date.now();
@@ -77,14 +77,14 @@ async function writeSince(since: number): Promise<number> {
   return now;
 }
 
-/** Rows of each device at the centre. */
+/** Returns the row count of each device at the target. */
 async function rowsThere(condition: string): Promise<readonly number[]> {
   const result = await to.execute(`SELECT count(s0) FROM ${TARGET}.line.* WHERE ${condition}`);
   return (await result.toArray())[0]?.values.map(Number) ?? [];
 }
 
 it.runIf(isPossible)(
-  "refuses no write, names the times that are lost, and sends the rest later",
+  "rejects no write, reports the lost time range, and sends the rest later",
   async () => {
     const first = Date.now();
     const firstEnd = await writeSince(first);
@@ -102,7 +102,7 @@ it.runIf(isPossible)(
       leastMib = Math.min(leastMib, Math.round(disk.freeBytes / MIB));
     }
     const lostAt = async () => Date.parse((await copy())?.lost?.to ?? "");
-    // What had not expired is not lost.
+    // Only expired rows are lost.
     expect(await lostAt()).toBeLessThan(Date.now() - TTL_MS);
     const { host, port } = addressOf(edge.nodes[0]?.rpc ?? "");
     const shown = await runScript("nodetool.sh", ["-h", host, "-p", `${port}`, "sync"]);
@@ -111,7 +111,7 @@ it.runIf(isPossible)(
       `${mib(next)} MiB were written on a disk of ${DISK_MIB} MiB, of which ${leastMib} MiB were always free\n${shown.out}`,
     );
 
-    // Else rows go on expiring while they are sent, because room stays short until all of them are.
+    // Otherwise rows would keep expiring during the transfer, because disk space stays low until all are sent.
     await from.execute("UNSET TTL TO root.line");
     sites.link.mend();
     let rest = 0;
@@ -129,7 +129,7 @@ it.runIf(isPossible)(
     console.log(`the rows of the last ${rest / 1000} of ${(next - begin) / 1000} s have arrived`);
     expect(rest).toBeGreaterThan(0);
     expect(await rowsThere(`time < ${begin}`)).toEqual(DEVICES.map(() => firstEnd - first));
-    // What has expired here, the centre may still have.
+    // The target may still have rows that have expired at the source.
     await from.execute(`SET TTL TO root.line ${TTL_MS}`);
     expect(await sites.run(1, "--verify")).toMatchObject({ code: 0 });
   },

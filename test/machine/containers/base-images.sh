@@ -1,19 +1,19 @@
 #!/bin/sh
-# Makes stand-ins for the two public images that the Dockerfile starts from, for a machine that reaches Debian's packages
-# and npm's, but no image registry. Needs root, debootstrap, npm and a Docker engine.
+# Builds substitutes for the two base images of the Dockerfile, on a machine that can reach the Debian and npm packages
+# but no image registry. Needs root, debootstrap, npm and a Docker engine.
 set -eu
 project="$(readlink -f "$(dirname "$(readlink -f "$0")")/../../..")"
 directory="$(mktemp -d)"
 trap 'rm -rf "$directory"' EXIT
 
-# The names of the images, in the order of the Dockerfile: first the one with npm, then the one without.
+# The image names, in Dockerfile order: first the one with npm, then the one without.
 set -- $(sed -n 's/^FROM \([^ ]*\).*/\1/p' "$project/Dockerfile" | uniq)
 
 debootstrap --variant=minbase bookworm "$directory" >/dev/null
 rm -rf "$directory"/var/cache/apt/* "$directory"/var/lib/apt/lists/* "$directory"/usr/share/doc "$directory"/usr/share/locale
 tar -C "$directory" -c . | docker import - "$2"
 
-# What the machine trusts, because the way to npm's registry may lead through a proxy of its own.
+# Copy the host's CA certificates, because its route to the npm registry may go through a proxy.
 mkdir -p "$directory/etc/ssl/certs" "$directory/usr/local/lib/node_modules"
 cp -L /etc/ssl/certs/ca-certificates.crt "$directory/etc/ssl/certs/"
 cp "$project"/node_modules/node-linux-*/bin/node "$directory/usr/local/bin/"

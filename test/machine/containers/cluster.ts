@@ -16,7 +16,7 @@ const UP_MS = 120_000;
 
 const nameOf = (node: number) => `node${node}`;
 
-/** As docker-compose.yml has it. */
+/** A node's container, configured as in docker-compose.yml. */
 class NodeContainer extends GenericContainer {
   constructor(node: number, command: "start" | "add", network: StartedNetwork) {
     super(IMAGE);
@@ -30,7 +30,7 @@ class NodeContainer extends GenericContainer {
   }
 }
 
-/** A cluster of containers, which are made from the project's Dockerfile. */
+/** A cluster of containers that are built from the project's Dockerfile. */
 export class ContainerCluster {
   readonly #network: StartedNetwork;
   readonly #nodes = new Map<number, StartedTestContainer>();
@@ -73,7 +73,7 @@ export class ContainerCluster {
     return JSON.parse(await this.run(node, "nodetool", "--format", "json", "status")) as StatusReport;
   }
 
-  /** Waits until all nodes are up, and all replicas serve and are not behind. */
+  /** Waits until all nodes are up, every group has a leader, and every replica serves. */
   async whole(): Promise<void> {
     await eventually(
       "all nodes and replicas are there",
@@ -89,7 +89,7 @@ export class ContainerCluster {
     );
   }
 
-  /** Pulls the network cable of a node. */
+  /** Disconnects a node from the network. */
   async unplug(node: number): Promise<void> {
     const { network } = await getContainerRuntimeClient();
     await network.getById(this.#network.getId()).disconnect({ Container: this.#container(node).getId(), Force: true });
@@ -107,7 +107,7 @@ export class ContainerCluster {
     await container.getById(this.#container(node).getId()).kill();
   }
 
-  /** Stops a node as `docker stop` does. Returns the exit code, which is 137 after Docker's 10 s. */
+  /** Stops a node as `docker stop` does. Returns the exit code, which is 137 if Docker's 10 s timeout expired. */
   async stop(node: number): Promise<number> {
     const { container } = await getContainerRuntimeClient();
     const stopped = container.getById(this.#container(node).getId());

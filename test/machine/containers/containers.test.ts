@@ -24,7 +24,7 @@ describe.runIf(await hasEngine())("a cluster in containers", { timeout: MOST_MS 
     await cluster.run(node, "sql", ...inserts.flatMap((insert) => ["-e", insert]));
   }
 
-  /** The number of rows that one node finds of each device. */
+  /** Returns the row count of each device, read through one node. */
   async function read(node: number): Promise<unknown[]> {
     const counts = DEVICES.map((device) => `SELECT count(value) FROM ${device}`);
     const flags = ["--format", "csv"];
@@ -32,18 +32,18 @@ describe.runIf(await hasEngine())("a cluster in containers", { timeout: MOST_MS 
     return output.match(/^\d+$/gm)?.map(Number) ?? [];
   }
 
-  it("three containers form a cluster, and all of them find what one has written", async () => {
+  it("three containers form a cluster, and each reads what one has written", async () => {
     await write(1);
     for (const node of [1, 2, 3]) expect(await read(node)).toEqual(DEVICES.map(() => rounds));
   });
 
-  it("a fourth joins, gets replicas, and finds everything", async () => {
+  it("a fourth joins, gets replicas, and reads all rows", async () => {
     await cluster.add(4);
     await cluster.whole();
     expect(await read(4)).toEqual(DEVICES.map(() => rounds));
   });
 
-  it("a container without a network misses nothing in the end", async () => {
+  it("a disconnected container catches up after it reconnects", async () => {
     await cluster.unplug(2);
     await write(1);
     await cluster.plugIn(2);
@@ -51,7 +51,7 @@ describe.runIf(await hasEngine())("a cluster in containers", { timeout: MOST_MS 
     expect(await read(2)).toEqual(DEVICES.map(() => rounds));
   });
 
-  it("a killed container comes back with its data and what was written meanwhile", async () => {
+  it("a killed container restarts with its data and catches up", async () => {
     await cluster.kill(3);
     await write(1);
     await cluster.restart(3);
@@ -59,7 +59,7 @@ describe.runIf(await hasEngine())("a cluster in containers", { timeout: MOST_MS 
     expect(await read(3)).toEqual(DEVICES.map(() => rounds));
   });
 
-  it("a container stops cleanly within the time that Docker gives it", async () => {
+  it("a container stops cleanly within Docker's stop timeout", async () => {
     expect(await cluster.stop(2)).toBe(0);
     await cluster.restart(2);
     await cluster.whole();

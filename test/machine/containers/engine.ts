@@ -1,11 +1,12 @@
 import { getContainerRuntimeClient } from "testcontainers";
 
-// Without it, the library would pull an image that removes containers, and hand the engine to it. The tests do that alone.
+// Otherwise the library would pull its cleanup image (Ryuk) and give it access to the engine. The tests clean up
+// themselves.
 process.env["TESTCONTAINERS_RYUK_DISABLED"] ??= "true";
 
 /**
- * True when a Docker engine answers. Otherwise prints that the tests are skipped, or fails if nothing may be skipped
- * (`CONTAINERS=required npm run test:machine -- containers`).
+ * Returns true if a Docker engine responds. Otherwise reports the tests as skipped, or throws with `CONTAINERS=required
+ * npm run test:machine -- containers`.
  */
 export async function hasEngine(): Promise<boolean> {
   try {

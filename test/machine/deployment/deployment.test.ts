@@ -10,7 +10,7 @@ const IN_NAMESPACES = ["--net", "--mount", "--pid", "--fork", "--mount-proc", "-
 const MOST_MS = 600_000;
 
 it.runIf(canTest("docs/deployment.md, followed on three machines", "namespaces"))(
-  "the page on three machines leads to a cluster that survives a partition and reboots, and takes in a fourth",
+  "the deployment guide yields a cluster that survives a partition and reboots, and accepts a fourth machine",
   async () => {
     const program = [process.execPath, `${import.meta.dirname}/follow.ts`];
     const { stdout } = await promisify(execFile)("unshare", [...IN_NAMESPACES, ...program]);

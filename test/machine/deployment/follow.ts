@@ -8,9 +8,9 @@ import { Machine } from "./machine.ts";
 import { blocks, ports } from "./page.ts";
 
 /*
- * Follows docs/deployment.md on three machines, which are namespaces. Cuts one off for a while, reboots each of them, and
- * adds a fourth. It must run in its own network, mount and process namespaces, as deployment.test.ts starts it. Then
- * nothing of it stays on the machine.
+ * Follows docs/deployment.md on three machines that are simulated with namespaces. Partitions one for a while, reboots
+ * each, and adds a fourth. It must run in its own network, mount and PID namespaces, as deployment.test.ts starts it,
+ * so that it leaves nothing on the host.
  */
 const ADDRESSES = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
 const CLIENT_PORT = 55560;
@@ -41,7 +41,7 @@ const machines = ADDRESSES.map((address) => new Machine(address, `${directory}/$
 const [first, , third] = machines;
 if (first === undefined || third === undefined) throw new Error("no machines");
 
-/** The state that the page asks for: all nodes are up, every group has a leader, and every replica serves. */
+/** The healthy state that the page describes: all nodes are up, every group has a leader, and every replica serves. */
 async function isWhole(): Promise<boolean> {
   const reports = await Promise.all(
     machines.map(({ address: host }) => fetchStatus({ host, port: CLIENT_PORT }).catch(() => undefined)),
@@ -53,7 +53,7 @@ async function isWhole(): Promise<boolean> {
   );
 }
 
-/** True when the cluster's groups have replicas on a node, besides that of the meta group. */
+/** Returns true if the node has a replica of at least one data group. */
 async function hasReplicas(node: number): Promise<boolean> {
   const { groups } = await fetchStatus({ host: ADDRESSES[0] ?? "", port: CLIENT_PORT });
   return groups.filter(({ replicas }) => replicas.some((replica) => replica.node === node)).length > 1;
@@ -87,12 +87,12 @@ check(
 );
 
 const session = await connect({ addresses: ADDRESSES.map((host) => `${host}:${CLIENT_PORT}`) });
-/** Rows of the kitchen. The first is that of the page. */
+/** The number of rows in root.home.kitchen. The page's own example wrote the first. */
 let rows = 1;
 async function write(): Promise<void> {
   await session.execute(`INSERT INTO root.home.kitchen(time, temperature) VALUES (${rows++}, 1)`);
 }
-/** The rows that one machine finds. */
+/** Counts the rows through one machine. */
 async function rowsAt({ address }: Machine, consistency: "mid" | "weak" = "mid"): Promise<number> {
   const reader = await connect({ addresses: [`${address}:${CLIENT_PORT}`] });
   const found = await (await reader.execute("SELECT temperature FROM root.home.kitchen", { consistency })).toArray();
@@ -100,7 +100,7 @@ async function rowsAt({ address }: Machine, consistency: "mid" | "weak" = "mid")
   return found.length;
 }
 
-// The third is the header of the kitchen's group: others have to lead it meanwhile.
+// The third node is the header node of the kitchen's group, so another node must take over as leader.
 await third.unplug();
 await write();
 await eventually(

@@ -3,14 +3,14 @@ import type { Machine } from "./machine.ts";
 import { blocks } from "./page.ts";
 
 const DIRECTORY = "/var/log/ringtide";
-/** Has the node log a line, if it runs already: its port for clients does not speak HTTP/1. */
+/** Makes a running node log a line, by sending HTTP/1 to its client port, which does not support it. */
 const CAUSE_A_LINE = (host: string) =>
   `(exec 3<>/dev/tcp/${host}/55560 && printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3) 2>/dev/null || true`;
 const ROTATIONS = 3;
-/** How long the node may take to start. It looks at its file once in a second. */
+/** How long the node may take to start. Once running, it checks its log file every second. */
 const MOST_MS = 60_000;
 
-/** Has the service write to a file, as the page says. `say` gets what was done. */
+/** Configures the service to log to a file, as the page describes, and rotates the file. `say` reports each step. */
 export async function logToFile(machine: Machine, say: (what: string) => void): Promise<void> {
   const [directory = "", rotate = ""] = blocks("Logs");
   const [settings = ""] = blocks("Logs", "ini");

@@ -9,12 +9,12 @@ const run = promisify(execFile);
 
 /** The links to services that start at boot. */
 const WANTED = "/etc/systemd/system/multi-user.target.wants";
-/** Directories in which a machine has its own changes. Unchanged files are those of the real machine. */
+/** Directories that each machine overlays with its own changes. Unchanged files come from the host. */
 const OWN = ["/etc", "/usr/local", "/var"];
-/** The installed project. It is not below node_modules, because Node runs no TypeScript there. */
+/** The installed project. It is not below node_modules, because Node.js does not run TypeScript there. */
 const INSTALLED = "/usr/local/lib/ringtide";
 
-/** Acts like `npm install -g`: leaves the package and its command. */
+/** A stub for `npm install -g`, which links the package and its command. */
 const NPM = `#!/bin/bash
 set -e
 modules=/usr/local/lib/node_modules
@@ -32,8 +32,8 @@ exec ${INSTALLED}/node_modules/.bin/node ${INSTALLED}/test/machine/deployment/sy
 `;
 
 /**
- * A machine with its own network, processes and system directories, connected to the bridge `br0`. It can be switched
- * off and on.
+ * A simulated machine with its own network, processes and system directories, connected to the bridge `br0`. It can be
+ * shut down and booted.
  */
 export class Machine {
   readonly address: string;
@@ -108,7 +108,7 @@ export class Machine {
     return stdout;
   }
 
-  /** Cuts the machine off: what it sends and what others send to it is lost silently. */
+  /** Disconnects the machine. Packets in both directions are dropped silently. */
   async unplug(): Promise<void> {
     await run("ip", ["link", "set", this.#port, "nomaster"]);
   }

@@ -14,7 +14,7 @@ export function blocks(heading: string, language = "sh"): string[] {
   return found.map(([, , text = ""]) => text);
 }
 
-/** The ports that the page opens. */
+/** The ports in the page's table. */
 export function ports(): number[] {
   const rows = page.matchAll(/^\| ([\d, ]+) \| /gm);
   return [...rows].flatMap(([, list = ""]) => list.split(",").map(Number)).sort((a, b) => a - b);

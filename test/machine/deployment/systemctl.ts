@@ -2,14 +2,14 @@ import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { Unit } from "./unit.ts";
 
-/* Stands for systemctl on a machine of the test, which has no systemd. It knows only what the page uses. */
+/* Replaces systemctl on the simulated machines, which have no systemd. It supports only what the page uses. */
 const WANTED = "/etc/systemd/system/multi-user.target.wants";
 
 const pidFile = (name: string) => `/run/${name}.pid`;
 
 function start(name: string): void {
   const unit = new Unit(name);
-  // In the order of systemd: as root it opens the log, and only then it makes the directories.
+  // Same order as systemd: open the log as root first, and create the directories afterward.
   const stdio = ["ignore" as const, openSync(unit.log, "a", 0o640), openSync(unit.journal, "a")];
   execFileSync("bash", ["-ec", unit.preparation]);
   const child = spawn("unshare", ["--mount", "bash", "-c", unit.script], { detached: true, stdio });
@@ -17,10 +17,7 @@ function start(name: string): void {
   child.unref();
 }
 
-/**
- * Stops a service like systemd: with SIGTERM, and with SIGKILL after a time limit. Here, reaching the limit is an
- * error.
- */
+/** Stops a service with SIGTERM. Where systemd would send SIGKILL after the timeout, this fails instead. */
 function stop(name: string): void {
   const pid = readFileSync(pidFile(name), "utf8");
   const seconds = new Unit(name).get("TimeoutStopSec");

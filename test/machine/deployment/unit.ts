@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync } from "node:fs";
 
 const UNITS = "/etc/systemd/system";
-/** Where systemd looks for a program without a directory. */
+/** systemd's search path for programs. */
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /** The directories that systemd creates for a service, by their key in the unit. */
 const MADE = { StateDirectory: "/var/lib", CacheDirectory: "/var/cache", LogsDirectory: "/var/log" };
 
-/** The settings of a service from its unit and its drop-ins. The last value of each key counts. */
+/** The settings of a service, from its unit and its drop-ins. The last value of a key wins. */
 export class Unit {
   readonly name: string;
   readonly #values = new Map<string, string>();
@@ -29,7 +29,7 @@ export class Unit {
     return value;
   }
 
-  /** The file for standard output. When the unit names the journal, a file takes its place. */
+  /** The file for standard output. A plain file substitutes for the journal. */
   get log(): string {
     return (this.#values.get("StandardOutput") ?? "").replace(/^append:/, "") || this.journal;
   }
@@ -52,7 +52,7 @@ export class Unit {
     return this.#directories.map(({ path, mode }) => `install -d ${owner} -m ${mode} ${path}`).join(" && ");
   }
 
-  /** What the service may write to. */
+  /** The directories that the service may write to. */
   get #writable(): string[] {
     const extra = this.#values.get("ReadWritePaths")?.split(" ") ?? [];
     return [...this.#directories.map(({ path }) => path), ...extra];

@@ -13,7 +13,7 @@ export interface PodState {
   readonly isCurrent: boolean;
 }
 
-/** Without a kubelet there is no `kubectl exec`. This stands before the real kubectl, and answers for the node in the pod. */
+/** `kubectl exec` needs a kubelet, so this wrapper around kubectl responds in place of the node in the pod. */
 const KUBECTL = `#!/bin/sh
 case " $* " in
   *" exec "*) cat "$(dirname "$0")/answer"; ! grep -q "^not safe" "$(dirname "$0")/answer" ;;
@@ -22,8 +22,8 @@ esac
 `;
 
 /**
- * Kubernetes' own API server, StatefulSet controller and disruption controller, on loopback. No container runs: the test
- * says which pods are ready.
+ * Kubernetes' own API server, StatefulSet controller and disruption controller, on loopback. No containers run; the
+ * test decides which pods are ready.
  */
 export class ControlPlane {
   readonly #directory = temporaryDirectory();
@@ -110,19 +110,21 @@ export class ControlPlane {
     }));
   }
 
-  /** As a kubelet reports a pod that runs. One that is ready has been so for longer than minReadySeconds. */
+  /**
+   * Reports a running pod, as a kubelet would. A ready pod appears to have been ready for longer than minReadySeconds.
+   */
   report(name: string, isReady: boolean): void {
     const ready = { type: "Ready", status: isReady ? "True" : "False", lastTransitionTime: "2020-01-01T00:00:00Z" };
     const patch = JSON.stringify({ status: { phase: "Running", conditions: [ready] } });
     this.kubectl(["patch", "pod", name, "--subresource=status", "--type=merge", "--patch", patch]);
   }
 
-  /** What every node says at /safe-to-stop from now on. */
+  /** Sets the response of every node's /safe-to-stop. */
   nodesAnswer(text: string): void {
     this.#write("bin/answer", `${text}\n`);
   }
 
-  /** Runs update.sh to its end, or until it has printed `until`. */
+  /** Runs update.sh until it exits or has printed `until`. */
   async update(words: readonly string[] = [], until?: string): Promise<Finished> {
     const env = { ...this.#env, PATH: `${this.#directory}/bin:${process.env["PATH"]}` };
     const child = spawn(`${MANIFESTS}/update.sh`, words, { env });

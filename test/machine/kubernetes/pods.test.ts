@@ -13,7 +13,7 @@ const FIRST_PASSWORD = "from the secret";
 /** Enough devices for every group to own some. */
 const DEVICES = Array.from({ length: 12 }, (_, i) => `root.pods.d${i}`);
 
-/** Follows docs/kubernetes.md. The tests go on with the cluster as the one before left it. */
+/** Follows docs/kubernetes.md. Each test continues with the cluster that the previous one left. */
 describe.runIf(hasTools(WHAT, "kustomize") && canTest(WHAT, "namespaces"))(WHAT, { timeout: MOST_MS }, () => {
   let pods: Pods;
   let password = FIRST_PASSWORD;
@@ -71,7 +71,7 @@ describe.runIf(hasTools(WHAT, "kustomize") && canTest(WHAT, "namespaces"))(WHAT,
     );
   }
 
-  it("three pods live without names, and form a closed cluster when they have them", async () => {
+  it("three pods stay live until their names resolve, and then form a cluster that requires a login", async () => {
     pods.publish();
     for (const seed of SEEDS) await pods.start(seed);
     for (const seed of SEEDS) {
@@ -95,7 +95,7 @@ describe.runIf(hasTools(WHAT, "kustomize") && canTest(WHAT, "namespaces"))(WHAT,
     await expectRows(3);
   });
 
-  it("pods stop cleanly one after the other, and come back with their rows and a changed password", async () => {
+  it("pods stop cleanly one at a time, and restart with their rows and a changed password", async () => {
     password = "changed later";
     const changed = await pods.exec(0, "env", `RINGTIDE_NEW_PASSWORD=${password}`, "ringtide", "set-root-password");
     expect(changed).toMatchObject({ code: 0, err: "" });
@@ -131,7 +131,7 @@ describe.runIf(hasTools(WHAT, "kustomize") && canTest(WHAT, "namespaces"))(WHAT,
     await expectRows(1);
   });
 
-  it("a seed without its volume is refused, until it is named to be replaced", async () => {
+  it("a seed without its volume is rejected until it is marked for replacement", async () => {
     await pods.lose(1);
     await pods.start(1);
     expect(await pods.ended(1)).toMatchObject({ code: 1, err: expect.stringMatching(/^ALREADY_FORMED: /) });
@@ -146,7 +146,7 @@ describe.runIf(hasTools(WHAT, "kustomize") && canTest(WHAT, "namespaces"))(WHAT,
     await expectRows(1);
   });
 
-  it("the job makes an encrypted backup, and pods with empty volumes restore it, with its password", async () => {
+  it("the job creates an encrypted backup, and pods with empty volumes restore it, with its password", async () => {
     await sql(0, [
       "CREATE USER backup 'a long password'",
       "GRANT USER backup PRIVILEGES MAINTAIN, READ_TIMESERIES ON root",
@@ -169,7 +169,7 @@ describe.runIf(hasTools(WHAT, "kustomize") && canTest(WHAT, "namespaces"))(WHAT,
     expect(first.err).toMatch(/^UNAUTHENTICATED: /);
   });
 
-  it("the init container leaves a later pod and a used volume alone, and can be taken out", async () => {
+  it("the init container skips an added pod and a used volume, and can be removed", async () => {
     await write(0);
     expect(await pods.start(3)).toEqual([{ code: 0, out: "", err: "" }]);
     await pods.ready(3);

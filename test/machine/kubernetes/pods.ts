@@ -17,7 +17,7 @@ import { MANIFESTS, render } from "./tools.ts";
 
 const MOST_PODS = 4;
 const UP_MS = 120_000;
-/** A folder that all pods have beside the volumes of the manifests. It stands for a store of backups. */
+/** A directory that all pods mount in addition to the manifests' volumes. It serves as the backup store. */
 export const STORE = "/backups";
 
 type Entries = Readonly<Record<string, string>>;
@@ -25,18 +25,18 @@ type Entries = Readonly<Record<string, string>>;
 interface Pod {
   readonly name: string;
   readonly template: PodTemplate;
-  /** Counts from 1. */
+  /** The pod's number on the test network, starting at 1. */
   readonly host: number;
-  /** Directories of this machine, by the name of their volume. */
+  /** Host directories, by volume name. */
   readonly volumes: ReadonlyMap<string, string>;
 }
 
 /**
  * Runs the pods of the rendered manifests in namespaces, with their commands, environment, user, volumes and probes. It
- * restarts nothing, so a container that ends is noticed.
+ * restarts nothing, so that a test notices when a container exits.
  */
 export class Pods {
-  /** What `kubectl create` would make, by name. */
+  /** The objects that `kubectl create` would create, by name. */
   readonly secrets = new Map<string, Entries>();
   readonly configMaps = new Map<string, Entries>();
   readonly #directory = temporaryDirectory();
@@ -56,7 +56,7 @@ export class Pods {
     rmSync(this.#directory, { recursive: true });
   }
 
-  /** Pods that start from now on are those of this folder of the manifests. */
+  /** Selects the folder of manifests from which pods start from now on. */
   apply(folder: "base" | "restore", clusterName = "default"): void {
     const yaml = render(`${MANIFESTS}/${folder}`);
     this.#resources = resourcesOf(yaml.replace("cluster_name=default", `cluster_name=${clusterName}`));
@@ -74,7 +74,7 @@ export class Pods {
     return `${metadata.name}-${ordinal}.${spec.serviceName}.${metadata.namespace}.svc`;
   }
 
-  /** From now on, the names of these pods resolve. The service for clients leads to the first. */
+  /** Makes the names of exactly these pods resolve. The client service resolves to the first of them. */
   publish(...ordinals: readonly number[]): void {
     const service = find(this.#resources, "Service", "ringtide").metadata.name;
     const lines = ordinals.map(
@@ -83,7 +83,7 @@ export class Pods {
     writeFileSync(`${this.#directory}/root/etc/hosts`, lines.join(""));
   }
 
-  /** Runs the init containers of a pod, and starts its node. Returns how the init containers ended. */
+  /** Runs the init containers of a pod and starts its node. Returns the results of the init containers. */
   async start(ordinal: number): Promise<readonly Finished[]> {
     const { metadata, spec } = this.#nodes;
     const pod = this.#pod(`${metadata.name}-${ordinal}`, spec.template, ordinal + 1);
@@ -97,13 +97,13 @@ export class Pods {
     return inits;
   }
 
-  /** Runs a job of the CronJob to its end. */
+  /** Runs one job of the CronJob to completion. */
   runJob(): Promise<Finished> {
     const { template } = find(this.#resources, "CronJob", "ringtide-backup").spec.jobTemplate.spec;
     return this.#run(this.#pod("ringtide-backup", template, MOST_PODS + 1), template.spec.containers[0]).finished;
   }
 
-  /** As `kubectl exec`. */
+  /** Runs a command like `kubectl exec`. */
   exec(ordinal: number, ...command: readonly string[]): Promise<Finished> {
     const { pod } = this.#at(ordinal);
     return this.#run(pod, { ...pod.template.spec.containers[0], command }).finished;
@@ -115,7 +115,7 @@ export class Pods {
     return sandbox.stop((pod.template.spec.terminationGracePeriodSeconds ?? 0) * 1000);
   }
 
-  /** When the node has ended by itself. */
+  /** Resolves when the node exits. */
   ended(ordinal: number): Promise<Finished> {
     return this.#at(ordinal).sandbox.finished;
   }
@@ -127,7 +127,7 @@ export class Pods {
     for (const directory of pod.volumes.values()) rmSync(directory, { recursive: true });
   }
 
-  /** Waits until a probe answers with this status and text. Fails at once when the node has ended. */
+  /** Waits until a probe's status and text match `wanted`. Fails immediately if the node has exited. */
   async probe(ordinal: number, probe: "livenessProbe" | "readinessProbe", wanted: RegExp): Promise<void> {
     const { pod, sandbox } = this.#at(ordinal);
     const [container] = pod.template.spec.containers;

@@ -101,7 +101,7 @@ export function find<Kind extends keyof Specs>(all: readonly Resource[], kind: K
   return found as Resource<Kind>;
 }
 
-/** The number of a port that a container has named. */
+/** Resolves a container's named port to its number. */
 export function portOf({ ports }: Container, name: string | undefined): number | undefined {
   return ports?.find((port) => port.name === name)?.containerPort;
 }

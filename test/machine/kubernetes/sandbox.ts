@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { atExit } from "../../robustness/support/at-exit.ts";
 import { type Finished, PROJECT } from "../../support/scripts.ts";
 
-/** Stand for the image: the system's programs, and this checkout where the image has the package. */
+/** Substitutes for the image: the host's programs, and this checkout at the path of the installed package. */
 const IMAGE: readonly Mount[] = [
   ...["/bin", "/lib", "/lib64", "/usr"].filter(existsSync).map((path) => ({ from: path, at: path, readOnly: true })),
   { from: PROJECT, at: "/opt/ringtide", readOnly: true },
@@ -18,11 +18,11 @@ export interface Mount {
 }
 
 export interface SandboxOptions {
-  /** What `makeRoot` has made. The user can write nowhere in it. */
+  /** A directory from `makeRoot`. The user cannot write anywhere in it. */
   readonly root: string;
   /** The command that enters the network of the pod. */
   readonly network: readonly string[];
-  /** Outer ones first. */
+  /** Parent directories come first. */
   readonly mounts: readonly Mount[];
   readonly user: number;
   readonly group: number;
@@ -31,7 +31,7 @@ export interface SandboxOptions {
   readonly command: readonly string[];
 }
 
-/** The root directory of containers. They know the names in its `etc/hosts`, and ask no name server. */
+/** Creates the root directory of the containers. They resolve names only through its `etc/hosts`, without DNS. */
 export function makeRoot(root: string): void {
   for (const directory of ["etc", "dev", "proc"]) mkdirSync(`${root}/${directory}`, { recursive: true });
   writeFileSync(`${root}/etc/nsswitch.conf`, "hosts: files\n");
@@ -88,7 +88,7 @@ export class Sandbox {
     return this.#parent.exitCode === null && this.#parent.signalCode === null;
   }
 
-  /** Sends SIGTERM to process 1, and kills it when the time is over. */
+  /** Sends SIGTERM to process 1, and SIGKILL after the grace period. */
   async stop(graceMs: number): Promise<Finished> {
     const { pid } = this.#parent;
     const first = this.runs ? readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").trim() : "";

@@ -18,7 +18,7 @@ describe.runIf(hasTools("the schema of the manifests", "kustomize", "kubernetes-
   describe.each(VERSIONS)("for Kubernetes %s", (version) => {
     it.each(["base", "restore"])("%s passes the schema", (directory) => {
       const yaml = render(`${MANIFESTS}/${directory}`);
-      // Each by name: for a kind that the version lacks, the tool only warns.
+      // Expect a line for each resource, because the tool only warns about a kind that the version lacks.
       const lines = resourcesOf(yaml).map(
         ({ kind, metadata }) =>
           `INFO all.yaml passed for resource ${kind.toLowerCase()}/${metadata.name} against version ${version}`,
@@ -27,7 +27,7 @@ describe.runIf(hasTools("the schema of the manifests", "kustomize", "kubernetes-
       expect(validate(yaml, version)).toEqual({ status: 0, lines });
     });
 
-    it("a mistyped field does not", () => {
+    it("a mistyped field fails the schema", () => {
       const { status, lines } = validate(render(`${MANIFESTS}/base`).replace("livenessProbe", "livenesProbe"), version);
       expect(status).toBe(1);
       expect(lines.join("\n")).toMatch(/^ERROR .*livenesProbe/m);

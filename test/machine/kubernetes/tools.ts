@@ -16,8 +16,8 @@ const TOOLS = {
 } as const;
 
 /**
- * True when the tools are on the PATH. Otherwise prints that the tests are skipped, or fails if nothing may be skipped
- * (`KUBERNETES_TOOLS=required ROBUSTNESS_MACHINE=required npm run test:machine -- kubernetes`).
+ * Returns true if the tools are on the PATH. Otherwise reports the tests as skipped, or throws with
+ * `KUBERNETES_TOOLS=required ROBUSTNESS_MACHINE=required npm run test:machine -- kubernetes`.
  */
 export function hasTools(what: string, ...tools: readonly (keyof typeof TOOLS)[]): boolean {
   const lacking = tools.filter((tool) => spawnSync(tool, TOOLS[tool].probe).status !== 0);
@@ -28,7 +28,7 @@ export function hasTools(what: string, ...tools: readonly (keyof typeof TOOLS)[]
   return false;
 }
 
-/** What `kubectl apply -k` would send. */
+/** Returns the YAML that `kubectl apply -k` would send. */
 export function render(directory: string): string {
   return execFileSync("kustomize", ["build", directory], { encoding: "utf8" });
 }

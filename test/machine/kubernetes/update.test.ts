@@ -7,7 +7,7 @@ const WHAT = "updates under Kubernetes' own controllers";
 const TOOLS = ["kustomize", "kubectl", "etcd", "kube-apiserver", "kube-controller-manager"] as const;
 const PODS = ["ringtide-0", "ringtide-1", "ringtide-2"];
 
-/** The tests go on with the cluster as the one before left it. */
+/** Each test continues with the cluster that the previous one left. */
 describe.runIf(hasTools(WHAT, ...TOOLS))(WHAT, () => {
   let kubernetes: ControlPlane;
   beforeAll(async () => {
@@ -26,7 +26,7 @@ describe.runIf(hasTools(WHAT, ...TOOLS))(WHAT, () => {
     for (const name of PODS) kubernetes.report(name, true);
   }
 
-  /** Runs update.sh, while every new pod becomes ready. Also returns the most pods that were down at once. */
+  /** Runs update.sh, and reports each new pod as ready. `mostDown` is the peak number of pods that were down. */
   async function updateAll() {
     let mostDown = 0;
     const updating = kubernetes.update();
@@ -40,8 +40,8 @@ describe.runIf(hasTools(WHAT, ...TOOLS))(WHAT, () => {
     return { code, mostDown, replaced: replaced(out) };
   }
 
-  it("starts all pods together, and changes an installation of 0.3.0 without replacing one", async () => {
-    // 0.3.0 named no strategy, so the API server has filled in that of a rolling update.
+  it("starts all pods together, and updates the manifests of 0.3.0 without replacing a pod", async () => {
+    // 0.3.0 set no update strategy, so the API server defaulted it to a rolling update.
     await kubernetes.apply(manifests("first").replace(/^ {2}updateStrategy:\n(?: {4}.*\n)+/m, ""));
     await startAll();
     const before = uids();
@@ -49,14 +49,14 @@ describe.runIf(hasTools(WHAT, ...TOOLS))(WHAT, () => {
     expect(uids()).toEqual(before);
   });
 
-  it("replaces no pod by itself while another is down", async () => {
+  it("replaces no pod automatically while another is down", async () => {
     const before = uids();
     kubernetes.report("ringtide-0", false);
     await kubernetes.apply(manifests("second"));
     expect(uids()).toEqual(before);
   });
 
-  it("update.sh begins with the pod that is down, and goes no further while that stays down", async () => {
+  it("update.sh begins with the pod that is down, and waits while it stays down", async () => {
     expect(replaced((await kubernetes.update([], "not ready: ringtide-0")).out)).toEqual(["ringtide-0"]);
     const { code, err } = await kubernetes.update(["--namespace", "ringtide", "--timeout", "0"]);
     expect([code, err]).toEqual([1, expect.stringContaining("gave up after 0 s: not ready: ringtide-0")]);
@@ -82,7 +82,7 @@ describe.runIf(hasTools(WHAT, ...TOOLS))(WHAT, () => {
     expect(await updateAll()).toEqual({ code: 0, mostDown: 1, replaced: ["ringtide-2", "ringtide-1"] });
   });
 
-  it("a version that does not start takes one pod, and applying the earlier one brings that back", async () => {
+  it("a version that does not start takes down one pod, and applying the previous version restores it", async () => {
     await kubernetes.apply(manifests("broken"));
     expect(replaced((await kubernetes.update([], "not ready: ringtide-2")).out)).toEqual(["ringtide-2"]);
     kubernetes.report("ringtide-2", false);
@@ -90,7 +90,7 @@ describe.runIf(hasTools(WHAT, ...TOOLS))(WHAT, () => {
     expect(await updateAll()).toEqual({ code: 0, mostDown: 1, replaced: ["ringtide-2"] });
   });
 
-  it("starts all pods together again after all were gone", async () => {
+  it("starts all pods together again after all were deleted", async () => {
     kubernetes.kubectl(["delete", "pods", "--all"]);
     await startAll();
     expect(await kubernetes.update()).toMatchObject({
