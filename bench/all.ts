@@ -1,10 +1,9 @@
 /**
- * `npm run bench` runs the benches that matter to users, one after the other. It prints each figure beside the last
- * recorded one (bench/recorded.json). `--record` replaces the recorded figures. `--publish` runs those for the table of
- * current figures several times, and writes the table.
+ * `npm run bench` runs the main benchmarks one at a time, and prints each figure next to its baseline from
+ * bench/recorded.json. `--record` replaces the baseline. `--publish` instead measures the table of current figures in
+ * docs/benchmarks.md, over several runs, and updates it.
  *
- * Machines are noisy. A ratio means something only when it appears again in the next run, or when other figures moved
- * the other way.
+ * Machines are noisy. Trust a change only if the next run repeats it, or if other figures moved the other way.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -20,7 +19,7 @@ import { type Header, printHeader } from "./support/header.ts";
 const RECORDED = new URL("./recorded.json", import.meta.url);
 const PAGE = new URL("../docs/benchmarks.md", import.meta.url);
 
-/** The name and the flags of each benchmark. */
+/** The command line of each benchmark, by its label in the output. */
 const PARTS: Readonly<Record<string, readonly string[]>> = {
   ingest: ["ingest"],
   "ingest raw": ["ingest", "--raw"],
@@ -30,7 +29,7 @@ const PARTS: Readonly<Record<string, readonly string[]>> = {
   blocks: ["tsfile"],
 };
 
-/** Those with rows in the table of current figures. */
+/** The benchmarks that have rows in the table of current figures. */
 const PUBLISHED_PARTS = ["ingest", "single rows", "query"];
 
 const { values: flags } = parseArgs({
@@ -52,7 +51,7 @@ interface Recorded {
   readonly figures: Figures;
 }
 
-/** Returns the last line that a bench prints, which is JSON. */
+/** Runs a benchmark and returns its JSON result, the last line of its output. */
 async function run([name = "", ...args]: readonly string[]): Promise<unknown> {
   const program = nodeArgumentsOf(programOf(BENCH, name));
   const child = spawn(process.execPath, [...program, ...args, "--json"], { stdio: ["ignore", "pipe", "inherit"] });
@@ -64,7 +63,7 @@ async function run([name = "", ...args]: readonly string[]): Promise<unknown> {
   return JSON.parse(output.trimEnd().split("\n").at(-1) ?? "");
 }
 
-/** All numbers in a value, with their places. */
+/** Yields every number nested in `value`, with its path. */
 function* numbersIn(value: unknown, place: string): Generator<readonly [string, number]> {
   if (typeof value === "number") yield [place, value];
   else if (typeof value === "object" && value !== null)
@@ -87,26 +86,26 @@ async function publishFigures(): Promise<void> {
   const length = ["--seconds", flags.seconds, "--repetitions", flags.repetitions];
   for (let turn = 1; turn <= Number(flags.turns); turn++)
     for (const name of PUBLISHED_PARTS) {
-      console.log(`turn ${turn} of ${flags.turns}: ${name}`);
+      console.log(`run ${turn} of ${flags.turns}: ${name}`);
       for (const [place, value] of numbersIn(await run([...(PARTS[name] ?? []), ...length]), name))
         samples.set(place, [...(samples.get(place) ?? []), value]);
     }
   const date = new Date().toISOString().slice(0, 10);
   writeFileSync(PAGE, publish(readFileSync(PAGE, "utf8"), samples, { version: VERSION, date }));
-  console.log("docs/benchmarks.md has the new figures. npm run generate -- figures copies them to the README");
+  console.log("updated docs/benchmarks.md; run 'npm run generate -- figures' to update the README");
 }
 
 async function compareWithRecorded(header: Header): Promise<void> {
   const recorded = readRecorded();
   console.log(
-    recorded === undefined ? "nothing is recorded" : `recorded at ${recorded.commit}, load ${recorded.loadAtStart}`,
+    recorded === undefined ? "no baseline recorded" : `baseline: ${recorded.commit}, load ${recorded.loadAtStart}`,
   );
   const figures: Record<string, number> = {};
   for (const [name, command] of Object.entries(PARTS))
     for (const [place, value] of numbersIn(await run(command), name)) {
       figures[place] = value;
       const before = recorded?.figures[place];
-      const ratio = before === undefined || before === 0 ? "" : `${(value / before).toFixed(2)} of ${short(before)}`;
+      const ratio = before === undefined || before === 0 ? "" : `${(value / before).toFixed(2)}x of ${short(before)}`;
       console.log(`${place.padEnd(56)} ${short(value).padStart(10)}  ${ratio}`);
     }
   const all: Recorded = { ...header, figures };

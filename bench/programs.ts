@@ -5,7 +5,7 @@ export const BENCH: Script = {
   programs: {
     all: {
       file: "bench/all.ts",
-      description: "the main benchmarks, beside the recorded figures (--record, --publish); the default",
+      description: "the main benchmarks, compared with the baseline (--record, --publish); the default",
     },
     ingest: { file: "bench/cluster/ingest.ts", description: "ingest rate, tablet latency, bytes per point and memory" },
     rows: { file: "bench/cluster/single-rows.ts", description: "single-row writes from 1, 16 and 256 clients" },
@@ -55,7 +55,7 @@ export const BENCH: Script = {
       description: "backup and restore, their effect on inserts, and a day of backups (--only PART)",
     },
     export: { file: "bench/cluster/export.ts", description: "export to Parquet tables" },
-    raft: { file: "bench/parts/raft.ts", description: "one Raft group without storage, optionally beside etcd" },
+    raft: { file: "bench/parts/raft.ts", description: "one Raft group without storage, optionally compared with etcd" },
     idle: { file: "bench/parts/idle-groups.ts", description: "cost of many idle Raft groups" },
     raftlog: { file: "bench/parts/raftlog.ts", description: "appends and recovery of the Raft log" },
     rpc: { file: "bench/parts/rpc.ts", description: "cost of a message and of a call" },
@@ -63,10 +63,10 @@ export const BENCH: Script = {
     tsfile: { file: "bench/parts/tsfile.ts", description: "size and speed of the encodings, by kind of data" },
     tags: { file: "bench/parts/tags.ts", description: "memory and lookup time of the tag index" },
     writer: { file: "bench/parts/row-writer.ts", description: "cost of a row in the client library's writer" },
-    peers: { file: "bench/peers/peers.ts", description: "Ringtide beside other databases installed on this machine" },
+    peers: { file: "bench/peers/peers.ts", description: "Ringtide compared with other installed databases" },
     versus: {
       file: "bench/peers/versus.ts",
-      description: "this build beside an earlier one (--before DIR): queries, --inserts or --rows",
+      description: "this build compared with an earlier one (--before DIR): queries, --inserts or --rows",
     },
   },
 };

@@ -1,6 +1,6 @@
 /**
- * Measures backup and restore in four parts, of which `--only` selects one: their speed and memory (speed), their effect
- * on inserts (inserts), the first part with ten times the data (large), and a day of frequent backups (day).
+ * Measures backup and restore in four parts: throughput and memory (speed), the effect on inserts (inserts), throughput
+ * and memory with 10x the data (large), and a day of frequent backups (day). `--only` selects one part.
  */
 import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -22,7 +22,7 @@ const { values: args } = parseArgs({
   options: {
     dir: { type: "string", default: ".bench" },
     turns: { type: "string", default: "3" },
-    /** Of the small cluster. The large one has ten times as many. */
+    /** Points in the cluster. The part `large` uses 10x as many. */
     points: { type: "string", default: "100e6" },
     /** One of PARTS. Default: all. */
     only: { type: "string" },
@@ -35,7 +35,7 @@ const GROUPS = 3;
 const STEADY_POINTS_PER_SECOND = 1e6;
 const WINDOW_MS = 10_000;
 const WARM_MS = 3000;
-/** As in conf/systemd/ringtide-backup.service. */
+/** The nice value in conf/systemd/ringtide-backup.service. */
 const TIMER_NICE = 10;
 const PARTS = ["speed", "inserts", "large", "day"];
 if (args.only !== undefined && !PARTS.includes(args.only))
@@ -49,7 +49,10 @@ async function backUp({ addresses }: Plant, store: string, nice = 0) {
   return { ...run, ...(JSON.parse(run.out) as { sizeBytes: number; sentBytes: number }) };
 }
 
-/** Restores three nodes, one after the other as on machines of their own, and starts them twice. Then one is replaced. */
+/**
+ * Restores three nodes one at a time, so that each has the machine to itself. Then starts the cluster twice and
+ * replaces one node.
+ */
 async function restoreAndReplace(directory: string, store: string) {
   const runs: ScriptRun[] = [];
   let restoredMs = 0;
@@ -82,7 +85,7 @@ async function restoreAndReplace(directory: string, store: string) {
   };
 }
 
-/** Bytes a second while an empty node pulls its snapshots. Its start and its waits do not count. */
+/** Replaces a node and returns its snapshot transfer rate in bytes/s, excluding startup and waiting time. */
 async function replace({ directory, nodes }: LocalClusterState): Promise<number> {
   const [lost, ...others] = nodes.toReversed() as [LocalNode, ...LocalNode[]];
   await killNode(directory, lost.number);
@@ -90,7 +93,7 @@ async function replace({ directory, nodes }: LocalClusterState): Promise<number>
   const replacement = new Replacement(lost, others, []);
   const installed = () => logLines(lost.logFile, "snapshot installed").filter(({ group }) => group !== "meta");
   for (const untilMs = performance.now() + 300_000; installed().length < GROUPS; await sleep(200))
-    if (performance.now() > untilMs) throw new Error("the new node does not get its replicas");
+    if (performance.now() > untilMs) throw new Error("timed out waiting for the new node's snapshots");
   await replacement.end();
   const sum = (field: string) => installed().reduce((total, line) => total + Number(line[field]), 0);
   return sum("receivedBytes") / (sum("ms") / 1000);
@@ -108,25 +111,28 @@ async function ofSize(plant: Plant, directory: string) {
   const { sizeBytes = 0 } = all[0]?.backup ?? {};
   const mb = (bytesPerSecond: number) => bytesPerSecond / 1e6;
   printTable([
-    [`with ${short(sizeBytes / 1e6)} MB`, "smallest / median / largest"],
-    ["a new node gets its replicas, MB/s", rangeText(all.map(({ restore }) => mb(restore.replicaRate)))],
+    [`with ${short(sizeBytes / 1e6)} MB`, "min / median / max"],
+    ["replication to a new node, MB/s", rangeText(all.map(({ restore }) => mb(restore.replicaRate)))],
     [
-      "first backup, to that rate",
+      "first backup rate, relative to replication",
       rangeText(all.map(({ backup, restore }) => sizeBytes / backup.seconds / restore.replicaRate)),
     ],
     [
-      "restore of a node, to that rate",
+      "restore rate per node, relative to replication",
       rangeText(all.map(({ restore }) => sizeBytes / restore.seconds / restore.replicaRate)),
     ],
-    ["start after it, to an ordinary one", rangeText(all.map(({ restore }) => restore.startToOrdinary))],
-    ["most memory of backup, MB", rangeText(all.map(({ backup }) => backup.mostMb))],
-    ["of verify --deep", rangeText(all.map(({ verify }) => verify.mostMb))],
-    ["of restore", rangeText(all.map(({ restore }) => restore.mostMb))],
+    [
+      "first start after restore, relative to a normal start",
+      rangeText(all.map(({ restore }) => restore.startToOrdinary)),
+    ],
+    ["peak memory of backup, MB", rangeText(all.map(({ backup }) => backup.mostMb))],
+    ["peak memory of verify --deep, MB", rangeText(all.map(({ verify }) => verify.mostMb))],
+    ["peak memory of restore, MB", rangeText(all.map(({ restore }) => restore.mostMb))],
   ]);
   return store;
 }
 
-/** What inserts at a steady rate notice while `work` runs, and for as long without it. */
+/** Compares insert latency and node CPU usage at a steady ingest rate, with and without `work` running. */
 async function steady(plant: Plant, name: string, work: () => Promise<unknown>): Promise<void> {
   const loader = await Loader.open("ingest", generate(), plant.addresses);
   loader.pointsPerSecond = STEADY_POINTS_PER_SECOND;
@@ -149,13 +155,16 @@ async function steady(plant: Plant, name: string, work: () => Promise<unknown>):
   await writing;
   await loader.close();
   printTable([
-    [`${name}: p99 of inserts, to that without`, rangeText(pairs.map(({ ours, theirs }) => ours.p99Ms / theirs.p99Ms))],
     [
-      `${name}: CPU time of the nodes, to that without`,
+      `${name}: insert p99, relative to baseline`,
+      rangeText(pairs.map(({ ours, theirs }) => ours.p99Ms / theirs.p99Ms)),
+    ],
+    [
+      `${name}: node CPU usage, relative to baseline`,
       rangeText(pairs.map(({ ours, theirs }) => ours.cpuShare / theirs.cpuShare)),
     ],
     [
-      "p99 without, ms; cores without",
+      "baseline: p99, ms; CPU, cores",
       `${rangeText(pairs.map(({ theirs }) => theirs.p99Ms))}; ${rangeText(pairs.map(({ theirs }) => theirs.cpuShare))}`,
     ],
   ]);
@@ -169,8 +178,8 @@ async function besideInserts(plant: Plant, directory: string): Promise<void> {
   };
   const inWindow = (work: Promise<unknown>) => Promise.all([work, sleep(WINDOW_MS)]);
   await steady(plant, "first backup", first);
-  await steady(plant, "a later backup in 10 s", () => inWindow(backUp(plant, store, TIMER_NICE)));
-  await steady(plant, "FLUSH in 10 s, no backup", () => inWindow(plant.flush()));
+  await steady(plant, "one later backup in 10 s", () => inWindow(backUp(plant, store, TIMER_NICE)));
+  await steady(plant, "one FLUSH in 10 s, no backup", () => inWindow(plant.flush()));
 }
 
 async function plantOf(directory: string, rows: number): Promise<Plant> {
@@ -187,7 +196,7 @@ async function run(directory: string): Promise<void> {
       const store = await ofSize(plant, directory);
       await plant.write(DEVICES, ROWS / 100);
       const { sentBytes, sizeBytes } = await backUp(plant, store);
-      printTable([["a second backup after 1 % of new rows, % of the bytes", short((100 * sentBytes) / sizeBytes)]]);
+      printTable([["second backup after 1% new rows, % of bytes sent", short((100 * sentBytes) / sizeBytes)]]);
     }
     if (isAsked("inserts")) await besideInserts(plant, directory);
     await plant.end();

@@ -1,7 +1,7 @@
 /**
- * How a node catches up after being away, and what users notice. One node of a real cluster of three is killed, misses
- * a lot of data, and comes back. In the first run, the other nodes still have the missed data in their logs. In the
- * second, their logs are so short that only snapshots help.
+ * Measures how fast a node catches up after an outage, and the effect on clients. One of three nodes is killed, misses
+ * a large load, and is restarted. In the first run, it catches up from the other nodes' logs. In the second, those logs
+ * are truncated, so it needs snapshots.
  */
 import { parseArgs } from "node:util";
 import { killNode, restartNode } from "@ringtide/cli";
@@ -27,7 +27,7 @@ const { values: flags } = parseArgs({
     /** Number of points in millions. */
     points: { type: "string", default: "10" },
     repetitions: { type: "string", default: "1" },
-    /** Length of the foreground writes before and after the catch-up, in seconds. */
+    /** Duration of the foreground writes before and after the catch-up. */
     seconds: { type: "string", default: "10" },
     set: { type: "string", multiple: true, default: [] },
   },
@@ -56,12 +56,12 @@ const WAYS: readonly Way[] = [
 const sleep = (ms: number) => new Promise((wake) => setTimeout(wake, ms));
 const spanMs = Number(flags.seconds) * 1000;
 
-/** The nodes by their part in this bench. */
+/** Assigns the roles: `victim` is killed, and `witness` answers status requests. */
 function partsOf(target: Target) {
   const victim = target.nodes.find(({ number }) => number === VICTIM);
   const [witness] = target.addresses;
   if (victim === undefined || witness === undefined || target.directory === undefined)
-    throw new Error("the cluster is not ours");
+    throw new Error("this benchmark must start its own cluster");
   const others = target.addresses.filter((address) => address !== victim.rpc);
   return { victim, witness, others, directory: target.directory };
 }
@@ -73,12 +73,12 @@ async function loadMissed(way: Way, walks: Walks, others: readonly string[]): Pr
   loader.goOn = () => loader.points < wanted;
   for (let pass = 0; loader.goOn(); pass++) await loader.pass(pass);
   await loader.close();
-  // Data in files need not stay in the logs, so they are now cut down to what the settings keep.
+  // Flushing lets the nodes truncate their logs to the configured minimum.
   if (way.name === "snapshot") await flush(others);
   return loader.points;
 }
 
-/** Checks that the node that was away has all data in its own replicas. */
+/** Checks that the restarted node has all data in its own replicas. */
 async function checkPresent(address: string, loaded: number, steady: number): Promise<void> {
   const session = await connect({ addresses: [address] });
   const found = {
@@ -88,7 +88,7 @@ async function checkPresent(address: string, loaded: number, steady: number): Pr
   await session.close();
   if (found.loaded !== loaded || found.steady !== steady)
     throw new Error(
-      `the node has ${found.loaded} of ${loaded} points loaded, ${found.steady} of ${steady} written beside`,
+      `the node has ${found.loaded} of ${loaded} loaded points and ${found.steady} of ${steady} foreground points`,
     );
 }
 
@@ -103,7 +103,7 @@ async function measure(way: Way, walks: Walks) {
     await killNode(directory, VICTIM);
     const hasLeaders = (status: Awaited<ReturnType<typeof statusAt>>) =>
       status.groups.every(({ leader }) => leader !== 0 && leader !== node);
-    await untilStatus(witness, "new leaders of all groups", hasLeaders, WAIT_MS);
+    await untilStatus(witness, "all groups have a live leader", hasLeaders, WAIT_MS);
     const points = await loadMissed(way, walks, others);
     const beforeMs = performance.now();
     await sleep(spanMs);
@@ -130,12 +130,17 @@ async function measure(way: Way, walks: Walks) {
     await writer.end();
 
     const committed = committedOf(await statusAt(witness));
-    await untilStatus(witness, "the rest is applied", (status) => hasApplied(status, node, committed), WAIT_MS);
+    await untilStatus(
+      witness,
+      "the remaining entries are applied",
+      (status) => hasApplied(status, node, committed),
+      WAIT_MS,
+    );
     await checkPresent(victim.rpc, points, writer.points);
     const snapshots = logLines(victim.logFile, "snapshot installed");
     const snapshotBytes = snapshots.reduce((sum, { receivedBytes }) => sum + Number(receivedBytes), 0);
     if ((way.name === "snapshot") !== snapshots.length > 0)
-      throw new Error(`caught up by ${snapshots.length} snapshots: that is not the way by ${way.name}`);
+      throw new Error(`expected catch-up by ${way.name}, but ${snapshots.length} snapshots were installed`);
     const seconds = (caughtUpMs - aliveMs) / 1000;
     const bytes = way.name === "log" ? logBytes : snapshotBytes;
     return {
@@ -147,7 +152,7 @@ async function measure(way: Way, walks: Walks) {
       megabytes: round(bytes / 1e6),
       megabytesPerSecond: round(bytes / 1e6 / seconds),
       snapshots: snapshots.length,
-      /** The part of the catch-up that snapshots took: request, transfer and installation, added up. */
+      /** Total time spent requesting, transferring and installing snapshots. */
       snapshotSeconds: round(snapshots.reduce((sum, { ms }) => sum + Number(ms), 0) / 1000),
       ...target.header,
       foreground: {
@@ -169,15 +174,15 @@ function print(results: readonly Result[]): void {
     results.map((result) => ({
       way: result.way,
       "M points": round(result.points / 1e6),
-      "process up after s": result.startSeconds,
-      "caught up s later": result.catchUpSeconds,
+      "startup, s": result.startSeconds,
+      "catch-up, s": result.catchUpSeconds,
       "M points/s": round(result.pointsPerSecond / 1e6),
       MB: result.megabytes,
       "MB/s": result.megabytesPerSecond,
       snapshots: result.snapshots === 0 ? "-" : `${result.snapshots} in ${result.snapshotSeconds} s`,
     })),
   );
-  console.log("foreground: single rows of four clients");
+  console.log("foreground: single-row writes from four clients");
   console.table(
     results.flatMap(({ way, foreground }) =>
       Object.entries(foreground).map(([when, figures]) => ({ way, when, ...figures })),

@@ -1,4 +1,4 @@
-/** What 1,000 continuous queries cost while they wait: three idle nodes without them, and then with them. */
+/** Measures the cost of 1,000 waiting continuous queries: compares three idle nodes without and with them. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@ringtide/client";
 import { MAX_CONTINUOUS_QUERIES } from "@ringtide/common";
@@ -6,7 +6,7 @@ import { committedOf, statusAt } from "../support/groups.ts";
 import { benchArguments, openTarget } from "../support/target.ts";
 import { cpuMsOfAll } from "../support/usage.ts";
 
-/** Groups become quiet, and a checkpoint is written. */
+/** Long enough for the groups to quiesce and write a checkpoint. */
 const SETTLE_MS = 35_000;
 const MOST_PERCENT = 1;
 
@@ -29,7 +29,7 @@ async function idle(): Promise<{ readonly cpuPercent: number; readonly entries: 
 }
 
 try {
-  if (pids.length === 0) throw new Error("this bench measures processes of its own: leave out --connect");
+  if (pids.length === 0) throw new Error("this benchmark must start its own cluster: omit --connect");
   const session = await connect({ addresses: target.addresses });
   await session.execute("INSERT INTO root.bench.d(time, s) VALUES (1, 1)");
   const without = await idle();
@@ -40,10 +40,12 @@ try {
   const waiting = await idle();
   await session.close();
   const addedPercent = waiting.cpuPercent - without.cpuPercent;
-  const percent = (value: number) => `${value.toFixed(2)} %`;
-  console.log(`all three nodes together, of one core: ${percent(without.cpuPercent)} without continuous queries`);
-  console.log(`with ${MAX_CONTINUOUS_QUERIES}: ${percent(waiting.cpuPercent)}, so they cost ${percent(addedPercent)}`);
-  console.log(`log entries while they wait: ${waiting.entries}`);
+  const percent = (value: number) => `${value.toFixed(2)}%`;
+  console.log(`total CPU of three nodes (one core = 100%): ${percent(without.cpuPercent)} without continuous queries`);
+  console.log(
+    `with ${MAX_CONTINUOUS_QUERIES}: ${percent(waiting.cpuPercent)}, an increase of ${percent(addedPercent)}`,
+  );
+  console.log(`log entries written while they wait: ${waiting.entries}`);
   if (args.json) console.log(JSON.stringify({ header: target.header, without, waiting }));
   if (addedPercent > MOST_PERCENT || waiting.entries > 0) process.exitCode = 1;
 } finally {

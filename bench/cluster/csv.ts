@@ -1,4 +1,4 @@
-/** Imports a CSV file in turns with a program that sends the same rows as tablets, and exports in turns with the shell. */
+/** Compares CSV import with sending the same rows as tablets, and CSV export with the shell's CSV output. */
 import { appendFileSync, statSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { addressOf, destroyCluster, startCluster } from "@ringtide/cli";
@@ -25,7 +25,7 @@ const DEVICE = "root.csv.d";
 const QUERY = `SELECT * FROM ${DEVICE}`;
 
 const timeAt = (row: number) => FIRST_MS + row * 1000;
-/** A reading with two decimals. */
+/** A sensor reading with two decimals. */
 const valueAt = (row: number, column: number) => ((row * (column + 7) * 31) % 100_000) / 100;
 const rowsFrom = (first: number) => Array.from({ length: TABLET_ROWS }, (_, i) => first + i);
 
@@ -83,16 +83,16 @@ async function measure(directory: string): Promise<void> {
   }
   await session.close();
   printTable([
-    [`${ROWS} rows of ${NAMES.length} values, ${short(statSync(large).size / 1e6)} MB`, "smallest / median / largest"],
+    [`${ROWS} rows of ${NAMES.length} values, ${short(statSync(large).size / 1e6)} MB`, "min / median / max"],
     ["import, rows/s", rangeText(imports.map(({ ours }) => ROWS / ours.seconds))],
-    ["to those of tablets", rangeText(imports.map(({ ours, theirs }) => theirs.seconds / ours.seconds))],
+    ["import rate, relative to tablets", rangeText(imports.map(({ ours, theirs }) => theirs.seconds / ours.seconds))],
     [
-      "most memory, to that with a tenth of the rows",
+      "import peak memory, relative to 1/10 of the rows",
       rangeText(imports.map(({ ours }) => ours.mostMb / smallImport.mostMb)),
     ],
-    ["export, time to that of the shell", rangeText(exports.map(({ ours, theirs }) => ours.seconds / theirs.seconds))],
+    ["export time, relative to the shell", rangeText(exports.map(({ ours, theirs }) => ours.seconds / theirs.seconds))],
     [
-      "most memory, to that with a tenth of the rows",
+      "export peak memory, relative to 1/10 of the rows",
       rangeText(exports.map(({ ours }) => ours.mostMb / smallExport.mostMb)),
     ],
     ["machine load at the end", loadAverage()],

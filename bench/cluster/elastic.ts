@@ -1,7 +1,7 @@
 /**
- * What it costs to change the nodes of a cluster. Two nodes join a real cluster of three and leave again, while clients
- * write and query. Then a node is lost for good, and an empty one takes its place. Each step tells how many bytes of data
- * files crossed the network, beside the least that had to.
+ * Measures the cost of membership changes while clients write and query. Two nodes join a cluster of three and leave
+ * again. Then a node is lost permanently and replaced by an empty one. Each step reports the bytes of data files
+ * transferred, and the minimum that had to move.
  */
 import { rmSync } from "node:fs";
 import { dirname } from "node:path";
@@ -23,7 +23,7 @@ import { groupsOf } from "../support/workload.ts";
 
 const WAIT_MS = 600_000;
 const REPLICAS = 3;
-/** The node that is lost. */
+/** The node that is killed and replaced. */
 const VICTIM = 3;
 const ALL = groupsOf("elastic");
 
@@ -33,7 +33,7 @@ const { values: flags } = parseArgs({
     json: { type: "boolean", default: false },
     /** Number of points in millions. */
     points: { type: "string", default: "100" },
-    /** Length of the writes and queries before the first change, in seconds. */
+    /** Duration of the writes and queries before the first change. */
     seconds: { type: "string", default: "20" },
     set: { type: "string", multiple: true, default: [] },
   },
@@ -55,7 +55,7 @@ async function load({ addresses }: Target): Promise<number> {
   return loader.points;
 }
 
-/** Replicas and slots of each node, by its id. A slot counts at each node that has a replica of it. */
+/** Formats each node's replica and slot counts. A slot counts once for every node that has a replica of it. */
 async function spreadAt(address: string): Promise<string> {
   const groups = await groupsAt(address);
   const nodes = Array.from(new Set(groups.flatMap(({ members }) => members))).sort((a, b) => a - b);
@@ -66,7 +66,7 @@ async function spreadAt(address: string): Promise<string> {
   return nodes.map(of).join("; ");
 }
 
-/** What crossed the network since a wall-clock time, and what had to. */
+/** Returns the bytes transferred since the wall-clock time `sinceMs`, and the minimum that had to move. */
 async function trafficOf(watcher: MoveWatcher, witness: string, nodes: readonly LocalNode[], sinceMs: number) {
   const moved = await watcher.end();
   const status = await statusAt(witness);
@@ -85,7 +85,7 @@ async function trafficOf(watcher: MoveWatcher, witness: string, nodes: readonly 
     leastBytes,
     receivedBytes,
     ratio: round(receivedBytes / leastBytes),
-    /** They got everything from the leader's log. */
+    /** Replicas that caught up from the leader's log alone. */
     withoutSnapshot: replicas.filter((each) => each.snapshots === 0).length,
     brokenSnapshots: sum(nodes.map(({ logFile }) => brokenSnapshotsSince(logFile, sinceMs))),
   };
@@ -95,7 +95,7 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, number) => total + number, 0);
 }
 
-/** Makes a change and measures it. `change` returns the nodes that the cluster has then. */
+/** Runs and measures one change. `change` returns the cluster's nodes after it. */
 async function step(
   name: string,
   { writer, reader }: Users,
@@ -119,23 +119,21 @@ async function step(
     writes: writer.between(startedMs, endedMs),
     queries: reader.between(startedMs, endedMs),
   };
-  console.log(
-    `${name}: ${result.seconds} s; replicas and slots of each node\n  before ${before}\n  after ${result.after}`,
-  );
+  console.log(`${name}: ${result.seconds} s; replicas and slots per node\n  before ${before}\n  after ${result.after}`);
   return result;
 }
 
-/** Checks the rows that are being written: all that were acknowledged, and at most those under way besides. */
+/** Checks that all acknowledged foreground points exist, and no others except those in flight. */
 async function checkSteady(writer: SteadyWriter, address: string): Promise<void> {
   const session = await connect({ addresses: [address] });
   const least = writer.points;
   const found = await countPoints(session, SteadyWriter.storageGroup);
   const most = writer.points + SteadyWriter.pointsUnderWay;
   await session.close();
-  if (found < least || found > most) throw new Error(`${found} points are there, not ${least} to ${most}`);
+  if (found < least || found > most) throw new Error(`found ${found} points, expected ${least} to ${most}`);
 }
 
-/** True when every group has all its replicas on nodes that answer, and all of them serve. */
+/** True when `lost` has left the cluster, and every group has a full set of live, serving replicas. */
 function isWhole({ nodes, groups }: StatusReport, lost: number): boolean {
   return (
     nodes.every(({ node }) => node !== lost) &&
@@ -158,7 +156,7 @@ async function checkEachNode(nodes: readonly LocalNode[], witness: string, point
     ];
     await session.close();
     if (found[0] !== points || found[1] !== written)
-      throw new Error(`${rpc} has ${found.join(" and ")} points, not ${points} and ${written}`);
+      throw new Error(`${rpc} has ${found.join(" and ")} points, expected ${points} and ${written}`);
   }
 }
 
@@ -167,9 +165,9 @@ async function measure(target: Target) {
   const [witness] = addresses;
   const victim = nodes.find(({ number }) => number === VICTIM);
   if (directory === undefined || witness === undefined || victim === undefined)
-    throw new Error("the cluster is not ours");
+    throw new Error("this benchmark must start its own cluster");
   const points = await load(target);
-  console.log(`${points} points are in files`);
+  console.log(`${points} points loaded and flushed`);
   const users = {
     writer: await SteadyWriter.start(addresses),
     reader: await SteadyReader.start(addresses, ALL, points),
@@ -208,30 +206,30 @@ async function measure(target: Target) {
 }
 
 function print({ points, quiet, steps }: Awaited<ReturnType<typeof measure>>): void {
-  console.log(`${points} points; every count was right`);
+  console.log(`${points} points; all counts were correct`);
   console.table(
     steps.map((each) => ({
       step: each.name,
       s: each.seconds,
       "replicas moved": each.replicas.length,
       "without snapshot": each.withoutSnapshot,
-      "least MB": round(each.leastBytes / 1e6),
+      "minimum MB": round(each.leastBytes / 1e6),
       "received MB": round(each.receivedBytes / 1e6),
       ratio: each.ratio,
-      "broken snapshots": each.brokenSnapshots,
+      "failed snapshots": each.brokenSnapshots,
     })),
   );
-  console.log("single rows of four clients, and counts of all points by one client");
+  console.log("four clients write single rows, and one counts all points; latencies in ms");
   console.table(
     [{ name: "before", ...quiet }, ...steps].map(({ name, writes, queries }) => ({
       when: name,
       "rows/s": writes.rowsPerSecond,
       "write p50": writes.p50Ms,
       "write p99": writes.p99Ms,
-      "write longest": writes.maxMs,
+      "write max": writes.maxMs,
       "query p50": queries.p50Ms,
       "query p99": queries.p99Ms,
-      "query longest": queries.maxMs,
+      "query max": queries.maxMs,
     })),
   );
   console.log(`machine load at the end ${loadAverage()}`);

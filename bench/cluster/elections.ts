@@ -1,6 +1,6 @@
 /**
- * Ingests at full speed with the default settings for minutes. No group may have an election, however busy disks and
- * main loops are. Exits with 1 when there was one.
+ * Ingests at full speed for several minutes with the default settings. No group may hold an election, however busy the
+ * disks and event loops are. Exits with 1 if one does.
  */
 import { statfsSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -14,11 +14,11 @@ import { openTarget, type Target } from "../support/target.ts";
 import { loadAverage } from "../support/usage.ts";
 import { groupsOf } from "../support/workload.ts";
 
-/** At first, leadership goes to the headers. This is done when no term has grown for this long. */
+/** After startup, leadership moves to the preferred leaders. That is over when no term has changed for this long. */
 const CALM_MS = 8000;
 const CALM_WAIT_MS = 120_000;
 const POLL_MS = 500;
-/** A generous estimate of what a minute of ingest writes on all three nodes: data files and log at 12 M points/s. */
+/** A generous estimate of the data files and log that the three nodes write per minute at 12 M points/s. */
 const BYTES_PER_MINUTE = 8e9;
 const SAMPLE_EVERY = 16;
 
@@ -52,7 +52,7 @@ async function calmReigns(address: string): Promise<Reigns> {
     if (termsOf(now) !== termsOf(reigns) || [...now.values()].some(({ leader }) => leader === 0))
       sinceMs = performance.now();
     reigns = now;
-    if (performance.now() > untilMs) throw new Error("the groups do not come to rest before the load");
+    if (performance.now() > untilMs) throw new Error("leadership did not stabilize before the load");
   }
   return reigns;
 }
@@ -93,7 +93,7 @@ function checkRoom(directory: string | undefined): void {
   const { bavail, frsize } = statfsSync(directory);
   if (bavail * frsize < BYTES_PER_MINUTE * minutes)
     throw new Error(
-      `${minutes} minutes need up to ${(BYTES_PER_MINUTE * minutes) / 1e9} GB, ${directory} has ${Math.round((bavail * frsize) / 1e9)}: name another with --dir, or fewer --minutes`,
+      `${minutes} minutes need up to ${(BYTES_PER_MINUTE * minutes) / 1e9} GB, but ${directory} has ${Math.round((bavail * frsize) / 1e9)} GB free: choose another --dir or fewer --minutes`,
     );
 }
 
@@ -112,18 +112,18 @@ async function run(): Promise<void> {
     await checkCount(target.addresses, groupsOf("elections"), figures.points);
     printTable([
       ["groups", String(after.size)],
-      ["elections (growth of all terms)", String(elections)],
-      ["groups with another leader than before", String(leaderChanges)],
-      ["changes of leader in the nodes' logs", String(linesOfChanges)],
+      ["elections (total term increase)", String(elections)],
+      ["groups whose leader changed", String(leaderChanges)],
+      ["leader changes in the nodes' logs", String(linesOfChanges)],
       ["ingest", `${(figures.pointsPerSecond / 1e6).toFixed(2)} M points/s over ${minutes} minutes`],
-      ["tablet p50 / p99 / longest", `${figures.tabletP50Ms} / ${figures.tabletP99Ms} / ${figures.longestTabletMs} ms`],
-      ["longest time without any acknowledgement", `${figures.longestPauseMs} ms`],
+      ["tablet p50 / p99 / max", `${figures.tabletP50Ms} / ${figures.tabletP99Ms} / ${figures.longestTabletMs} ms`],
+      ["longest write stall", `${figures.longestPauseMs} ms`],
       ["machine load at the end", loadAverage()],
     ]);
     if (flags.json)
       console.log(JSON.stringify({ ...target.header, minutes, elections, leaderChanges, linesOfChanges, ...figures }));
     if (elections + leaderChanges + linesOfChanges > 0) {
-      console.error("THERE WERE ELECTIONS under full load; none is wanted");
+      console.error("FAILED: elections occurred under full load");
       process.exitCode = 1;
     }
   } finally {

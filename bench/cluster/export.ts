@@ -1,3 +1,4 @@
+/** Measures the export to Parquet: CPU time and file size relative to DuckDB, memory, and the effect on ingest. */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -22,7 +23,7 @@ const { values: args } = parseArgs({
   },
 });
 const PATIENCE_MS = 600_000;
-/** Of the steady load. A pass then takes 11 s. */
+/** The steady ingest rate, at which a pass takes 11 s. */
 const POINTS_A_SECOND = 1e6;
 const INTERVAL_MS = 5000;
 
@@ -35,9 +36,13 @@ const mostMb = (script: Script) =>
 async function startBoth(programs: ExportPrograms, { directory }: LocalClusterState) {
   const collector = programs.collector(0, "--data_dirs", directory);
   const tool = programs.tool(1, { commit_interval_ms: String(INTERVAL_MS) });
-  await eventually("both run", async () => collector.out.includes("collecting") && tool.out.includes("now active"), {
-    limitMs: PATIENCE_MS,
-  });
+  await eventually(
+    "both are running",
+    async () => collector.out.includes("collecting") && tool.out.includes("now active"),
+    {
+      limitMs: PATIENCE_MS,
+    },
+  );
   return { collector, tool };
 }
 
@@ -47,7 +52,7 @@ async function order(programs: ExportPrograms, ...words: readonly string[]): Pro
   return out;
 }
 
-/** Exports all rows with new programs. */
+/** Exports all rows with a newly started collector and SyncTool. */
 async function fullExport(programs: ExportPrograms, state: LocalClusterState, lake: string) {
   const { collector, tool } = await startBoth(programs, state);
   const before = cpuSeconds(pidOf(tool));
@@ -66,7 +71,7 @@ async function fullExport(programs: ExportPrograms, state: LocalClusterState, la
   return { ...used, bytes: diskBytes(lake, (path) => path.endsWith(".parquet")) };
 }
 
-/** Ingest at a steady rate, with and without a task that follows it, in turns. */
+/** Ingests at a steady rate, alternately without and with an incremental export task. */
 async function besideIngest(programs: ExportPrograms, state: LocalClusterState, loader: Loader, firstPass: number) {
   const { collector } = await startBoth(programs, state);
   const cpu = () => cpuSecondsOfAll([...state.nodes.map(({ pid }) => pid), pidOf(collector)]);
@@ -133,14 +138,14 @@ async function run(directory: string): Promise<void> {
   await steady.loader.close();
   printTable([
     [
-      "CPU of the SyncTool for 109 M points, to DuckDB's",
+      "SyncTool CPU time for 109 M points, relative to DuckDB",
       `${round(large.seconds / duckdb.seconds)} (${round(large.seconds)} s)`,
     ],
-    ["bytes, to DuckDB's", String(round(large.bytes / duckdb.bytes))],
-    ["most memory of the SyncTool with 10.9 M / 109 M points", `${small.toolMb} / ${large.toolMb} MB`],
-    ["the same of the collector", `${small.collectorMb} / ${large.collectorMb} MB`],
-    ["CPU of nodes and collector for steady ingest, to that without a task", String(beside.cpuShare)],
-    ["p99 of its tablets, to that without a task", String(beside.p99Share)],
+    ["file size, relative to DuckDB", String(round(large.bytes / duckdb.bytes))],
+    ["SyncTool peak memory, 10.9 M / 109 M points", `${small.toolMb} / ${large.toolMb} MB`],
+    ["collector peak memory, 10.9 M / 109 M points", `${small.collectorMb} / ${large.collectorMb} MB`],
+    ["steady ingest: node and collector CPU, relative to no export", String(beside.cpuShare)],
+    ["steady ingest: tablet p99, relative to no export", String(beside.p99Share)],
     ["machine load at the end", loadAverage()],
   ]);
   if (args.json) console.log(JSON.stringify({ ...header, small, large, duckdb, ...beside }));

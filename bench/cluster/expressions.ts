@@ -1,6 +1,6 @@
 /**
- * What expressions, filters on texts and sorting cost beside plain reads. The two queries of a pair take turns, and the
- * CPU time that the nodes take for them is compared. So other work on the machine hardly changes the ratios.
+ * Measures the cost of expressions, text filters and sorting relative to plain reads. The two queries of a pair
+ * alternate and are compared by node CPU time, so other load on the machine barely affects the ratios.
  */
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { flushEveryReplica } from "../support/checkpoint.ts";
@@ -15,10 +15,10 @@ const TABLETS = 200;
 const ROWS = 1000;
 const START_MS = 1_700_000_000_000;
 
-/** Short queries are repeated within a turn until they have taken this CPU time. */
+/** A short query is repeated within a round until it has used this much CPU time. */
 const TURN_MS = 10;
 const WARM_UP_MS = 1500;
-/** Turns for each of the `--repetitions`. */
+/** Rounds per repetition (`--repetitions`). */
 const TURNS = 4;
 
 interface Pair {
@@ -93,7 +93,7 @@ async function load(session: Session): Promise<void> {
   }
 }
 
-/** CPU ms of the nodes for a query. */
+/** Returns the nodes' CPU time per query in ms. Repeats the query until it has used `leastMs`. */
 async function measure(session: Session, pids: readonly number[], sql: string, leastMs: number): Promise<number> {
   const startMs = cpuMsOfAll(pids);
   let [queries, usedMs] = [0, 0];
@@ -106,7 +106,7 @@ async function measure(session: Session, pids: readonly number[], sql: string, l
 }
 
 const args = benchArguments();
-if (args.connect !== undefined) throw new Error("the CPU time is known only of nodes that the bench starts itself");
+if (args.connect !== undefined) throw new Error("this benchmark must start its own cluster: omit --connect");
 const target = await openTarget(args);
 try {
   const pids = target.nodes.map(({ pid }) => pid);
@@ -128,7 +128,7 @@ try {
   printTable(
     PAIRS.map(({ name, limit }) => {
       const { min, median, max } = ratios[name] as Range;
-      return [name, `${short(median)} (${short(min)} to ${short(max)}); at most ${limit} is the aim`];
+      return [name, `${short(median)} (${short(min)} to ${short(max)}); target: at most ${limit}`];
     }),
   );
   if (args.json) console.log(JSON.stringify({ ...target.header, ratios }));

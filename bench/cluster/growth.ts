@@ -1,6 +1,6 @@
 /**
- * How costs grow with the data: rate of ingest, latency of queries, memory, disk space and time of a restart, at 10,
- * 100 and 1000 million points.
+ * Measures how ingest rate, query latency, memory and disk usage change at 10, 100 and 1000 M points, and the restart
+ * time at the end.
  */
 import { parseArgs } from "node:util";
 import { connect, type Session } from "@ringtide/client";
@@ -17,7 +17,7 @@ const REPETITIONS = 15;
 const D = deviceName("growth", 1);
 const ALL = groupsOf("growth");
 const ROWS_PER_PASS = WORKLOAD.tabletsPerDevice * WORKLOAD.rows;
-/** Time between the beginnings of two passes. */
+/** The timestamp offset between consecutive passes. */
 const PASS_MS = WORKLOAD.tabletsOfDevice0 * WORKLOAD.rows * WORKLOAD.stepMs;
 
 const { values: flags } = parseArgs({
@@ -29,7 +29,7 @@ const { values: flags } = parseArgs({
   },
 });
 
-/** Queries whose answers keep their size while the data grows. */
+/** Queries whose result size is independent of the data volume. */
 const QUERIES: Readonly<Record<string, { readonly rows: number; readonly sql: (startMs: number) => string }>> = {
   "1000 rows of 10 series": {
     rows: 1000,
@@ -43,7 +43,7 @@ const QUERIES: Readonly<Record<string, { readonly rows: number; readonly sql: (s
   "count of 1000 series": { rows: 1, sql: () => `SELECT count(*) FROM ${ALL}` },
 };
 
-/** Median times in ms. Each repetition reads a range in another pass, so most of the data was not read before. */
+/** Returns median latencies in ms. Each repetition reads a range of a different pass, so most reads are uncached. */
 async function ask(session: Session, passes: number): Promise<Record<string, number>> {
   const medians: Record<string, number> = {};
   for (const [name, { sql, rows }] of Object.entries(QUERIES)) {
@@ -55,19 +55,18 @@ async function ask(session: Session, passes: number): Promise<Record<string, num
       let found = 0;
       for await (const batch of (await session.execute(text)).batches()) found += batch.rows;
       samples.push(performance.now() - startedMs);
-      if (found !== rows) throw new Error(`${text}: ${found} rows, not ${rows}`);
+      if (found !== rows) throw new Error(`${text}: ${found} rows, expected ${rows}`);
     }
     medians[name] = spread(samples).medianMs;
   }
   return medians;
 }
 
-/** Measures everything at the given number of points. */
 async function measure(target: Target, points: number, pointsPerSecond: number) {
   await flushEveryReplica(target.addresses);
   const session = await connect({ addresses: target.addresses });
   const found = await countPoints(session, ALL);
-  if (found !== points) throw new Error(`${points} points were acknowledged, ${found} are there`);
+  if (found !== points) throw new Error(`${points} points were acknowledged, but ${found} were found`);
   const queriesMs = await ask(session, points / POINTS_PER_PASS);
   await session.close();
   const memory = target.nodes.map(({ pid }) => rssMb(pid));
@@ -88,13 +87,13 @@ try {
     const rate = Math.round((loader.points - before) / ((performance.now() - startedMs) / 1000));
     const stage = await measure(target, loader.points, rate);
     stages.push(stage);
-    console.log(`${short(stage.points / 1e6)} M points: ${(rate / 1e6).toFixed(2)} M points/s since the last line`);
+    console.log(`${short(stage.points / 1e6)} M points: ${(rate / 1e6).toFixed(2)} M points/s in this stage`);
     for (const [name, ms] of Object.entries(stage.queriesMs)) console.log(`  ${name}: ${ms} ms`);
-    console.log(`  memory of each node ${stage.rssMb.join(", ")} MB; files ${stage.fileBytesPerPoint} bytes a point`);
+    console.log(`  memory per node ${stage.rssMb.join(", ")} MB; files ${stage.fileBytesPerPoint} bytes/point`);
   }
   await loader.close();
   const restarted = await restart(target);
-  console.log(`a killed node serves again after ${restarted.seconds} s, with ${restarted.rssMb} MB`);
+  console.log(`restart after kill -9: ${restarted.seconds} s, using ${restarted.rssMb} MB`);
   console.log(`machine load at the end ${loadAverage()}`);
   if (flags.json) console.log(JSON.stringify({ ...target.header, stages, restarted }));
 } finally {

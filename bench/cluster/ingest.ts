@@ -1,3 +1,4 @@
+/** Measures the ingest rate, tablet latency, disk usage per point and node memory. */
 import { flush, flushEveryReplica } from "../support/checkpoint.ts";
 import { checkCount } from "../support/count.ts";
 import { percentile, printTable, round } from "../support/figures.ts";
@@ -11,13 +12,13 @@ const WARM_UP_MS = 5000;
 const args = benchArguments();
 const measureMs = Number(args.seconds) * 1000;
 
-/** CPU seconds of all processes of the run. Null for a running cluster, whose processes are not known. */
+/** Total CPU seconds of the client and the nodes. Null with `--connect`, where the node processes are unknown. */
 function allCpu(target: Target): number | null {
   if (target.nodes.length === 0) return null;
   return cpuSecondsOfAll([process.pid, ...target.nodes.map(({ pid }) => pid)]);
 }
 
-/** Memory of each node. Null for a running cluster. */
+/** Resident memory per node. Null with `--connect`. */
 function rssOf({ nodes }: Target): number[] | null {
   return nodes.length === 0 ? null : nodes.map(({ pid }) => rssMb(pid));
 }
@@ -78,7 +79,7 @@ async function run(): Promise<void> {
     const { total, ...figures } = result;
     const all = { ...figures, fileBytesPerPoint, nodeBytesPerPoint, rssMb: rss };
     printTable([
-      ["points acknowledged", `${(total / 1e6).toFixed(1)} M (a pass: ${(POINTS_PER_PASS / 1e6).toFixed(1)} M)`],
+      ["points acknowledged", `${(total / 1e6).toFixed(1)} M (${(POINTS_PER_PASS / 1e6).toFixed(1)} M per pass)`],
       ["ingest", `${(all.pointsPerSecond / 1e6).toFixed(2)} M points/s over ${args.seconds} s`],
       ["first pass, cold", `${(all.coldPointsPerSecond / 1e6).toFixed(2)} M points/s`],
       [
@@ -86,11 +87,11 @@ async function run(): Promise<void> {
         all.pointsPerCpuSecond === null ? "-" : `${(all.pointsPerCpuSecond / 1e6).toFixed(2)} M points, all processes`,
       ],
       ["tablet p50 / p99", `${all.tabletP50Ms} / ${all.tabletP99Ms} ms`],
-      ["longest time without any acknowledgement", `${all.longestPauseMs} ms`],
-      ["files, bytes a point", String(fileBytesPerPoint ?? "-")],
-      ["node, bytes a point", String(nodeBytesPerPoint ?? "-")],
+      ["longest write stall", `${all.longestPauseMs} ms`],
+      ["data files, bytes/point", String(fileBytesPerPoint ?? "-")],
+      ["data directory, bytes/point", String(nodeBytesPerPoint ?? "-")],
       [
-        "memory of each node",
+        "memory per node",
         rss === null ? "-" : `${rss.join(", ")} MB (after the first pass: ${all.coldRssMb?.join(", ")})`,
       ],
       ["machine load at the end", loadAverage()],

@@ -1,6 +1,6 @@
 /**
- * How fast programs made for IoTDB write: its Java session of release 0.13 beside our client library, in turns at the
- * same cluster. Needs what `npm run test:compat` needs.
+ * Compares the write rate of IoTDB's Java session (0.13) with that of our client library, alternating on one cluster.
+ * Has the same prerequisites as `npm run test:compat`.
  */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
@@ -31,20 +31,20 @@ const CASES: readonly Case[] = [
 const args = benchArguments();
 const seconds = Number(args.seconds);
 
-/** Points a second of the Java session. */
+/** Returns the Java session's rate in points/s. */
 async function byJava(target: Target, java: readonly string[], group: string, { sessions, rows }: Case) {
   const address = new URL(`tcp://${target.nodes[0]?.iotdb}`);
   const place = [address.hostname, address.port, group];
   const [program = "", ...flags] = java;
   const numbers = [sessions, rows, COLUMNS, WARM_UP_SECONDS, seconds].map(String);
   const { stdout } = await promisify(execFile)(program, [...flags, LOAD, ...place, ...numbers]);
-  // The library logs to the standard output, too.
+  // The library also logs to stdout, so only the last line is the result.
   const points = Number(stdout.trim().split("\n").at(-1));
-  if (!Number.isInteger(points)) throw new Error(`Load.java ended with: ${stdout}`);
+  if (!Number.isInteger(points)) throw new Error(`unexpected output from Load.java: ${stdout}`);
   return points;
 }
 
-/** Points a second of our client library. It does the same as `Load.java`. */
+/** Returns our client library's rate in points/s, for the same workload as `Load.java`. */
 async function byOwnClient(target: Target, group: string, { sessions, rows }: Case): Promise<number> {
   const measuredFromMs = performance.now() + 1000 * WARM_UP_SECONDS;
   const endMs = measuredFromMs + 1000 * seconds;
@@ -70,17 +70,17 @@ async function byOwnClient(target: Target, group: string, { sessions, rows }: Ca
   return Math.round(points / seconds);
 }
 
-/** A step of a random walk with one digit after the point. */
+/** One step of a random walk, with one decimal. */
 function step(): number {
   return Math.round((Math.random() + Math.random() - 1) * 20) / 10;
 }
 
-if (args.connect !== undefined) throw new Error("this benchmark starts a cluster of its own: leave out --connect");
+if (args.connect !== undefined) throw new Error("this benchmark must start its own cluster: omit --connect");
 const java = await javaKit("0.13");
 const target = await openTarget(args);
 try {
   const figures: Record<string, object> = {};
-  console.log("points/s, shortest / median / longest of the turns\n");
+  console.log("points/s, min / median / max over the rounds\n");
   for (const one of CASES) {
     const turns: { readonly java: number; readonly own: number }[] = [];
     for (let turn = 0; turn < TURNS; turn++) {
@@ -93,7 +93,7 @@ try {
     figures[one.name] = { java: javaRange, own: ownRange, ratio };
     const show = ({ min, median, max }: typeof ratio) => `${min} / ${median} / ${max}`;
     console.log(
-      `${one.name.padEnd(27)} IoTDB's Java session ${show(javaRange)}; own client ${show(ownRange)}; ratio ${show(ratio)}`,
+      `${one.name.padEnd(27)} IoTDB's Java session ${show(javaRange)}; our client ${show(ownRange)}; ratio ${show(ratio)}`,
     );
   }
   if (args.json) console.log(JSON.stringify({ ...target.header, ...figures }));

@@ -1,4 +1,6 @@
-/** Loads a TsFile that IoTDB's library has written, in turns with a program that sends as many points as tablets. Needs Java and Maven. */
+/**
+ * Compares loading a TsFile written by IoTDB's library with sending as many points as tablets. Needs Java and Maven.
+ */
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -15,7 +17,7 @@ import { loadAverage } from "../support/usage.ts";
 const { values: args } = parseArgs({
   options: { dir: { type: "string", default: ".bench" }, turns: { type: "string", default: "3" } },
 });
-/** See WriteTsFile.java. */
+/** Must match WriteTsFile.java. */
 const POINTS_PER_FLUSH = 5e6;
 const FLUSHES = { small: 2, large: 20 };
 
@@ -44,7 +46,7 @@ async function onNewCluster<T>(directory: string, write: (addresses: readonly st
   return { seconds, result };
 }
 
-/** Returns the most memory that the program had, in MB. */
+/** Loads the file and returns the loader's peak memory in MB. */
 async function load(file: string, [address = ""]: readonly string[]): Promise<number> {
   const { host, port } = addressOf(address);
   const words = ["-h", host, "-p", String(port), "--progress", `${file}.json`, file];
@@ -73,14 +75,14 @@ async function measure(directory: string): Promise<void> {
   }
   const millions = (FLUSHES.large * POINTS_PER_FLUSH) / 1e6;
   printTable([
-    ["", "smallest / median / largest"],
+    ["", "min / median / max"],
     [
       `M points/s from a file of ${short(statSync(large).size / 1e6)} MB`,
       rangeText(turns.map(({ ours }) => millions / ours.seconds)),
     ],
-    ["to those of tablets", rangeText(turns.map(({ ours, theirs }) => theirs.seconds / ours.seconds))],
-    ["most memory, MB", rangeText(turns.map(({ ours }) => ours.result))],
-    ["the same with a tenth of the file", String(smallMb)],
+    ["rate, relative to tablets", rangeText(turns.map(({ ours, theirs }) => theirs.seconds / ours.seconds))],
+    ["peak memory, MB", rangeText(turns.map(({ ours }) => ours.result))],
+    ["peak memory with 1/10 of the file, MB", String(smallMb)],
     ["machine load at the end", loadAverage()],
   ]);
 }

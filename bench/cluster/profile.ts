@@ -1,4 +1,4 @@
-/** Shows what the CPU time of ingest is spent on: a joint profile of all three nodes over some seconds. */
+/** Prints a combined CPU profile of all three nodes during ingest. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -33,7 +33,7 @@ async function ingest(addresses: readonly string[], measureMs: number): Promise<
   return [from, to];
 }
 
-/** Shares of the busy time, the largest first. */
+/** Returns each entry's percentage of the non-idle time, largest first. */
 function sharesOf(spent: ReadonlyMap<string, number>): (readonly [string, number])[] {
   const busy = [...spent].filter(([name]) => name !== "(idle)");
   const total = busy.reduce((sum, [, micros]) => sum + micros, 0);
@@ -41,8 +41,8 @@ function sharesOf(spent: ReadonlyMap<string, number>): (readonly [string, number
 }
 
 async function run(): Promise<void> {
-  if (args.connect !== undefined) throw new Error("only nodes that the bench starts itself can be profiled");
-  // The nodes inherit this variable. A profile is written when its process ends by itself.
+  if (args.connect !== undefined) throw new Error("this benchmark must start its own cluster: omit --connect");
+  // The nodes inherit this variable. A process writes its profile only when it exits normally.
   const profiles = mkdtempSync(join(tmpdir(), "ringtide-profiles-"));
   process.env["NODE_OPTIONS"] = `--cpu-prof --cpu-prof-dir=${profiles}`;
   const target = await openTarget(args);
@@ -57,7 +57,7 @@ async function run(): Promise<void> {
     printTable(
       [...parts, ["", 0] as const, ...functions].map(([name, share]) => [
         name,
-        name === "" ? "" : `${share.toFixed(1)} %`,
+        name === "" ? "" : `${share.toFixed(1)}%`,
       ]),
     );
     console.log(`machine load at the end ${loadAverage()}`);

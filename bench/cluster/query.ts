@@ -1,3 +1,4 @@
+/** Measures the latency of ten typical queries, optionally with cold caches or during ingest. */
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { connect, type Session } from "@ringtide/client";
@@ -11,7 +12,7 @@ import { loadAverage } from "../support/usage.ts";
 
 const args = benchArguments();
 
-/** Removes the files from the memory of the nodes and of the system. Needs root. */
+/** Clears the nodes' caches and the OS page cache. Needs root. */
 async function forget(addresses: readonly string[]): Promise<void> {
   for (const address of addresses) {
     const session = await connect({ addresses: [address] });
@@ -38,14 +39,14 @@ async function time({ session, addresses }: Asker, query: Case, repetitions: num
   return spread(await repeat(once, { warmUpMs: args.cold ? 0 : WARM_UP_MS, repetitions }));
 }
 
-/** Writes the data. A running cluster may have it already, with the same values at the same times. */
+/** Writes the query data. If a running cluster already has it, the same points are overwritten with the same values. */
 async function load(walks: Walks, addresses: readonly string[]): Promise<void> {
   const loader = await Loader.open("query", walks, addresses);
   await loader.pass(0);
   await loader.close();
 }
 
-/** Writes other data during the queries, at `--rate` million points a second. Returns a function that ends this. */
+/** Starts a background ingest of other data at `--rate` M points/s. Returns a function that stops it. */
 async function ingestBeside(walks: Walks, addresses: readonly string[]): Promise<() => Promise<void>> {
   if (args.rate === undefined) return () => Promise.resolve();
   const loader = await Loader.open("ingest", walks, addresses);

@@ -1,7 +1,7 @@
 /**
- * Counts what three nodes do for a row of ten values: messages, turns, promises, timers, system calls. Counts show what
- * profiles do not, and depend little on the machine. With `--before`, also for that checkout of an earlier build, with
- * its packages installed.
+ * Counts the work that three nodes do per row of ten values: messages, event loop iterations, promises, timers and
+ * system calls. Counts reveal costs that profiles hide, and barely depend on the machine. `--before DIR` also measures
+ * an earlier checkout, whose dependencies must be installed.
  */
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
@@ -35,22 +35,22 @@ const WARM_UP_MS = 2000;
 const NAMES: Readonly<Record<keyof (NodeCounts & SystemCalls), string>> = {
   received: "messages received",
   sent: "messages sent",
-  turns: "turns of the main loop",
+  turns: "event loop iterations",
   immediates: "`setImmediate`",
   promises: "promises",
   timers: "timers set",
-  sleeps: "times a thread went to sleep",
+  sleeps: "voluntary context switches",
   calls: "system calls (under strace)",
-  futex: "– of these futex",
-  epoll: "– of these epoll",
-  durable: "– of these durable writes",
+  futex: "– of which futex",
+  epoll: "– of which epoll",
+  durable: "– of which durable writes",
 };
 
 type Counted = keyof typeof NAMES;
 type Counts = Partial<Record<Counted, number>>;
 const COUNTED = Object.keys(NAMES) as Counted[];
 
-/** Begins to count at one node. The function that it returns ends that. */
+/** Starts counting on one node. The returned function stops and returns the counts. */
 type Counter = (pid: number) => Promise<() => Promise<Counts>>;
 
 function mapCounts(counts: Counts, map: (count: number, name: Counted) => number): Counts {
@@ -64,7 +64,7 @@ function probed(directory: string): Counter {
   };
 }
 
-/** What each node does for one row. The counters have their turns one after the other. */
+/** Returns each node's counts per row. The counters run one at a time. */
 async function perRow(build: Build, outstanding: number, counters: readonly Counter[]): Promise<Counts[]> {
   const clients = await RowClients.open(build, outstanding);
   const write = (measureMs: number) => closedLoop({ outstanding, warmUpMs: 0, measureMs, put: () => clients.put() });
@@ -87,21 +87,21 @@ const shown = (count: number) => (Number.isNaN(count) ? "NOT COUNTED" : short(co
 async function printCounts(build: Build, directory: string): Promise<void> {
   const tracers: Counter[] = hasStrace() ? [(pid) => traceCalls(pid, directory)] : [];
   const alone = await perRow(build, 1, [probed(directory), ...tracers]);
-  // The leader has the client's messages besides those of both followers.
+  // The leader sends the most messages: to the client and to both followers.
   const sorted = alone.toSorted((a, b) => sumOf([b], "sent") - sumOf([a], "sent"));
   const [leader, followers] = [sorted.slice(0, 1), sorted.slice(1)];
   const rows = COUNTED.map((name) => [
     NAMES[name],
     ...[sumOf(leader, name), sumOf(followers, name) / followers.length, sumOf(alone, name)].map(shown),
   ]);
-  console.log(markdownTable(["one row alone", "leader", "each follower", "all"], rows));
+  console.log(markdownTable(["per row, 1 client", "leader", "each follower", "all"], rows));
   const shared = ["turns", "promises", "timers", "sleeps"] as const;
   const busy: string[][] = [];
   for (const clients of [16, 256]) {
     const nodes = await perRow(build, clients, [probed(directory)]);
     busy.push([`${clients} clients`, ...shared.map((name) => shown(sumOf(nodes, name) / nodes.length))]);
   }
-  console.log(`\n${markdownTable(["a row and node", ...shared], busy)}`);
+  console.log(`\n${markdownTable(["per row and node", ...shared], busy)}`);
 }
 
 printHeader();

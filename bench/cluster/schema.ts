@@ -1,7 +1,4 @@
-/**
- * Measures a million series: how fast they are created, how much memory they take, how long it takes to list some, and
- * how long a node takes to start with them.
- */
+/** Measures creation rate, memory, listing latency and node restart time with a million series. */
 import { parseArgs } from "node:util";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
 import { flushEveryReplica } from "../support/checkpoint.ts";
@@ -29,7 +26,7 @@ const { values: flags } = parseArgs({
 const devices = Number(flags.devices);
 const names = Array.from({ length: SERIES_A_DEVICE }, (_, i) => `s${i}`);
 
-/** Writes one row to each device, which creates its series. A hundred devices share a request. */
+/** Creates the series by writing one row per device, 100 devices per request. Returns the rate in series/s. */
 async function create(addresses: readonly string[]): Promise<number> {
   const sessions = await Promise.all(
     Array.from({ length: CONNECTIONS }, (_, i) => connect({ addresses: rotated(addresses, i) })),
@@ -58,14 +55,14 @@ async function rowsOf(session: Session, sql: string): Promise<unknown[]> {
   return (await session.execute(sql)).toArray();
 }
 
-/** Median time of a statement, which must return `rows` rows. */
+/** Returns the median latency of a statement, which must return `rows` rows. */
 async function list(session: Session, sql: string, rows: number) {
   const samples: number[] = [];
   for (let i = 0; i < LISTINGS; i++) {
     const startedMs = performance.now();
     const found = await rowsOf(session, sql);
     samples.push(performance.now() - startedMs);
-    if (found.length !== rows) throw new Error(`${sql}: ${found.length} rows, not ${rows}`);
+    if (found.length !== rows) throw new Error(`${sql}: ${found.length} rows, expected ${rows}`);
   }
   return spread(samples).medianMs;
 }
@@ -84,7 +81,8 @@ try {
   const startedMs = performance.now();
   const [count] = (await rowsOf(session, "COUNT TIMESERIES root.schema")) as { values: readonly unknown[] }[];
   const countMs = round(performance.now() - startedMs);
-  if (Number(count?.values[0]) !== devices * SERIES_A_DEVICE) throw new Error(`${count?.values[0]} series are there`);
+  if (Number(count?.values[0]) !== devices * SERIES_A_DEVICE)
+    throw new Error(`wrong series count: ${count?.values[0]}`);
   await session.close();
   const nodeBytes = target.nodes[0] === undefined ? 0 : diskBytes(target.nodes[0].dataDirectory);
   const restarted = await restart(target);
@@ -98,12 +96,12 @@ try {
     restarted,
   };
   printTable([
-    ["series created a second", String(seriesPerSecond)],
-    ["memory of each node", `${afterCreating.join(", ")} MB`],
+    ["creation, series/s", String(seriesPerSecond)],
+    ["memory per node", `${afterCreating.join(", ")} MB`],
     ["SHOW TIMESERIES, SHOW DEVICES (LIMIT 10), one device", `${Object.values(listMs).join(", ")} ms`],
     ["COUNT TIMESERIES", `${countMs} ms`],
-    ["disk of a node", `${round(nodeBytes / 1e6)} MB`],
-    ["a killed node serves again after", `${restarted.seconds} s, with ${restarted.rssMb} MB`],
+    ["disk usage per node", `${round(nodeBytes / 1e6)} MB`],
+    ["restart after kill -9", `${restarted.seconds} s, using ${restarted.rssMb} MB`],
     ["machine load at the end", loadAverage()],
   ]);
   if (flags.json) console.log(JSON.stringify({ ...target.header, ...figures }));

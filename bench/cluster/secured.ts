@@ -1,6 +1,6 @@
 /**
- * What passwords and TLS cost: tablets, single rows and queries at a cluster that has both, and at one that has neither,
- * in turns.
+ * Measures the cost of passwords and TLS for tablets, single rows and queries, by alternating between a cluster with
+ * both and a cluster with neither.
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
@@ -19,10 +19,10 @@ const TABLET_ROWS = 1000;
 const USER = { user: "bench", password: "a long password" };
 
 const args = benchArguments();
-if (args.connect !== undefined) throw new Error("this benchmark starts clusters of its own: leave out --connect");
+if (args.connect !== undefined) throw new Error("this benchmark must start its own clusters: omit --connect");
 const measureMs = Number(args.seconds) * 1000;
 
-/** Operations a second, with so many under way. */
+/** A closed-loop workload with `outstanding` operations in flight. */
 interface Load {
   readonly name: string;
   readonly outstanding: number;
@@ -37,7 +37,7 @@ function columnsOf(rows: number) {
   }));
 }
 
-/** Made once, so that the client has little to do. */
+/** Generated once, to keep the client's CPU usage low. */
 const VALUES = { tablet: columnsOf(TABLET_ROWS), row: columnsOf(1) };
 
 function insert(session: Session, device: string, from: number, columns: typeof VALUES.row) {
@@ -72,7 +72,7 @@ const LOADS: readonly Load[] = [
   },
 ];
 
-/** Prepares the data of the queries, and connects as the load does. */
+/** Writes the query data, and returns the session for the workloads. */
 async function prepare(options: ConnectOptions): Promise<Session> {
   const session = await connect(options);
   for (let part = 0; part < 100; part++) await insert(session, "root.read.d", part, VALUES.tablet);
@@ -90,7 +90,7 @@ async function secured(): Promise<{ readonly session: Session; readonly end: () 
     `tls_key=${file("127.0.0.1.key")}`,
     `tls_authorities=${file("ca.crt")}`,
   ];
-  process.env["RINGTIDE_TLS_CA"] = file("ca.crt"); // for who waits until the nodes are ready
+  process.env["RINGTIDE_TLS_CA"] = file("ca.crt"); // for the readiness check of the cluster launcher
   const target = await openTarget({ ...args, set });
   const options = { addresses: target.addresses, tls: { authorities: readFileSync(file("ca.crt"), "utf8") } };
   const root = await connect(options);
@@ -112,7 +112,7 @@ try {
   const { session } = closed;
   const plain = await prepare({ addresses: plainTarget.addresses });
   const figures: Record<string, object> = {};
-  console.log("operations a second; smallest / median / largest ratio of the turns\n");
+  console.log("operations/s; ratios are min / median / max over the rounds\n");
   for (const { name, outstanding, put } of LOADS) {
     let next = 0;
     const run = async (session: Session) =>
@@ -130,7 +130,7 @@ try {
     const [without, with_] = [range(turns.map(({ theirs }) => theirs)), range(turns.map(({ ours }) => ours))];
     figures[name] = { plain: without, secured: with_, ratio };
     const ratios = [ratio.min, ratio.median, ratio.max].map(short).join(" / ");
-    console.log(`${name.padEnd(26)} without ${without.median}, with ${with_.median}; ratio ${ratios}`);
+    console.log(`${name.padEnd(26)} plain ${without.median}, secured ${with_.median}; ratio ${ratios}`);
   }
   if (args.json) console.log(JSON.stringify({ ...plainTarget.header, ...figures }));
   await plain.close();

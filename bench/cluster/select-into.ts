@@ -1,4 +1,4 @@
-/** SELECT INTO in turns with a program that reads the same rows and writes them as tablets; and the memory of its node. */
+/** Compares SELECT INTO with a client that reads and rewrites the same rows, and measures the coordinator's memory. */
 import { parseArgs } from "node:util";
 import { addressOf, destroyCluster, killNode, type LocalClusterState, restartNode, startCluster } from "@ringtide/cli";
 import {
@@ -43,8 +43,8 @@ async function writeSource(session: Session): Promise<void> {
 }
 
 /**
- * A device with the replicas of the source, and the node that has none of them. Memtables and caches of the others fill with
- * whatever is read and written, so the memory of the statement shows only there.
+ * Finds a target device in the source's slot, and the node that has no replica of that slot. The statement's own memory
+ * usage is visible only on that node: on the others, memtables and caches fill with the rows.
  */
 async function placesIn({ nodes }: LocalClusterState): Promise<{ readonly target: string; readonly node: number }> {
   const address = addressOf(nodes[0]?.rpc ?? "");
@@ -52,7 +52,7 @@ async function placesIn({ nodes }: LocalClusterState): Promise<{ readonly target
   const { slot, groups } = await operate<HoldersReport>(address, { do: "holders", path: SOURCE });
   const port = ring.nodes.find(({ node }) => groups[0]?.members.includes(node) === false)?.clientPort;
   const node = nodes.find(({ rpc }) => addressOf(rpc).port === port)?.number;
-  if (node === undefined) throw new Error("each node has a replica of the source");
+  if (node === undefined) throw new Error("every node has a replica of the source");
   let number = 0;
   while (slotOf(`root.copy.d${number}`, { ...ring.slotStrategy, name: "device-hash" }) !== slot) number++;
   return { target: `root.copy.d${number}`, node };
@@ -61,7 +61,7 @@ async function placesIn({ nodes }: LocalClusterState): Promise<{ readonly target
 async function selectInto(session: Session, target: string, rows: number): Promise<void> {
   const sql = `${SELECT} INTO ${target}(::) FROM ${SOURCE} WHERE time < ${rows}`;
   const targets = await (await session.execute(sql, { timeoutMs: 3_600_000 })).toArray();
-  if (targets.some(({ values }) => Number(values[2]) !== rows)) throw new Error("INTO has not written all rows");
+  if (targets.some(({ values }) => Number(values[2]) !== rows)) throw new Error("SELECT INTO did not write all rows");
 }
 
 async function copyTablets(session: Session, target: string): Promise<void> {
@@ -74,7 +74,7 @@ async function copyTablets(session: Session, target: string): Promise<void> {
   await Promise.all(sent);
 }
 
-/** The most memory of a node, newly started, after each of some runs of the statement. */
+/** Restarts a node, runs the statement on it `runs` times, and returns its peak memory after each run. */
 async function mostMb(directory: string, node: number, target: string, runs: number): Promise<readonly number[]> {
   await killNode(directory, node);
   const { rpc = "", pid = 0 } = (await restartNode(directory, node)).nodes[node - 1] ?? {};
@@ -121,15 +121,15 @@ async function measure(directory: string): Promise<void> {
     turns.push(seconds);
   }
   await session.close();
-  // The heap of a new process grows with the work that it has done, also in small statements.
+  // A new process's heap grows with the total work done, even by small statements, so compare with ten small runs.
   const tenthsMb = await mostMb(state.directory, node, target, 10);
   const [allMb] = await mostMb(state.directory, node, target, 1);
   printTable([
-    [`${ROWS} rows of ${NAMES.length} values`, "smallest / median / largest"],
+    [`${ROWS} rows of ${NAMES.length} values`, "min / median / max"],
     ["SELECT INTO, rows/s", rangeText(turns.map(({ ours }) => ROWS / ours))],
-    ["time, to that of reading and writing tablets", rangeText(turns.map(({ ours, theirs }) => ours / theirs))],
-    ["most memory of a node without these rows, MB", String(allMb)],
-    ["with a tenth of the rows: after one run, after ten", `${tenthsMb[0]}, ${tenthsMb.at(-1)}`],
+    ["time, relative to reading and writing tablets", rangeText(turns.map(({ ours, theirs }) => ours / theirs))],
+    ["peak memory of a coordinator without replicas, MB", String(allMb)],
+    ["the same with 1/10 of the rows, after 1 and 10 runs", `${tenthsMb[0]}, ${tenthsMb.at(-1)}`],
     ["machine load at the end", loadAverage()],
   ]);
 }

@@ -1,6 +1,6 @@
 /**
- * What a single write costs: rows of ten values on three nodes that do nothing else. Each client writes to its own
- * device and has one write outstanding.
+ * Measures single-row writes of ten values on three otherwise idle nodes. Each client writes to its own device and has
+ * one write in flight.
  */
 import { printTable } from "../support/figures.ts";
 import { measurePuts } from "../support/puts.ts";
@@ -27,7 +27,7 @@ try {
   printTable(
     Object.entries(figures).map(([name, { perSecond, p50Ms, p99Ms, maxMs, nodeCpuMicros, clientCpuMicros }]) => [
       name,
-      `${perSecond} rows/s, p50 ${p50Ms}, p99 ${p99Ms}, longest ${maxMs} ms; CPU a row: nodes ${nodeCpuMicros}, client ${clientCpuMicros} µs`,
+      `${perSecond} rows/s, p50 ${p50Ms}, p99 ${p99Ms}, max ${maxMs} ms; CPU per row: nodes ${nodeCpuMicros}, client ${clientCpuMicros} µs`,
     ]),
   );
   if (args.json) console.log(JSON.stringify({ ...target.header, ...figures }));

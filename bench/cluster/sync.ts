@@ -1,3 +1,4 @@
+/** Measures sync from a one-node to a three-node cluster: backlog throughput, and the effect on source writes. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { parseArgs } from "node:util";
@@ -48,7 +49,7 @@ function startSender(edge: LocalClusterState, port: number, ...flags: readonly s
   return spawn(`${PROJECT}/sbin/start-sync-client.sh`, [...own, ...centre, ...flags], { stdio: "ignore" });
 }
 
-/** Sends all that is new. Returns how long that takes, and the most memory that the sender has. */
+/** Syncs all pending changes once. Returns the duration and the sync client's peak memory. */
 async function sendAll(edge: LocalClusterState, port: number): Promise<{ seconds: number; mb: number }> {
   const sinceMs = performance.now();
   const sender = startSender(edge, port, "--once");
@@ -58,14 +59,14 @@ async function sendAll(edge: LocalClusterState, port: number): Promise<{ seconds
   }, 100);
   const [code] = (await once(sender, "exit")) as [number];
   clearInterval(timer);
-  if (code !== 0) throw new Error(`the sender ended with ${code}`);
+  if (code !== 0) throw new Error(`the sync client exited with code ${code}`);
   return { seconds: (performance.now() - sinceMs) / 1000, mb };
 }
 
-/** Of the workload, for each turn. */
+/** Workload passes per round. */
 const PASSES = 4;
 
-/** The same rows by the client library and by a sender, in turns. */
+/** Sends the same rows alternately with the client library and with a sync client. */
 async function backlog(edge: LocalClusterState, centre: LocalClusterState) {
   const data = generate();
   const here = await Loader.open("ingest", data, addressesOf(edge));
@@ -101,7 +102,7 @@ function fileBytes({ nodes }: LocalClusterState): number {
   return diskBytes(nodes[0]?.dataDirectory ?? "", (path) => path.endsWith(".tsfile") && !path.includes("sync-client"));
 }
 
-/** Single rows at the edge, with and without a sender beside it, in turns. */
+/** Writes single rows to the source cluster, alternately without and with a running sync client. */
 async function singleRows(edge: LocalClusterState, port: number) {
   const session = await connect({ addresses: addressesOf(edge) });
   const results: Record<"with" | "without", { cpuMicros: number; loop: LoopResult }[]> = { with: [], without: [] };
@@ -112,7 +113,7 @@ async function singleRows(edge: LocalClusterState, port: number) {
     const put = async (i: number) => {
       await session.execute(`INSERT INTO root.rows.d${i % 50}(time, a, b) VALUES (${Date.now() - 1e9 + i}, ${i}, 1.5)`);
     };
-    // The program's start is not measured.
+    // The warm-up excludes the sync client's startup.
     const loop = await closedLoop({ outstanding: 16, warmUpMs: 6000, measureMs, put });
     results[name].push({ cpuMicros: ((cpuOf(edge) - before) * 1e6) / loop.acknowledged, loop });
     if (sender !== undefined) {
@@ -132,12 +133,12 @@ async function run(directory: string): Promise<void> {
   const sent = await backlog(edge, centre);
   const rows = await singleRows(edge, addressOf(centre.nodes[0]?.sync ?? "").port);
   printTable([
-    ["backlog, to the client library's speed", String(sent.speedToClient)],
-    ["backlog", `${round(sent.pointsPerSecond / 1e6)} M points/s`],
-    ["bytes over the link, to those of the data files", String(round(sent.byteShare))],
-    ["memory of the sender, by turn", `${sent.senderMb.join(", ")} MB`],
-    ["processor time of the edge for a single row, to that without a sender", String(rows.cpuShare)],
-    ["p99 of single rows, to that without a sender", String(rows.p99Share)],
+    ["backlog rate, relative to the client library", String(sent.speedToClient)],
+    ["backlog rate", `${round(sent.pointsPerSecond / 1e6)} M points/s`],
+    ["bytes transferred, relative to the data files", String(round(sent.byteShare))],
+    ["sync client peak memory, per round", `${sent.senderMb.join(", ")} MB`],
+    ["source CPU time per single row, relative to no sync", String(rows.cpuShare)],
+    ["single-row p99, relative to no sync", String(rows.p99Share)],
     ["machine load at the end", loadAverage()],
   ]);
   if (args.json) console.log(JSON.stringify({ ...header, ...sent, ...rows }));

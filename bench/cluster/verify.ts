@@ -1,3 +1,4 @@
+/** Measures `nodetool verify` in its three modes, and the bytes that a repair transfers. */
 import { execFileSync } from "node:child_process";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -20,9 +21,9 @@ const { values: args } = parseArgs({
   options: {
     dir: { type: "string", default: ".bench" },
     turns: { type: "string", default: "3" },
-    /** Of the large cluster. The small one has a hundredth. */
+    /** Points in the large cluster. The small one has 1/100 as many. */
     points: { type: "string", default: "100e6" },
-    /** Of each ingest. A shorter one has no comparison with full memtables. */
+    /** Duration of each ingest. It must be long enough for comparisons to run with full memtables. */
     seconds: { type: "string", default: "20" },
     json: { type: "boolean", default: false },
   },
@@ -33,7 +34,7 @@ const measureMs = Number(args.seconds) * 1000;
 
 const DAMAGED_BLOCKS = 4;
 const LOOK_MS = 25;
-/** Files that have not changed for so long are not being merged. */
+/** Compaction counts as finished when the list of files has not changed for this long. */
 const QUIET_MS = 3000;
 const LONGEST_WAIT_MS = 120_000;
 
@@ -44,7 +45,7 @@ const destroy = async (directory: string) => {
   if (started.delete(directory)) await destroyCluster(directory);
 };
 
-/** Three nodes, and what writes to them. */
+/** A cluster of three nodes with its loader. */
 class Cluster {
   readonly state: LocalClusterState;
   readonly #loader: Loader;
@@ -55,7 +56,7 @@ class Cluster {
     this.#loader = loader;
   }
 
-  /** Resolves when it has so many points in its files. */
+  /** Starts a cluster, and resolves when `wanted` points are flushed and compacted. */
   static async start(directory: string, wanted: number): Promise<Cluster> {
     const state = await startCluster({ directory, nodes: 3, replicas: 3, basePort: undefined, flags: {} });
     started.add(state.directory);
@@ -72,12 +73,12 @@ class Cluster {
     return this.#loader.points;
   }
 
-  /** The node that is asked, whose files are read and damaged. */
+  /** The node that receives the commands, and whose files the benchmark reads and corrupts. */
   get node(): LocalNode {
     return this.state.nodes[0] as LocalNode;
   }
 
-  /** `goOn` is asked before each tablet. */
+  /** Writes until `goOn`, which is called before each tablet, returns false. */
   async write(goOn: () => boolean): Promise<void> {
     this.#loader.goOn = goOn;
     for (let before = -1; this.points > before; ) {
@@ -94,14 +95,14 @@ class Cluster {
 
   async #merged(): Promise<void> {
     const names = () => this.state.nodes.flatMap(({ dataDirectory }) => pathsIn(join(dataDirectory, "groups")));
-    await until("files are merged", async () => {
+    await until("compaction has finished", async () => {
       const before = names().join();
       await sleep(QUIET_MS);
       return names().join() === before && before.split(",").every((name) => !name.endsWith(".tmp"));
     });
   }
 
-  /** Returns the number of groups of which all replicas were compared. */
+  /** Returns the number of groups whose replicas were all compared. */
   async verify(isAdvanced: boolean): Promise<number> {
     const { groups } = await operate<VerifyReport>(addressOf(this.node.rpc), { do: "verify", isAdvanced });
     const differs = groups.find(({ replicas }) => replicas.some(({ state }) => state === "differs"));
@@ -109,7 +110,7 @@ class Cluster {
     return groups.filter(({ replicas }) => replicas.every(({ state }) => state === "agrees")).length;
   }
 
-  /** Orders a job for one node, and waits for its end. */
+  /** Starts a job on one node and waits for it to finish. */
   async job(kind: JobOrder["kind"]): Promise<JobReport> {
     const at = addressOf(this.node.rpc);
     const { nodes } = await fetchRing(at);
@@ -130,7 +131,7 @@ class Cluster {
 
 async function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
   for (const endMs = performance.now() + LONGEST_WAIT_MS; !(await holds()); await sleep(LOOK_MS))
-    if (performance.now() > endMs) throw new Error(`not within ${LONGEST_WAIT_MS} ms: ${what}`);
+    if (performance.now() > endMs) throw new Error(`timed out after ${LONGEST_WAIT_MS} ms waiting until ${what}`);
 }
 
 async function secondsOf(work: () => unknown): Promise<number> {
@@ -144,7 +145,7 @@ function pathsIn(directory: string): string[] {
   return entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name));
 }
 
-/** Plain `verify` of both clusters, in turns. */
+/** Times a plain `verify` alternately on both clusters. */
 async function plain(large: Cluster, small: Cluster) {
   const [ratios, seconds]: [number[], number[]] = [[], []];
   for (const cluster of [large, small]) await cluster.verify(false);
@@ -158,13 +159,13 @@ async function plain(large: Cluster, small: Cluster) {
   return { plainToSmall: range(ratios), plainSeconds: range(seconds) };
 }
 
-/** Takes these files out of the page cache, and no others. Needs no root. */
+/** Evicts only these files from the page cache. Does not need root. */
 function dropFromCache(paths: readonly string[]): void {
   execFileSync("sync", paths);
   for (const path of paths) execFileSync("dd", [`if=${path}`, "iflag=nocache", "count=0", "status=none"]);
 }
 
-/** `verify --deep` of one node, from the order to its end, and `cat` of its data files, log and store, in turns. */
+/** Compares the read rate of `verify --deep` on one node with `cat` of its data files, log and key-value store. */
 async function deep(cluster: Cluster) {
   const paths = () => ["groups", "log", "kv"].flatMap((name) => pathsIn(join(cluster.node.dataDirectory, name)));
   const byJob = async () => (await cluster.job("verify")).nodes[0]?.doneBytes ?? 0;
@@ -174,7 +175,7 @@ async function deep(cluster: Cluster) {
     return all.reduce((sum, path) => sum + statSync(path).size, 0);
   };
   const [ratios, rates]: [number[], number[]] = [[], []];
-  // The worker thread has to start.
+  // This unmeasured run starts the worker thread.
   const deepMb = Math.round((await byJob()) / 1e6);
   for (const turn of turns) {
     const { ours, theirs } = await runBoth(turn, { ours: byJob, theirs: byCat }, async (read) => {
@@ -188,7 +189,7 @@ async function deep(cluster: Cluster) {
   return { deepToCat: range(ratios), deepMbPerSecond: range(rates), deepMb };
 }
 
-/** Flips a bit in some blocks of the largest file of a node, and counts what the others send to mend it. */
+/** Flips a bit in several blocks of a node's largest file, and measures the bytes transferred to repair it. */
 async function partial(cluster: Cluster) {
   const { dataDirectory, logFile } = cluster.node;
   const repairs = () => logLines(logFile, "data file repaired");
@@ -207,16 +208,16 @@ async function partial(cluster: Cluster) {
     const before = repairs().length;
     const { damages } = await cluster.job("partial");
     if (damages.length !== 1 || damages[0]?.isMended !== true)
-      throw new Error(`${path} was not mended: ${JSON.stringify(damages)}`);
-    await until("the log tells of the repair", () => repairs().length > before);
+      throw new Error(`${path} was not repaired: ${JSON.stringify(damages)}`);
+    await until("the repair is logged", () => repairs().length > before);
     ratios.push(Number(repairs().at(-1)?.["receivedBytes"]) / damagedBytes);
   }
   return { movedToDamaged: range(ratios) };
 }
 
 /**
- * Ingest with and without one `verify --advanced` after the other, in turns. Each side has a new cluster: in one that goes on,
- * a merge of large files would fall to one side alone.
+ * Ingests alternately with and without back-to-back runs of `verify --advanced`. Each measurement gets a new cluster:
+ * in a shared one, a large compaction would slow down only one side.
  */
 async function ingest(directory: string) {
   const [ratios, rates]: [number[], number[]] = [[], []];
@@ -231,7 +232,7 @@ async function ingest(directory: string) {
     const writing = async () => {
       const before = cluster.points;
       const seconds = await secondsOf(() => cluster.write(goOn));
-      // The last comparison need not wait for its turn.
+      // The flush lets the last comparison finish without waiting.
       await cluster.flush();
       return (cluster.points - before) / 1e6 / seconds;
     };
@@ -260,15 +261,15 @@ async function run(directory: string): Promise<void> {
   const all = { ...sizes, ...compared, ...ofLarge, ...(await ingest(`${directory}/ingest`)) };
   const [many, few] = [all.largePoints, all.smallPoints].map((count) => `${short(count / 1e6)} M`);
   printTable([
-    ["", "smallest / median / largest"],
-    [`verify of ${many} points, to the time for ${few}`, text(all.plainToSmall)],
+    ["", "min / median / max"],
+    [`verify time for ${many} points, relative to ${few}`, text(all.plainToSmall)],
     ["verify, s", text(all.plainSeconds)],
-    [`verify --deep of ${all.deepMb} MB on one node, to the rate of cat`, text(all.deepToCat)],
+    [`verify --deep of ${all.deepMb} MB on one node, rate relative to cat`, text(all.deepToCat)],
     ["verify --deep, MB/s", text(all.deepMbPerSecond)],
-    ["bytes that a repair moves, to those of the damaged blocks", text(all.movedToDamaged)],
-    ["ingest during verify --advanced, to that without", text(all.ingestToWithout)],
-    ["ingest without, M points/s", text(all.ingestMPerSecond)],
-    ["groups that were compared meanwhile", String(all.comparedGroups)],
+    ["bytes transferred by repair, relative to the damaged blocks", text(all.movedToDamaged)],
+    ["ingest rate during verify --advanced, relative to baseline", text(all.ingestToWithout)],
+    ["baseline ingest, M points/s", text(all.ingestMPerSecond)],
+    ["groups compared during ingest", String(all.comparedGroups)],
     ["machine load at the end", loadAverage()],
   ]);
   if (args.json) console.log(JSON.stringify({ ...header, ...all }));

@@ -16,8 +16,8 @@ import {
 import { printHeader } from "../support/header.ts";
 
 /**
- * Measures one replica without a cluster: applying, checking and closing tablets of 1000 rows × 10 DOUBLE series,
- * single rows, and reads. Rates are per second of CPU time.
+ * Measures one replica without a cluster: validating, applying and flushing tablets of 1,000 rows and 10 DOUBLE series,
+ * single rows, and reads. Rates are per CPU second.
  */
 const { values: flags } = parseArgs({
   options: {
@@ -41,7 +41,7 @@ const range = { from: MIN_TIME, to: MAX_TIME };
 const { signal } = new AbortController();
 const measurements = Array.from({ length: SERIES }, (_, i) => `s${i}`);
 
-/** Random walks with two decimals, like the values of sensors. */
+/** Encodes a tablet of random walks with two decimals, like sensor readings. */
 function tablet(number: number): Uint8Array {
   let state = number + 1;
   const step = () => {
@@ -84,7 +84,7 @@ function row(number: number): Uint8Array {
   );
 }
 
-/** CPU time of this thread, which does not include the machine's other work. */
+/** CPU time of this thread, which is unaffected by other load on the machine. */
 function cpuMs(): number {
   const { user, system } = process.threadCpuUsage();
   return (user + system) / 1000;
@@ -96,7 +96,7 @@ function timed(run: () => void): number {
   return cpuMs() - startMs;
 }
 
-/** CPU time of `work`, and of the longest stretch in which it blocked the main loop. */
+/** Returns the CPU time of `work`, and the longest time for which it blocked the event loop. */
 async function watched(work: () => Promise<unknown>): Promise<{ ms: number; longestTurnMs: number }> {
   let longestTurnMs = 0;
   let isDone = false;

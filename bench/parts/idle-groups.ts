@@ -1,7 +1,7 @@
 /**
- * What idle Raft groups cost. Three processes run many groups, with the parts of a real node that host them (one log,
- * one transport, one tick) but without storage. First the groups never become quiet, then the default settings apply.
- * At the end, one process is killed.
+ * Measures the cost of idle Raft groups. Three processes host many groups with a real node's shared log, transport and
+ * tick, but without storage. The first run disables quiescence, and the second uses the default settings. Each run ends
+ * by killing one process.
  */
 import { parseArgs } from "node:util";
 import { round } from "../support/figures.ts";
@@ -26,7 +26,7 @@ const groups = Number(flags.groups);
 const seconds = Number(flags.seconds);
 
 interface NodeFigures {
-  /** Percent of one CPU. */
+  /** Percent of one core. */
   readonly cpuPercent: number;
   readonly messagesPerSecond: number;
   readonly packetsPerSecond: number;
@@ -35,7 +35,7 @@ interface NodeFigures {
 
 const sleep = (ms: number) => new Promise((wake) => setTimeout(wake, ms));
 
-/** What each process uses while nobody sends requests, not even for its report. */
+/** Measures each process while it receives no requests, not even for its report. */
 async function idle(nodes: RaftNodes): Promise<NodeFigures[]> {
   const before = await nodes.reports();
   const cpuBefore = nodes.running.map((node) => cpuSeconds(nodes.pid(node)));
@@ -45,7 +45,7 @@ async function idle(nodes: RaftNodes): Promise<NodeFigures[]> {
   const cpuAfter = nodes.running.map((node) => cpuSeconds(nodes.pid(node)));
   const after = await nodes.reports();
   const terms = (reports: typeof before) => reports.reduce((sum, each) => sum + each.terms, 0);
-  if (terms(after) !== terms(before)) throw new Error("there were elections while nothing happened");
+  if (terms(after) !== terms(before)) throw new Error("elections occurred while the groups were idle");
   return nodes.running.map((node, i) => {
     const perSecond = (key: "messages" | "packets") =>
       Math.round(((after[i]?.[key] ?? 0) - (before[i]?.[key] ?? 0)) / passed);
@@ -65,7 +65,11 @@ async function measure(directory: string, quiesce: boolean, onStarted: (nodes: R
   const processesMs = performance.now() - startedMs;
   const leadersMs = await nodes.until("every group has a leader", allLed(groups), LEADERS_MS);
   const quietMs = quiesce
-    ? await nodes.until("every group is quiet", (reports) => reports.every(({ quiet }) => quiet === groups), LEADERS_MS)
+    ? await nodes.until(
+        "every group is quiescent",
+        (reports) => reports.every(({ quiet }) => quiet === groups),
+        LEADERS_MS,
+      )
     : null;
   if (quietMs === null) await sleep(SETTLE_MS);
   const before = await nodes.reports();
@@ -92,14 +96,14 @@ function print(results: readonly Result[]): void {
   console.table(
     results.map((result) => ({
       groups: result.groups,
-      "leaders after ms": result.leadersMs,
-      "quiet after ms": result.quietMs ?? "-",
-      "CPU % of each node": each(result, "cpuPercent"),
+      "leaders elected, ms": result.leadersMs,
+      "quiescent, ms": result.quietMs ?? "-",
+      "CPU per node, %": each(result, "cpuPercent"),
       "messages/s": each(result, "messagesPerSecond"),
       "packets/s": each(result, "packetsPerSecond"),
       MB: each(result, "rssMb"),
-      "led by the killed": result.orphans,
-      "new leaders after ms": result.newLeadersMs,
+      "led by killed node": result.orphans,
+      "failover, ms": result.newLeadersMs,
     })),
   );
 }

@@ -1,7 +1,6 @@
 /**
- * Measures Raft alone: one group in three processes, with the parts of a real node that host it (log with fdatasync,
- * transport, tick, default settings), and a state machine that does nothing. With `--etcd`, measures a local etcd in
- * the same way and in turn.
+ * Measures Raft alone: one group in three processes, with a real node's log (including fdatasync), transport, tick and
+ * default settings, and a trivial state machine. `--etcd` alternates with a local etcd under the same load.
  */
 import { parseArgs } from "node:util";
 import { EtcdCluster, etcdVersion } from "../support/etcd/cluster.ts";
@@ -34,7 +33,7 @@ interface Contender extends PutTarget {
 }
 
 async function startRaft(directory: string, nodes: RaftNodes): Promise<Contender & { close(): void }> {
-  await nodes.until("a leader", allLed(1), READY_MS);
+  await nodes.until("a leader is elected", allLed(1), READY_MS);
   const leaders = (await nodes.reports()).flatMap(({ leads }, i) => (leads === 1 ? [nodes.members[i]] : []));
   const [leader] = leaders;
   const [group = 0] = groupNumbers(1);
@@ -102,7 +101,7 @@ async function compare(contenders: readonly Contender[]): Promise<Row[]> {
   return rows;
 }
 
-/** Our median figures divided by etcd's, for rates and latencies. */
+/** Returns our median rates and latencies divided by etcd's. */
 function ratios(rows: readonly Row[]) {
   return OUTSTANDING.flatMap((outstanding) => {
     const [ours, theirs] = rows.filter((row) => row.outstanding === outstanding);
@@ -115,7 +114,7 @@ function ratios(rows: readonly Row[]) {
 function print(rows: readonly Row[]): void {
   const text = ({ min, median, max }: Range) => [min, median, max].map(short).join(" / ");
   console.log(
-    "min / median / max of the repetitions; the CPU time of all three servers, and of the client, is for one value",
+    "min / median / max over the repetitions; CPU times are per value, for all three servers and for the client",
   );
   console.table(
     rows.map(({ system, outstanding, ...figures }) => ({
@@ -129,7 +128,7 @@ function print(rows: readonly Row[]): void {
 const header = printHeader();
 const version = flags.etcd ? etcdVersion() : undefined;
 if (flags.etcd && version === undefined) {
-  console.error("NO ETCD: `etcd` is not installed, so nothing is compared (apt-get install etcd-server)");
+  console.error("NO ETCD: `etcd` is not installed, so only Ringtide is measured (apt-get install etcd-server)");
   process.exitCode = 1;
 }
 const etcd = new EtcdCluster();
@@ -148,7 +147,7 @@ await inRunDirectory(
     contenders.push(raft);
     if (version !== undefined) {
       await etcd.start(`${directory}/etcd`);
-      console.log(`etcd ${version}, three members, its default settings, one unary call a put, to the leader`);
+      console.log(`etcd ${version}, three members, default settings, one unary call to the leader per put`);
       contenders.push({
         name: "etcd",
         pids: etcd.pids,
@@ -161,7 +160,7 @@ await inRunDirectory(
     print(rows);
     const byEtcd = ratios(rows);
     if (byEtcd.length > 0) {
-      console.log("ringtide by etcd, medians");
+      console.log("Ringtide relative to etcd, medians");
       console.table(byEtcd);
     }
     if (flags.json)

@@ -8,7 +8,7 @@ import { type Entry, EntryKind } from "@ringtide/raft";
 import { RaftLog } from "@ringtide/raftlog";
 import { printHeader } from "../support/header.ts";
 
-/** Appends of one entry each, with `outstanding` at a time. Also measures how fast the log is read at the start. */
+/** Measures single-entry appends with `outstanding` in flight, and how fast recovery reads the log. */
 const { values: flags } = parseArgs({
   options: { json: { type: "boolean" }, seconds: { type: "string", default: "3" }, dir: { type: "string" } },
 });

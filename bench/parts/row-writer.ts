@@ -1,6 +1,6 @@
 /**
- * What a row costs the program that writes it: rows of ten values for 50 devices, through the client library's writer.
- * The node is a separate process that accepts everything and stores nothing, so the writer has a core for itself.
+ * Measures the client-side cost per row of `session.writer`, with rows of ten values for 50 devices. A separate process
+ * acts as a node that accepts everything and stores nothing, so the writer has a core to itself.
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";
@@ -23,7 +23,7 @@ const DEVICES = 50;
 const ROWS_A_DEVICE = 20_000;
 const ROUNDS = 5;
 
-/** Answers like a node that has written all rows. */
+/** Runs a fake node that acknowledges every insert. */
 async function serve(): Promise<void> {
   const net = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
   const welcome = {
@@ -59,8 +59,8 @@ async function serve(): Promise<void> {
 }
 
 /**
- * Rows per second, and CPU time per row in µs. With `awaits`, every call is awaited, otherwise only calls that return a
- * promise.
+ * Returns rows/s and the CPU time per row in µs. With `awaits`, every call is awaited; otherwise, only calls that
+ * return a promise.
  */
 async function measure(address: string, awaits: boolean): Promise<[number, number]> {
   const session = await connect({ addresses: [address] });
@@ -111,8 +111,8 @@ if (process.send !== undefined) {
   const [address] = (await once(node, "message")) as [string];
   for (const awaits of [false, true]) {
     const [rate, cpuMicros] = await measure(address, awaits);
-    const name = awaits ? "await each call" : "await when asked";
-    printTable([[name, `${Math.round(rate / 1000)} thousand rows/s, ${cpuMicros.toFixed(2)} µs of CPU a row`]]);
+    const name = awaits ? "await each call" : "await on backpressure";
+    printTable([[name, `${Math.round(rate / 1000)} thousand rows/s, ${cpuMicros.toFixed(2)} µs CPU per row`]]);
   }
   node.kill();
 }

@@ -1,7 +1,6 @@
 /**
- * What a message on a duplex stream costs, and what a call costs. A second process echoes or swallows the messages.
- * Prints one line for each case, and with `--json` all figures at the end. Both ends run on this machine, so compare
- * only rates of one run.
+ * Measures the cost of a message on a duplex stream and of a unary call. A second process echoes or discards the
+ * messages. Both ends run on this machine, so compare rates only within one run.
  */
 import { fork } from "node:child_process";
 import { type Address, type MessageStream, nullLogger, type ServiceHandlers } from "@ringtide/common";
@@ -47,7 +46,7 @@ function dial(address: Address) {
   });
 }
 
-/** Sends in one direction as fast as back-pressure allows. At the end, the sender waits for the byte count. */
+/** Sends in one direction as fast as backpressure allows, then waits for the receiver's byte count. */
 async function oneWay(address: Address, messageBytes: number): Promise<void> {
   const connection = dial(address);
   const stream = connection.duplex("Swallow");
@@ -68,13 +67,13 @@ async function oneWay(address: Address, messageBytes: number): Promise<void> {
   const cpuUs = (used.user + used.system) / sent;
   const rate = ((messagesPerSecond * messageBytes) / 1e6).toFixed(0);
   console.log(
-    `one way   ${messageBytes} B: ${rate} MB/s, ${messagesPerSecond} messages/s, ${cpuUs.toFixed(1)} µs CPU each here`,
+    `one way   ${messageBytes} B: ${rate} MB/s, ${messagesPerSecond} messages/s, ${cpuUs.toFixed(1)} µs client CPU each`,
   );
   figures.push({ kind: "one way", messageBytes, messagesPerSecond, cpuUs });
   connection.close();
 }
 
-/** Runs `streams` streams, each with one message on its way, over connections with at most 16 streams each. */
+/** Runs `streams` streams with one message in flight each, and at most 16 streams per connection. */
 async function pingPong(address: Address, streams: number, messageBytes: number): Promise<void> {
   const connections = Array.from({ length: Math.ceil(streams / 16) }, () => dial(address));
   const message = new Uint8Array(messageBytes).fill(7);
@@ -112,7 +111,7 @@ async function pingPong(address: Address, streams: number, messageBytes: number)
   for (const connection of connections) connection.close();
 }
 
-/** Makes separate calls over one connection, `outstanding` at a time. */
+/** Makes unary calls over one connection, with `outstanding` in flight. */
 async function calls(address: Address, outstanding: number, messageBytes: number): Promise<void> {
   const connection = dial(address);
   const message = new Uint8Array(messageBytes).fill(7);
@@ -128,7 +127,7 @@ async function calls(address: Address, outstanding: number, messageBytes: number
   const callsPerSecond = Math.round((count * 1000) / (performance.now() - start));
   const cpuUs = (used.user + used.system) / count;
   console.log(
-    `calls     ${messageBytes} B × ${outstanding}: ${callsPerSecond}/s, ${cpuUs.toFixed(0)} µs CPU each here`,
+    `calls     ${messageBytes} B × ${outstanding}: ${callsPerSecond}/s, ${cpuUs.toFixed(0)} µs client CPU each`,
   );
   figures.push({ kind: "calls", messageBytes, outstanding, callsPerSecond, cpuUs });
   connection.close();

@@ -1,4 +1,4 @@
-/** What tags cost in a replica's memory, and how fast its index finds them: npm run bench -- tags [--series N] */
+/** Measures the memory that tags use in a replica, and index lookup time: `npm run bench -- tags [--series N]`. */
 import { parseArgs } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
@@ -8,7 +8,7 @@ import { DataType } from "@ringtide/tsfile";
 
 const { values: flags } = parseArgs({ options: { series: { type: "string", default: "1000000" } } });
 const SERIES = Number(flags.series);
-/** Each set of tags is that of 100 series. */
+/** Each distinct tag set is shared by 100 series. */
 const SETS = Math.ceil(SERIES / 100);
 const ALL = new PathPattern("root");
 
@@ -42,7 +42,7 @@ function listingMs(list: () => Iterable<unknown>, expected: number): number {
     const sinceMs = performance.now();
     let count = 0;
     for (const _ of list()) count++;
-    if (count !== expected) throw new Error(`found ${count} series, not ${expected}`);
+    if (count !== expected) throw new Error(`found ${count} series, expected ${expected}`);
     return performance.now() - sinceMs;
   });
   return runs.sort((a, b) => a - b)[2] as number;
@@ -58,11 +58,11 @@ function measure(perDevice: number, hasTags: boolean) {
   return { mib: bytes / 2 ** 20, allMs, tagMs };
 }
 
-console.log(`${SERIES} series with two tags each, ${SETS} different sets`);
+console.log(`${SERIES} series with two tags each, ${SETS} distinct sets`);
 for (const perDevice of [10, 100]) {
   const [without, { mib, allMs, tagMs }] = [measure(perDevice, false), measure(perDevice, true)];
   console.log(
-    `${perDevice} series a device: ${mib.toFixed(0)} MiB, ${(mib / without.mib).toFixed(2)} × without tags (at most 1.3); ` +
-      `100 by tag in ${tagMs.toFixed(2)} ms, 1/${(allMs / tagMs).toFixed(0)} of listing all (at most 1/20)`,
+    `${perDevice} series per device: ${mib.toFixed(0)} MiB, ${(mib / without.mib).toFixed(2)}x untagged (target: at most 1.3x); ` +
+      `100 by tag in ${tagMs.toFixed(2)} ms, 1/${(allMs / tagMs).toFixed(0)} of listing all (target: at most 1/20)`,
   );
 }

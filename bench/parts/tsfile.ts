@@ -1,8 +1,8 @@
 /**
- * Measures sizes and speeds of device blocks by kind of data: `npm run bench -- tsfile [--json]`.
+ * Measures block size and codec speed for each kind of data: `npm run bench -- tsfile [--json]`.
  *
- * A block has 1000 rows and 10 columns. Rates are per second of this process's CPU time, because machines are shared.
- * Each rate is the best of five rounds of a fifth of a second. The batches are made beforehand.
+ * A block has 1,000 rows and 10 columns, generated in advance. Rates are per CPU second of this process, because the
+ * machine may be shared. Each rate is the best of five rounds of 200 ms.
  */
 import { type ColumnBatch, checkBlock, encodeBlock, mergeBatches, openBlock } from "@ringtide/tsfile";
 import { COLUMNS, makeBatches, ROWS } from "../support/batches.ts";
@@ -18,7 +18,7 @@ function cpuMs(): number {
   return (user + system) / 1000;
 }
 
-/** Values per second of CPU time. */
+/** Returns the best rate in values per CPU second. */
 function rate(valuesPerCall: number, call: (round: number) => void): number {
   let best = 0;
   for (let round = 0; round < ROUNDS; round++) {
@@ -57,7 +57,7 @@ function measure(kind: string) {
   };
 }
 
-/** Values per second of CPU time when merging two versions whose rows alternate. */
+/** Returns values per CPU second for merging two batches with interleaved rows. */
 function measureMerge(): number {
   const batches = makeBatches("walk", BATCHES);
   const shifted = batches.map((batch) => ({
@@ -73,11 +73,11 @@ const header = printHeader();
 const results = Object.keys(KINDS).map(measure);
 const mergePerCpuSecond = measureMerge();
 const millions = (perSecond: number) => (perSecond / 1e6).toFixed(1).padStart(8);
-console.log("kind                      bytes/value   encode   decode    check   (million values a CPU-second)");
+console.log("kind                      bytes/value   encode   decode    check   (M values per CPU second)");
 for (const row of results)
   console.log(
     `${row.name.padEnd(26)}${row.bytesPerPoint.toFixed(3).padStart(10)} ${millions(row.encodePerCpuSecond)} ${millions(row.decodePerCpuSecond)} ${millions(row.checkPerCpuSecond)}`,
   );
-console.log(`merge of two interleaved versions: ${millions(mergePerCpuSecond).trim()} million values a CPU-second`);
+console.log(`merge of two interleaved batches: ${millions(mergePerCpuSecond).trim()} M values per CPU second`);
 if (sink === 0) throw new Error("nothing was measured");
 if (process.argv.includes("--json")) console.log(JSON.stringify({ ...header, kinds: results, mergePerCpuSecond }));

@@ -1,6 +1,6 @@
 /**
- * Ringtide beside other databases that are installed on this machine, in turns. Time-series databases take in the same
- * data and answer the same queries. etcd stores small values, as Ringtide stores single rows.
+ * Compares Ringtide with other databases installed on this machine, in alternating runs. Time-series databases ingest
+ * the same data and run the same queries. For etcd, small puts are compared with single-row writes.
  */
 import { existsSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -42,7 +42,7 @@ const { values: flags } = parseArgs({
 
 function numberOf(flag: "repetitions" | "seconds" | "share" | "turns", isAllowed: (value: number) => boolean): number {
   const value = Number(flags[flag]);
-  if (!isAllowed(value)) throw new Error(`--${flag} cannot be "${flags[flag]}"`);
+  if (!isAllowed(value)) throw new Error(`invalid value for --${flag}: "${flags[flag]}"`);
   return value;
 }
 const isCount = (value: number) => Number.isInteger(value) && value > 0;
@@ -50,7 +50,8 @@ const turns = numberOf("turns", isCount);
 const repetitions = numberOf("repetitions", isCount);
 const measureMs = 1000 * numberOf("seconds", (value) => value > 0 && Number.isFinite(value));
 const share = numberOf("share", (value) => value > 0 && value <= 1);
-if (flags.questdb !== undefined && !existsSync(flags.questdb)) throw new Error(`--questdb: no file ${flags.questdb}`);
+if (flags.questdb !== undefined && !existsSync(flags.questdb))
+  throw new Error(`--questdb: no such file: ${flags.questdb}`);
 
 const results: Record<string, object> = {};
 
@@ -72,7 +73,7 @@ async function besideDatabases(target: Target, peers: readonly Installed<Databas
   const names = flags.queries?.split(",");
   const unknown = names?.find((name) => all.every((query) => query.name !== name));
   if (unknown !== undefined)
-    throw new Error(`no query ${unknown}: there are ${all.map(({ name }) => name).join(", ")}`);
+    throw new Error(`unknown query ${unknown}; known queries: ${all.map(({ name }) => name).join(", ")}`);
   const cases = all.filter(({ name }) => names?.includes(name) ?? true);
   const ours = await OwnSide.open(target, walks, share);
   for (const installed of peers) {
@@ -103,13 +104,13 @@ const chosen = chosenNames([...databases, etcd], flags.peers);
 const foundDatabases = findInstalled(databases.filter(({ name }) => chosen.includes(name)));
 const foundEtcd = findInstalled(chosen.includes(etcd.name) ? [etcd] : []);
 if (foundDatabases.length + foundEtcd.length === 0) {
-  console.error("NOTHING IS COMPARED");
+  console.error("NOTHING TO COMPARE: none of the selected peers is installed");
   process.exit(1);
 }
 
 const target = await openTarget(flags);
 try {
-  console.log(`medians of ${turns} turns; ratios are the smallest / median / largest within a turn`);
+  console.log(`medians of ${turns} rounds; ratios are computed per round and shown as min / median / max`);
   await besideDatabases(target, foundDatabases);
   for (const installed of foundEtcd) await besideEtcd(target, installed);
   if (flags.json) {

@@ -1,6 +1,6 @@
 /**
- * Compares this build with an earlier one, in turns: on queries, with `--inserts` on three kinds of inserts, or with
- * `--rows` on single rows under load. `--before` names a checkout of the earlier build, with its packages installed.
+ * Compares this build with an earlier one in alternating runs: on queries, on three kinds of inserts (`--inserts`), or
+ * on single rows under load (`--rows`). `--before` names the earlier checkout, whose dependencies must be installed.
  */
 import { parseArgs } from "node:util";
 import { printHeader } from "../support/header.ts";

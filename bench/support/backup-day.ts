@@ -10,15 +10,15 @@ import { diskBytes } from "./usage.ts";
 
 const RUNS = 144;
 const DEVICES = 100;
-/** A row a second. */
+/** Ten minutes at one row per second. */
 const ROWS_A_RUN = 600;
-/** S3 lists so many objects in one request. */
+/** The page size of an S3 listing. */
 const LISTED_AT_ONCE = 1000;
 const MACHINE = { clock: holdingClock, random: systemRandom, disk: createDisk() };
 
 const mb = (bytes: number) => short(bytes / 1e6);
 
-/** Counts the calls of a store, as S3 would its requests. */
+/** Wraps a store to count the requests that its calls would make to S3. */
 function counting(store: ObjectStore, count: () => void): ObjectStore {
   const counted =
     <Words extends unknown[], T>(call: (...words: Words) => T) =>
@@ -37,7 +37,7 @@ function counting(store: ObjectStore, count: () => void): ObjectStore {
   };
 }
 
-/** Writes the day. Returns what the first node has at its end, and the most that its log had. */
+/** Writes one day of data. Returns a summary of the first node's final disk usage and peak log size. */
 async function day(directory: string, afterRun: (plant: Plant) => Promise<void>) {
   const plant = await Plant.start(directory);
   const data = plant.state.nodes[0]?.dataDirectory ?? "";
@@ -52,7 +52,7 @@ async function day(directory: string, afterRun: (plant: Plant) => Promise<void>)
   const files = readdirSync(`${data}/groups`, { recursive: true }).filter((name) =>
     `${name}`.endsWith(".tsfile"),
   ).length;
-  const has = `${mb(diskBytes(`${data}/groups`))} MB in ${files} files; log at most ${mb(mostLogBytes)} MB; ${links} links`;
+  const has = `${mb(diskBytes(`${data}/groups`))} MB in ${files} files; peak log size ${mb(mostLogBytes)} MB; ${links} hard-link directories`;
   await plant.end();
   return has;
 }
@@ -83,13 +83,13 @@ export async function measureDay(directory: string): Promise<void> {
   await tidy(await Repository.open(options), parseKeep("1d"));
   for (const line of said) console.log(line);
   printTable([
-    [`${RUNS} backups of ${short((RUNS * DEVICES * ROWS_A_RUN * 10) / 1e6)} M points`, "smallest / median / largest"],
-    ["requests of a run", rangeText(runs.map((one) => one.requests))],
-    ["MB that a run sends", rangeText(runs.map(({ sentBytes }) => sentBytes / 1e6))],
-    ["MB of the last backup", mb(runs.at(-1)?.sizeBytes ?? 0)],
-    ["MB in the store with all of them", mb(storeBytes)],
-    ["the same after tidy --keep 1d", mb(diskBytes(`${directory}/store`))],
-    ["a node with backups", withBackups],
-    ["a node without", await day(`${directory}/without`, async () => undefined)],
+    [`${RUNS} backups of ${short((RUNS * DEVICES * ROWS_A_RUN * 10) / 1e6)} M points`, "min / median / max"],
+    ["requests per backup", rangeText(runs.map((one) => one.requests))],
+    ["sent per backup, MB", rangeText(runs.map(({ sentBytes }) => sentBytes / 1e6))],
+    ["size of the last backup, MB", mb(runs.at(-1)?.sizeBytes ?? 0)],
+    ["size of all backups, MB", mb(storeBytes)],
+    ["size after tidy --keep 1d, MB", mb(diskBytes(`${directory}/store`))],
+    ["node with backups", withBackups],
+    ["node without backups", await day(`${directory}/without`, async () => undefined)],
   ]);
 }

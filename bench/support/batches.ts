@@ -5,7 +5,7 @@ export const ROWS = 1000;
 export const COLUMNS = 10;
 const START_MS = 1_600_000_000_000;
 
-/** Batches of 1000 rows, a second apart, with ten columns of one kind of data. They are the same in each run. */
+/** Generates deterministic batches of 1,000 rows, 1 s apart, with ten columns of one kind of data. */
 export function makeBatches(kind: string, count: number): ColumnBatch[] {
   const { type, maker, jitterMs = 0 } = kindNamed(kind);
   const random = seeded(7);

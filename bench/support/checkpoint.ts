@@ -11,8 +11,8 @@ export async function flush(addresses: readonly string[]): Promise<void> {
 }
 
 /**
- * Flushes, and waits until every replica has everything in files that was committed before. FLUSH itself waits only for
- * the leaders.
+ * Flushes, and waits until every replica has checkpointed all entries committed before the call. FLUSH itself waits
+ * only for the leaders.
  */
 export async function flushEveryReplica(addresses: readonly string[]): Promise<void> {
   const committed = new Map<string, number>();
@@ -26,12 +26,12 @@ export async function flushEveryReplica(addresses: readonly string[]): Promise<v
     );
     if (behind.length === 0) return;
     if (performance.now() > untilMs)
-      throw new Error(`no checkpoint on every replica of ${behind.map(({ group }) => group).join(", ")} after 60 s`);
+      throw new Error(`some replicas of ${behind.map(({ group }) => group).join(", ")} did not checkpoint within 60 s`);
     await new Promise((wake) => setTimeout(wake, POLL_MS));
   }
 }
 
-/** The data groups. FLUSH does not concern the meta group, which writes checkpoints at its own pace. */
+/** Excludes the meta group, which FLUSH does not affect: it checkpoints on its own schedule. */
 async function dataGroups(addresses: readonly string[]): Promise<StatusReport["groups"]> {
   const [first = ""] = addresses;
   return (await fetchStatus(parseAddress(first))).groups.filter(({ group }) => group !== "meta");

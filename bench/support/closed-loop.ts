@@ -4,7 +4,7 @@ export interface LoopOptions {
   readonly outstanding: number;
   readonly warmUpMs: number;
   readonly measureMs: number;
-  /** Resolves when the value with this number was acknowledged. */
+  /** Resolves when the operation with this number is acknowledged. */
   readonly put: (number: number) => Promise<void>;
 }
 
@@ -13,13 +13,13 @@ export interface LoopResult {
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly maxMs: number;
-  /** CPU time of this process per operation. If it is high, the bench measures the client. */
+  /** CPU time of this process per operation. If it is high, the client is the bottleneck. */
   readonly clientCpuMicros: number;
   /** Number of all acknowledged operations, including those of the warm-up. */
   readonly acknowledged: number;
 }
 
-/** Stores values, with `outstanding` of them under way at any time. */
+/** Calls `put` repeatedly with `outstanding` calls in flight, and measures throughput and latency. */
 export async function closedLoop({ outstanding, warmUpMs, measureMs, put }: LoopOptions): Promise<LoopResult> {
   const latenciesMs: number[] = [];
   const startedMs = performance.now();
@@ -31,7 +31,7 @@ export async function closedLoop({ outstanding, warmUpMs, measureMs, put }: Loop
     for (let beganMs = performance.now(); beganMs < untilMs; ) {
       await put(sent++);
       const nowMs = performance.now();
-      // An operation counts when its acknowledgement falls into the measured time, even if it began earlier.
+      // An operation counts if it is acknowledged during the measurement, even if it began earlier.
       if (nowMs >= fromMs) {
         cpuBefore ??= process.cpuUsage();
         if (nowMs < untilMs) latenciesMs.push(nowMs - beganMs);

@@ -1,6 +1,6 @@
 /**
- * Loaded into a node with `--import`, of whatever build. Counts what its main thread does, and writes the sums into the
- * directory RINGTIDE_COUNTS at each SIGUSR2.
+ * A probe that `--import` loads into a node of any build. It counts events on the main thread, and on each SIGUSR2
+ * writes the totals to the directory named by RINGTIDE_COUNTS.
  */
 import { createHook } from "node:async_hooks";
 import { renameSync, writeFileSync } from "node:fs";

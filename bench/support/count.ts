@@ -1,6 +1,6 @@
 import { connect, type Session } from "@ringtide/client";
 
-/** Number of values below the prefixes of a FROM clause. */
+/** Counts the points under the path prefixes in `from`. */
 export async function countPoints(session: Session, from: string, consistency?: "weak"): Promise<number> {
   const result = await session.execute(
     `SELECT count(*) FROM ${from}`,
@@ -12,8 +12,8 @@ export async function countPoints(session: Session, from: string, consistency?: 
 }
 
 /**
- * Checks that every acknowledged point is there. With `mayHaveMore`, a running cluster may also have points of earlier
- * runs.
+ * Checks that every acknowledged point exists. `mayHaveMore` allows additional points, which a running cluster may have
+ * from earlier runs.
  */
 export async function checkCount(
   addresses: readonly string[],
@@ -25,5 +25,5 @@ export async function checkCount(
   const found = await countPoints(session, from);
   await session.close();
   if (mayHaveMore ? found < acknowledged : found !== acknowledged)
-    throw new Error(`${acknowledged} points were acknowledged, ${found} are there`);
+    throw new Error(`${acknowledged} points were acknowledged, but ${found} were found`);
 }

@@ -10,20 +10,17 @@ export interface CpuProfile {
   readonly timeDeltas: readonly number[];
 }
 
-/** Microseconds of CPU time, by what they were spent on. */
+/** CPU time in µs, broken down in two ways. */
 export interface Spent {
-  /**
-   * By part of the code: one of our packages, an npm package, Node.js, or V8's "(idle)", "(program)" and "(garbage
-   * collector)".
-   */
+  /** By package (ours or from npm), "Node.js", or V8's "(idle)", "(program)" and "(garbage collector)". */
   readonly byPart: Map<string, number>;
-  /** By function, without the functions that it calls. Functions of the runtime have only a name. */
+  /** Self time by function. Built-in functions have no file and line in their key. */
   readonly byFunction: Map<string, number>;
 }
 
 /**
- * Adds the part of a profile that lies in [from, to) microseconds of the monotonic clock. Work of the runtime counts
- * for the package that called it.
+ * Adds a profile's samples in [fromMicros, toMicros) of the monotonic clock to `spent`. Time in built-in functions is
+ * attributed to the calling package.
  */
 export function addProfile(spent: Spent, profile: CpuProfile, fromMicros: number, toMicros: number): void {
   const places = placesOf(profile);

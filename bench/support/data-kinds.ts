@@ -4,12 +4,12 @@ import type { DataTypeName, Value } from "@ringtide/tsfile";
 /** Returns uniform numbers in [0, 1). */
 export type Random = () => number;
 
-/** A kind of measurements: what the values of a column are like. */
+/** Describes the values of a generated column. */
 export interface DataKind {
   readonly type: DataTypeName;
-  /** Makes a function that returns the values of a column row by row. Null means no value. */
+  /** Creates a generator that returns one value per call, or null for a missing value. */
   readonly maker: (random: Random) => () => Value | null;
-  /** Largest distance of a time from the full second, in ms. */
+  /** Maximum deviation of a timestamp from the whole second. */
   readonly jitterMs?: number;
 }
 
@@ -24,7 +24,7 @@ export function seeded(seed: number): Random {
   };
 }
 
-/** A number from the standard normal distribution, by Box and Muller. */
+/** Returns a standard normal sample (Box-Muller transform). */
 export function gaussian(random: Random): number {
   return Math.sqrt(-2 * Math.log(1 - random())) * Math.cos(2 * Math.PI * random());
 }
@@ -44,7 +44,7 @@ function sine(random: Random): () => number {
   return () => 20 + Math.sin(at++ / 1000);
 }
 
-/** Thirds that stay the same for 50 rows on average. */
+/** Multiples of 1/3 that change every 50 rows on average. */
 function thirds(random: Random): () => number {
   let at = 100;
   return () => {
@@ -70,7 +70,7 @@ function counter(random: Random, most: number): () => number {
 
 const WEATHER = new URL("../../node_modules/vega-datasets/data/seattle-weather-hourly-normals.csv", import.meta.url);
 
-/** Pressure, temperature and wind of Seattle by the hour. Each column begins at another day. */
+/** Hourly pressure, temperature or wind in Seattle. Each column starts at a random row. */
 function weather(random: Random): () => number {
   const lines = readFileSync(WEATHER, "utf8").trim().split("\n").slice(1);
   const field = 1 + Math.floor(random() * 3);
@@ -106,6 +106,6 @@ export const KINDS: Readonly<Record<string, DataKind>> = {
 
 export function kindNamed(name: string): DataKind {
   const kind = KINDS[name];
-  if (kind === undefined) throw new Error(`no data '${name}': there are ${Object.keys(KINDS).join(", ")}`);
+  if (kind === undefined) throw new Error(`unknown data kind '${name}'; known kinds: ${Object.keys(KINDS).join(", ")}`);
   return kind;
 }

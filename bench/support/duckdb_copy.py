@@ -1,4 +1,4 @@
-"""Has DuckDB write the rows of exported tables again. Prints its processor time for that, and the bytes, as JSON."""
+"""Rewrites the exported tables with DuckDB, and prints the CPU time of writing and the output size as JSON."""
 
 import glob
 import json

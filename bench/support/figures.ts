@@ -1,4 +1,4 @@
-/** Smallest, median and largest measurement, rounded for people. */
+/** Rounded minimum, median and maximum of latency samples. */
 export interface Spread {
   readonly minMs: number;
   readonly medianMs: number;
@@ -11,7 +11,7 @@ export function spread(samplesMs: readonly number[]): Spread {
   return { minMs: at(0), medianMs: at(0.5), maxMs: round(sorted.at(-1) ?? 0) };
 }
 
-/** Smallest, median and largest figure. */
+/** Rounded minimum, median and maximum of samples in any unit. */
 export interface Range {
   readonly min: number;
   readonly median: number;
@@ -23,7 +23,7 @@ export function range(samples: readonly number[]): Range {
   return { min: minMs, median: medianMs, max: maxMs };
 }
 
-/** Formats the range of the samples as `smallest / median / largest`. */
+/** Formats the samples as `min / median / max`. */
 export function rangeText(samples: readonly number[]): string {
   return Object.values(range(samples)).map(short).join(" / ");
 }
@@ -43,7 +43,7 @@ export function printTable(rows: readonly (readonly [string, string])[]): void {
   for (const [name, value] of rows) console.log(`${name.padEnd(width)}  ${value}`);
 }
 
-/** Formats a figure for people: as a whole number, or with three digits. */
+/** Formats a number for display: as an integer from 100 up, otherwise with three significant digits. */
 export function short(value: number): string {
   return value >= 100 ? String(Math.round(value)) : String(Number(value.toPrecision(3)));
 }

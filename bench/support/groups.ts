@@ -18,7 +18,7 @@ export function committedOf({ groups }: StatusReport): ReadonlyMap<string, numbe
 export function nodeNumber(status: StatusReport, address: string): number {
   const { port } = parseAddress(address);
   const found = status.nodes.find(({ clientPort }) => clientPort === port);
-  if (found === undefined) throw new Error(`${address} is no node of the cluster`);
+  if (found === undefined) throw new Error(`${address} is not a node of the cluster`);
   return found.node;
 }
 
@@ -30,7 +30,7 @@ export function hasApplied(status: StatusReport, node: number, committed: Readon
   });
 }
 
-/** Asks a node for its status until `isDone` returns true. */
+/** Polls a node's status until `isDone` returns true. */
 export async function untilStatus(
   address: string,
   what: string,
@@ -41,7 +41,7 @@ export async function untilStatus(
   for (;;) {
     const status = await statusAt(address);
     if (isDone(status)) return status;
-    if (performance.now() > untilMs) throw new Error(`not within ${timeoutMs} ms: ${what}`);
+    if (performance.now() > untilMs) throw new Error(`timed out after ${timeoutMs} ms waiting until ${what}`);
     await new Promise((wake) => setTimeout(wake, POLL_MS));
   }
 }

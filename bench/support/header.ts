@@ -1,20 +1,19 @@
 import { execFileSync } from "node:child_process";
 import { loadAverage } from "./usage.ts";
 
-/** What a reader must know to judge a figure: the commit, and how busy the machine was at the start. */
+/** The context needed to interpret a run's figures: the commit, and the load average at the start. */
 export interface Header {
   readonly commit: string;
   readonly loadAtStart: string;
 }
 
-/** Prints the header of a run. */
 export function printHeader(): Header {
   const header = { commit: commitOfSources(), loadAtStart: loadAverage() };
   console.log(`commit ${header.commit}, machine load ${header.loadAtStart}`);
   return header;
 }
 
-/** Short hash of the commit, marked when the sources have changes. */
+/** Returns the short commit hash, with a suffix if there are uncommitted changes. */
 function commitOfSources(): string {
   const git = (...args: string[]) => execFileSync("git", args, { cwd: import.meta.dirname, encoding: "utf8" }).trim();
   try {

@@ -1,7 +1,7 @@
 import { type Session, tabletFromArrays } from "@ringtide/client";
 import { SERIES_NAMES } from "./workload.ts";
 
-/** Something that a client does. `time` does it once, and returns the milliseconds that it took. */
+/** A client operation. `time` runs it once and returns its duration in ms. */
 export interface Timed {
   readonly name: string;
   readonly time: (session: Session, turn: number) => Promise<number>;
@@ -32,7 +32,7 @@ function statement(session: Session, turn: number): Promise<number> {
   return msOf(() => session.execute(sql));
 }
 
-/** Inserts of ten values a row. */
+/** Three kinds of inserts, all with ten values per row. */
 export const INSERTS: readonly Timed[] = [
   tablets("tablet", 1000),
   tablets("row", 1),

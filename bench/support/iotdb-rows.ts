@@ -12,7 +12,7 @@ const VALUES = SERIES_NAMES.map((_, i) => 20.5 + i / 100);
 const RECORD = Buffer.alloc(9 * VALUES.length, DOUBLE);
 for (const [i, value] of VALUES.entries()) RECORD.writeDoubleBE(value, 9 * i + 1);
 
-/** How a client of IoTDB writes a row. Each returns the code of the answer. */
+/** The ways in which an IoTDB client writes a row. Each returns the status code. */
 const CALLS = {
   statement: async (client: IotdbClient, device: string, time: number) =>
     (await client.execute(`INSERT INTO ${device}(time, ${SERIES_NAMES}) VALUES (${time}, ${VALUES})`)).status.code,
@@ -22,7 +22,7 @@ const CALLS = {
   },
 };
 
-/** Like RowClients, at the door for IoTDB's clients. Each has a connection of its own, and stays at its node. */
+/** Like RowClients, but for the IoTDB port. Each client has its own connection to one fixed node. */
 export async function iotdbRows(
   { nodes, addresses }: Pick<Target, "nodes" | "addresses">,
   call: keyof typeof CALLS,
@@ -41,9 +41,9 @@ export async function iotdbRows(
     pids: nodes.map(({ pid }) => pid),
     async put() {
       const writer = free.pop();
-      if (writer === undefined) throw new Error("more writes are under way than there are clients");
+      if (writer === undefined) throw new Error("more writes in flight than clients");
       const code = await CALLS[call](writer.client, writer.device, time++);
-      if (code !== SUCCESS) throw new Error(`a ${call} ended with ${code}`);
+      if (code !== SUCCESS) throw new Error(`${call} failed with status ${code}`);
       free.push(writer);
     },
     async putsSince() {

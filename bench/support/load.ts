@@ -3,13 +3,13 @@ import type { DataTypeName } from "@ringtide/tsfile";
 import { kindNamed, seeded } from "./data-kinds.ts";
 import { type BenchName, deviceName, passOf, SERIES_NAMES, type TabletPlan, WORKLOAD, walksOf } from "./workload.ts";
 
-/** Number of tablets that a connection has under way. */
+/** Tablets in flight per connection. */
 const IN_FLIGHT = 8;
-/** Multiples of this ratio spread picked items evenly. */
+/** Multiples of the golden ratio spread the late tablets evenly. */
 const GOLDEN_RATIO = 0.618034;
 const POINTS_PER_TABLET = WORKLOAD.rows * WORKLOAD.series;
 
-/** Values of each series of each device, in order of time. By default they are DOUBLE and a second apart. */
+/** Values by device and series, in time order. The default is DOUBLE values, 1 s apart. */
 export interface BenchData {
   readonly byDevice: readonly (readonly Values[])[];
   readonly type?: DataTypeName;
@@ -20,12 +20,12 @@ export interface Walks extends BenchData {
   readonly byDevice: readonly (readonly Float64Array[])[];
 }
 
-/** All values of the workload. They are made before any measurement. */
+/** Generates all values of the workload in advance, so that generating them is not measured. */
 export function generate(): Walks {
   return { byDevice: Array.from({ length: WORKLOAD.devices }, (_, device) => walksOf(device)) };
 }
 
-/** Values of another kind of data. All devices have the same values. */
+/** Generates values of the named kind (see data-kinds.ts). All devices share the same values. */
 export function generateKind(name: string): BenchData {
   const { type, maker, jitterMs = 0 } = kindNamed(name);
   const random = seeded(1);
@@ -34,7 +34,7 @@ export function generateKind(name: string): BenchData {
   return { type, jitterMs, byDevice: Array.from({ length: WORKLOAD.devices }, () => series) };
 }
 
-/** The values as a typed array, as a fast program would have them. */
+/** Converts values to a typed array where possible, as an efficient application would hold them. */
 function packed(type: DataTypeName, values: readonly unknown[]): Values {
   if (values.includes(null)) return values as Values;
   switch (type) {
@@ -62,13 +62,13 @@ function missingIn(values: Values): number {
   return Array.isArray(values) ? values.reduce((sum, value) => sum + (value === null ? 1 : 0), 0) : 0;
 }
 
-/** The same addresses, beginning with another one for each connection. */
+/** Rotates the addresses, so that each connection starts with a different node. */
 export function rotated(addresses: readonly string[], by: number): string[] {
   const first = by % addresses.length;
   return [...addresses.slice(first), ...addresses.slice(0, first)];
 }
 
-/** Writes passes of the workload over several connections. Records what was acknowledged, and when. */
+/** Writes passes of the workload over several connections, and records acknowledged points and latencies. */
 export class Loader {
   readonly #bench: BenchName;
   readonly #data: BenchData;
@@ -76,17 +76,17 @@ export class Loader {
   #points = 0;
   #dueMs = 0;
   #acknowledgedMs = 0;
-  /** Latency of each tablet. With a fixed rate, it counts from the time when the tablet was due. */
+  /** Latency of each tablet. At a fixed rate, it is measured from when the tablet was due. */
   latenciesMs: number[] = [];
-  /** Longest time without any acknowledgement. */
+  /** The longest write stall: the time between two consecutive acknowledgments. */
   longestPauseMs = 0;
-  /** Rate over all connections. Undefined: as fast as possible. */
+  /** Total target rate of all connections. Undefined means as fast as possible. */
   pointsPerSecond: number | undefined;
-  /** Lets the nodes encode the rows. */
+  /** Makes the nodes encode the rows instead of the client. */
   isRaw = false;
-  /** Share of the tablets that are held back until the next pass, and then arrive out of order. */
+  /** Fraction of the tablets that are delayed until the next pass, and so arrive out of order. */
   lateShare = 0;
-  /** Called after each acknowledgement. Returning false ends the load. */
+  /** Called before each tablet. Returning false stops the load. */
   goOn: () => boolean = () => true;
 
   private constructor(bench: BenchName, data: BenchData, sessions: readonly Session[]) {
@@ -113,7 +113,7 @@ export class Loader {
   measure(): void {
     this.latenciesMs = [];
     this.longestPauseMs = 0;
-    // A pause before is no backlog.
+    // Reset the schedule, so that an earlier pause does not count as a backlog.
     this.#dueMs = 0;
     this.#acknowledgedMs = performance.now();
   }
@@ -129,7 +129,7 @@ export class Loader {
     return dueMs;
   }
 
-  /** Writes one pass. Its times begin `pass` lengths of a pass after those of the first. */
+  /** Writes one pass. Its timestamps are offset by `pass` times the length of a pass. */
   async pass(pass: number): Promise<void> {
     await Promise.all(this.#sessions.map((session, i) => this.#connectionPass(session, i, pass)));
   }

@@ -3,7 +3,7 @@ import { logLines } from "./node-log.ts";
 
 const POLL_MS = 100;
 
-/** A replica that came to a node. */
+/** A replica that moved to `node`. */
 export interface MovedReplica {
   readonly group: string;
   readonly node: number;
@@ -11,7 +11,6 @@ export interface MovedReplica {
   readonly fileBytes: number;
 }
 
-/** A snapshot that a node has installed. */
 export interface InstalledSnapshot {
   readonly group: string;
   readonly from: number;
@@ -23,7 +22,7 @@ export function groupsAt(address: string): Promise<GroupsReport["groups"]> {
   return operate<GroupsReport>(parseAddress(address), { do: "groups" }).then(({ groups }) => groups);
 }
 
-/** Asks a node all the time which groups move, and notes how large each is when its move begins. */
+/** Polls a node for moving replicas, and records each group's size when its move begins. */
 export class MoveWatcher {
   readonly #address: string;
   readonly #moved: MovedReplica[] = [];
@@ -56,7 +55,7 @@ export class MoveWatcher {
     this.#moving = moving;
   }
 
-  /** Returns every replica that has moved since the watcher was made. */
+  /** Stops polling and returns all moves seen. */
   async end(): Promise<readonly MovedReplica[]> {
     this.#goesOn = false;
     await this.#running;
@@ -64,7 +63,7 @@ export class MoveWatcher {
   }
 }
 
-/** The snapshots that a node has installed since this wall-clock time, by its log. */
+/** Reads from a node's log the snapshots that it installed since the wall-clock time `sinceMs`. */
 export function snapshotsSince(logFile: string, sinceMs: number): readonly InstalledSnapshot[] {
   return linesSince(logFile, "snapshot installed", sinceMs).map(({ group, from, files, receivedBytes }) => ({
     group: String(group),
@@ -74,7 +73,7 @@ export function snapshotsSince(logFile: string, sinceMs: number): readonly Insta
   }));
 }
 
-/** How many snapshot transfers failed. The log does not say how much of them was received. */
+/** Counts the failed snapshot transfers. The log does not record how many bytes they received. */
 export function brokenSnapshotsSince(logFile: string, sinceMs: number): number {
   return linesSince(logFile, "snapshot transfer failed", sinceMs).length;
 }

@@ -6,7 +6,7 @@ import type { ProbeCounts } from "./count-probe.ts";
 
 const ANSWER_MS = 10_000;
 
-/** Nodes that start from now on count what they do, and tell it in this directory. */
+/** Loads the probe into all nodes started from now on. They write their counts to `directory`. */
 export function probeNodes(directory: string): void {
   process.env["NODE_OPTIONS"] = `--import=${import.meta.resolve("./count-probe.ts")}`;
   process.env["RINGTIDE_COUNTS"] = directory;
@@ -14,13 +14,13 @@ export function probeNodes(directory: string): void {
 
 export type NodeCounts = ProbeCounts & { readonly sleeps: number };
 
-/** What a probed node has done since its start. */
+/** Returns a probed node's counts since it started. */
 export async function countsOf(pid: number, directory: string): Promise<NodeCounts> {
   const path = `${directory}/${pid}.json`;
   rmSync(path, { force: true });
   process.kill(pid, "SIGUSR2");
   for (const untilMs = performance.now() + ANSWER_MS; !existsSync(path); await sleep(1))
-    if (performance.now() > untilMs) throw new Error(`process ${pid} has not told its counts within ${ANSWER_MS} ms`);
+    if (performance.now() > untilMs) throw new Error(`process ${pid} did not report its counts within ${ANSWER_MS} ms`);
   return { ...(JSON.parse(readFileSync(path, "utf8")) as ProbeCounts), sleeps: sleepsOf(pid) };
 }
 
@@ -37,7 +37,7 @@ export interface SystemCalls {
   readonly calls: number;
   readonly futex: number;
   readonly epoll: number;
-  /** Only the log writes at a position while no data file is made, and each of its writes is durable. */
+  /** Positioned writes. Unless a data file is being written, only the log makes them, and all are durable. */
   readonly durable: number;
 }
 
@@ -59,7 +59,7 @@ export async function traceCalls(pid: number, directory: string): Promise<() => 
     }),
   );
   if (!(await Promise.race([attached, ended.then(() => false)])))
-    throw new Error(`strace cannot watch process ${pid}: ${said}`);
+    throw new Error(`strace cannot attach to process ${pid}: ${said}`);
   return async () => {
     strace.kill("SIGINT");
     await ended;

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 
-/** The lines of a node's log that contain this message, as objects. */
+/** Returns the parsed lines of a node's log that contain `message`. */
 export function logLines(logFile: string, message: string): Readonly<Record<string, unknown>>[] {
   return readFileSync(logFile, "utf8")
     .split("\n")

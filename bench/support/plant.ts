@@ -6,18 +6,18 @@ import { inLanes } from "@ringtide/common";
 import { SERIES_NAMES, WORKLOAD, walksOf } from "./workload.ts";
 
 const TABLETS_AT_ONCE = 16;
-/** Files that have not changed for so long are not being merged. */
+/** Compaction counts as finished when the list of files has not changed for this long. */
 const QUIET_MS = 3000;
 const WALKS = walksOf(0);
 const WALK_ROWS = WORKLOAD.tabletsOfDevice0 * WORKLOAD.rows;
 const started = new Set<string>();
 
-/** Ends all clusters of plants that are left. */
+/** Destroys all Plant clusters that are still running. */
 export async function endPlants(): Promise<void> {
   for (const directory of started) await destroyCluster(directory);
 }
 
-/** A cluster whose devices all get new rows at the same pace, each of ten series. */
+/** A cluster with a factory-like workload: every device has ten series and gets new rows at the same rate. */
 export class Plant {
   readonly state: LocalClusterState;
   readonly #session: Session;
@@ -45,7 +45,7 @@ export class Plant {
     return this.state.nodes.map(({ rpc }) => rpc);
   }
 
-  /** Gives each device so many more rows. */
+  /** Appends `rows` rows to each device. */
   async write(devices: number, rows: number): Promise<void> {
     for (const end = this.#rows + rows; this.#rows < end; ) {
       const count = Math.min(WORKLOAD.rows, end - this.#rows);
@@ -70,7 +70,7 @@ export class Plant {
     await this.#session.execute("FLUSH");
   }
 
-  /** Resolves when all rows are in files, and none is being merged. */
+  /** Flushes, and waits until compaction has finished. */
   async rest(): Promise<void> {
     await this.flush();
     const names = () =>

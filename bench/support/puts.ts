@@ -2,7 +2,7 @@ import { closedLoop, type LoopOptions, type LoopResult } from "./closed-loop.ts"
 import { round } from "./figures.ts";
 import { cpuSecondsOfAll } from "./usage.ts";
 
-/** A system that stores one small thing at a time durably, and can tell afterwards how many it has stored. */
+/** A system that durably stores small values, one per put, and can count them afterward. */
 export interface PutTarget {
   readonly pids: readonly number[];
   put(number: number): Promise<void>;
@@ -10,7 +10,7 @@ export interface PutTarget {
   putsSince(): Promise<number>;
 }
 
-/** With the CPU time of all servers for each put. */
+/** Adds the total CPU time of the servers per put. */
 export type PutSample = LoopResult & { readonly serverCpuMicros: number };
 
 export async function measurePuts(
@@ -25,7 +25,7 @@ export async function measurePuts(
   };
 }
 
-/** Checks that every acknowledged put took effect, once. */
+/** Checks that the number of puts that took effect equals the number acknowledged. */
 export async function checkPuts(name: string, target: PutTarget, { acknowledged }: LoopResult): Promise<void> {
   const effective = await target.putsSince();
   if (effective !== acknowledged) throw new Error(`${name}: ${acknowledged} acknowledged, ${effective} took effect`);
@@ -34,7 +34,7 @@ export async function checkPuts(name: string, target: PutTarget, { acknowledged 
 export const VALUE_BYTES = 256;
 const VALUE = Buffer.alloc(VALUE_BYTES, 7);
 
-/** A value to put. Each differs, and is a copy, because it is sent later. */
+/** Returns a distinct value. Each is a new buffer, because it is sent asynchronously. */
 export function makeValue(number: number): Buffer {
   const value = Buffer.from(VALUE);
   value.writeUInt32BE(number);

@@ -2,19 +2,19 @@ import { type ColumnBatch, valueAt } from "@ringtide/tsfile";
 import type { Walks } from "./load.ts";
 import { deviceName, groupsOf, SERIES_NAMES, WORKLOAD } from "./workload.ts";
 
-/** What a query asks for, so that it can be put in another language than ours. */
+/** A query with its parameters, so that it can be translated into a peer's query language. */
 export interface Question {
   readonly sql: string;
-  /** First time. */
+  /** Start of the time range, inclusive. */
   readonly fromMs: number;
-  /** The time after the last one. */
+  /** End of the time range, exclusive. */
   readonly toMs: number;
-  /** Only rows whose s1 is above it. */
+  /** Selects only rows where s1 is greater than this. */
   readonly above?: number;
   check(batches: readonly ColumnBatch[]): void;
 }
 
-/** A query of the bench. Ranges shift with each repetition, so that nothing can be cached. */
+/** A benchmark query. Time ranges and thresholds shift with each repetition, to defeat result caches. */
 export interface Case {
   readonly name: CaseName;
   at(repetition: number): Question;
@@ -41,12 +41,12 @@ const WINDOW_MS = 100_000;
 const ALL_TIMES = { fromMs: WORKLOAD.startMs, toMs: END };
 
 function expectEqual(what: string, found: unknown, expected: unknown): void {
-  if (found !== expected) throw new Error(`${what}: found ${String(found)}, the generator says ${String(expected)}`);
+  if (found !== expected) throw new Error(`${what}: found ${String(found)}, expected ${String(expected)}`);
 }
 
 function expectClose(what: string, found: unknown, expected: number): void {
   if (typeof found !== "number" || Math.abs(found - expected) > 1e-6 * Math.max(1, Math.abs(expected))) {
-    throw new Error(`${what}: found ${String(found)}, the generator says ${expected}`);
+    throw new Error(`${what}: found ${String(found)}, expected ${expected}`);
   }
 }
 
@@ -59,7 +59,7 @@ function sumOf(batches: readonly ColumnBatch[]): number {
   let sum = 0;
   for (const batch of batches) {
     for (const column of batch.columns) {
-      if (column.type !== 4) throw new Error(`a column of type ${column.type}`);
+      if (column.type !== 4) throw new Error(`expected a DOUBLE column, found type ${column.type}`);
       for (const value of column.values) sum += value;
     }
   }

@@ -7,8 +7,8 @@ import { addressOf, type LocalNode } from "@ringtide/cli";
 const PROJECT = resolve(import.meta.dirname, "../..");
 
 /**
- * Starts an empty node in the place of one whose directory is gone, as an operator does. The launcher of the cluster
- * does not know the process: the caller has to end it.
+ * Starts an empty node to replace one whose directory is lost, as an operator would. The cluster launcher does not
+ * track this process, so the caller must call `end`.
  */
 export class Replacement {
   readonly #child: ChildProcess;

@@ -5,12 +5,12 @@ import type { PutTarget } from "./puts.ts";
 import type { Target } from "./target.ts";
 import { SERIES_NAMES } from "./workload.ts";
 
-/** Clients of one program share a session, and so a stream to each node. */
+/** Clients within one application share a session, and so one stream per node. */
 const CLIENTS_A_SESSION = 64;
 
 const COLUMNS = SERIES_NAMES.map((name, i) => ({ name, type: "DOUBLE" as const, values: [20 + i / 100] }));
 
-/** Clients that write rows of ten values. Each writes to its own device below `group`, and has one row outstanding. */
+/** Clients that write rows of ten values. Each writes to its own device and has one row in flight. */
 export class RowClients implements PutTarget {
   readonly pids: readonly number[];
   readonly #group: string;
@@ -37,7 +37,7 @@ export class RowClients implements PutTarget {
   }
 
   async put(): Promise<void> {
-    const client = this.#free.pop() as number; // there are as many clients as writes under way
+    const client = this.#free.pop() as number; // there is one client per write in flight
     const device = `${this.#group}.c${client}`;
     const rows = { device, times: [this.#time++], columns: COLUMNS };
     await this.#sessions[client % this.#sessions.length]?.insert(tabletFromArrays(rows));

@@ -2,19 +2,19 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { fileSystemOf } from "./usage.ts";
 
-/** Makes a new directory for this run below `parent`. Refuses a file system in memory, where a sync costs nothing. */
+/** Creates a directory for this run in `parent`. Rejects in-memory file systems, where fsync costs nothing. */
 export function makeRunDirectory(parent: string): string {
   mkdirSync(parent, { recursive: true });
   const path = realpathSync(parent);
   const fileSystem = fileSystemOf(path);
   if (fileSystem === "tmpfs" || fileSystem === "ramfs")
-    throw new Error(`${path} is on ${fileSystem}; name a directory on a disk with --dir`);
+    throw new Error(`${path} is on ${fileSystem}; use --dir to choose a directory on a disk`);
   return mkdtempSync(join(path, "run-"));
 }
 
 /**
- * Runs `work` in a new directory and removes the directory at the end. `end` stops everything that was started, also
- * after a failure or a signal.
+ * Runs `work` in a new directory and removes it afterward. `end` must stop everything that `work` started; it is also
+ * called after a failure or a signal.
  */
 export async function inRunDirectory<T>(
   parent: string,
@@ -38,19 +38,19 @@ export async function inRunDirectory<T>(
   try {
     return await work(directory);
   } catch (error) {
-    if (isStopped) await new Promise(() => undefined); // the signal has ended the processes, and its handler will exit
+    if (isStopped) await new Promise(() => undefined); // the signal handler stopped the processes and will exit
     throw error;
   } finally {
     await cleanUp();
   }
 }
 
-/** What has to end before the process does. */
+/** Cleanup functions to run on a signal. */
 const ends: (() => Promise<void>)[] = [];
 
 /**
- * Calls `end` on a signal. Otherwise processes that a bench has started would outlive it, and no later run finds them.
- * The bench exits when every `end` is done.
+ * Calls `end` on SIGINT or SIGTERM, and exits once all registered functions have finished. Otherwise, the benchmark's
+ * processes would outlive it, and no later run would find them.
  */
 export function endOnSignal(end: () => Promise<void>): void {
   if (ends.push(end) > 1) return;

@@ -9,12 +9,12 @@ const LOOK_MS = 50;
 
 export interface ScriptRun {
   readonly seconds: number;
-  /** The most memory that it had. */
+  /** Peak resident memory. */
   readonly mostMb: number;
   readonly out: string;
 }
 
-/** Runs a script of `sbin` to its end. Rejects with what it has said when it fails. */
+/** Runs a script in `sbin` to completion. If it fails, rejects with its stderr. */
 export async function runScript(name: string, words: readonly string[], nice = 0): Promise<ScriptRun> {
   const sinceMs = performance.now();
   const child = spawn(`${PROJECT}/sbin/${name}`, words, { stdio: ["ignore", "pipe", "pipe"] });
@@ -29,6 +29,6 @@ export async function runScript(name: string, words: readonly string[], nice = 0
   }, LOOK_MS);
   child.once("exit", () => clearInterval(timer));
   const [code] = await once(child, "close");
-  if (code !== 0) throw new Error(`${name} has ended with ${code}: ${said.err}`);
+  if (code !== 0) throw new Error(`${name} exited with code ${code}: ${said.err}`);
   return { seconds: (performance.now() - sinceMs) / 1000, mostMb, out: said.out };
 }

@@ -5,7 +5,7 @@ import { closeSync, openSync, readFileSync } from "node:fs";
 const POLL_MS = 100;
 const LOG_TAIL_CHARACTERS = 2000;
 
-/** Servers of other projects that a bench starts. None of them outlives the bench. */
+/** Manages the third-party servers that a benchmark starts. None of them outlives the benchmark. */
 export class ServerProcesses {
   readonly #children: { readonly process: ChildProcess; readonly logFile: string }[] = [];
   readonly #kill = () => {
@@ -15,8 +15,8 @@ export class ServerProcesses {
 
   /** Starts a server that writes its output to `logFile`. */
   start(command: string, args: readonly string[], logFile: string): void {
-    // A signal may have ended the bench while the server was prepared.
-    if (this.#hasEnded) throw new Error(`${command} is not started: the bench ends`);
+    // A signal may have stopped the benchmark while the server was being set up.
+    if (this.#hasEnded) throw new Error(`cannot start ${command}: the benchmark is stopping`);
     if (this.#children.length === 0) process.once("exit", this.#kill);
     const out = openSync(logFile, "a");
     const child = spawn(command, args, { stdio: ["ignore", out, out] });
@@ -29,7 +29,7 @@ export class ServerProcesses {
     return this.#children.map(({ process: { pid = 0 } }) => pid);
   }
 
-  /** Waits until `isTrue`. Fails when a server has ended, or after `timeoutMs`. */
+  /** Polls until `isTrue` returns true. Fails if a server exits, or after `timeoutMs`. */
   async until(isTrue: () => Promise<boolean>, timeoutMs: number): Promise<void> {
     const untilMs = performance.now() + timeoutMs;
     while (!(await isTrue())) {
@@ -37,7 +37,7 @@ export class ServerProcesses {
       const late = performance.now() > untilMs ? this.#children[0] : undefined;
       const failed = ended ?? late;
       if (failed !== undefined) {
-        const what = ended === undefined ? `is not ready after ${timeoutMs} ms` : "has ended";
+        const what = ended === undefined ? `is not ready after ${timeoutMs} ms` : "has exited";
         const log = readFileSync(failed.logFile, "utf8").slice(-LOG_TAIL_CHARACTERS);
         throw new Error(`${failed.process.spawnfile} ${what}. Its log ends with:\n${log}`);
       }

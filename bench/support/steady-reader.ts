@@ -2,7 +2,7 @@ import { connect, type Session } from "@ringtide/client";
 import { countPoints } from "./count.ts";
 import { type Answer, type Foreground, foregroundOf } from "./steady-writer.ts";
 
-/** Counts points that nobody changes, again and again. Every answer has to be right. */
+/** Repeatedly counts a fixed set of points, and checks every result. */
 export class SteadyReader {
   readonly #session: Session;
   readonly #from: string;
@@ -27,18 +27,18 @@ export class SteadyReader {
     while (this.#goesOn) {
       const startedMs = performance.now();
       const found = await countPoints(this.#session, this.#from);
-      if (found !== this.#points) throw new Error(`a query counted ${found} points, not ${this.#points}`);
+      if (found !== this.#points) throw new Error(`a query counted ${found} points, expected ${this.#points}`);
       const atMs = performance.now();
       this.#answers.push({ atMs, latencyMs: atMs - startedMs });
     }
   }
 
-  /** What users noticed between two times of `performance.now()`. */
+  /** Returns query rate and latency between two `performance.now()` times. */
   between(fromMs: number, toMs: number): Foreground {
     return foregroundOf(this.#answers, fromMs, toMs);
   }
 
-  /** Ends the reading. Rejects when an answer was wrong or missing. */
+  /** Stops reading. Rejects if a query failed or returned a wrong count. */
   async end(): Promise<void> {
     this.#goesOn = false;
     try {

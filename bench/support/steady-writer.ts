@@ -3,11 +3,11 @@ import { percentile, round } from "./figures.ts";
 import { SERIES_NAMES } from "./workload.ts";
 
 const CLIENTS = 4;
-/** Number of devices of each client, so that every group gets some. */
+/** Devices per client: enough for every group to receive writes. */
 const DEVICES = 16;
 const STORAGE_GROUP = "root.steady";
 
-/** What users noticed in a span of time. */
+/** Throughput and latency that clients saw during an interval. */
 export interface Foreground {
   readonly rowsPerSecond: number;
   readonly p50Ms: number;
@@ -15,13 +15,13 @@ export interface Foreground {
   readonly maxMs: number;
 }
 
-/** A write or a query that was answered. */
+/** A completed write or query. */
 export interface Answer {
   readonly atMs: number;
   readonly latencyMs: number;
 }
 
-/** What users noticed between two times of `performance.now()`. */
+/** Summarizes the requests that completed between two `performance.now()` times. */
 export function foregroundOf(answers: readonly Answer[], fromMs: number, toMs: number): Foreground {
   const latencies = answers.filter(({ atMs }) => atMs >= fromMs && atMs < toMs).map(({ latencyMs }) => latencyMs);
   return {
@@ -32,10 +32,7 @@ export function foregroundOf(answers: readonly Answer[], fromMs: number, toMs: n
   };
 }
 
-/**
- * Simulates users who keep writing while something else happens: four clients, each with one row of ten values
- * outstanding.
- */
+/** Keeps writing in the foreground during an operation: four clients, each with one row of ten values in flight. */
 export class SteadyWriter {
   readonly #sessions: readonly Session[];
   readonly #acknowledged: Answer[] = [];
@@ -72,12 +69,12 @@ export class SteadyWriter {
     return this.#acknowledged.length * SERIES_NAMES.length;
   }
 
-  /** What users noticed between two times of `performance.now()`. */
+  /** Returns write rate and latency between two `performance.now()` times. */
   between(fromMs: number, toMs: number): Foreground {
     return foregroundOf(this.#acknowledged, fromMs, toMs);
   }
 
-  /** Ends the writing. Rejects when a write has failed. */
+  /** Stops writing. Rejects if a write failed. */
   async end(): Promise<void> {
     this.#goesOn = false;
     await this.#running;
@@ -86,6 +83,6 @@ export class SteadyWriter {
   }
 
   static readonly storageGroup = STORAGE_GROUP;
-  /** As many values may be written and not acknowledged. */
+  /** The maximum number of points that are written but not yet acknowledged. */
   static readonly pointsUnderWay = CLIENTS * SERIES_NAMES.length;
 }

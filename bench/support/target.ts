@@ -5,7 +5,7 @@ import { type Header, printHeader } from "./header.ts";
 import { endOnSignal, makeRunDirectory } from "./run-directory.ts";
 import { fileSystemOf } from "./usage.ts";
 
-/** The cluster that a bench uses: a new one, or a running one of which only the client ports are known. */
+/** The cluster under test: a new one, or a running one (`--connect`) that is known only by its client addresses. */
 export interface Target {
   readonly header: Header;
   readonly addresses: readonly string[];
@@ -44,13 +44,13 @@ export function benchArguments() {
 }
 
 /**
- * Starts three nodes in a new directory below `--dir`, or uses the running cluster that `--connect` names. Prints the
- * header and the place of the data.
+ * Starts three nodes in a new directory under `--dir`, or uses the running cluster given by `--connect`. Prints the
+ * run's header and the location of the data.
  */
 export async function openTarget(args: TargetArguments): Promise<Target> {
   const header = printHeader();
   if (args.connect !== undefined) {
-    console.log(`running cluster at ${args.connect}`);
+    console.log(`using the running cluster at ${args.connect}`);
     const addresses = args.connect.split(",");
     return { header, addresses, directory: undefined, nodes: [], end: () => Promise.resolve() };
   }

@@ -1,7 +1,7 @@
 import type { Session } from "@ringtide/client";
 import type { Question } from "./query-cases.ts";
 
-/** Time in ms from the call to the last decoded row. The check of the answer is not included. */
+/** Returns the time in ms from the call to the last decoded row. Checking the result is not timed. */
 export async function timeQuery(session: Session, { sql, check }: Question): Promise<number> {
   const startedMs = performance.now();
   const result = await session.execute(sql);
@@ -13,14 +13,14 @@ export async function timeQuery(session: Session, { sql, check }: Question): Pro
 }
 
 export interface Repetitions {
-  /** After their start, servers spend most of a short query compiling code. This time lets them finish. */
+  /** A newly started server spends most of a short query on JIT compilation. The warm-up lets that finish. */
   readonly warmUpMs: number;
   readonly repetitions: number;
-  /** Ends the warm-up and the repetitions of a slow query early, after one call each. */
+  /** A time limit for slow queries. It shortens the warm-up and the repetitions, to at least one call each. */
   readonly limitMs?: number;
 }
 
-/** What `once` returns each time after the warm-up, which has two calls at least. */
+/** Warms up with at least two calls, unless `limitMs` expires, and then returns the result of each repetition. */
 export async function repeat(
   once: () => Promise<number>,
   { warmUpMs, repetitions, limitMs = Number.POSITIVE_INFINITY }: Repetitions,

@@ -18,12 +18,12 @@ export async function startBuild(checkout: string, directory: string): Promise<B
   return { nodes, addresses: nodes.map(({ rpc }) => rpc) };
 }
 
-/** Runs a cluster of this build and one of the checkout `before`, in a new directory below `dir`. */
+/** Calls `run` with one cluster of this build and one of the checkout `before`, in a new directory under `dir`. */
 export async function withTwoBuilds(
   { before, dir }: { readonly before?: string | undefined; readonly dir: string },
   run: (builds: Pair<Build>) => Promise<void>,
 ): Promise<void> {
-  if (before === undefined) throw new Error("name a checkout of the earlier build with --before");
+  if (before === undefined) throw new Error("--before must name a checkout of the earlier build");
   let directory = "";
   await inRunDirectory(
     dir,

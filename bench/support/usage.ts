@@ -15,8 +15,8 @@ export function cpuSecondsOfAll(pids: readonly number[]): number {
 }
 
 /**
- * CPU ms that several processes have used together, by the scheduler's own count. It misses what threads used that have
- * ended, and is exact while the others rest.
+ * Total CPU time of the processes in ms, from the scheduler's statistics. It omits threads that have exited, and is
+ * exact only while the remaining threads are idle.
  */
 export function cpuMsOfAll(pids: readonly number[]): number {
   let nanoseconds = 0;
@@ -32,7 +32,7 @@ export function rssMb(pid: number): number {
   return line === null ? 0 : Math.round(Number(line[1]) / 1024);
 }
 
-/** Size of the files below a directory whose path `accepts` accepts. */
+/** Total size of the files under `directory` whose paths satisfy `accepts`. */
 export function diskBytes(directory: string, accepts: (path: string) => boolean = () => true): number {
   let bytes = 0;
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
@@ -43,7 +43,7 @@ export function diskBytes(directory: string, accepts: (path: string) => boolean 
   return bytes;
 }
 
-/** The type of the file system with this absolute path, which must contain no links. Benches must not run in memory. */
+/** Returns the file system type of an absolute path, which must not contain symbolic links. */
 export function fileSystemOf(path: string): string {
   let best = { mount: "", type: "unknown" };
   for (const line of readFileSync("/proc/mounts", "utf8").split("\n")) {

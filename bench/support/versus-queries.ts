@@ -1,4 +1,4 @@
-/** Compares two builds on queries or on three kinds of inserts, in turns. Both clusters have the same data. */
+/** Compares two builds on queries or on three kinds of inserts, in alternating order and on identical data. */
 import { connect, type Session } from "@ringtide/client";
 import { flush } from "./checkpoint.ts";
 import { percentile, printTable, short } from "./figures.ts";
@@ -10,26 +10,26 @@ import { type Pair, runBoth } from "./turns.ts";
 import type { Build } from "./two-builds.ts";
 import { cpuSecondsOfAll } from "./usage.ts";
 
-/** For each query. Both sides compile their code meanwhile. */
+/** Warm-up per query, for JIT compilation on both sides. */
 const WARM_UP_MS = 5000;
 
 export interface QueryComparison {
   /** Measures inserts instead of queries. */
   readonly inserts: boolean;
-  /** The queries to measure. Undefined: all. */
+  /** The queries to measure. Undefined means all. */
   readonly names: readonly string[] | undefined;
-  /** For each query. */
+  /** Measurement time per query. */
   readonly measureMs: number;
 }
 
 /** The cluster of one build. */
 interface Side {
   readonly pids: readonly number[];
-  /** One at each node, so that both sides have as many queries for data that another node leads. */
+  /** One session per node, so that both sides send equally many queries to a node that is not the leader. */
   readonly sessions: readonly Session[];
 }
 
-/** What a query takes. */
+/** Median latency and mean node CPU time of a query. */
 interface Cost {
   readonly medianMs: number;
   readonly cpuMs: number;
@@ -44,7 +44,7 @@ async function load({ nodes, addresses }: Build, walks: Walks): Promise<Side> {
   return { pids: nodes.map(({ pid }) => pid), sessions };
 }
 
-/** Asks both sides alternately, so that other work of the machine slows both down alike. */
+/** Queries both sides alternately, so that other load on the machine affects both equally. */
 async function askBoth(sides: Pair<Side>, query: Timed, forMs: number): Promise<Pair<Cost>> {
   const samplesMs: Pair<number>[] = [];
   const cpuSeconds = () => ({ ours: cpuSecondsOfAll(sides.ours.pids), theirs: cpuSecondsOfAll(sides.theirs.pids) });
@@ -71,11 +71,11 @@ async function compare(sides: Pair<Side>, query: Timed, measureMs: number): Prom
   return { medianMs: ours.medianMs / theirs.medianMs, cpuMs: ours.cpuMs / theirs.cpuMs };
 }
 
-/** The queries with these names. Left out: all. */
+/** Selects queries by name, or all if `names` is omitted. */
 function chosen(queries: readonly Timed[], names?: readonly string[]): readonly Timed[] {
   const unknown = names?.find((name) => queries.every((query) => query.name !== name));
   if (unknown !== undefined)
-    throw new Error(`no query ${unknown}: there are ${queries.map(({ name }) => name).join(", ")}`);
+    throw new Error(`unknown query ${unknown}; known queries: ${queries.map(({ name }) => name).join(", ")}`);
   return names === undefined ? queries : queries.filter(({ name }) => names.includes(name));
 }
 
@@ -99,7 +99,7 @@ export async function compareQueries(builds: Pair<Build>, options: QueryComparis
   };
   await Promise.all([sides.ours, sides.theirs].flatMap(({ sessions }) => sessions.map((session) => session.close())));
   printTable([
-    ["this build / the earlier one", "time, processor time of the nodes"],
+    ["this build / the earlier one", "latency, node CPU time"],
     ...Object.entries(ratios).map(
       ([name, { medianMs, cpuMs }]) => [name, `${short(medianMs)}, ${short(cpuMs)}`] as const,
     ),

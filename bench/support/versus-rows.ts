@@ -1,4 +1,4 @@
-/** Compares two builds on single rows of ten values, in turns. Each client has one row outstanding. */
+/** Compares two builds on single rows of ten values, in alternating rounds. Each client has one row in flight. */
 import { printTable, range } from "./figures.ts";
 import { iotdbRows } from "./iotdb-rows.ts";
 import { checkPuts, measurePuts, type PutSample, type PutTarget } from "./puts.ts";
@@ -13,14 +13,14 @@ export interface RowComparison {
   readonly turnMs: number;
 }
 
-/** Both sides compile their code in this many turns before those that count. */
+/** Unmeasured initial rounds, for JIT compilation on both sides. */
 const WARM_UP_TURNS = 2;
 
 function open(build: Build, kind: string | undefined, clients: number) {
-  if (!(Number.isInteger(clients) && clients > 0)) throw new Error("a case is a kind and its clients, like tablet:16");
+  if (!(Number.isInteger(clients) && clients > 0)) throw new Error("a case must be KIND:CLIENTS, as in tablet:16");
   if (kind === "tablet") return RowClients.open(build, clients);
   if (kind === "statement" || kind === "record") return iotdbRows(build, kind, clients);
-  throw new Error(`no kind of rows ${kind}: there are tablet, statement and record`);
+  throw new Error(`unknown kind of write ${kind}; known kinds: tablet, statement, record`);
 }
 
 async function compare(builds: Pair<Build>, name: string, options: RowComparison) {
@@ -48,11 +48,11 @@ export async function compareRows(builds: Pair<Build>, options: RowComparison): 
   const figures: Record<string, Awaited<ReturnType<typeof compare>>> = {};
   for (const name of options.cases) figures[name] = await compare(builds, name, options);
   const shown = ({ own, min, median, max }: Readonly<Record<string, number>>) => `${own} (${min} / ${median} / ${max})`;
-  console.log("this build (its ratio to the earlier one: smallest / median / largest within a turn)");
+  console.log("this build (per-round ratio to the earlier build: min / median / max)");
   printTable(
     Object.entries(figures).map(([name, { perSecond, nodeCpuMicros }]) => [
       name,
-      `rows/s ${shown(perSecond)}, CPU µs of the nodes a row ${shown(nodeCpuMicros)}`,
+      `rows/s ${shown(perSecond)}, node CPU µs per row ${shown(nodeCpuMicros)}`,
     ]),
   );
   return { figures };

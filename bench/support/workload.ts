@@ -1,8 +1,8 @@
 import { gaussian, seeded } from "./data-kinds.ts";
 
 /**
- * The workload "tablets": 100 devices in 10 storage groups, with 10 DOUBLE series each. Tablets have 1000 rows, a
- * second apart. There are 10 tablets for each device, and 100 for device 0. A pass has 10.9 M points.
+ * The tablet workload: 100 devices in 10 storage groups, with 10 DOUBLE series per device. A tablet has 1,000 rows, 1 s
+ * apart. One pass writes 10 tablets per device and 100 for device 0: 10.9 M points in total.
  *
  * Values are random walks with Gaussian steps (σ = 1), rounded to two decimals.
  */
@@ -20,17 +20,16 @@ export const WORKLOAD = {
 
 export const SERIES_NAMES: readonly string[] = Array.from({ length: WORKLOAD.series }, (_, i) => `s${i}`);
 
-/** A tablet to send: its device, and which rows of the walk it has. */
 export interface TabletPlan {
   readonly device: number;
-  /** Position of the tablet in the device's time. */
+  /** The tablet's index among its device's tablets, in time order. */
   readonly position: number;
 }
 
-/** Each bench has its own storage groups, so that one cluster can run several benches repeatedly. */
+/** Each benchmark has its own storage groups, so that several can run repeatedly on one cluster. */
 export type BenchName = "ingest" | "query" | "catchup" | "elections" | "growth" | "elastic";
 
-/** The storage groups of a bench, as prefixes for a FROM clause. */
+/** Returns a benchmark's storage groups as prefixes for a FROM clause. */
 export function groupsOf(bench: BenchName): string {
   return Array.from({ length: WORKLOAD.storageGroups }, (_, group) => `root.${bench}_sg${group}`).join(", ");
 }
@@ -39,7 +38,7 @@ export function deviceName(bench: BenchName, device: number): string {
   return `root.${bench}_sg${device % WORKLOAD.storageGroups}.d${device}`;
 }
 
-/** The tablets of one pass in the order of sending: for each position in time, one device after the other. */
+/** Returns one connection's tablets of a pass in sending order: by time, then by device. */
 export function passOf(connection: number, connections: number): TabletPlan[] {
   const plans: TabletPlan[] = [];
   for (let position = 0; position < WORKLOAD.tabletsOfDevice0; position++) {
@@ -54,7 +53,7 @@ export function passOf(connection: number, connections: number): TabletPlan[] {
 export const POINTS_PER_PASS =
   ((WORKLOAD.devices - 1) * WORKLOAD.tabletsPerDevice + WORKLOAD.tabletsOfDevice0) * WORKLOAD.rows * WORKLOAD.series;
 
-/** The walk of each series, as long as the device has rows: values[series][row]. */
+/** Generates a device's random walks, indexed as [series][row]. */
 export function walksOf(device: number): Float64Array[] {
   const tablets = device === 0 ? WORKLOAD.tabletsOfDevice0 : WORKLOAD.tabletsPerDevice;
   return SERIES_NAMES.map((_, series) => {

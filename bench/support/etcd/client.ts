@@ -4,8 +4,8 @@ const FRAME_HEAD_BYTES = 5;
 const OK = "0";
 
 /**
- * Makes unary gRPC calls over one HTTP/2 session. It is as cheap as possible: on a shared machine, etcd lacks the CPU
- * time that its client uses.
+ * A minimal client for unary gRPC calls over one HTTP/2 session. It must be cheap: on a shared machine, any CPU time
+ * that the client uses is taken from etcd.
  */
 export class EtcdClient {
   readonly #session: ClientHttp2Session;
@@ -35,7 +35,7 @@ export class EtcdClient {
       stream.on("error", reject);
       stream.on("end", () => {
         if (status === OK) resolve(Buffer.concat(parts).subarray(FRAME_HEAD_BYTES));
-        else reject(new Error(`etcd answers ${path} with status ${String(status)}`));
+        else reject(new Error(`etcd call ${path} failed with status ${String(status)}`));
       });
       const head = Buffer.alloc(FRAME_HEAD_BYTES);
       head.writeUInt32BE(request.length, 1);

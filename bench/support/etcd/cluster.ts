@@ -9,7 +9,7 @@ const MEMBERS = 3;
 const STATUS = "/etcdserverpb.Maintenance/Status";
 const PUT = "/etcdserverpb.KV/Put";
 const READY_MS = 30_000;
-/** The same keys are written again and again, so that the store stays small. */
+/** Puts cycle through this many keys, so that the store stays small. */
 const KEYS = 1024;
 
 /** Version of the installed etcd. Undefined when there is none. */
@@ -89,7 +89,7 @@ export class EtcdCluster {
   }
 
   #call(path: string, request: Uint8Array): Promise<Uint8Array> {
-    if (this.#leader === undefined) throw new Error("etcd does not run");
+    if (this.#leader === undefined) throw new Error("etcd is not running");
     return this.#leader.call(path, request);
   }
 

@@ -1,4 +1,4 @@
-/** The few messages of etcd's version 3 API that a put needs, in the wire format of protocol buffers. */
+/** Encodes and decodes the few protobuf messages of the etcd v3 API that the benchmark needs. */
 
 const LENGTH_DELIMITED = 2;
 
@@ -18,8 +18,8 @@ export function encodePut(key: Uint8Array, value: Uint8Array): Buffer {
 }
 
 /**
- * The number fields of a message, and its embedded messages as bytes. Numbers above 2^53 lose their last digits, which
- * is good enough to compare identities.
+ * Decodes a message's varint fields as numbers and its embedded messages as bytes. Numbers above 2^53 lose precision,
+ * which is acceptable for comparing member IDs.
  */
 function decodeFields(bytes: Uint8Array): ReadonlyMap<number, number | Uint8Array> {
   const fields = new Map<number, number | Uint8Array>();
@@ -45,7 +45,7 @@ function decodeFields(bytes: Uint8Array): ReadonlyMap<number, number | Uint8Arra
   return fields;
 }
 
-/** Reads the header of an answer: member_id = 2, revision = 3. */
+/** Reads the header of a response: member_id = 2, revision = 3. */
 export function headerOf(answer: Uint8Array): { readonly member: number; readonly revision: number } {
   const header = decodeFields(answer).get(1);
   const fields = header instanceof Uint8Array ? decodeFields(header) : undefined;

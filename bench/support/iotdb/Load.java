@@ -9,7 +9,7 @@ import org.apache.iotdb.tsfile.write.schema.MeasurementSchema;
 
 /**
  * Writes with IoTDB's own Java session. Arguments: HOST PORT STORAGE-GROUP SESSIONS ROWS COLUMNS WARM-UP-SECONDS SECONDS.
- * With one row it writes records, otherwise tablets. Prints the points a second after the warm-up.
+ * Writes records if ROWS is 1, otherwise tablets. Prints the rate after the warm-up, in points/s.
  */
 public class Load {
   private final Session session;

@@ -10,7 +10,7 @@ import org.apache.iotdb.tsfile.write.TsFileWriter;
 import org.apache.iotdb.tsfile.write.record.Tablet;
 import org.apache.iotdb.tsfile.write.schema.MeasurementSchema;
 
-/** Writes the workload "tablets" to a TsFile as IoTDB does by default. Arguments: the file, and how often it is flushed. */
+/** Writes the tablet workload to a TsFile with IoTDB's default encodings. Arguments: FILE FLUSH-COUNT. */
 public class WriteTsFile {
   static final int DEVICES = 100;
   static final int SERIES = 10;

@@ -4,7 +4,7 @@ import type { CaseName } from "../query-cases.ts";
 /** Rows of values, without times and names. */
 export type Rows = readonly (readonly number[])[];
 
-/** The answer of a peer as our client would return it. */
+/** Converts a peer's result to the batches that our client would return. */
 export function batchesOf(name: CaseName, rows: Rows): ColumnBatch[] {
   switch (name) {
     case "count1000":

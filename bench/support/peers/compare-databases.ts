@@ -5,21 +5,21 @@ import { type Pair, runBoth } from "../turns.ts";
 import type { Figure } from "./figures.ts";
 import { type Ingest, measureIngest, type Side, settle } from "./side.ts";
 
-/** For each query. Most of the code is the same for all. */
+/** Warm-up per query. It can be short, because the queries share most of their code. */
 const WARM_UP_MS = 1000;
-/** In later turns, the code of both sides is compiled already. */
+/** Warm-up in later rounds, when both sides are already JIT-compiled. */
 const SHORT_WARM_UP_MS = 200;
-/** For queries that take seconds. */
+/** Time limit for queries that take seconds. */
 const LIMIT_MS = 2500;
 
 export interface ComparisonOptions {
   readonly turns: number;
   readonly repetitions: number;
-  /** Those that both sides can answer. */
+  /** The queries that both sides support. */
   readonly queries: readonly Case[];
 }
 
-/** In each turn, both sides take in a pass and then answer the queries. */
+/** In each round, both sides ingest one pass and then run the queries. */
 export async function compareDatabases(sides: Pair<Side>, options: ComparisonOptions): Promise<Figure[]> {
   await runBoth(0, sides, settle);
   const ingests: Pair<Ingest>[] = [];

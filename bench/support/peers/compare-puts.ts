@@ -8,7 +8,7 @@ import type { Figure } from "./figures.ts";
 const CLIENTS = [1, 16, 256] as const;
 const WARM_UP_MS = 1000;
 
-/** Compares rows of ten values with etcd's puts of 256 bytes. Each client has one outstanding. */
+/** Compares rows of ten values with 256-byte puts to etcd. Each client has one write in flight. */
 export async function comparePuts(
   target: Target,
   etcd: EtcdCluster,

@@ -1,7 +1,7 @@
 import { type Range, range, short } from "../figures.ts";
 import type { Pair } from "../turns.ts";
 
-/** A figure of both sides, from each turn. */
+/** One metric, measured on both sides in every round. */
 export interface Figure {
   readonly name: string;
   readonly isBetter: "higher" | "lower";
@@ -12,7 +12,7 @@ export interface ComparedFigure {
   readonly name: string;
   readonly ours: Range;
   readonly theirs: Range;
-  /** How many times as good ours is, within a turn: above 1, Ringtide is ahead. */
+  /** The per-round ratio, oriented so that Ringtide is ahead above 1. */
   readonly ratio: Range;
 }
 
@@ -25,7 +25,7 @@ export function compare({ name, isBetter, turns }: Figure): ComparedFigure {
   };
 }
 
-/** Prints a table with the medians of the turns. */
+/** Prints a table of the medians over the rounds. */
 export function printFigures(peer: string, figures: readonly ComparedFigure[]): void {
   const rows = [
     ["", "Ringtide", peer, "above 1: Ringtide is ahead"],

@@ -1,6 +1,6 @@
 import { Agent, request } from "node:http";
 
-/** Asks one server over connections that stay open. */
+/** An HTTP client for one local server, with keep-alive connections. */
 export class HttpClient {
   readonly #port: number;
   readonly #agent = new Agent({ keepAlive: true });
@@ -9,7 +9,7 @@ export class HttpClient {
     this.#port = port;
   }
 
-  /** Returns the text of the answer. Any status but 2xx is an error. */
+  /** Returns the response body. Rejects unless the status is 2xx. */
   call(method: "GET" | "POST", path: string, body?: Buffer): Promise<string> {
     return new Promise((resolve, reject) => {
       const headers = body === undefined ? {} : { "content-length": body.length };
@@ -30,7 +30,7 @@ export class HttpClient {
     });
   }
 
-  /** Whether the server answers this path. */
+  /** True if a GET of this path succeeds. */
   answers(path: string): Promise<boolean> {
     return this.call("GET", path).then(
       () => true,
@@ -43,7 +43,7 @@ export class HttpClient {
   }
 }
 
-/** A path with its parameters. */
+/** Appends query parameters to a path. */
 export function pathOf(path: string, parameters: Readonly<Record<string, string | number>>): string {
   const pairs = Object.entries(parameters).map(([key, value]): [string, string] => [key, String(value)]);
   return `${path}?${new URLSearchParams(pairs)}`;

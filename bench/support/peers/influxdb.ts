@@ -30,7 +30,7 @@ const QUERIES: Readonly<Record<CaseName, (question: Question) => string>> = {
   filter: ({ above }) => `SELECT ${TEN} ${OF_D} AND s1 > ${above}`,
 };
 
-/** The settings that differ from the defaults. Nothing is reported, and nothing but the bench can connect. */
+/** Returns the non-default settings. Telemetry is off, and the server listens only on loopback. */
 function settings(directory: string, http: number, backup: number): string {
   return `
 reporting-disabled = true
@@ -41,7 +41,7 @@ bind-address = "127.0.0.1:${backup}"
   dir = "${directory}/data"
   wal-dir = "${directory}/wal"
   query-log-enabled = false
-  # The server writes its files when it had no writes for so long. It has no command for that.
+  # InfluxDB has no flush command, so make it flush after this much idle time.
   cache-snapshot-write-cold-duration = "1s"
 [monitor]
   store-enabled = false

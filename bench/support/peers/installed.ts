@@ -5,7 +5,7 @@ export interface Installed<P extends Peer> {
   readonly version: string;
 }
 
-/** Checks a list of names with commas, as `--peers` has it. Undefined: all peers. */
+/** Parses and validates the comma-separated value of `--peers`. Undefined means all peers. */
 export function chosenNames(peers: readonly Peer[], list: string | undefined): readonly string[] {
   const known = peers.map(({ name }) => name);
   const chosen = list?.split(",") ?? known;
@@ -14,7 +14,7 @@ export function chosenNames(peers: readonly Peer[], list: string | undefined): r
   return chosen;
 }
 
-/** Those that are installed. Says how to install the others. */
+/** Returns the installed peers, and prints installation instructions for the others. */
 export function findInstalled<P extends Peer>(peers: readonly P[]): Installed<P>[] {
   return peers.flatMap((peer) => {
     const version = peer.version();

@@ -2,7 +2,7 @@ import type { Walks } from "../load.ts";
 import { passOf, SERIES_NAMES, type TabletPlan, WORKLOAD } from "../workload.ts";
 import type { TimeRange } from "./peer.ts";
 
-/** A pass of the workload as line protocol, which all peers take. */
+/** One pass of the workload in InfluxDB line protocol, which all peers accept. */
 export interface LinePass {
   readonly range: TimeRange;
   readonly points: number;
@@ -12,9 +12,9 @@ export interface LinePass {
 
 export interface LineOptions {
   readonly measurement: "query" | "ingest";
-  /** The times begin so many lengths of a pass after those of the first. */
+  /** Offsets the timestamps by this many pass lengths. */
   readonly pass: number;
-  /** Leaves out the end. */
+  /** The fraction of the pass to include, counted from its start. */
   readonly share: number;
   readonly tabletsPerRequest: number;
 }

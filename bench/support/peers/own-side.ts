@@ -8,7 +8,7 @@ import { timeQuery } from "../timing.ts";
 import { groupsOf, POINTS_PER_PASS } from "../workload.ts";
 import type { Side } from "./side.ts";
 
-/** Three nodes of Ringtide. */
+/** Ringtide's side of the comparison: a cluster of three nodes. */
 export class OwnSide implements Side {
   readonly pids: readonly number[];
   readonly #addresses: readonly string[];
@@ -25,7 +25,7 @@ export class OwnSide implements Side {
     this.#pointsAPass = share * POINTS_PER_PASS;
   }
 
-  /** Writes the data of the queries. */
+  /** Writes the query data and connects. */
   static async open(target: Target, walks: Walks, share: number): Promise<OwnSide> {
     const { addresses } = target;
     const loader = await Loader.open("query", walks, addresses);
@@ -45,7 +45,7 @@ export class OwnSide implements Side {
     };
   }
 
-  /** An acknowledged point can be read. */
+  /** Acknowledged points are readable immediately. */
   untilReadable(): Promise<void> {
     return Promise.resolve();
   }

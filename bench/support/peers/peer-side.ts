@@ -5,7 +5,7 @@ import { type LineOptions, type LinePass, linesOfPass } from "./lines.ts";
 import type { Database, DatabasePeer } from "./peer.ts";
 import type { Side } from "./side.ts";
 
-/** A database that is compared with Ringtide. */
+/** The other database's side of the comparison. */
 export class PeerSide implements Side {
   readonly pids: readonly number[];
   readonly database: Database;
@@ -26,7 +26,7 @@ export class PeerSide implements Side {
     this.#options = options;
   }
 
-  /** Starts the database, and writes the data of the queries. */
+  /** Starts the database and writes the query data. */
   static async start(
     peer: DatabasePeer,
     directory: string,
@@ -61,7 +61,7 @@ export class PeerSide implements Side {
     if (this.#last === undefined) return;
     const { points, range } = this.#last;
     const found = await this.database.countPoints("ingest", range);
-    if (found !== points) throw new Error(`${points} points were acknowledged, ${found} are there`);
+    if (found !== points) throw new Error(`${points} points were acknowledged, but ${found} were found`);
   }
 
   async timeQuery(query: Case, repetition: number): Promise<number> {
@@ -74,7 +74,7 @@ export class PeerSide implements Side {
   }
 }
 
-/** Each connection sends one request after the other. */
+/** Sends a pass, with one request in flight per connection. */
 async function write(database: Database, { requests }: LinePass): Promise<void> {
   await Promise.all(
     requests.map(async (ofConnection) => {

@@ -3,51 +3,51 @@ import type { ColumnBatch } from "@ringtide/tsfile";
 import type { CaseName, Question } from "../query-cases.ts";
 import type { ServerProcesses } from "../server-processes.ts";
 
-/** What is known of another system before it runs. */
+/** Describes a system that Ringtide can be compared with. */
 export interface Peer {
-  /** As `--peers` has it. */
+  /** The name in `--peers`. */
   readonly name: string;
   readonly title: string;
   /** How to install it. */
   readonly install: string;
-  /** Where a write is when it has been acknowledged. */
+  /** Where a write is stored by the time it is acknowledged. */
   readonly acknowledged: string;
-  /** Undefined when it is not installed. */
+  /** Returns undefined if the system is not installed. */
   version(): string | undefined;
 }
 
 /** A time-series database. It keeps its data and its log in `directory`. */
 export interface DatabasePeer extends Peer {
-  /** Tablets in a request. Each peer gets the size that suits it. */
+  /** Tablets per request, tuned for each peer. */
   readonly tabletsPerRequest: number;
   start(directory: string, processes: ServerProcesses): Promise<Database>;
 }
 
-/** Points from one time up to another. */
+/** The half-open range [fromMs, toMs). */
 export interface TimeRange {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** A running database that takes line protocol and answers queries over HTTP. */
+/** A running database that accepts line protocol and queries over HTTP. */
 export interface Database {
   write(lines: Buffer): Promise<void>;
-  /** Waits until queries find everything that was acknowledged. */
+  /** Waits until all acknowledged points are visible to queries. */
   untilReadable(): Promise<void>;
-  /** Waits until everything is in the files that queries read later, too. */
+  /** Waits until all points are in the data files from which later queries read. */
   untilInFiles(): Promise<void>;
   countPoints(measurement: string, range: TimeRange): Promise<number>;
-  /** Whether the database has such a query. */
+  /** Whether the database supports this query. */
   knows(name: CaseName): boolean;
   /**
-   * Resolves when the answer is decoded. The function that it returns gives the answer the form of ours, so that the same
-   * check can be used.
+   * Resolves when the response is decoded. The returned function converts it to our result format, so that the same
+   * check applies without the conversion being timed.
    */
   ask(name: CaseName, question: Question): Promise<() => ColumnBatch[]>;
   close(): void;
 }
 
-/** What a command prints. Undefined when it is not installed. */
+/** Returns a command's stdout, or undefined if it is not installed or fails. */
 export function outputOf(command: string, ...args: readonly string[]): string | undefined {
   try {
     return execFileSync(command, args, { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] });

@@ -13,7 +13,7 @@ const READY_MS = 60_000;
 const APPLIED_MS = 120_000;
 
 const TEN = SERIES_NAMES.join();
-const TIME = "timestamp::long time"; // a number is shorter than the text of a time, and needs no parser
+const TIME = "timestamp::long time"; // a number is shorter than a formatted timestamp, and needs no parsing
 const OF_D = "FROM query WHERE device = 'd0'";
 const within = ({ fromMs, toMs }: TimeRange) => `timestamp >= ${fromMs}000 AND timestamp < ${toMs}000`;
 const everywhere = (call: string) => `SELECT device, ${SERIES_NAMES.map((name) => `${call}(${name})`)} FROM query`;
@@ -32,7 +32,7 @@ const QUERIES: Readonly<Record<CaseName, (question: Question) => string>> = {
   filter: ({ above }) => `SELECT ${TIME}, ${TEN} ${OF_D} AND s1 > ${above}`,
 };
 
-/** Nothing is reported, and only one port is open. */
+/** Returns the non-default settings. Telemetry is off, and only the HTTP port is open. */
 function settings(port: number): string {
   return `
 http.net.bind.to=127.0.0.1:${port}
@@ -58,7 +58,7 @@ async function start(jar: string, directory: string, processes: ServerProcesses)
   const [ports = { meta: 0 }] = await choosePorts(1, undefined);
   mkdirSync(`${directory}/conf`, { recursive: true });
   writeFileSync(`${directory}/conf/server.conf`, settings(ports.meta));
-  const collector = "-XX:+UseParallelGC"; // as its own start script has it
+  const collector = "-XX:+UseParallelGC"; // as in QuestDB's own start script
   const args = [collector, "-p", jar, "-m", "io.questdb/io.questdb.ServerMain", "-d", directory];
   processes.start("java", args, `${directory}/questdb.log`);
   const http = new HttpClient(ports.meta);
@@ -86,14 +86,14 @@ async function start(jar: string, directory: string, processes: ServerProcesses)
   };
 }
 
-/** The newest QuestDB of the local Maven repository. */
+/** Finds the newest QuestDB jar in the local Maven repository. */
 function findJar(): string | undefined {
   const jars = globSync(join(homedir(), ".m2/repository/org/questdb/questdb/*/questdb-*.jar"));
   const newestFirst = new Intl.Collator("en", { numeric: true });
   return jars.sort((a, b) => newestFirst.compare(b, a)).find((jar) => /^questdb-[\d.]+\.jar$/.test(basename(jar)));
 }
 
-/** `named`: the jar to use instead of that of the local Maven repository. */
+/** `named` is a jar to use instead of the one in the local Maven repository. */
 export function questdb(named: string | undefined): DatabasePeer {
   const jar = named ?? findJar();
   return {

@@ -2,33 +2,33 @@ import { execFileSync } from "node:child_process";
 import type { Case } from "../query-cases.ts";
 import { cpuSecondsOfAll } from "../usage.ts";
 
-/** One of two databases that do the same work in turns. Each has the data of the queries from the start. */
+/** One of two databases that alternately run the same workload. Each already holds the query data. */
 export interface Side {
-  /** The servers. */
+  /** The server processes. */
   readonly pids: readonly number[];
-  /** Prepares a pass at later times than the last one. The function writes it, and returns the number of points. */
+  /** Prepares the next pass, with later timestamps. The returned function writes it and returns the point count. */
   nextPass(): () => Promise<number>;
-  /** Waits until queries find everything that was acknowledged. */
+  /** Waits until all acknowledged points are visible to queries. */
   untilReadable(): Promise<void>;
   /** Waits until everything is in data files. */
   untilInFiles(): Promise<void>;
   /** Fails when a point of the last pass is missing. */
   checkPoints(): Promise<void>;
-  /** Asks once and checks the answer. Returns the time until the last row was decoded, in ms. */
+  /** Runs a query once and checks the result. Returns the time in ms until the last row was decoded. */
   timeQuery(query: Case, repetition: number): Promise<number>;
 }
 
 export interface Ingest {
   readonly acknowledgedMillionsPerSecond: number;
-  /** With the time until queries find the last point. */
+  /** Includes the time until the last point is visible to queries. */
   readonly readableMillionsPerSecond: number;
-  /** CPU time of the servers, with what they do afterwards. */
+  /** Server CPU time, including the flushes and compactions that follow. */
   readonly cpuSecondsPerMillion: number;
 }
 
 export async function measureIngest(side: Side): Promise<Ingest> {
   const write = side.nextPass();
-  execFileSync("sync"); // or the disk would still write what the other side has left in memory
+  execFileSync("sync"); // otherwise the OS would still be writing back the other side's dirty pages
   const cpuBefore = cpuSecondsOfAll(side.pids);
   const startedMs = performance.now();
   const points = await write();
@@ -49,7 +49,7 @@ const QUIET_CORES = 0.2;
 const POLL_MS = 500;
 const SETTLE_MS = 20_000;
 
-/** Waits until the data is in files and the servers have ended their work on them, as merging. */
+/** Waits until the data is in files and the servers have finished background work such as compaction. */
 export async function settle(side: Side): Promise<void> {
   await side.untilInFiles();
   const untilMs = performance.now() + SETTLE_MS;

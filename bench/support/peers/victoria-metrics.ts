@@ -12,7 +12,7 @@ const READY_MS = 30_000;
 const ALL = '{__name__=~"query_s."}';
 const OF_D = '{__name__=~"query_s.", device="d0"}';
 
-/** The last millisecond of a range. Windows and exports include their end. */
+/** The last millisecond of a range, in seconds. VictoriaMetrics' windows and exports include their end. */
 const lastSecond = ({ toMs }: TimeRange) => (toMs - 1) / 1000;
 const window = ({ fromMs, toMs }: TimeRange) => `[${toMs - fromMs}ms]`;
 
@@ -31,13 +31,13 @@ function seriesOf(text: string): { readonly rollup: string | undefined; readonly
   }));
 }
 
-/** A query, and how to read its answer. */
+/** A query and the decoder for its response. */
 interface Query {
   path(question: Question): string;
   decode(text: string): () => ColumnBatch[];
 }
 
-/** The points themselves. Each line has a series. */
+/** Exports raw points. The response has one line per series. */
 const raw: Query = {
   path: (question) =>
     pathOf("/api/v1/export", { "match[]": OF_D, start: question.fromMs / 1000, end: lastSecond(question) }),
@@ -50,7 +50,7 @@ const raw: Query = {
   },
 };
 
-/** One function of each of the 1000 series. */
+/** Applies one function to each of the 1,000 series. */
 function everywhere(name: CaseName, call: string): Query {
   return {
     path: (question) =>
@@ -69,7 +69,7 @@ function everywhere(name: CaseName, call: string): Query {
   };
 }
 
-/** Several functions of one series. Their order is that of the columns. */
+/** Applies several functions to one series. The result has one column per function, in the given order. */
 function ofOne(
   functions: readonly string[],
   path: (call: (window: string) => string, question: Question) => string,
@@ -113,8 +113,8 @@ async function start(directory: string, processes: ServerProcesses): Promise<Dat
   const flags = {
     httpListenAddr: `127.0.0.1:${ports.meta}`,
     storageDataPath: `${directory}/data`,
-    retentionPeriod: "100y", // by default it drops what is older than a month
-    "search.disableCache": true, // or it would answer from the results of earlier queries
+    retentionPeriod: "100y", // the default drops data older than a month
+    "search.disableCache": true, // otherwise it would reuse the results of earlier queries
   };
   const args = Object.entries(flags).map(([flag, value]) => `-${flag}=${value}`);
   processes.start("victoria-metrics", args, `${directory}/victoria-metrics.log`);
@@ -133,14 +133,14 @@ async function start(directory: string, processes: ServerProcesses): Promise<Dat
     knows: (name) => QUERIES[name] !== undefined,
     async ask(name, question) {
       const query = QUERIES[name];
-      if (query === undefined) throw new Error(`VictoriaMetrics has no ${name}`);
+      if (query === undefined) throw new Error(`VictoriaMetrics does not support the query ${name}`);
       return query.decode(await http.call("GET", query.path(question)));
     },
     close: () => http.close(),
   };
 }
 
-/** Debian's build does not know its version, but its package does. */
+/** Debian's binary does not report its version, so this also asks dpkg. */
 function version(): string | undefined {
   const own = outputOf("victoria-metrics", "-version");
   if (own === undefined) return undefined;

@@ -6,7 +6,7 @@ import { MAX_MESSAGE_BYTES } from "./doors.ts";
 
 const TIMEOUT_MS = 30_000;
 
-/** Sends proposals to a leader over one stream, like another node. Each is answered when it is applied. */
+/** Forwards proposals to a leader over one stream, as another node would. Each resolves when it is applied. */
 export class ProposalClient {
   readonly #connection: Connection;
   readonly #forwarder: Forwarder;

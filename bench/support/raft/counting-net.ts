@@ -1,6 +1,6 @@
 import type { Net } from "@ringtide/common";
 
-/** A network that counts the writes to streams that this process has opened. */
+/** Wraps a `Net` to count the writes to outgoing duplex streams. */
 export class CountingNet {
   writes = 0;
   readonly port: Net;

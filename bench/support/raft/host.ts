@@ -25,7 +25,7 @@ import { groupNumbers, type NodeReport, type NodeStart, raftOptions } from "./se
 /** The host stores only the log. */
 const NO_STORAGE = { memtableCloseBytes: 0, memtableBudgetBytes: 0, diskReserveBytes: 0 };
 
-/** A state machine that costs almost nothing. Its digest shows whether replicas are equal. */
+/** A trivial state machine. Its digest shows whether the replicas applied the same entries. */
 class DigestMachine {
   readonly isFull = false;
   readonly isSplitting = false;
@@ -53,7 +53,7 @@ async function openPorts({ directory }: NodeStart, options: Options) {
   const logger = createLogger({ level: "info", destination: "stdout", sync: false });
   const base = { clock: systemClock, random: systemRandom, disk: createDisk(), logger, metrics: createMetrics() };
   const onFailure = (error: Error) => {
-    logger.fatal("the node stops", { reason: error.message });
+    logger.fatal("log failed; stopping the node", { reason: error.message });
     process.exit(1);
   };
   const log = await RaftLog.open({ ...base, ...options, directory: `${directory}/log`, onFailure });
@@ -115,7 +115,7 @@ export class RaftHost {
     return host;
   }
 
-  /** The hosted groups are data groups, so events on the links of the meta group do not concern them. */
+  /** All hosted groups are data groups, so events on meta connections are ignored. */
   #eachDataGroup(port: "meta" | "data", act: (raft: RaftGroup) => void): void {
     if (port === "data") for (const { raft } of this.#groups.values()) act(raft);
   }
@@ -160,10 +160,10 @@ export class RaftHost {
     const { self, members } = this.#start;
     const { maxConnections, writeTimeoutMs } = this.#options;
     const own = members.find(({ id }) => id === self);
-    if (own === undefined) throw new Error(`node ${self} is no member`);
+    if (own === undefined) throw new Error(`node ${self} is not a member`);
     const serve = async ({ group, session, sequence, payload }: GroupRequest): Promise<Applied> => {
       const found = this.#groups.get(group);
-      if (found === undefined) throw new RingtideError("NOT_LEADER", `no group ${group} here`);
+      if (found === undefined) throw new RingtideError("NOT_LEADER", `this node does not host group ${group}`);
       return found.raft.propose({ kind: EntryKind.PHYSICAL_PLAN, session, sequence, payload }, writeTimeoutMs);
     };
     await openDoors(this.#ports.net.port, own.addresses, maxConnections, this.#transport, serve);

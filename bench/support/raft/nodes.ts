@@ -25,7 +25,7 @@ export class RaftNodes {
     this.members = members;
   }
 
-  /** `onStarted` receives the nodes before they run, so that the caller can end them after a failure. */
+  /** `onStarted` is called before the processes start, so that the caller can stop them if startup fails. */
   static async start(options: RaftNodesOptions, onStarted: (nodes: RaftNodes) => void): Promise<RaftNodes> {
     const ports = await choosePorts(NODES, undefined);
     const nodes = new RaftNodes(
@@ -65,7 +65,7 @@ export class RaftNodes {
 
   async report(node: number): Promise<NodeReport> {
     const child = this.#running.get(node);
-    if (child === undefined) throw new Error(`node ${node} does not run`);
+    if (child === undefined) throw new Error(`node ${node} is not running`);
     child.send("report");
     return (await messageOf(child, `node ${node}`)) as NodeReport;
   }
@@ -75,11 +75,12 @@ export class RaftNodes {
     return Promise.all(this.running.map((node) => this.report(node)));
   }
 
-  /** Waits until `isDone` accepts the reports. Returns how long that took. */
+  /** Polls the reports until `isDone` returns true. Returns the elapsed time in ms. */
   async until(what: string, isDone: (reports: readonly NodeReport[]) => boolean, timeoutMs: number): Promise<number> {
     const startedMs = performance.now();
     while (!isDone(await this.reports())) {
-      if (performance.now() - startedMs > timeoutMs) throw new Error(`not within ${timeoutMs} ms: ${what}`);
+      if (performance.now() - startedMs > timeoutMs)
+        throw new Error(`timed out after ${timeoutMs} ms waiting until ${what}`);
       await new Promise((wake) => setTimeout(wake, POLL_MS));
     }
     return performance.now() - startedMs;
@@ -100,10 +101,10 @@ export class RaftNodes {
   }
 }
 
-/** The next message of a node. Rejects when the node ends instead. */
+/** Resolves with a node's next IPC message. Rejects if the node exits first. */
 function messageOf(child: ChildProcess, name: string): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    const ended = () => reject(new Error(`${name} ended`));
+    const ended = () => reject(new Error(`process exited: ${name}`));
     child.once("exit", ended);
     child.once("message", (message) => {
       child.off("exit", ended);
@@ -112,7 +113,7 @@ function messageOf(child: ChildProcess, name: string): Promise<unknown> {
   });
 }
 
-/** True when every group has exactly one leader among these nodes. */
+/** Returns a predicate that holds when the nodes report as many leaders as there are groups. */
 export function allLed(groups: number): (reports: readonly NodeReport[]) => boolean {
   return (reports) => reports.reduce((sum, { leads }) => sum + leads, 0) === groups;
 }

@@ -11,15 +11,15 @@ export interface NodeStart {
   readonly flags: Readonly<Record<string, string>>;
 }
 
-/** The report of a host on its groups. */
+/** A host's statistics, summed over its groups. */
 export interface NodeReport {
   /** Number of groups that this node leads and that are ready for proposals. */
   readonly leads: number;
   readonly quiet: number;
-  /** Number of Raft messages sent, and of the batches that carried them, including heartbeats between nodes. */
+  /** Raft messages sent, and the batches that carried them (`packets`), which include node-level heartbeats. */
   readonly messages: number;
   readonly packets: number;
-  /** Number of applied values over all groups, and a digest of them in their order. */
+  /** Values applied in all groups, and an order-dependent digest of them. */
   readonly applied: number;
   readonly digest: number;
   /** Sum of the terms of all groups. It grows with each election. */
@@ -33,7 +33,7 @@ export function groupNumbers(groups: number): number[] {
   return Array.from({ length: groups }, (_, i) => FIRST_GROUP + i);
 }
 
-/** The options of a real node that Raft's host needs, from the same configuration. */
+/** Derives the host's options from the same configuration that a real node uses. */
 export function raftOptions(flags: Readonly<Record<string, string>>) {
   const { config } = loadConfig({ clusterText: "", engineText: "", clusterFile: "", engineFile: "", flags });
   return {
