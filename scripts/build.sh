@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes dist/ with the project's own Node. npm 10 may leave that Node out of the PATH of its scripts.
+# Builds dist/ with the project's own Node.js, which npm 10 may omit from the PATH of its scripts.
 set -eu
 . "$(dirname "$(readlink -f "$0")")/../sbin/lib.sh"
 node="$(ringtide_node)"

@@ -1,4 +1,4 @@
-/** `npm run check`: runs the checks side by side, and prints the output of those that fail. */
+/** `npm run check` runs the checks concurrently, and prints the output of those that fail. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 

@@ -1,17 +1,17 @@
 import { type Program, type Script, VITEST } from "./named-programs.ts";
 
 export interface Generator extends Program {
-  /** `npm run generate` without a name skips it. */
+  /** Excludes the generator when `npm run generate` is given no names. */
   readonly onlyWhenNamed?: true;
 }
 
-/** Tests that compare checked-in files with their sources. With `variable` set, they write the files instead. */
+/** Runs tests that compare checked-in files with their sources. Setting `variable` makes them write the files. */
 function byTests(files: readonly string[], variable = "UPDATE_GENERATED"): Omit<Program, "description"> {
   // One file at a time, because several tests write tables into the same page.
   return { file: VITEST, args: ["run", "--no-file-parallelism", ...files], env: { [variable]: "1" } };
 }
 
-/** In the order in which they run: code comes first, because the later generators load it. */
+/** The generators in run order. Code comes first, because the later generators load it. */
 export const GENERATE: Script<Generator> = {
   usage: "Usage: npm run generate -- [NAME...]\n\nRewrites generated files. Without a name, runs all but the last two.",
   programs: {

@@ -6,11 +6,11 @@ export const ROOT = join(import.meta.dirname, "..");
 
 /** A Node.js program that an npm script starts by name. */
 export interface Program {
-  /** One line for the list of names. */
+  /** A one-line description for the help. */
   readonly description: string;
-  /** The program's file, relative to the top folder of the repository. */
+  /** The program's path, relative to the repository root. */
   readonly file: string;
-  /** Arguments that come before those of the user. */
+  /** Arguments inserted before the user's. */
   readonly args?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -33,14 +33,14 @@ export function printLine(text: string): void {
   writeSync(STDOUT, `${text}\n`);
 }
 
-/** The usage and the list of names. */
+/** Returns the usage text and the list of programs. */
 export function helpOf({ usage, programs }: Script): string {
   const width = Math.max(...Object.keys(programs).map((name) => name.length));
   const lines = Object.entries(programs).map(([name, { description }]) => `  ${name.padEnd(width)}  ${description}`);
   return [usage, "", ...lines].join("\n");
 }
 
-/** Exits with code 2 and the list of names if there is no such program. */
+/** Looks up a program. If the name is unknown, prints the help and exits with code 2. */
 export function programOf<P extends Program>(script: Script<P>, name: string): P {
   const program = Object.hasOwn(script.programs, name) ? script.programs[name] : undefined;
   if (program !== undefined) return program;
@@ -54,7 +54,7 @@ export function splitName(args: readonly string[]): { name: string | undefined; 
   return first === undefined || first.startsWith("-") ? { name: undefined, flags: args } : { name: first, flags: rest };
 }
 
-/** The arguments for Node.js that start the program. */
+/** Returns the Node.js arguments that start the program. */
 export function nodeArgumentsOf({ file, args = [] }: Program): string[] {
   return [...process.execArgv, join(ROOT, file), ...args];
 }

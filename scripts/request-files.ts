@@ -5,8 +5,8 @@ import { tabletFromArrays } from "@ringtide/client";
 import { SimCluster } from "@ringtide/testkit";
 
 /*
- * Lists the source files through which a tablet and a GROUP BY query go, from the client to the disks of three simulated
- * nodes and back: those with a function that runs for the request, and not while the cluster is idle.
+ * Lists the source files that a tablet insert and a GROUP BY query pass through, from the client to the disks of three
+ * simulated nodes and back. A file is listed if one of its functions runs for the request but not in an idle cluster.
  */
 
 const PACKAGES = join(import.meta.dirname, "../packages");
@@ -21,7 +21,7 @@ inspector.connect();
 await inspector.post("Profiler.enable");
 await inspector.post("Profiler.startPreciseCoverage", { callCount: true, detailed: false });
 
-/** What ran after the call before. */
+/** Returns the functions that ran since the previous call. */
 async function ranSince(): Promise<Ran> {
   const { result } = await inspector.post("Profiler.takePreciseCoverage");
   const ran = new Map<string, Set<string>>();
@@ -29,7 +29,7 @@ async function ranSince(): Promise<Ran> {
     const path = url.startsWith("file:") ? relative(PACKAGES, fileURLToPath(url)) : "..";
     if (path.startsWith("..") || path.startsWith("testkit") || path.includes("generated")) continue;
     const names = functions.flatMap(({ functionName, ranges: [range] }) =>
-      // The whole module counts as a function that begins at 0.
+      // V8 reports a module's top level as an unnamed function at offset 0.
       range === undefined || range.count === 0 || (functionName === "" && range.startOffset === 0)
         ? []
         : [`${functionName} ${range.startOffset}`],
@@ -50,7 +50,7 @@ async function write(): Promise<void> {
   writtenRows += ROWS;
   const columns = [{ name: "a", type: "DOUBLE", values: rows.map((row) => row / 7) }] as const;
   await cluster.runFor(session.insert(tabletFromArrays({ device: "root.g.d", times, columns })), 5000);
-  // The followers apply it a little later.
+  // Give the followers time to apply the entry.
   await cluster.run(100);
 }
 

@@ -2,13 +2,13 @@ import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join, normalize } from "node:path";
 
 /*
- * Makes docs/internals/structure.md, which shows the packages by level and their imports. The edges are the
- * dependencies in the package.json files. dependency-cruiser and knip check that these match the imports in the source.
+ * Generates docs/internals/structure.md, which shows the packages by level and their imports. The edges are the
+ * dependencies in the package.json files; dependency-cruiser and knip check that these match the imports in the source.
  */
 
 const ROOT = join(import.meta.dirname, "..");
 const SCOPE = "@ringtide/";
-/** Every package imports this one. Its edges would hide the others. */
+/** Every package imports this one, so its edges would clutter the graph. */
 const GROUND = "common";
 
 export const STRUCTURE_PAGE = join(ROOT, "docs/internals/structure.md");
@@ -17,7 +17,7 @@ interface Package {
   readonly name: string;
   readonly level: number;
   readonly description: string;
-  /** Packages of the project that it imports, lowest level first. */
+  /** The project's packages that this one imports, lowest level first. */
   readonly imports: readonly string[];
 }
 
@@ -50,7 +50,7 @@ function mermaid(packages: readonly Package[]): string {
   return lines.join("\n");
 }
 
-/** What each folder, or file, of a package's source imports of the others. */
+/** Maps each top-level folder or file of a package's source to the others that it imports. */
 function importsOfRooms(name: string, rooms: readonly string[]): Map<string, Set<string>> {
   const source = join(ROOT, "packages", name, "src");
   const roomOf = (path: string) => {
@@ -68,7 +68,7 @@ function importsOfRooms(name: string, rooms: readonly string[]): Map<string, Set
   return imports;
 }
 
-/** An arrow is left out where others lead to the same room. */
+/** Renders the imports between a package's folders, omitting edges that a longer path implies. */
 function roomGraph(name: string, levels: readonly (readonly string[])[]): string {
   const imports = importsOfRooms(name, levels.flat());
   const reaches = (from: string, to: string): boolean =>
@@ -93,7 +93,6 @@ function renderRooms(): string {
     .join("\n\n");
 }
 
-/** The content of the page. */
 export function renderStructure(): string {
   const packages = readPackages();
   const rows = packages.map(

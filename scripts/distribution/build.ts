@@ -1,9 +1,9 @@
 /**
- * Makes `dist/`. Together with the files in Git, it is the package `ringtide`.
+ * Builds `dist/`, which together with the files in Git forms the package `ringtide`.
  *
  * Two scripts in package.json run this: `prepack` for `npm pack`, and `postprepare` for an install from Git, which npm
- * (pacote) prepares in a clone with that variable set. `prepare` would be the usual place, but then npm would ask users
- * of the package to allow it as an install script.
+ * (pacote) prepares in a clone with `_PACOTE_NO_PREPARE_` set. `prepare` would be the usual hook, but npm would then
+ * ask the package's users to allow it as an install script.
  */
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";

@@ -6,7 +6,7 @@ export const ROOT = join(import.meta.dirname, "../..");
 /** The files of the package `ringtide` that are not in Git. */
 export const DIST = join(ROOT, "dist");
 
-/** The only package that is not bundled. It has compiled code, in one package for each kind of system. */
+/** The only dependency that is not bundled, because its native code comes in a separate package per platform. */
 const CHECKSUMS = "@node-rs/crc32";
 
 const withoutCompiledChecksums: Plugin = {

@@ -5,7 +5,7 @@ type Crc32c = (bytes: Uint8Array, before: number) => number;
 
 const PIECE_BYTES = 128;
 
-/** Applies the function for short inputs, which `common` has, piece by piece. */
+/** The fallback: applies the CRC function of `common` in pieces short enough for its JavaScript implementation. */
 function inPieces(bytes: Uint8Array, before: number): number {
   let crc = before;
   for (let at = 0; at < bytes.length; at += PIECE_BYTES) crc = ofShort(bytes.subarray(at, at + PIECE_BYTES), crc);
@@ -21,7 +21,7 @@ function load(): Crc32c {
 }
 
 /**
- * Takes the place of @node-rs/crc32 in published packages, because that package may be missing: npm leaves it out with
- * --omit=optional and on unknown systems.
+ * Replaces @node-rs/crc32 in published packages, where it may be missing: npm skips it with --omit=optional and on
+ * unsupported platforms.
  */
 export const crc32c = load();

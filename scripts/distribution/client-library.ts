@@ -10,8 +10,8 @@ const ENTRY = "packages/client/src/index.ts";
 const TYPES = join(ROOT, ".tsbuild/client-types");
 
 /**
- * Writes the client library as index.cjs, and an index.mjs that imports everything from it. So a program that both
- * imports and requires the library has only one instance of each class. Each file has its declarations beside it.
+ * Writes the client library as index.cjs, plus an index.mjs that re-exports it, each with type declarations. An
+ * application that both imports and requires the library thus gets only one copy of each class.
  */
 export async function bundleClient(directory: string): Promise<void> {
   const build = await rolldown({ ...bundlingOf({ index: ENTRY }), treeshake: { moduleSideEffects: false } });
@@ -43,7 +43,7 @@ async function bundleTypes(directory: string): Promise<void> {
   await build.close();
 }
 
-/** protobufjs is bundled, so users do not have its types. Our types need these two names, but users never see them. */
+/** A stub for protobufjs, whose types users lack because it is bundled. Only our internal types use these names. */
 const PROTOBUF = "\0protobuf.d.ts";
 const PROTOBUF_TYPES =
   "declare const protobuf: { Reader: new (bytes: Uint8Array) => object; BufferWriter: new () => object };";

@@ -1,7 +1,4 @@
-/**
- * Makes the package `@ringtide/client` in `.tsbuild/client-package` from the output of build.ts: the library without
- * the database.
- */
+/** Builds `@ringtide/client`, the library without the database, in `.tsbuild/client-package`. Run build.ts first. */
 import { copyFileSync, cpSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { DIST, MANIFEST, ROOT } from "./bundling.ts";
@@ -26,6 +23,6 @@ const manifest = {
   exports,
   optionalDependencies: { [CHECKSUMS]: optionalDependencies[CHECKSUMS] },
 };
-// In the package of the database, the library is one directory further down.
+// The paths come from the package `ringtide`, where the library is in a subdirectory.
 const text = JSON.stringify(manifest, null, 2).replaceAll("./dist/client/", "./");
 writeFileSync(join(DIRECTORY, "package.json"), `${text}\n`);

@@ -1,7 +1,7 @@
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** Writes the licences of all packages from which these modules come, beside the bundle. */
+/** Writes the licenses of all npm packages that contain these modules to a file next to the bundle. */
 export function writeLicenses(directory: string, moduleIds: readonly string[]): void {
   const packages = moduleIds.flatMap((id) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id) ?? []);
   const texts = [...new Set(packages)].toSorted().map((path) => {
@@ -15,6 +15,6 @@ export function writeLicenses(directory: string, moduleIds: readonly string[]): 
     );
     return [`${name} ${version}, ${license}`, ...own].join("\n\n");
   });
-  const text = `Other people's work in these files.\n\n${texts.join(`\n\n${"-".repeat(80)}\n\n`)}\n`;
+  const text = `These files include the following third-party work.\n\n${texts.join(`\n\n${"-".repeat(80)}\n\n`)}\n`;
   writeFileSync(join(directory, "THIRD-PARTY-LICENSES.txt"), text);
 }

@@ -6,10 +6,10 @@ import { bundlingOf, DIST, ROOT } from "./bundling.ts";
 import { writeLicenses } from "./licenses.ts";
 
 const PROGRAMS = join(DIST, "programs");
-/** The programs for tests. stop-node.sh recognises a node by the end of this path. */
+/** The bundles for tests. stop-node.sh recognizes a node by the end of this path. */
 const TEST_PROGRAMS = join(ROOT, ".tsbuild/dist/programs");
 
-/** The programs by the names that `sbin/lib.sh` uses, and the modules that worker threads load. */
+/** The entry points: programs, named as in `sbin/lib.sh`, and the modules that worker threads load. */
 const ENTRIES = {
   ...Object.fromEntries(Object.entries(TABLE).map(([name, { main }]) => [name, main])),
   "compute-worker": "packages/common/src/node/compute-worker.ts",
@@ -20,7 +20,7 @@ const ENTRIES = {
   "long-statements": "packages/sql/src/long-statements.ts",
 };
 
-/** Where a module refers to itself or to another module, the bundle must refer to the file of that entry. */
+/** Text replacements for modules that locate files by their own URL, so that they find the bundled entry instead. */
 const PLACES: Readonly<Record<string, readonly [string, string]>> = {
   "packages/common/src/node/compute.ts": ['URL("./compute-worker.ts"', 'URL("./compute-worker.js"'],
   "packages/engine/src/writing/compact-task.ts": [
@@ -36,7 +36,7 @@ const PLACES: Readonly<Record<string, readonly [string, string]>> = {
 
 const NAMES_ITSELF = /^(?!\s*[/*]).*import[.]meta/m;
 
-/** The command that users of the package type instead of each script. */
+/** Maps each script to the command that replaces it in the npm package. */
 const COMMANDS: Readonly<Record<string, string>> = Object.fromEntries(
   Object.values(TABLE).flatMap(({ commands }) =>
     Object.entries(commands).map(([command, script]) => [script, `ringtide ${command}`]),
@@ -60,12 +60,12 @@ const places: Plugin = {
     if (!isOurs(id)) return null;
     const place = PLACES[id.slice(ROOT.length + 1)];
     if (place === undefined ? NAMES_ITSELF.test(code) : !code.includes(place[0]))
-      throw new Error(`${id} finds files by its own place, and PLACES does not say where they are in the package`);
+      throw new Error(`${id} locates files through import.meta, but has no matching entry in PLACES`);
     return place === undefined ? null : code.replace(...place);
   },
 };
 
-/** LevelDB's binding looks for its compiled part beside its own file. */
+/** Bundles LevelDB's binding separately, because it looks for its native library next to its own file. */
 async function bundleLevelDb(directory: string): Promise<string[]> {
   const from = join(ROOT, "node_modules/classic-level");
   const build = await rolldown(bundlingOf({ leveldb: join(from, "binding.js") }));
@@ -84,7 +84,7 @@ const levelDb: Plugin = {
     id === "./binding" && importer?.includes("/classic-level/") ? { id: "./leveldb.cjs", external: true } : null,
 };
 
-/** Bundles programs. Returns the modules that went into them. */
+/** Bundles the entries and returns the IDs of the included modules. */
 async function bundle(
   entries: Readonly<Record<string, string>>,
   directory: string,
@@ -97,7 +97,7 @@ async function bundle(
   return [...levelDbModules, ...output.flatMap((file) => (file.type === "chunk" ? file.moduleIds : []))];
 }
 
-/** Has a module of which the bundle is for tests find the project's files, as where it stands in the project. */
+/** Makes test bundles resolve the project's files relative to the source tree instead of the bundle. */
 const inProject: Plugin = {
   name: "in the project",
   transform: (code, id) =>
@@ -109,8 +109,8 @@ const inProject: Plugin = {
 };
 
 /**
- * Bundles programs for tests that start many processes: a bundled program starts in half of the time. It behaves as in the
- * project's directory.
+ * Bundles the programs for tests that start many processes, because a bundle starts in half the time. The bundles
+ * behave as if they ran from the source tree.
  */
 export async function bundleTestPrograms(): Promise<void> {
   rmSync(TEST_PROGRAMS, { recursive: true, force: true });

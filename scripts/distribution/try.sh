@@ -1,6 +1,6 @@
 #!/bin/sh
-# try.sh SPEC: installs ringtide in a new directory like a user, with the node and npm of the PATH. Then it starts three
-# nodes and uses them from JavaScript, TypeScript and the command.
+# try.sh SPEC: installs ringtide in a new directory as a user would, with node and npm from the PATH. Then starts three
+# nodes and uses them from JavaScript, TypeScript and the command line.
 # SPEC is an argument of `npm install`: a tarball, or git+file:///path/to/clone (for which npm 12 needs
 # npm_config_allow_git=all).
 set -eu
