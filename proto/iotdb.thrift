@@ -1,7 +1,7 @@
-// What clients made for Apache IoTDB send, and the answers that they understand: releases 0.12 to 2.x. The names of the
-// methods, the numbers of the fields and their types are theirs. Fields that no answer depends on are left out: so is the
-// number of the session, because a connection has only one.
-// `npm run generate -- thrift` makes code of this file.
+// The requests and responses of Apache IoTDB clients, releases 0.12 to 2.x. Method names, field numbers and field types
+// must match IoTDB's. Fields that affect no response are omitted. So is the session ID, because a connection has only
+// one session.
+// `npm run generate -- thrift` generates code from this file.
 
 struct Address {
   1: required string host
@@ -11,11 +11,11 @@ struct Address {
 struct Status {
   1: required i32 code
   2: optional string message
-  // One for each part of a request that has several.
+  // One status per item of a batch request.
   3: optional list<Status> parts
-  // Where the next request for the same device should go.
+  // The node to which the client should send its next request for this device.
   4: optional Address redirect
-  // Nothing was done, and the same request may succeed later. Later clients then send it again.
+  // The request had no effect and may succeed later. Newer clients retry it.
   5: optional bool needsRetry
 }
 
@@ -44,7 +44,7 @@ struct ConnectionInfo {
   2: required i64 logInMs
   // The client's `host:port`.
   3: required string from
-  // 0 stands for Thrift.
+  // 0 means Thrift.
   4: required i32 type
 }
 
@@ -59,7 +59,7 @@ struct SystemStatusResponse {
 
 struct BackupConfigurationResponse {
   1: required Status status
-  // Whether the server repeats all writes at a second one.
+  // Whether the server mirrors all writes to a secondary server.
   2: optional bool hasSecondary
 }
 
@@ -72,7 +72,7 @@ struct Properties {
   2: required list<string> aggregates
   3: required string precision
   4: optional i32 maxClients
-  // JDBC of 0.13 fails without these three. Later releases use the numbers for something else.
+  // The 0.13 JDBC driver fails without these three fields. Later releases reuse their numbers.
   5: optional string watermarkKey
   6: optional string watermarkBits
   7: optional i32 watermarkRate
@@ -89,20 +89,20 @@ struct BatchRequest {
   2: required list<string> statements
 }
 
-// Rows side by side: all times, and of each column the values that are there.
+// Rows aligned by time: all timestamps, and for each column its non-null values and a presence bitmap.
 struct Rows {
   1: required binary times
   2: required list<binary> values
   3: required list<binary> present
 }
 
-// Rows of DISABLE ALIGN: each column has its own times.
+// The result of DISABLE ALIGN: each column has its own timestamps.
 struct UnalignedRows {
   1: required list<binary> times
   2: required list<binary> values
 }
 
-// The answer to TRACING SELECT. Clients show the blocks in the range as chunks, and those that were read as pages.
+// The statistics of TRACING SELECT. Clients display blocks in the time range as "chunks", and blocks read as "pages".
 struct Tracing {
   1: required list<string> activities
   2: required list<i64> elapsedMs
@@ -172,7 +172,7 @@ struct RawDataRequest {
   2: required list<string> paths
   3: optional i32 fetchSize
   4: required i64 from
-  // Not included.
+  // Exclusive.
   5: required i64 to
   6: required i64 statement
   9: optional i64 timeoutMs
@@ -208,7 +208,7 @@ struct FastLastRequest {
 }
 
 struct PrefixLastRequest {
-  // The names of one path.
+  // The components of one path.
   2: required list<string> prefix
   3: optional i32 fetchSize
   4: required i64 statement
@@ -273,7 +273,7 @@ struct TabletRequest {
   8: optional bool isAligned
   9: optional bool isTable
   11: optional bool isCompressed
-  // Of the times, then of each column.
+  // The encoding of the timestamps, then that of each column.
   12: optional list<byte> encodings
   13: optional byte compression
 }
@@ -329,7 +329,7 @@ struct CreateAlignedSeriesRequest {
 
 struct CreateTemplateRequest {
   2: required string name
-  // From 0.13 on. Release 0.12 has a list of names under this number, and the other fields.
+  // Sent by 0.13 and later. Release 0.12 sends a list of names under this number, plus the fields below.
   3: optional binary bytes
   4: optional list<list<string>> measurements
   5: optional list<list<i32>> types
@@ -405,7 +405,7 @@ service Clients {
   Status cancelOperation(1: CancelRequest request)
   MetadataResponse fetchMetadata(1: MetadataRequest request)
 
-  // As above, for clients from release 1.0 on: rows come as blocks.
+  // Variants of the above for clients of release 1.0 and later, which receive rows as blocks.
   ExecuteResponse executeStatementV2(1: ExecuteRequest request)
   ExecuteResponse executeQueryStatementV2(1: ExecuteRequest request)
   ExecuteResponse executeUpdateStatementV2(1: ExecuteRequest request)
@@ -426,7 +426,7 @@ service Clients {
   Status insertTablet(1: TabletRequest request)
   Status insertTablets(1: TabletsRequest request)
 
-  // These answer at once, to measure the connection.
+  // These return immediately. Clients use them to measure the connection.
   Status testInsertRecord()
   Status testInsertStringRecord()
   Status testInsertRecords()
