@@ -13,13 +13,13 @@ export const AGE_MUTATIONS: readonly Mutation[] = [
     await file.write([bytes], 0);
     await file.close();
     await disk.rename(unsynced, path);`,
-    what: "a node says an age that its disk may lose with the power, and is then taken for an older copy",
+    what: "a node announces its generation before syncing it, and looks like a stale copy after a power loss",
   },
   {
     name: "age-rises-with-starts-alone",
     file: AGES,
     pattern: "const rises = this.#hasMet && nowMs >= this.#nextRiseMs;",
     replacement: "const rises = this.#hasMet && this.#nextRiseMs === 0;",
-    what: "a copy that was made since the last start of a node may take its place, and votes",
+    what: "the generation rises only at startup, so a directory copy made since then can rejoin and vote",
   },
 ];

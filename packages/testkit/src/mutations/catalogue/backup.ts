@@ -8,7 +8,7 @@ const ALL: readonly Mutation[] = [
     file: "packages/backup/src/uploads.ts",
     pattern: "      await store.put(name, content);\n",
     replacement: "      store.put(name, content).catch(() => undefined);\n",
-    what: "a manifest names a file that is still on its way to the store",
+    what: "a manifest lists a file whose upload has not finished",
   },
   {
     name: "split-missed-by-a-backup",
@@ -16,7 +16,7 @@ const ALL: readonly Mutation[] = [
     pattern: "      if (storage.epoch > epoch) throw",
     replacement:
       "      if (storage.epoch > epoch && storage.checkpointIndex >= index) return storage;\n      if (storage.epoch > epoch) throw",
-    what: "a group that has split since the plan was read stands for all slots that it had before",
+    what: "a backup misses a concurrent split and assumes that the group still has all its slots",
   },
   {
     name: "log-pinned-by-a-backup",
@@ -24,30 +24,30 @@ const ALL: readonly Mutation[] = [
     pattern: "    return linked;\n",
     replacement:
       "    const { raft } = this.#options.replicas.require(group);\n    const cut = raft.truncatePrefix.bind(raft);\n    raft.truncatePrefix = (first) => cut(this.#held.has(held) ? Math.min(first, linked.index + 1) : first);\n    return linked;\n",
-    what: "the log after the linked files stays, as for a replica that catches up",
+    what: "a backup's hard links prevent log truncation",
   },
   {
     name: "tidying-overlooked-by-a-backup",
     file: BACKUP,
     pattern: "      if (history.tidying.number !== manifest.tidying) return history;\n",
     replacement: "      manifest = { ...manifest, tidying: history.tidying.number };\n",
-    what: "a backup counts on files that a tidying has removed since they were listed",
+    what: "a backup reuses files that were pruned after it listed them",
   },
   {
     name: "newest-rows-left-out-of-a-backup",
     file: "packages/cluster/src/data/file-upkeep.ts",
     pattern: "if (oldestIndexInMemory === 0 && checkpointIndex > 0) return",
     replacement: "if (oldestIndexInMemory <= checkpointIndex + 1 && checkpointIndex > 0) return",
-    what: "a group with rows in memory says that its files have all",
+    what: "a group with unflushed rows reports that all its rows are in files",
   },
   {
     name: "series-of-nobody-restored",
     file: "packages/cluster/src/node/restore.ts",
     pattern: "if (patterns.length > 0)",
     replacement: "if (patterns.length < 0)",
-    what: "the series of a storage group that was dropped during a backup are restored without it",
+    what: "restore keeps the series of a storage group that was dropped during the backup",
   },
 ];
 
-/** What backups have, and what they do to the cluster. */
+/** Bugs in backup and restore, including their effect on the cluster. */
 export const BACKUP_MUTATIONS = ALL.map((mutation): Mutation => ({ ...mutation, scenario: "backup" }));

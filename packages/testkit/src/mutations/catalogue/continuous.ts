@@ -8,14 +8,14 @@ const ALL: readonly Mutation[] = [
     file: RUNNER,
     pattern: "    const outcome = await computeRun(",
     replacement: "    assignment.done(border, schedule);\n    const outcome = await computeRun(",
-    what: "a run of a continuous query counts as done before its points are written",
+    what: "a continuous query run is marked done before its points are written",
   },
   {
     name: "no-numbering-by-assignment",
     file: "packages/session/src/continuous/assignment.ts",
     pattern: "new WriteNumbers(this.session, attempt * WRITES_PER_ATTEMPT)",
     replacement: "new WriteNumbers(attempt * 1000 + place)",
-    what: "each attempt writes in a session of its own, so groups take what a replaced node sends late",
+    what: "each attempt uses its own session, so groups accept late writes from a replaced node",
   },
   {
     name: "no-wait-for-sources",
@@ -29,9 +29,9 @@ const ALL: readonly Mutation[] = [
     file: RUNNER,
     pattern: "const now = cluster.time.nowTicks();",
     replacement: "const now = BigInt(clock.wallMs()) * TICKS_PER_MS[this.#options.precision];",
-    what: "a continuous query runs when the clock of its own node says so",
+    what: "a continuous query is scheduled by its node's clock instead of the cluster time",
   },
 ];
 
-/** When continuous queries run, and what they write. */
+/** Bugs in the scheduling and the writes of continuous queries. */
 export const CONTINUOUS_MUTATIONS = ALL.map((mutation): Mutation => ({ ...mutation, scenario: "continuous" }));

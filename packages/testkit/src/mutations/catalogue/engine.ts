@@ -2,35 +2,35 @@ import type { Mutation } from "../mutation.ts";
 
 const SRC = "packages/engine/src";
 
-/** What a replica makes of the log. */
+/** Bugs in applying log entries and reading the result. */
 export const APPLY_MUTATIONS: readonly Mutation[] = [
   {
     name: "repeat-applied-twice",
     file: `${SRC}/memory/state.ts`,
     pattern: "    if (known !== undefined) return known;\n",
     replacement: "",
-    what: "a repeated request takes effect again, over what others wrote meanwhile",
+    what: "a retried request is applied again and overwrites later writes",
   },
   {
     name: "late-repeat-applied",
     file: `${SRC}/memory/state.ts`,
     pattern: "if (request.sequence <= session.floor || mayBeApplied) return unknown(request);",
     replacement: "if (mayBeApplied) return unknown(request);",
-    what: "a copy of a request that comes when its outcome was forgotten takes effect again",
+    what: "a duplicate that arrives after its request table entry was evicted is applied again",
   },
   {
     name: "plain-row-not-remembered",
     file: `${SRC}/commands/plain-inserts.ts`,
     pattern: "requests.once(request, () => add(rows))",
     replacement: "requests.once(undefined, () => add(rows))",
-    what: "a row that shares its entry with others leaves no trace of its request, so a repeat takes effect again",
+    what: "batched single rows bypass the request table, so a retry is applied again",
   },
   {
     name: "request-table-not-in-the-checkpoint",
     file: `${SRC}/memory/state.ts`,
     pattern: "requests: this.requests.encodeWithTexts(),",
     replacement: "requests: new RequestTable().encodeWithTexts(),",
-    what: "the requests that took effect are forgotten by a restart",
+    what: "checkpoints omit the request table, so a restart loses it",
   },
   {
     name: "apply-reads-state-of-its-node",
@@ -38,109 +38,109 @@ export const APPLY_MUTATIONS: readonly Mutation[] = [
     pattern: "    return this.#state.requests.once(request, () =>",
     replacement:
       '    if (command.kind === "deleteData" && this.#state.memtable.sizeBytes === 0 && this.#flusher.queue.length > 0) return { ok: true, affected: 0 };\n    return this.#state.requests.once(request, () =>',
-    what: "a deletion that comes while this node writes a file, and memory is empty, is taken for one of nothing: on other nodes it is not",
+    what: "a deletion is skipped during a local flush if the memtable is empty, so replicas diverge",
   },
   {
     name: "delete-takes-later-writes",
     file: `${SRC}/sources/source.ts`,
     pattern: "one.index > index && one.from <= last",
     replacement: "one.from <= last",
-    what: "a deletion takes points that were written after it",
+    what: "a deletion also removes points written after it",
   },
   {
     name: "delete-misses-open-rows",
     file: `${SRC}/memory/state.ts`,
     pattern: "    this.#memtable.sealRowsOf(deletion.deviceId);\n",
     replacement: "",
-    what: "rows that are not encoded yet count as written after a deletion when another row follows it",
+    what: "unencoded rows survive a deletion if another row follows it",
   },
   {
     name: "older-version-wins",
     file: `${SRC}/sources/merge.ts`,
     pattern: "slices.sort((a, b) => a.version - b.version)",
     replacement: "slices.sort((a, b) => b.version - a.version)",
-    what: "of two values for one point the older one is read",
+    what: "a read returns the older of two versions of a point",
   },
   {
     name: "files-over-memory",
     file: `${SRC}/reading/eras.ts`,
     pattern: "[...(await fileSourcesOf(snapshot)), ...snapshot.inMemory]",
     replacement: "[...snapshot.inMemory, ...(await fileSourcesOf(snapshot))]",
-    what: "a value in a file hides a later one that is still in memory",
+    what: "a value in a file hides a newer one in the memtable",
   },
 ];
 
-/** Files and checkpoints. */
+/** Bugs in flushes, checkpoints, compaction and repair. */
 export const FLUSH_MUTATIONS: readonly Mutation[] = [
   {
     name: "points-unreadable-during-a-flush",
     file: `${SRC}/writing/flusher.ts`,
     pattern: "const { index, captured } = flushing;\n    const startMs",
     replacement: "const { index, captured } = flushing;\n    this.#backlog.done();\n    const startMs",
-    what: "points leave memory before their file can be read",
+    what: "a memtable is released before its flushed file is readable",
   },
   {
     name: "flush-sees-later-deletions",
     file: `${SRC}/writing/flusher.ts`,
     pattern: "const earlier = deletions.of(id).filter((one) => one.index < index);",
     replacement: "const earlier = deletions.of(id);",
-    what: "a file depends on what was applied while it was written: replicas write different bytes",
+    what: "a flush applies later deletions, so replicas write different files",
   },
   {
     name: "deletion-lost-at-a-flush",
     file: `${SRC}/writing/garbage.ts`,
     pattern: "file.record.index < position &&",
     replacement: "file.record.index > position &&",
-    what: "a flush drops deletions that older files still need: deleted points come back",
+    what: "a flush drops deletions that older files still need, so deleted points reappear",
   },
   {
     name: "deletion-not-in-the-checkpoint",
     file: `${SRC}/writing/flusher.ts`,
     pattern: "addedDeletions: captured.addedDeletions.filter((one) => !needless.has(one)),",
     replacement: "addedDeletions: [],",
-    what: "deletions are forgotten by a restart: deleted points come back",
+    what: "checkpoints omit deletions, so deleted points reappear after a restart",
   },
   {
     name: "checkpoint-not-synced",
     file: `${SRC}/store/store.ts`,
     pattern: "this.#addFeeds(batch, changes.feeds);\n    await this.#kv.write(batch, { sync: true });",
     replacement: "this.#addFeeds(batch, changes.feeds);\n    await this.#kv.write(batch, { sync: false });",
-    what: "the log is cut behind a checkpoint that a power cut takes back",
+    what: "the log is truncated up to a checkpoint that is not synced",
   },
   {
     name: "data-file-fsync-skipped",
     file: "packages/tsfile/src/file/file-writer.ts",
     pattern: "    await this.#file.datasync();\n",
     replacement: "",
-    what: "the checkpoint names a data file that is only written, not on the disk",
+    what: "a checkpoint refers to a data file that is not synced",
   },
   {
     name: "data-file-checksum-ignored",
     file: "packages/tsfile/src/file/file-reader.ts",
     pattern: "if (crc32c(bytes) !== crc) throw corrupt(this.#path, offset,",
     replacement: "if (crc < 0) throw corrupt(this.#path, offset,",
-    what: "a damaged data file is not noticed as such, so nobody repairs it",
+    what: "data file checksums are not verified, so corruption is never repaired",
   },
   {
     name: "close-left-out-of-the-log-position",
     file: `${SRC}/writing/flusher.ts`,
     pattern: "this.#backlog.done();\n    this.#options.onDone(flushing, file);",
     replacement: "this.#options.onDone(flushing, undefined);\n    this.#backlog.done();",
-    what: "a file that was written is not read before the next start",
+    what: "a flushed file is invisible to reads until the next restart",
   },
   {
     name: "merge-forgets-deletions",
     file: `${SRC}/writing/stored-files.ts`,
     pattern: "deletions: deletions.get(id) ?? []",
     replacement: "deletions: []",
-    what: "files are merged with what was deleted from them, which nothing deletes again",
+    what: "compaction ignores deletions, so deleted points reappear",
   },
   {
     name: "merged-file-counts-as-the-newest",
     file: `${SRC}/writing/compactor.ts`,
     pattern: "recordOf(compaction.index, order, finished)",
     replacement: "recordOf(compaction.index, compaction.index, finished)",
-    what: "old values of a merged file hide those of later files",
+    what: "a compacted file counts as the newest, so its old values hide those of later files",
   },
   {
     name: "repaired-file-not-checked",
@@ -148,7 +148,7 @@ export const FLUSH_MUTATIONS: readonly Mutation[] = [
     pattern:
       "      if (fault !== undefined) throw fault;\n      await this.#exclusive.run(() => this.#files.replace(name, path));",
     replacement: "      await this.#exclusive.run(() => this.#files.replace(name, path));",
-    what: "a file that was put together from what other replicas gave takes its place, though the whole has another digest",
+    what: "a repaired file is installed although its digest does not match",
   },
   {
     name: "state-digest-depends-on-merges",
@@ -156,6 +156,6 @@ export const FLUSH_MUTATIONS: readonly Mutation[] = [
     pattern: "const change = { ...flushing, file: record };",
     replacement:
       "const change = { ...flushing, file: record, index: flushing.index + this.#options.compactions().length };",
-    what: "the state digest of a replica also says which files it has still to merge: whole replicas seem to differ",
+    what: "the state digest depends on pending compactions, so intact replicas appear to differ",
   },
 ];

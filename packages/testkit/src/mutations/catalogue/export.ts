@@ -11,28 +11,28 @@ const ALL: readonly Mutation[] = [
       "    await store.put(key, { sizeBytes: size, read: (offset, length) => readAt(file, path, offset, length) });\n",
     replacement:
       "    const bytes = await readAt(file, path, 0, size);\n    store.put(key, { sizeBytes: size, read: async () => bytes }).catch(() => undefined);\n",
-    what: "a commit names a file that is still on its way to the store",
+    what: "a commit lists a file whose upload has not finished",
   },
   {
     name: "border-left-out-of-a-commit",
     file: BATCH,
     pattern: "await table.commit(changes, progress);",
     replacement: "await table.commit(changes, progress.slice(0, 0));",
-    what: "a commit does not say how far its table is: the next SyncTool exports the range again",
+    what: "a commit omits the feed position, so the next SyncTool exports the range again",
   },
   {
     name: "exported-files-merged-across-a-border",
     file: "packages/cluster/src/data/files-to-compact.ts",
     pattern: "  if (borders.length === 0) return [files];\n",
     replacement: "  if (borders.length >= 0) return [files];\n",
-    what: "a merge joins rows that a table has with rows that it lacks",
+    what: "compaction crosses a feed position, mixing exported and unexported rows",
   },
   {
     name: "range-done-before-its-commit",
     file: ROUND,
     pattern: "    this.#batch.afterCommit(() => {\n",
     replacement: '    subtask.finished = { border: end, note: "{}" };\n    this.#batch.afterCommit(() => {\n',
-    what: "a group is told that the tables have a range whose commit has failed",
+    what: "a change range is reported as exported although its commit failed",
   },
   {
     name: "broken-portion-taken-as-whole",
@@ -40,9 +40,9 @@ const ALL: readonly Mutation[] = [
     pattern: "      throw new SourceTrouble(error);\n    }\n  }\n\n  close",
     replacement:
       '      yield { kind: "end", untilSlot: 10_000, isLast: true, entries: count, doneBytes: 0, totalBytes: 0 };\n    }\n  }\n\n  close',
-    what: "a stream of a collector that breaks counts as all of its range",
+    what: "an interrupted stream from a collector is treated as complete",
   },
 ];
 
-/** What SyncTools write to tables. */
+/** Bugs in the export to Parquet tables. */
 export const EXPORT_MUTATIONS = ALL.map((mutation): Mutation => ({ ...mutation, scenario: "export" }));

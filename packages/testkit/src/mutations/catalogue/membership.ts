@@ -8,35 +8,35 @@ export const MEMBERSHIP_MUTATIONS: readonly Mutation[] = [
     file: `${RAFT}/members.ts`,
     pattern: 'return incoming === "won" && outgoing === "won" ? "won" : "pending";',
     replacement: 'return incoming === "won" ? "won" : "pending";',
-    what: "during a membership change the majority of the old voters need not elect the leader",
+    what: "in a joint configuration, a candidate wins without a majority of the old voters",
   },
   {
     name: "change-without-joint",
     file: `${RAFT}/requests.ts`,
     pattern: "votersStay ? final : { ...final, votersOutgoing: current.voters }",
     replacement: "votersStay || voters.length > 0 ? final : { ...final, votersOutgoing: current.voters }",
-    what: "several voters change at once, without a joint configuration in between",
+    what: "several voters change at once without a joint configuration",
   },
   {
     name: "change-before-the-last-is-committed",
     file: `${RAFT}/requests.ts`,
     pattern: "if (isJoint(current) || index > state.commit || state.commit < leading.emptyIndex)",
     replacement: "if (isJoint(current) && index > state.commit)",
-    what: "members are changed while the change before is not committed, or by a leader that does not know yet whether it is",
+    what: "a membership change starts before the previous one is known to be committed",
   },
   {
     name: "configuration-in-force-when-committed",
     file: `${RAFT}/following.ts`,
     pattern: "  state.configurations.note(entries, skip, state.commit);\n",
     replacement: "  if (skip === 0) state.configurations.note(entries, skip, state.commit);\n",
-    what: "a change of members that comes behind entries which the follower has already does not come into force there",
+    what: "a follower ignores a membership change in an append that overlaps its log",
   },
   {
     name: "configuration-not-truncated",
     file: `${RAFT}/following.ts`,
     pattern: "    state.configurations.truncateFrom(firstIndex);\n",
     replacement: "",
-    what: "a change of members stays in force when its entry was replaced",
+    what: "a membership change stays in effect after its entry is overwritten",
   },
   {
     name: "learner-counted",
@@ -44,7 +44,7 @@ export const MEMBERSHIP_MUTATIONS: readonly Mutation[] = [
     pattern: "Math.min(majorityIndex(configuration.voters, matchOf), majorityIndex(",
     replacement:
       "Math.min(majorityIndex([...configuration.voters, ...configuration.learners], matchOf), majorityIndex(",
-    what: "learners count for the quorum that commits",
+    what: "learners count toward the commit quorum",
   },
 ];
 
@@ -54,21 +54,21 @@ export const SNAPSHOT_MUTATIONS: readonly Mutation[] = [
     file: "packages/cluster/src/data/data-machine.ts",
     pattern: "        this.#configuration = decodeConfiguration(entry.payload);\n",
     replacement: "        decodeConfiguration(entry.payload);\n",
-    what: "snapshots carry the configuration that the group began with, not the one that is in force",
+    what: "snapshots carry the group's initial configuration instead of the current one",
   },
   {
     name: "log-kept-over-a-snapshot",
     file: "packages/cluster/src/group/open-core.ts",
     pattern: "if (known !== undefined && (checkpointTerm === undefined || known === checkpointTerm)) return;",
     replacement: "if (firstIndex <= checkpointIndex) return;",
-    what: "a log that ends before an installed snapshot, or differs from it, stays behind it",
+    what: "a log that ends before an installed snapshot, or conflicts with it, is kept",
   },
   {
     name: "requests-left-out-of-an-install",
     file: "packages/engine/src/snapshot/install.ts",
     pattern: "  return entries.filter((entry) => !isLost(entry));",
     replacement: "  return entries.filter((entry) => !isLost(entry) && entry[0][0] !== KeyTag.requests);",
-    what: "a replica that was installed from a snapshot does not know which requests took effect before",
+    what: "installing a snapshot omits the request table",
   },
   {
     name: "install-beside-what-was-there",
@@ -76,13 +76,13 @@ export const SNAPSHOT_MUTATIONS: readonly Mutation[] = [
     pattern:
       'const batch: KvChange[] = [];\n    for await (const [key] of this.#kv.entries(this.#keys.all())) batch.push({ op: "delete", key });',
     replacement: "const batch: KvChange[] = [];",
-    what: "records of before an installed snapshot stay, deletions among them that are not needed any more",
+    what: "installing a snapshot keeps the replica's old records, including obsolete deletions",
   },
   {
     name: "install-not-synced",
     file: "packages/engine/src/store/store.ts",
     pattern: "yieldTurn(this.#clock);\n    }\n    await this.#kv.write(batch, { sync: true });",
     replacement: "yieldTurn(this.#clock);\n    }\n    await this.#kv.write(batch, { sync: false });",
-    what: "an installed snapshot may be lost by a power cut, when the log before it is gone",
+    what: "an installed snapshot is not synced before the old log is discarded",
   },
 ];

@@ -2,21 +2,21 @@ import type { Mutation } from "../mutation.ts";
 
 const QUERY = "packages/query/src";
 
-/** Bugs of queries, which random queries find. */
+/** Query bugs that the random query tests must find. */
 export const QUERY_MUTATIONS: readonly Mutation[] = [
   {
     name: "missing-operand-is-zero",
     file: `${QUERY}/functions/kernel.ts`,
     pattern: "inBoth(left?.present, right?.present)",
     replacement: "left?.present",
-    what: "arithmetic takes a missing value on the right for 0",
+    what: "arithmetic treats a missing right operand as 0",
   },
   {
     name: "state-lost-between-batches",
     file: `${QUERY}/functions/neighbours/neighbours.ts`,
     pattern: "const joined = last === undefined ? points : concatBatches([last, points]);",
     replacement: "const joined = points;",
-    what: "functions that look at the row before begin anew with each batch",
+    what: "functions that use the previous row lose it at each batch boundary",
   },
   {
     name: "column-limit-counts-items",
@@ -24,34 +24,34 @@ export const QUERY_MUTATIONS: readonly Mutation[] = [
     pattern: "new Set(values.slice(offset, limit === undefined ? undefined : offset + limit))",
     replacement:
       "new Set(values.filter((at) => { const item = columns[at]?.item ?? 0; return item >= offset && item < offset + (limit ?? Infinity); }))",
-    what: "SLIMIT chooses items before it is known for how many columns they stand",
+    what: "SLIMIT counts select items instead of the columns that they expand to",
   },
   {
     name: "windows-take-the-wrong-end",
     file: `${QUERY}/plan/windows.ts`,
     pattern: 'const shift = groupBy.bounds === "(]" ? 1n : 0n;',
     replacement: 'const shift = groupBy.bounds === "(]" ? 0n : 0n;',
-    what: "windows of (start, end] take the points of [start, end)",
+    what: "(start, end] windows contain the points of [start, end)",
   },
   {
     name: "limit-before-what-drops-rows",
     file: `${QUERY}/plan/clauses.ts`,
     pattern: "return withoutNull !== undefined || columnLimit",
     replacement: "return columnLimit",
-    what: "replicas send as many rows as LIMIT wants, though WITHOUT NULL leaves some of them out",
+    what: "LIMIT is pushed down to replicas, although WITHOUT NULL drops rows afterward",
   },
   {
     name: "having-before-windows-are-complete",
     file: `${QUERY}/plan/items.ts`,
     pattern: "const isFiltered = where !== undefined || having !== undefined;",
     replacement: "const isFiltered = where !== undefined;",
-    what: "HAVING is left out where replicas make the aggregates",
+    what: "HAVING is ignored when aggregation is pushed down to replicas",
   },
   {
     name: "not-wants-all-series",
     file: `${QUERY}/plan/range.ts`,
     pattern: 'quantifier: negated ? "some" : "every" } as const',
     replacement: 'quantifier: "every" } as const',
-    what: "a condition behind NOT has to be false for each series that its name stands for",
+    what: "NOT requires its condition to be false for every matching series instead of for one",
   },
 ];

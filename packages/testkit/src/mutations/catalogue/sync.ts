@@ -8,21 +8,21 @@ const ALL: readonly Mutation[] = [
     file: APPLY,
     pattern: "  state.origins.note(origin, { border, cut, place: last.place });\n",
     replacement: "",
-    what: "the entry that brings rows of another cluster does not say how far it has come: a repeat takes effect again",
+    what: "applying synced rows does not record the feed position, so a retry is applied again",
   },
   {
     name: "range-done-before-its-last-answers",
     file: "packages/sync-client/src/range-transfer.ts",
     pattern: "    await delivery.settled();\n    // The hard links may be gone",
     replacement: "    // The hard links may be gone",
-    what: "a sender takes a range for done whose last chunks have no answer yet",
+    what: "a sync client marks a change range as done before its last chunks are acknowledged",
   },
   {
     name: "chunks-behind-a-failed-one-taken",
     file: "packages/sync-server/src/piece-queue.ts",
     pattern: "      range.failure = asRingtideError(error);\n",
     replacement: "      asRingtideError(error);\n",
-    what: "what follows a part that could not be taken is taken: the repeat of that part then passes for known",
+    what: "chunks after a failed one are applied, so its retry is skipped as a duplicate",
   },
   {
     name: "expiry-travels",
@@ -31,44 +31,44 @@ const ALL: readonly Mutation[] = [
       "      return deletePoints(state, index, matchDevices(state.schema, command.devices), MIN_TIME, command.to);\n",
     replacement:
       "      return deleteData(state, { index }, matchDevices(state.schema, command.devices), { from: 0n, to: command.to });\n",
-    what: "rows that expire in one cluster are deleted in the cluster that has copies of them",
+    what: "TTL expiry in the source cluster is synced to the target as a deletion",
   },
   {
     name: "deletions-not-kept-for-copies",
     file: "packages/engine/src/feeds/feed-table.ts",
     pattern: "    return this.#neededAfter() < Number.POSITIVE_INFINITY;\n",
     replacement: "    return false;\n",
-    what: "copies outside never hear of deletions",
+    what: "deletions are not kept for change feeds, so sync targets never receive them",
   },
   {
     name: "files-merged-across-a-border",
     file: "packages/cluster/src/data/files-to-compact.ts",
     pattern: "  if (borders.length === 0) return [files];\n",
     replacement: "  if (borders.length >= 0) return [files];\n",
-    what: "a merge joins rows that a copy outside has with rows that it lacks",
+    what: "compaction crosses a feed position, mixing synced and unsynced rows",
   },
   {
     name: "feed-moves-on-before-its-copy",
     file: "packages/engine/src/feeds/feed-table.ts",
     pattern: "const isThere = known.end !== undefined && isSameBorder(has, known.end);",
     replacement: "const isThere = known.end !== undefined;",
-    what: "any news of a feed ends its range, so that the rest of the range is never sent",
+    what: "any progress report completes the change range, so the rest of it is never sent",
   },
   {
     name: "rows-sent-ahead-of-a-newer-deletion",
     file: "packages/engine/src/snapshot/range-reader.ts",
     pattern: "if (takes(device)) yield { device, from: MIN_TIME, to };\n",
     replacement: "if (takes(device) && to < MIN_TIME) yield { device, from: MIN_TIME, to };\n",
-    what: "a deletion passes the rows that it deletes, which then arrive and stay",
+    what: "a deletion overtakes the rows that it deletes, so they survive in the target cluster",
   },
   {
     name: "parts-of-a-split-group-begin-anew",
     file: "packages/engine/src/feeds/origins.ts",
     pattern: "if (known.border.index === 0 && note.border.index > 0)",
     replacement: "if (known.border.index < 0)",
-    what: "the centre does not note for the parts of a group how much that had sent: they undo what was changed there since",
+    what: "after a split, the new groups sync from scratch and overwrite later changes in the target cluster",
   },
 ];
 
-/** What one cluster sends to another. */
+/** Bugs in the sync between clusters. */
 export const SYNC_MUTATIONS = ALL.map((mutation): Mutation => ({ ...mutation, scenario: "sync" }));
