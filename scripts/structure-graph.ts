@@ -99,26 +99,25 @@ export function renderStructure(): string {
     ({ name, level, description, imports }) =>
       `| ${level} | [${name}](../../packages/${name}) | ${description} | ${imports.join(", ")} |`,
   );
-  return `# The packages by level
+  return `# Packages by level
 
-A package imports packages of lower levels only, through their public entry. \`npm run generate -- structure\` makes this
-page from the levels in \`scripts/package-levels.json\` and the dependencies in the package.json files. A test compares
-the page with them. \`npm run check\` sees to it that each import goes down, is declared, and is used.
+A package may import only packages of lower levels, through their public entry points. \`npm run check\` enforces this,
+and that every dependency is declared and used. \`npm run generate -- structure\` generates this page from
+\`scripts/package-levels.json\` and the package.json files, and a test checks that it is up to date.
 
-Every package imports \`${GROUND}\`: those arrows are left out of the graph.
+Every package imports \`${GROUND}\`; the graph omits those edges.
 
 \`\`\`mermaid
 ${mermaid(packages)}
 \`\`\`
 
-| level | package | what | imports |
+| level | package | purpose | imports |
 |--:|---|---|---|
 ${rows.join("\n")}
 
 ## Folders of the large packages
 
-Here, too, all arrows run one way (\`scripts/room-levels.json\`). An arrow is left out where others lead to the same
-folder.
+Folders have levels too (\`scripts/room-levels.json\`). The graphs omit edges that a longer path implies.
 
 ${renderRooms()}
 `;
