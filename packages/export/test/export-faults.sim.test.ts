@@ -305,7 +305,7 @@ describe("a collector", () => {
     const process = cluster.node(0).machine.startBeside();
     await during(writeOwnerFiles(process, cluster.node(0)));
     const node = new OwnNode("/data", { ...process, netToNode: () => process.net });
-    expect((await during(node.collect("127.0.0.1:8888"))).warning).toMatch(/127\.0\.0\.1:8888.* at node1/);
+    expect((await during(node.collect("127.0.0.1:8888"))).warning).toMatch(/127\.0\.0\.1:8888.* is node1/);
     expect(await during(node.collect("0.0.0.0:8888"))).toEqual({ node: 1 });
   });
 
