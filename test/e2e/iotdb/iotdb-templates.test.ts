@@ -108,12 +108,12 @@ describe("a client of IoTDB", () => {
     const lengths = Array.from(whole.keys()).filter((length) => length !== 8);
     for (const length of lengths)
       expect(await create(whole.subarray(0, length))).toMatch(/^malformed template: cannot read \d+ bytes/);
-    expect(await create(Buffer.of(0x7f, 0xff, 0xff, 0xff))).toMatch(/lacks 2147483647 bytes/);
+    expect(await create(Buffer.of(0x7f, 0xff, 0xff, 0xff))).toMatch(/cannot read 2147483647 bytes/);
     expect(await create(Buffer.of(0x80, 0, 0, 0))).toMatch(/^malformed template: cannot read/);
     expect(await create(bytesOf("bad", { lat: FLOAT }, "GPS."))).toMatch(/is not a valid path/);
     expect(await create(bytesOf("bad", { a: 99 }))).toMatch(/data type 99/);
     expect(await create(bytesOf("bad", { "*": INT32 }))).toMatch(/is not a valid path/);
-    expect((await ask(7, "bad")).status.message).toMatch(/question 7/);
+    expect((await ask(7, "bad")).status.message).toMatch(/query type 7/);
     expect((await ask(TEMPLATES, "")).names).not.toContain("bad");
   });
 

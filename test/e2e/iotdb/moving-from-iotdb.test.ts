@@ -150,6 +150,6 @@ describe("nodes with the configuration of IoTDB's cluster", () => {
     expect((await runScript("nodetool.sh", ["-c", confOf(0), "drain"])).err).toMatch(/^NET_UNREACHABLE: /);
     const removal = await runScript("remove-node.sh", ["-c", confOf(0), "127.0.0.1", "1"]);
     expect(removal).toMatchObject({ code: 1, out: "not found\n" });
-    expect(removal.err).toMatch(/ is down: .*\nNODE_UNKNOWN: /s);
+    expect(removal.err).toMatch(/ is down; trying .*\nNODE_UNKNOWN: /s);
   });
 });
