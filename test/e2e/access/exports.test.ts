@@ -26,7 +26,7 @@ const USERS: Readonly<Record<string, readonly string[]>> = {
 const WORDS: Readonly<Record<string, string>> = {
   "path,everything": "`EXPORT`, and `READ_TIMESERIES` on the path",
   everything: "`EXPORT`, and `READ_TIMESERIES` on `root`",
-  "exports,monitors,path,everything": "`MONITOR`, or `EXPORT` for the tasks of paths that he may read",
+  "exports,monitors,path,everything": "`MONITOR`, or `EXPORT` for tasks on paths the user may read",
 };
 
 const order = { path: "root.a.**", destination: "s3://lake" };
@@ -76,7 +76,7 @@ it("exports need the privileges that the manual names, and no others", async () 
   compareWithManual("users.md", MARKS, markdownTable(["call", "the user needs"], rows));
 });
 
-it("shows a user who may only export the tasks of paths that he may read", async () => {
+it("shows a user who may only export the tasks of paths that the user may read", async () => {
   for (const path of ["root.a.d", "root.b"])
     await ask("everything", { do: "createExport", mode: "FULL", ...order, path });
   const paths = async (user: string) =>
