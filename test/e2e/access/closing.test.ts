@@ -8,9 +8,9 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 
-/** How a cluster comes from no passwords to passwords, and what happens to those who are logged in. */
+/** Tests how an open cluster starts to require passwords, and what happens to sessions that are already logged in. */
 
-/** How long a change of users may take to reach the other nodes. The manual says "at once". */
+/** How long a change to users may take to reach the other nodes. The manual promises an immediate effect. */
 const AT_ONCE = { limitMs: checksSpeed ? 5000 : undefined };
 
 let state: LocalClusterState | undefined;
@@ -32,13 +32,13 @@ afterAll(async () => {
   await endTestCluster(state);
 });
 
-it("an open cluster takes all callers, and each node knows a new user at once", async () => {
+it("an open cluster accepts all callers, and each node knows a new user immediately", async () => {
   const nobody = await as("", "");
   await nobody.execute("INSERT INTO root.open.d(time, s) VALUES (1, 1)");
   await nobody.execute("CREATE USER \"O'Brien\" 'p\"w\\'1'");
   await nobody.execute("CREATE USER 张伟 '密码密码'");
   await nobody.execute("GRANT USER 张伟 PRIVILEGES READ_TIMESERIES, INSERT_TIMESERIES ON root.open.**");
-  // A node waits only a second for the leader before it relies on its own list of users.
+  // A node waits only 1 s for the leader before it relies on its own list of users.
   if (!checksSpeed) await caughtUp(addresses());
   for (const node of [1, 2]) {
     const reader = await as("张伟", "密码密码", node);
@@ -50,7 +50,7 @@ it("an open cluster takes all callers, and each node knows a new user at once", 
   }
 });
 
-/** More than fits on the way to a client that does not read. */
+/** Writes more rows than can be buffered for a client that does not read. */
 async function writeMuch(session: Session): Promise<void> {
   const random = new SeededRandom(SEED);
   const rows = 20_000;
@@ -63,7 +63,7 @@ async function writeMuch(session: Session): Promise<void> {
   }
 }
 
-it("a query ends when its user may no longer read, and a dropped user is out at once", async () => {
+it("a query fails when its user loses the privilege, and a dropped user is rejected immediately", async () => {
   const root = await as("root", "root");
   await root.execute("CREATE USER reader 'secret'");
   await root.execute("GRANT USER reader PRIVILEGES READ_TIMESERIES ON root.open");
@@ -93,7 +93,7 @@ it("a query ends when its user may no longer read, and a dropped user is out at 
   );
 });
 
-it("the password of root closes all doors of all nodes", async () => {
+it("setting root's password makes all ports of all nodes require a login", async () => {
   const nobody = await as("", "", 1);
   const app = await as("张伟", "密码密码", 2);
   const root = await as("root", "root");
@@ -121,7 +121,7 @@ it("the password of root closes all doors of all nodes", async () => {
   }
 });
 
-it("who owns the data directory sets a lost password anew", async () => {
+it("the owner of the data directory can reset a lost password", async () => {
   const node = state?.nodes[2];
   const key = readFileSync(join(node?.dataDirectory ?? "", "owner-key"), "utf8").trim();
   const owner = await as("root", key, 2);
@@ -132,7 +132,7 @@ it("who owns the data directory sets a lost password anew", async () => {
   await (await as("root", "found again", 0)).execute("SHOW STORAGE GROUP");
 });
 
-it("the log has a line for each event, whatever its texts contain, and never a password", async () => {
+it("the audit log has one line per event, whatever its texts contain, and never a password", async () => {
   const root = await as("root", "found again");
   await expect(as('x\n{"message":"audit: log-in"}', "guess 1")).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
   const orders = [{ do: "verify" }, { do: "beginJob", kind: "partial" }] as const;

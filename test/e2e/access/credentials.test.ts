@@ -5,7 +5,7 @@ import { type GuardedNode, startGuardedNode } from "../../support/guarded-node.t
 import { PROJECT, runScript, temporaryDirectory } from "../../support/scripts.ts";
 import { hasTerminal, Terminal } from "../../support/terminal.ts";
 
-/** Programs that name a user to a node which checks it. */
+/** Tests how the command-line programs pass credentials, against a mock node that checks them. */
 
 const KEY = "0123456789abcdef";
 const PASSWORD = "pä ss'w\\ord";
@@ -42,7 +42,7 @@ describe.concurrent.each([
     expect(await run([], { RINGTIDE_USER: "ann", RINGTIDE_PASSWORD: PASSWORD })).toEqual(done);
   });
 
-  it("says how to name a user, and how to give a password", async () => {
+  it("explains how to specify a user and a password", async () => {
     const [nobody, silent, wrong] = await Promise.all([run([]), run(["-u", "ann"]), run(["-u", "ann", "-pw", "x"])]);
     expect(nobody).toMatchObject({ code: 1, out: "" });
     expect(nobody.err).toMatch(/^UNAUTHENTICATED: this cluster requires a login: specify a user with -u NAME/);
@@ -51,7 +51,7 @@ describe.concurrent.each([
     expect(wrong).toMatchObject({ code: 1, out: "", err: "UNAUTHENTICATED: who are you?\n" });
   });
 
-  it.runIf(hasTerminal)("asks for the password at a terminal, which does not show it", async () => {
+  it.runIf(hasTerminal)("prompts for the password at a terminal, without echoing it", async () => {
     const command = [`'${PROJECT}/sbin/${script}'`, ...at, "-u", "ann", ...args].join(" ");
     const terminal = new Terminal(command, { columns: 100, home: directory });
     await terminal.sees("Password of ann: ");
@@ -61,7 +61,7 @@ describe.concurrent.each([
   });
 });
 
-it.runIf(hasTerminal)("the shell goes on after the question for the password", async () => {
+it.runIf(hasTerminal)("the shell works normally after the password prompt", async () => {
   const command = [`'${PROJECT}/sbin/start-cli.sh'`, ...at, "-u", "ann"].join(" ");
   const terminal = new Terminal(command, { columns: 100, home: directory });
   await terminal.sees("Password of ann: ");
@@ -104,7 +104,7 @@ describe("set-root-password.sh", () => {
     expect(node.statements.at(-1)).toBe(alter("secret 1"));
   });
 
-  it("says what is wrong with the directory, the node and the password", async () => {
+  it("reports a wrong directory, an unreachable node and an invalid password", async () => {
     const run = (...args: string[]) =>
       runScript("set-root-password.sh", args, { cwd: directory, env: { RINGTIDE_NEW_PASSWORD: "abcd" } });
     writeFileSync(`${directory}/owner-key`, "another\n");

@@ -1,8 +1,8 @@
 import type { Statement } from "@ringtide/sql";
 
 /**
- * An example of each statement. A new kind of statement does not compile before it has one here, and one in the table of
- * what it needs.
+ * An example of each kind of statement. A new kind does not compile until it has an example here and an entry in
+ * `NEEDS`, the table of required privileges.
  */
 export const STATEMENTS: Readonly<Record<Statement["kind"], string>> = {
   select: "SELECT s FROM root.a.d WHERE s > 0",
@@ -77,7 +77,7 @@ export const STATEMENTS: Readonly<Record<Statement["kind"], string>> = {
   listPrivileges: "LIST PRIVILEGES USER other",
 };
 
-/** The same statements where they are about roles: these need other privileges. */
+/** The variants of these statements for roles, which need different privileges. */
 export const ABOUT_ROLES = [
   "GRANT ROLE staff PRIVILEGES READ_TIMESERIES ON root.b",
   "REVOKE ROLE staff PRIVILEGES READ_TIMESERIES ON root.b",

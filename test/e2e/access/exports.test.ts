@@ -6,14 +6,14 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { compareWithManual } from "../../support/manual-table.ts";
 
-/** Tries all that helper and SyncTool do with each choice of three privileges. The result is a table of the manual. */
+/** Tries every call of synctool-helper and SyncTool with different privileges, for a table in the manual. */
 
 const MARKS = [
   "<!-- begin of the table of privileges for exports: test/e2e/access writes it -->",
   "<!-- end of the table of privileges for exports -->",
 ] as const;
 const PASSWORD = "secret";
-/** Each user has these, and all privileges that are not named here. MAINTAIN would bring MONITOR. */
+/** Each user has these, plus all privileges not named here except MAINTAIN, which would imply MONITOR. */
 const USERS: Readonly<Record<string, readonly string[]>> = {
   nobody: [],
   exports: ["EXPORT ON root"],
@@ -22,7 +22,7 @@ const USERS: Readonly<Record<string, readonly string[]>> = {
   path: ["EXPORT ON root", "READ_TIMESERIES ON root.a"],
   everything: ["EXPORT ON root", "READ_TIMESERIES ON root"],
 };
-/** What users have to be let through for each text of the manual. */
+/** The manual's text for each set of users who are allowed to make a call. */
 const WORDS: Readonly<Record<string, string>> = {
   "path,everything": "`EXPORT`, and `READ_TIMESERIES` on the path",
   everything: "`EXPORT`, and `READ_TIMESERIES` on `root`",
@@ -76,7 +76,7 @@ it("exports need the privileges that the manual names, and no others", async () 
   compareWithManual("users.md", MARKS, markdownTable(["call", "the user needs"], rows));
 });
 
-it("shows a user who may only export the tasks of paths that the user may read", async () => {
+it("a user with EXPORT but not MONITOR sees only the tasks on readable paths", async () => {
   for (const path of ["root.a.d", "root.b"])
     await ask("everything", { do: "createExport", mode: "FULL", ...order, path });
   const paths = async (user: string) =>

@@ -19,7 +19,7 @@ function withFile({ directory }: Seeds, content: string | Uint8Array, mode = 0o6
   return named(`${directory}/password`);
 }
 
-/** What a node says to root with this password, or to a caller without a name: "served", or the code of its refusal. */
+/** Calls a node as root with this password, or anonymously. Returns "served" or the error code. */
 async function answer(seeds: Seeds, node: number, password?: string): Promise<string> {
   const address = { host: HERE, port: seeds.portsOf(node).rpc };
   return fetchRing(address, password === undefined ? {} : { user: "root", password }).then(
@@ -41,7 +41,7 @@ async function startAll(seeds: Seeds, options: Parameters<Seeds["start"]>[1] = {
   return nodes;
 }
 
-it("closes a new cluster before it serves anybody, and leaves a later password alone", async () => {
+it("sets root's password before a new cluster serves any client, and keeps a later password", async () => {
   const seeds = await Seeds.of([HERE, HERE, HERE]);
   const file = withFile(seeds, FIRST);
   const heard = new Set<string>();
@@ -72,9 +72,9 @@ it("closes a new cluster before it serves anybody, and leaves a later password a
   await prints(seeds.start(0, file), READY);
 });
 
-it("serves nobody after a crash between forming and the password, says why, and sets it with a majority", async () => {
+it("after a crash before the password is set, serves no client, says why, and sets it with a majority", async () => {
   const seeds = await Seeds.of([HERE, HERE, HERE]);
-  // The disks are as such a crash leaves them: formed, and root has no password.
+  // Create the state that such a crash leaves: the cluster is formed, and root has no password.
   for (const node of await startAll(seeds)) await node.end();
   const file = withFile(seeds, FIRST);
   const stopped = seeds.start(0, file);
@@ -89,11 +89,11 @@ it("serves nobody after a crash between forming and the password, says why, and 
   expect(await answer(seeds, 1, FIRST)).toBe("served");
 });
 
-it("lets no slow node undo a change with the first password", async () => {
+it("a slow node does not overwrite a changed password with the first one", async () => {
   const seeds = await Seeds.of([HERE, HERE, HERE]);
   const [quick, , slow] = await startAll(seeds);
   await slow?.end();
-  // A pipe holds the node where it has seen that root has no password, and has not sent one yet.
+  // A named pipe blocks the node after it has seen that root has no password, and before it proposes one.
   const pipe = `${seeds.directory}/pipe`;
   execFileSync("mkfifo", ["-m", "600", pipe]);
   const late = seeds.start(2, named(pipe));
@@ -110,7 +110,7 @@ it("lets no slow node undo a change with the first password", async () => {
 
 it.each([
   ["a line feed", `${FIRST}\n`],
-  ["a mark and the line ends of Windows", `\ufeff${FIRST}\r\n\r\n`],
+  ["a byte order mark and Windows line endings", `\ufeff${FIRST}\r\n\r\n`],
 ])("reads the same password from a file with %s", async (_, content) => {
   const seeds = await Seeds.of([HERE]);
   await prints(seeds.start(0, withFile(seeds, content)), "first password for root set");
@@ -126,14 +126,14 @@ it.each<readonly [string, (seeds: Seeds) => ReturnType<typeof named>, RegExp]>([
   ["is UTF-16", (seeds) => withFile(seeds, Buffer.from(`\ufeff${FIRST}`, "utf16le")), /^CONFIG_INVALID_VALUE: .*UTF-8/],
   ["others may read", (seeds) => withFile(seeds, FIRST, 0o644), /^CONFIG_INVALID_VALUE: .*chmod 600/],
   [
-    "is a folder",
+    "is a directory",
     ({ directory }) => {
       mkdirSync(`${directory}/password`, { mode: 0o700 });
       return named(`${directory}/password`);
     },
     /^DISK_\w+: /,
   ],
-])("refuses a file that %s by name, and forms nothing", async (_, file, says) => {
+])("rejects a file that %s, names it, and forms no cluster", async (_, file, says) => {
   const seeds = await Seeds.of([HERE]);
   const { code, err } = await seeds.start(0, file(seeds)).finished();
   expect({ code, err }).toEqual({ code: 1, err: expect.stringMatching(says) });

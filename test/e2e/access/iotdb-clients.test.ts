@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 
-/** What users are to programs made for IoTDB, which keep one session for each connection. */
+/** Tests users and privileges with IoTDB clients, which keep one session per connection. */
 
 let state: LocalClusterState | undefined;
 let root: Session;
@@ -32,7 +32,7 @@ async function newUser(user: string): Promise<IotdbClient> {
 
 const as = (user: string) => IotdbClient.connect(node()?.iotdb ?? "", "V_0_13", { user, password: "secret" });
 
-it("a node goes on when clients of a dropped user leave, and does not log them in again", async () => {
+it("a node keeps running when clients of a dropped user disconnect, and does not log them in again", async () => {
   const [asking, leaving] = [await newUser("asking"), await newUser("leaving")];
   await root.execute("DROP USER asking");
   await root.execute("DROP USER leaving");
@@ -79,7 +79,7 @@ it("privileges are granted and listed in the words and columns of release 2", as
   client.close();
 });
 
-it("a refused part of a request does not keep back the others", async () => {
+it("a rejected part of a request does not block the other parts", async () => {
   const client = await newUser("writer");
   await root.execute("GRANT USER writer PRIVILEGES INSERT_TIMESERIES ON root.a");
   const codesOf = ({ parts }: { readonly parts?: readonly { readonly code: number }[] | undefined }) =>
@@ -93,7 +93,7 @@ it("a refused part of a request does not keep back the others", async () => {
   client.close();
 });
 
-it("rows count as under way beside open results, however they are sent", async () => {
+it("inserts and open results count toward the same statement limit per user", async () => {
   const client = await newUser("busy");
   await root.execute("GRANT USER busy PRIVILEGES INSERT_TIMESERIES, READ_TIMESERIES ON root.a");
   const open = async () => {

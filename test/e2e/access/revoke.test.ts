@@ -3,7 +3,7 @@ import { connect, type Session } from "@ringtide/client";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 
-/** REVOKE takes back what was granted, also with other words than GRANT had. */
+/** Tests that REVOKE removes privileges even if it names other paths or privileges than the GRANT did. */
 
 let state: LocalClusterState | undefined;
 let root: Session;
@@ -21,7 +21,7 @@ afterAll(async () => {
 const listed = async (who: string) =>
   (await (await root.execute(`LIST PRIVILEGES ${who}`)).toArray()).map(({ values }) => String(values.at(-1)));
 
-it.each(["USER ann", "ROLE staff"])("%s has nothing left below the path, or anywhere without one", async (who) => {
+it.each(["USER ann", "ROLE staff"])("%s loses all below a path, or everywhere without one", async (who) => {
   await root.execute(`CREATE ${who} ${who.startsWith("USER") ? "'secret'" : ""}`);
   const grant = async () => {
     await root.execute(
@@ -44,7 +44,7 @@ it.each(["USER ann", "ROLE staff"])("%s has nothing left below the path, or anyw
   expect(await listed(who)).toEqual(["root : LIST_USER"]);
 });
 
-it("says where a privilege stands that a REVOKE does not reach", async () => {
+it("reports where a privilege comes from when REVOKE does not remove it", async () => {
   await root.execute("CREATE USER bob 'secret'");
   await root.execute("CREATE ROLE readers");
   await root.execute("GRANT ROLE readers PRIVILEGES READ_TIMESERIES ON root.pay");
@@ -65,7 +65,7 @@ it("says where a privilege stands that a REVOKE does not reach", async () => {
   expect((await root.execute("REVOKE USER bob PRIVILEGES ALL")).notes).toEqual([]);
 });
 
-it("tells nobody of privileges that he may not list", async () => {
+it("does not reveal privileges to a user who may not list them", async () => {
   await root.execute("CREATE USER eve 'secret'");
   await root.execute("GRANT USER eve PRIVILEGES REVOKE_USER_PRIVILEGE");
   await root.execute("CREATE USER carl 'secret'");

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { runScript } from "../../support/scripts.ts";
 
-/** The tests go on with the cluster as the one before left it. */
+/** The tests share this cluster, and each continues from the state that the previous one left. */
 let state: LocalClusterState;
 
 const PASSWORD = "it's \\ new";
@@ -16,7 +16,7 @@ beforeAll(async () => {
 
 afterAll(() => endTestCluster(state));
 
-/** The flags that name a node, and its data directory. */
+/** Returns a node's address, its data directory, and the flags that select it. */
 function node(number: number) {
   const { rpc = "", dataDirectory = "" } = state.nodes[number - 1] ?? {};
   const address = addressOf(rpc);
@@ -27,7 +27,7 @@ it("is open to everybody until root has a password", async () => {
   expect(await runScript("nodetool.sh", [...node(1).at, "ring"])).toMatchObject({ code: 0, err: "" });
 });
 
-it("gives root a password with the key of any node, and then wants to know who calls", async () => {
+it("sets root's password with the owner key of any node, and then requires a login", async () => {
   const { at, address, dataDirectory } = node(2);
   expect(statSync(`${dataDirectory}/owner-key`).mode & 0o777).toBe(0o600);
   const env = { RINGTIDE_NEW_PASSWORD: PASSWORD };
@@ -46,7 +46,7 @@ it("gives root a password with the key of any node, and then wants to know who c
   await session.close();
 });
 
-it("lets the shell and nodetool in with a password, and explains itself without", async () => {
+it("accepts the shell and nodetool with a password, and explains the error without one", async () => {
   for (const [script, ...args] of [
     ["start-cli.sh", "-e", "SHOW DATABASES"],
     ["nodetool.sh", "status"],
@@ -59,7 +59,7 @@ it("lets the shell and nodetool in with a password, and explains itself without"
   expect(asAnn).toMatchObject({ code: 1, err: expect.stringMatching(/^NO_PERMISSION: /) });
 });
 
-it("lets the launcher start nodes again, which have new keys then", async () => {
+it("still lets the launcher restart nodes, whose new owner keys work", async () => {
   state = await restartNode(state.directory, 1);
   const env = { RINGTIDE_NEW_PASSWORD: "another one" };
   const { at, dataDirectory } = node(1);

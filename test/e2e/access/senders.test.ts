@@ -7,7 +7,7 @@ import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { compareWithManual } from "../../support/manual-table.ts";
 import { greet, rowsOf, Sender, sumsOf, syncConnection } from "../../support/sync-client.ts";
 
-/** Tries all that a sender does with all privileges but one. The result is a table of the manual. */
+/** Tries every action of a sync client with each privilege missing in turn. The result is a table in the manual. */
 
 const PASSWORD = "secret";
 const BEGIN = "<!-- begin of the table of a sender's privileges: test/e2e/access writes it -->";
@@ -54,7 +54,7 @@ const ACTIONS: Readonly<Record<string, (connection: Connection) => Promise<unkno
   "`--verify`": (connection) => sumsOf(connection, { targetPath: "root.f7", path: "root.f7" }),
 };
 
-it("a sender needs the privileges that the manual names, and no others", async () => {
+it("a sync client needs the privileges that the manual names, and no others", async () => {
   const refusing = new Map(Object.keys(ACTIONS).map((action) => [action, [] as string[]]));
   for (const privilege of PRIVILEGES) {
     const connection = syncConnection(addressOf(state?.nodes[0]?.sync ?? ""), `no_${privilege}`, PASSWORD);

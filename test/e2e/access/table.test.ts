@@ -16,7 +16,7 @@ import { IotdbClient } from "../../support/iotdb-client.ts";
 import { compareWithManual } from "../../support/manual-table.ts";
 import { ABOUT_ROLES, STATEMENTS } from "./examples.ts";
 
-/** Tries every statement and order with every privilege at every door. The result is a table of the manual. */
+/** Tries every statement and operator command with every privilege on every port, for a table in the manual. */
 
 const PASSWORD = "secret";
 const BEGIN = "<!-- begin of the table of privileges: test/e2e/access writes it -->";
@@ -29,7 +29,7 @@ const node = () => {
   return first;
 };
 
-/** A user with one privilege. `none` has nothing. */
+/** One user per privilege, named after it. `none` has no privileges. */
 const users = ["none", ...PRIVILEGES];
 /** Users for statements that need several privileges. */
 const WITH_SEVERAL = new Map([
@@ -65,7 +65,7 @@ const TABLET = tabletFromArrays({
 
 type Try = () => Promise<unknown>;
 
-/** Whether the call was let through. What became of it then does not matter here. */
+/** Returns whether the call passed the privilege check, even if it then failed for another reason. */
 async function isAllowed(act: Try): Promise<boolean> {
   try {
     await act();
@@ -91,7 +91,7 @@ async function isAllowed(act: Try): Promise<boolean> {
   }
 }
 
-/** What each call needs: the users who are let through, in words. */
+/** Tries a call as each user, and returns the privileges that it needs, as text for the manual. */
 async function whoMay(tryAs: (user: string) => Promise<boolean>): Promise<string> {
   const allowed: string[] = [];
   for (const user of users) if (await tryAs(user)) allowed.push(user);
@@ -127,7 +127,7 @@ const ORDERS: readonly OperatorCommand[] = [
   { do: "stopJob" },
 ];
 
-it("each call needs the privilege that the manual names, at every door", async () => {
+it("each call needs the privilege that the manual names, on every port", async () => {
   expect(Object.keys(STATEMENTS).sort()).toEqual(Object.keys(NEEDS).sort());
   const sessions = new Map<string, Session>();
   const clients = new Map<string, IotdbClient>();

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { portsFor } from "../../support/ports.ts";
 import { runScript } from "../../support/scripts.ts";
 
-/** The scripts that call nodes reach those that take only TLS connections. */
+/** Tests that the scripts can reach nodes that accept only TLS connections. */
 
 function temporary(): string {
   const made = mkdtempSync(join(tmpdir(), "ringtide tls-"));
@@ -15,7 +15,7 @@ function temporary(): string {
   return made;
 }
 
-/** Starts a node with the script. The cluster ends with the test. */
+/** Starts a one-node cluster with local-cluster.sh. It is destroyed when the test ends. */
 async function startNode(flags: readonly string[], env: Readonly<Record<string, string>>) {
   const directory = temporary();
   onTestFinished(() => destroyCluster(directory));
@@ -53,7 +53,7 @@ it("local-cluster.sh and set-root-password.sh work with tls=required", async () 
     });
 });
 
-it("local-cluster.sh starts nodes without TLS, whatever other clusters need", async () => {
+it("local-cluster.sh starts nodes without TLS, even if RINGTIDE_TLS_CA is set", async () => {
   const certs = temporary();
   await runScript("certs.sh", ["--out", certs, "127.0.0.1"]);
   await startNode([], { RINGTIDE_TLS_CA: join(certs, "ca.crt") });

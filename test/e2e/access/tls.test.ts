@@ -12,7 +12,7 @@ import { Writer } from "../../support/writers.ts";
 const APP = { user: "app", password: "a long password" };
 const ROOT = { user: "root", password: "another one" };
 
-/** Restarts all nodes with other flags, one after the other. */
+/** Restarts the nodes one at a time with changed flags. */
 async function change({ directory, nodes }: LocalClusterState, flags: Record<string, string>): Promise<void> {
   const path = join(directory, "cluster.json");
   const state = JSON.parse(readFileSync(path, "utf8")) as LocalClusterState;
@@ -43,7 +43,7 @@ it("a running cluster gets passwords and TLS, node by node, without a failed wri
   await operator.execute(`GRANT USER ${APP.user} PRIVILEGES INSERT_TIMESERIES, READ_TIMESERIES ON root.tls`);
   await change(state, { ...files, tls: "optional" });
 
-  // Clients change while the nodes take both.
+  // Clients switch to TLS while the nodes accept both kinds of connections.
   const encrypted = new Writer("root.tls.encrypted", addresses, 20, { tls, ...APP });
   await encrypted.start();
   await plain.stop();

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 
-/** What users see who may read a part of the series only: as if there were nothing else. */
+/** Tests that a user who may read only some series sees the cluster as if it had no others. */
 
 const PASSWORD = "secret";
 
@@ -49,7 +49,7 @@ const textsOf = async (session: Session, sql: string): Promise<string[]> => {
 
 const columnsOf = async (sql: string) => (await ann.execute(sql)).columns.map(({ name }) => name);
 
-describe("who may read a part of the series", () => {
+describe("a user who may read only some series", () => {
   it.each<[string, readonly string[]]>([
     ["SHOW DATABASES", ["root.open", "root.pay"]],
     ["SHOW DATABASES root.p*", ["root.pay"]],
@@ -68,11 +68,11 @@ describe("who may read a part of the series", () => {
     ["COUNT DEVICES", ["4"]],
     ["COUNT NODES root LEVEL = 2", ["3"]],
     ["SHOW ALL TTL", ["root.open", "root.pay"]],
-  ])("sees his own with %s", async (sql, expected) => {
+  ])("sees only those in %s", async (sql, expected) => {
     expect(await textsOf(ann, sql)).toEqual(expected);
   });
 
-  it("gets what wildcards in SELECT find there", async () => {
+  it("gets only those from wildcards in SELECT", async () => {
     const found = ["root.open.d1.s", "root.pay.eu.d1.s", "root.pay.eu.d2.s", "root.pay.us.d1.s"];
     expect(await columnsOf("SELECT s FROM root.**")).toEqual(found);
     expect(await columnsOf("SELECT * FROM root.pay.us")).toEqual(["root.pay.us.d1.s"]);
@@ -84,7 +84,7 @@ describe("who may read a part of the series", () => {
     expect([...new Set(devices)]).not.toContain("root.hidden.eu.d1");
   });
 
-  it("learns nothing of the others by a filter on them", async () => {
+  it("cannot learn about the others by filtering on them", async () => {
     const rows = async (sql: string) => (await (await ann.execute(sql)).toArray()).length;
     expect(await rows("SELECT s FROM root.pay.us.* WHERE t > 3 ALIGN BY DEVICE").catch(() => 0)).toBe(0);
     await expect(ann.execute("SELECT s FROM root.pay.eu.d1 WHERE root.hidden.eu.d1.s > 0")).rejects.toMatchObject({
@@ -92,7 +92,7 @@ describe("who may read a part of the series", () => {
     });
   });
 
-  it("is told so in the notes of the result, and nothing about names that he may not see", async () => {
+  it("gets a note that the result is filtered, which reveals no hidden names", async () => {
     const { notes } = await ann.execute("SHOW TIMESERIES");
     expect(notes.join()).toMatch(/ann may read/);
     expect((await root.execute("SHOW TIMESERIES")).notes).toEqual([]);
@@ -101,21 +101,21 @@ describe("who may read a part of the series", () => {
       expect(((await ann.execute(sql)).notes ?? []).join()).not.toMatch(/hidden|d1\.t/);
   });
 
-  it("is refused what he names and may not read, whether it exists or not", async () => {
+  it("is denied an explicit path without the privilege, whether it exists or not", async () => {
     for (const path of ["root.hidden.eu.d1", "root.none.d1", "root.pay.us.d1"])
       await expect(ann.execute(`SELECT t FROM ${path}`)).rejects.toMatchObject({ code: "NO_PERMISSION" });
     for (const sql of ["SHOW TIMESERIES root.hidden", "COUNT DEVICES root.none", "SELECT * FROM root.hidden"])
       await expect(ann.execute(sql)).rejects.toMatchObject({ code: "NO_PERMISSION" });
   });
 
-  it("still needs the privilege for all that a statement changes", async () => {
+  it("still needs the privilege on everything that a statement changes", async () => {
     await root.execute("GRANT USER ann PRIVILEGES DELETE_TIMESERIES, DELETE_STORAGE_GROUP ON root.pay.eu");
     for (const sql of ["DELETE FROM root.pay.*.d1.s", "DELETE TIMESERIES root.**", "DELETE DATABASE root.*"])
       await expect(ann.execute(sql)).rejects.toMatchObject({ code: "NO_PERMISSION" });
     expect(await textsOf(root, "COUNT TIMESERIES")).toEqual(["10"]);
   });
 
-  it("loses what is taken from him while he reads on", async () => {
+  it("loses a privilege that is revoked while a result is open", async () => {
     await root.execute(`CREATE USER bob '${PASSWORD}'`);
     await root.execute("GRANT USER bob PRIVILEGES READ_TIMESERIES ON root.pay, root.open");
     await replicated();
@@ -134,7 +134,7 @@ it.each<[string | undefined, ...string[]]>([
   [undefined, "SHOW STORAGE GROUP", "SELECT * FROM root", "SHOW CHILD PATHS root"],
   ["V_0_13", "SHOW STORAGE GROUP", "SELECT s FROM root.**", "SHOW CHILD PATHS root"],
   ["V_1_0", "SHOW DATABASES", "SELECT s FROM root.**", "SHOW CHILD PATHS root"],
-])("a client of IoTDB (%s) shows him his own", async (version, ...statements) => {
+])("sees only those through an IoTDB client (%s)", async (version, ...statements) => {
   const client = await IotdbClient.connect(at(1)?.iotdb ?? "", version, { user: "ann", password: PASSWORD });
   for (const sql of [...statements, "SHOW TIMESERIES", "SHOW DEVICES", "COUNT TIMESERIES root.**", "SHOW ALL TTL"]) {
     const answer = await client.execute(sql);

@@ -28,7 +28,7 @@ const random = new SeededRandom(SEED);
 const keyFile = join(directory, "backup.key");
 writeFileSync(keyFile, `${Buffer.from(random.bytes(32)).toString("hex")}\n`, { mode: 0o600 });
 
-/** Runs a script. Leaves out the progress lines, which it prints only when it takes longer than 5 s. */
+/** Runs a script, and strips the progress lines that it prints when it takes longer than 5 s. */
 async function run(...call: Parameters<typeof runScript>): Promise<Finished> {
   const finished = await runScript(...call);
   return { ...finished, err: finished.err.replace(/^.* of .*\/s, about .* left\n/gm, "") };
@@ -39,7 +39,7 @@ const rowsOf = async (session: Session, statement: string) =>
   (await (await session.execute(statement)).toArray()).map(({ time, values }) => [time, ...values].join(" ").trim());
 const objectsIn = (store: string) => readdirSync(`${store}/objects`).map((name) => `${store}/objects/${name}`);
 
-it("a backup under load, in S3 and encrypted, brings all rows and users to another number of nodes", async (test) => {
+it("an encrypted backup to S3 under load restores all rows and users to a different number of nodes", async (test) => {
   const s3 = await Minio.start();
   if (s3 === undefined) return test.skip();
   onTestFinished(() => s3.end());
@@ -89,7 +89,7 @@ describe("with one node", () => {
   beforeAll(async () => {
     state = await startTestCluster({ nodes: 1, flags: { timestamp_precision: "us" } });
     session = await connect({ addresses: rpcAddresses(state) });
-    // Noise, so that the file has several pieces.
+    // Random values do not compress, so the data file is backed up in several pieces.
     for (let tablet = 0; tablet < 10; tablet++) {
       const times = Array.from({ length: 100_000 }, (_, row) => tablet * 100_000 + row);
       const values = new BigInt64Array(new Uint32Array(2 * times.length).map(() => random.uint32()).buffer);
@@ -103,7 +103,7 @@ describe("with one node", () => {
     await endTestCluster(state);
   });
 
-  it("a storage group that was deleted by mistake comes back beside newer rows, as the manual shows", async () => {
+  it("a storage group that was deleted by mistake is restored next to newer rows, as the manual shows", async () => {
     const store = newStore();
     for (const statement of [
       "CREATE TIMESERIES root.plant.pump.unused WITH DATATYPE=INT32, ENCODING=RLE",
@@ -132,7 +132,7 @@ describe("with one node", () => {
     expect(await into(store, "-sg", "root.plant", "--backup", "1")).toMatchObject({
       code: 0,
       out: expect.stringMatching(/^wrote 7 points of 4 series to root.plant, from backup 1 of /),
-      // Without the exception, the advice would delete the pump's rows.
+      // Without the pump's own TTL, following the advice would delete its rows.
       err: expect.stringMatching(/SET TTL TO root.plant.pump INF\n.*SET TTL TO root.plant 86400000\n/),
     });
     expect(await rowsOf(session, "SELECT * FROM root.plant.pump WHERE time < 9")).toEqual(rows);
@@ -164,7 +164,7 @@ describe("with one node", () => {
     expect(await rowsOf(session, "SELECT * FROM root.one.**")).toEqual(["1 10"]);
   });
 
-  it("a part with a lost file never overwrites the cluster's values, and says that it is not whole", async () => {
+  it("a partial restore with a lost file overwrites no current value, and reports the loss", async () => {
     const store = newStore();
     const write = (value: number) => session.execute(`INSERT INTO root.v.d(time, s) VALUES (5000000, ${value})`);
     await write(1);
@@ -173,7 +173,7 @@ describe("with one node", () => {
     await write(2);
     await succeeded(backUp(store));
     const added = objectsIn(store).filter((path) => !before.includes(path));
-    // One of them is the new data file. Its rows are named when it is missing.
+    // Find the new data file among these objects: verify names its rows when it is missing.
     for (const path of added) {
       const bytes = readFileSync(path);
       rmSync(path);
@@ -191,7 +191,7 @@ describe("with one node", () => {
     });
   });
 
-  it("a backup that is stopped is not listed, gives its links back, and the next one uses what is there", async () => {
+  it("an interrupted backup is not listed and releases its hard links; the next reuses its uploads", async () => {
     const store = newStore();
     await session.execute("INSERT INTO root.small.d(time, s) VALUES (1, 1)");
     const slow = new Script("backup.sh", ["--to", store, ...at(state), "--bytes-per-second", "100000"]);
@@ -217,7 +217,7 @@ describe("with one node", () => {
     expect(metrics).toContain(`ringtide_backup_size_bytes ${again.sizeBytes}\n`);
   });
 
-  it("verify ends with 0 when all is well, 1 when something is bad, and 2 when it cannot tell", async () => {
+  it("verify exits with 0 for an intact backup, 1 for a damaged one, and 2 when it cannot tell", async () => {
     const store = newStore();
     const verify = async (...words: string[]) => {
       const { code, out, err } = await run("backup.sh", ["verify", "--from", store, ...words]);
@@ -240,7 +240,7 @@ describe("with one node", () => {
     expect(await verify(...key)).toMatch(/^1 backup 1: objects\/\S+ is truncated or corrupted: it has 100 bytes/);
   });
 
-  it("a local cluster starts from a backup, with the keys that its rows need", async () => {
+  it("a local cluster starts from a backup, with the settings that its rows need", async () => {
     const [store, look] = [newStore(), join(directory, "look")];
     await succeeded(backUp(store));
     const [ports] = await portsFor(1);
@@ -283,7 +283,7 @@ describe("with one node", () => {
     await eventually("two plans and the links are audited", async () => (audited()?.length ?? 0) >= 3);
   });
 
-  it("takes the top of a file system, and refuses other folders and empty words", async () => {
+  it("accepts the root of a file system, and rejects directories with other files and empty arguments", async () => {
     const [top, photos] = [newStore(), newStore()];
     mkdirSync(`${top}/lost+found`, { recursive: true });
     writeFileSync(`${top}/lost+found/#12`, "");

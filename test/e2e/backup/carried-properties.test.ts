@@ -9,7 +9,7 @@ import { columnOf, ExportPrograms } from "../../support/export/programs.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
 
-/* Whatever copies series takes their aliases, tags, attributes and types along. */
+/* Tests that every feature that copies series preserves their aliases, tags, attributes and types. */
 
 let state: LocalClusterState;
 let session: Session;
@@ -37,7 +37,7 @@ beforeEach(async () => {
     await session.execute(statement);
 });
 
-/** All that a cluster says of the series below a path, without that path. */
+/** Returns the schema and rows of the series below a path as text, with that path removed. */
 async function everything(asked: Session, path: string): Promise<string> {
   const lines: string[] = [];
   for (const statement of ["SHOW TIMESERIES DETAILS", "SHOW DEVICES DETAILS", "SELECT ** FROM"]) {
@@ -62,7 +62,7 @@ async function backUp(): Promise<string> {
   return store;
 }
 
-/** The alias goes to another series. No row changes. */
+/** Moves an alias to another series, and changes a tag and an attribute. No row changes. */
 async function alter(): Promise<void> {
   await session.execute(`ALTER TIMESERIES ${top}.pump.speed UPSERT ALIAS=pace TAGS(hall='8')`);
   await session.execute(`ALTER TIMESERIES ${top}.pump.plain UPSERT ALIAS=rpm`);
@@ -80,13 +80,13 @@ it("SELECT INTO keeps the types, and marks aligned devices", async () => {
   expect(await (await session.execute(`SELECT speed FROM ${top}.pump`)).toArray()).toMatchObject([{ values: [1481] }]);
 });
 
-it("a cluster that is restored from a backup has them", async () => {
+it("a full restore keeps the properties", async () => {
   await alter();
   const restored = await sessionOf(await restoreCluster({ nodes: 1, words: ["--from", await backUp()] }));
   expect(await everything(restored, top)).toBe(await everything(session, top));
 });
 
-it("a part that is restored has them, also where inserts have made its series again", async () => {
+it("a partial restore keeps the properties, even if inserts have recreated the series", async () => {
   const [before, store] = [await everything(session, top), await backUp()];
   expect(before).toMatch(/rpm.*"hall":"7".*SDT.*\.truck \| true/s);
   const restore = (...words: string[]) =>
@@ -106,7 +106,7 @@ it("a part that is restored has them, also where inserts have made its series ag
   expect(await everything(session, top)).toMatch(/\.pump\.old \| {2}\| .*"hall":"7"/);
 });
 
-it("a part that is restored has them also where clients of IoTDB gave properties that SQL lacks", async () => {
+it("a partial restore keeps the properties, except those from IoTDB clients that SQL cannot express", async () => {
   const client = await IotdbClient.connect(state.nodes[0]?.iotdb ?? "", "V_0_13");
   onTestFinished(() => client.close());
   const settings = new Map(Object.entries({ loss: "SDT", compdev: "2", compressor: "x", "why?": "y" }));
@@ -120,7 +120,7 @@ it("a part that is restored has them also where clients of IoTDB gave properties
   expect(await everything(session, `${top}.even`)).toMatch(/\.s \| t \|.*SDT \| \{"compdev":"2"\}/);
 });
 
-it("a part that is restored with another precision has the same instants in a TIMESTAMP", async () => {
+it("a partial restore into another precision keeps the instants of TIMESTAMP values", async () => {
   await session.execute(`INSERT INTO ${top}.truck(time, seen, label) VALUES (3, ${2n ** 62n}, 'too late')`);
   const finer = await startTestCluster({ nodes: 1, flags: { timestamp_precision: "us" } });
   const there = await sessionOf(finer);
@@ -133,7 +133,7 @@ it("a part that is restored with another precision has the same instants in a TI
   expect([code, err.match(/^skipped .*?:/gm)]).toEqual([1, [`skipped ${top}.truck.seen:`]]);
 });
 
-it("a part that is restored below a template uses it again", async () => {
+it("a partial restore below a template activates the template again", async () => {
   const fleet = `${top}.fleet`;
   for (const statement of [
     "CREATE SCHEMA TEMPLATE meter (n INT32, t TEXT)",
@@ -148,7 +148,7 @@ it("a part that is restored below a template uses it again", async () => {
   expect(await everything(session, fleet)).toBe(before);
 });
 
-it("a centre gets them from an edge, and what ALTER changes later", async () => {
+it("sync sends the properties to the target cluster, and later changes by ALTER", async () => {
   const centre = await startTestCluster({ nodes: 1, flags: { cluster_name: "centre" } });
   const there = await sessionOf(centre);
   const { host, port } = addressOf(centre.nodes[0]?.sync ?? "");
@@ -173,7 +173,7 @@ it("a centre gets them from an edge, and what ALTER changes later", async () => 
   expect((await seen())[0]?.values).toContain("TIMESTAMP");
 });
 
-it("tables have the types, and a second table follows the properties", async () => {
+it("exported tables keep the types, and a second table tracks the properties", async () => {
   const programs = await ExportPrograms.of(state);
   onTestFinished(() => programs.end());
   const { lake } = programs;
@@ -189,7 +189,7 @@ it("tables have the types, and a second table follows the properties", async () 
   await has("born", { type: "DATE", alias: '"the day"', aligned: true });
   await has("plain");
 
-  // The file is read and written again.
+  // Changing a row makes the export read the Parquet file and rewrite it.
   await session.execute(`INSERT INTO ${top}.truck(time, label) VALUES (1, 'ö')`);
   await eventually("the row changes", async () => (await cells(top, "label")).join() === "ö");
   expect(await cells(top, "born")).toEqual([19_782, -1]);

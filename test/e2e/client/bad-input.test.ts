@@ -32,7 +32,7 @@ import { endTestCluster, rpcAddresses, startTestCluster, statusWhen } from "../.
 
 /*
  * Sends bad input to a real cluster of three nodes. Each case must get an error with a stable code, all nodes must keep
- * running, and no log may grow by an unexpected entry. Afterwards all nodes are killed and started again.
+ * running, and no log may get an unexpected entry. At the end, all nodes are killed and restarted.
  */
 const FLAGS = {
   max_concurrent_client_num: String(MAX_CONNECTIONS),
@@ -47,7 +47,7 @@ const GOOD_ROWS = [
 ];
 const SELECT_ALL = "select i,f,l,b,t,s from root.ok.d where time < 1000";
 
-/** A method of each port, a server stream where there is one. */
+/** One method per port: a server stream if the port has one. */
 const METHOD: Record<Door, string> = {
   meta: "LocalStatus",
   "meta heartbeat": "Beats",
@@ -60,7 +60,7 @@ const METHOD: Record<Door, string> = {
 let state: LocalClusterState | undefined;
 let target: Target;
 let positions: LogPositions;
-/** Settles when the nodes have closed the connections with half a frame that were opened at the start. */
+/** Settles when the nodes have closed the connections that sent half a frame at the start of the run. */
 let heldOpen: Promise<unknown>;
 
 beforeAll(async () => {
@@ -92,7 +92,10 @@ function fullStatus(): Promise<StatusReport> {
   );
 }
 
-/** Checks that all three nodes answer, and that the logs have grown by `entries`, and that of the meta group by up to `metaEntries`. */
+/**
+ * Checks that all three nodes respond, that the data groups' logs have grown by `entries`, and that the meta group's
+ * log has grown by at most `metaEntries`.
+ */
 async function livesOn(entries: number, metaEntries = 0): Promise<void> {
   const status = await fullStatus();
   expect(status.nodes.map((node) => node.alive)).toEqual([true, true, true]);
@@ -101,7 +104,7 @@ async function livesOn(entries: number, metaEntries = 0): Promise<void> {
   );
   const [before, now] = [positions, positionsOf(status)];
   positions = now;
-  // On a busy machine another node may lead. Each new leader adds an entry.
+  // On a busy machine, leaders may change. Each new leader adds an entry.
   const elections = { data: now.dataTerms - before.dataTerms, meta: now.metaTerm - before.metaTerm };
   const what = JSON.stringify({ before, now });
   expect(now.data - before.data, what).toBeGreaterThanOrEqual(entries);
@@ -173,14 +176,14 @@ describe("bad input to a running cluster", () => {
     await livesOn(0);
   });
 
-  it("a frame cut in the middle by a sender that stays", async () => {
+  it("a truncated frame from a client that stays connected", async () => {
     expect(await heldOpen).toEqual(DOORS.map(() => undefined));
     for (const door of DOORS) await logs(1, target.address(1, door).port, 0);
     await livesOn(0);
   });
 });
 
-describe("bad starts beside a running cluster", () => {
+describe("invalid node starts next to a running cluster", () => {
   it.concurrent.each(START_CASES)("$name", async ({ start, code, says }) => {
     const { exit, stderr } = await start(target);
     expect(stderr).toMatch(new RegExp(`^${code}: `, "m"));
@@ -193,8 +196,8 @@ describe("bad starts beside a running cluster", () => {
   it("leaves the cluster as it was", () => livesOn(0));
 });
 
-describe("after all of it", () => {
-  it("takes valid writes, and all of it survives kill -9 of all nodes", async () => {
+describe("after all the bad input", () => {
+  it("accepts valid writes, and all data survives kill -9 of all nodes", async () => {
     await target.client(2).execute("insert into root.ok.e(timestamp,s) values(1,1)");
     await livesOn(1);
     expect(await target.client(3).insert([doubles("root.ok.d", [2001, 2002])])).toBe(2);

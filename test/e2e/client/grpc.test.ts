@@ -30,7 +30,7 @@ let address = "";
 let stock: Client;
 let sequence = 0;
 
-/** Converts messages for the gRPC project's own client library, which knows only the messages of this cluster. */
+/** The serializer and deserializer for the stock gRPC client, which passes our encoded messages through. */
 const bytesOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes);
 
 beforeAll(async () => {
@@ -69,7 +69,7 @@ function plainSession(): ClientHttp2Session {
   return session;
 }
 
-it("answers all inserts of a stock client that sends them and ends its side", async () => {
+it("answers all inserts of a stock client that sends them and half-closes the stream", async () => {
   const rows = 20_000; // many, so that the node is still busy when the last insert arrives
   const call = insertStream();
   for (let i = 0; i < 50; i++) call.write(insertOf(`root.grpc.d${i}`, rows));
@@ -84,7 +84,7 @@ it("answers all inserts of a stock client that sends them and ends its side", as
   expect(answers.map(({ affected }) => affected)).toEqual(answers.map(() => rows));
 });
 
-it("refuses malformed plain rows, and takes those that came with them", async () => {
+it("rejects malformed single rows, and accepts the other requests in the same message", async () => {
   const { plainRow } = tabletFromArrays({
     device: "root.grpc.plain",
     times: [1],
@@ -133,13 +133,13 @@ it("names a missing series to a stock client, however many paths there are", asy
   expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThan(8192);
 });
 
-it("answers a health check that is none of gRPC with 415", async () => {
+it("answers a plain HTTP/2 health check with 415", async () => {
   const call = plainSession().request({ ":method": "GET", ":path": "/" });
   const answer = await new Promise<IncomingHttpHeaders>((resolve) => call.on("response", resolve));
   expect(answer[":status"]).toBe(415);
 });
 
-it("brings a running query to its end when the node stops, and does not wait for idle streams", async () => {
+it("finishes a running query when the node stops, and does not wait for idle streams", async () => {
   const client = await openSession({ addresses: [address] });
   const times = Array.from({ length: ROWS }, (_, i) => i);
   const values = times.map((time) => Math.sin(time) * time);
@@ -165,7 +165,7 @@ it("brings a running query to its end when the node stops, and does not wait for
       isStopping = true;
       process.kill(node.pid, "SIGTERM");
       await eventually("the node is stopping", () => readFileSync(node.logFile, "utf8").includes("stopping"));
-      // A slow reader: a node that did not wait for the query would end in this time.
+      // Read slowly: a node that did not wait for the query would exit during this pause.
       await letTimePass(1000);
     }
     rows = decodeMessage(ExecuteResponse, message as Buffer, "answer").done?.rows ?? rows;

@@ -8,7 +8,7 @@ import { runScript } from "../../support/scripts.ts";
 
 const DEVICES = 10;
 const ROWS = 2 * DEVICES;
-/** Longer than a node waits for heartbeats before it takes the others for silent. */
+/** Longer than a node waits for heartbeats before it considers the other nodes unresponsive. */
 const PAUSE_MS = 2500;
 
 it("a node that was paused answers all kinds of clients with the rows that were written meanwhile", async () => {
@@ -39,7 +39,7 @@ it("a node that was paused answers all kinds of clients with the rows that were 
     runScript("start-cli.sh", ["-p", last.rpc.split(":")[1] ?? "", "--format", "csv", "-e", count("root.plant")]),
     reader.execute(`SELECT v INTO root.copy.\${2}(::) FROM root.plant.*`).then((result) => result.toArray()),
   ]);
-  // The node then finds the queries in its sockets, beside the heartbeats.
+  // Let the queries arrive, so that the node finds them in its sockets together with the heartbeats.
   await letTimePass(200);
   process.kill(pid, "SIGCONT");
 

@@ -92,11 +92,11 @@ async function terms(): Promise<string> {
   return groups.map(({ term }) => term).join();
 }
 
-it("names, with every insert that another node leads, that leader's address for clients", async () => {
+it("the response to a forwarded insert names the client address of the group's leader", async () => {
   const nodes = await Promise.all(rpcAddresses(state).map(openAt));
   expect(new Set(nodes.map((node) => node.nodeId)).size).toBe(3);
   const byDevice = new Map<string, { node: (typeof nodes)[number]; response: InsertResponse }[]>();
-  // A node that stalls for a second loses its groups, and the answers of that time rightly name different leaders.
+  // A node that stalls for 1 s loses its leaderships, and responses then correctly name different leaders.
   await eventually("no leader changes during the inserts", async () => {
     const before = await terms();
     await ledAtHome(rpcAddresses(state));

@@ -21,7 +21,7 @@ const rows = (length: number) => ({
   columns: [{ name: "s", type: "TEXT", values: ["x".repeat(length)] }] as const,
 });
 
-it("a text of any size is stored, or refused with its size, the limit and its place", async () => {
+it("a text of any size is stored, or rejected with its size, the limit and its series or position", async () => {
   const limit = Math.floor(session.cluster.maxWriteBytes / 3);
   const tooLong = /^root\.texts\.d\.s: a text of 6000000 bytes is too long; the limit is 5592405 /;
   expect(limit).toBe(5_592_405);
@@ -35,7 +35,7 @@ it("a text of any size is stored, or refused with its size, the limit and its pl
   expect([String(row?.values[0]).length, rest.length]).toEqual([limit - 1000, 0]);
 });
 
-it("an insert of nothing, or of what the node does not know, is refused", async () => {
+it("an insert that is empty, or has only unknown fields, is rejected", async () => {
   const address = addressOf(cluster.nodes[0]?.rpc ?? "");
   const client = await RawClient.open(address);
   await expect(client.insert([])).rejects.toMatchObject({ code: "TABLET_SHAPE" });

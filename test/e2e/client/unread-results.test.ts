@@ -7,9 +7,9 @@ import { RawClient } from "../../support/bad-input/raw-client.ts";
 import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { leaveInHeader } from "../../support/leaving-client.ts";
 
-/* Clients that ask for results and do not read them, at a node with the default settings. */
+/* Tests clients that run queries and do not read the results, on a node with default settings. */
 const WIDE_COLUMNS = 4000;
-/** More rows than a node and a connection hold for a client that does not read. */
+/** More rows than a node and a connection buffer for a client that does not read. */
 const LONG_ROWS = 1_000_000;
 const LONG = "SELECT s FROM root.long.d";
 
@@ -53,7 +53,7 @@ function openDataFiles(): string[] {
     .filter((path) => path.includes(".tsfile"));
 }
 
-describe.runIf(process.platform === "linux")("a client that leaves while the header of a wide result is sent", () => {
+describe.runIf(process.platform === "linux")("a client that cancels while a wide result's header is sent", () => {
   it("leaves nothing open", async () => {
     for (const time of [1, 2]) {
       await session.execute(`INSERT INTO root.wide.d(time, s) VALUES (${time}, 1)`);
@@ -72,10 +72,10 @@ describe.runIf(process.platform === "linux")("a client that leaves while the hea
   });
 });
 
-describe("results that are begun and not read on", () => {
+describe("results that a client has stopped reading", () => {
   beforeAll(writeLong);
 
-  it("keep nobody waiting, and go on when their client does", async () => {
+  it("block no other query, and resume when their client does", async () => {
     const reader = await connect({ addresses: [address] });
     const results = await Promise.all(Array.from({ length: 40 }, () => reader.execute(LONG)));
     expect(await (await session.execute("SELECT count(s) FROM root.long.d")).toArray()).toMatchObject([
@@ -87,7 +87,7 @@ describe("results that are begun and not read on", () => {
     await reader.close();
   });
 
-  it("may be read in loops that each ask more", async () => {
+  it("can be read in concurrent loops that run further queries", async () => {
     const loop = async () => {
       let rows = 0;
       for await (const { rows: some } of (await session.execute(LONG)).batches()) {
@@ -99,7 +99,7 @@ describe("results that are begun and not read on", () => {
     expect(await Promise.all(Array.from({ length: 6 }, loop))).toEqual(new Array(6).fill(LONG_ROWS));
   });
 
-  it("take no more memory than queries may: others are OVERLOADED until they are read or cancelled", async () => {
+  it("stay within query memory: further queries get OVERLOADED until they are read or canceled", async () => {
     const rows = 4000;
     const times = Float64Array.from({ length: rows }, (_, i) => i);
     const columns = [{ name: "s", type: "DOUBLE" as const, values: times.map(Math.sin) }];
@@ -122,8 +122,8 @@ describe("results that are begun and not read on", () => {
     ]);
   });
 
-  it.runIf(checksSpeed)("are complete though their client took longer than the query may", async () => {
-    // Only the node's work counts, which is a small part of this.
+  it.runIf(checksSpeed)("are complete even if their client pauses longer than the query timeout", async () => {
+    // Only the node's own work counts toward the timeout, and it needs a small part of this.
     const timeoutMs = 10_000;
     const result = await session.execute(LONG, { timeoutMs });
     await letTimePass(timeoutMs + 2000);

@@ -34,7 +34,7 @@ const has = (lake: string, folder: string, values: readonly number[]) =>
     return (await columnOf(lake, folder, "s")).toSorted().join() === values.join();
   });
 
-it("has a table follow the cluster, by the scripts, while a collector and a SyncTool stand by and take over", async () => {
+it("the scripts keep a table up to date, while a standby collector and SyncTool take over", async () => {
   const { lake } = programs;
   const [collector, tool] = [programs.collector(0, "--data_dirs", state.directory), programs.tool(1)];
   await session.execute('INSERT INTO root.plant."<b>"(time, s) VALUES (1, 1)');
@@ -83,7 +83,7 @@ it("has a table follow the cluster, by the scripts, while a collector and a Sync
   }
 });
 
-it("takes the files of the original as people save them, with a warning for each key that is no longer needed", async () => {
+it("accepts hand-edited configuration files with obsolete keys, and warns about each", async () => {
   const conf = `${state.directory}/conf`;
   mkdirSync(conf);
   writeFileSync(
@@ -103,7 +103,7 @@ it("takes the files of the original as people save them, with a warning for each
   });
 });
 
-it("refuses a collector_datadir on another disk, and names both folders", async ({ skip }) => {
+it("rejects a collector_datadir on another file system, and names both directories", async ({ skip }) => {
   const other = statSync("/dev/shm", { throwIfNoEntry: false });
   if (other === undefined || other.dev === statSync(state.directory).dev) skip("there is no other file system");
   const directory = mkdtempSync("/dev/shm/ringtide-test-");
@@ -116,7 +116,7 @@ it("refuses a collector_datadir on another disk, and names both folders", async 
     expect(err).toContain(text);
 });
 
-it("exports with passwords and TLS, and shows its status to nobody else", async () => {
+it("exports with passwords and TLS, and requires a login for the status page", async () => {
   const certificates = new CertificateDirectory();
   certificates.write(await createCertificate(authority, LOCAL, { fromMs: Date.now() - 1000, days: 1 }));
   const secured = await startTestCluster({ nodes: 1, flags: { tls: "required", ...certificates.files } });

@@ -10,7 +10,7 @@ import { throughDoor } from "../../manuals/answers.ts";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 
-/** What came with IoTDB 0.13: nested templates, names in quotes, EXPORT SCHEMA, and calls about the server. */
+/** Tests features that IoTDB 0.13 added: nested templates, quoted names, EXPORT SCHEMA, and server status calls. */
 
 const DONE = { code: 200 };
 const [INT32, FLOAT] = [1, 3];
@@ -20,7 +20,7 @@ const ADA = { user: "ada", password: "a long password" };
 let state: LocalClusterState | undefined;
 
 beforeAll(async () => {
-  // With several groups, nested series lie in other groups than the device that is written.
+  // With several groups, nested series are stored in other groups than the device that is written.
   state = await startTestCluster({ nodes: 1, flags: { multi_raft_factor: "4" } });
 });
 
@@ -30,7 +30,7 @@ async function connect(version = "V_0_13", who?: typeof ADA) {
   const client = await IotdbClient.connect(state?.nodes[0]?.iotdb ?? "", version, who);
   onTestFinished(() => client.close());
   const ask = throughDoor(client);
-  /** The first columns of the rows, or the error. */
+  /** Returns the first `columns` columns of each row, or the error. */
   const rows = async (sql: string, columns = 1) => {
     const answer = await ask(sql);
     return "error" in answer ? answer.error : answer.rows.map((row) => row.slice(0, columns).join(" ")).sort();
@@ -50,7 +50,7 @@ function text(value: string): Buffer {
 describe("a template with nested series", () => {
   const seriesOf = (car: string) => ["GPS.lat", "GPS.lon", "engine.oil.level", "speed"].map((name) => `${car}.${name}`);
 
-  it("is made, asked about and pruned by calls", async () => {
+  it("is created, queried and pruned through RPC calls", async () => {
     const { client, rows, run } = await connect();
     const name = "calls";
     const node = (parent: string, isAligned: number, measurement: string) =>
@@ -99,7 +99,7 @@ describe("a template with nested series", () => {
     await run("DEACTIVATE TEMPLATE car FROM root.fleet.*", "UNSET TEMPLATE car FROM root.fleet");
   });
 
-  it("is not set above one of its series, and is not confused with another template", async () => {
+  it("cannot be set above one of its series, and is not confused with another template", async () => {
     const { rows, run } = await connect();
     await run(
       "CREATE TEMPLATE tree (GPS.lat DOUBLE)",
@@ -118,7 +118,7 @@ describe("a template with nested series", () => {
   });
 });
 
-it("names in quotes are found in back quotes, and are shown as they were written", async () => {
+it("quoted names are found inside backquotes, and are shown as they were written", async () => {
   const { client, run } = await connect();
   await run('CREATE TIMESERIES root.names.d."a,b" INT32', 'INSERT INTO root.names.d(time, "a,b") VALUES (1, 1)');
   const measurements = ["'c.d'", String.raw`"e\"f"`];
@@ -132,10 +132,10 @@ it("names in quotes are found in back quotes, and are shown as they were written
 });
 
 describe("EXPORT SCHEMA", () => {
-  /** Where the node has put the exports of this name. */
+  /** Returns the directory in which the node has stored the export with this name. */
   const exported = (name: string) => globSync(`${state?.directory}/**/schema-exports/${name}`)[0] ?? "";
 
-  it("writes the files of IoTDB 0.13, and says what they cannot hold", async () => {
+  it("writes the files of IoTDB 0.13, and reports what they cannot represent", async () => {
     const { client, run } = await connect();
     await run(
       "CREATE TIMESERIES root.out.d.s(speed) INT32 TAGS(unit=kmh) ATTRIBUTES(by=ada)",
@@ -146,7 +146,7 @@ describe("EXPORT SCHEMA", () => {
       "INSERT INTO root.out.cars.c(time, t) VALUES (1, 1)",
       "ALTER TIMESERIES root.out.cars.c.t UPSERT ALIAS=heat",
     );
-    // In this place, the reader of IoTDB's data folders finds them.
+    // The reader of IoTDB data directories looks for the files in system/schema.
     const { status } = await client.execute("EXPORT SCHEMA 'all/system/schema'");
     const directory = join(exported("all"), "system/schema");
     expect(status).toMatchObject({ ...DONE, message: expect.stringContaining(`${directory} on node 1`) });

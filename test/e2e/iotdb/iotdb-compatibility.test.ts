@@ -10,7 +10,7 @@ import { IotdbClient } from "../../support/iotdb-client.ts";
 import { compareWithManual } from "../../support/manual-table.ts";
 import { PROJECT } from "../../support/scripts.ts";
 
-/* Each table row of docs/iotdb-compatibility.md has a proof in manuals/page.txt, which also explains the format. */
+/* Each table row of docs/iotdb-compatibility.md has a test ("proof") in manuals/page.txt, which explains its format. */
 
 const read = (path: string) => readFileSync(`${PROJECT}/${path}`, "utf8");
 const MARKS = [
@@ -133,7 +133,7 @@ it("a session keeps 1,000 results", async () => {
 });
 
 it("closes connections whose messages are too long, alone or together", async () => {
-  /** All but the last byte of a message. */
+  /** Returns all but the last byte of a message of this size. */
   const begun = (bytes: number) => {
     const message = Buffer.alloc(4 + bytes - 1);
     message.writeUInt32BE(bytes);

@@ -8,7 +8,7 @@ import { endTestCluster, rpcAddresses, startTestCluster, statusOf } from "../../
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { fuzz } from "../../support/iotdb-fuzz.ts";
 
-/** The protocol of IoTDB's clients on the wire. `npm run test:compat` runs the published clients themselves. */
+/** Tests the wire protocol of IoTDB clients. `npm run test:compat` runs the published clients themselves. */
 
 let state: LocalClusterState | undefined;
 const addresses = () => state?.nodes.map(({ iotdb = "" }) => iotdb) ?? [];
@@ -31,7 +31,7 @@ async function withClient<T>(version: string | undefined, use: (client: IotdbCli
   }
 }
 
-describe("a client of IoTDB", () => {
+describe("an IoTDB client", () => {
   it("has to log in, and is told which method does not exist", async () => {
     const client = await IotdbClient.open(at(1));
     const request = { protocol: 2, zone: "GMT+08:00", user: "root", password: "wrong" };
@@ -84,7 +84,7 @@ describe("a client of IoTDB", () => {
     client.close();
   });
 
-  it("keeps the good values of a row with a bad one, and is told of the bad one", async () => {
+  it("has the valid values of a row stored, and gets an error for the invalid one", async () => {
     await withClient("V_0_12", async (client) => {
       await client.execute("CREATE TIMESERIES root.partly.d.i WITH DATATYPE=INT32, ENCODING=PLAIN");
       const refused = await client.execute("INSERT INTO root.partly.d(timestamp, i, t) VALUES (1, 'bad', 'good')");
@@ -100,7 +100,7 @@ describe("a client of IoTDB", () => {
     });
   });
 
-  it("loses no good value of a series to a bad one in another row", async () => {
+  it("loses no valid value of a series because of an invalid one in another row", async () => {
     await withClient("V_0_13", async (client) => {
       const device = "root.partly.rows";
       await client.execute(`CREATE TIMESERIES ${device}.i WITH DATATYPE=INT32, ENCODING=PLAIN`);
@@ -124,7 +124,7 @@ describe("a client of IoTDB", () => {
     });
   });
 
-  it("creates the same series whether rows come alone or together", async () => {
+  it("creates the same series whether rows are sent singly or together", async () => {
     await withClient("V_0_13", async (client) => {
       const typesOf = async (device: string) => {
         const { rows } = await client.execute(`SHOW TIMESERIES ${device}.*`);
@@ -139,7 +139,7 @@ describe("a client of IoTDB", () => {
     });
   });
 
-  it("has an outcome for each record, also of a new series, and nulls are no mistake", async () => {
+  it("gets a status for each record, also for a new series, and may send nulls", async () => {
     await withClient("V_0_13", async (client) => {
       const device = "root.outcomes.d";
       const values = [now("0100000001"), now("043ff8000000000000"), now("0100000003"), now("fe")];
@@ -169,7 +169,7 @@ describe("a client of IoTDB", () => {
     });
   });
 
-  it("whose batch was partly refused, or who left, overwrites nothing later", async () => {
+  it("whose batch was partly rejected does not overwrite later writes", async () => {
     const count = 1500;
     await withClient("V_0_12", async (other) => {
       await other.execute("CREATE TIMESERIES root.left.d.i WITH DATATYPE=INT32, ENCODING=PLAIN");
@@ -204,7 +204,7 @@ describe("a client of IoTDB", () => {
     client.close();
   });
 
-  it("that does not read its answers gets no more of them", async () => {
+  it("that does not read its responses gets no more until it does", async () => {
     const client = await IotdbClient.connect(at(2));
     const node = state?.nodes[2]?.pid ?? 0;
     const rows = 200_000;
@@ -219,7 +219,7 @@ describe("a client of IoTDB", () => {
     const before = rssMb(node);
     client.socket.pause();
     for (let i = 0; i < amount(30, 100); i++) client.socket.write(call);
-    // The node runs the calls of a connection in order, so this one shows how far it has come.
+    // The node runs the calls of a connection in order, so this insert shows whether it has reached the end.
     const last = { sql: "INSERT INTO root.unread.last(time, s) VALUES (1, 1)", statement: 1n };
     client.socket.write(encodeCall("executeStatement", METHODS.executeStatement, { request: last }));
     await letTimePass(amount(2000, 3000));
@@ -312,7 +312,7 @@ describe("a client of IoTDB", () => {
     });
   });
 
-  it("that vanishes leaves neither session nor query behind", async () => {
+  it("that disconnects leaves no session or query behind", async () => {
     const [address = ""] = rpcAddresses(state as LocalClusterState);
     const before = (await statusOf([address])).sessions;
     const client = await IotdbClient.connect(at(0));
@@ -334,12 +334,12 @@ describe("a client of IoTDB", () => {
   });
 });
 
-/** The number of rows stands behind the types of the columns. */
+/** Sums the row counts of blocks. In each block, the count follows the column types. */
 function rowsIn(blocks: readonly Uint8Array[] = []): number {
   return blocks.reduce((sum, block) => sum + Buffer.from(block).readInt32BE(4 + Buffer.from(block).readInt32BE(0)), 0);
 }
 
-it("whatever bytes arrive, the node goes on, answers in time and keeps its memory", async () => {
+it("whatever bytes arrive, the node keeps running, responds in time and uses bounded memory", async () => {
   const node = state?.nodes[1];
   const result = await fuzz({ address: at(1), pid: node?.pid ?? 0, cases: amount(500, 1500), seed: SEED });
   const what = JSON.stringify(result);

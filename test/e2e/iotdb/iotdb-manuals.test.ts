@@ -12,8 +12,8 @@ import { PROJECT } from "../../support/scripts.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 
 /*
- * The queries of the manuals of IoTDB 0.12, 0.13, 1.3 and 2.0 (tree model). What our shell is asked, and each release's
- * clients, has the answer that the manual prints.
+ * Runs the queries from the manuals of IoTDB 0.12, 0.13, 1.3 and 2.0 (tree model), through our own client and as the
+ * clients of each release. Each result must equal the one printed in the manual.
  */
 
 const ZONE = "+08:00";
@@ -59,7 +59,7 @@ describe.each(FILES)("the manuals' examples in %s", (file) => {
   });
 });
 
-describe("what the manuals have and Ringtide refuses", () => {
+describe("examples in the manuals that Ringtide rejects", () => {
   const page = readFileSync(`${PROJECT}/docs/iotdb-compatibility.md`, "utf8");
 
   it.each(readExamples(REFUSED))("$name: has a reason in our manual", async (example) => {

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 
-/** Statements as programs made for IoTDB send them, answered as their release does. */
+/** Tests that statements from IoTDB clients get the responses of the client's release. */
 
 let state: LocalClusterState | undefined;
 
@@ -26,7 +26,7 @@ async function withClient<T>(version: string, use: (client: IotdbClient) => Prom
 
 const RELEASES = ["V_0_12", "V_0_13", "V_1_0"];
 
-/** The texts of a column: each has its length before it. */
+/** Decodes a column of length-prefixed texts. */
 function textsOf(bytes: Uint8Array | undefined): readonly string[] {
   const texts: string[] = [];
   const column = Buffer.from(bytes ?? []);
@@ -38,13 +38,13 @@ function textsOf(bytes: Uint8Array | undefined): readonly string[] {
   return texts;
 }
 
-/** The code of the answer, the columns, and the texts in them. */
+/** Runs a statement, and returns its status code, its columns and their texts. */
 async function shown(client: IotdbClient, sql: string) {
   const { status, columns, rows } = await client.execute(sql);
   return { code: status.code, columns, texts: rows?.values.map(textsOf) };
 }
 
-describe("a client of IoTDB", () => {
+describe("an IoTDB client", () => {
   it.each(RELEASES)("of %s creates aligned series, and inserts into them", async (release) => {
     await withClient(release, async (client) => {
       const device = `root.${release}.d`;
@@ -63,7 +63,7 @@ describe("a client of IoTDB", () => {
     });
   });
 
-  it.each(RELEASES)("of %s has its words for digits, flushing and writable systems accepted", async (release) => {
+  it.each(RELEASES)("of %s may use MAX_POINT_NUMBER, FLUSH options and SET SYSTEM TO WRITABLE", async (release) => {
     await withClient(release, async (client) => {
       await client.execute(`SET STORAGE GROUP TO root.words_${release}`);
       for (const sql of [
@@ -76,7 +76,7 @@ describe("a client of IoTDB", () => {
     });
   });
 
-  it("sees the functions that there are, and that there is nothing else, in the columns of its release", async () => {
+  it("sees the built-in functions, and empty lists of other objects, in the columns of its release", async () => {
     const empty = (columns: readonly string[]) => ({ code: 200, columns, texts: columns.map(() => []) });
     await withClient("V_0_13", async (client) => {
       const functions = await shown(client, "SHOW FUNCTIONS");
@@ -109,7 +109,7 @@ describe("a client of IoTDB", () => {
       const select = `SELECT abs(a) FROM ${device} WHERE b > 0`;
       const { status, columns, tracing } = await client.execute(`TRACING ${select}`);
       expect([status.code, columns]).toEqual([200, [`abs(${device}.a)`]]);
-      // Clients show figures before the last activity.
+      // IoTDB clients print the statistics before the last activity.
       expect(tracing?.activities).toEqual([
         `statement: TRACING ${select}`,
         "parsed",
@@ -162,7 +162,7 @@ describe("a client of IoTDB", () => {
     });
   });
 
-  it("takes a time to live back from what is below a storage group", async () => {
+  it("unsets a TTL on everything below a storage group", async () => {
     await withClient("V_1_0", async (client) => {
       await client.execute("CREATE DATABASE root.ttl");
       await client.execute("SET TTL TO root.ttl.** 3600000");
@@ -190,7 +190,7 @@ describe("a client of IoTDB", () => {
     });
   });
 
-  it("names the time once, and other columns as often as its release allows", async () => {
+  it("may name the time column once, and other columns as often as its release allows", async () => {
     for (const release of RELEASES)
       await withClient(release, async (client) => {
         const insert = async (columns: string) =>
@@ -205,7 +205,7 @@ describe("a client of IoTDB", () => {
       });
   });
 
-  it("of 0.12 ends a text with a backslash", async () => {
+  it("of 0.12 may end a string with a backslash", async () => {
     await withClient("V_0_12", async (client) => {
       const insert = async (values: string) =>
         (await client.execute(`INSERT INTO root.texts.d(time, s, t) VALUES ${values}`)).status;
@@ -219,7 +219,7 @@ describe("a client of IoTDB", () => {
     });
   });
 
-  it("may give devices any name in back quotes, and finds it spelled like that in results and their cells", async () => {
+  it("may use any device name in backquotes, and gets the same spelling in column headers and cells", async () => {
     await withClient("V_1_0", async (client) => {
       const labels = '{"mount":"C:\\\\","note":"two\nlines, `quoted`"}';
       const monitor = "root.monitor.windows.`disk-io`.`123`";
@@ -234,7 +234,7 @@ describe("a client of IoTDB", () => {
       await eventually("all members know such names", async () => {
         return (await client.call("insertTablet", { request: { ...tablet, values } })).code === 200;
       });
-      // Nothing in back quotes is a keyword.
+      // A name in backquotes is never a keyword.
       const { columns, rows } = await client.execute(`SELECT \`nodes\`, \`usage\` FROM ${device}`);
       expect([columns, Buffer.from(rows?.values[0] ?? [])]).toEqual([[`${device}.nodes`, `${device}.usage`], eight(3)]);
       const first = async (sql: string) => (await shown(client, sql)).texts?.[0];

@@ -4,7 +4,7 @@ import { RawClient } from "../../support/bad-input/raw-client.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 
-/** Templates by the calls and statements of IoTDB's clients. */
+/** Tests templates through the RPC calls and statements of IoTDB clients. */
 
 let state: LocalClusterState | undefined;
 
@@ -34,7 +34,7 @@ function text(value: string): Buffer {
   return Buffer.concat([length, Buffer.from(value)]);
 }
 
-/** As clients send a template. */
+/** Serializes a template as IoTDB clients do. */
 function bytesOf(name: string, series: Readonly<Record<string, number>>, parent = ""): Buffer {
   const each = Object.entries(series).flatMap(([measurement, type]) => [
     ...[text(parent), Buffer.of(0)],
@@ -43,7 +43,7 @@ function bytesOf(name: string, series: Readonly<Record<string, number>>, parent 
   return Buffer.concat([text(name), Buffer.of(0), ...each]);
 }
 
-describe("a client of IoTDB", () => {
+describe("an IoTDB client", () => {
   it("of 0.13 makes, changes, uses and drops a template by calls", async () => {
     const { client, ask } = await clientOf("V_0_13");
     const [name, path] = ["calls", "root.calls"];
@@ -99,12 +99,12 @@ describe("a client of IoTDB", () => {
     expect((await client.execute("SELECT a, b FROM root.lists.d")).types).toEqual(["INT32", "TEXT"]);
   });
 
-  it("is told what is wrong with the bytes of a template, and goes on", async () => {
+  it("gets an error for a malformed serialized template, and can continue", async () => {
     const { client, ask } = await clientOf("V_0_13");
     const create = async (bytes: Buffer) =>
       (await client.call("createSchemaTemplate", { request: { name: "bad", bytes } })).message;
     const whole = bytesOf("bad", { a: INT32 });
-    // Behind its name and the word whether it is aligned, a template may end.
+    // The first 8 bytes, the name and the aligned flag, are a complete template without series.
     const lengths = Array.from(whole.keys()).filter((length) => length !== 8);
     for (const length of lengths)
       expect(await create(whole.subarray(0, length))).toMatch(/^malformed template: cannot read \d+ bytes/);
@@ -117,7 +117,7 @@ describe("a client of IoTDB", () => {
     expect((await ask(TEMPLATES, "")).names).not.toContain("bad");
   });
 
-  it("from 1.0 on gets the columns, codes and sentences of its release", async () => {
+  it("from 1.0 on gets the columns, codes and messages of its release", async () => {
     const { client, said } = await clientOf("V_1_0");
     const steps = [
       ["CREATE DATABASE root.later", "done"],
@@ -172,7 +172,7 @@ describe("a client of IoTDB", () => {
   });
 });
 
-it("an insert of an unknown measurement makes a series of its device, and leaves the template as it is", async () => {
+it("inserting an unknown measurement creates a series for that device, and does not change the template", async () => {
   const { ask, said } = await clientOf("V_1_0");
   for (const sql of [
     "CREATE DATABASE root.grows",
@@ -185,7 +185,7 @@ it("an insert of an unknown measurement makes a series of its device, and leaves
   expect((await ask(SERIES, "grows", "")).names).toEqual(["a"]);
 });
 
-it("a request about templates takes effect once, also when its repeat comes late", async () => {
+it("a template request takes effect once, even if its retry arrives late", async () => {
   const client = await RawClient.open(addressOf(state?.nodes[0]?.rpc ?? ""));
   onTestFinished(() => client.close());
   const sent: { readonly sql: string; readonly sequence: number }[] = [];
@@ -217,7 +217,7 @@ it("a request about templates takes effect once, also when its repeat comes late
   const expected = await seen();
   expect(expected.map(({ length }) => length)).toEqual([1, 1, 1]);
   for (const { sql, sequence } of before) {
-    // UNSET and DROP look for devices before the meta group can tell that they are repeats.
+    // UNSET and DROP look for devices that use the template before the meta group can recognize the retry.
     await client.execute(sql, { sequence, retry: true }).catch((error: unknown) => {
       expect([sql, error]).toMatchObject([expect.stringMatching(/^(UNSET|DROP)/), { code: "TEMPLATE_IN_USE" }]);
     });

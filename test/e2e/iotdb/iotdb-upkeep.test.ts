@@ -6,15 +6,15 @@ import { type Ask, throughDoor } from "../../manuals/answers.ts";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 
-/* The statements that look after a cluster, as programs made for IoTDB send them. */
+/* Tests the maintenance statements that IoTDB clients send. */
 
-/** Runs for as long as its client does not read on. */
+/** A query that keeps running while its client does not read the result. */
 const SLOW_SQL = "SELECT count(s) FROM root.a.d GROUP BY ([0, 10000000), 1ms)";
 const CLOCK_TOLERANCE_MS = 60_000;
 
 let state: LocalClusterState;
 const clients: IotdbClient[] = [];
-/** At the second node. The clients of IoTDB are at the first. */
+/** A session on node 2. The IoTDB clients connect to node 1. */
 let session: Session;
 let earlier: Ask;
 let later: Ask;
@@ -135,7 +135,7 @@ it("lists, chooses and ends the queries of another node", async () => {
   await expect(first.toArray()).rejects.toMatchObject({ code: "QUERY_CANCELLED" });
 });
 
-it("from release 1.0 on, a time to live without .** is that of one device", async () => {
+it("from release 1.0 on, a TTL without .** applies to one device", async () => {
   for (const device of ["d", "d.below"]) await table(later, `INSERT INTO root.t.${device}(time, s) VALUES (1, 1)`);
   await table(later, "SET TTL TO root.t.d 3600000");
   expect(await lines(later, "SELECT s FROM root.t.** ALIGN BY DEVICE")).toEqual(["Device s", "1 root.t.d.below 1"]);

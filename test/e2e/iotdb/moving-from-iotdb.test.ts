@@ -8,8 +8,8 @@ import { portsFor } from "../../support/ports.ts";
 import { PROJECT, runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
 
 /*
- * Nodes that start with the iotdb-cluster.properties of a cluster of IoTDB 0.13, as its operators leave it. Only the ports
- * are free ones, and cluster_rpc_port is added, which that release does not have.
+ * Tests nodes that start with a typical iotdb-cluster.properties of IoTDB 0.13. The only changes are free ports and the
+ * added cluster_rpc_port, which that release does not have.
  */
 const home = temporaryDirectory();
 let ports: readonly NodePorts[];
@@ -52,7 +52,7 @@ afterAll(async () => {
 
 const addressOf = (node: number) => `127.0.0.1:${ports[node]?.rpc}`;
 
-describe("nodes with the configuration of IoTDB's cluster", () => {
+describe("nodes with the configuration of an IoTDB cluster", () => {
   it("form a cluster, and say what they do not follow", async () => {
     for (const node of nodes) await expect.poll(() => node.err).toMatch(/^ready: clients on 127\.0\.0\.1:\d+\n$/);
     await expect.poll(() => nodes[0]?.out).toContain("iotdb-cluster.properties:12: is_use_async_server has no effect");
@@ -61,7 +61,7 @@ describe("nodes with the configuration of IoTDB's cluster", () => {
     await session.close();
   });
 
-  it("answer the original forms of nodetool", async () => {
+  it("support the arguments of IoTDB's nodetool", async () => {
     const ask = (...args: string[]) => runScript("nodetool.sh", ["-c", confOf(0), ...args]);
     const partition = await ask("partition", "-path", "root.ln.d1");
     expect(partition).toMatchObject({ code: 0, out: expect.stringMatching(/^device root\.ln\.d1\n/) });
@@ -71,7 +71,7 @@ describe("nodes with the configuration of IoTDB's cluster", () => {
     expect((await ask("host", "-a")).out).toMatch(/^┌.*│ data\(3,0\) │/s);
   });
 
-  it("answer programs that speak Thrift on cluster_rpc_port too", async () => {
+  it("also serve Thrift clients on cluster_rpc_port", async () => {
     const nobody = IotdbClient.connect(addressOf(0), "V_0_13", { user: "", password: "" });
     await expect(nobody).rejects.toThrow("Authentication failed");
     const client = await IotdbClient.connect(addressOf(0), "V_0_13");
@@ -86,7 +86,7 @@ describe("nodes with the configuration of IoTDB's cluster", () => {
     client.close();
   });
 
-  it("have logs whose entries nodetool prints without them, on one line each", async () => {
+  it("write logs that nodetool prints without contacting them, one entry per line", async () => {
     const session = await connect({ addresses: [addressOf(0)] });
     await session.execute("INSERT INTO root.ln.d2(time, s1) VALUES (1, 'first\nmeta 1 \u001b[31mred')");
     await session.execute("CREATE USER ann 'secret of ann'");
@@ -106,7 +106,7 @@ describe("nodes with the configuration of IoTDB's cluster", () => {
     expect((await runScript("nodetool.sh", ["log", "-path", home])).err).toMatch(/^DISK_NOT_FOUND: .* has no segment-/);
   });
 
-  it("follow changes of limits, time-outs and log_level after LOAD CONFIGURATION, and name the other keys", async () => {
+  it("apply new limits, timeouts and log_level on LOAD CONFIGURATION, and list keys that need a restart", async () => {
     const session = await connect({ addresses: [addressOf(1)] });
     const load = async () =>
       (await (await session.execute("LOAD CONFIGURATION")).toArray()).map(({ values }) => values);
@@ -140,13 +140,13 @@ describe("nodes with the configuration of IoTDB's cluster", () => {
     expect(out).toMatch(/^memtable_close_bytes=67108864/m);
   });
 
-  it("are asked in turn by nodetool and remove-node.sh when the first is down", async () => {
+  it("are tried in turn by nodetool and remove-node.sh when the first is down", async () => {
     await nodes[0]?.end();
     const ring = await runScript("nodetool.sh", ["-c", confOf(0), "ring"]);
     expect(ring).toMatchObject({ code: 0, err: `${addressOf(0)} is down; trying ${addressOf(1)}\n` });
     const named = await runScript("nodetool.sh", ["-h", `${addressOf(0)},${addressOf(2)}`, "ring"]);
     expect(named).toMatchObject({ code: 0, out: expect.stringMatching(/^Cluster default: /) });
-    // What is asked of one node, no other one does.
+    // A command that is meant for one specific node does not fail over.
     expect((await runScript("nodetool.sh", ["-c", confOf(0), "drain"])).err).toMatch(/^NET_UNREACHABLE: /);
     const removal = await runScript("remove-node.sh", ["-c", confOf(0), "127.0.0.1", "1"]);
     expect(removal).toMatchObject({ code: 1, out: "not found\n" });

@@ -25,7 +25,7 @@ function start(name: string, args: readonly string[]): Script {
 
 const isReady = (node: Script) => eventually(`ready: ${node.err}`, () => Promise.resolve(node.err.includes("ready: ")));
 
-it("add-node.sh and remove-node.sh take a node in, restart it with either script, and let it go for good", async () => {
+it("add-node.sh adds a node, either script restarts it, and remove-node.sh removes it permanently", async () => {
   state = await startTestCluster({ nodes: 1 });
   const [seed] = state.nodes;
   const [ports] = await portsFor(1);
@@ -64,7 +64,7 @@ it("add-node.sh and remove-node.sh take a node in, restart it with either script
   expect(await remove(seed.meta.split(":")[1] ?? "")).toMatchObject({ code: 1, out: "cluster too small\n" });
 });
 
-it("local-cluster.sh add returns when the new node has replicas, also beside a single one", async () => {
+it("local-cluster.sh add returns when the new node has replicas, also in a one-node cluster", async () => {
   state = await startTestCluster({ nodes: 1, replicas: 1 });
   state = await addNode(state.directory);
   const { nodes } = await statusOf(rpcAddresses(state));

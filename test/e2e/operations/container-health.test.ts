@@ -14,11 +14,11 @@ const [, healthCheck = ""] =
 
 const directory = mkdtempSync(join(tmpdir(), "ringtide-health-"));
 afterAll(() => rmSync(directory, { recursive: true }));
-/** Stands for INSTALLED. The project's own path may need quotes in a shell. */
+/** A symlink that replaces INSTALLED. The project's own path might need quoting in a shell. */
 const project = join(directory, "ringtide");
 symlinkSync(PROJECT, project);
 
-/** Runs the image's health check against a node of this machine. Returns its exit code and what it says. */
+/** Runs the image's health check against a local node. Returns its exit code and output. */
 function check(port: number): Promise<{ readonly code: unknown; readonly said: string }> {
   const [command = "", ...args] = JSON.parse(
     healthCheck.replaceAll(INSTALLED, project).replaceAll("18080", String(port)),
@@ -29,7 +29,7 @@ function check(port: number): Promise<{ readonly code: unknown; readonly said: s
 }
 
 it.each(["off", "optional", "required"])(
-  "the health check of the image finds a node with tls=%s ready, and one that is gone not",
+  "the image's health check passes for a running node with tls=%s, and fails for a killed one",
   async (tls) => {
     const certs = join(directory, tls);
     await runScript("certs.sh", ["--out", certs, "127.0.0.1"]);
@@ -42,7 +42,7 @@ it.each(["off", "optional", "required"])(
     onTestFinished(() => endTestCluster(cluster));
     const port = addressOf(rpcAddresses(cluster)[0] ?? "").port + 1;
     expect(await check(port)).toEqual({ code: 0, said: "ready" });
-    // Each check would be a line, every 5 s.
+    // The check runs every 5 s, so it must not cause log lines.
     expect(readFileSync(cluster.nodes[0]?.logFile ?? "", "utf8")).not.toMatch(/TLS_FAILED|FRAME_MALFORMED/);
     await killNode(cluster.directory, 1);
     expect(await check(port)).toMatchObject({ code: 1 });

@@ -9,7 +9,7 @@ import { PROJECT, temporaryDirectory } from "../../support/scripts.ts";
 const hasFullDevice = existsSync("/dev/full");
 if (!hasFullDevice) console.warn("SKIPPED: a node whose log's disk is full. There is no /dev/full here.");
 
-it.runIf(hasFullDevice)("a node whose log's disk is full serves, and ends cleanly on SIGTERM", async () => {
+it.runIf(hasFullDevice)("a node whose log output hits a full disk starts, and exits cleanly on SIGTERM", async () => {
   const home = temporaryDirectory();
   const [ports] = await portsFor(1);
   const flags = {

@@ -8,7 +8,7 @@ import { find, portOf, resourcesOf } from "../../machine/kubernetes/resources.ts
 import { MANIFESTS, VERSIONS } from "../../machine/kubernetes/tools.ts";
 import { PROJECT, temporaryDirectory } from "../../support/scripts.ts";
 
-/* That the manifests fit the product and each other. Needs no tool. */
+/* Checks that the manifests are consistent with the product and with each other. Needs no Kubernetes tools. */
 
 const BASE = `${MANIFESTS}/base`;
 const MIB = 1024 * 1024;
@@ -23,7 +23,7 @@ const nodes = find(all, "StatefulSet", "ringtide").spec;
 const backup = find(all, "CronJob", "ringtide-backup").spec.jobTemplate.spec.template;
 const [container] = nodes.template.spec.containers;
 
-/** What a pod makes of its name, and what the node then reads. */
+/** Runs configure.sh as a pod with this name, and returns its role and the configuration that the node reads. */
 function configure(pod: string, others: Readonly<Record<string, string>> = {}) {
   const home = temporaryDirectory();
   onTestFinished(() => rmSync(home, { recursive: true }));
@@ -49,12 +49,12 @@ it.each([
   await expect(checkStart(config, { mode, firstFormation: true, resolves: async () => true })).resolves.toBeUndefined();
 });
 
-it("only the pod that is named takes the place of a lost node", () => {
+it("only the pod named in REPLACED_POD replaces a lost node", () => {
   const roles = ["ringtide-1", "ringtide-11"].map((pod) => configure(pod, { REPLACED_POD: "ringtide-1" }).role);
   expect(roles).toEqual(["replaced", "added"]);
 });
 
-it("ports, probes, memory and the time to stop are those of the node's configuration", () => {
+it("ports, probes, memory and the grace period match the node's configuration", () => {
   const { config } = configure("ringtide-0");
   const probes = [container.livenessProbe, container.readinessProbe].map((probe) => probe?.httpGet);
   expect(probes.map((probe) => `${portOf(container, probe?.port)}${probe?.path}`)).toEqual([
@@ -72,7 +72,7 @@ it("ports, probes, memory and the time to stop are those of the node's configura
   expect([claim?.mountPath]).toEqual(config.dataDirs.map((directory) => `${container.workingDir}/${directory}`));
 });
 
-it("seeds run at once, and have names before they are ready", () => {
+it("seeds start in parallel, and have DNS names before they are ready", () => {
   expect(nodes.podManagementPolicy).toBe("Parallel");
   expect(find(all, "Service", nodes.serviceName).spec).toMatchObject({
     clusterIP: "None",
@@ -80,7 +80,7 @@ it("seeds run at once, and have names before they are ready", () => {
   });
 });
 
-it("Kubernetes does not replace pods by itself, and update.sh finds the pods and their port", () => {
+it("Kubernetes does not replace pods automatically, and update.sh finds the pods and their port", () => {
   expect(nodes.updateStrategy?.type).toBe("OnDelete");
   const script = read(`${MANIFESTS}/update.sh`);
   const labels = Object.entries(nodes.selector.matchLabels).map((label) => label.join("="));
@@ -88,7 +88,7 @@ it("Kubernetes does not replace pods by itself, and update.sh finds the pods and
   expect(script).toContain(`container-health.mjs ${portOf(container, "http")} `);
 });
 
-it("services and the disruption budget choose the nodes, and no pod of a backup", () => {
+it("services and the disruption budget select the node pods, and no backup pod", () => {
   const budget = find(all, "PodDisruptionBudget", "ringtide").spec;
   const services = ["ringtide", nodes.serviceName].map((name) => find(all, "Service", name).spec.selector);
   for (const selector of [nodes.selector.matchLabels, budget.selector.matchLabels, ...services]) {
@@ -105,7 +105,7 @@ it("pods run this version, as the user of the image", () => {
   expect(kustomization.images.map(({ newTag }) => newTag)).toEqual([VERSION]);
 });
 
-it("the manual makes the secrets that pods use, and names the versions that are checked", () => {
+it("the manual creates the secrets that pods use, and names the Kubernetes versions that are checked", () => {
   const page = read(`${PROJECT}/docs/kubernetes.md`);
   const secrets = [nodes.template, backup].flatMap(({ spec }) => spec.volumes.flatMap(({ secret }) => secret ?? []));
   const fromEnvironment = backup.spec.containers[0].envFrom?.map(({ secretRef }) => secretRef.name) ?? [];

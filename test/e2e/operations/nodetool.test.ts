@@ -28,15 +28,15 @@ import { SHORT_LOGS, SMALL_FILES } from "../../robustness/support/settings.ts";
 import { endTestCluster, filesEverywhere, ledAtHome, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { type Finished, runScript, Script } from "../../support/scripts.ts";
 
-/** The tests go on with the cluster as the one before left it. */
+/** The tests share this cluster, and each continues from the state that the previous one left. */
 let state: LocalClusterState;
 
-/** About 7 MiB for each group, so that a move lasts 7 s and a test has time to cancel it. */
+/** About 7 MiB per group, so that a move lasts 7 s and a test has time to cancel it. */
 const DEVICES = Array.from({ length: 36 }, (_, i) => `root.plant.line${i}`);
 const ROWS = 200;
 
 beforeAll(async () => {
-  // New replicas need files, and get them so slowly that a test can watch them.
+  // New replicas need a snapshot, which is sent slowly enough for a test to watch.
   const flags = { ...SMALL_FILES, ...SHORT_LOGS, snapshot_bytes_per_second: String(1024 * 1024) };
   state = await startTestCluster({ nodes: 4, replicas: 3, flags });
   const session = await connect({ addresses: rpcAddresses(state) });
@@ -63,7 +63,7 @@ async function json<T>(node: number, ...args: readonly string[]): Promise<T> {
   return JSON.parse(out) as T;
 }
 
-/** Asks as nodetool does, without starting the program: for questions that are repeated, or must not come late. */
+/** Sends nodetool's command without starting the program, for polling and time-critical calls. */
 const question = <T>(node: number, command: OperatorCommand) =>
   operate<T>(addressOf(state.nodes[node - 1]?.rpc ?? ""), command);
 
@@ -75,7 +75,7 @@ async function findsOnly(node: number, ...expected: readonly string[]): Promise<
   });
 }
 
-it("verify finds a file that is missing, and says when all replicas agree", async () => {
+it("verify finds a missing file, and reports when all replicas agree", async () => {
   expect(await ask(1, "verify")).toMatchObject({ code: 0, err: "" });
   const of = await json<VerifyReport>(1, "verify", "-sg", "root.plant");
   const states = of.groups.flatMap(({ replicas }) => replicas.map(({ state }) => state));
@@ -120,13 +120,13 @@ it("verify --advanced compares all replicas while rows are written", async () =>
   expect(await ask(1, "verify", "--advanced", "-sg", "root.nowhere")).toMatchObject({ code: 1, out: "" });
 });
 
-it("shows groups, slots, places, logs and configuration", async () => {
+it("shows groups, slots, data placement, logs and configuration", async () => {
   const { groups } = await json<GroupsReport>(1, "slots");
   expect(groups.map((group) => Object.keys(group))).toEqual(groups.map(() => ["group", "members", "leader", "slots"]));
   expect(groups.reduce((sum, { slots }) => sum + slots, 0)).toBe(10_000);
   // Leaders are polled: after an election on a busy machine they take a moment to return to their preferred nodes.
   await expect.poll(async () => (await ask(1, "groups")).out).toMatch(/│ data\(1,0\) │ 1 +│ 1 +│ 1, 2, 3 +│/);
-  // Each node has no replica of one group, and has to ask who leads it.
+  // Each node has no replica of one of the groups, and must ask other nodes for that group's leader.
   for (const node of [1, 2, 3, 4])
     await expect
       .poll(async () => (await json<RingReport>(node, "ring")).groups.map(({ leader }) => leader))
@@ -155,7 +155,7 @@ it("shows groups, slots, places, logs and configuration", async () => {
   await expect.poll(() => ask(1, "doctor")).toEqual({ code: 0, out: "nothing is wrong\n", err: "" });
 });
 
-it("moves leaderships, and leaves them where they were put", async () => {
+it("transfers leadership, and the new leader stays", async () => {
   expect(await ask(4, "transfer-leader", "data(1,0)", "2")).toMatchObject({ code: 0, out: "node 2 leads data(1,0)\n" });
   expect((await ask(4, "transfer-leader", "data(1,0)", "4")).err).toMatch(/^NOT_A_VOTER: node 4 has no replica of/);
   expect((await ask(4, "transfer-leader", "meta", "3")).out).toBe("node 3 leads meta\n");
@@ -190,7 +190,7 @@ it("pauses, shows and cancels moves", async () => {
   expect(seen?.msLeft).toBeGreaterThan(0);
   const { cancelled } = await question<CancelReport>(2, { do: "cancel" });
   expect(cancelled.length).toBeGreaterThan(0);
-  // The node that was asked knows it at once, the others a moment later.
+  // The node that handled the cancellation knows it immediately, and the others a moment later.
   await eventually(
     "node 1 knows that nothing moves",
     async () => (await question<MovesReport>(1, { do: "moves" })).moves.length === 0,
@@ -201,7 +201,7 @@ it("pauses, shows and cancels moves", async () => {
   await ask(1, "moves", "--resume");
 });
 
-it("removes a node, whose data the others have then", async () => {
+it("removes a node, and the others then have its data", async () => {
   const port = addressOf(state.nodes[3]?.meta ?? "").port;
   expect(await ask(1, "remove", "127.0.0.1", "1")).toMatchObject({
     code: 1,
@@ -238,7 +238,7 @@ it("finds a node that is down, and a number of replicas that differs from the co
   expect(out).toMatch(/^node-down: node 3 \(127.0.0.1, meta port \d+\) does not respond\n {2}→ start it/);
 });
 
-it("inspect says what is in data files and whether they are whole, and asks no node", async () => {
+it("inspect reports the content of data files and whether they are intact, without contacting a node", async () => {
   const groups = join(state.nodes[1]?.dataDirectory ?? "", "groups");
   const whole = await runScript("nodetool.sh", ["inspect", groups, "--json"]);
   expect(whole).toMatchObject({ code: 0, err: "" });

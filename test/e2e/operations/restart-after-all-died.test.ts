@@ -11,7 +11,7 @@ beforeAll(async () => {
 });
 afterAll(() => endTestCluster(cluster));
 
-it("nodes that all died are restarted one by one: each command returns, and says while a majority is missing", async () => {
+it("after all nodes died, restarting each one returns, and reports if a majority is still missing", async () => {
   const run = async (...args: string[]) => {
     const { code, out, err } = await runScript("local-cluster.sh", [...args, "--dir", cluster.directory, "--json"]);
     expect(code, err).toBe(0);

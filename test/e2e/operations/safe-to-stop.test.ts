@@ -5,7 +5,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { PROJECT } from "../../support/scripts.ts";
 
-it("a node that is ready says whether the cluster can spare it", async () => {
+it("a ready node reports whether it is safe to stop", async () => {
   const state = await startTestCluster({ nodes: 3, replicas: 3 });
   onTestFinished(() => endTestCluster(state));
   const port = addressOf(state.nodes[0]?.rpc ?? "").port + 1;
@@ -21,7 +21,7 @@ it("a node that is ready says whether the cluster can spare it", async () => {
   expect(await page("/ready")).toBe("200 ready\n");
   const refusal = /not safe to stop: \S+ would lose its majority without this node: .*node 3 does not respond/;
   expect(await page("/safe-to-stop")).toMatch(new RegExp(`^503 ${refusal.source}`));
-  // As deploy/kubernetes/update.sh asks.
+  // This is how deploy/kubernetes/update.sh checks it.
   const inContainer = await new Promise((resolve) => {
     const words = [`${PROJECT}/bin/container-health.mjs`, String(port), "/safe-to-stop"];
     execFile(process.execPath, words, (error, out) => resolve([error?.code, out]));

@@ -19,7 +19,7 @@ import { askRound } from "../../support/ask-nodes.ts";
 import { rpcAddresses } from "../../support/cluster.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 
-/* Functions in the statements that need a node. packages/query/test/function-places.test.ts has the clauses of SELECT. */
+/* Tests functions in statements that need a node. packages/query/test/function-places.test.ts covers SELECT. */
 
 let addresses: readonly string[];
 let session: Session;
@@ -32,7 +32,7 @@ beforeAll(async () => {
 
 afterAll(() => session.close());
 
-it("INTO writes what each function gives", async () => {
+it("INTO writes the result of each function", async () => {
   const dice = new Dice(SEED);
   const data = placesData(dice);
   await writeSeries(dice, [session], data);
@@ -51,7 +51,7 @@ it("INTO writes what each function gives", async () => {
     await askRound(addresses, { seed: SEED, data, questions: [], fixed: [], intos: intos.slice(from, from + 25) });
 });
 
-it("no function ends in INTERNAL in the conditions of other statements", async () => {
+it("no function causes an INTERNAL error in the conditions of other statements", async () => {
   await session.execute("INSERT INTO root.others.d(time, s) VALUES (1, 1)");
   const statements = FUNCTIONS.flatMap((name) => {
     const of = (input: string) => callText(name, "DOUBLE", () => input);

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { rpcAddresses } from "../../support/cluster.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 
-/** Sessions and nodes keep the names of SELECT LAST. Nobody may notice it. */
+/** Sessions and nodes cache the series names of SELECT LAST. The cache must never affect a result. */
 
 const LAST = "SELECT LAST * FROM root.**";
 
@@ -29,7 +29,7 @@ async function rowsOf(session: Session, sql: string) {
   return await (await session.execute(sql)).toArray();
 }
 
-it("sessions get the last points of now, and only those that their users may read", async () => {
+it("sessions get the current last points, and only those that their users may read", async () => {
   const state = await sharedCluster();
   const sessions: Session[] = [];
   onTestFinished(async () => {
@@ -50,7 +50,7 @@ it("sessions get the last points of now, and only those that their users may rea
   for (const change of CHANGES) {
     await root.execute(change);
     for (const session of [root, ann, root, ann]) {
-      // Nobody has names for a pattern that is new, and with LIMIT the node writes the rows.
+      // Bypass the cache: a new pattern has no cached names, and with LIMIT the node builds the rows itself.
       const fresh = `${LAST}, root.**.none${++asked} LIMIT 100`;
       expect(await rowsOf(session, LAST), change).toEqual(await rowsOf(session, fresh));
     }

@@ -5,20 +5,20 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { rpcAddresses } from "../../support/cluster.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 
-/* Sends more queries at once than a node runs, with the default settings. */
+/* Sends more concurrent queries than a node with default settings runs. */
 const SQL = "SELECT s FROM root.sg.d";
 /** A statement so long that it takes nearly all memory for waiting queries. */
 const LONG_SQL = SQL.padEnd(1_000_000);
 const SLOW_COLUMNS = Array.from({ length: 50 }, (_, i) => `count(s) + ${i}`).join(", ");
-/** A query that works for far longer than the test lets it run, before its only row. */
+/** A query that needs far longer for its only row than the test lets it run. */
 const SLOW_SQL = `SELECT ${SLOW_COLUMNS} FROM root.sg.d GROUP BY ([0, 10000000), 1ms) OFFSET 9999999`;
-/** More queries than a node runs at once. */
+/** More queries than a node runs concurrently. */
 const MANY = 16;
 
 let state: LocalClusterState | undefined;
 const sessions: Session[] = [];
 
-/** Opens a session that does not repeat requests, unless `retryTimeoutMs` is given. */
+/** Opens a session that does not retry, unless `retryTimeoutMs` is given. */
 async function impatient(retryTimeoutMs = 1): Promise<Session> {
   const session = await connect({ addresses: rpcAddresses(state as LocalClusterState), retryTimeoutMs });
   sessions.push(session);
@@ -37,7 +37,7 @@ async function rowsOf(session: Session, sql: string): Promise<number> {
   return (await (await session.execute(sql)).toArray()).length;
 }
 
-it("900 queries of one session wait for their turns, and another session's only one comes between them", async () => {
+it("900 queries of one session are queued, and a query of another session overtakes them", async () => {
   const [many, other] = [await impatient(), await impatient()];
   let answered = 0;
   const all = Array.from({ length: 900 }, async () => {
@@ -51,7 +51,7 @@ it("900 queries of one session wait for their turns, and another session's only 
   expect(answered).toBe(900);
 });
 
-it("what would hold too much memory while it waits is refused with a time to come back, which the library heeds", async () => {
+it("queries that exceed the queue's memory are rejected with a retry delay, which the client obeys", async () => {
   const [busy, hasty, patient] = [await impatient(), await impatient(), await impatient(HANG_LIMIT_MS)];
   const working = Promise.allSettled(Array.from({ length: MANY }, () => rowsOf(busy, SLOW_SQL)));
   await expect.poll(() => rowsOf(hasty, "SHOW QUERY PROCESSLIST")).toBe(MANY);
@@ -59,7 +59,7 @@ it("what would hold too much memory while it waits is refused with a time to com
   const refused: unknown[] = [];
   const hastyAnswers = ask(hasty).map((answer) => answer.catch((error: unknown) => refused.push(error)));
   const patientAnswers = Promise.all(ask(patient));
-  // One long statement may wait, of either session.
+  // The queue has memory for one long statement, from either session.
   await eventually("eleven statements are refused", () => refused.length >= 11);
   await busy.close();
   await Promise.all([working, ...hastyAnswers]);

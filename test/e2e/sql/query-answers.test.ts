@@ -7,8 +7,8 @@ import { caughtUp, rpcAddresses } from "../../support/cluster.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 
 /*
- * Answers that depend on the place of the points, on the calendar, or on points outside of the range. They must be the
- * same at every node.
+ * Tests results that depend on where points are stored, on the calendar, or on points outside the time range. They must
+ * be the same on every node.
  */
 let state: LocalClusterState | undefined;
 let sessions: readonly Session[] = [];
@@ -31,13 +31,13 @@ async function rowsEverywhere(sql: string, consistency?: "mid" | "weak") {
   return answers.map(({ rows }) => rows);
 }
 
-it("FILL takes the value before the range, over devices of several groups, without what was deleted or has expired", async () => {
+it("FILL uses the last value before the range, across groups, and ignores deleted and expired points", async () => {
   await run("INSERT INTO root.fill.d1(time, v, t) VALUES (20, 3, 'a'), (24, 5, 'b'), (25, 6, 'c'), (39, 9, 'd')");
   await run("INSERT INTO root.fill.d2(time, v, t) VALUES (1, 7, 'x'), (60, 8, 'y')");
   await run("INSERT INTO root.gone.d(time, v) VALUES (20, 3), (now(), 4)");
   await run("DELETE FROM root.fill.d1.* WHERE time = 25");
   await run("SET TTL TO root.gone 3600000");
-  // Now every node has learnt of the time to live.
+  // After this read, every node knows the TTL.
   await rowsEverywhere("SHOW ALL TTL");
   const sql =
     "SELECT last_value(v), last_value(t) FROM root.fill.d1, root.fill.d2, root.gone.d GROUP BY ([27, 48), 5ms) FILL(ALL[previous])";
@@ -62,7 +62,7 @@ it("days have 23 hours where clocks go forward", async () => {
   for (const rows of hours) expect(rows.map(([, count]) => count)).toEqual([24n, 24n, 23n]);
 });
 
-it("sum and avg are the same to 1e-12 of the magnitudes at each node, before and after FULL MERGE", async () => {
+it("sum and avg are accurate to 1e-12 of the magnitudes on each node, before and after FULL MERGE", async () => {
   const cents = Array.from({ length: 12_000 }, (_, i) => (i % 5 === 0 ? -1 : 1) * ((i * 7919) % 100_003));
   for (let from = 0; from < cents.length; from += 700) {
     const values = cents.slice(from, from + 700).map((cent) => cent / 100);
@@ -88,7 +88,7 @@ it("sum and avg are the same to 1e-12 of the magnitudes at each node, before and
 });
 
 describe("a condition on several devices", () => {
-  it("holds where it holds for each of them at one time, and device by device with ALIGN BY DEVICE", async () => {
+  it("must hold for all of them at the same time, or per device with ALIGN BY DEVICE", async () => {
     await run("INSERT INTO root.w.d1(time, v) VALUES (1, 60), (2, 70), (3, 10)");
     await run("INSERT INTO root.w.d2(time, v) VALUES (2, 80), (4, 90)");
     for (const rows of await rowsEverywhere("SELECT count(v) FROM root.w.* WHERE v > 50"))
@@ -101,7 +101,7 @@ describe("a condition on several devices", () => {
   });
 });
 
-it("a name that finds nothing is noted beside the empty result", async () => {
+it("a path that matches nothing returns an empty result with a note", async () => {
   for (const session of sessions) {
     const result = await session.execute("SELECT * FROM root.fil");
     expect(await result.toArray()).toEqual([]);

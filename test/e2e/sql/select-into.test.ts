@@ -32,7 +32,7 @@ afterAll(async () => {
   await endTestCluster(state);
 });
 
-/** The rows of the answer, each as one text, or the error. */
+/** Returns each row of the result as one string, or the error. */
 async function lines(sql: string, ask = own): Promise<readonly string[] | string> {
   const answer = await ask(sql);
   return "error" in answer ? answer.error : answer.rows.map((row) => row.join(" "));
@@ -124,14 +124,14 @@ describe("SELECT INTO", () => {
     expect(await lines("COUNT TIMESERIES root.made")).toEqual(["2"]);
   });
 
-  it("reads nothing of what it writes", async () => {
+  it("does not read its own writes", async () => {
     await session.execute("SELECT v INTO root.same.d(v) FROM root.long.d WHERE time < 100000");
     await session.execute("SELECT v + 1 INTO root.same.d(v) FROM root.same.d");
     await session.execute("SELECT v INTO root.same.d(before) FROM root.long.d WHERE time < 100000");
     expect(await lines("SELECT count(v) FROM root.same.d WHERE v = before + 1")).toEqual(["100000"]);
   });
 
-  it("is repeated for a client only where that changes nothing", async () => {
+  it("may be retried only if running it twice has the same effect", async () => {
     const client = await RawClient.open(addressOf(rpcAddresses(state)[0] ?? ""));
     onTestFinished(() => client.close());
     const again = (sql: string) => client.execute(sql, { retry: true });
@@ -141,7 +141,7 @@ describe("SELECT INTO", () => {
     await expect(again("SELECT -i INTO root.again.d(i) FROM root.again.d")).rejects.toMatchObject({
       code: "OUTCOME_UNKNOWN",
     });
-    // Clients before 0.3 take every SELECT for a query: they repeat it, and do not say so.
+    // Clients before 0.3 treat every SELECT as read-only: they retry it without marking the retry.
     const asQuery = (sql: string) => client.execute(sql, { sequence: 0 });
     expect(await asQuery("SELECT i INTO root.again.d(i) FROM root.a.d2")).toHaveLength(1);
     await expect(asQuery("SELECT -i INTO root.again.d(i) FROM root.again.d")).rejects.toMatchObject({
@@ -150,7 +150,7 @@ describe("SELECT INTO", () => {
     expect(await lines("SELECT i FROM root.again.d")).toEqual(["2 20", "14 40"]);
   });
 
-  it("holds its result only where it may read its targets, and then within the memory of a query", async () => {
+  it("buffers its result only if it might read its targets, and then within the query memory limit", async () => {
     const five = "v, v + 1, v + 2, v + 3, v + 4";
     expect(await lines(`SELECT ${five} INTO root.wide.d(v, b, c, d, e) FROM root.long.d`)).toHaveLength(5);
     expect(await lines(`SELECT ${five} INTO root.long.d(v, b, c, d, e) FROM root.long.d`)).toContain(
@@ -159,8 +159,8 @@ describe("SELECT INTO", () => {
     expect(await lines("COUNT TIMESERIES root.long")).toEqual(["1"]);
   });
 
-  it("is in the process list, can be killed, and says what it has written", async () => {
-    // So many points that it is not done before the kill.
+  it("is in the process list, can be killed, and reports what it has written", async () => {
+    // Write enough points that the statement is still running when it is killed.
     const names = Array.from({ length: 50 }, (_, at) => `n${at}`);
     const into = `SELECT ${names.map(() => "count(v)")} INTO root.killed.d(${names}) FROM root.long.d`;
     const failure = session.execute(`${into} GROUP BY ([0, 10000000), 1ms)`).then(
@@ -179,7 +179,7 @@ describe("SELECT INTO", () => {
     });
   });
 
-  it("needs the rights to read its sources and to write all its targets", async () => {
+  it("needs the privileges to read its sources and to write all its targets", async () => {
     const ask = await userWith("copier", "READ_TIMESERIES ON root.a.d1", "INSERT_TIMESERIES ON root.his.d1");
     expect(await lines("SELECT i INTO root.his.d1(i) FROM root.a.d2", ask)).toContain("READ_TIMESERIES on root.a.d2.i");
     expect(await lines("SELECT i INTO root.his.d2(i) FROM root.a.d1", ask)).toContain(
@@ -192,7 +192,7 @@ describe("SELECT INTO", () => {
     expect(await lines("SELECT i INTO root.his.::(::) FROM root.a.*", ask)).toEqual(["root.a.d1.i root.his.d1.i 2"]);
   });
 
-  it("answers clients of IoTDB 1.x with their columns, and widens numbers for them", async () => {
+  it("answers IoTDB 1.x clients with their columns, and widens numbers for them", async () => {
     const ask = await asRelease("V_1_0");
     await session.execute("CREATE TIMESERIES root.later.d1.i DOUBLE");
     expect(await ask("select i into root.later.::(::) from root.a.* align by device")).toEqual({
@@ -212,7 +212,7 @@ describe("SELECT INTO", () => {
     );
   });
 
-  it("answers clients of IoTDB 0.13 without rows", async () => {
+  it("answers IoTDB 0.13 clients without rows", async () => {
     const ask = await asRelease("V_0_13");
     await session.execute("INSERT INTO root.old.d(time, s) VALUES (1, 1.5)");
     expect(await ask("select s, s into copy, root.old.${2}_${1}.s from root.old.d")).toEqual({ columns: [], rows: [] });

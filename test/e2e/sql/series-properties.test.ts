@@ -7,7 +7,7 @@ import { rpcAddresses } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 
-/** Aliases, tags, attributes and aligned devices, at both doors of a cluster of three nodes. */
+/** Tests aliases, tags, attributes and aligned devices, on the client port and the IoTDB port of three nodes. */
 
 let state: LocalClusterState | undefined;
 let root: Session;
@@ -47,7 +47,7 @@ async function read(sql: string): Promise<unknown[][]> {
   return rows;
 }
 
-/** Alias, tags and attributes. */
+/** Returns the alias, tags and attributes of a series. */
 async function propertiesOf(path: string): Promise<unknown[]> {
   const [row = []] = await read(`SHOW TIMESERIES ${path}`);
   return [row[1], ...row.slice(6, 8).map((json) => JSON.parse(String(json)) as unknown)];
@@ -61,7 +61,7 @@ async function alignedDevices(path: string): Promise<unknown[]> {
 const tablet = (device: string, name: string) =>
   tabletFromArrays({ device, times: [2n], columns: [{ name, type: "DOUBLE", values: [2] }] });
 
-/** The values of a record: each is a DOUBLE, or a FLOAT. */
+/** Encodes the values of an IoTDB record, all of the same type. */
 function recordOf(type: "DOUBLE" | "FLOAT", ...values: number[]): Uint8Array {
   return Buffer.concat(
     values.map((value) => {
@@ -94,7 +94,7 @@ describe("properties", () => {
     ]);
   });
 
-  it("that cannot be are refused by name, and nothing changes", async () => {
+  it("that are invalid are rejected with a specific error, and nothing changes", async () => {
     await root.execute("CREATE ALIGNED TIMESERIES root.no.d(s(t) INT32 TAGS(k=v), u INT32)");
     const alter = "ALTER TIMESERIES root.no.d.s";
     for (const [sql, code, words] of [
@@ -113,7 +113,7 @@ describe("properties", () => {
     expect((await read("SHOW TIMESERIES root.no")).length).toBe(2);
   });
 
-  it("drop and round no point", async () => {
+  it("for lossy compression never drop or round a point", async () => {
     await root.execute("CREATE TIMESERIES root.b.d.s DOUBLE 'DEADBAND'='SDT', COMPDEV=10, MAX_POINT_NUMBER=1");
     await root.execute("INSERT INTO root.b.d(time, s) VALUES (1, 1.125), (2, 1.25), (3, 1.375)");
     await root.execute("FLUSH");
@@ -123,7 +123,7 @@ describe("properties", () => {
 });
 
 describe("an alias", () => {
-  it("stands for its series in rows and tablets, for those with rights on the whole device only", async () => {
+  it("works in rows and tablets, but only for users with privileges on the whole device", async () => {
     await root.execute("CREATE TIMESERIES root.u.d.secret(open) DOUBLE");
     await root.execute("CREATE TIMESERIES root.u.d.own DOUBLE");
     const privileges = "INSERT_TIMESERIES, ALTER_TIMESERIES, CREATE_TIMESERIES";
@@ -186,7 +186,7 @@ describe("an alias", () => {
     expect(await firsts(root, "SHOW TIMESERIES root.r")).toEqual(["root.r.d.own"]);
   });
 
-  it("lets a writer of rows learn the type of its series, and fails only the row that does not fit", async () => {
+  it("lets the row writer learn the type of its series, and fails only the row with the wrong type", async () => {
     await root.execute("CREATE ALIGNED TIMESERIES root.w.d(a(whole) INT32, b(flag) BOOLEAN)");
     const failed: unknown[] = [];
     const writer = root.writer({ onFailure: ({ rows }) => failed.push(...rows.map(({ time }) => time)) });
@@ -196,7 +196,7 @@ describe("an alias", () => {
     expect([failed, await read("SELECT a FROM root.w.d")]).toEqual([[2], [[1]]]);
   });
 
-  it("is named when its value does not fit, and the rest of the row is written", async () => {
+  it("is named in the error for a value of the wrong type, and the rest of the row is written", async () => {
     const client = await iotdb("V_1_0");
     await root.execute("CREATE ALIGNED TIMESERIES root.f.d(a(wide) DOUBLE, b(flag) BOOLEAN)");
     const record = { device: "root.f.d", measurements: ["wide", "flag"], values: recordOf("FLOAT", 1.5, 2), time: 1n };
@@ -211,12 +211,12 @@ describe("an alias", () => {
   });
 });
 
-describe("a client of IoTDB", () => {
+describe("an IoTDB client", () => {
   const plain = { type: 4, encoding: 8, compression: 8 };
   const lists = { types: [4], encodings: [8], compressions: [1] };
   const [tags, attributes] = [new Map([["k", "v"]]), new Map([["a", "b"]])];
 
-  it("gives properties by its calls", async () => {
+  it("sets properties through RPC calls", async () => {
     const client = await iotdb("V_1_0");
     const settings = new Map([
       ["loss", "sdt"],
@@ -242,7 +242,7 @@ describe("a client of IoTDB", () => {
     ["V_0_12", [299, 303, 303, 318]],
     ["V_0_13", [299, 303, 303, 318]],
     ["V_1_0", [505, 507, 507, 303]],
-  ])("of %s gets the codes and sentences of its release", async (release, codes) => {
+  ])("of %s gets the codes and messages of its release", async (release, codes) => {
     const client = await iotdb(release);
     const path = `root.${release}.d.s`;
     const create = (rest: string) => `CREATE TIMESERIES ${path}${rest}`;

@@ -8,8 +8,8 @@ import { RawClient } from "../../support/bad-input/raw-client.ts";
 import { caughtUp, endTestCluster, rpcAddresses, startTestCluster, statusWhen } from "../../support/cluster.ts";
 
 /*
- * Statements at their limits: wide, long, cancelled, slow or large. Each must give its answer or its error code, and
- * the cluster must keep running.
+ * Tests statements at their limits: wide, long, canceled, slow or large. Each must return its result or its error code,
+ * and the cluster must keep running.
  */
 const WIDE_SERIES = 1000;
 const DEVICES = 40;
@@ -67,8 +67,8 @@ async function writeLarge(): Promise<void> {
 }
 
 /**
- * Checks that all nodes are alive, that no group has stopped, and that each node answers. A node that is busy for a
- * second may miss the first call.
+ * Checks that all nodes are alive, that no group has stopped, and that each node serves queries. It polls the status,
+ * because a node that is busy for 1 s may be missing from the first report.
  */
 async function livesOn(): Promise<void> {
   const allAlive = ({ nodes }: StatusReport) => nodes.length === 3 && nodes.every((node) => node.alive);
@@ -108,7 +108,7 @@ describe("wide results", () => {
     ]);
   });
 
-  it("1000 series of 40 devices, side by side and by device", async () => {
+  it("1000 series of 40 devices, aligned by time and by device", async () => {
     const each = WIDE_SERIES / DEVICES;
     const devices = Array.from({ length: DEVICES }, (_, d) => `root.many.d${d}`).sort();
     const values = (time: number) => sorted(each).map((name) => Number(name.slice(1)) + time);
@@ -130,7 +130,7 @@ describe("wide results", () => {
   });
 });
 
-it("a client that knows only the first encoder gets what it can read", async () => {
+it("a client that knows only the first encoder version gets blocks that it can decode", async () => {
   const columns = [
     { name: "s", type: "DOUBLE" as const, values: Float64Array.from({ length: 1000 }, (_, i) => Math.sin(i / 99)) },
   ];
@@ -148,26 +148,26 @@ it("a client that knows only the first encoder gets what it can read", async () 
   raw.close();
 });
 
-describe("results of more columns than a block has", () => {
+describe("results with more columns than fit in a block", () => {
   const columns = 5000;
   const select = `SELECT ${new Array(columns).fill("s").join(", ")} FROM root.long.d WHERE time >= 7 AND time < 9`;
   const row = (time: bigint) => [time, ...new Array(columns).fill(Number(time) * 3 + 0.25)];
 
-  it("arrive whole, in either order of time", async () => {
+  it("arrive complete, in either time order", async () => {
     const { names, rows } = await ask(session, select);
     expect(names).toHaveLength(columns);
     expect(rows).toEqual([row(7n), row(8n)]);
     expect((await ask(session, `${select} ORDER BY TIME DESC`)).rows).toEqual([row(8n), row(7n)]);
   });
 
-  it("arrive whole without times", async () => {
+  it("arrive complete without timestamps", async () => {
     const counts = await ask(session, select.replaceAll(/\bs\b/g, "count(s)"));
     expect(counts.rows).toEqual([new Array(columns).fill(2n)]);
   });
 });
 
 describe("long results", () => {
-  it("200,000 rows arrive whole and in order while another client inserts", async () => {
+  it("200,000 rows arrive complete and in order while another client inserts", async () => {
     const writer = await connect({ addresses });
     let running = true;
     let next = LONG_ROWS;
@@ -198,8 +198,8 @@ describe("long results", () => {
         expect(rows).toBe(LONG_ROWS);
         expect(next).toBeGreaterThan(before);
       }
-      // A query without an end of time returns all rows that existed when it began. It may also return some later ones,
-      // without a gap.
+      // A query without an upper time bound returns all rows that existed when it began. It may also return some later
+      // ones, without a gap.
       const least = next - 100;
       let rows = 0;
       for await (const { time } of await session.execute("SELECT s FROM root.long.d")) if (time === rows) rows++;
@@ -213,8 +213,8 @@ describe("long results", () => {
   });
 });
 
-describe("ends before the end", () => {
-  it("a caller's signal ends a query that runs, and one that is read, with its reason", async () => {
+describe("statements that end early", () => {
+  it("an abort signal ends a query with its reason, while it runs and while it is read", async () => {
     const slow = "SELECT count(s) FROM root.large.d0 GROUP BY ([0, 9000000), 1ms)";
     const waiting = new AbortController();
     const answer = session.execute(slow, { signal: waiting.signal }).then((result) => result.toArray());
@@ -232,7 +232,7 @@ describe("ends before the end", () => {
     await livesOn();
   });
 
-  it("a caller's signal ends the reading of a result that has arrived, too", async () => {
+  it("an abort signal also ends the reading of a result that has already arrived", async () => {
     const reading = new AbortController();
     const result = await session.execute("SELECT s FROM root.long.d LIMIT 10", { signal: reading.signal });
     await untilRunning();
@@ -242,7 +242,7 @@ describe("ends before the end", () => {
     await livesOn();
   });
 
-  it("cancel() ends a query, and leaving a result early frees its place", async () => {
+  it("cancel() ends a query, and abandoning a result frees its concurrency slot", async () => {
     const result = await session.execute("SELECT count(s) FROM root.large.d0 GROUP BY ([0, 9000000), 1ms)");
     const rows = result[Symbol.asyncIterator]();
     await rows.next();
@@ -251,7 +251,7 @@ describe("ends before the end", () => {
       for (;;) if ((await rows.next()).done === true) return;
     };
     await expect(rest()).rejects.toMatchObject({ code: "QUERY_CANCELLED" });
-    // Four queries may run at a time. Begin and leave many more than that.
+    // At most four queries may run concurrently. Start and abandon many more than that.
     for (let i = 0; i < 40; i++) {
       for await (const row of await session.execute("SELECT s FROM root.long.d")) {
         expect(row.time).toBe(0);
@@ -285,11 +285,11 @@ describe("ends before the end", () => {
   it("a query that takes too long is QUERY_TIMEOUT", async () => {
     // Calculating all rows takes seconds.
     const sql = "SELECT count(s), avg(s) FROM root.large.d0 GROUP BY ([0, 9000000), 1ms)";
-    // This time limit ends before the first rows. The client repeats a request whose answer is late, so only the node's
-    // own time-out can end this.
+    // This timeout expires before the first rows. The client retries a request whose response is late, so only the
+    // node's own timeout can end the query.
     const early = session.execute(sql, { timeoutMs: 1 });
     await expect(early.then((result) => result.toArray())).rejects.toMatchObject({ code: "QUERY_TIMEOUT" });
-    // This time limit ends while rows may be on their way, and the node's error comes after them.
+    // This timeout expires while rows may be in flight, and the node's error follows them.
     const raw = await RawClient.open(addressOf(addresses[0] ?? ""));
     try {
       await expect(raw.execute(sql, { timeoutMs: 100 })).rejects.toMatchObject({ code: "QUERY_TIMEOUT" });
@@ -312,7 +312,7 @@ describe("ends before the end", () => {
     });
   });
 
-  it("long texts count as memory where a function gives them, and take none where it does not", async () => {
+  it("long texts count toward query memory only if a function returns them", async () => {
     const text = "x".repeat(100_000);
     const values = Array.from({ length: 60 }, () => text);
     const times = values.map((_, i) => i);
@@ -325,12 +325,12 @@ describe("ends before the end", () => {
     expect((await ask(session, "SELECT last_value(s) FROM root.texts.d")).rows).toEqual([[text]]);
   });
 
-  it("a statement of more than 1 MiB is SQL_SYNTAX, one just below it is taken", async () => {
+  it("a statement of more than 1 MiB is SQL_SYNTAX, and one of 1 MiB is accepted", async () => {
     const statement = "SELECT s0 FROM root.wide.d WHERE time = 1";
     const padded = (length: number) => `${statement}${" ".repeat(length - statement.length)}`;
     expect(await ask(session, padded(1_048_576))).toMatchObject({ rows: [[1n, 1]] });
     await expect(ask(session, padded(1_048_577))).rejects.toMatchObject({ code: "SQL_SYNTAX" });
-    // The node does not even read a statement that is larger than a message may be.
+    // The node does not even read a statement that exceeds the message size limit.
     await expect(ask(session, padded(40_000_000))).rejects.toMatchObject({ code: "TABLET_TOO_LARGE" });
     const many = `INSERT INTO root.rows.d(time, s) VALUES ${Array.from({ length: 60_000 }, (_, i) => `(${i}, ${i})`).join(",")}`;
     await session.execute(many);
@@ -340,7 +340,7 @@ describe("ends before the end", () => {
     await livesOn();
   });
 
-  it("an insert for a device that lies in no storage group and cannot get one is STORAGE_GROUP_EXISTS", async () => {
+  it("an insert whose new storage group would contain an existing one is STORAGE_GROUP_EXISTS", async () => {
     await session.execute("CREATE STORAGE GROUP root.plant.line1");
     await session.execute("INSERT INTO root.plant.line1.d(time, s) VALUES (1, 1)");
     await expect(session.execute("INSERT INTO root.plant.line2.d(time, s) VALUES (1, 1)")).rejects.toMatchObject({

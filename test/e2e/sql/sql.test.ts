@@ -10,9 +10,8 @@ import { untilAllAreNew } from "../../support/all-nodes-new.ts";
 import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 
 /*
- * Runs every statement of docs/sql.md through the client on a real cluster of three nodes. The expected answers are
- * calculated here from the written rows. The same questions are asked again after all nodes were killed, and after all
- * rows were written to files.
+ * Runs every statement of docs/sql.md through the client on a real cluster of three nodes. The expected results are
+ * calculated here from the written rows. The same queries run again after all nodes were killed, and after a flush.
  */
 
 const CLOCK_TOLERANCE_MS = 60_000;
@@ -69,13 +68,13 @@ function nearly({ names, rows }: Answer, expected: Answer): Answer {
       return Math.abs(cell - wanted) <= 1e-12 * Math.max(1, Math.abs(wanted)) ? wanted : cell;
     }),
   );
-  // The model gives no names to what is computed.
+  // The model does not name computed columns.
   return { names: names.map((name, c) => (expected.names[c] === "" ? "" : name)), rows: settled };
 }
 
 /**
- * Asks each question at one node at `mid`, at the next at `weak`, and at the third at `strong`. `npm run test:full`
- * asks all of them at every node at `mid` and `weak`.
+ * Runs each query on one node at `mid`, on the next at `weak`, and on the third at `strong`. Under `npm run test:full`,
+ * all queries run on every node at `mid` and `weak`.
  */
 async function checkEverywhere(): Promise<void> {
   const third = (questions: readonly Question[], node: number) => questions.filter((_, i) => i % 3 === node % 3);
@@ -89,9 +88,9 @@ async function checkEverywhere(): Promise<void> {
 }
 
 describe("every statement, at every node", () => {
-  it("answers what was written", checkEverywhere);
+  it("returns what was written", checkEverywhere);
 
-  it("says who answered", async () => {
+  it("reports which replica served it", async () => {
     for (const session of sessions) {
       for (const [consistency, served] of [
         ["strong", "leader"],
@@ -103,7 +102,7 @@ describe("every statement, at every node", () => {
           await result.toArray();
           return result.served;
         };
-        // `mid` takes another replica when the leader is busy for a second.
+        // `mid` falls back to another replica when the leader is busy for 1 s.
         if (consistency === "mid") await expect.poll(servedAt).toBe(served);
         else expect(await servedAt()).toBe(served);
       }
@@ -125,7 +124,7 @@ describe("every statement, at every node", () => {
     await one.execute("DELETE STORAGE GROUP root.present");
   });
 
-  it("reads no point of a storage group that is older than its time to live, and forgets it in the end", async () => {
+  it("hides points that are older than the storage group's TTL, until the TTL is unset", async () => {
     const [one, two] = sessions;
     await one.execute("INSERT INTO root.short.d(time, s) VALUES (now() - 2h, 1), (now() - 30m, 2), (now(), 3)");
     await one.execute("SET TTL TO root.short 3600000");
@@ -136,14 +135,14 @@ describe("every statement, at every node", () => {
     await two.execute("SET TTL TO root.short 900000");
     expect(await values("SELECT sum(s) FROM root.short.d")).toEqual([3]);
     await one.execute("UNSET TTL TO root.short");
-    // By now, node two has learnt of the change.
+    // By now, node 2 knows of the change.
     expect((await ask(two, "SHOW ALL TTL")).rows.find(([name]) => name === "root.short")).toEqual(["root.short", null]);
     expect(await values("SELECT s FROM root.short.d")).toEqual([1, 2, 3]);
     await expect(one.execute("SET TTL TO root.none 1")).rejects.toMatchObject({ code: "STORAGE_GROUP_NOT_FOUND" });
     await one.execute("DELETE STORAGE GROUP root.short");
   });
 
-  it("holds a time to live for all storage groups below its path", async () => {
+  it("applies a TTL to all storage groups below its path", async () => {
     const [one, two] = sessions;
     for (const group of ["root.site.one", "root.site.two"]) {
       await one.execute(`CREATE DATABASE ${group}`);
@@ -165,7 +164,7 @@ describe("every statement, at every node", () => {
     await one.execute("DELETE STORAGE GROUP root.site.one, root.site.two");
   });
 
-  it("answers the same after kill -9 of all nodes", async () => {
+  it("returns the same after kill -9 of all nodes", async () => {
     await close();
     await Promise.all(state.nodes.map(({ number }) => killNode(state.directory, number)));
     state = await startCluster({
@@ -179,18 +178,18 @@ describe("every statement, at every node", () => {
     await checkEverywhere();
   });
 
-  it("answers the same once everything is in files", async () => {
+  it("returns the same after a flush", async () => {
     await sessions[2].execute("FLUSH");
     await checkEverywhere();
   });
 
-  it("answers the same while the files are merged into one", async () => {
+  it("returns the same while the files are compacted into one", async () => {
     await sessions[1].execute("FULL MERGE");
     await sessions[1].execute("CLEAR CACHE");
     await checkEverywhere();
   });
 
-  it("shows the queries that run, and ends them", async () => {
+  it("lists running queries, and kills them", async () => {
     const [one] = sessions;
     expect((await ask(one, "SHOW QUERY PROCESSLIST")).rows).toEqual([]);
     await expect(one.execute("KILL QUERY 1000000000")).rejects.toMatchObject({ code: "STATEMENT_UNKNOWN" });

@@ -33,7 +33,7 @@ afterAll(async () => {
   await endTestCluster(state);
 });
 
-/** The types of the columns, then each row as one text. */
+/** Returns the column types, followed by each row as one string. */
 async function lines(statement: string): Promise<readonly string[]> {
   const result = await session.execute(statement);
   const textOf = (value: unknown) =>
@@ -202,7 +202,7 @@ describe("the client library", () => {
     ]);
   });
 
-  it("leaves series of the stored types what they are, and lets no other number into a DATE", async () => {
+  it("keeps existing TEXT, INT32 and INT64 series as they are, and rejects an invalid day for a DATE", async () => {
     for (const series of ["s TEXT", "d INT32", "t INT64"])
       await session.execute(`CREATE TIMESERIES root.b.earlier.${series}`);
     await session.insert({ device: "root.b.earlier", times: [1, 2], columns });
@@ -219,7 +219,7 @@ describe("the client library", () => {
     await expect(session.insert(numbers)).rejects.toThrow("20261301 is not a day");
   });
 
-  it("takes a Date for a TIMESTAMP, in the precision of the cluster", async () => {
+  it("accepts a Date for a TIMESTAMP, in the precision of the cluster", async () => {
     const input = {
       device: "root.b.dates",
       times: [1, 2],
@@ -239,7 +239,7 @@ describe("the client library", () => {
     expect(await lines("SELECT * FROM root.b.dates")).toEqual(["TIMESTAMP", "1 7", "2 7", "3 8"]);
   });
 
-  it("writes rows with the types that it is told, or learns", async () => {
+  it("writes rows with the types that it is given, or learns from the cluster", async () => {
     await session.execute("CREATE TIMESERIES root.b.rows.learnt DATE");
     const failures: WriteFailure[] = [];
     const writer = session.writer({
@@ -273,7 +273,7 @@ it.each(["7a5a97a", "c8c11993"])("the client library of %s sees and learns the s
   expect(await lines(`SELECT due FROM root.b.v${version}`)).toEqual(["TIMESTAMP", "1 5"]);
 });
 
-describe("clients of IoTDB", () => {
+describe("IoTDB clients", () => {
   async function clientWith(configuration: Readonly<Record<string, string>>): Promise<IotdbClient> {
     const client = await IotdbClient.open(state.nodes[1]?.iotdb ?? "");
     onTestFinished(() => client.close());

@@ -34,8 +34,8 @@ afterAll(async () => {
 });
 
 /**
- * Waits until all nodes know that the cluster uses its newest version. Until then, a new cluster works like the first
- * release: a TEXT series refuses numbers, or stores them rounded.
+ * Waits until all nodes know that the cluster uses its newest version. Until then, a new cluster behaves like the first
+ * release: a TEXT series rejects numbers, or stores them rounded.
  */
 async function haveNewestVersion(nodes: readonly Session[]): Promise<void> {
   await nodes[0]?.execute("CREATE TIMESERIES root.start.d.s TEXT");
@@ -64,8 +64,8 @@ async function read(session: Session, sql: string): Promise<unknown[][]> {
 const refusal = (code: string, message: RegExp) =>
   expect.objectContaining({ code, message: expect.stringMatching(message) });
 
-describe("a whole number", () => {
-  it("is refused where its series would make another of it, with the type to create, and leaves nothing behind", async () => {
+describe("an integer", () => {
+  it("is rejected if its series would round it, with the type to use instead, and leaves nothing behind", async () => {
     const insert = "INSERT INTO root.serials.d(time, serial) VALUES (2, 9007199254740993)";
     await expect(first().execute(insert)).rejects.toEqual(
       refusal("VALUE_OUT_OF_RANGE", /root\.serials\.d\.serial.*INT64/),
@@ -86,14 +86,14 @@ describe("a whole number", () => {
     ]);
   });
 
-  it("is refused in a tablet of another type than its series", async () => {
+  it("is rejected in a tablet whose type differs from its series", async () => {
     await first().execute("INSERT INTO root.serials.other(time, s) VALUES (1, 0.5)");
     const columns = [{ name: "s", type: "INT64", values: [9007199254740993n] }] as const;
     const tablet = tabletFromArrays({ device: "root.serials.other", times: [2], columns });
     await expect(first().insert(tablet)).rejects.toEqual(refusal("TYPE_MISMATCH", /DOUBLE.*INT64/));
   });
 
-  it("is refused where a tablet's own type would change it", () => {
+  it("is rejected if the tablet's own type would round it", () => {
     const columns = [{ name: "f", type: "FLOAT", values: [0.1, 16777217] }] as const;
     for (const make of [tabletFromArrays, rawTabletFromArrays])
       expect(() => make({ device: "root.serials.d", times: [1, 2], columns })).toThrow(
@@ -103,7 +103,7 @@ describe("a whole number", () => {
 });
 
 describe("rows without a time", () => {
-  it.each(PRECISIONS)("are all there, however many come at once: %s", async (precision) => {
+  it.each(PRECISIONS)("are all stored, however many arrive concurrently: %s", async (precision) => {
     const through = of(precision);
     const inserts = Array.from({ length: 500 }, (_, i) =>
       (through[i % through.length] as Session).execute(`INSERT INTO root.now.d(v) VALUES (${i})`),
@@ -113,7 +113,7 @@ describe("rows without a time", () => {
     expect(new Set(rows.map(([, value]) => value)).size).toBe(500);
   });
 
-  it.each(["us", "ns"] as const)("and now() are as fine as the cluster's times: %s", async (precision) => {
+  it.each(["us", "ns"] as const)("and now() have the cluster's timestamp precision: %s", async (precision) => {
     const ticksPerMs = precision === "us" ? 1000n : 1_000_000n;
     for (let i = 0; i < 20; i++)
       await first(precision).execute(`INSERT INTO root.now.fine(time, v) VALUES (now(), ${i})`);
@@ -132,7 +132,7 @@ describe("rows without a time", () => {
 describe("a time in a finer unit than the cluster's", () => {
   const MICROS = 1_600_000_000_000_000;
 
-  it("is refused with the likely cause, whichever way it comes", async () => {
+  it("is rejected with the likely cause, in statements and tablets", async () => {
     const late = refusal("TIME_OUT_OF_RANGE", /microseconds.*uses milliseconds/);
     const rows = {
       device: "root.late.d",
@@ -150,7 +150,7 @@ describe("a time in a finer unit than the cluster's", () => {
     await first("ns").execute("INSERT INTO root.late.d(time, s) VALUES (9223372036854775807, 1)");
   });
 
-  it("may end a range of a query or deletion", async () => {
+  it("may be the upper bound of a query or deletion", async () => {
     await first().execute("INSERT INTO root.ranges.d(time, s) VALUES (1, 1), (2, 2)");
     expect(await read(first(), `SELECT s FROM root.ranges.d WHERE time >= 2 AND time < ${MICROS}`)).toEqual([[2, 2]]);
     await first().execute(`DELETE FROM root.ranges.d.s WHERE time >= 2 AND time <= ${MICROS}`);
@@ -161,7 +161,7 @@ describe("a time in a finer unit than the cluster's", () => {
 describe("a path that is a series and a device", () => {
   const DEVICES = Array.from({ length: 8 }, (_, i) => `root.nested.d${i}`);
 
-  it.each(["ms", "us"] as const)("is taken, wherever its devices lie: %s", async (precision) => {
+  it.each(["ms", "us"] as const)("is accepted, whichever groups hold its devices: %s", async (precision) => {
     const session = first(precision);
     for (const device of DEVICES) {
       await session.execute(`CREATE TIMESERIES ${device}.s DOUBLE`);
@@ -192,8 +192,8 @@ describe("a path that is a series and a device", () => {
   });
 });
 
-describe("a value of another kind than its series", () => {
-  it("is text as it was typed, and false and true for 0 and 1", async () => {
+describe("a value of a different type than its series", () => {
+  it("is stored as typed in a TEXT series, and 0 and 1 are false and true in a BOOLEAN series", async () => {
     await first().execute("CREATE TIMESERIES root.kinds.d.t TEXT");
     await first().execute("CREATE TIMESERIES root.kinds.d.b BOOLEAN");
     await first().execute("INSERT INTO root.kinds.d(time, t, b) VALUES (1, 1.50, 0), (2, true, 1), (3, -007, true)");

@@ -7,7 +7,7 @@ import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cl
 import { runScript } from "../../support/scripts.ts";
 import { greet, Sender, syncConnection } from "../../support/sync-client.ts";
 
-/* What the operators of an edge see when the centre has rows and properties of its own. */
+/* Tests what the source cluster's operators see when the target cluster has its own rows and properties. */
 
 let edge: LocalClusterState;
 let centre: LocalClusterState;
@@ -49,7 +49,7 @@ it("verifies with the path and the settings that sent the rows", async () => {
     err: expect.stringContaining("equal: 1 devices"),
   });
   expect(await timesOf("root.f7.private")).toEqual([]);
-  // Its round must not send a deletion that the usual client keeps back.
+  // The sync round of --verify must not send a deletion that the regular client withholds.
   await from.execute("DELETE FROM root.line.m1.s WHERE time = 2");
   expect(await client("--verify")).toMatchObject({ code: 1 });
   expect(await timesOf("root.f7.line.m1")).toEqual([1, 2, 3]);
@@ -76,7 +76,7 @@ it("reports held-back deletions and conflicts in the client and in nodetool", as
   expect(out).toContain("series in which a deletion was held back: 1 so far");
 });
 
-it("keeps its rows and properties when the sync client is of release 0.3.0", async () => {
+it("the target keeps its own rows and properties when the sync client is release 0.3.0", async () => {
   const device = "root.old.d";
   await to.execute(`CREATE TIMESERIES ${device}.s(speed) WITH DATATYPE=DOUBLE TAGS(hall=7, unit=rpm)`);
   await to.execute(`INSERT INTO ${device}(time, s) VALUES (1, 1), (2, 2), (3, 3)`);

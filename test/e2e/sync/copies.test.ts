@@ -31,7 +31,7 @@ async function write(...values: readonly string[]): Promise<void> {
   await session.close();
 }
 
-/** Takes what a copy lacks of all groups. Returns the number of its rows, and the groups that had some. */
+/** Reads all changes that a sync target is missing. Returns the number of rows, and the groups that had changes. */
 async function take(feed: number, centre: string) {
   const { groups, slotStrategy, encoderVersion } = await ask<CopySource>({ do: "greet" });
   const done: number[] = [];
@@ -66,7 +66,7 @@ async function take(feed: number, centre: string) {
   return { rows, groups: done };
 }
 
-it("gives programs of its owner what a copy lacks, from border to border", async () => {
+it("gives the owner's programs the changes that a sync target is missing, between feed positions", async () => {
   for (const name of ["owner-key", "owner-door.json"])
     expect(statSync(`${directory()}/${name}`).mode & 0o777).toBe(0o600);
   await beginCopy(directory());
@@ -85,12 +85,12 @@ it("gives programs of its owner what a copy lacks, from border to border", async
   await expect(ask({ do: "next", feed: feed.id, group, ...EVERY })).rejects.toMatchObject({ code: "BORDER_UNKNOWN" });
 });
 
-it("answers nobody but the owner, also while the cluster asks nobody for a password", async () => {
+it("serves only the owner, even while the cluster requires no passwords", async () => {
   for (const as of [{ "ringtide-password": "root" }, { "ringtide-user": "" }, { "ringtide-user": "ann" }])
     await expect(ask({ do: "greet" }, as)).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
 });
 
-it("refuses what makes no sense, and links nothing outside of its directory", async () => {
+it("rejects invalid commands, and creates no hard links outside its directory", async () => {
   const end = { index: 1, name: 1 };
   const { groups } = await ask<CopySource>({ do: "greet" });
   const group = groups[0]?.group ?? 0;
@@ -110,13 +110,13 @@ it("refuses what makes no sense, and links nothing outside of its directory", as
     await expect(ask(command as CopyCommand), JSON.stringify(command)).rejects.toMatchObject({ code });
 });
 
-it("leaves a group that has moved away to programs beside other nodes", async () => {
+it("leaves a group that has moved away to the sync clients of other nodes", async () => {
   const feed = await ask<CopyFeed>({ do: "begin", name: "moved", settings: { kind: "sync" } });
   const answer = await ask<CopyNext>({ do: "next", feed: feed.id, group: 77, ...EVERY });
   expect(answer).toMatchObject({ state: "elsewhere" });
 });
 
-it("drops links when the node starts again", async () => {
+it("releases hard links when the node restarts", async () => {
   const feed = await ask<CopyFeed>({ do: "begin", name: "late", settings: { kind: "sync" } });
   await write("5, 5");
   const { groups } = await ask<CopySource>({ do: "greet" });

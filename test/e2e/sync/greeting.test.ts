@@ -31,22 +31,22 @@ async function storageGroups(): Promise<unknown[]> {
   return (await (await session.execute("SHOW STORAGE GROUP")).toArray()).map(({ values }) => values[0]);
 }
 
-it("welcomes another cluster, names the other nodes, and creates what it needs", async () => {
+it("accepts a source cluster, lists the other nodes, and creates its storage groups", async () => {
   const welcome = await greet(as("root", "root"), { storageGroups: ["root.line1", "root.line2.cell"] });
   expect(welcome.protocol).toBe(1);
   expect((await greet(as("root", "root"), { feed: 0 })).clusterUuid).toBe(welcome.clusterUuid);
-  // A node that answers late is left out of a welcome.
+  // The welcome omits a node that responds late.
   const otherNodes = async () => (await greet(as("root", "root"), { feed: 0 })).nodes;
   await expect.poll(otherNodes).toEqual([{ nodeId: expect.any(Number) as number, address: state.nodes[1]?.sync }]);
   expect(await storageGroups()).toEqual(expect.arrayContaining(["root.line1", "root.line2.cell"]));
 });
 
-it("only says who it is to a sender whose feed is for another cluster", async () => {
+it("only identifies itself to a sync client whose change feed is for another target cluster", async () => {
   const connection = as("root", "root");
   const astray = { feed: 77, targetPath: "root.astray", storageGroups: ["root.astray.line1"] };
   const { clusterUuid } = await greet(connection, { ...astray, centreUuid: "another" });
   expect(await storageGroups()).not.toContain("root.astray.line1");
-  // A source of that number would be refused for another path.
+  // If the first greeting had registered this feed, a second one with another path would be rejected.
   await greet(connection, {
     feed: 77,
     targetPath: "root.meant",
@@ -56,7 +56,7 @@ it("only says who it is to a sender whose feed is for another cluster", async ()
   expect(await storageGroups()).toContain("root.meant.a");
 });
 
-it("asks for a password, and for rights on the target path alone", async () => {
+it("requires a password, and privileges only on the target path", async () => {
   await expect(greet(as("factory", "wrong"))).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
   const connection = as("factory", "factory7");
   const wanted = { feed: 2, targetPath: "root.f7", storageGroups: ["root.f7.line1"] };
@@ -71,7 +71,7 @@ it("asks for a password, and for rights on the target path alone", async () => {
   await expect(greet(connection, { targetPath: "root.f8" })).rejects.toMatchObject({ code: "NO_PERMISSION" });
 });
 
-it("refuses clusters that cannot send here, and says why", async () => {
+it("rejects incompatible source clusters, and says why", async () => {
   const connection = as("root", "root");
   const { clusterUuid } = await greet(connection);
   const below = { passesOn: [{ clusterUuid, path: "root.centre" }] };
@@ -90,7 +90,7 @@ it("refuses clusters that cannot send here, and says why", async () => {
     const message = expect.stringContaining(part) as string;
     await expect(greet(connection, greeting)).rejects.toMatchObject({ code, message });
   }
-  // Clusters may back each other up, if each sends only what it has of its own.
+  // Clusters may back each other up, if each sends only its own data.
   await greet(connection, { ...EDGE, ...below, storageGroups: ["root.a"] });
   expect(await storageGroups()).not.toContain("root.centre.x");
 });

@@ -14,7 +14,7 @@ beforeAll(async () => {
 });
 afterAll(() => endTestCluster(state));
 
-it("takes rows in several entries when they get too large for one, because their type is widened", async () => {
+it("splits rows over several log entries when widening their type makes them too large for one", async () => {
   const session = await connect({ addresses: [state.nodes[0]?.rpc ?? ""] });
   await session.execute(`INSERT INTO root.wide.d(time, ${NAMES}) VALUES (-1, ${NAMES.map(() => 0.5)})`);
   const connection = syncConnection(addressOf(state.nodes[0]?.sync ?? ""));

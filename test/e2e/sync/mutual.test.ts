@@ -21,7 +21,7 @@ function dataOf({ nodes }: LocalClusterState): string {
   return nodes[0]?.dataDirectory ?? "";
 }
 
-/** Sends what a cluster has of its own. */
+/** Syncs a cluster's own data, in root.own, to the other cluster. */
 async function send(name: string, from: LocalClusterState, to: LocalClusterState): Promise<void> {
   const { host, port } = addressOf(to.nodes[0]?.sync ?? "");
   const own = ["--data_dirs", dataOf(from), "--home", from.directory, "--server_ip", host, "--server_port", `${port}`];
@@ -34,7 +34,7 @@ async function sourcesOf(cluster: LocalClusterState) {
   return sources.map(({ path }) => path);
 }
 
-it("has clusters send each other their own rows, as often as they like", async () => {
+it("two clusters can sync their own rows to each other repeatedly", async () => {
   const [north, south] = clusters;
   for (const cluster of clusters) {
     await beginCopy(dataOf(cluster), "another");
@@ -46,7 +46,7 @@ it("has clusters send each other their own rows, as often as they like", async (
     await send("north", north, south);
     await send("south", south, north);
   }
-  // What each greeting says of the other cluster must not come back in the next one, and make it longer.
+  // A cluster must not get itself back as a source from the other's greeting, or each round would grow the list.
   expect(await sourcesOf(north)).toEqual(["root.south"]);
   expect(await sourcesOf(south)).toEqual(["root.north"]);
 });

@@ -21,7 +21,7 @@ async function report(): Promise<SyncReport> {
   return JSON.parse((await nodetool("--json")).out) as SyncReport;
 }
 
-it("shows copies elsewhere and sources while nothing runs beside the node, pauses them, and forgets them", async () => {
+it("lists, pauses and forgets sync targets and sources while no sync client is running", async () => {
   expect(await nodetool()).toMatchObject({
     code: 0,
     out: "this cluster has no sync targets or sources\n",

@@ -23,14 +23,14 @@ function connection(user: string, password: string, node = 0) {
   return made;
 }
 
-/** Of the feed of the test, which the cluster knows. */
+/** Registers the current test's change feed with the cluster, and opens a stream as `user`. */
 async function sender(user = "root", password = "root", node = 0, targetPath = "root"): Promise<Sender> {
   await greet(connection("root", "root", node), { feed: feeds, targetPath });
   return new Sender(connection(user, password, node));
 }
 
 let feeds = 100;
-/** Of another feed in each test. */
+/** Returns a change range of the current feed. Each test uses a new feed. */
 function range(index: number, done = 0) {
   const border = (at: number) => (at === 0 ? null : { index: at, name: at * 7 });
   return { feed: feeds, group: 1, done: border(done), end: border(index), cut: 5 };
@@ -42,7 +42,7 @@ async function rows(sql: string): Promise<unknown[]> {
 
 const at = (minor: number, major = 2 ** 33) => ({ major, minor });
 
-it("takes deletions, series and rows in order, and a repeat changes nothing", async () => {
+it("applies deletions, series and rows in order, and a retry changes nothing", async () => {
   feeds++;
   const device = "root.order.d1";
   await session.execute(`INSERT INTO ${device}(time, old) VALUES (1, 1)`);
@@ -73,7 +73,7 @@ it("takes deletions, series and rows in order, and a repeat changes nothing", as
     expect(answers.reduce((sum, { affected }) => sum + affected, 0)).toBe(node === 0 ? 6 : 0);
     from.end();
     expect(await from.closed).toBeUndefined();
-    // What the cluster writes or deletes itself stays so when the sender repeats.
+    // A change made directly in the target cluster survives when the sync client resends the range.
     if (node === 0) await session.execute(`DELETE FROM ${device}.s WHERE time <= 1`);
     expect(await rows(`SELECT s, old FROM ${device}`)).toEqual(
       [
@@ -85,7 +85,7 @@ it("takes deletions, series and rows in order, and a repeat changes nothing", as
   }
 });
 
-it("refuses what is not as it was sent, and takes nothing that follows it", async () => {
+it("rejects a corrupted or invalid chunk, and all chunks that follow it", async () => {
   feeds++;
   const from = await sender("root", "root", 0, "root.bad");
   const good = (minor: number) => [rowsOf(at(minor), "root.bad.d", [BigInt(minor)], { s: ["DOUBLE", [minor]] })];
@@ -114,7 +114,7 @@ it("refuses what is not as it was sent, and takes nothing that follows it", asyn
   }
 });
 
-it("widens columns where nothing is lost, leaves out the others, and names them once", async () => {
+it("widens columns where that is lossless, skips the others, and reports them once", async () => {
   feeds++;
   for (const [name, type] of Object.entries({ long: "INT64", real: "DOUBLE", exact: "DOUBLE", flag: "BOOLEAN" }))
     await session.execute(`CREATE TIMESERIES root.types.d.${name} WITH DATATYPE=${type}`);
@@ -138,7 +138,7 @@ it("widens columns where nothing is lost, leaves out the others, and names them 
   ]);
 });
 
-it("names a column again that it has left out of a chunk which comes again", async () => {
+it("reports a skipped column again when its chunk is resent", async () => {
   feeds++;
   await session.execute("CREATE TIMESERIES root.again.d.flag WITH DATATYPE=BOOLEAN");
   const item = rowsOf(at(1), "root.again.d", [1n], { flag: ["INT32", [1]], fine: ["TEXT", ["x"]] });
@@ -152,7 +152,7 @@ it("names a column again that it has left out of a chunk which comes again", asy
   expect(await rows("SELECT flag, fine FROM root.again.d")).toEqual([[1, null, "y"]]);
 });
 
-it("leaves out series and rows that cannot be here, and takes the rest", async () => {
+it("skips series and rows that the target cannot store, and accepts the rest", async () => {
   feeds++;
   await session.execute("CREATE STORAGE GROUP root.deep.below");
   const from = await sender();
@@ -181,7 +181,7 @@ it("leaves out series and rows that cannot be here, and takes the rest", async (
   ]);
 });
 
-it("refuses a sender that is a copy of another one, or was set back", async () => {
+it("rejects a source that is a clone of another one, or was rolled back", async () => {
   feeds++;
   const from = await sender();
   const rowsAt = (minor: number) => [rowsOf(at(minor), "root.copy.d", [BigInt(minor)], { s: ["DOUBLE", [minor]] })];
@@ -206,7 +206,7 @@ it("refuses a sender that is a copy of another one, or was set back", async () =
   ]);
 });
 
-it("checks rights on the way, and ends streams that cannot be understood", async () => {
+it("checks privileges during a stream, and closes malformed streams", async () => {
   feeds++;
   await session.execute("CREATE USER edge 'edge-7'");
   await session.execute("GRANT USER edge PRIVILEGES INSERT_TIMESERIES, CREATE_TIMESERIES ON root.f7");
@@ -216,7 +216,7 @@ it("checks rights on the way, and ends streams that cannot be understood", async
   expect(await stranger.closed).toMatchObject({ code: "UNAUTHENTICATED" });
   const from = await sender("edge", "edge-7", 0, "root.f7");
   expect((await from.range(range(50))).error?.code).toBe("NO_PERMISSION");
-  // Also who has all rights sends nothing in the name of a source of another path.
+  // Not even root may send a source's feed to a different target path.
   const other = await sender("root", "root", 0, "root.f7");
   expect((await other.range({ ...range(50), targetPath: "root.f8" })).error?.code).toBe("SOURCE_MISMATCH");
   await expect(greet(connection("root", "root"), { feed: feeds, targetPath: "root.f8" })).rejects.toMatchObject({

@@ -18,9 +18,9 @@ const door = () => addressOf(state.nodes[0]?.sync ?? "");
 const log = () => readFileSync(state.nodes[0]?.logFile ?? "", "utf8");
 
 it.each([
-  ["with a length before its messages", [0, 0, 0, 30, 0x80, 1, 0, 1, 0, 0, 0, 5]],
-  ["without", [0x80, 1, 0, 1, 0, 0, 0, 5]],
-])("closes a sender made for Apache IoTDB, %s, and the log says what to do", async (_, bytes) => {
+  ["with framed messages", [0, 0, 0, 30, 0x80, 1, 0, 1, 0, 0, 0, 5]],
+  ["with unframed messages", [0x80, 1, 0, 1, 0, 0, 0, 5]],
+])("disconnects an Apache IoTDB sync client %s, and logs what to do", async (_, bytes) => {
   const before = log().length;
   const { host, port } = door();
   const socket = connect(port, host);
@@ -30,7 +30,7 @@ it.each([
   await expect.poll(() => log().slice(before)).toContain("like Apache IoTDB's sync client and pipes");
 });
 
-it("closes a caller whose address is not in the white list, and the log names it", async () => {
+it("disconnects a caller whose address is not in the allowlist, and logs the address", async () => {
   const before = log().length;
   const socket = connect({ ...door(), localAddress: LINK_ADDRESS });
   socket.on("error", () => undefined).resume(); // it may be reset
@@ -39,7 +39,7 @@ it("closes a caller whose address is not in the white list, and the log names it
   expect(log().slice(before)).toContain(LINK_ADDRESS);
 });
 
-it("goes on serving its own senders", async () => {
+it("keeps serving Ringtide sync clients", async () => {
   const connection = syncConnection(door());
   expect((await greet(connection)).clusterName).not.toBe("");
   connection.close();

@@ -29,7 +29,7 @@ function tableOf(sums: Awaited<ReturnType<typeof sumsOf>>) {
   return sums.map(({ series, day, count, first, last, sum }) => [series, day, count, first, last, sum]);
 }
 
-it("tells count, first, last and sum of each series and day, whatever lies between the days", async () => {
+it("returns count, first, last and sum per series and day, however far apart the days are", async () => {
   const text = "long ".repeat(50);
   const told = `250 bytes, CRC-32C ${crc32c(utf8Bytes(text)).toString(16)}`;
   const rows = [
@@ -57,13 +57,13 @@ it("tells count, first, last and sum of each series and day, whatever lies betwe
     ].sort(),
   );
   expect(tableOf(await sumsOf(as("root", "root"), { targetPath: "root", path: "root.*.b" }))).toHaveLength(1);
-  // The sender asks its own node at the port for clients.
+  // The sync client gets the source's sums from its own node's client port.
   const own = syncConnection(addressOf(state.nodes[0]?.rpc ?? ""), "root", "root", CLIENT_SERVICE);
   onTestFinished(() => own.close());
   expect(tableOf(await sumsOf(own, { targetPath: "root", path: "root.f7" })).sort()).toEqual(sums);
 });
 
-it("reads only for those who may, and only below the target path", async () => {
+it("requires the privilege to read, and reads only below the target path", async () => {
   await session.execute("CREATE USER edge 'edge-7'");
   const [edge, wanted] = [as("edge", "edge-7"), { targetPath: "root.f7", path: "root.f7.b" }];
   await expect(sumsOf(edge, wanted)).rejects.toMatchObject({ code: "NO_PERMISSION" });

@@ -6,7 +6,7 @@ import { eventually, freePort } from "@ringtide/testkit/testing";
 import { afterEach, expect, it, onTestFinished } from "vitest";
 import { isAlive, PROJECT, runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
 
-/* The program by itself: no node runs, and nothing answers for the other cluster. */
+/* Tests the sync client alone, without a source node or a target cluster. */
 
 const scripts: Script[] = [];
 const directories: string[] = [];
@@ -30,7 +30,7 @@ async function startClient(cwd: string, port: number): Promise<Script> {
   return script;
 }
 
-it("runs once for each data directory and centre, also after a kill -9, and is stopped by its script", async () => {
+it("runs once per data directory and target, restarts after kill -9, and is stopped by its script", async () => {
   const [cwd, port] = [home(), await freePort()];
   const first = await startClient(cwd, port);
   const second = await runScript("start-sync-client.sh", ["--server_port", `${port}`], { cwd });
@@ -66,7 +66,7 @@ it("keeps a lower priority with which it was started", async () => {
   expect(getPriority(child.pid)).toBeGreaterThanOrEqual(Math.min(getPriority() + 11, 19));
 });
 
-it("says with its exit code whether a person has to change something", async () => {
+it("reports in its exit code whether operator action is needed", async () => {
   const cwd = home();
   const retry = ["--once", "--max_number_of_sync_file_retry", "1", "--server_port", `${await freePort()}`];
   const run = (...flags: string[]) => runScript("start-sync-client.sh", [...retry, ...flags], { cwd });
@@ -76,7 +76,7 @@ it("says with its exit code whether a person has to change something", async () 
     code: 1,
     err: expect.stringContaining("target_path='f7' is not allowed"),
   });
-  // Without --once, too: nothing has to be waited for.
+  // It also exits without --once, because retrying would not help.
   const missing = ["--user", "f7", "--password_file", "nothing", "--server_port", `${await freePort()}`];
   expect(await runScript("start-sync-client.sh", missing, { cwd })).toMatchObject({
     code: 1,

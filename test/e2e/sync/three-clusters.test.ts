@@ -5,7 +5,7 @@ import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { askToCopy, beginCopy } from "../../support/copy-client.ts";
 import { Script } from "../../support/scripts.ts";
 
-/* A plant sends to its region and to the head office, and the region sends on to the head office. */
+/* A plant syncs to its region and to the head office, and the region syncs to the head office too. */
 
 let plant: LocalClusterState;
 let region: LocalClusterState;
@@ -13,7 +13,7 @@ let head: LocalClusterState;
 beforeAll(async () => {
   const start = async (cluster_name: string) => {
     const cluster = await startTestCluster({ nodes: 1, flags: { cluster_name } });
-    // Waits until the cluster knows what copies are.
+    // Wait until the cluster supports sync.
     const { name } = await beginCopy(dataOf(cluster));
     await askToCopy(dataOf(cluster), { do: "end", name });
     return cluster;
@@ -45,7 +45,7 @@ async function execute({ nodes }: LocalClusterState, sql: string): Promise<unkno
   }
 }
 
-it("brings rows, updates and deletions to two centres, each at its own pace, and along a chain", async () => {
+it("sends rows, updates and deletions to two targets independently, and along a chain", async () => {
   const [direct, passedOn] = ["SELECT s FROM root.plant.a.d", "SELECT s FROM root.region.plant.a.d"];
   await execute(plant, "INSERT INTO root.a.d(time, s) VALUES (1, 1.5), (2, 2.5)");
   await send(plant, region, "root.plant");
@@ -66,7 +66,7 @@ it("brings rows, updates and deletions to two centres, each at its own pace, and
   await send(plant, region, "root.plant");
   expect(await execute(region, direct)).toEqual(second);
   expect(await execute(head, direct)).toEqual(first);
-  // The plant has kept the deletion for the centre that lacks it.
+  // The plant has kept the deletion for the target that has not received it yet.
   await Promise.all([send(plant, head, "root.plant"), send(region, head, "root.region")]);
   expect(await execute(head, direct)).toEqual(second);
   expect(await execute(head, passedOn)).toEqual(second);

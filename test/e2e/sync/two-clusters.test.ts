@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { runScript, Script } from "../../support/scripts.ts";
 
-/* An edge and a centre of real nodes, and the program that sends. */
+/* Tests sync end to end, with a real source cluster (`edge`), target cluster (`centre`) and sync client. */
 
 const scripts: Script[] = [];
 const sessions: Session[] = [];
@@ -32,7 +32,7 @@ afterAll(async () => {
   await Promise.all([edge, centre].map(endTestCluster));
 });
 
-/** All rows of the edge arrive here. */
+/** The path in the target cluster under which all synced rows are stored. */
 const TARGET = ["--target_path", "root.f7"];
 
 function startClient(...flags: string[]): Script {
@@ -57,7 +57,7 @@ async function rowsOf(session: Session, path: string) {
   ]);
 }
 
-it("has rows of the edge at the centre after a period, without a FLUSH", async () => {
+it("rows reach the target after one period, without a FLUSH", async () => {
   await from.execute("INSERT INTO root.line1.m1(time, s, t) VALUES (1, 1.5, 'a'), (2, 2.5, NULL)");
   const client = startClient("--sync_period_in_second", "1", ...TARGET);
   const arrived = async () => (await rowsOf(to, "root.f7.line1.m1").catch(() => [])).length === 2;
@@ -71,7 +71,7 @@ it("has rows of the edge at the centre after a period, without a FLUSH", async (
   expect(await client.finished()).toMatchObject({ code: 0 });
 });
 
-it("keeps its rows while the centre is read-only, and sends them afterwards", async () => {
+it("keeps its rows while the target is read-only, and sends them afterward", async () => {
   await from.execute("INSERT INTO root.line1.held(time, s) VALUES (1, 1.5)");
   await to.execute("SET SYSTEM TO READONLY");
   const client = startClient("--sync_period_in_second", "1", ...TARGET);
@@ -84,7 +84,7 @@ it("keeps its rows while the centre is read-only, and sends them afterwards", as
   await eventually("the row arrives", async () => (await rowsOf(to, "root.f7.line1.held")).length === 1);
 });
 
-it("tells the operators of the edge what keeps it from sending", async () => {
+it("shows the source cluster's operators why it cannot send", async () => {
   await to.execute("CREATE USER wary 'right-7'");
   const password = `${edge.directory}/wrong`;
   writeFileSync(password, "wrong-7\n", { mode: 0o600 });
@@ -107,7 +107,7 @@ it("tells the operators of the edge what keeps it from sending", async () => {
   await eventually("all is well", async () => !(await shown()).includes("cannot send"));
 });
 
-it("brings every row once although the sender is killed again and again", async () => {
+it("delivers every row once although the sync client is killed repeatedly", async () => {
   const [devices, rows] = [40, 20_000];
   const times = Array.from({ length: rows }, (_, i) => i);
   for (let d = 0; d < devices; d++) {
@@ -140,7 +140,7 @@ it("brings every row once although the sender is killed again and again", async 
   expect(await counts(to, "root.f7.line2"), `SEED=${SEED}`).toEqual(await counts(from, "root.line2"));
 });
 
-it("says whether both have the same, and what differs", async () => {
+it("--verify reports whether both clusters have the same data, and what differs", async () => {
   await from.execute("INSERT INTO root.line3.m1(time, s, t) VALUES (1, 1.5, 'a'), (2, 2.5, 'b')");
   await from.execute("INSERT INTO root.line7.m1(time, s) VALUES (1, 1.5)");
   const verify = (...flags: string[]) => startClient(...TARGET, "--verify", ...flags).finished();
@@ -163,7 +163,7 @@ it("says whether both have the same, and what differs", async () => {
   });
 });
 
-it("leaves out what does not fit at the centre, and brings it when it is told to", async () => {
+it("skips a series whose type differs in the target, and sends it on --resend", async () => {
   await to.execute("SET STORAGE GROUP TO root.f7.line4");
   await to.execute("CREATE TIMESERIES root.f7.line4.m1.s WITH DATATYPE=TEXT");
   await from.execute("INSERT INTO root.line4.m1(time, s, t) VALUES (1, 1.5, 'a'), (2, 2.5, 'b'), (3, 3.5, 'c')");

@@ -16,7 +16,7 @@ async function senderTo({ nodes }: LocalClusterState): Promise<Sender> {
   return new Sender(connection);
 }
 
-it("waits while a group has no leader, and then takes the rows once", async () => {
+it("waits while a group has no leader, and then stores the rows once", async () => {
   const state = await startTestCluster({ nodes: 2, replicas: 2 });
   onTestFinished(() => endTestCluster(state));
   const sender = await senderTo(state);
@@ -32,7 +32,7 @@ it("waits while a group has no leader, and then takes the rows once", async () =
   await session.close();
 });
 
-it("says that its disks are full, after a while, and has taken nothing", async () => {
+it("reports DISK_FULL after waiting, and accepts nothing", async () => {
   const state = await startTestCluster({ nodes: 1, flags: { disk_low_water_bytes: String(2 ** 50) } });
   onTestFinished(() => endTestCluster(state));
   const sender = await senderTo(state);

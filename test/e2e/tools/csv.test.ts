@@ -103,7 +103,7 @@ it("keeps backslashes that IoTDB's tool would have meant as escapes", async () =
   expect(await rowsOf("SELECT s FROM root.a.d")).toEqual([[1, "a\\,b\\n"]]);
 });
 
-it("exports with the flags of IoTDB, and runs nothing but queries", async () => {
+it("exports with IoTDB's flags, and runs only queries", async () => {
   await session.execute("INSERT INTO root.a.d(time, v) VALUES (1, 1.5), (2, 2.5), (3, 3.5)");
   put("queries.sql", "SELECT v FROM root.a.d\n\nSELECT count(v) FROM root.a.d\n");
   const words = ["-td", "out", "-s", "queries.sql", "-f", "part", "-datatype", "false", "-lpf", "2", "-t", "9000"];
@@ -116,7 +116,7 @@ it("exports with the flags of IoTDB, and runs nothing but queries", async () => 
   }
 });
 
-it("takes types from the title, then from the series, then from the rows", async () => {
+it("takes types from the column headers, then from the series, then from the rows", async () => {
   await session.execute("CREATE TIMESERIES root.a.d1.number(n) WITH DATATYPE=INT32");
   const titles = "Time,Device,n,s(STRING),day(DATE),at(TIMESTAMP),raw(BLOB),film(OBJECT)";
   put("new.csv", `${titles}\n1,root.a.d1,7,"a\\,b",2026-01-31,5,0xff,x\n1,root.a.\`d 2\`,8,,,,,\n`);
@@ -130,7 +130,7 @@ it("takes types from the title, then from the series, then from the rows", async
   expect(await rowsOf('SELECT * FROM root.a."d 2"')).toEqual([[1, 8n]]);
 });
 
-it("writes rejected rows to a file that can be imported once it is mended", async () => {
+it("writes rejected rows to a file that can be imported once it is corrected", async () => {
   await session.execute("CREATE TIMESERIES root.a.d.on WITH DATATYPE=BOOLEAN");
   put("in.csv", "Time;kWh(DOUBLE);on(INT32)\n1;1,5;\n2;two;\n;3,5;\n4;;1\n1;9,5;\n");
   const words = ["--into", "root.a.d", "-fd", "failed", "--duplicates", "last"];
@@ -157,14 +157,14 @@ it("writes rejected rows to a file that can be imported once it is mended", asyn
   ]);
 });
 
-it("rejects a row beyond the year 9999 without the rows beside it", async () => {
+it("rejects a row beyond the year 9999, and imports the other rows", async () => {
   put("in.csv", "Time,root.a.d.v\n1,1\n1775210400000000,2\n3,3\n");
   const { out, err } = await run("import-csv.sh", "in.csv");
   expect(out).toContain("imported 2 rows of in.csv; rejected: 1 row");
   expect(err).toContain("line 3: root.a.d.v: TIME_OUT_OF_RANGE");
 });
 
-it("reads rejected rows as their whole file was read", async () => {
+it("reads a file of rejected rows with the formats of the original file", async () => {
   put("in.csv", "Time\troot.a.d.v\troot.a.d.n(INT32)\n13/04/2026\t1,5\t1\n03/04/2026\t1.234\ttwo\n");
   expect((await run("import-csv.sh", "in.csv")).code).toBe(1);
   put("mended.csv", textOf("in.csv.failed.csv").replace("\ttwo", "\t2"));
@@ -172,7 +172,7 @@ it("reads rejected rows as their whole file was read", async () => {
   expect(await rowsOf("SELECT v FROM root.a.d WHERE n = 2")).toEqual([[Date.parse("2026-04-03"), 1234]]);
 });
 
-it("writes nothing of a file whose dates could be two days, and goes on with the next", async () => {
+it("imports nothing from a file with ambiguous dates, and continues with the next file", async () => {
   mkdirSync(`${cwd}/in`);
   put("in/1.csv", "Time,root.a.d.first\n03/04/2026,1\n");
   put("in/2.csv", "Time,root.a.d.second\n13/04/2026,1\n");
@@ -181,7 +181,7 @@ it("writes nothing of a file whose dates could be two days, and goes on with the
   expect((await rowsOf("SHOW TIMESERIES")).map(([path]) => path)).toEqual(["root.a.d.second"]);
 });
 
-it("says how to go on when the disk of rejected rows is full, and loses none of them", async () => {
+it("says how to resume when the disk for rejected rows is full, and loses none of them", async () => {
   put("in.csv", "Time,root.a.d.v(INT32)\n1,1\n2,two\n");
   symlinkSync("/dev/full", `${cwd}/in.csv.failed.csv`);
   const { code, err } = await run("import-csv.sh", "in.csv");
@@ -191,7 +191,7 @@ it("says how to go on when the disk of rejected rows is full, and loses none of 
   expect(textOf("in.csv.failed.csv")).toContain("2,two");
 });
 
-it.each(["SIGINT", "SIGKILL"] as const)("goes on after %s, with each rejected row once", async (signal) => {
+it.each(["SIGINT", "SIGKILL"] as const)("resumes after %s, and saves each rejected row once", async (signal) => {
   const rows = Array.from({ length: 30_000 }, (_, i) => `${i},${i % 100 === 0 ? "x" : i}\n`);
   put("long.csv", `Time,root.a.d.v(INT32)\n${rows.join("")}`);
   const env = {
@@ -213,7 +213,7 @@ it.each(["SIGINT", "SIGKILL"] as const)("goes on after %s, with each rejected ro
   expect(existsSync(`${cwd}/long.csv.progress`)).toBe(false);
 });
 
-it("has the shell write its answers to --output, which a failure leaves as it was", async () => {
+it("the shell writes its results to --output, and a failure leaves that file unchanged", async () => {
   await session.execute("INSERT INTO root.a.d(time, v) VALUES (1, 1.5)");
   const words = ["-e", "SELECT v FROM root.a.d", "--output", "rows"];
   expect(await succeeds("start-cli.sh", ...words, "--format", "json")).toBe("");

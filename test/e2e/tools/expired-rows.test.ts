@@ -9,7 +9,7 @@ import { IotdbClient } from "../../support/iotdb-client.ts";
 import { runScript, temporaryDirectory } from "../../support/scripts.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 
-/* Every program that writes says how many of its rows a TTL had already expired. */
+/* Tests that every program that writes rows reports how many of them were already expired under a TTL. */
 
 const cwd = temporaryDirectory();
 let state: LocalClusterState;

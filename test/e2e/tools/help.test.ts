@@ -9,7 +9,7 @@ const SCRIPTS = globSync("sbin/*.sh", { cwd: PROJECT }).filter((path) => path !=
 
 describe("the scripts in sbin", () => {
   it.each(SCRIPTS.sort())("%s has a help text", async (path) => {
-    // Without the bundles of the other tests: this shows that each program also starts from its sources.
+    // Skip the bundles that other tests use, to check that each program also starts from its source.
     const env = { ...process.env, NODE_OPTIONS: "" };
     const { stdout } = await promisify(execFile)(join(PROJECT, path), ["--help"], { cwd: PROJECT, env });
     expect(stdout).toContain(path.slice("sbin/".length));

@@ -22,7 +22,7 @@ it.each([
   expect(err).toMatch(new RegExp(`^NET_UNREACHABLE: cannot connect to ${node}: `, "m"));
 });
 
-it("the shell goes on to the next node of -h when one is down", async () => {
+it("the shell fails over to the next node of -h when one is down", async () => {
   const nodes = [`127.0.0.1:${await freePort()}`, ...rpcAddresses(await sharedCluster({ nodes: 1 }))];
   expect(await runScript("start-cli.sh", ["-h", nodes.join(), "-e", "SHOW VERSION"])).toMatchObject({ code: 0 });
 });

@@ -39,7 +39,7 @@ async function column(statement: string, place = 0): Promise<readonly string[]> 
   return (await (await session.execute(statement)).toArray()).map(({ values }) => String(values[place]));
 }
 
-/** All points of the cluster. */
+/** Returns all points in the cluster. */
 async function stored(): Promise<Series> {
   const series: Series = new Map();
   const result = await session.execute("SELECT ** FROM root");
@@ -55,14 +55,14 @@ async function stored(): Promise<Series> {
 }
 
 const expected = (name: string) => expectedIn(`${WRITERS}/${name}.expected.zst`);
-/** Puts a file of a writer into the folder `in`. */
+/** Copies a fixture from `WRITERS` into the directory `in`. */
 function put(name: string, as: string): string {
   cpSync(`${WRITERS}/${name}.tsfile`, `${cwd}/in/${as}`);
   return `${cwd}/in/${as}`;
 }
 
 it.each(readdirSync(SERVERS).filter((name) => existsSync(`${SERVERS}/${name}/data`) && !name.endsWith("-us")))(
-  "gives the answers of IoTDB %s after a load of its data folder",
+  "returns the same results as IoTDB %s after loading its data directory",
   async (release) => {
     const { code, out, err } = await load(`${SERVERS}/${release}/data`);
     expect(code, out + err).toBe(0);
@@ -71,7 +71,7 @@ it.each(readdirSync(SERVERS).filter((name) => existsSync(`${SERVERS}/${name}/dat
   },
 );
 
-it("brings the types, aliases, tags and attributes of a data folder, and which devices are aligned", async () => {
+it("loads the types, aliases, tags, attributes and aligned devices of a data directory", async () => {
   const { out } = await load(`${SERVERS}/2.0.1-beta-properties/data`);
   expect(out).toContain("aliases, tags or attributes of 4 series");
   const rows = await (await session.execute("SHOW TIMESERIES root.plant")).toArray();
@@ -132,7 +132,7 @@ it("names each file that it cannot read with the cause, and loads the others", a
   expect(await column("SHOW DEVICES root.small.**")).toEqual(["root.small.a", "root.small.b"]);
 });
 
-it("widens values for a series of another type where nothing is lost, and names the others", async () => {
+it("widens values for a series of another type where that is lossless, and reports the others", async () => {
   const wanted = expected("2.5.0-aligned");
   const device = "root.aligned.nulls";
   const types = { INT32_RLE_SNAPPY: "INT64", FLOAT_GORILLA_SNAPPY: "DOUBLE", INT64_TS_2DIFF_SNAPPY: "DOUBLE" };
@@ -149,7 +149,7 @@ it("widens values for a series of another type where nothing is lost, and names 
   expect(differences(await stored(), wanted)).toEqual([]);
 });
 
-it("refuses times that would lose digits, and makes storage groups at the level that is asked for", async () => {
+it("rejects timestamps that would lose precision, and creates storage groups at the requested level", async () => {
   const file = `${WRITERS}/0.12.6-pages.tsfile`;
   const { code, err } = await load("-tp", "us", file);
   expect([code, err]).toEqual([1, expect.stringMatching(/timestamps in us do not fit the cluster's precision of ms/)]);
@@ -167,12 +167,12 @@ it("refuses times that would lose digits, and makes storage groups at the level 
   for (const group of await column("SHOW STORAGE GROUP")) expect(group.split(".")).toHaveLength(3);
 });
 
-it("goes on after kill -9, and not beyond a file that has failed", async () => {
+it("resumes after kill -9, but never past a file that has failed", async () => {
   for (let version = 1; version <= 30; version++) put("0.12.6-compressions", `1-${version}-0.tsfile`);
   const last = put("0.12.6-open", "1-31-0.tsfile");
   const script = new Script("load-tsfile.sh", flags("in"), { cwd });
   await eventually("it has begun", async () => script.err.includes("31 files"));
-  // Progress is noted every two seconds.
+  // Progress is saved every 2 s.
   script.child.kill("SIGSTOP");
   await letTimePass(2100);
   script.child.kill("SIGCONT");
@@ -210,7 +210,7 @@ it("moves and deletes files as IoTDB's script does, but none that has to be load
   expect(await load("fail", "-of", "delete")).toMatchObject({ code: 1, err: expect.stringContaining("use mv") });
 });
 
-/** Creates the user `mover`, and returns a `load` in his name. */
+/** Creates the user `mover`, and returns a `load` that runs as that user. */
 async function loadOfUser(privileges: string) {
   await session.execute("CREATE USER mover 'secret'");
   onTestFinished(async () => void (await session.execute("DROP USER mover")));
@@ -244,7 +244,7 @@ it("needs only INSERT_TIMESERIES, and SET_STORAGE_GROUP to choose the storage gr
   expect(await levelsAfterLoad()).toEqual(new Set([2]));
 });
 
-it("says what is missing before it loads anything", async () => {
+it("reports missing input before it loads anything", async () => {
   expect(await load()).toMatchObject({ code: 1, err: expect.stringContaining("specify a TsFile or a directory") });
   expect(await load("none")).toMatchObject({ code: 1, err: "DISK_NOT_FOUND: none does not exist\n" });
   expect(await load(".")).toMatchObject({ code: 1, err: expect.stringContaining("contains no .tsfile files") });

@@ -6,7 +6,7 @@ import { PROJECT, temporaryDirectory } from "../../support/scripts.ts";
 /** A program for another system, whose interpreter is missing. npm installs such a program where libc is not glibc. */
 const FOREIGN = "#!/lib/ld-of-another-system\n";
 
-describe("where the Node that npm installed does not run", () => {
+describe("when the Node.js that npm installed does not run", () => {
   /** The project as npm leaves it on such a system. The link makes its modules available. */
   const home = temporaryDirectory();
   const own = `${home}/node_modules/.bin/node`;
@@ -36,7 +36,7 @@ describe("where the Node that npm installed does not run", () => {
     });
   }
 
-  it("scripts take the first one on the PATH that does and is new enough", async () => {
+  it("scripts use the first one on the PATH that runs and is new enough", async () => {
     const good = program("good", `#!/bin/sh\nexec "${process.execPath}" "$@"\n`);
     const old = program("old", "#!/bin/sh\necho v22.1.0\n");
     for (const script of ["start-node.sh", "start-cli.sh", "nodetool.sh", "local-cluster.sh"]) {
@@ -46,7 +46,7 @@ describe("where the Node that npm installed does not run", () => {
     }
   });
 
-  it("scripts say what they tried when none is", async () => {
+  it("scripts list what they tried when none is usable", async () => {
     const old = program("old", "#!/bin/sh\necho v22.1.0\n");
     const { code, err } = await run("nodetool.sh", `${home}/node_modules/.bin`, old);
     expect(code).toBe(1);

@@ -29,7 +29,7 @@ afterEach(async () => {
 describe("every script", () => {
   const all = readdirSync(`${PROJECT}/sbin`).filter((name) => name !== "lib.sh");
 
-  it("explains itself with examples", async () => {
+  it("has a help text with examples", async () => {
     expect(all.length).toBeGreaterThanOrEqual(6);
     const answers = await Promise.all(all.map(async (name) => ({ name, ...(await runScript(name, ["--help"])) })));
     for (const { name, code, out, err } of answers) {
@@ -46,7 +46,7 @@ describe("every script", () => {
     for (const { name, code, err } of answers) {
       expect({ name, code }).toEqual({ name, code: 1 });
       expect(err, name).not.toBe("");
-      expect(err, name).not.toContain("    at "); // there is no stack
+      expect(err, name).not.toContain("    at "); // no stack trace
     }
   });
 });
@@ -84,7 +84,7 @@ async function sql(port: number, statement: string): Promise<string> {
 const runFiles = (home: string) => readdirSync(`${home}/run`);
 
 describe("start-node.sh and stop-node.sh", () => {
-  it("start from configuration files and flags, end cleanly on SIGTERM, and go on with the data", async () => {
+  it("start from configuration files and flags, exit cleanly on SIGTERM, and restart with the data", async () => {
     const home = directory();
     const [ports] = await portsFor(1);
     if (ports === undefined) throw new Error("no ports");
@@ -108,7 +108,7 @@ describe("start-node.sh and stop-node.sh", () => {
     expect((await second.finished()).code).toBe(0);
   });
 
-  it("stop the nodes of a directory, be they ready or waiting for seeds, and no other process", async () => {
+  it("stop the nodes of a directory, whether ready or waiting for seeds, and no other process", async () => {
     const home = directory();
     const otherHome = directory();
     const [one, two, three, missing] = await portsFor(4);
@@ -179,7 +179,7 @@ describe("local-cluster.sh and nodetool.sh", () => {
     rmSync(home, { recursive: true, force: true });
   });
 
-  it("tell pids, data directories and addresses as the last line", () => {
+  it("print pids, data directories and addresses as the last line", () => {
     expect(launched).toEqual({
       directory: `${home}/my cluster`,
       replicas: 2,
@@ -198,9 +198,9 @@ describe("local-cluster.sh and nodetool.sh", () => {
     expect(readdirSync(home)).toEqual(["my cluster"]);
   });
 
-  it("show the cluster's status and ring, for people and for programs", async () => {
+  it("show the cluster's status and ring, as tables and as JSON", async () => {
     const ask = (...args: string[]) => runScript("nodetool.sh", ["-h", "127.0.0.1", "-p", port(2), ...args]);
-    // A status shows a node as down when it takes over a second to answer.
+    // The status shows a node as down when it takes over 1 s to respond.
     const askStatus = async () => JSON.parse((await ask("status", "--format", "json")).out) as StatusReport;
     let status = await askStatus();
     await eventually("all replicas serve", async () => {
@@ -255,7 +255,7 @@ describe("local-cluster.sh and nodetool.sh", () => {
     expect(await sql(Number(port(3)), "SELECT s FROM root.lc.d")).toContain(",7\n");
   });
 
-  it("say what is wrong: no cluster, no such node, a setting that the cluster was not made with", async () => {
+  it("report a missing cluster, an unknown node, and a setting that conflicts with the cluster", async () => {
     const wrong = (...args: string[]) => runScript("local-cluster.sh", args, { cwd: home });
     expect(await wrong("stop", "--dir", "nothing")).toMatchObject({
       code: 1,

@@ -24,7 +24,7 @@ afterAll(async () => {
   rmSync(home, { recursive: true, force: true });
 });
 
-/** The cells of the table below a heading that begins with `heading`, without the names. */
+/** Returns the cells of the table below the heading that starts with `heading`, without the column headers. */
 function shown(heading: string, out = first.out): string[][] {
   const section = out.split("\n== ").find((text) => text.startsWith(heading));
   expect(section, heading).toBeDefined();
@@ -47,7 +47,7 @@ function nodes(): { pid: number; rpc: string }[] {
 }
 
 describe("the first run", () => {
-  it("succeeds, and shows what a terminal of 120 columns holds", () => {
+  it("succeeds, and prints tables that fit in 120 columns", () => {
     expect(first).toMatchObject({ code: 0 });
     expect(first.err).not.toMatch(/[A-Z]+_[A-Z]+: /);
     for (const line of first.out.split("\n").filter((text) => /^[│┌]/.test(text)))
@@ -69,7 +69,7 @@ describe("the first run", () => {
     expect(first.out).toMatch(/│ data\(3,0\) │ 3 +│ 3, 1, 2 │/);
   });
 
-  it("answers as the data set does: raw", () => {
+  it("returns the data set's values: raw", () => {
     const lines = linesOfDevice(SEATTLE).filter((line) => /2012-07-0[1-5]/.test(day(line)));
     expect(lines).toHaveLength(5);
     expect(shown("Query: raw")).toEqual(
@@ -77,7 +77,7 @@ describe("the first run", () => {
     );
   });
 
-  it("answers as the data set does: filter", () => {
+  it("returns the data set's values: filter", () => {
     const lines = linesOfDevice(SEATTLE).filter((line) => number(line, "temp_max") > 34);
     expect(lines.length).toBeGreaterThan(0);
     expect(shown("Query: filter")).toEqual(
@@ -85,7 +85,7 @@ describe("the first run", () => {
     );
   });
 
-  it("answers as the data set does: aggregate", () => {
+  it("returns the data set's values: aggregate", () => {
     const [row = []] = shown("Query: aggregate");
     const [count, average, greatest] = row.map(Number);
     const lines = linesOfDevice(SEATTLE);
@@ -94,7 +94,7 @@ describe("the first run", () => {
     expect(greatest).toBe(Math.max(...lines.map((line) => number(line, "wind"))));
   });
 
-  it("answers as the data set does: downsample by month", () => {
+  it("returns the data set's values: downsample by month", () => {
     const rows = shown("Query: downsample");
     expect(rows).toHaveLength(12);
     rows.forEach(([time, average, greatest], month) => {
@@ -105,7 +105,7 @@ describe("the first run", () => {
     });
   });
 
-  it("answers as the data set does: last", () => {
+  it("returns the data set's values: last", () => {
     const expected = ["root.weather.new_york", SEATTLE].flatMap((device) => {
       const last = linesOfDevice(device).reduce((newest, line) => (line.time > newest.time ? line : newest));
       const names = DEVICES[device]?.measurements.toSorted() ?? [];
@@ -118,7 +118,7 @@ describe("the first run", () => {
     expect(rows).toEqual(expected);
   });
 
-  it("goes on without the node that it killed, and has its rows on it again", () => {
+  it("continues without the node that it killed, and that node has all rows after its restart", () => {
     const end = linesOfDevice(SEATTLE).slice(-2);
     expect(shown("Killing node")).toEqual([
       ...end.map((line) => [day(line), `${number(line, "temp_max")}`, `${number(line, "temp_min")}`]),
@@ -169,7 +169,7 @@ describe("the node that was killed and restarted", () => {
   });
 });
 
-describe("once more, and the end", () => {
+describe("a second run, and --stop", () => {
   it("replaces the cluster of the first run", async () => {
     const before = nodes();
     const second = await quickstart();

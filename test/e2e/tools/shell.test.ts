@@ -10,16 +10,16 @@ import { LONG_ROWS, type Shared } from "./shell/shared.ts";
 import { bash, statementCases } from "./shell/statement-cases.ts";
 import { terminalCases } from "./shell/terminal-cases.ts";
 
-/** Number of rows and columns of text. At full length they are more than the shell may hold in memory. */
+/** The size of a large text result. At full length, it exceeds the memory that the shell may use. */
 const TEXT_ROWS = amount(4500, 13_500);
 const TEXT_COLUMNS = 20;
 const TEXT = "x".repeat(1000);
 const MEMORY_KIB = 250 * 1024;
 const TEXTS = `SELECT ${new Array(TEXT_COLUMNS).fill("t").join(", ")} FROM root.long.texts`;
 
-/* One cluster of three nodes for all cases. The last case ends two of the nodes. */
+/* One cluster of three nodes for all cases. The last case kills two of the nodes. */
 let shared: Shared;
-/** Number of rows that slow readers got. They take longer than a query may, and wait while other cases run. */
+/** The row counts of readers that pause longer than the query timeout. They wait while other cases run. */
 let slowReads: Promise<PromiseSettledResult<number>[]>;
 
 beforeAll(async () => {
@@ -44,7 +44,7 @@ afterAll(async () => {
 
 async function readLate(address: string): Promise<number> {
   const reader = await connect({ addresses: [address] });
-  // The node's own work has to fit into this limit, while the reader's pause does not count.
+  // The node's own work must finish within this timeout; the reader's pause does not count.
   const timeoutMs = checksSpeed ? 10_000 : HANG_LIMIT_MS;
   const result = await reader.execute("SELECT s FROM root.long.sines", { timeoutMs });
   await letTimePass(12_000);
@@ -77,7 +77,7 @@ describe("a long result", () => {
     }
   });
 
-  it.runIf(process.platform === "linux")("waits in constant memory for a reader who takes his time", async () => {
+  it.runIf(process.platform === "linux")("waits in constant memory for a slow reader", async () => {
     const args = ["-p", shared.port, "--format", "csv", "-e", TEXTS];
     const child = spawn(`${PROJECT}/sbin/start-cli.sh`, args, { stdio: ["ignore", "pipe", "pipe"] });
     const closed = once(child, "close");
@@ -97,7 +97,7 @@ describe("a long result", () => {
     expect(peakKib).toBeLessThan(MEMORY_KIB);
   });
 
-  it("ends quietly with a reader who leaves", async () => {
+  it("exits quietly when its reader closes the pipe", async () => {
     const { code, out, err } = await bash(`set -o pipefail; SHELL -e '${TEXTS}' | head -c 1000`, shared);
     expect({ code, err, length: out.length }).toEqual({ code: 0, err: "", length: 1000 });
   });
@@ -116,12 +116,12 @@ describe("a long result", () => {
 
 terminalCases(() => shared);
 
-it("a result is complete from every node, though its reader takes longer than the query may", async () => {
+it("a result is complete on every node, even if its reader pauses longer than the query timeout", async () => {
   const complete = { status: "fulfilled", value: LONG_ROWS };
   expect(await slowReads).toEqual([complete, complete, complete]);
 });
 
-it("an insert says who is missing while it waits for a majority", async () => {
+it("an insert reports which nodes are missing while it waits for a majority", async () => {
   const [, second, third] = shared.cluster.nodes;
   for (const node of [second, third]) process.kill(node?.pid ?? 0, "SIGKILL");
   const args = ["-p", shared.port, "-e", "INSERT INTO root.alone(time, x) VALUES (1, 1)"];

@@ -8,7 +8,7 @@ import { rpcAddresses } from "../../support/cluster.ts";
 import { Script, temporaryDirectory } from "../../support/scripts.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 
-it("ends a tool after one signal, although its clean stop hangs in a read", async () => {
+it("one signal ends a tool, even if its clean shutdown is blocked in a read", async () => {
   const { host, port } = addressOf(rpcAddresses(await sharedCluster({ nodes: 1 }))[0] ?? "");
   const cwd = temporaryDirectory();
   onTestFinished(() => rmSync(cwd, { recursive: true }));

@@ -8,7 +8,7 @@ import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cl
 import { type Finished, runScript } from "../../support/scripts.ts";
 import { hasTerminal, Terminal } from "../../support/terminal.ts";
 
-/** What users store or type is text wherever it leaves the product: no command, no line, no formula, no markup. */
+/** Tests that no output turns user text into a terminal command, a forged line, a formula or markup. */
 
 const TEXTS = [
   "\u001b]0;owned\u0007\u001b[2J",
@@ -28,7 +28,7 @@ const TEXTS = [
 ];
 const NAMES = TEXTS.map(quotedNode);
 
-/** Characters that no output for people has, except at the end of a line. */
+/** Control characters that human-readable output must not contain, except for line feeds. */
 const COMMANDS = /(?!\n)[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/u;
 
 let state: LocalClusterState;
@@ -90,17 +90,17 @@ it("tables and JSON have no control characters, and JSON has every text", async 
   expect(values).toEqual(TEXTS);
 });
 
-/** The fields of CSV, as RFC 4180 has them. */
+/** Splits CSV into fields, following RFC 4180. */
 function fieldsOf(csv: string): string[] {
   return Array.from(csv.matchAll(/(?:"((?:[^"]|"")*)"|([^",\n]*))(?:,|\n)/g), ([, quoted, plain]) =>
     quoted === undefined ? (plain ?? "") : quoted.replaceAll('""', '"'),
   );
 }
 
-/** Tells a user whose CSV would run formulas in a spreadsheet what to do. */
+/** The note that warns when a spreadsheet would run formulas in the CSV, and says what to do. */
 const FORMULA_NOTE = /^note: .*--for-spreadsheets.*\n/m;
 
-it("CSV has every text exactly, and says when a spreadsheet would take one for a formula", async () => {
+it("CSV has every text exactly, and warns when a spreadsheet would treat one as a formula", async () => {
   const texts = (csv: string) =>
     fieldsOf(csv)
       .filter((_, i) => i % 2 === 1)
@@ -124,7 +124,7 @@ it("CSV for spreadsheets has no formulas", async () => {
   }
 });
 
-it("errors and notes quote texts on their own line", async () => {
+it("errors and notes keep quoted texts on one line", async () => {
   const quoted = (text: string) => `'${text.replaceAll("\\", "\\\\").replaceAll("'", "''")}'`;
   const statements = TEXTS.flatMap((text) => [
     `SELECT t FROM root.texts.values WHERE ${quoted(text)}`,
@@ -137,7 +137,7 @@ it("errors and notes quote texts on their own line", async () => {
     ended.push(await shell(format, [...statements, ...missing].join(";\n"), "--continue"));
   for (const { err } of ended) {
     expect(err).not.toMatch(COMMANDS);
-    // Below an error in SQL stands the line with the mistake, with a pointer to it.
+    // An SQL error is followed by the offending line and a pointer to the mistake. Ignore both.
     expect(err.replaceAll(/^.*\n *\^+$/gm, "")).not.toMatch(/^FATAL/m);
     expect(err.length).toBeGreaterThan(1000);
   }
@@ -154,7 +154,7 @@ it("nodetool has no control characters in tables, JSON and errors", async () => 
     }
 });
 
-it("pages for monitoring are plain text, and repeat nothing that was asked for", async () => {
+it("monitoring pages are plain text, and do not echo the request", async () => {
   for (const page of ["ready", "metrics", "%3Cscript%3E", "<script>"]) {
     const answer = await fetch(`http://127.0.0.1:${Number(port) + 1}/${page}`);
     expect(answer.headers.get("content-type")).toMatch(/^text\/plain/);
@@ -163,7 +163,7 @@ it("pages for monitoring are plain text, and repeat nothing that was asked for",
   }
 });
 
-it("the node's log has an object on each line", () => {
+it("the node's log has one JSON object per line", () => {
   const lines = readFileSync(state.nodes[0]?.logFile ?? "", "utf8")
     .trimEnd()
     .split("\n");
@@ -171,7 +171,7 @@ it("the node's log has an object on each line", () => {
   expect(lines.filter((line) => COMMANDS.test(line))).toEqual([]);
 });
 
-it("scripts take names of directories as they are", async () => {
+it("scripts treat directory names literally", async () => {
   const home = "/nowhere/$(touch owned) `x` 'a' \\033[2J \u001b[2J";
   const [stopped, refused, missing] = await Promise.all([
     runScript("stop-node.sh", ["--home", home]),
@@ -192,7 +192,7 @@ async function queryCount(): Promise<number> {
   );
 }
 
-it.runIf(hasTerminal)("completion offers no name that the terminal would obey", async () => {
+it.runIf(hasTerminal)("completion offers no name with terminal control sequences", async () => {
   const { directory } = state;
   const terminal = new Terminal(`sbin/start-cli.sh -p ${port}`, { columns: 120, home: directory });
   try {

@@ -1,11 +1,11 @@
-# What the alerts of conf/monitoring are tried with: promtool test rules.
+# Test cases for the alerts in conf/monitoring. Run them with `promtool test rules`.
 rule_files:
   - ../../../../conf/monitoring/ringtide-alerts.yml
 
 evaluation_interval: 1m
 
 tests:
-  - name: a healthy cluster, of which one node is quiet, alarms nobody
+  - name: a healthy, idle cluster raises no alert
     interval: 1m
     input_series:
       - { series: 'up{job="ringtide", instance="a"}', values: "1x60" }
@@ -23,7 +23,7 @@ tests:
     promql_expr_test:
       - { expr: "count(ALERTS)", eval_time: 1h, exp_samples: [] }
 
-  - name: one replica that knows no leader is no matter, none that does is one
+  - name: a group without a leader raises an alert only if none of its replicas knows one
     interval: 1m
     input_series:
       - { series: 'ringtide_replica_has_leader{job="ringtide", instance="a", group="data(1,0)"}', values: "1x10 0x10" }
@@ -36,7 +36,7 @@ tests:
           - labels: 'ALERTS{alertname="RingtideGroupWithoutLeader", alertstate="firing", group="data(1,0)", job="ringtide", severity="critical"}'
             value: 1
 
-  - name: a replica that has not what others had 10 minutes ago
+  - name: a replica that has not applied what the others had 10 minutes ago
     interval: 1m
     input_series:
       - { series: 'ringtide_replica_applied_index{job="ringtide", instance="a", group="meta"}', values: "0+100x60" }
@@ -52,7 +52,7 @@ tests:
           - labels: 'ALERTS{alertname="RingtideReplicaBehind", alertstate="firing", group="meta", instance="b", job="ringtide", severity="warning"}'
             value: 1
 
-  - name: the first internal error, a port that is nearly full, a loop that stands still
+  - name: the first internal error, a port near its connection limit, and a stalled event loop
     interval: 1m
     input_series:
       - { series: 'ringtide_failed_calls_total{job="ringtide", instance="a", code="INTERNAL"}', values: "0x10 1x10" }
@@ -69,7 +69,7 @@ tests:
           - { labels: '{alertname="RingtideConnectionsUsedUp"}', value: 1 }
           - { labels: '{alertname="RingtideMainLoopStalls"}', value: 1 }
 
-  - name: data files that were not looked at for over a week
+  - name: data files that were not scrubbed for over a week
     interval: 5m
     input_series:
       - { series: 'ringtide_scrub_behind_seconds{job="ringtide", instance="a"}', values: "600000+300x50" }
@@ -81,7 +81,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="RingtideScrubBehind", instance="a"}', value: 1 }
 
-  - name: loops that stand still, as Prometheus 2 and 3 store them, and one that does not while Prometheus is updated
+  - name: event loop stalls with the labels of Prometheus 2 and 3, and no false alert during its upgrade
     interval: 1m
     input_series:
       - { series: 'ringtide_main_loop_late_seconds_count{job="ringtide", instance="two"}', values: "0+1200x20" }
@@ -110,7 +110,7 @@ tests:
           - { labels: '{instance="two"}', value: 1 }
           - { labels: '{instance="three"}', value: 1 }
 
-  - name: another cluster that has lacked rows for over a day, and one that has lost some since
+  - name: sync targets that are over a day behind, are abandoned, or have recently lost rows
     interval: 5m
     input_series:
       - { series: 'ringtide_copy_behind_seconds{job="ringtide", instance="a", copy="hq"}', values: "0+300x350" }
@@ -129,7 +129,7 @@ tests:
           - { labels: '{alertname="RingtideCopyBehind", copy="hq"}', value: 1 }
           - { labels: '{alertname="RingtideCopyLosesRows", copy="new"}', value: 1 }
 
-  - name: backups that have stopped, that go on beside a node which does not know it, and that nobody wants
+  - name: backups that have stopped, that continue although one node reports an old age, and that are not monitored
     interval: 1m
     input_series:
       - { series: 'ringtide_backup_age_seconds{job="stopped", instance="a"}', values: "3000+60x30" }
@@ -146,7 +146,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="RingtideBackupOld", job="stopped"}', value: 1 }
 
-  - name: replicas that differ for long, one that stays out, a state that was replaced, an older copy
+  - name: replicas that keep differing, one that stays out of service, a replaced state, and a stale data directory
     interval: 1m
     input_series:
       - { series: 'ringtide_replicas_differ{job="ringtide", instance="a", group="data(1,0)"}', values: "1x5 0x20" }

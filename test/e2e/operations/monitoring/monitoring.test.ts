@@ -21,7 +21,7 @@ import {
 let cluster: LocalClusterState;
 let page: string;
 
-/** A page of the first node's port for monitoring. `local-cluster.sh` uses the port after the clients' port. */
+/** Returns a URL on the first node's monitoring port, which `local-cluster.sh` puts after the client port. */
 const url = (path: string) => `http://127.0.0.1:${addressOf(cluster.nodes[0]?.rpc ?? "").port + 1}${path}`;
 
 beforeAll(async () => {
@@ -41,8 +41,8 @@ beforeAll(async () => {
 
 afterAll(() => endTestCluster(cluster));
 
-describe("the port for monitoring", () => {
-  it("counts what clients do, and tells how the node is", () => {
+describe("the monitoring port", () => {
+  it("counts client requests, and reports the node's state", () => {
     const samples = page.split("\n").filter((line) => !line.startsWith("#"));
     expect(samples).toEqual(
       expect.arrayContaining([
@@ -60,7 +60,7 @@ describe("the port for monitoring", () => {
     );
   });
 
-  it("answers GET and HEAD of its pages, and refuses the rest in a few words", async () => {
+  it("answers GET and HEAD for its pages, and rejects other requests with a short message", async () => {
     const ask = async (method: string, path: string) => {
       const answer = await fetch(url(path), { method });
       return [answer.status, answer.headers.get("content-type"), await answer.text()];
@@ -84,7 +84,7 @@ it("has every metric and alert in the manual", () => {
   expect(read(path)).toBe(current);
 });
 
-it("has every metric that alerts, board and manual speak of", () => {
+it("exports every metric that the alerts, the dashboard and the manual mention", () => {
   const known = metricsOf(page).map(({ name }) => name);
   for (const file of [`${CONF}/ringtide-alerts.yml`, `${CONF}/ringtide-board.json`, `${PROJECT}/docs/monitoring.md`]) {
     const names = namesIn(read(file));
@@ -94,13 +94,13 @@ it("has every metric that alerts, board and manual speak of", () => {
 });
 
 describe.skipIf(!hasPromtool())("Prometheus", () => {
-  it("takes the metrics, the configuration and the alerts, which fire when they should", () => {
+  it("accepts the metrics, the configuration and the alerts, which fire when they should", () => {
     expect(promtool(["check", "metrics"], page)).toBe("");
     expect(promtool(["check", "config", `${CONF}/prometheus.yml`])).toBe("");
     expect(promtool(["test", "rules", `${import.meta.dirname}/alert-cases.yml`])).toBe("");
   });
 
-  it("understands every expression of the board", () => {
+  it("parses every expression of the dashboard", () => {
     const rules = boardExpressions().map((expr, i) => ({ record: `panel:${i}`, expr }));
     expect(rules.length).toBeGreaterThan(10);
     const file = `${cluster.directory}/board.json`; // promtool reads YAML, and JSON is YAML

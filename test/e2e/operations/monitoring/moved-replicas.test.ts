@@ -22,9 +22,9 @@ async function run(script: string, ...args: string[]): Promise<void> {
   expect(code, err).toBe(0);
 }
 
-it("a node has metrics of the replicas that it has, and none of those that it gave up", async () => {
+it("a node exports metrics for its current replicas, and none for those that moved away", async () => {
   const ports = rpcAddresses(cluster).map((address) => addressOf(address).port);
-  /** The groups in the metrics of each node, by the position of the node. */
+  /** Returns, for each node, the groups that appear in this metric. */
   const measured = (metric: string) =>
     Promise.all(
       ports.map(async (port) => {
@@ -32,7 +32,7 @@ it("a node has metrics of the replicas that it has, and none of those that it ga
         return Array.from(page.matchAll(new RegExp(`^${metric}{group="(.*)"}`, "gm")), ([, group]) => group).sort();
       }),
     );
-  /** The groups of which each node has a replica. */
+  /** Returns, for each node, the groups that it has a replica of. */
   const held = async () => {
     const { groups } = await statusOf(rpcAddresses(cluster));
     return ports.map((_, i) =>
@@ -52,14 +52,14 @@ it("a node has metrics of the replicas that it has, and none of those that it ga
   for (const metric of ["ringtide_replica_leads", "ringtide_replica_applied_index", "ringtide_data_files"]) {
     const expected =
       metric === "ringtide_data_files" ? now.map((groups) => groups.filter((group) => group !== "meta")) : now;
-    // The plan names the nodes of a group before the node that has left it closes its replica.
+    // The partition table changes before the node that left a group closes its replica.
     await eventually(`${metric} has the replicas of each node`, async () =>
       isDeepStrictEqual(await measured(metric), expected),
     );
   }
 });
 
-it("the log speaks of ordinary moves calmly, and of whole milliseconds", async () => {
+it("the log reports ordinary moves without alarming words, and durations in whole milliseconds", async () => {
   await run("nodetool.sh", "replicas", "3");
   const logs = () => cluster.nodes.map(({ logFile }) => readFileSync(logFile, "utf8"));
   const installed = () =>

@@ -30,7 +30,7 @@ export function namesIn(text: string): string[] {
   return [...new Set(names.map((name) => name.replace(/_(?:bucket|count|sum)$/, "")))];
 }
 
-/** The expressions of the board, with the variables that Grafana would fill in. */
+/** Returns the dashboard's expressions, with Grafana's variables filled in. */
 export function boardExpressions(): string[] {
   const board = JSON.parse(read(`${CONF}/ringtide-board.json`)) as { panels: { targets: { expr: string }[] }[] };
   return board.panels.flatMap(({ targets }) =>
@@ -49,7 +49,7 @@ export function hasPromtool(): boolean {
   return false;
 }
 
-/** The complaints of promtool. Empty when there are none. */
+/** Runs promtool. Returns its output if it fails, and "" otherwise. */
 export function promtool(args: readonly string[], input = ""): string {
   const { status, stdout, stderr } = spawnSync("promtool", args, { input, encoding: "utf8" });
   return status === 0 ? "" : `${stdout}${stderr}`;

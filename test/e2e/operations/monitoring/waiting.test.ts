@@ -16,7 +16,7 @@ afterAll(async () => {
 
 const seedOf = ({ meta, data, rpc }: NodePorts) => `127.0.0.1:${meta}:${data}:${rpc}`;
 
-it("a node that waits for its seeds says so; one whose http_port is taken starts all the same", async () => {
+it("a node reports that it is waiting for its seeds, and one whose http_port is in use starts anyway", async () => {
   const [one, two] = await portsFor(2);
   if (one === undefined || two === undefined) throw new Error("no ports");
   const httpPort = one.rpc + 1;
@@ -59,7 +59,7 @@ it("a node that waits for its seeds says so; one whose http_port is taken starts
   expect(JSON.parse(json.out)).toEqual({
     waiting: { since: expect.any(String) as string, missing: [seedOf(two)], heard: [] },
   });
-  // Programs see a node that cannot be reached yet.
+  // The client library treats a waiting node as unreachable.
   await expect(connect({ addresses: [`127.0.0.1:${one.rpc}`] })).rejects.toMatchObject({
     code: "NET_UNREACHABLE",
     message: waiting.trimEnd(),

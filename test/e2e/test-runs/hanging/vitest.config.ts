@@ -1,6 +1,6 @@
 import { defineConfig } from "vitest/config";
 
-/** A run that never ends by itself, with the clean-up of the project's own configuration. */
+/** A test run that hangs forever, with the same cleanup as the project's own configuration. */
 export default defineConfig({
   test: {
     root: import.meta.dirname,

@@ -8,16 +8,16 @@ export interface Shared {
   /** Client port of the first node. */
   readonly port: string;
   readonly session: Session;
-  /** Empty at first. Its name contains a blank. */
+  /** Empty at first. Its name contains a space. */
   readonly directory: string;
 }
 
 export const SHELL = `'${PROJECT}/sbin/start-cli.sh'`;
 
-/** Number of points in `root.long.sines`. Nodes and connections hold fewer points for a client that does not read. */
+/** The number of points in `root.long.sines`: more than can be buffered for a client that does not read. */
 export const LONG_ROWS = 1_000_000;
 
-/** Runs the shell without a terminal, with statements of -e or of `input`. */
+/** Runs the shell without a terminal, with statements from -e or from `input`. */
 export function shell({ port }: Shared, args: readonly string[], input: string | Uint8Array = ""): Promise<Finished> {
   return runScript("start-cli.sh", ["-p", port, ...args], { input });
 }

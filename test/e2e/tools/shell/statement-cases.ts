@@ -9,7 +9,7 @@ import { pointsBelow, SHELL, type Shared, seriesBelow, shell } from "./shared.ts
 const COUNT = "SELECT count(t) FROM root.plant.hall";
 const COUNTED = "count(root.plant.hall.t)\n1\n";
 
-/** Runs a command line of bash, which can write bytes as `$'\\xd6'`. SHELL stands for the shell under test. */
+/** Runs a bash command line, which can write raw bytes as `$'\\xd6'`. SHELL is replaced by the shell under test. */
 export const bash = (line: string, { port }: Shared) =>
   new Promise<Finished>((resolve, reject) => {
     const child = spawn("bash", ["-c", line.replaceAll("SHELL", `${SHELL} -p ${port} --format csv`)]);
@@ -23,8 +23,8 @@ export const bash = (line: string, { port }: Shared) =>
   });
 
 /**
- * Cases for -e and standard input. Each case starts the shell anew, so they run in parallel, and each checks as much as
- * it can.
+ * Cases for -e and standard input. Each case has to start the shell, which is slow, so they run concurrently and each
+ * checks as much as it can.
  */
 export function statementCases(shared: () => Shared): void {
   const csv = (input: string | Uint8Array, ...args: string[]) => shell(shared(), ["--format", "csv", ...args], input);
@@ -32,7 +32,7 @@ export function statementCases(shared: () => Shared): void {
   describe.concurrent("start-cli.sh -e", () => {
     const sql = "SELECT t, name FROM root.plant.hall";
 
-    it("prints a table, with count, time and who answered on standard error", async () => {
+    it("prints a table, and the row count, time and serving replica on standard error", async () => {
       const { code, out, err } = await shell(shared(), ["-e", sql, "--consistency", "weak"]);
       expect(code).toBe(0);
       expect(out.split("\n").slice(1, 5)).toEqual([
@@ -44,7 +44,7 @@ export function statementCases(shared: () => Shared): void {
       expect(err).toMatch(/^2 rows, [\d.]+ m?s, served by a replica that may be behind the leader\n$/);
     });
 
-    it("takes several, and SQL that begins with a comment; csv is nothing else, and notes stand beside it", async () => {
+    it("runs several, also after a leading comment, and prints only CSV, with notes on standard error", async () => {
       const all = ["-e", `-- first;\n${COUNT} -- one`, "-e", sql, "-e", "select * from root.plent"];
       expect(await shell(shared(), ["--format", "csv", ...all])).toEqual({
         code: 0,
@@ -53,13 +53,13 @@ export function statementCases(shared: () => Shared): void {
       });
     });
 
-    it("points at the place of a mistake", async () => {
+    it("points at the position of a mistake", async () => {
       const { code, out, err } = await shell(shared(), ["-e", "SELECT t FORM root.plant.hall"]);
       expect({ code, out }).toEqual({ code: 1, out: "" });
       expect(err).toMatch(/^SQL_SYNTAX: line 1:10: expected .*\nSELECT t FORM root\.plant\.hall\n {9}\^\^\^\^\n$/);
     });
 
-    it("says what is wrong with its flags, and with an address where nobody listens; and its version", async () => {
+    it("reports invalid flags and an unreachable address, and prints its version", async () => {
       const unused = await freePort();
       const [wrong, nobody, version] = await Promise.all([
         runScript("start-cli.sh", ["-p", `${unused}`, "--format", "xml"]),
@@ -76,10 +76,10 @@ export function statementCases(shared: () => Shared): void {
   });
 
   describe.concurrent("statements from standard input", () => {
-    it("run to the last, which needs no semicolon, and without a question", async () => {
+    it("all run without confirmation, and the last needs no semicolon", async () => {
       const { session } = shared();
       for (const device of ["a", "b"]) await session.execute(`INSERT INTO root.old.${device}(time, x) VALUES (1, 1)`);
-      // With a byte order mark, and with the line ends of other systems.
+      // The input has a byte order mark and CRLF line endings.
       const input = `\ufeff-- three;\r\nDELETE FROM root.old;\r\n${COUNT};\r\n${COUNT}`;
       expect(await csv(input)).toEqual({ code: 0, out: COUNTED + COUNTED, err: "" });
       expect(await pointsBelow(shared(), "root.old")).toBe(0);
@@ -91,7 +91,7 @@ export function statementCases(shared: () => Shared): void {
       expect(err).toMatch(/^SQL_SYNTAX: (.*\n)+stopped at statement 2; use --continue to continue after errors\n$/);
     });
 
-    it("go on with --continue, with exit code 1 all the same; errors have the file's line and column", async () => {
+    it("continue after errors with --continue, still exit with 1, and report the line and column", async () => {
       const file = `${COUNT};\n/* two\n lines */ ${COUNT}; SELECT a\n  FORM root.x;\nSELECT a FROM root.none;\n\nSELECT b FORM root.x;`;
       const { code, out, err } = await csv(file, "--continue");
       expect({ code, out }).toEqual({ code: 1, out: COUNTED + COUNTED });
@@ -102,7 +102,7 @@ export function statementCases(shared: () => Shared): void {
       expect(rest).toEqual(["SELECT b FORM root.x", "         ^^^^", "3 of 5 statements failed", ""]);
     });
 
-    it("end with exit code 130 on SIGINT, also while the next line is waited for", async ({ onTestFinished }) => {
+    it("end with exit code 130 on SIGINT, even while waiting for input", async ({ onTestFinished }) => {
       const script = new Script("start-cli.sh", ["-p", shared().port, "--format", "json"]);
       onTestFinished(() => script.end());
       script.child.stdin?.write("SELECT t, name FROM root.plant.hall;\n");
@@ -123,7 +123,7 @@ export function statementCases(shared: () => Shared): void {
     const insert = (device: string) =>
       `INSERT INTO ${device}(time, 温度) VALUES (1, 20);\nINSERT INTO ${device}(time, 湿度) VALUES (1, 60);\n`;
 
-    it("are read as --encoding says, from a pipe, a file and -e", async () => {
+    it("are decoded with --encoding, from a pipe, a file and -e", async () => {
       expect(await csv(gbk(insert("root.enc.pipe")), "--encoding", "gbk")).toEqual({ code: 0, out: "", err: "" });
       const file = `${shared().directory}/gbk.sql`;
       writeFileSync(file, gbk(insert("root.enc.file")));
@@ -137,7 +137,7 @@ export function statementCases(shared: () => Shared): void {
         ]);
     });
 
-    it("are refused without it, with the place, and what stood before has run", async () => {
+    it("are rejected without --encoding, with the position, after the earlier statements have run", async () => {
       const before = Buffer.from("INSERT INTO root.bad(time, a) VALUES (1, 1);\n");
       const { code, err } = await csv(Buffer.concat([before, gbk(insert("root.bad"))]));
       expect(code).toBe(1);
@@ -150,7 +150,7 @@ export function statementCases(shared: () => Shared): void {
       expect(await seriesBelow(shared(), "root.bad")).toEqual(["root.bad.a"]);
     });
 
-    it("are known by their byte order mark, and keep a replacement character that was written", async () => {
+    it("are recognized by their byte order mark, and keep a literal replacement character", async () => {
       const sql = "INSERT INTO root.bom(time, größe) VALUES (1, 'a\ufffdb');\r\n".repeat(3);
       expect(await csv(Buffer.from(`\ufeff${sql}`, "utf16le"))).toEqual({ code: 0, out: "", err: "" });
       const { out } = await bash("SHELL -e $'SELECT größe FROM root.bom WHERE größe = \"a\ufffdb\"'", shared());

@@ -10,7 +10,7 @@ const UP = "\u001b[A";
 const PROMPT = "ringtide> ";
 const MORE = "-> ";
 
-/** Text as a terminal sends it when it is pasted: marked, and with a carriage return for each line end. */
+/** Encodes text as a terminal sends a paste: in bracketed paste markers, with carriage returns as line endings. */
 const pasted = (text: string) => `\u001b[200~${text.replaceAll("\n", "\r")}\u001b[201~`;
 
 /** Most cases share one session. Each leaves an empty prompt. */
@@ -41,7 +41,7 @@ export function terminalCases(shared: () => Shared): void {
       return terminal.sees(PROMPT);
     };
 
-    it("takes statements of several lines, answers and helps", async () => {
+    it("runs multi-line statements, and shows its help", async () => {
       terminal.type("SELECT name\r");
       await terminal.sees(MORE);
       terminal.type("FROM root.plant.hall;\r");
@@ -52,7 +52,7 @@ export function terminalCases(shared: () => Shared): void {
       expect(await answerTo("help")).toContain("Tab completes");
     });
 
-    it("completes keywords, paths, and what goes on from the line before", async () => {
+    it("completes keywords and paths, also on continuation lines", async () => {
       terminal.type("SEL\t");
       await terminal.sees("SELECT ");
       terminal.type("name FROM root.pl\t");
@@ -88,7 +88,7 @@ export function terminalCases(shared: () => Shared): void {
       await session.execute("DELETE STORAGE GROUP root.csv");
     });
 
-    it("has short forms for what there is", async () => {
+    it("has backslash commands that list databases, devices and series", async () => {
       expect(await answerTo("\\l")).toMatch(/│ Database +│.*│ root\.plant +│/s);
       expect(await answerTo("\\d")).toMatch(/│ devices +│.*│ root\.plant\.hall +│/s);
       expect(await answerTo("\\dd root.long")).not.toContain("root.plant");
@@ -98,7 +98,7 @@ export function terminalCases(shared: () => Shared): void {
       expect(await answerTo("\\x")).toContain("unknown command \\x; type \\? for help");
     });
 
-    it("draws series", async () => {
+    it("plots series", async () => {
       expect(await answerTo("\\plot SELECT s FROM root.long.sines")).toMatch(
         /root\.long\.sines\.s\r\n +1\.00 ┤.*-1\.00 ┤.*└[─┬]+\r\n.*1970-01-01T00:00:00\.000Z to 1970-01-01T00:16:39\.999Z\r\n1000000 rows/s,
       );
@@ -112,7 +112,7 @@ export function terminalCases(shared: () => Shared): void {
       expect(await answerTo("\\plot SHOW DEVICES")).toContain("SQL_SEMANTIC: ");
     });
 
-    it("drops on Ctrl-C what is typed", async () => {
+    it("discards the current input on Ctrl-C", async () => {
       terminal.type("SELECT nonsense\rand more\u001b[D\u001b[D");
       await terminal.sees(MORE);
       terminal.type(CTRL_C);
@@ -121,7 +121,7 @@ export function terminalCases(shared: () => Shared): void {
       expect(await answerTo("SELECT count(name) FROM root.plant.hall;")).toMatch(/^(?!.*SQL_).*1 row, /s);
     });
 
-    it("cancels a long statement on Ctrl-C, and takes the next", async () => {
+    it("cancels a long statement on Ctrl-C, and runs the next", async () => {
       expect(await answerTo("\\pager off")).toContain("the pager is off");
       terminal.type("SELECT s FROM root.long.sines;\r");
       await terminal.sees("│ 1970-01-01T00:00:00.999Z");
@@ -132,7 +132,7 @@ export function terminalCases(shared: () => Shared): void {
       expect(await answerTo("\\pager")).toContain("the pager is on");
     });
 
-    it("shows long answers in a pager, which has the keys, and ends the query when it is left", async () => {
+    it("shows long results in a pager, which gets the keyboard, and cancels the query when it exits", async () => {
       writeFileSync(pager, 'head -n 5; read line < /dev/tty; echo "it was told: $line"');
       terminal.type("SELECT s FROM root.long.sines;\r");
       await terminal.sees("│ 1970-01-01T00:00:00.000Z");
@@ -200,7 +200,7 @@ export function terminalCases(shared: () => Shared): void {
       terminal.type(CTRL_C);
       await terminal.sees("nothing was deleted");
       await terminal.sees(PROMPT);
-      // Text that was pasted behind the statement does not count as the answer.
+      // Text that was pasted after the statement does not count as the answer.
       terminal.type(pasted("delete from root.del;\ny\n"));
       await terminal.sees("Continue? [y/N] ");
       terminal.type("y\r");
@@ -213,7 +213,7 @@ export function terminalCases(shared: () => Shared): void {
       expect(readFileSync(`${directory}/.ringtide_history`, "utf8")).not.toMatch(/^y$/m);
     });
 
-    it("refuses a statement whose signs were lost on the way", async () => {
+    it("rejects a statement from a terminal that does not send UTF-8", async () => {
       terminal.type(Buffer.from("INSERT INTO root.typed(time, gr\xf6\xdfe) VALUES (1, 1);\r", "latin1"));
       await terminal.sees("this terminal does not send UTF-8");
       await terminal.sees(PROMPT);
@@ -240,14 +240,14 @@ export function terminalCases(shared: () => Shared): void {
       await terminal.sees(PROMPT);
     });
 
-    it("prints rows that are wider than the terminal one below the other", async () => {
+    it("prints rows vertically when they are wider than the terminal", async () => {
       terminal.type("SELECT t, name FROM root.plant.hall;\r");
       await terminal.sees("-- row 2");
       await terminal.sees("t  null");
       await terminal.sees(PROMPT);
     });
 
-    it("prints a long answer where the pager is missing, and leaves on Ctrl-D", async () => {
+    it("prints a long result when the pager is missing, and exits on Ctrl-D", async () => {
       terminal.type("SELECT s FROM root.long.sines LIMIT 2500;\r");
       await terminal.sees("no-such-pager");
       await terminal.sees("-- row 1 ");
@@ -257,7 +257,7 @@ export function terminalCases(shared: () => Shared): void {
       expect(await terminal.ended()).toBe(0);
     });
 
-    it("prints answers and errors whole where the terminal does not tell its size", async () => {
+    it("prints results and errors in full when the terminal does not report its size", async () => {
       const { port, directory: home } = shared();
       const env = { PAGER: "echo paged; cat" };
       terminal = new Terminal(`${SHELL} -p ${port}`, { columns: 0, rows: 0, home, env });
