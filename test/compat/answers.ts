@@ -8,14 +8,14 @@ import { HERE, pythonKit } from "./support/kits.ts";
 
 const USAGE = `Usage: npm run test:compat:answers -- DIRECTORY
 
-Asks statements through IoTDB's Python client, once as 0.12 and once as 0.13, each time at a new cluster, and compares with the
-answers of real servers. The directory has them:
+Runs statements through IoTDB's Python client, as 0.12 and as 0.13, each on a new cluster, and compares the results with
+those of real servers. DIRECTORY contains:
 
-  main.sql, expand.mjs                          the statements, and what makes a list of them
+  main.sql, expand.mjs                          the statements, and the script that expands them
   expected-v012.jsonl, expected-v013.jsonl      the answers
   compare.py                                    compares two answers
 
-Exit code 1 when less than 95 % of the statements that both servers know have the same answer.`;
+Exit code 1 if fewer than 95% of the statements that both servers support have the same result.`;
 
 const RELEASES = { "0.12": ["V_0_12", "expected-v012.jsonl"], "0.13": ["V_0_13", "expected-v013.jsonl"] } as const;
 

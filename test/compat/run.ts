@@ -8,13 +8,13 @@ import { ACCOUNT } from "./support/secured.ts";
 
 const USAGE = `Usage: npm run test:compat -- [--only NAME] [--secured] [--address HOST:PORT]
 
-Runs published clients made for Apache IoTDB against a cluster of three nodes, and compares every answer.
+Runs the published Apache IoTDB clients against a three-node cluster, and checks every response.
 
   --only NAME          one client: ${CLIENTS.map(({ name }) => name).join(", ")}
-  --secured            the cluster asks for passwords, and the clients come by TLS as a user of their own
-  --address HOST:PORT  a server that is running, in place of a new cluster; clients that kill a node need a new cluster
+  --secured            require passwords; the clients connect through TLS as their own user
+  --address HOST:PORT  use a running server instead of a new cluster; skips the clients that need a new one
 
-Exit code 1 when a check failed, 2 when the clients could not be run.`;
+Exit code 1 if a check failed; 2 if the clients could not run.`;
 
 runCommand(async () => {
   const { values } = parseArgs({

@@ -5,7 +5,10 @@ import { addressOf } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { runScript, temporaryDirectory } from "../../support/scripts.ts";
 
-/** Exchanges files with IoTDB's tools for CSV. Arguments: their class path, HOST, PORT, STORAGE-GROUP, the address for our own. */
+/**
+ * Exchanges files with IoTDB's CSV tools. Arguments: their class path, HOST, PORT, STORAGE-GROUP, and the address of
+ * Ringtide's client port.
+ */
 const [classPath = "", host = "", port = "", group = "", rpc = ""] = process.argv.slice(2);
 const cwd = temporaryDirectory();
 const session = await connect({ addresses: [rpc] });
@@ -40,7 +43,7 @@ async function everything() {
   return { columns: result.columns, rows: await result.toArray() };
 }
 
-/** `save` writes the rows into a folder, and `load` brings them back. */
+/** Checks a round trip: `save` exports the rows to a directory, and `load` imports them again. */
 async function check(name: string, save: (to: string) => Promise<string>, load: (from: string) => Promise<string>) {
   const times = [1, 1_775_210_400_000, 1_775_210_400_123];
   await session.insert(["d1", "d2"].map((device) => ({ device: `${group}.${device}`, times, columns: COLUMNS })));

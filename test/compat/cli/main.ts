@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 
-/** The command line of IoTDB. Arguments: the command that starts it, HOST, PORT, STORAGE-GROUP. */
+/** Checks IoTDB's shell. Arguments: the command that starts it, HOST, PORT, STORAGE-GROUP. */
 const [host = "", port = "", group = ""] = process.argv.slice(-3);
 const [java = "", ...args] = process.argv.slice(2, -3);
 const run = promisify(execFile);
@@ -11,7 +11,7 @@ interface Answer {
   readonly code: number;
 }
 
-/** Statements with the cells of the table that has to be printed, or the error. */
+/** Statements, with the expected table cells or error. */
 const CASES: readonly (readonly [name: string, sql: string, answer: string | RegExp])[] = [
   ["create a database", `CREATE DATABASE ${group}`, "Msg: The statement is executed successfully."],
   [
@@ -45,7 +45,7 @@ async function ask(sql: string): Promise<Answer> {
   );
 }
 
-/** Without the frame of the table, and how long it took. */
+/** Strips the table borders and the timing line. */
 function cellsOf(out: string): string {
   const lines = out.split("\n").filter((line) => line !== "" && !/^([+-]+|It costs .*)$/.test(line));
   return lines.map((line) => line.replaceAll("|", " ").replace(/ +/g, " ").trim()).join("\n");

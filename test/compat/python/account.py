@@ -1,4 +1,4 @@
-"""Who the checks log in as."""
+"""The credentials that the checks log in with."""
 
 import os
 

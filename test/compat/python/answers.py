@@ -1,4 +1,4 @@
-"""Asks statements as a client of one release, and compares the answers with those that a real server gave.
+"""Runs statements as a client of one release, and compares the results with those of a real server.
 
 Arguments: HOST PORT VERSION DIRECTORY STATEMENTS EXPECTED. The directory has compare.py, which compares two answers.
 """
@@ -21,7 +21,7 @@ class Sessions:
     def __init__(self, host, port, version):
         self._address = (host, port)
         self._sessions = {}
-        # The client itself always says that it was made for 0.13.
+        # The client always identifies itself as 0.13, so override that.
         configuration = {"configuration": {"version": version}}
         client.TSOpenSessionReq = lambda **fields: TSOpenSessionReq(**(fields | configuration))
 
@@ -31,7 +31,7 @@ class Sessions:
             session.open(False)
             self._sessions[zone] = session
         session = self._sessions[zone]
-        # The answer as it came: what the client makes of it no longer has all names and types.
+        # Use the raw response, because the client's result object drops some names and types.
         request = TSExecuteStatementReq(session._Session__session_id, sql, session._Session__statement_id, 100_000)
         return session._Session__client.executeStatement(request)
 
@@ -75,7 +75,7 @@ def cells(values, present, kind, rows):
 
 
 def is_known(real, answer):
-    """False when one of the servers does not know the statement."""
+    """Returns False if one of the servers does not support the statement."""
     if real["kind"] == "error":
         return False
     return answer["kind"] != "error" or not (answer["code"] == NOT_KNOWN or "expected" in answer["msg"])

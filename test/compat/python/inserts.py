@@ -1,4 +1,4 @@
-"""Every way to write that the client has. Each writes to devices of its own and reads them back."""
+"""Checks every write method of the client. Each check writes its own devices and reads them back."""
 
 from iotdb.utils.IoTDBConstants import Compressor, TSDataType, TSEncoding
 from iotdb.utils.Tablet import Tablet

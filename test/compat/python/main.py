@@ -51,7 +51,7 @@ def deletes(session, group, steps):
 
 
 def errors(session, group, steps, host, port):
-    """An error says what was wrong, and the session goes on."""
+    """Checks that errors name the mistake, and that the session stays usable."""
     made = f"{group}.made"
     kind = (TSDataType.INT32, TSEncoding.RLE, Compressor.SNAPPY)
     steps.fails("wrong password", "auth", query_with_password, host, port, "wrong")
@@ -62,7 +62,7 @@ def errors(session, group, steps, host, port):
 
 
 def query_with_password(host, port, password):
-    """Client 0.13 does not look at the answer to the log-in, and notices at its first statement."""
+    """Client 0.13 ignores the response to the login, and fails only at its first statement."""
     session = Session(host, port, USER, password)
     session.open(False)
     session.execute_query_statement("SHOW TIMESERIES")

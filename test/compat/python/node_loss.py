@@ -39,7 +39,7 @@ def write(session, device, pid):
 
 
 def insert(session, device, number):
-    """As a user's program would: it tries again for a while. A row that is written twice is the same row."""
+    """Retries for a while, as an application would. Writing a row twice is harmless."""
     end = time.monotonic() + PATIENCE_S
     while True:
         try:

@@ -1,4 +1,4 @@
-"""Statements of SQL with what has to come back; ../README.md describes the files."""
+"""Runs SQL statements and checks their results. ../README.md describes the file format."""
 
 import re
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Runs checks by name, prints one line for each, and knows at the end whether one failed."""
+"""Runs named checks, prints one line for each, and tracks whether any failed."""
 
 import sys
 
@@ -8,7 +8,7 @@ class Steps:
         self.failed = 0
 
     def same(self, name, expected, ask):
-        """The answer has to be as expected."""
+        """Expects this result."""
         try:
             got = ask()
         except Exception as error:
@@ -16,7 +16,7 @@ class Steps:
         self._report(name, expected, got, got == expected)
 
     def passes(self, name, act, *args):
-        """The call has to pass."""
+        """Expects no exception."""
 
         def run():
             act(*args)
@@ -25,7 +25,7 @@ class Steps:
         self.same(name, "done", run)
 
     def fails(self, name, message, act, *args):
-        """The call has to raise an error that says this."""
+        """Expects an exception that contains the message."""
         got = "no error"
         try:
             act(*args)
@@ -34,7 +34,7 @@ class Steps:
         self._report(name, f"an error with {message}", got, message.lower() in got.lower())
 
     def exit(self):
-        """Ends the program. The line says that all checks have run."""
+        """Exits, after printing a line that tells the runner that all checks have run."""
         print("end")
         sys.exit(1 if self.failed else 0)
 

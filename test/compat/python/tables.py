@@ -17,7 +17,7 @@ def query(session, sql):
             row = data.next()
             cells = [str(row.get_timestamp())] if names[0] == "Time" else []
             lines.append(" | ".join(cells + [text_of(field) for field in row.get_fields()]))
-    # SHOW has no order of its own.
+    # The row order of SHOW is unspecified.
     return [" | ".join(head), *(sorted(lines) if sql.startswith("SHOW") else lines)]
 
 

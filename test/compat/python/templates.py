@@ -29,7 +29,7 @@ def by_calls(session, group, steps):
     from iotdb.template.MeasurementNode import MeasurementNode
     from iotdb.template.Template import Template
 
-    # Client 2 advises SQL at each call.
+    # Client 2 warns on each call that SQL is preferred.
     warnings.simplefilter("ignore", DeprecationWarning)
     name, path = group.replace(".", "_"), f"{group}.made_alike"
     template = Template(name, True)

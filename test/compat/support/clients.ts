@@ -2,24 +2,24 @@ import { join } from "node:path";
 import { GO_CLIENTS } from "./go-kit.ts";
 import { type Client, cliKit, csvKit, HERE, javaKit, pythonKit, type Target } from "./kits.ts";
 
-/** HOST PORT GROUP */
+/** Returns the arguments HOST PORT GROUP. */
 function place({ addresses: [first = ""] }: Target, group: string): readonly string[] {
   const colon = first.lastIndexOf(":");
   return [first.slice(0, colon), first.slice(colon + 1), group];
 }
 
-/** Files of statements come after the place. */
+/** Appends the statement files to the arguments from `place`. */
 function withStatements(release: string): Client["argumentsFor"] {
   const files = ["select", release, "templates", "delete"].map((name) => join(HERE, `statements/${name}.txt`));
   return (target, group) => [...place(target, group), ...files];
 }
 
-/** GROUP PID ADDRESS... */
+/** Returns the arguments GROUP PID ADDRESS... */
 function withNodes({ addresses, pid }: Target, group: string): readonly string[] {
   return [group, String(pid), ...addresses];
 }
 
-/** By release: several clients share one. */
+/** Cached by release, because several clients share one build. */
 const javaKits = new Map<string, Promise<readonly string[]>>();
 
 function java(release: string, main: string): Client["build"] {

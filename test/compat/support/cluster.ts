@@ -13,13 +13,13 @@ interface Node {
   readonly iotdb: string;
 }
 
-/** A cluster of three nodes in a temporary directory. It is gone when this process ends, also by a signal. */
+/** A three-node cluster in a temporary directory. It is removed when this process exits, even on a signal. */
 export class LocalCluster {
   readonly #directory = mkdtempSync(join(tmpdir(), "ringtide-compat-"));
   readonly #removed = atExit(() => this.#remove());
   #nodes: readonly Node[] = [];
 
-  /** `isSecured`: with passwords, and connections by TLS. */
+  /** `isSecured` enables passwords and TLS. */
   static async start({ isSecured = false } = {}): Promise<LocalCluster> {
     const cluster = new LocalCluster();
     const certificates = join(cluster.#directory, "certs");
@@ -36,7 +36,7 @@ export class LocalCluster {
     return { addresses: this.#nodes.map(({ iotdb }) => iotdb), ...(first && { pid: first.pid, rpc: first.rpc }) };
   }
 
-  /** Starts the first node again after a client has killed it. */
+  /** Restarts the first node after a client has killed it. */
   async revive(): Promise<void> {
     await this.#script("restart", "1");
   }

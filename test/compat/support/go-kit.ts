@@ -7,12 +7,12 @@ import { type Client, HERE } from "./kits.ts";
 
 const run = promisify(execFile);
 
-/** By release: its checks of a session and of a loss share one program. */
+/** Cached by release, because the session checks and the node-loss checks are one program. */
 const programs = new Map<string, Promise<string>>();
 
 /**
- * Puts the checks together with what a release has at another place, and builds them. Returns the program. The tools of Go
- * work in the folder that this makes; a newer go.mod and go.sum belong into `go/api-*`.
+ * Copies the common and the release-specific sources into one directory, builds them, and returns the program's path.
+ * Run Go tools in that directory, and copy an updated go.mod and go.sum back to `go/api-*`.
  */
 async function goKit(release: string): Promise<string> {
   const folder = join(PROJECT, `node_modules/.cache/compat/go-${release}`);
@@ -51,7 +51,7 @@ function nodeLoss(release: string): Client {
 }
 
 export const GO_CLIENTS: readonly Client[] = [
-  // This one does not say its release, and servers take such a client for 0.12.
+  // This client does not send its release, so servers treat it as 0.12.
   session("0.13", "0.12"),
   session("2"),
   nodeLoss("0.13"),

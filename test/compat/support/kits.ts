@@ -8,20 +8,20 @@ import { PROJECT } from "../../support/scripts.ts";
 export interface Target {
   /** HOST:PORT of each node. */
   readonly addresses: readonly string[];
-  /** HOST:PORT of the first node's own port for clients. */
+  /** HOST:PORT of the first node's client port (not its IoTDB port). */
   readonly rpc?: string;
-  /** Process of the first node, if the run may kill it. */
+  /** The pid of the first node, if the run may kill it. */
   readonly pid?: number;
 }
 
 export interface Client {
   readonly name: string;
-  /** Gets the published client and builds the checks. Returns the command that runs them. */
+  /** Downloads the published client and builds the checks. Returns the command that runs them. */
   readonly build: () => Promise<readonly string[]>;
   readonly argumentsFor: (target: Target, group: string) => readonly string[];
-  /** It kills the first node. */
+  /** The checks kill the first node. */
   readonly kills?: true;
-  /** It runs Ringtide's own programs too. */
+  /** The checks also run Ringtide's own programs. */
   readonly needsRpc?: true;
 }
 
@@ -31,7 +31,7 @@ const TOOLS = { java: "-version", javac: "-version", mvn: "-v", python3: "--vers
 
 const run = promisify(execFile);
 
-/** Fails with the names of all tools that this machine lacks. */
+/** Throws an error that lists the required tools that are missing. */
 export async function needTools(): Promise<void> {
   const missing: string[] = [];
   for (const [tool, flag] of Object.entries(TOOLS)) {
@@ -40,10 +40,10 @@ export async function needTools(): Promise<void> {
   if (missing.length > 0) throw new Error(`These programs have to be on the PATH: ${missing.join(", ")}`);
 }
 
-/** Fetches what a Maven project depends on. Returns its class path. */
+/** Downloads the dependencies of a Maven project. Returns its class path. */
 async function libraries(pom: string, name: string): Promise<string> {
   const folder = join(CACHE, name, "lib");
-  rmSync(folder, { recursive: true, force: true }); // there may be another version of them
+  rmSync(folder, { recursive: true, force: true }); // it may hold other versions
   await run("mvn", ["-q", "-B", "-f", join(HERE, pom), "dependency:copy-dependencies", `-DoutputDirectory=${folder}`]);
   return `${folder}/*`;
 }
@@ -61,18 +61,18 @@ export async function javaKit(release: string): Promise<readonly string[]> {
   return ["java", "-Xmx1g", "-Dfile.encoding=UTF-8", "-cp", [classes, lib].join(delimiter)];
 }
 
-/** Fetches IoTDB's command line. Returns the command that checks it. */
+/** Fetches IoTDB's shell. Returns the command that checks it. */
 export async function cliKit(): Promise<readonly string[]> {
   const lib = await libraries("cli/pom.xml", "cli");
   return [process.execPath, join(HERE, "cli/main.ts"), "java", "-cp", lib, "org.apache.iotdb.cli.Cli"];
 }
 
-/** Fetches IoTDB's tools for CSV. Returns the command that exchanges files with them. */
+/** Fetches IoTDB's CSV tools. Returns the command that exchanges files with them. */
 export async function csvKit(): Promise<readonly string[]> {
   return [process.execPath, join(HERE, "cli/csv.ts"), await libraries("cli/pom.xml", "cli")];
 }
 
-/** Installs a release of the Python client into an environment of its own. Returns the command that runs a script. */
+/** Installs a release of the Python client into its own venv. Returns the command that runs a script. */
 export async function pythonKit(release: string): Promise<readonly string[]> {
   const environment = join(CACHE, `python-${release}`);
   const python = join(environment, "bin/python");

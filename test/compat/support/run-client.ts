@@ -5,7 +5,7 @@ import { atExit } from "../../robustness/support/at-exit.ts";
 export interface Result {
   readonly passed: number;
   readonly failed: number;
-  /** Why the program did not get to its end. */
+  /** Why the program did not finish. */
   readonly broken?: string;
 }
 
@@ -13,8 +13,8 @@ const LIMIT_MS = 10 * 60_000;
 const LAST_LINES = 30;
 
 /**
- * Runs the checks of a client and prints their lines. What the client library logs is shown only if the program does not
- * get to its end: some log every error that a check wants to see.
+ * Runs a client's checks and prints their results. The library's log is shown only if the program does not finish,
+ * because some libraries log every error that a check provokes.
  */
 export async function runClient([program = "", ...args]: readonly string[]): Promise<Result> {
   const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"], timeout: LIMIT_MS, killSignal: "SIGKILL" });

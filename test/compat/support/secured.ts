@@ -5,13 +5,13 @@ import { connect as connectTls } from "node:tls";
 import { connect } from "@ringtide/client";
 import { runScript } from "../../support/scripts.ts";
 
-/** Who the clients log in as at a secured cluster. */
+/** The clients' credentials on a secured cluster. */
 export const ACCOUNT = { COMPAT_USER: "compat", COMPAT_PASSWORD: 'it\'s "mine"' };
 
-/** Nodes listen here, and tell clients another address. There a tunnel encrypts for clients that cannot. */
+/** Nodes listen here but advertise another address, where a tunnel adds TLS for clients that do not support it. */
 const BEHIND_TUNNEL = "127.0.0.2";
 
-/** Makes certificates in the directory. Returns the settings of nodes that use them. */
+/** Creates certificates in the directory. Returns the node settings that use them. */
 export async function encryption(directory: string): Promise<readonly string[]> {
   const { code, err } = await runScript("certs.sh", ["--out", directory, "127.0.0.1"]);
   if (code !== 0) throw new Error(`certs.sh: ${err}`);
@@ -25,7 +25,7 @@ export async function encryption(directory: string): Promise<readonly string[]> 
   return Object.entries(settings).flatMap(([key, value]) => ["--set", `${key}=${value}`]);
 }
 
-/** Takes plain connections at the address that a node tells its clients, and passes them on by TLS. */
+/** Accepts plain connections at a node's advertised address, and forwards them over TLS. */
 export function openTunnel(address: string, authorities: string): void {
   const port = Number(address.slice(address.lastIndexOf(":") + 1));
   const ca = readFileSync(authorities);
@@ -42,7 +42,7 @@ export function openTunnel(address: string, authorities: string): void {
     .unref();
 }
 
-/** Creates the clients' user, and closes the cluster for callers without one. */
+/** Creates the clients' user, and sets the root password so that the cluster requires a login. */
 export async function close(address: string): Promise<void> {
   const { COMPAT_USER: user, COMPAT_PASSWORD: password } = ACCOUNT;
   const root = await connect({ addresses: [address] });

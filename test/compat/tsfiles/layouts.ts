@@ -2,7 +2,7 @@ import type { Column, Device, Plan } from "./plan.ts";
 import { hexOf, NULL } from "./points.ts";
 import { type List, valuesOf } from "./values.ts";
 
-/** Plans that are about the structure of a file, not about encodings. */
+/** Plans that cover the structure of a file rather than its encodings. */
 
 export function column(type: string, encoding: string, compression: string, list: List, rows?: number): Column {
   const values = valuesOf(type, list).slice(0, rows);
@@ -23,7 +23,7 @@ function withNulls(whole: Column, isNull: (row: number) => boolean): Column {
   return { ...whole, values: whole.values.map((value, row) => (isNull(row) ? NULL : value)) };
 }
 
-/** Three chunk groups a device, far times, and an index of several levels. */
+/** Three chunk groups per device, very large timestamps, and a multi-level index. */
 export function groups(types: readonly string[]): Plan {
   const far = [0n, 1n, 2n ** 53n + 1n, 2n ** 62n];
   const devices: Device[] = [
@@ -34,7 +34,7 @@ export function groups(types: readonly string[]): Plan {
   return { devices, pagePoints: 16, indexDegree: 3, flushes: [20, 49] };
 }
 
-/** Chunks of several pages, then of one. Columns lack single values, whole pages, a whole chunk, or everything. */
+/** Multi-page chunks, then single-page chunks. Nulls cover single values, pages, a chunk, or an entire column. */
 export function aligned(types: readonly string[]): Plan {
   const gaps: Readonly<Record<string, (row: number) => boolean>> = {
     PLAIN: (row) => row < 32,
@@ -60,7 +60,7 @@ export function negative(hasAligned: boolean): Plan {
   return { devices, pagePoints: 16 };
 }
 
-/** One page only: before 2, readers lose the later pages of times in GORILLA and CHIMP. */
+/** Only one page, because readers before release 2 lose later pages if the times use GORILLA or CHIMP. */
 export function times(timeEncoding: string, kind?: "aligned"): Plan {
   const timeOf = (row: number) => 1_700_000_000_000 + (row + Math.floor(row / 9) * 2) * 1000;
   const device = { name: "root.times.d", columns: [usual("INT32", 40)], timeOf };
@@ -77,7 +77,7 @@ export function names(quote: string): Plan {
   return { devices: [...paths, ...more].map((name) => ({ name, columns })) };
 }
 
-/** A name of digits without quotes, which only some releases take. */
+/** An unquoted name that consists of digits, which only some releases accept. */
 export function digits(): Plan {
   return { devices: [{ name: "root.digits.d", columns: [{ ...usual("INT32", 2), name: "456" }] }] };
 }
@@ -97,7 +97,8 @@ export function tables(types: readonly string[]): Plan {
     const values = rows.map((tags) => tags[at] ?? null).map((value) => (value === null ? NULL : hexOf(value)));
     return { ...usual("STRING", 0), name, values };
   };
-  const lower = (it: Column): Column => ({ ...it, name: it.name.toLowerCase() }); // as the libraries would make it
+  // the libraries lowercase column names
+  const lower = (it: Column): Column => ({ ...it, name: it.name.toLowerCase() });
   const fields = types.map((type, at) => lower(withNulls(usual(type, 80), (row) => (row + at) % (at + 2) === 0)));
   const plant: Device = { name: "plant", kind: "table", tags: 2, columns: [tag("site", 0), tag("unit", 1), ...fields] };
   const other: Device = { name: "other", kind: "table", tags: 1, columns: [tag("id", 1), lower(usual("INT32", 80))] };

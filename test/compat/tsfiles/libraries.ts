@@ -8,14 +8,14 @@ export const KIT = import.meta.dirname;
 const CACHE = join(PROJECT, "node_modules/.cache/compat");
 export const JVM = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dfile.encoding=UTF-8", "-Duser.timezone=UTC"];
 
-/** The servers' projects name further repositories. Nothing is to come from those. */
+/** The servers' POMs name other repositories. These settings restrict downloads to Maven Central. */
 const CENTRAL_ONLY = `<settings><mirrors><mirror>
   <id>central</id><mirrorOf>*</mirrorOf><url>https://repo.maven.apache.org/maven2</url>
 </mirror></mirrors></settings>`;
 
 export const run = promisify(execFile);
 
-/** Fetches artifacts (`group:name:version`) with all that they depend on. Returns their class path. */
+/** Fetches artifacts (`group:name:version`) and their dependencies. Returns their class path. */
 export async function fetchJars(name: string, artifacts: readonly string[]): Promise<string> {
   const folder = join(CACHE, `tsfiles-${name}`);
   const [lib, pom, settings] = [join(folder, "lib"), join(folder, "pom.xml"), join(folder, "settings.xml")];
@@ -38,7 +38,7 @@ export async function fetchJars(name: string, artifacts: readonly string[]): Pro
   return `${lib}/*`;
 }
 
-/** Compiles the sources in folders of `java` into `to`. Returns the class path with the result. */
+/** Compiles the sources in the given subfolders of `java` into `to`. Returns the resulting class path. */
 export async function compile(
   folders: readonly string[],
   jars: string,
@@ -53,7 +53,7 @@ export async function compile(
   return [to, jars].join(delimiter);
 }
 
-/** Installs PyPI's `tsfile` into an environment of its own. Returns the command of its driver. */
+/** Installs PyPI's `tsfile` into its own venv. Returns the command that runs its driver. */
 export async function pythonDriver(): Promise<readonly string[]> {
   const environment = join(CACHE, "tsfiles-python");
   const python = join(environment, "bin/python");

@@ -10,11 +10,11 @@ import { makeFiles, WRITERS } from "./writers.ts";
 const NAMES = [...WRITERS.map(({ name }) => name), ...FOLDERS.map(({ name }) => `server-${name}`)];
 const USAGE = `Usage: node test/compat/tsfiles/make.ts [--full] [--to DIR] [--only NAME]
 
-Has published libraries and servers of Apache IoTDB write TsFiles and data folders, and notes what they read in them.
+Writes TsFiles and data directories with published Apache IoTDB libraries and servers, and records what they read back.
 Needs java and javac 17, mvn and python3; for servers also unshare and ip (Linux).
 
   --full       every type with every encoding and every compression; needs --to
-  --to DIR     in place of test/fixtures/tsfiles
+  --to DIR     write here instead of test/fixtures/tsfiles
   --only NAME  writers, servers, or one of: ${NAMES.join(", ")}`;
 
 runCommand(async () => {

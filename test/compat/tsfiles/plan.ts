@@ -5,9 +5,9 @@ import { createInterface } from "node:readline";
 import { linesOf, NULL } from "./points.ts";
 
 /*
- * A driver writes and reads files with one library. Without arguments it prints the library's types, encodings and
- * compressions. With a folder and names, it does for each name what NAME.plan says, to NAME.tsfile, and prints
- * "@written"; then it reads the file to NAME.read, and prints "@done". "@failed WHY" may come in place of either.
+ * A driver writes and reads files with one library. Without arguments, it prints the library's types, encodings and
+ * compressions. Given a directory and names, it executes each NAME.plan to write NAME.tsfile and prints "@written",
+ * then reads the file into NAME.read and prints "@done". "@failed WHY" may replace either line.
  */
 
 export interface Column {
@@ -21,7 +21,7 @@ export interface Column {
 export interface Device {
   readonly name: string;
   readonly kind?: "aligned" | "table";
-  /** How many of the first columns of a table are tags. */
+  /** The number of leading columns of a table that are tags. */
   readonly tags?: number;
   readonly columns: readonly Column[];
   readonly timeOf?: (row: number) => number | bigint;
@@ -83,7 +83,7 @@ export function pointsOf({ devices }: Plan): string[] {
   });
 }
 
-/** Has a driver carry out plans. A plan that hangs it or ends it has failed, and a new process takes the rest. */
+/** Executes plans with a driver. A plan that hangs or crashes the driver fails, and a new process runs the rest. */
 export async function carryOut(driver: readonly string[], plans: readonly Plan[], work: string): Promise<Outcome[]> {
   const folder = mkdtempSync(join(work, "plans-"));
   for (const [at, plan] of plans.entries()) writeFileSync(join(folder, `${at}.plan`), textOf(plan));

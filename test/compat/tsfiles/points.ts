@@ -8,8 +8,8 @@ export const hexOf = (text: string): string => Buffer.from(text).toString("hex")
 const textOf = (hex: string): string => Buffer.from(hex, "hex").toString();
 
 /**
- * The drivers print a point as device, measurement, type, time and value with tabs between them. Texts are in hex.
- * A device of a table is `table|tag=hex|tag=~`, from a server `database.table|...`.
+ * Converts a point from the drivers' format to JSON. They print device, measurement, type, time and value, separated by
+ * tabs, with texts in hex. A table's device is `table|tag=hex|tag=~`, or `database.table|...` from a server.
  */
 function lineOf(point: string): string {
   const [device = "", measurement, type, time, value = ""] = point.split("\t");

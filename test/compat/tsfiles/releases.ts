@@ -1,17 +1,17 @@
-/** How the servers are fetched, set up and started. */
+/** Describes how to fetch, configure and start each IoTDB server release. */
 
 export type Settings = Readonly<Record<string, string | number | boolean>>;
 
 export interface Release {
   readonly name: string;
   readonly artifacts: readonly string[];
-  /** Main class and arguments of each process, with the index of the port that is open once it runs. */
+  /** The main class and arguments of each process, and the index of the port that opens once it runs. */
   readonly processes: readonly { readonly main: readonly string[]; readonly port: number }[];
-  /** Each of these files gets all settings. */
+  /** The configuration files. Each gets all settings. */
   readonly files: readonly string[];
-  /** Follows each SELECT. */
+  /** A clause that is appended to each SELECT. */
   readonly where?: string;
-  /** The first of the ports is for clients. */
+  /** The first port is the client port. */
   settings(ports: readonly number[], isCompacting: boolean): Settings;
 }
 
@@ -20,7 +20,7 @@ export const PORTS = 8;
 const SIMPLE = "org.apache.iotdb.consensus.simple.SimpleConsensus";
 const iotdb = (version: string, ...names: string[]) => names.map((name) => `org.apache.iotdb:${name}:${version}`);
 
-/** A chunk is flushed at 50 points, and its file stays open in the releases that can do so. */
+/** Flushes a chunk at 50 points, and keeps its file open in the releases that support this. */
 const EARLY_FLUSH = {
   avg_series_point_number_threshold: 50,
   tsfile_size_threshold: 1 << 26,
@@ -59,7 +59,8 @@ function nodeSettings(ports: readonly number[], isCompacting: boolean): Settings
 export const RELEASES: readonly Release[] = [
   {
     name: "0.12.0",
-    // The only 0.12 of which Maven Central has all modules. It lacks the MQTT broker's version, and MQTT is off.
+    // The only 0.12 release with all modules on Maven Central. Its MQTT broker version is missing there, so another one
+    // substitutes; MQTT is off.
     artifacts: [...iotdb("0.12.0", "iotdb-server", "iotdb-jdbc"), "io.moquette:moquette-broker:0.17"],
     processes: [{ main: ["org.apache.iotdb.db.service.IoTDB"], port: 0 }],
     files: ["iotdb-engine.properties"],
@@ -79,11 +80,11 @@ export const RELEASES: readonly Release[] = [
   },
   {
     name: "1.0.1",
-    // Maven Central has no ConfigNode of any 1.x. This release can still run without one.
+    // Maven Central has no ConfigNode for any 1.x release. This release can still run without one.
     artifacts: iotdb("1.0.1", "iotdb-server", "iotdb-jdbc"),
     processes: [{ main: ["Standalone"], port: 0 }],
     files: ["iotdb-common.properties", "iotdb-datanode.properties"],
-    where: " WHERE time >= 0 AND time <= 1800000000000", // alone it answers only for closed ranges
+    where: " WHERE time >= 0 AND time <= 1800000000000", // without a ConfigNode, it supports only bounded ranges
     settings: (ports, isCompacting) => ({ ...nodeSettings(ports, isCompacting), dn_metric_level: "CORE" }),
   },
   {

@@ -25,7 +25,7 @@ export const FOLDERS: readonly Folder[] = RELEASES.flatMap((release) =>
 
 const KEPT = "data/**/{*.tsfile,*.resource,*.mods,*.mods2,system.properties,*-system.properties}";
 const OF_SCHEMA = "data/**/{mlog.bin,tlog.txt,mtree.snapshot,tlog.txt.snapshot}";
-/** The default for schema regions, which leaves snapshots. */
+/** The default consensus protocol of schema regions. It writes snapshots. */
 const RATIS = "org.apache.iotdb.consensus.ratis.RatisConsensus";
 const OPENED = ["java.lang", "java.nio", "java.io", "java.net", "java.util", "java.util.concurrent", "sun.nio.ch"];
 
@@ -61,13 +61,13 @@ function statementsOf(file: string, release: Release): string[] {
     const [, majors, from = "0", to = "0", text = ""] = /^(?:\[(.*?)\] )?(?:\{(\d+)\.\.(\d+)\} )?(.*)/.exec(line) ?? [];
     if (majors?.includes(release.name.charAt(0)) === false) return [];
     const numbers = Array.from({ length: Number(to) - Number(from) + 1 }, (_, at) => Number(from) + at);
-    // Without a ConfigNode, 1.0 cannot send its answer to an INSERT that is not in a batch.
+    // Without a ConfigNode, 1.0 cannot respond to an INSERT outside a batch.
     const prefix = release.name.startsWith("1") && text.startsWith("INSERT") ? "BATCH " : "";
     return numbers.map((number) => prefix + text.replaceAll("$", String(number)));
   });
 }
 
-/** A server of one release in a directory of its own. */
+/** A server of one release, in its own directory. */
 class Server {
   readonly #release: Release;
   readonly #home: string;
@@ -121,7 +121,7 @@ class Server {
     }
   }
 
-  /** Runs statements. Returns all points that the server has then: of the tree, or of these databases of tables. */
+  /** Runs statements, and then returns all points of the tree model, or of the given table-model databases. */
   async ask(statements: readonly string[], ...databases: string[]): Promise<string[]> {
     const [input, output] = [join(this.#home, "statements"), join(this.#home, "points")];
     writeFileSync(input, statements.map((line) => `${line}\n`).join(""));
@@ -141,7 +141,7 @@ class Server {
   }
 }
 
-/** Starts the server again with compaction, until some has run and the files rest, and then again without. */
+/** Restarts the server with compaction on, waits until the files stop changing, and restarts it with compaction off. */
 async function compact(server: Server, release: Release, home: string): Promise<void> {
   const files = () => globSync("data/**/{sequence,unsequence}/**/*.*", { cwd: home }).sort().join();
   const tsFiles = () => globSync("data/**/*.tsfile", { cwd: home }).length;
@@ -173,7 +173,7 @@ async function fill(server: Server, { release, kind }: Folder, home: string): Pr
   return [...tree, ...(await server.ask(statementsOf("tables.sql", release), "works", "depot"))];
 }
 
-/** Some servers listen on all interfaces whatever they are told. So the kit runs itself where there is only loopback. */
+/** Some servers always listen on all interfaces, so this reruns make.ts in a network namespace with only loopback. */
 async function makeInOwnNetwork(folder: Folder, root: string): Promise<void> {
   const again = [process.execPath, join(KIT, "make.ts"), "--only", `server-${folder.name}`, "--to", root];
   await run("unshare", ["--map-root-user", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", ...again]);

@@ -1,11 +1,12 @@
 import { hexOf } from "./points.ts";
 
 /**
+ * The lists of test values:
  * - common: runs, random and negative values, zeros and extremes
- * - mild: the same without extremes, for encodings that scale or cannot take them
- * - steps: rising by a fixed step with some gaps, which is what REGULAR is for
- * - positive: floats above zero, since SPRINTZ garbles signs
- * - nans, min, overflow: a few ordinary values around NaN, the least integer, and floats too large to be scaled
+ * - mild: the same without extremes, for encodings that scale values or cannot store extremes
+ * - steps: values that rise by a fixed step with some gaps, which REGULAR is designed for
+ * - positive: floats above zero, because SPRINTZ corrupts signs
+ * - nans, min, overflow: a few ordinary values around NaN, the minimum integer, and floats too large to scale
  */
 export type List = "common" | "mild" | "steps" | "positive" | "nans" | "min" | "overflow";
 
@@ -14,14 +15,14 @@ const TEXTS = ["", "a", "Grüße", "温度 °C", "🌊", 'say "x", \\ `y`', "two
 const FLOATS = [3.4028234663852886e38, -3.4028234663852886e38, 1e-45, 1.1754943508222875e-38, 1e30, -1e-30];
 const DOUBLES = [Number.MAX_VALUE, -Number.MAX_VALUE, Number.MIN_VALUE, 2.2250738585072014e-308, 1e300, -1e-300];
 
-/** In [0, 1), and the same in every run. */
+/** A deterministic pseudorandom number in [0, 1). */
 function chance(row: number): number {
   let mixed = Math.imul(row + 1, 0x9e3779b1);
   mixed = Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b);
   return ((mixed ^ (mixed >>> 13)) >>> 0) / 2 ** 32;
 }
 
-/** The whole number that the values of all types in a row derive from. */
+/** The integer from which a row's values of all types are derived. */
 function shape(row: number): number {
   if (row < 10) return 7;
   if (row < 30) return Math.floor(chance(row) * 2000) - 1000;
@@ -69,7 +70,7 @@ function around(type: string, middle: readonly string[]): string[] {
   return [ordinary(type, 150), ordinary(type, -225), ...middle, ordinary(type, 7), ordinary(type, 0)];
 }
 
-/** Values as the drivers take them. Empty if the list has no meaning for the type. */
+/** Returns values in the drivers' format, or none if the list does not apply to the type. */
 export function valuesOf(type: string, list: List): string[] {
   const rows = Array.from({ length: ROWS }, (_, row) => row);
   switch (list) {

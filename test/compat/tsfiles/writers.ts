@@ -8,9 +8,9 @@ import { isFloat, type List } from "./values.ts";
 
 export interface Writer {
   readonly name: string;
-  /** Missing for Python. */
+  /** The Maven group. Python has none. */
   readonly group?: string;
-  /** Folders in `java`. */
+  /** The subfolders of `java` to compile. */
   readonly api: readonly string[];
 }
 
@@ -19,7 +19,7 @@ export const WRITERS: readonly Writer[] = [
   { name: "0.11.4", group: OLD, api: ["before-2", "api-0.12"] },
   { name: "0.12.6", group: OLD, api: ["before-2", "api-0.12"] },
   { name: "0.13.4", group: OLD, api: ["before-2", "aligned", "api-0.13"] },
-  { name: "1.0.1", group: OLD, api: ["before-2", "aligned", "api-1.0"] }, // for FREQ, which later ones have lost
+  { name: "1.0.1", group: OLD, api: ["before-2", "aligned", "api-1.0"] }, // for FREQ, which later releases dropped
   { name: "1.3.2", group: OLD, api: ["before-2", "aligned", "api-1"] },
   { name: "1.1.3", group: NEW, api: ["before-2", "aligned", "api-1"] },
   { name: "2.5.0", group: NEW, api: ["api-2"] },
@@ -35,11 +35,11 @@ async function driverOf({ name, group, api }: Writer, work: string): Promise<rea
   return ["java", "-Xmx256m", ...JVM, "-XX:-OmitStackTraceInFastThrow", "-cp", path, "Driver"];
 }
 
-/** A series that is tried in a file of its own first, since one that fails spoils the whole file. */
+/** A series that is first tried in a file of its own, because one failing series spoils an entire file. */
 interface Trial {
   readonly list: List;
   readonly column: Column;
-  /** Read back as written, or in an encoding that is meant to round. */
+  /** The values were read back as written, or the encoding is lossy by design. */
   readonly isTrue?: boolean;
 }
 
@@ -58,7 +58,7 @@ function planOf(trials: readonly Trial[], more: Partial<Plan> = {}): Plan {
   return { devices, ...more };
 }
 
-/** How what was read differs from what was written. Empty if it does not. */
+/** Describes how the points read differ from those written. Returns "" if they are equal. */
 function differenceOf(plan: Plan, read: readonly string[]): string {
   const written = pointsOf(plan);
   const [writtenSet, readSet] = [new Set(written), new Set(read)];
@@ -130,8 +130,8 @@ async function enumsOf([program = "", ...flags]: readonly string[]): Promise<Enu
 }
 
 /**
- * Each pair of type and encoding, with harder lists first and easier ones until one is read back truly.
- * REGULAR gets only steps: other values take it many seconds, and then its reader throws.
+ * Tries each pair of type and encoding with ever easier lists, until one is read back correctly. REGULAR gets only
+ * `steps`, because other values take it many seconds and then make its reader throw.
  */
 async function encodingTrials(batch: Batch, { types, encodings }: Enums): Promise<Trial[]> {
   const all = types.flatMap((type) => encodings.map((encoding) => trial(type, encoding, "UNCOMPRESSED", "common", 0)));
@@ -145,7 +145,7 @@ async function encodingTrials(batch: Batch, { types, encodings }: Enums): Promis
       .map(({ column }) => trial(column.type, column.encoding, column.compression, list));
     const before = batch.notes.length;
     passed.push(...(await batch.attempt("encodings", open)));
-    // A pair that the library lacks fails alike with each list.
+    // An unsupported pair fails the same way with every list, so only the first note is kept.
     const known = new Set(batch.notes.slice(0, before).map((note) => note.replace(/^.*?:/, "")));
     batch.notes.push(...batch.notes.splice(before).filter((note) => !known.has(note.replace(/^.*?:/, ""))));
   }

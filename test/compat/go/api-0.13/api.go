@@ -33,7 +33,7 @@ const (
 	SNAPPY = client.SNAPPY
 )
 
-// It names no release, so it gets the answers of 0.12.
+// This client does not send its release, so servers treat it as 0.12.
 const namesRelease = false
 
 var newSession = client.NewSession
@@ -42,7 +42,7 @@ var typeNames = map[DataType]string{
 	BOOLEAN: "BOOLEAN", INT32: "INT32", INT64: "INT64", FLOAT: "FLOAT", DOUBLE: "DOUBLE", TEXT: "TEXT",
 }
 
-// done takes what a call returns: this release leaves it to its user to look at the status.
+// done turns a call's result into an error, because this release leaves the status check to the caller.
 func done(status *rpc.TSStatus, err error) error {
 	if err != nil || status == nil {
 		return err
@@ -50,14 +50,14 @@ func done(status *rpc.TSStatus, err error) error {
 	return client.VerifySuccess(status)
 }
 
-// execute runs a batch of one statement. What this release has for one statement does not return its status.
+// execute runs a batch of one statement, because this release's single-statement call returns no status.
 func execute(session *Session, sql string) error {
 	return done(session.ExecuteBatchStatement([]string{sql}))
 }
 
 var newTablet = client.NewTablet
 
-// headOf has the names of the columns with their types.
+// headOf returns the column names with their types.
 func headOf(data *DataSet) string {
 	var cells []string
 	if !data.IsIgnoreTimeStamp() {
@@ -69,7 +69,7 @@ func headOf(data *DataSet) string {
 	return strings.Join(cells, " | ")
 }
 
-// rowOf has the time, if the result has times, and the values.
+// rowOf returns the time, if the result has times, and the values.
 func rowOf(data *DataSet) ([]any, error) {
 	record, err := data.GetRowRecord()
 	if err != nil {
@@ -85,14 +85,14 @@ func rowOf(data *DataSet) ([]any, error) {
 	return row, nil
 }
 
-// checkRelease has what works in another way in later releases.
+// checkRelease checks the calls that differ in later releases.
 func checkRelease(session *Session, _, group string, steps *Steps) {
 	device := group + ".statement"
 	steps.passes("execute a statement", update(session, fmt.Sprintf("INSERT INTO %s(time, s) VALUES (1, 2)", device)))
 	steps.same("read what the statement wrote", "1 | 2.0", rows(session, "SELECT s FROM "+device))
 }
 
-// update makes an error of what the client does when an answer has no number of a query: it panics.
+// update recovers from the client's panic on a response without a query ID, and returns it as an error.
 func update(session *Session, sql string) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
@@ -103,7 +103,7 @@ func update(session *Session, sql string) (err error) {
 	return err
 }
 
-// openCluster connects to the first node that answers, and knows the others.
+// openCluster connects to the first node that responds, and keeps the others for failover.
 func openCluster(addresses []string) (*Session, error) {
 	config := client.ClusterConfig{NodeUrls: addresses, UserName: accountUser, Password: accountPassword}
 	session := client.NewClusterSession(&config)

@@ -36,7 +36,7 @@ const namesRelease = true
 
 var newSession = client.NewSession
 
-// done takes what a call returns: an error at most.
+// done returns a call's error. This release checks the status itself.
 func done(err error) error {
 	return err
 }
@@ -53,7 +53,7 @@ func newTablet(device string, schemas []*Schema, rows int) (*Tablet, error) {
 	return tablet, err
 }
 
-// headOf has the names of the columns with their types.
+// headOf returns the column names with their types.
 func headOf(data *DataSet) string {
 	types := data.GetColumnTypes()
 	var cells []string
@@ -63,7 +63,7 @@ func headOf(data *DataSet) string {
 	return strings.Join(cells, " | ")
 }
 
-// rowOf has the time, if the result has times, and the values.
+// rowOf returns the time, if the result has times, and the values.
 func rowOf(data *DataSet) ([]any, error) {
 	names := data.GetColumnNames()
 	row := make([]any, len(names))
@@ -81,7 +81,7 @@ func rowOf(data *DataSet) ([]any, error) {
 	return row, nil
 }
 
-// openCluster connects to the first node that answers, and knows the others.
+// openCluster connects to the first node that responds, and keeps the others for failover.
 func openCluster(addresses []string) (*Session, error) {
 	config := client.ClusterConfig{NodeUrls: addresses, UserName: accountUser, Password: accountPassword}
 	session, err := client.NewClusterSession(&config)

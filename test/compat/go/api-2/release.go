@@ -11,7 +11,7 @@ import (
 	"github.com/apache/iotdb-client-go/v2/common"
 )
 
-// checkRelease has what the client has learnt since 0.13.
+// checkRelease checks the features that were added after 0.13.
 func checkRelease(session *Session, address, group string, steps *Steps) {
 	checkNulls(session, group, steps)
 	checkQueries(session, group, steps)
@@ -42,7 +42,7 @@ func checkQueries(session *Session, group string, steps *Steps) {
 		rowsOf(session.ExecuteFastLastDataQueryForOnePrefixPath(strings.Split(device, "."), nil)))
 }
 
-// checkPool has more writers than sessions.
+// checkPool uses a pool with more writers than sessions.
 func checkPool(address, group string, steps *Steps) {
 	const sessions, writers, writerRows, patienceMs = 2, 4, 250, 60_000
 	config := client.PoolConfig{NodeUrls: []string{address}, UserName: accountUser, Password: accountPassword}

@@ -2,7 +2,7 @@ package main
 
 import "os"
 
-// Who the checks log in as.
+// The credentials that the checks log in with.
 var (
 	accountUser     = fromEnvironment("COMPAT_USER")
 	accountPassword = fromEnvironment("COMPAT_PASSWORD")

@@ -17,7 +17,7 @@ const (
 	secondText = "false | 2147483647 | -1 | 0.0 | 1024.5 | "
 )
 
-// Inserts writes in every way that all releases of the client have. Each writes to devices of its own, and reads them
+// Inserts checks the write methods that all client releases have. Each check writes its own devices and reads them
 // back.
 type Inserts struct {
 	session *Session
@@ -129,7 +129,7 @@ func either[F any](isFirst bool, one, other F) F {
 	return other
 }
 
-// tabletOf has rows of the times 1, 2 and so on. Values may be nil from release 1.0 on.
+// tabletOf builds a tablet with the times 1, 2 and so on. Values may be nil since release 1.0.
 func tabletOf(device string, rows ...[]any) *Tablet {
 	schemas := make([]*Schema, len(names))
 	for i, name := range names {

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// checkNodeLoss writes while a node dies. The client itself goes on with another node.
+// checkNodeLoss writes while a node dies. The client must fail over on its own.
 func checkNodeLoss(group, pid string, addresses []string, steps *Steps) {
 	const rowCount, killAt = 300, 100
 	device := group + ".d"

@@ -26,7 +26,7 @@ func checkDeletes(session *Session, group string, steps *Steps) {
 	steps.same("the other series stays", "1 | 10\n2 | 20\n5 | 50", rows(session, "SELECT * FROM "+device))
 }
 
-// checkErrors wants an error that says what was wrong, and a session that goes on.
+// checkErrors expects errors that name the mistake, and a session that stays usable.
 func checkErrors(session *Session, address, group string, steps *Steps) {
 	made := group + ".made"
 	steps.fails("wrong password", "log in failed", queryWithPassword(address, "wrong"))
@@ -42,7 +42,7 @@ func checkErrors(session *Session, address, group string, steps *Steps) {
 	steps.same("the session goes on", "13", rows(session, "SELECT last_value(one) FROM "+made))
 }
 
-// queryWithPassword asks for something, because the client does not look at the answer to the log-in.
+// queryWithPassword runs a query, because the client ignores the response to the login.
 func queryWithPassword(address, password string) error {
 	session, err := open(address, password, "UTC")
 	if err != nil {
@@ -52,7 +52,7 @@ func queryWithPassword(address, password string) error {
 	return err
 }
 
-// checkZones has dates without an offset, which are in the time zone of the session.
+// checkZones checks that dates without an offset are in the session's time zone.
 func checkZones(session *Session, address, group string, steps *Steps) {
 	device := group + ".zones"
 	steps.passes("set a time zone", done(session.SetTimeZone("Asia/Tokyo")))

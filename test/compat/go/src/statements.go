@@ -8,7 +8,7 @@ import (
 
 var emptyLines = regexp.MustCompile(`\n\n+`)
 
-// checkFile runs statements of SQL and looks at what comes back; ../README.md describes the files.
+// checkFile runs a file's SQL statements and checks their results. test/compat/README.md describes the format.
 func checkFile(file, group string, session *Session, steps *Steps) {
 	content, err := os.ReadFile(file)
 	if err != nil {

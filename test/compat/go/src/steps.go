@@ -6,20 +6,20 @@ import (
 	"strings"
 )
 
-// Steps runs checks by name, prints one line for each, and knows at the end whether one failed.
+// Steps runs named checks, prints one line for each, and counts the failures.
 type Steps struct{ failed int }
 
-// same wants an answer as expected.
+// same expects two results to be equal.
 func (steps *Steps) same(name, expected, got string) {
 	steps.report(name, expected, got, got == expected)
 }
 
-// passes wants a call without an error.
+// passes expects no error.
 func (steps *Steps) passes(name string, err error) {
 	steps.same(name, "no error", messageOf(err))
 }
 
-// fails wants an error that says this.
+// fails expects an error that contains the message.
 func (steps *Steps) fails(name, message string, err error) {
 	got := messageOf(err)
 	isRight := err != nil && strings.Contains(strings.ToLower(got), strings.ToLower(message))
@@ -35,7 +35,7 @@ func (steps *Steps) report(name, expected, got string, isRight bool) {
 	fmt.Println(strings.ReplaceAll(line, "\n", " / "))
 }
 
-// exit ends the program. The line says that all checks have run.
+// exit ends the program, after printing a line that tells the runner that all checks have run.
 func (steps *Steps) exit() {
 	fmt.Println("end")
 	if steps.failed > 0 {

@@ -19,13 +19,13 @@ func run(session *Session, sql string) ([]string, error) {
 	}
 	head := headOf(data)
 	lines, err := linesOf(data)
-	if word == "SHOW" { // It has no order of its own.
+	if word == "SHOW" { // Its row order is unspecified.
 		slices.Sort(lines)
 	}
 	return append([]string{head}, lines...), err
 }
 
-// rows has the rows of a query, or its error.
+// rows returns the rows of a query, or its error.
 func rows(session *Session, sql string) string {
 	return rowsOf(session.ExecuteQueryStatement(sql, nil))
 }

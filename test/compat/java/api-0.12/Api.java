@@ -10,19 +10,19 @@ import org.apache.iotdb.tsfile.utils.Binary;
 import org.apache.iotdb.tsfile.write.record.Tablet;
 import org.apache.iotdb.tsfile.write.schema.MeasurementSchema;
 
-/** What each version of the client library has at another place: its types and its tablets. */
+/** The parts that differ between client releases, such as types and tablets. */
 final class Api {
   static final TSEncoding PLAIN = TSEncoding.PLAIN;
   static final TSEncoding RLE = TSEncoding.RLE;
   static final CompressionType SNAPPY = CompressionType.SNAPPY;
 
-  /** What the client says after a wrong password. */
+  /** The Session client's error for a wrong password. */
   static final String REFUSED = "600: ";
 
-  /** What the JDBC driver says after a wrong password. */
+  /** The JDBC driver's error for a wrong password. */
   static final String DENIED = "Authentication";
 
-  /** Whether the JDBC driver tells the right types of columns. */
+  /** Whether the JDBC driver reports the correct column types. */
   static final boolean TELLS_TYPES = false;
 
   /** Text for a prepared statement: the driver adds the quotes. */
@@ -69,10 +69,10 @@ final class Api {
     return tablet;
   }
 
-  /** Later versions have more; see Later. */
+  /** Only later releases have more checks; see Later. */
   static void more(Session session, String group, Steps steps) {}
 
-  /** The driver's only description of the data is a text. */
+  /** This driver offers metadata only as one text. */
   static void metadata(Connection connection, String group, Steps steps) {
     String last = group.substring(group.lastIndexOf('.') + 1);
     steps.same(

@@ -11,19 +11,19 @@ import org.apache.iotdb.tsfile.file.metadata.enums.TSEncoding;
 import org.apache.iotdb.tsfile.write.record.Tablet;
 import org.apache.iotdb.tsfile.write.schema.MeasurementSchema;
 
-/** What each version of the client library has at another place: its types and its tablets. */
+/** The parts that differ between client releases, such as types and tablets. */
 final class Api {
   static final TSEncoding PLAIN = TSEncoding.PLAIN;
   static final TSEncoding RLE = TSEncoding.RLE;
   static final CompressionType SNAPPY = CompressionType.SNAPPY;
 
-  /** What the client says after a wrong password. It does not pass on the reason. */
+  /** The Session client's error for a wrong password. It drops the server's reason. */
   static final String REFUSED = "Fail to reconnect to server";
 
-  /** What the JDBC driver says after a wrong password. */
+  /** The JDBC driver's error for a wrong password. */
   static final String DENIED = "Authentication";
 
-  /** Whether the JDBC driver tells the right types of columns. */
+  /** Whether the JDBC driver reports the correct column types. */
   static final boolean TELLS_TYPES = true;
 
   /** Text for a prepared statement: the driver adds no quotes. */
@@ -67,12 +67,12 @@ final class Api {
     return tablet;
   }
 
-  /** What older versions do not have. */
+  /** Checks the features that older releases lack. */
   static void more(Session session, String group, Steps steps) {
     new Later(session, group, steps).run();
   }
 
-  /** What tools ask the JDBC driver for. It calls every series a table. */
+  /** Checks the JDBC metadata calls that tools use. The driver reports every series as a table. */
   static void metadata(Connection connection, String group, Steps steps) throws SQLException {
     DatabaseMetaData data = connection.getMetaData();
     String series = group + ".q2.i";

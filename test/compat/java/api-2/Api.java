@@ -12,19 +12,19 @@ import org.apache.tsfile.write.record.Tablet;
 import org.apache.tsfile.write.schema.IMeasurementSchema;
 import org.apache.tsfile.write.schema.MeasurementSchema;
 
-/** What each version of the client library has at another place: its types and its tablets. */
+/** The parts that differ between client releases, such as types and tablets. */
 final class Api {
   static final TSEncoding PLAIN = TSEncoding.PLAIN;
   static final TSEncoding RLE = TSEncoding.RLE;
   static final CompressionType SNAPPY = CompressionType.SNAPPY;
 
-  /** What the client says after a wrong password. */
+  /** The Session client's error for a wrong password. */
   static final String REFUSED = "Authentication";
 
-  /** What the JDBC driver says after a wrong password. */
+  /** The JDBC driver's error for a wrong password. */
   static final String DENIED = "Authentication";
 
-  /** Whether the JDBC driver tells the right types of columns. */
+  /** Whether the JDBC driver reports the correct column types. */
   static final boolean TELLS_TYPES = true;
 
   /** Text for a prepared statement: the driver adds the quotes. */
@@ -66,13 +66,13 @@ final class Api {
     return tablet;
   }
 
-  /** What older versions do not have. */
+  /** Checks the features that older releases lack. */
   static void more(Session session, String group, Steps steps) {
     new Later(session, group, steps).run();
     Types.run(session, group, steps);
   }
 
-  /** What tools ask the JDBC driver for, in their order. */
+  /** Checks the JDBC metadata calls that tools use, in the order in which they use them. */
   static void metadata(Connection connection, String group, Steps steps) throws SQLException {
     DatabaseMetaData data = connection.getMetaData();
     steps.same("the product's name", "IoTDB", data::getDatabaseProductName);

@@ -6,7 +6,7 @@ import java.util.Map;
 import org.apache.iotdb.session.Session;
 
 /**
- * What the Session client has since 0.13: nulls in tablets, aligned devices, and the query for last
+ * Checks the Session features added in 0.13: nulls in tablets, aligned devices, and the query for last
  * points.
  */
 final class Later {

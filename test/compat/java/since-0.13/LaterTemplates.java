@@ -1,7 +1,7 @@
 import java.util.List;
 import org.apache.iotdb.session.Session;
 
-/** The calls for templates that came with 0.13. */
+/** Checks the template calls that were added in 0.13. */
 final class LaterTemplates {
   static void run(Session session, String group, Steps steps) {
     String name = group.replace('.', '_') + "_aligned";

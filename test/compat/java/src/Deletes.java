@@ -1,7 +1,7 @@
 import java.util.List;
 import org.apache.iotdb.session.Session;
 
-/** Reads without SQL, and deletes of points and series. */
+/** Checks reads without SQL, and deletions of points and series. */
 final class Deletes {
   private final Session session;
   private final String device;
@@ -45,7 +45,7 @@ final class Deletes {
     }
   }
 
-  /** The rows of both series from a time on, and before another. */
+  /** Returns the rows of both series with times in [from, to). */
   private String raw(long from, long to) throws Exception {
     var data = session.executeRawDataQuery(List.of(device + ".a", device + ".b"), from, to);
     StringBuilder lines = new StringBuilder();

@@ -1,7 +1,7 @@
 import java.util.List;
 import org.apache.iotdb.session.Session;
 
-/** What a client does wrong gives an error that says what, and the session goes on. */
+/** Checks that errors name the client's mistake, and that the session stays usable. */
 final class Errors {
   private final Session session;
   private final String group;

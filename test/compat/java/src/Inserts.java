@@ -4,8 +4,8 @@ import java.util.Map;
 import org.apache.iotdb.session.Session;
 
 /**
- * Every way to write that all versions of the Session client have. Each writes to devices of its
- * own and reads them back.
+ * Checks the write methods that all releases of the Session client have. Each check writes its own
+ * devices and reads them back.
  */
 final class Inserts {
   static final List<String> NAMES = List.of("b", "i", "l", "f", "d", "t");

@@ -56,7 +56,7 @@ public final class JdbcMain {
     return String.join("\n", lines.subList(1, lines.size()));
   }
 
-  /** Values by the name and the number of their column, in the types of Java. */
+  /** Reads values as Java types, by column name and by column index. */
   private void values() {
     String device = group + ".typed";
     steps.passes(

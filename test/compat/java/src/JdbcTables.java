@@ -15,7 +15,7 @@ final class JdbcTables {
     }
   }
 
-  /** SHOW has no order of its own, so its rows are sorted. */
+  /** The rows of SHOW are sorted, because their order is unspecified. */
   static List<String> lines(ResultSet rows, boolean isSorted) throws SQLException {
     ResultSetMetaData columns = rows.getMetaData();
     int count = columns.getColumnCount();

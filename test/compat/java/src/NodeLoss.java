@@ -37,8 +37,8 @@ public final class NodeLoss {
   }
 
   /**
-   * As a user's program would: it tries again for a while. A row that is written twice is the same
-   * row.
+   * Retries for a while, as an application would. Writing a row twice is harmless, because it
+   * overwrites itself.
    */
   private static void insert(Session session, String device, long time) throws Exception {
     long end = System.currentTimeMillis() + PATIENCE_MS;

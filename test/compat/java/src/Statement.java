@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * An SQL statement with what has to come back: nothing, lines of a table, or a line that begins
+ * An SQL statement with its expected result: nothing, lines of a table, or a line that begins
  * with "! " for an error.
  */
 record Statement(String name, String sql, List<String> answer) {

@@ -1,4 +1,4 @@
-/** Runs checks by name, prints one line for each, and knows at the end whether one failed. */
+/** Runs named checks, prints one line for each, and tracks whether any failed. */
 final class Steps {
   interface Action {
     void run() throws Exception;
@@ -10,7 +10,7 @@ final class Steps {
 
   private int failed;
 
-  /** The answer has to be as expected. */
+  /** Expects this result. */
   void same(String name, String expected, Question question) {
     String got;
     try {
@@ -21,7 +21,7 @@ final class Steps {
     report(name, expected, got, expected.equals(got));
   }
 
-  /** The action has to pass. */
+  /** Expects no exception. */
   void passes(String name, Action action) {
     same(
         name,
@@ -32,7 +32,7 @@ final class Steps {
         });
   }
 
-  /** The action has to fail with a message that says this. */
+  /** Expects an exception that contains the message. */
   void fails(String name, String message, Action action) {
     String got = "no error";
     try {
@@ -51,7 +51,7 @@ final class Steps {
     System.out.println(line.replace("\n", " / "));
   }
 
-  /** Ends the program. The line says that all checks have run. */
+  /** Exits, after printing a line that tells the runner that all checks have run. */
   void exit() {
     System.out.println("end");
     System.exit(failed == 0 ? 0 : 1);

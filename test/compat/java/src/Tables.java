@@ -13,7 +13,7 @@ final class Tables {
     return query(session, sql);
   }
 
-  /** SHOW has no order of its own, so its rows are sorted. */
+  /** The rows of SHOW are sorted, because their order is unspecified. */
   static List<String> query(Session session, String sql) throws Exception {
     var data = session.executeQueryStatement(sql);
     List<String> names = data.getColumnNames();
@@ -34,7 +34,7 @@ final class Tables {
     return lines;
   }
 
-  /** The rows of a query, without the line of names. */
+  /** Returns the rows of a query, without the header. */
   static String rows(Session session, String sql) throws Exception {
     List<String> lines = query(session, sql);
     return String.join("\n", lines.subList(1, lines.size()));

@@ -1,7 +1,7 @@
 import java.util.List;
 import org.apache.iotdb.session.Session;
 
-/** The calls for templates that all releases have. */
+/** Checks the template calls that all releases have. */
 final class Templates {
   static void run(Session session, String group, Steps steps) {
     String name = group.replace('.', '_');

@@ -1,4 +1,4 @@
-"""Writes files by plans with PyPI's tsfile, and reads them back. The protocol is in plan.ts."""
+"""Writes files from plans with PyPI's tsfile, and reads them back. The protocol is in plan.ts."""
 
 import datetime
 import os
@@ -65,7 +65,7 @@ def write_row(writer, name, declared, time, texts):
 
 
 def write(base):
-    """Returns what was declared, and the writer, which has to live on if the file is to stay open."""
+    """Returns the declared schema and the writer, which must stay referenced for the file to stay open."""
     declared, writer = {}, None
     with open(base + ".plan", encoding="utf-8") as plan:
         lines = [line.rstrip("\n").split("\t") for line in plan]
@@ -116,7 +116,7 @@ def write_and_read(base):
 
 
 def in_own_process(base):
-    """The library is native code: a combination that it lacks may end the process."""
+    """The library is native code, and an unsupported combination may crash the process."""
     child = os.fork()
     if child == 0:
         signal.alarm(5)

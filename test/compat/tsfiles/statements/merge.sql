@@ -1,4 +1,4 @@
--- Runs with compaction on. 0.12 compacts when a file closes; later releases do so by the clock.
+-- Runs with compaction on. 0.12 compacts when a file is closed; later releases compact on a timer.
 
 [0] WAIT
 [0] INSERT INTO root.plant.again(timestamp, v) VALUES (20, 20)

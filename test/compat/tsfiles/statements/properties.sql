@@ -1,4 +1,4 @@
--- Aliases, tags and attributes, and what becomes of them. The form is that of tree.sql.
+-- Aliases, tags and attributes, and changes to them. For the form of the lines, see tree.sql.
 
 SET STORAGE GROUP TO root.plant
 SET STORAGE GROUP TO root.gone

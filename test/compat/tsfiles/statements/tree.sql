@@ -1,5 +1,5 @@
--- One statement a line. "[0 1] " in front: only for these major releases. "{3..9} " in front: once for each number,
--- which takes the place of $. WAIT lets a flush in the background end.
+-- One statement per line. The prefix "[0 1] " limits it to these major releases. The prefix "{3..9} " repeats it for
+-- each number, which replaces $. WAIT waits for a background flush to finish.
 
 SET STORAGE GROUP TO root.plant
 SET STORAGE GROUP TO root.fleet
@@ -81,15 +81,15 @@ FLUSH
 INSERT INTO root.plant.again(timestamp, v) VALUES (7, 3007)
 FLUSH
 
--- A name comes back with another type; another does not come back. 1.0 needs a ConfigNode for this.
+-- One deleted series is recreated with another type; another stays deleted. 1.0 needs a ConfigNode for this.
 [0 2] DELETE TIMESERIES root.plant.retyped.v
 [0 2] DELETE TIMESERIES root.plant.retyped.dropped
 [0 2] CREATE TIMESERIES root.plant.retyped.v WITH DATATYPE=TEXT, ENCODING=PLAIN
 [0 2] {5..8} INSERT INTO root.plant.retyped(timestamp, v) VALUES ($, 'text $')
 FLUSH
 
--- Deletions in open files. The servers are set to flush a chunk of more than 50 points by themselves, and those
--- before 2 to keep the file open then. So one file has chunks from before and after a deletion, in the deleted range.
+-- Deletions in open files. The servers flush a chunk of more than 50 points automatically, and releases before 2
+-- keep the file open afterward. So one file has chunks in the deleted range from both before and after a deletion.
 {1..60} INSERT INTO root.fleet.open(timestamp, v) VALUES ($, 100$)
 WAIT
 DELETE FROM root.fleet.open.v WHERE time >= 45 AND time <= 70

@@ -6,7 +6,7 @@ import javax.crypto.spec.*;
 import org.apache.tsfile.encrypt.*;
 import org.apache.tsfile.file.metadata.enums.EncryptionType;
 
-/** The library has no cipher of its own: it loads a class by name. This one is only good for making a test file. */
+/** The library has no built-in cipher and loads one by class name. This one is only fit for generating a test file. */
 public class Aes implements IEncrypt, IEncryptor, IDecryptor {
   private final SecretKeySpec key;
 

@@ -5,8 +5,8 @@ import java.sql.*;
 import java.util.*;
 
 /**
- * Arguments: port, a file of statements, a file for all points that the server then has (see points.ts), and the
- * databases of the table model, if the statements are for that.
+ * Runs statements and dumps all points. Arguments: the port, the statement file, the output file (see points.ts), and
+ * for the table model, its databases.
  */
 public class Client {
   private static final HexFormat HEX = HexFormat.of();

@@ -16,8 +16,8 @@ import org.apache.tsfile.write.schema.MeasurementSchema;
 import org.apache.tsfile.write.writer.RestorableTsFileIOWriter;
 
 /**
- * Writes files by plans, and reads them back with the same library. The protocol is in plan.ts.
- * For releases with older package names the kit rewrites the imports; what else differs is in Api.
+ * Writes files from plans, and reads them back with the same library. The protocol is in plan.ts.
+ * writers.ts rewrites the imports for releases with older package names; all other differences are in Api.
  */
 public class Driver {
   static final HexFormat HEX = HexFormat.of();
@@ -51,7 +51,7 @@ public class Driver {
     System.exit(0);
   }
 
-  /** Returns the file to read: of a file that stays open, a copy that the library has recovered. */
+  /** Returns the file to read. For an unclosed file, that is a copy that the library has recovered. */
   private File write(String base) throws Exception {
     File file = new File(base + ".tsfile");
     for (String line : Files.readAllLines(new File(base + ".plan").toPath())) {
