@@ -56,7 +56,7 @@ async function make(commit: string, installed: string | undefined): Promise<void
 const [commit, installed, ...others] = process.argv.slice(2);
 if (commit === undefined || others.length > 0) {
   process.stderr.write(
-    "Usage: node test/upgrade/make.ts COMMIT [DIRECTORY]\n\nDIRECTORY: an existing checkout with its packages installed\n",
+    "Usage: node test/upgrade/make.ts COMMIT [DIRECTORY]\n\nDIRECTORY: an installed checkout of COMMIT\n",
   );
   process.exitCode = 1;
 } else {

@@ -25,7 +25,7 @@ class AlignedApi extends OldApi {
     else writer.write(record);
   }
 
-  /** Uses a tablet, which has real nulls. A record with missing columns yields a file that these releases cannot read. */
+  /** A tablet has real nulls. A record with missing columns yields a file that these releases cannot read. */
   private static Tablet tabletOf(String device, TSRecord record) {
     Map<String, Object> values = new HashMap<>();
     for (var point : record.dataPointList) values.put(point.getMeasurementId(), point.getValue());
