@@ -5,7 +5,7 @@ import { pathToFileURL } from "node:url";
 import { HANG_LIMIT_MS, isFull } from "@ringtide/testkit/testing";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 
-/** The tiers of tests. CONTRIBUTING.md says what belongs in each, and which of them a change needs. */
+/** The test tiers. CONTRIBUTING.md says what belongs in each, and which ones a change needs. */
 
 if (isFull) {
   process.env["SEED"] ||= String(randomInt(1, 1_000_000_000));
@@ -56,9 +56,10 @@ function withProcesses(name: string, ...folders: string[]): Tier {
 /** In the order in which they run. In a package, the name of a file says its tier: `split.sim.test.ts`. */
 const TIERS: readonly Tier[] = [
   inProcess("rules", RULES),
-  inProcess("unit", ["packages/*/test/**/*.test.ts"], [...RULES, "**/*.{sim,e2e,faults,machine}.test.ts"]),
+  inProcess("unit", ["packages/*/test/**/*.test.ts"], [...RULES, "**/*.{sim,long,e2e,faults,machine}.test.ts"]),
   inProcess("simulated", ["packages/*/test/**/*.sim.test.ts"]),
   withProcesses("smoke"),
+  inProcess("long", ["packages/*/test/**/*.long.test.ts"]),
   withProcesses("upgrade"),
   // One file at a time, because these two tiers assert bounds on real time.
   { ...withProcesses("faults", "robustness"), maxWorkers: 1 },
