@@ -80,7 +80,7 @@ export class RetryingStore implements ObjectStore {
     return this.#write((signal) => this.#store.put(name, content, signal));
   }
 
-  /** Also retries DISK_NOT_FOUND: in a directory, a prune may remove the temporary file of a running write. */
+  /** Retries a write, even after DISK_NOT_FOUND: in a directory, a prune may remove the write's temporary file. */
   #write<T>(call: (signal: AbortSignal) => Promise<T>): Promise<T> {
     return this.#call(call, (error) => isAwayOrFull(error) || hasCode(error, "DISK_NOT_FOUND"));
   }

@@ -24,7 +24,6 @@ import { Window } from "./window.ts";
 /** Rows of one device: a tablet, or the input of `tabletFromArrays`. */
 export type Insertable = Tablet | RawTablet | TabletInput;
 
-/** The result of an insert. */
 export interface Inserted {
   /** Number of rows written. */
   readonly affected: number;
@@ -42,7 +41,7 @@ interface Content {
 /** The part of an insert that all its attempts share. */
 interface Insertion {
   readonly tablets: readonly (Tablet | RawTablet)[];
-  /** The same rows unencoded, for nodes that accept that form. Undefined if the rows must be sent as blocks. */
+  /** The rows of `tablets` unencoded, for nodes that accept that form. Undefined if they must be sent as blocks. */
   readonly plainRows: Uint8Array | undefined;
   readonly sequence: number;
   readonly sizeBytes: number;

@@ -23,7 +23,7 @@ interface Search {
   readonly pool: NodePool;
   /** Runs the statement at that node. */
   readonly ask: (link: NodeLink) => Promise<Answer>;
-  /** Undefined if the statement has no timeout of its own. */
+  /** The statement's deadline, if it has a timeout of its own. */
   readonly deadline: Deadline | undefined;
   readonly signal: AbortSignal | undefined;
 }

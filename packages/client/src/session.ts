@@ -40,7 +40,10 @@ export interface SessionSettings extends LinkSettings {
   readonly retryTimeoutMs: number;
 }
 
-/** Upper bound for a call. The node enforces the query timeout itself, excluding the time it waits for the reader. */
+/**
+ * The RPC timeout of a statement. It is long because the node enforces the query timeout itself, and does not count the
+ * time that it waits for the application to read rows.
+ */
 const LONGEST_CALL_MS = 24 * 60 * 60 * 1000;
 /** Added to the query timeout, so that the node's more informative timeout error arrives first. */
 const TIMEOUT_MARGIN_MS = 1000;

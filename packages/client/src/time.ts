@@ -79,7 +79,7 @@ export function tabletTimes(
   return { times: isExact ? ticks : BigInt64Array.from(ticks, BigInt), madeFor: precision };
 }
 
-/** Also true for a Date from another realm, such as test runners create. */
+/** Unlike `instanceof`, this check recognizes a Date from another realm, such as test runners create. */
 export function isDate(value: unknown): value is Date {
   return Object.prototype.toString.call(value) === "[object Date]";
 }

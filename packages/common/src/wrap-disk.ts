@@ -21,8 +21,8 @@ export function wrapDisk(inner: Disk, changes: Partial<Disk>): Disk {
 }
 
 /**
- * The same for an open file. `writeDurably` calls the overridden `write` and `datasync`, unless it is overridden
- * itself.
+ * Wraps an open file and overrides some of its methods. `writeDurably` calls the overridden `write` and `datasync`,
+ * unless it is overridden itself.
  */
 export function wrapFile(inner: DiskFile, changes: Partial<DiskFile>): DiskFile {
   const inTwoSteps = changes.write !== undefined || changes.datasync !== undefined;

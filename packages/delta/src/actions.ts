@@ -6,7 +6,7 @@ export interface AddedFile {
   readonly modificationTime: number;
   /** False if the table's rows are unchanged, as after a compaction. Streaming readers skip such files. */
   readonly dataChange: boolean;
-  /** JSON: numRecords, minValues, maxValues, nullCount. */
+  /** The file's statistics as JSON: numRecords, minValues, maxValues, nullCount. */
   readonly stats?: string;
 }
 

@@ -190,7 +190,7 @@ export interface Content {
 
 export interface ContentDigest {
   readonly index: number;
-  /** Undefined while the digests are being computed. */
+  /** The content digests, or undefined while they are being computed. */
   readonly content: Content | undefined;
 }
 
@@ -214,7 +214,9 @@ export interface StateDigest {
 /** Rows of one device that cannot be recovered from any copy of a damaged file. */
 export interface FileLoss {
   readonly device: string;
-  /** Undefined if all of the device's data in the file is lost. Its size and time range are then unknown. */
+  /**
+   * The size and time range of the loss. Unknown, and so undefined, if all of the device's data in the file is lost.
+   */
   readonly rows?: {
     readonly measurements: readonly string[];
     /** Both ends are inclusive. */

@@ -82,7 +82,7 @@ export class Engine implements ReplicaStorage {
   #ended: Promise<void> | undefined;
   #appliedIndex: number;
   #checkpoint: { readonly index: number; readonly groupState: Uint8Array };
-  /** Undefined while the group has never split. */
+  /** The slots that the group owns since its last split. Undefined if it has never split. */
   readonly #ownership: Ownership | undefined;
   readonly #filesToClean: FilesToClean;
   /** Log index of the first command since the last FLUSH; 0 when there is none. */

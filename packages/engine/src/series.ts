@@ -62,7 +62,7 @@ export interface SchemaView {
   findByAlias(device: string, alias: string): Series | undefined;
   /** The series of a device in creation order. Empty when there is no such device. */
   ofDevice(device: string): readonly Series[];
-  /** Undefined when there is no such device. */
+  /** Describes a device, or returns undefined if it does not exist. */
   factsOf(device: string): DeviceFacts | undefined;
   /** The matching series in order of path, by code units. With `prefix`, a pattern also matches all series below it. */
   match(pattern: PathPattern, options: { readonly prefix: boolean }): Iterable<Series>;

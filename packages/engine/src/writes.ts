@@ -37,7 +37,7 @@ export interface LooseRow {
 
 /** A row as the leader of its group receives it. */
 export interface WrittenRow extends Omit<LooseRow, "time"> {
-  /** Undefined when the client gave none: the leader sets it. */
+  /** The row's timestamp. If the client gave none, the leader sets it. */
   readonly time: bigint | undefined;
 }
 
@@ -90,7 +90,7 @@ export interface DeactivateTemplateCommand {
   readonly kind: "deactivateTemplate";
   /** Device patterns, as for `SchemaView.matchDevices`. */
   readonly patterns: readonly string[];
-  /** Undefined matches any template. */
+  /** The template's name, or undefined to match any template. */
   readonly template: string | undefined;
 }
 

@@ -42,7 +42,6 @@ interface ClientSessionParts {
 
 /** The state of one login of an IoTDB client. Its calls arrive one at a time. */
 export class ClientSession {
-  /** The notes of the current call. */
   readonly notes: CallNotes = new CallNotes((expired) => this.#parts.sessions.expiredNote(this.#session, expired));
   readonly #parts: ClientSessionParts;
   readonly #cursors = new Map<bigint, { readonly statement: bigint; readonly cursor: Cursor }>();

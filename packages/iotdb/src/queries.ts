@@ -24,7 +24,7 @@ export interface Execution {
   readonly fetchSize: number | undefined;
   readonly timeoutMs: bigint | undefined;
   readonly form: Form;
-  /** Absent for calls without SQL. */
+  /** When the statement arrived and was parsed. Absent for calls without SQL. */
   readonly times?: StatementTimes;
 }
 

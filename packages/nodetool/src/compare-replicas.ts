@@ -6,7 +6,7 @@ import { table } from "./table.ts";
 interface Question {
   /** Limits the comparison to groups with devices of this storage group. */
   readonly storageGroup?: string | undefined;
-  /** Also compares the full content of the replicas at one log position. */
+  /** Whether to also compare the full content of the replicas at one log position. */
   readonly isAdvanced?: boolean;
 }
 type Group = VerifyReport["groups"][number];

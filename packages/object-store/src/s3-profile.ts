@@ -22,7 +22,6 @@ export interface Profile {
   readonly settings: Section;
   /** The profile's section in each file, credentials file first. */
   readonly sources: readonly { readonly path: string; readonly section: Section }[];
-  /** The sections of the config file. */
   readonly config: SharedFile["sections"];
   /** For error messages: a sentence for each file that was skipped. */
   readonly skipped: string;

@@ -1,7 +1,6 @@
 import { type Precision, RingtideError } from "@ringtide/common";
 import type { ParquetWriter } from "hyparquet-writer";
 
-/** A column in a Parquet schema. */
 export type ParquetColumn = ConstructorParameters<typeof ParquetWriter>[0]["schema"][number];
 
 const TIME_UNITS = {

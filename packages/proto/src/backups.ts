@@ -1,12 +1,12 @@
 import type { Precision, SlotStrategy } from "@ringtide/common";
 
-/** The requests that the backup program sends to a node. Each comment starts with the response type, if any. */
+/** The requests that the backup program sends to a node. */
 export type BackupCommand =
-  /** `BackupPlan`. The first one of a run is recorded in the audit log. */
+  /** Returns `BackupPlan`. The first such request of a run is recorded in the audit log. */
   | { readonly do: "plan" }
-  /** `FlushedGroup`: flushes the group's memtable, if it has rows. */
+  /** Flushes the group's memtable, if it has rows. Returns `FlushedGroup`. */
   | { readonly do: "close"; readonly group: number }
-  /** `LinkedGroup`: hard-links the files of this node's replica, once they reach the log index. */
+  /** Hard-links the files of this node's replica, once they reach the log index. Returns `LinkedGroup`. */
   | (OfLinks & { readonly do: "link"; readonly epoch: number; readonly index: number })
   /** Keeps the run's hard links on this node from expiring. */
   | { readonly do: "keep"; readonly run: number }
@@ -39,7 +39,7 @@ export interface BackedUpCluster {
   readonly precision: Precision;
   readonly slotStrategy: SlotStrategy;
   readonly version: number;
-  /** Absent if release 0.2 or earlier formed the cluster. */
+  /** The cluster version at which the cluster was formed. Absent if release 0.2 or earlier formed it. */
   readonly formedAtVersion?: number | undefined;
 }
 

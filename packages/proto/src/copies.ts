@@ -1,16 +1,16 @@
 /**
  * The requests that a sync client or collector sends to its local node. Only the owner of the data directory may send
- * them. Each comment starts with the response type. "Copy" in these names means a sync target or an export.
+ * them. "Copy" in these names means a sync target or an export.
  */
 export type CopyCommand =
-  /** `CopySource`: describes the cluster and this node. */
+  /** Describes the cluster and this node. Returns `CopySource`. */
   | { readonly do: "greet" }
-  /** `CopyFeed`: creates a change feed, or returns the existing one with that name. */
+  /** Creates a change feed, unless one with that name exists. Returns the feed as `CopyFeed`. */
   | { readonly do: "begin"; readonly name: string; readonly settings: CopySettings }
-  /** `Changed`: deletes the feed with that name, if it exists, so that a new one can start from scratch. */
+  /** Deletes the feed with that name, if it exists, so that a new one can start from scratch. Returns `Changed`. */
   | { readonly do: "end"; readonly name: string }
   /**
-   * `CopyNext`: returns the feed's next change range in a group. It returns the same range until `finished` confirms
+   * Returns the feed's next change range in a group, as `CopyNext`. It returns the same range until `finished` confirms
    * its end. A feed that is new to the group starts after `finished`, if another feed has that position.
    */
   | {
@@ -27,9 +27,9 @@ export type CopyCommand =
       readonly everyMs: number;
     }
   /**
-   * `CopyLinks`: hard-links the range's files into `sync-client/CENTRE/snapshot/GROUP` in the data directory. The links
-   * last until 10 minutes after the last request for the group, or until the node stops. Until then, repeating the
-   * request returns the same links.
+   * Hard-links the range's files into `sync-client/CENTRE/snapshot/GROUP` in the data directory. The links last until
+   * 10 minutes after the last request for the group, or until the node stops. Until then, repeating the request returns
+   * the same links. Returns `CopyLinks`.
    */
   | {
       readonly do: "link";
@@ -42,15 +42,15 @@ export type CopyCommand =
       readonly damaged?: string;
     }
   /**
-   * `Changed`: reports, for operators, the error that keeps the program from sending. A request without `code` clears
-   * it. The node forgets it on restart.
+   * Reports, for operators, the error that keeps the program from sending. A request without `code` clears it. The node
+   * forgets it on restart. Returns `Changed`.
    */
   | { readonly do: "tell"; readonly centre: string; readonly code?: string; readonly text?: string }
-  /** `Collecting`: announces the address of the node's collector. It is repeated every few seconds. */
+  /** Announces the address of the node's collector. It is repeated every few seconds. Returns `Collecting`. */
   | { readonly do: "collect"; readonly endpoint: string }
-  /** `ExportTask`: returns the task, if a SyncTool with this token is running and its creator is still authorized. */
+  /** Returns `ExportTask`, if a SyncTool with this token is running and the task's creator is still authorized. */
   | { readonly do: "ticket"; readonly token: string; readonly task: number }
-  /** `Changed`: releases the hard links. */
+  /** Releases the hard links. Returns `Changed`. */
   | { readonly do: "unlink"; readonly group: number; readonly centre: string };
 
 /** A feed position: a point in a group's log at which a memtable was flushed. */

@@ -14,23 +14,23 @@ export function exportScope(path: string): string {
   return path.replace(/(?:\.\*\*)+$/, "");
 }
 
-/** The export requests that a cluster accepts. Each comment starts with the response type. */
+/** The export requests that a cluster accepts. */
 export type ExportCommand =
-  /** `CreatedExport`. `from` is a number of ticks or a date, and `destination` is a complete URL. */
+  /** Creates a task. `from` is a timestamp or a date, and `destination` is a complete URL. Returns `CreatedExport`. */
   | ({ readonly do: "createExport" } & Pick<ExportOrder, "path" | "mode" | "from" | "destination">)
-  /** `ExportOrder`: ends a task and keeps its tables. `refusal` is the reason if the SyncTool rejected it. */
+  /** Ends a task and keeps its tables. `refusal` is the reason if the SyncTool rejected it. Returns `ExportOrder`. */
   | ({ readonly do: "deleteExport"; readonly refusal?: string } & NamedExport)
-  /** `ExportOrder`: resumes failed subtasks, and clears the reported losses. */
+  /** Resumes failed subtasks, and clears the reported losses. Returns `ExportOrder`. */
   | ({ readonly do: "retryExport" } & NamedExport)
-  /** `ExportsReport` */
+  /** Returns `ExportsReport`. */
   | { readonly do: "exports" }
-  /** `ExportHistory` */
+  /** Returns `ExportHistory`. */
   | { readonly do: "exportHistory" }
-  /** `ExportPlan`: a SyncTool reports its progress. Collectors then serve callers that present `token`. */
+  /** Reports a SyncTool's progress. Collectors then serve callers that present `token`. Returns `ExportPlan`. */
   | { readonly do: "exportTurn"; readonly token: string; readonly tool: ToolProgress }
-  /** `Changed`: completes a task of mode FULL. `isEmpty` comes from its `TaskProgress`. */
+  /** Completes a task of mode FULL. `isEmpty` comes from its `TaskProgress`. Returns `Changed`. */
   | { readonly do: "finishExport"; readonly id: number; readonly isEmpty?: boolean }
-  /** `Changed`: replaces the task's `feed` with a new one, so that it reads all rows again. */
+  /** Replaces the task's `feed` with a new one, so that it reads all rows again. Returns `Changed`. */
   | { readonly do: "renewExport"; readonly id: number; readonly feed: number };
 
 interface NamedExport {

@@ -2,70 +2,76 @@ import type { CopyNotices, CopyRefusal, CopySettings } from "./copies.ts";
 import type { ExportCommand } from "./exports.ts";
 import type { JobOrder } from "./jobs.ts";
 
-/** The operator requests, sent with `operate`. Each comment starts with the response type. */
+/** The operator requests, sent with `operate`. */
 export type OperatorCommand =
   | ExportCommand
-  /** `GroupsReport`: the data groups, with their slots, replicas and sizes. */
+  /** Lists the data groups, with their slots, replicas and sizes. Returns `GroupsReport`. */
   | { readonly do: "groups" }
-  /** `MovesReport`: the groups that are moving to other nodes, and their progress. */
+  /** Lists the groups that are moving to other nodes, and their progress. Returns `MovesReport`. */
   | { readonly do: "moves" }
-  /** `Changed`: stops or resumes starting new replica moves. */
+  /** Stops or resumes starting new replica moves. Returns `Changed`. */
   | { readonly do: "pause"; readonly isPaused: boolean }
-  /** `CancelReport`: reverts the moves in progress. No new ones start until moves are resumed. */
+  /** Reverts the moves in progress. No new ones start until moves are resumed. Returns `CancelReport`. */
   | { readonly do: "cancel" }
-  /** `RemovalReport`: moves a node's replicas away, then removes the node. `isTrial` makes it a dry run. */
+  /** Moves a node's replicas away, then removes the node. `isTrial` makes it a dry run. Returns `RemovalReport`. */
   | ({ readonly do: "remove"; readonly isTrial?: boolean } & NamedNode)
-  /** `Changed`: cancels a removal in progress. */
+  /** Cancels a removal in progress. Returns `Changed`. */
   | { readonly do: "keep"; readonly node: number }
-  /** `ReplicasReport`: changes the number of replicas of each slot. */
+  /** Changes the number of replicas of each slot. Returns `ReplicasReport`. */
   | { readonly do: "replicas"; readonly replicas: number }
-  /** `HoldersReport`: the nodes that have the data of a path, or of a storage group. */
+  /** Lists the nodes that have the data of a path, or of a storage group. Returns `HoldersReport`. */
   | { readonly do: "holders"; readonly path: string }
   /**
-   * `PartitionsReport`: the location of a device in each time partition. The times are dates or ticks in the cluster's
-   * precision, and default to now.
+   * Locates a device in each time partition. The times are dates or timestamps in the cluster's precision, and default
+   * to now. Returns `PartitionsReport`.
    */
   | { readonly do: "partitions"; readonly path: string; readonly from?: string; readonly to?: string }
-  /** `LogsReport`: the Raft logs of the responding node. */
+  /** Describes the Raft logs of the responding node. Returns `LogsReport`. */
   | { readonly do: "logs" }
-  /** `DrainReport`: the responding node transfers all its leaderships, until `undrain` or a restart. */
+  /** Makes the responding node transfer all its leaderships, until `undrain` or a restart. Returns `DrainReport`. */
   | { readonly do: "drain" }
-  /** `DrainReport`: the responding node accepts leaderships again. */
+  /** Lets the responding node accept leaderships again. Returns `DrainReport`. */
   | { readonly do: "undrain" }
   /**
-   * `LossReport`: the rows of a damaged data file that no replica has. With a `lossId`, the cluster accepts the loss
-   * and continues without them. Repeat the command until `isDone`. `losesOthers` proceeds even if another node may have
-   * the rows.
+   * Lists the rows of a damaged data file that no replica has. With a `lossId`, the cluster accepts the loss and
+   * continues without them. `losesOthers` proceeds even if another node may have the rows. Returns `LossReport`; repeat
+   * the command until its `isDone` is true.
    */
   | { readonly do: "acceptLoss"; readonly file: string; readonly lossId?: string; readonly losesOthers: boolean }
-  /** `Changed`: makes a node the preferred leader of a data group, or transfers the meta group's leadership to it. */
+  /**
+   * Makes a node the preferred leader of a data group, or transfers the meta group's leadership to it. Returns
+   * `Changed`.
+   */
   | { readonly do: "lead"; readonly group: string; readonly node: number }
-  /** `ForceReport`: groups without a majority continue with their surviving replicas. `isTrial` makes it a dry run. */
+  /**
+   * Lets groups without a majority continue with their surviving replicas. `isTrial` makes it a dry run. Returns
+   * `ForceReport`.
+   */
   | { readonly do: "forceQuorum"; readonly isTrial: boolean }
-  /** `ConfigReport`: the configuration of the responding node. */
+  /** Lists the configuration of the responding node. Returns `ConfigReport`. */
   | { readonly do: "config" }
-  /** `SyncReport`: this cluster's sync targets, and the clusters that sync to it. */
+  /** Lists this cluster's sync targets, and the clusters that sync to it. Returns `SyncReport`. */
   | { readonly do: "sync" }
-  /** `Changed`: pauses or resumes a sync target. */
+  /** Pauses or resumes a sync target. Returns `Changed`. */
   | { readonly do: "pauseSync"; readonly name: string; readonly isPaused: boolean }
-  /** `AcknowledgedSync`: clears the reported losses of a sync target. `name` may also be its `id`. */
+  /** Clears the reported losses of a sync target. `name` may also be its `id`. Returns `AcknowledgedSync`. */
   | { readonly do: "acknowledgeSync"; readonly name: string }
-  /** `ForgottenSync`: removes a sync target or a source cluster. `name` may also be its `id`. */
+  /** Removes a sync target or a source cluster. `name` may also be its `id`. Returns `ForgottenSync`. */
   | { readonly do: "forgetSync"; readonly name: string }
-  /** `DoctorReport`: the cluster's problems, with advice. */
+  /** Lists the cluster's problems, with advice. Returns `DoctorReport`. */
   | { readonly do: "doctor" }
   /**
-   * `VerifyReport`: whether the replicas agree. `storageGroup` restricts the check to the groups with devices in it.
-   * `isAdvanced` compares their entire contents at one log index.
+   * Checks whether the replicas agree. `storageGroup` restricts the check to the groups with devices in it.
+   * `isAdvanced` compares their entire contents at one log index. Returns `VerifyReport`.
    */
   | { readonly do: "verify"; readonly storageGroup?: string; readonly isAdvanced?: boolean }
-  /** `JobPlan`: estimates a job without starting it. */
+  /** Estimates a job without starting it. Returns `JobPlan`. */
   | ({ readonly do: "planJob" } & JobOrder)
-  /** `JobReport`: starts a job that verifies or repairs replicas. It continues after the caller disconnects. */
+  /** Starts a job that verifies or repairs replicas. It continues after the caller disconnects. Returns `JobReport`. */
   | ({ readonly do: "beginJob" } & JobOrder)
-  /** `JobReport`: the progress of the last job. */
+  /** Reports the progress of the last job. Returns `JobReport`. */
   | { readonly do: "job" }
-  /** `JobReport`: stops the running job. */
+  /** Stops the running job. Returns `JobReport`. */
   | { readonly do: "stopJob" };
 
 /** A member of the cluster, by its id or by its address. */
@@ -255,7 +261,7 @@ export type CopyState = "paused" | "complete" | "sends" | "waits";
 
 /** The status of a sync target. */
 export interface CopyReport {
-  /** The same in all data groups. */
+  /** The sync target's id, which is the same in all data groups. */
   readonly id: string;
   readonly name: string;
   readonly settings: CopySettings;
@@ -326,7 +332,7 @@ export interface LossReport {
 /** Rows of a device that are lost on all replicas. */
 export interface LostRows {
   readonly device: string;
-  /** Absent if all of the device's data in the file is lost, in which case the amount is unknown. */
+  /** The extent of the loss. Unknown, and so absent, if all of the device's data in the file is lost. */
   readonly rows?: {
     readonly measurements: readonly string[];
     /** Dates, both inclusive. */
@@ -344,7 +350,7 @@ export interface VerifyReport {
     readonly replicas: readonly VerifiedReplica[];
     /** The log index at which the entire contents were compared. Absent if that was not requested or not possible. */
     readonly comparedAt?: number;
-    /** Absent if no difference is known. */
+    /** The known difference between the replicas, if there is one. */
     readonly difference?: {
       /** The first log index at which replicas are known to differ. */
       readonly since: number;
@@ -365,7 +371,7 @@ export interface VerifiedReplica {
   readonly state: "agrees" | "differs" | "unknown";
   /** The replica has differed twice within a day, and is not repaired until an operator requests it. */
   readonly staysOut?: true;
-  /** Absent if the replica does not differ, or was not compared at one log index. */
+  /** The parts that differ. Absent if the replica does not differ, or was not compared at one log index. */
   readonly differsIn?: readonly ("files" | "schema" | "deletions" | "records")[];
   readonly files: number;
   readonly bytes: number;

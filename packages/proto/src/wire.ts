@@ -48,7 +48,7 @@ export class WireWriter extends protobuf.BufferWriter {
     return this;
   }
 
-  /** Also accepts the bytes as a list of parts. */
+  /** Writes a bytes field. Unlike the base class, it accepts the bytes as a list of parts too. */
   override bytes(value: string | Uint8Array | readonly Uint8Array[]): this {
     // `instanceof Uint8Array` would be false for arrays from another JavaScript context, such as a test runner's.
     if (!Array.isArray(value)) {

@@ -92,7 +92,6 @@ export interface ResultSet {
   readonly batches: AsyncIterable<ColumnBatch>;
 }
 
-/** The result of a running query. */
 export interface QueryResult extends ResultSet {
   /** The bytes that the coordinator currently holds for the query, excluding the batch last returned. */
   heldBytes(): number;

@@ -14,6 +14,6 @@ export interface TakesPoints {
 /** The series names that accompany a replica's last points. */
 export interface SentNames {
   readonly digest: bigint;
-  /** Undefined if the coordinator already has them. */
+  /** The series names, or undefined if the coordinator already has them. */
   readonly names: ColumnBatch | undefined;
 }

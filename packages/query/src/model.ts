@@ -173,9 +173,11 @@ export type Operation =
   | {
       readonly kind: "raw";
       /**
-       * `here`: the replica drops rows that fail the predicate. `mark`: likewise, but it keeps rows without a selected
-       * value and appends a BOOLEAN column, which the coordinator uses to filter the rows of other groups. `later`: the
-       * coordinator filters, so the replica also sends the series of the filter.
+       * Where the predicate is applied.
+       * - `here`: the replica drops the rows that fail it.
+       * - `mark`: the replica drops those rows too, but keeps rows without a selected value and appends a BOOLEAN
+       *   column, which the coordinator uses to filter the rows of other groups.
+       * - `later`: the coordinator filters, so the replica also sends the series that the predicate reads.
        */
       readonly filter: "here" | "mark" | "later";
       readonly offset: number;
@@ -407,7 +409,7 @@ export interface DeviceRows extends DeviceSeries {
 
 /** A column of an intermediate result, identified by item, function and key. */
 export interface KeyedColumn {
-  /** Undefined for the raw values of a series. */
+  /** The aggregate function, or undefined for the raw values of a series. */
   readonly aggregate: AggregateName | undefined;
   /** The SELECT item that the column belongs to, or WHOLE if it is shared by all items. */
   readonly item: number;

@@ -276,7 +276,7 @@ function askToCompare(state: RaftState, leader: NodeId): void {
   reject(state, leader, lastIndex + 1, lastIndex);
 }
 
-/** Also answers a leader of an older term, which learns the current term from the answer. */
+/** Responds to a heartbeat. A leader of an older term gets a response too, and learns the current term from it. */
 export function answerHeartbeat(state: RaftState, message: Heartbeat): void {
   state.outbox.messages.push({
     type: "heartbeatResponse",

@@ -40,7 +40,7 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
   return bytes;
 }
 
-/** Undefined when the bytes are not a configuration of this format. */
+/** Decodes a configuration. Returns undefined if the bytes do not have this format. */
 export function parseConfiguration(bytes: Uint8Array): Configuration | undefined {
   const [format, voterCount = 0, outgoingCount = 0, learnerCount = 0] = bytes;
   const idCount = voterCount + outgoingCount + learnerCount;

@@ -211,7 +211,7 @@ export class Committer {
   /** Never rejects. Failures are reported to waiting callers and to onFailure. */
   async #run(): Promise<void> {
     while (this.#waiting.length > 0 && this.#failure === undefined) {
-      // Yield, so that appends triggered by the last commit or made in the same tick join this batch.
+      // Yield, so that appends triggered by the last commit or made in the same event loop turn join this batch.
       await Promise.resolve();
       const batch = this.#waiting.shift() as Batch;
       this.#committing = batch;

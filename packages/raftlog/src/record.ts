@@ -158,7 +158,6 @@ function knownRecord(group: GroupNumber, entry: Entry): EntryRecord | undefined 
   return record?.group === group ? record : undefined;
 }
 
-/** The length of the entry's record. */
 export function recordBytes(entry: Entry): number {
   return HEADER_BYTES + entry.payload.length;
 }

@@ -45,7 +45,7 @@ export async function readTruncations(disk: Disk, directory: string): Promise<Tr
   return decodeTruncations(await disk.readFile(path), path);
 }
 
-/** Also reads version 1, which had only firstSegment, identity and (group, firstIndex, termBefore). */
+/** Decodes the file, including version 1, which had only firstSegment, identity and (group, firstIndex, termBefore). */
 function decodeTruncations(bytes: Uint8Array, path: string): Truncations {
   const end = bytes.length - 4;
   if (end < 6)

@@ -4,7 +4,6 @@ import { type Address, RingtideError } from "@ringtide/common";
 import type { Certificates } from "./certificates.ts";
 import { MIN_TLS } from "./key-material.ts";
 
-/** The TLS settings of a client. */
 export interface ClientTls {
   /** The CA certificates in PEM, one of which must have signed the node's certificate. Default: the system's CAs. */
   readonly authorities?: string;

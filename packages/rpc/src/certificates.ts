@@ -12,10 +12,10 @@ export interface CertificatesOptions {
   readonly files: CertificateFiles;
   /** The host at which others reach this node. */
   readonly host: string;
-  /** Its timers must not keep the process alive. */
+  /** A clock whose timers do not keep the process alive. */
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Default: 10 s. */
+  /** How often to check the certificate files for changes. Default: 10 s. */
   readonly pollMs?: number;
 }
 

@@ -36,7 +36,7 @@ export interface Refusal {
 /** One accepted connection, from its first byte to its end. */
 export class ConnectionWatch {
   readonly remote: string;
-  /** Undefined if the connection's calls are served. */
+  /** Why the connection's calls are rejected, or undefined if they are served. */
   readonly refusal: Refusal | undefined;
   /** The problem to report for a caller that speaks Thrift. If undefined, the generic one is reported. */
   thriftCallers: string | undefined;

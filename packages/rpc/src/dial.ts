@@ -19,7 +19,7 @@ export interface Dialling {
   /** The address for messages. */
   readonly peer: string;
   readonly timeoutMs: number;
-  /** Undefined for a plaintext connection. */
+  /** The TLS settings, or undefined for a plaintext connection. */
   readonly tls: CallTls | undefined;
   readonly logger: Logger;
   readonly logLimit: LogLimit;
@@ -27,7 +27,7 @@ export interface Dialling {
 
 export interface Dialled {
   readonly session: ClientHttp2Session;
-  /** Undefined for a plain connection. */
+  /** The TLS socket, or undefined for a plaintext connection. */
   readonly socket: TLSSocket | undefined;
   /** The peer's HTTP/2 settings. */
   readonly settings: Settings;

@@ -9,7 +9,7 @@ import { RequestStreams, type StreamSource } from "./request-stream.ts";
 import { GOODBYE_MS, MAX_CALLS_PER_CONNECTION, RECONNECT_PAUSE_MS, WINDOW_BYTES } from "./settings.ts";
 
 export interface LinkOptions {
-  /** Undefined for plaintext connections. */
+  /** The TLS settings, or undefined for plaintext connections. */
   readonly tls: CallTls | undefined;
   readonly logger: Logger;
   readonly logLimit: LogLimit;

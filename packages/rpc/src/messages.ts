@@ -93,8 +93,8 @@ export class MessageReader {
   }
 
   /**
-   * Throws FRAME_MALFORMED, TABLET_TOO_LARGE and what `onMessage` throws. After an error, nothing may be pushed any
-   * more.
+   * Consumes received bytes and calls `onMessage` for each complete message. Throws FRAME_MALFORMED, TABLET_TOO_LARGE
+   * or the error of `onMessage`. Do not call it again after it has thrown.
    */
   push(piece: Uint8Array): void {
     let at = 0;

@@ -33,7 +33,6 @@ export interface PortProtocol {
   readonly refusePlain: (socket: Socket, report: () => void) => void;
 }
 
-/** An open port. */
 export interface Port {
   readonly address: Address;
   /** Where the protocol reports misbehaving callers. */

@@ -4,7 +4,6 @@ import { KEEP_KEY, trailersOf } from "./kept-stream.ts";
 import { MessageReader, readMessages, writeMessage } from "./messages.ts";
 import { errorOf } from "./status.ts";
 
-/** Receives the events of a call. */
 export interface CallEvents {
   message(message: Uint8Array): void;
   /** Called when the call is over, and when a message cannot be read. */
@@ -73,7 +72,7 @@ export class RequestStreams {
 export class RequestStream {
   readonly #source: StreamSource;
   readonly #call: ClientHttp2Stream;
-  /** Undefined if the stream is not reused. */
+  /** Called when the stream is free for another call. Undefined if the stream is not reused. */
   readonly #whenFree: ((stream: RequestStream) => void) | undefined;
   #running: CallEvents | undefined;
   #isOver = false;

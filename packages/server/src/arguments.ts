@@ -50,7 +50,7 @@ export function textFor(argv: readonly string[]): string | undefined {
 
 export interface Arguments extends ConfigPlace {
   readonly home: string;
-  /** Undefined for start-node.sh. */
+  /** How to join a running cluster. Undefined for start-node.sh. */
   readonly join: NodeOptions["join"];
 }
 

@@ -48,7 +48,7 @@ interface RefusedValues extends RefusedSeries {
 }
 
 export interface ColumnsWritten {
-  /** Undefined when nothing was left to write. */
+  /** The result of the write, or undefined if no column was left to write. */
   readonly result: Written | undefined;
   readonly refused: readonly RefusedValues[];
 }

@@ -140,7 +140,9 @@ export class QueryGate {
   #refuseWhenFull(owner: QueryOwner, bytes: number): void {
     const { allMemoryBytes } = this.#limits;
     if (this.#restingBytes >= allMemoryBytes)
-      throw this.#refusal(`unread query results hold ${this.#restingBytes} bytes on this node: read or cancel them`);
+      throw this.#refusal(
+        `unread query results hold ${this.#restingBytes} bytes on this node: clients must read their open results to the end or cancel the queries`,
+      );
     if (owner.running > MAX_OF_SESSION)
       throw this.#refusal(`${MAX_OF_SESSION} queries of this session are running or waiting on this node`);
     // A statement of any length may wait if it is the only one.

@@ -17,7 +17,7 @@ export interface StatementRequest {
   readonly numbering: Numbering | undefined;
   /** 0 selects the node's default. */
   readonly timeoutMs: number;
-  /** Undefined selects the node's default. */
+  /** The read consistency, or undefined for the node's default. */
   readonly consistency: Consistency | undefined;
   /** True if the listener accepts a SELECT LAST result with `lastNames`. */
   readonly takesPoints?: boolean;
@@ -34,7 +34,7 @@ export type StatementResult =
       readonly kind: "rows";
       readonly rows: ResultSet;
       readonly served: () => Served | "";
-      /** Absent if no replicated data was read. */
+      /** How far the read fell back to unconfirmed replicas. Absent if no replicated data was read. */
       readonly fallback?: Fallback;
       /** Only for TRACING SELECT. */
       readonly told?: Told;

@@ -114,7 +114,7 @@ export interface OpenRequest {
   readonly principal: Principal;
   /** Empty selects the node's time zone. */
   readonly zone: string;
-  /** Default: Ringtide's own dialect. */
+  /** The SQL dialect. Default: Ringtide's own. */
   readonly dialect?: DialectName;
 }
 

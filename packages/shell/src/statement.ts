@@ -5,16 +5,15 @@ import type { Answer } from "./answer.ts";
 import type { Write } from "./format.ts";
 import type { RowStyle } from "./printer.ts";
 
-/** Settings for all statements of this shell. */
 export interface ShellOptions {
   readonly style: RowStyle;
-  /** Undefined selects the node's default. */
+  /** The read consistency, or undefined for the node's default. */
   readonly consistency: "strong" | "mid" | "weak" | undefined;
   /** Suppresses the warning about formulas in CSV output. */
   readonly isExact?: boolean;
   /** 0 selects the node's default. */
   readonly timeoutMs: number;
-  /** Also print row counts and times. */
+  /** Whether to print row counts and times with the results. */
   readonly chatty: boolean;
   /** Called when a statement is sent. The returned function is called when the response arrives. */
   readonly whileWaiting: () => () => void;

@@ -137,7 +137,6 @@ export interface FillItem {
   readonly value?: Literal;
 }
 
-/** A key of ORDER BY. */
 export interface OrderItem {
   /** May also name a column that is not a series: `device`, or a column of SELECT LAST. */
   readonly expression: Expression;
@@ -177,7 +176,7 @@ export interface SelectStatement {
   readonly columnOffset?: number;
   /** DISABLE ALIGN: each series has its own time column, and LIMIT and OFFSET apply per series. */
   readonly disableAlign?: true;
-  /** TRACING: the result includes execution statistics. */
+  /** Set by the keyword TRACING: the result includes execution statistics. */
   readonly traces?: true;
   /** The rows of each device are in descending time order. */
   readonly descending: boolean;
@@ -315,9 +314,9 @@ export type Statement =
     }
   | {
       readonly kind: "showTimeseries";
-      /** LATEST: series are ordered by the time of their last point, newest first. */
+      /** Set by the keyword LATEST: series are ordered by the time of their last point, newest first. */
       readonly isLatestFirst?: true;
-      /** DETAILS: the result has additional columns. */
+      /** Set by the keyword DETAILS: the result has additional columns. */
       readonly isDetailed?: true;
       readonly path: PathText | undefined;
       readonly where?: Search;

@@ -8,10 +8,9 @@ import { DoubleQuoted, Fault, locate, shorten } from "./tokens.ts";
 /** The maximum nesting of calls. Each level uses stack when the expression is evaluated. */
 const MAX_DEPTH = 1_000;
 
-/** An input of a call. */
 export interface Input {
   readonly expression: Expression;
-  /** Undefined if it depends on the types of series. */
+  /** The input's type, or undefined if it depends on the types of series. */
   readonly type: TypeName | undefined;
   readonly depth: number;
   readonly place: Place;

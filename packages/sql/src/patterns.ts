@@ -40,7 +40,7 @@ const GOES_ON = `[A-Za-z0-9_@#$.:]|${BEYOND_ASCII}`;
 const GOES_ON_BEHIND_SIGN = `%|[-+/][A-Za-z_]`;
 const INTEGER_GOES_ON = String.raw`[-+/](?:\d{1,20}[-+/]){0,4}\d{0,20}\.?[A-Za-z_]`;
 
-/** Groups: 1 date, 2 its separator, 3 duration, 4 decimal, 5 integer. */
+/** Matches a token that starts like a number. Captures: 1 date, 2 its separator, 3 duration, 4 decimal, 5 integer. */
 function numericPattern(signsEndNames: boolean): RegExp {
   const integerEnd = signsEndNames ? "" : `(?!${INTEGER_GOES_ON})`;
   return new RegExp(

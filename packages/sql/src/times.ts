@@ -169,7 +169,7 @@ const NANOS_PER_MS = 1_000_000n;
 const FRACTION_DIGITS: Readonly<Record<ParseOptions["precision"], number>> = { ms: 3, us: 6, ns: 9 };
 const DATE = String.raw`(-?\d{4})([-/.])(\d{1,2})\2(\d{1,2})`;
 const CLOCK = String.raw`(\d{1,2}):(\d{2})(?::(\d{2})(?:\.(\d+))?)?`;
-/** `Z`, `+01`, `+0100` or `+01:00`. The typographic minus sign is also allowed, because ISO 8601 specifies it. */
+/** Matches a UTC offset: `Z`, `+01`, `+0100` or `+01:00`. ISO 8601 also allows the typographic minus sign. */
 const OFFSET = String.raw`(Z|[+\u2212-]\d{2}(?::?\d{2}(?::?\d{2})?)?)`;
 /** After a bare date, only the long form is an offset, because `2020-01-31-02` more likely ends with an hour. */
 const DATE_OFFSET = String.raw`(Z|[+\u2212-]\d{2}:\d{2}(?::\d{2})?)`;

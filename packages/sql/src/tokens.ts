@@ -415,7 +415,6 @@ export function symbolOf(text: string): TokenType | undefined {
   return SYMBOLS.get(text);
 }
 
-/** All token types of the grammar. */
 export const VOCABULARY: TokenType[] = [
   SingleValue,
   Operator,

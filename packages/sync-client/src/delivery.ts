@@ -24,7 +24,7 @@ import { LinkRate, type SentAt } from "./link-rate.ts";
 
 /** A part that has been sent and not yet acknowledged. */
 interface UnderWay {
-  /** Undefined for the part that announces the range. */
+  /** The part's data. Undefined for the part that announces the range. */
   readonly chunk: Chunk | undefined;
   readonly bytes: number;
   readonly sequence: number;

@@ -29,7 +29,7 @@ interface StoredLog {
   readonly format: 1;
   readonly feed: number;
   readonly groups: Readonly<Record<string, Place>>;
-  /** Absent in files written by release 0.3.0. */
+  /** The settings that `--verify` needs. Absent in files written by release 0.3.0. */
   readonly settings?: NotedSettings | undefined;
 }
 

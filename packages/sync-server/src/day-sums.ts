@@ -16,7 +16,7 @@ export interface DaySum {
   readonly sum: string;
   /** The largest absolute value. */
   readonly largest: string;
-  /** In ticks. */
+  /** The time of the first point, in the cluster's timestamp precision. */
   readonly firstTime: string;
 }
 
@@ -177,7 +177,7 @@ function rowsIn(result: StatementResult): ResultSet {
   return result.rows;
 }
 
-/** Also returns null if the column is missing, which happens when its series was deleted concurrently. */
+/** Returns a value, or null if it or its column is missing. A concurrent deletion of the series removes the column. */
 function valueIn({ columns }: ColumnBatch, column: number, row: number): Value | null {
   const found = columns[column];
   return found === undefined || !isPresent(found, row) ? null : valueAt(found, row);

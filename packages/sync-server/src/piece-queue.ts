@@ -20,7 +20,7 @@ export interface WaitingPiece extends Piece {
   readonly done: (outcome: Outcome) => void;
 }
 
-/** Also limits the count, because a part that announces a range has size 0 but still uses memory. */
+/** A byte limit is not enough, because a part that announces a range has size 0 but still uses memory. */
 const MAX_WAITING_PIECES = 256;
 
 type Take = (range: IncomingRange, pieces: readonly Piece[]) => Promise<Outcome>;

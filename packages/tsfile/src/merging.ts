@@ -40,7 +40,7 @@ export function mergeBatches(batches: readonly ColumnBatch[]): ColumnBatch {
   if (!byStart.some((batch, i) => i > 0 && overlaps(byStart[i - 1] as ColumnBatch, batch)))
     return concatBatches(byStart);
   const base = first.times?.base;
-  assert(base !== undefined && filled.every(({ times }) => times?.base === base), "batches must be in one era");
+  assert(base !== undefined && filled.every(({ times }) => times?.base === base), "batches must share a base time");
   const offsets = unionOfTimes(filled.map(offsetsOf));
   const places = filled.map((batch) => placeIn(offsetsOf(batch), offsets));
   const blanks = new Map<DataType, Column>();
@@ -106,7 +106,7 @@ function mergeColumn(type: DataType, versions: readonly Version[], rows: number)
 
 function mergeFixed(type: DataType, versions: readonly Version[], rows: number, present: Uint8Array) {
   const out = allocateValues(type, rows);
-  assert(!hasBytes(out), "texts must be merged by mergeTexts");
+  assert(!hasBytes(out), "string columns must be merged by mergeTexts");
   const target = out.values instanceof Uint8Array ? out.values : wordsOf(out.values);
   for (const { column, targets, bits } of versions) {
     if (hasBytes(column)) continue;

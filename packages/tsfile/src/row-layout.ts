@@ -55,7 +55,7 @@ function decode(bytes: Uint8Array): RowLayout {
 /** The most recently built layout. Most applications write the same measurements repeatedly. */
 let last: RowLayout | undefined;
 
-/** Undefined when plain rows cannot have these measurements. */
+/** Returns the row layout for these measurements, or undefined if unencoded rows cannot have them. */
 export function layoutOf(measurements: readonly string[], types: readonly SeriesType[]): RowLayout | undefined {
   if (last !== undefined && isSame(last.measurements, measurements) && isSame(last.types, types)) return last;
   if (measurements.length === 0 || types.includes(SeriesType.BLOB) || !measurements.every(isReadBack)) return undefined;

@@ -81,7 +81,6 @@ export function filterRows(batch: ColumnBatch, keep: Uint8Array): ColumnBatch {
   return n === batch.rows ? batch : takeRows(batch, rows.subarray(0, n));
 }
 
-/** The rows in reverse order. */
 export function reverseBatch(batch: ColumnBatch): ColumnBatch {
   const rows = new Uint32Array(batch.rows);
   for (let i = 0; i < rows.length; i++) rows[i] = rows.length - 1 - i;
@@ -117,7 +116,7 @@ function concatTimes(batches: readonly ColumnBatch[], rows: number): TimeVector 
   const offsets = new Float64Array(rows);
   let at = 0;
   for (const { times } of batches) {
-    assert(times?.base === base, "batches must be in one era");
+    assert(times?.base === base, "batches must share a base time");
     offsets.set(times.offsets, at);
     at += times.offsets.length;
   }
@@ -168,7 +167,6 @@ function concatBits(columns: readonly Column[], rows: number): Uint8Array | unde
   return present;
 }
 
-/** Size of all texts in bytes. */
 export function textBytesOf(values: TextVector): number {
   return (values.offsets[values.offsets.length - 1] as number) - (values.offsets[0] as number);
 }

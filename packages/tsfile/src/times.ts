@@ -24,7 +24,6 @@ const UPPER_OFFSET_MASK = (1 << UPPER_OFFSET_BITS) - 1;
 /** Timestamps in the cluster's precision. */
 export type Times = readonly number[] | readonly bigint[] | Float64Array | BigInt64Array;
 
-/** The time of row `i`. */
 export function timeAt(times: TimeVector, i: number): bigint {
   return times.base + BigInt(times.offsets[i] as number);
 }
@@ -140,7 +139,10 @@ function checkNumber(time: number, row: number): number {
 }
 
 function spansEras(row: number): RingtideError {
-  return new RingtideError("TIME_OUT_OF_RANGE", `row ${row}: time is not in the same era (2^52 ticks) as row 0`);
+  return new RingtideError(
+    "TIME_OUT_OF_RANGE",
+    `row ${row}: a multiple of 2^52 lies between this timestamp and that of row 0: split the rows into separate batches there`,
+  );
 }
 
 /** All times of the lists, each once, in ascending order. Either all lists ascend or all descend. */

@@ -113,7 +113,7 @@ export const MAX_BLOCK_COLUMNS = 4_096;
 /** The maximum size of a decoded block. It bounds what a few malicious bytes can expand to. */
 export const MAX_BLOCK_DECODED_BYTES = 64 * 1024 * 1024;
 /**
- * The same limit for inserted blocks of more than one row. It is lower, because a read that merges many overlapping
- * blocks has all of them decoded in memory.
+ * The maximum decoded size of an inserted block of more than one row. It is lower than MAX_BLOCK_DECODED_BYTES, because
+ * a read that merges many overlapping blocks has all of them decoded in memory.
  */
 export const MAX_INSERT_DECODED_BYTES = 4 * 1024 * 1024;

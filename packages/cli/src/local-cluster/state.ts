@@ -113,7 +113,6 @@ export function seedOf({ rpc, meta, data }: LocalNode): string {
   return `${meta}:${portOf(data)}:${portOf(rpc)}`;
 }
 
-/** Returns the port of a `host:port` address. */
 export function portOf(address: string): string {
   return address.slice(address.lastIndexOf(":") + 1);
 }

@@ -24,7 +24,7 @@ import { CHOICE_FLAGS, MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeComm
 const USAGE = `$0 --from DEST --into HOST -sg PATH [--as PATH] [--since TIME] [--until TIME]
 
 Restore the series and rows below a path from a backup into a running cluster. Existing data is kept, except that points from the backup overwrite those with the same series and timestamp. It is safe to run again.`;
-const EPILOGUE = `TIME is a number of ticks, or a date such as 2026-01-31T08:00+01:00 (UTC if it has no offset).
+const EPILOGUE = `TIME is a timestamp in the cluster's precision, or a date such as 2026-01-31T08:00+01:00 (default: UTC).
 Exit code: 0 if everything was restored, 1 if data was skipped or the restore failed, 130 after Ctrl-C.`;
 
 function parse(words: readonly string[]) {

@@ -14,7 +14,7 @@ function parse(argv: readonly string[]) {
     .option("password-file", {
       type: "string",
       describe:
-        "read the new password from the first line of this file, which only you may read (default: RINGTIDE_NEW_PASSWORD, or prompt)",
+        "read the new password from the first line of this file, which must be private, as after chmod 600 (default: RINGTIDE_NEW_PASSWORD, or prompt)",
     })
     .options(TLS_FLAGS)
     .example("$0", "prompt for the new password")

@@ -4,7 +4,7 @@ import { RingtideError } from "@ringtide/common";
 
 /** The statements of -e, and the other flags. */
 export interface Arguments {
-  /** Undefined without -e. */
+  /** The statements passed with -e, or undefined without that flag. */
   readonly statements: readonly string[] | undefined;
   readonly flags: readonly string[];
 }

@@ -118,7 +118,7 @@ export interface NodeSettings {
   readonly bindHost: string;
   /** internal_secret is set. */
   readonly hasSecret: boolean;
-  /** Absent if the node's release predates TLS support. */
+  /** The node's TLS mode. Absent if its release predates TLS support. */
   readonly tls?: "off" | "optional" | "required";
   readonly diskStallLimitMs: number;
   readonly diskLowWaterBytes: number;
@@ -171,9 +171,9 @@ export interface NodeStatus {
   readonly statesAside?: number;
   /** The members that this node has seen running on a stale copy of their data directory. Absent if there are none. */
   readonly olderCopies?: readonly NodeId[];
-  /** Absent if there are none. */
+  /** The errors that keep this node's sync clients from sending, if there are any. */
   readonly senderTroubles?: readonly SenderTrouble[];
-  /** Absent until an export process has contacted the node. */
+  /** The status of the collector and the SyncTools. Absent until one of them has contacted the node. */
   readonly exportPrograms?: ExportProgramsStatus;
   /** The progress of the node's continuous queries that the meta group has not stored yet. Absent if there is none. */
   readonly unsavedProgress?: readonly ProgressNote[];

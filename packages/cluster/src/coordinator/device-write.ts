@@ -49,10 +49,9 @@ export interface ExpiredRows {
   readonly before: bigint;
 }
 
-/** The result of a write. */
 export interface Written {
   readonly affected: number;
-  /** Absent when no row was expired. `affected` includes these rows. */
+  /** The rows that had already expired, if there were any. `affected` includes them. */
   readonly expired?: ExpiredRows | undefined;
   /** The leader to which the next write for these devices should go. Undefined if it is this node or unknown. */
   readonly redirect: NodeId | undefined;

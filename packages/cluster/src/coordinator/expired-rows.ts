@@ -107,7 +107,7 @@ export class ExpiredRowCounter {
     return this.#index;
   }
 
-  /** Also logs the count, because some writers never show the response to anyone. */
+  /** Counts expired rows, and logs the count because some writers never show the response to anyone. */
   #report({ rows, device, ttlMs }: ExpiredRows): void {
     const { clock, logger } = this.#parts;
     this.#total.add(rows);

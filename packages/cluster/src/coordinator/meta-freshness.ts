@@ -61,7 +61,7 @@ export class MetaFreshness {
     return this.#failed === this.#absences ? undefined : this.#attempt.done;
   }
 
-  /** Also called by `pending`, because a request may be handled before the first tick after a pause. */
+  /** Detects a process pause. `pending` calls it too, because a request may run before the periodic timer does. */
   #noticePause(): void {
     const nowMs = this.#parts.clock.monotonicMs();
     if (nowMs - this.#lastRunMs >= this.#awayMs) this.#absences++;

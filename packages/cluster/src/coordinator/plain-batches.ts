@@ -14,7 +14,7 @@ interface PlainBatchesParts {
 
 /** The reason why an insert must be resent, and its deadline. */
 export interface Missed {
-  /** Undefined if the group declined the insert. */
+  /** The error of the batch, or undefined if the group declined the insert. */
   readonly error: RingtideError | undefined;
   readonly deadline: Deadline;
 }

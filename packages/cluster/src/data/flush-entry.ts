@@ -32,7 +32,7 @@ export function decodeFlush(index: number, payload: Uint8Array, newestEncoder: E
   const encoderVersion = knownEncoderVersion(version);
   if (payload.length === 1) return { encoderVersion, digestVersion: 0 };
   const digestVersion = knownDigestVersion(reader.u8());
-  // Nothing stored depends on content digests, so a node that does not know the version simply reports none.
+  // Nothing stored depends on content digests, so a node that does not know `contentVersion` just reports no digests.
   const contentVersion = reader.u8() === 1 ? { contentVersion: 1 as const } : {};
   const feeds = payload.length > 3 ? decodeFeedUpdate(payload.subarray(3)) : undefined;
   return { encoderVersion, digestVersion, ...contentVersion, feeds };

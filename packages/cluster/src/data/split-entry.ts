@@ -2,7 +2,6 @@ import { ByteReader, ByteWriter } from "@ringtide/common";
 import { type DigestVersion, knownDigestVersion, type SlotRun, type SplitPart } from "@ringtide/engine";
 import { type EncoderVersion, knownEncoderVersion } from "@ringtide/tsfile";
 
-/** The payload of a SPLIT entry. */
 export interface SplitEntry {
   /** The epoch that the split ends. A SPLIT for another epoch has no effect, because the group has split since. */
   readonly epoch: number;

@@ -67,7 +67,7 @@ export class Splitting {
     return this.#isDividing;
   }
 
-  /** Called at each tick with the pending split, if any. */
+  /** Called by the node's periodic timer with the pending split, if any. */
   tick(split: SplitEntry | undefined): void {
     const { raft, clock, logger } = this.#parts;
     if (raft.stopped !== undefined || raft.isSuspended || this.#running !== undefined) return;

@@ -123,7 +123,7 @@ export class Ages {
     this.#nextRiseMs = this.#options.clock.monotonicMs() + (this.#options.ageIntervalMs ?? HOUR_MS);
   }
 
-  /** Called at each tick. Saves changes, one write at a time, and terminates a node that runs on a stale copy. */
+  /** Called periodically. Saves changes, one write at a time, and terminates a node that runs on a stale copy. */
   tick(): void {
     const { clock, logger, onFatal } = this.#options;
     const nowMs = clock.monotonicMs();

@@ -20,7 +20,7 @@ export interface RestoreNote {
   readonly plan: RestorePlan;
   /** The directory has everything that the plan assigns to its node. */
   readonly isWhole: boolean;
-  /** That node's addresses, in the format of seed_nodes. */
+  /** The addresses of the node that owns this directory, in the format of seed_nodes. */
   readonly self: string;
 }
 

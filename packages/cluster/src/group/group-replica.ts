@@ -10,12 +10,12 @@ export interface GroupReplica {
   readonly raft: RaftGroup;
   /** The nodes that have a replica of the group. */
   readonly members: readonly NodeId[];
-  /** Undefined for the meta group, which keeps its state in memory. */
+  /** The storage engine. Undefined for the meta group, which keeps its state in memory. */
   readonly storage: ReplicaStorage | undefined;
   /** The group has split, and this replica has not carried out the split yet. */
   readonly isSplitting: boolean;
   readonly snapshot: ReplicaSnapshot;
-  /** Called at each tick of the node. */
+  /** Called by the node's periodic timer. */
   tick(): void;
   /** Serves a request to the group's leader. Any other replica rejects with NOT_LEADER or NO_LEADER. */
   propose(request: GroupRequest, timeoutMs: number): Promise<Applied>;

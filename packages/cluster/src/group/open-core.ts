@@ -44,7 +44,7 @@ interface CoreContext {
 
 interface CoreStart {
   readonly checkpointIndex: number;
-  /** Undefined for old checkpoints, which were stored without a term. */
+  /** The term at `checkpointIndex`. Undefined for old checkpoints, which were stored without one. */
   readonly checkpointTerm: number | undefined;
   /** The members of the group at the checkpoint. */
   readonly configuration: Configuration;

@@ -18,7 +18,7 @@ export class LogTrust {
     this.#isDistrusted = !mayVote;
   }
 
-  /** Called at each tick with the core's `mayVote`. */
+  /** Called by the node's periodic timer with the Raft core's `mayVote`. */
   look(mayVote: boolean): void {
     if (!this.#isDistrusted || !mayVote) return;
     this.#isDistrusted = false;
@@ -27,7 +27,7 @@ export class LogTrust {
       () => logger.info("replica has caught up and may vote", { group: groupName(group) }),
       (error: unknown) => {
         if (hasCode(error, "DISK_FULL"))
-          this.#isDistrusted = true; // retried at the next tick
+          this.#isDistrusted = true; // the periodic timer retries
         else onFailure(error);
       },
     );
@@ -51,7 +51,7 @@ export class LogTrust {
 
 interface Step {
   isDone: boolean;
-  /** Undefined after a failure or a reset. */
+  /** The callback to run when the step is done. Undefined after a failure or a reset. */
   next: (() => void) | undefined;
   /** Resolves when this step and all earlier ones have succeeded or failed. */
   ended: PromiseWithResolvers<void> | undefined;

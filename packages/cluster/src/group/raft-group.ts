@@ -75,7 +75,7 @@ export class RaftGroup {
     return this.#core.status();
   }
 
-  /** Undefined while the group runs; else SHUTTING_DOWN or GROUP_STOPPED. */
+  /** Why the group has stopped (SHUTTING_DOWN or GROUP_STOPPED), or undefined while it runs. */
   get stopped(): RingtideError | undefined {
     return this.#stopped;
   }
@@ -165,7 +165,7 @@ export class RaftGroup {
     const admitted = this.#admission.admit(message);
     if (admitted === undefined) return;
     this.#core.step(admitted);
-    // A quiescent group gets no further tick that would check this.
+    // The periodic timer skips a quiescent group, so it would not check this later.
     if (!this.#serving.serves && this.isQuiet) this.#checkServes();
     if (this.#core.hasReady()) this.#schedule();
   }

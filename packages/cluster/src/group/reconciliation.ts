@@ -24,7 +24,7 @@ export class Reconciliation {
     return this.#dropped;
   }
 
-  /** Called at each tick. */
+  /** Called by the node's periodic timer. */
   look({ leaderReady, term, commit }: RaftStatus): void {
     if (!leaderReady || term === this.#agreedTerm) return;
     this.#agreedTerm = term;

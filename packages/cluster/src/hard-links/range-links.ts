@@ -4,7 +4,7 @@ import { HeldLinks, type LinkDirectory } from "../snapshot/held-links.ts";
 import { type LinksOptions, linksWithoutRoom } from "./kept-files.ts";
 
 export interface RangeLinksOptions extends LinksOptions {
-  /** Also contains the sync clients' own files. */
+  /** The directory for the hard links. It also contains the sync clients' own files. */
   readonly directory: string;
 }
 

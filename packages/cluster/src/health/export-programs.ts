@@ -28,7 +28,7 @@ export class ExportPrograms {
     if (this.#tools.size > MAX_TOOLS && oldest !== undefined) this.#tools.delete(oldest);
   }
 
-  /** Undefined until one of them has called. */
+  /** The status of the collector and the SyncTools. Undefined until one of them has called this node. */
   get status(): ExportProgramsStatus | undefined {
     if (this.#collector === undefined && this.#tools.size === 0) return undefined;
     const nowMs = this.#clock.monotonicMs();

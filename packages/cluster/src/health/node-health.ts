@@ -33,13 +33,13 @@ export class NodeHealth {
     this.#options = options;
     this.#late = options.metrics.histogram({
       name: "ringtide_main_loop_late_seconds",
-      help: "Event loop lag at each tick, which shows the duration of the longest event loop turns",
+      help: "Event loop lag, sampled every tick_ms, which shows the duration of the longest event loop turns",
       buckets: [0.01, 0.03, 0.1, 0.3, 1, 3, 10],
     });
     this.#lastTickMs = options.clock.monotonicMs();
   }
 
-  /** Returns the event loop lag in ms. Call it on each tick. */
+  /** Returns the event loop lag in ms. Call it each time the node's periodic timer fires. */
   tick(): number {
     const nowMs = this.#options.clock.monotonicMs();
     const lateMs = Math.max(0, nowMs - this.#lastTickMs - this.#options.tickMs);

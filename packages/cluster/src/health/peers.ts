@@ -21,7 +21,7 @@ export class Peers {
   readonly #lastHeartbeatMs = { meta: new Map<NodeId, number>(), data: new Map<NodeId, number>() };
   readonly #proofs = new Map<NodeId, ProofOfLife>();
   readonly #hungDisks: HungDisks;
-  /** How long this node has been listening. A stall of its own event loop counts as one tick. */
+  /** How long this node has been listening. A stall of its own event loop counts as one timer period (`tick_ms`). */
   #listenedMs = 0;
   readonly #lastHeardAtListenedMs = new Map<NodeId, number>();
 
@@ -70,7 +70,7 @@ export class Peers {
     return this.#hungDisks.hangs(peer, this.proofOf(peer)?.oldestPendingSyncMs ?? 0);
   }
 
-  /** Records the age of this node's oldest pending sync on each tick, and returns whether its disk hangs. */
+  /** Called periodically. Records the age of this node's oldest pending sync, and returns whether its disk hangs. */
   ownDiskHangs(pendingMs: number): boolean {
     this.#hungDisks.note(this.#options.self, pendingMs);
     return this.#hungDisks.hangs(this.#options.self, pendingMs);

@@ -10,7 +10,7 @@ interface Heard {
 }
 
 const WINDOW_MS = 30_000;
-/** The same limit as in the meta state. */
+/** The maximum number of source clusters to track. The meta state has the same limit. */
 const MAX_SOURCES = 10_000;
 
 /** Tracks when each source cluster of a sync last called this node, and how many bytes per second it sends. */

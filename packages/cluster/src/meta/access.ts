@@ -27,14 +27,14 @@ export interface GrantedPath {
 }
 
 interface User {
-  /** Undefined for the user root while it has its initial password. */
+  /** The password hash. Undefined for the user root while it has its initial password. */
   credential: string | undefined;
   readonly roles: Set<string>;
   readonly grants: Grants;
 }
 
 interface StoredAccess {
-  /** Absent while root is the only user and has its initial password. */
+  /** The users and roles. Absent while root is the only user and has its initial password. */
   readonly access?: StoredUsers;
 }
 

@@ -22,7 +22,7 @@ interface Known {
 }
 
 interface StoredBackups {
-  /** Absent until something is recorded. */
+  /** What the cluster has recorded about its backups. Absent until the first record. */
   readonly backups?: Known;
 }
 

@@ -14,7 +14,7 @@ import { PartitionTable } from "./partition-table.ts";
 import type { PlanCommand } from "./plan-command.ts";
 
 interface StoredPlan {
-  /** Absent until members or replicas change, because nodes of 0.1.0 do not know the plan. */
+  /** The nodes and groups. Absent until members or replicas change, because nodes of 0.1.0 do not know this field. */
   readonly plan?: StoredNodesAndGroups;
 }
 

@@ -13,7 +13,7 @@ export interface ContinuousOrder {
   readonly dialect: string;
   readonly zone: string;
   readonly user: string;
-  /** In ticks. */
+  /** The creation time, in the cluster's timestamp precision. */
   readonly created: string;
 }
 

@@ -12,7 +12,7 @@ export interface ContinuousQuery {
   /** The lowest number that was unused when the query was created. It determines the query's reserved session. */
   readonly place: number;
   readonly order: ContinuousOrder;
-  /** Its creator was dropped. */
+  /** The user who created the query was dropped. */
   readonly isOrphan?: true;
   /** The node that runs it, or 0 if it is unassigned. */
   readonly node: NodeId;
@@ -24,7 +24,7 @@ export interface ContinuousQuery {
 }
 
 interface StoredQueries {
-  /** Absent until the first query is created. */
+  /** The continuous queries. Absent until the first one is created. */
   readonly continuous?: { readonly lastAttempt: number; readonly queries: readonly ContinuousQuery[] };
 }
 

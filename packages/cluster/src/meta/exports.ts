@@ -67,7 +67,7 @@ interface Lists {
 }
 
 interface StoredExports {
-  /** Absent until the first task is created. */
+  /** The export tasks. Absent until the first one is created. */
   readonly exports?: Lists;
 }
 

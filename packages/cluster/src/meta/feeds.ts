@@ -54,7 +54,7 @@ function settingsOf(value: unknown): CopySettings | undefined {
 }
 
 interface StoredFeeds {
-  /** Absent until the first feed is created. */
+  /** The change feeds. Absent until the first one is created. */
   readonly feeds?: readonly CopyFeed[];
 }
 

@@ -12,7 +12,7 @@ export function readModeCommand({ kind, isReadOnly }: CommandFields): ModeComman
 }
 
 interface StoredMode {
-  /** Absent while the cluster is writable. */
+  /** Stored only while the cluster is read-only. */
   readonly isReadOnly?: true;
 }
 

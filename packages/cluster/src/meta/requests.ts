@@ -3,7 +3,7 @@ import { type ApplyOutcome, RequestTable } from "@ringtide/engine";
 import type { MetaPart } from "./part.ts";
 
 interface StoredRequests {
-  /** Hexadecimal. */
+  /** The encoded request table, in hexadecimal. */
   readonly requests: string;
 }
 

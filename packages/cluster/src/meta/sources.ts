@@ -7,7 +7,7 @@ export interface SourcePlan {
   readonly feed: number;
   readonly clusterUuid: string;
   readonly clusterName: string;
-  /** Its rows arrive below this path. */
+  /** The path below which the source cluster's rows are stored. */
   readonly targetPath: string;
   /** The clusters whose rows the source has received and forwards, each with the path under which it stores them. */
   readonly passesOn: readonly PassedOn[];
@@ -52,7 +52,7 @@ function isText(value: unknown): value is string {
 }
 
 interface StoredSources {
-  /** Absent until the first source is recorded. */
+  /** The source clusters. Absent until the first one is recorded. */
   readonly sources?: readonly SourcePlan[];
 }
 

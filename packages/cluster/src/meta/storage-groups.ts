@@ -16,7 +16,6 @@ export interface StorageGroupChange {
   readonly settings?: StorageGroupSettings;
 }
 
-/** The commands that change storage groups. */
 export type StorageGroupCommand =
   | ({ readonly kind: "createStorageGroup"; readonly path: string } & StorageGroupChange)
   /** These two require the feature `ttlOfPaths`. */
@@ -102,7 +101,7 @@ interface StoredStorageGroups {
   readonly ttls: readonly Ttl[];
   readonly drops: readonly Drop[];
   readonly lastDrop: number;
-  /** Absent while no storage group has settings. */
+  /** The settings by storage group. Absent while no storage group has any. */
   readonly storageGroupSettings?: readonly (readonly [path: string, settings: StorageGroupSettings])[];
 }
 

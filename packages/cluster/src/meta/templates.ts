@@ -71,7 +71,7 @@ function sizeOf(series: readonly TemplateSeries[]): number {
 }
 
 interface StoredTemplates {
-  /** Absent while there are no templates. */
+  /** The templates, with the paths that they are set on. Absent while there are none. */
   readonly templates?: readonly (Template & { readonly paths: readonly string[] })[];
 }
 

@@ -18,9 +18,9 @@ export function readVersionCommand({ kind, version }: CommandFields): VersionCom
 }
 
 interface StoredVersions {
-  /** Absent in old states, which means 1. */
+  /** The block encoder version. Old states omit it, which means 1. */
   readonly encoderVersion?: number;
-  /** Absent while the cluster has version 1. */
+  /** The cluster version. It is omitted while it is 1. */
   readonly clusterVersion?: number;
 }
 

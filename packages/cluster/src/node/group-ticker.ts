@@ -24,7 +24,7 @@ export interface GroupTickerOptions {
   readonly logger: Logger;
   readonly replicas: Iterable<{ readonly raft: RaftGroup }>;
   /**
-   * Called on every tick for each peer that is silent on this port. Quiescent groups have no election timer, so they
+   * Called periodically for each peer that is silent on this port. Quiescent groups have no election timer, so they
    * must be woken. Once is not enough, because a late message may make a group quiescent again.
    */
   readonly onSilence: (peer: NodeId, port: GroupPort) => void;
@@ -33,8 +33,8 @@ export interface GroupTickerOptions {
 }
 
 /**
- * Drives a node's tick: checks its health, sends heartbeats for quiescent groups, detects silent peers, and ticks the
- * groups.
+ * Runs a node's periodic timer. Every `tick_ms`, it checks the node's health, sends heartbeats for quiescent groups,
+ * detects silent peers, and calls `tick` on the groups.
  */
 export class GroupTicker {
   readonly #options: GroupTickerOptions;

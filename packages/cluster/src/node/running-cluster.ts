@@ -56,7 +56,7 @@ const FORCE_TIMEOUT_MS = 60_000;
 /** The interval of periodic work while all groups are quiescent. */
 const QUIET_INTERVAL_MS = 200;
 
-/** Composes everything that runs on a node: its replicas, the transport, the coordinator and the tick. */
+/** Composes everything that runs on a node: its replicas, the transport, the coordinator and the periodic timer. */
 export class RunningCluster implements ClusterFront {
   readonly record: FormationRecord;
   readonly self: NodeId;
@@ -91,7 +91,7 @@ export class RunningCluster implements ClusterFront {
   readonly #statuses: NodeStatuses;
   readonly #states: StateWatch;
   readonly #scrub: Scrub;
-  /** Tasks that tick only while this node leads the meta group. */
+  /** Periodic tasks that run only while this node leads the meta group. */
   readonly #tasks: LeaderTask[] = [];
   readonly #ownTasks: LeaderTask[] = [];
   readonly #ticker: GroupTicker;
@@ -208,7 +208,7 @@ export class RunningCluster implements ClusterFront {
     if (!(await this.jobs.isCalledGood(group))) await this.#states.beforeSnapshot(group);
   }
 
-  /** Opens this node's replicas from disk and connects to the other members. The tick begins with `start`. */
+  /** Opens this node's replicas from disk and connects to the other members. Call `start` to run the periodic timer. */
   static async open(start: ClusterStart): Promise<RunningCluster> {
     // Only requests call these two, and the node serves none before `cluster` exists.
     const services = createServices(start, {
@@ -257,7 +257,7 @@ export class RunningCluster implements ClusterFront {
     this.#ownTasks.push(task);
   }
 
-  /** Starts the tick that drives elections, heartbeats and maintenance. */
+  /** Starts the periodic timer that drives elections, heartbeats and maintenance. */
   start(): void {
     this.#ticker.start();
   }

@@ -34,7 +34,7 @@ export interface ContentQuestion {
 }
 
 export interface ContentAnswer {
-  /** Absent if the node does not have the digests. */
+  /** The content digests, if the node has them. */
   readonly content?: Content;
   /** True if it never will, because its replica was replaced, split, moved or reopened. */
   readonly isPast?: boolean;

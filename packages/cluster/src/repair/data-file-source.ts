@@ -33,7 +33,7 @@ export class DataFileSource {
     return snapshots.send(path, { offset }, signal);
   }
 
-  /** Serves BlockDigests. */
+  /** Serves the BlockDigests RPC. */
   async *blockDigests(
     { group, name, blockBytes }: BlockDigestsRequest,
     signal: AbortSignal,

@@ -48,7 +48,7 @@ export class StateReports {
     return { replicas };
   }
 
-  /** Serves States. */
+  /** Serves the States RPC. */
   answer(bytes: Uint8Array): Uint8Array {
     const { groups } = decodeMessage(StatesRequest, bytes, "request for state digests");
     return encodeMessage(StatesResponse, {

@@ -127,7 +127,7 @@ export class SnapshotPuller {
       this.#pulling.givenUp.abort(new RingtideError("QUERY_CANCELLED", "the snapshot is no longer needed"));
   }
 
-  /** Pulls and installs a snapshot from this node now, if one is needed. Only for a node that runs no other pulls. */
+  /** Pulls a snapshot from node `from` and installs it now, if one is needed. No other pull may be running. */
   fetch(group: GroupNumber, from: NodeId): Promise<void> {
     this.#abort.signal.throwIfAborted();
     const pull = this.#pull(group, from);

@@ -133,7 +133,6 @@ export class Snapshots {
     return { out: this.#source.count, in: this.#smallPuller.count + this.#largePuller.count };
   }
 
-  /** The progress of the group's incoming snapshot. */
   incoming(group: GroupNumber): IncomingSnapshot | undefined {
     return this.#pullerOf(group).progressOf(group);
   }
@@ -150,7 +149,7 @@ export class Snapshots {
     return manifest;
   }
 
-  /** Serves HoldSnapshot. */
+  /** Serves the HoldSnapshot RPC. */
   hold({ group, snapshotIndex }: HoldSnapshotRequest): void {
     this.#source.renew(group, snapshotIndex);
   }

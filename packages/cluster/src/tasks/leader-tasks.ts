@@ -14,7 +14,7 @@ import { VersionTask } from "./version-task.ts";
 
 /** Cluster-wide work that the leader of the meta group does. A former leader may repeat a step late. */
 export interface LeaderTask {
-  /** Starts any work that is due, without waiting for it. Called on each tick. */
+  /** Starts any work that is due, without waiting for it. Called by the node's periodic timer. */
   tick(): void;
 }
 
@@ -31,7 +31,6 @@ interface LeaderTasksParts {
   readonly logger: Logger;
 }
 
-/** Creates the built-in leader tasks. */
 export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
   const { options, proofOf } = parts;
   return [

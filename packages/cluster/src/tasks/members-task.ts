@@ -88,7 +88,7 @@ export class MembersTask {
     for (const { raft } of replicas) if (raft.stopped === undefined && !raft.isSuspended) this.#look(raft);
   }
 
-  /** Reports splits to the meta group. Writes are waiting for that, so this runs on every tick. */
+  /** Reports splits to the meta group. Writes are waiting for that, so this runs each time the periodic timer fires. */
   #lookForSplits(): void {
     const { state, replicas } = this.#parts;
     for (const { raft, storage } of replicas) {

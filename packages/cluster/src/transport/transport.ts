@@ -30,7 +30,10 @@ export interface PeerAges {
   /** While false, all Raft messages are ignored. */
   readonly mayTakePart: boolean;
   heardOf(peer: NodeId): number;
-  /** Called for each heartbeat, with the peer's generation and the latest one that it has seen of this node. */
+  /**
+   * Called for each heartbeat. `age` is the peer's generation, and `heardOfThis` is the latest generation of this node
+   * that the peer has seen.
+   */
   exchange(peer: NodeId, age: number, heardOfThis: number): void;
 }
 
@@ -148,7 +151,6 @@ export class Transport {
     return this.#require(peer).ports.meta.connection;
   }
 
-  /** Returns the forwarder for the group's requests to the peer. */
   forwarder(peer: NodeId, group: GroupNumber): Forwarder {
     return this.#require(peer).ports[portOf(group)].forwarder;
   }

@@ -13,9 +13,9 @@ export function checkConsistent(config: Config): void {
   atMost("3 × heartbeat_interval_ms", threeHeartbeatsMs, "election_timeout_min_ms", config.electionTimeoutMinMs);
   const inTicks = (ms: number) => Math.max(1, Math.round(ms / config.tickMs));
   atMost(
-    "3 × heartbeat_interval_ms in whole ticks of tick_ms",
+    "3 × heartbeat_interval_ms in whole periods of tick_ms",
     3 * inTicks(config.heartbeatIntervalMs),
-    "election_timeout_min_ms in ticks",
+    "election_timeout_min_ms in such periods",
     inTicks(config.electionTimeoutMinMs),
   );
   atMost(

@@ -207,7 +207,11 @@ const SERVING = {
 } as const;
 
 const TIMING = {
-  tick_ms: integer(50, { min: 1, max: 10_000 }, { unit: "ms", help: "Length of one Raft tick." }),
+  tick_ms: integer(
+    50,
+    { min: 1, max: 10_000 },
+    { unit: "ms", help: "Period of the timer that drives Raft elections and heartbeats." },
+  ),
   heartbeat_interval_ms: integer(
     150,
     { min: 1, max: 60_000 },
@@ -231,7 +235,7 @@ const TIMING = {
   }),
   quiesce_after_ms: integer(5000, ANY_DELAY_OR_NEVER, {
     unit: "ms",
-    help: "A group that is idle for this long stops its ticks and heartbeats until it is used again. 0: never.",
+    help: "A group that is idle for this long stops its timer and heartbeats until it is used again. 0: never.",
   }),
   lease_reads: boolean(false, {
     agree: "always",

@@ -6,7 +6,7 @@ import { type Disposable, eventuallyOn, fixture, HANG_LIMIT_MS } from "./support
 const RESOLUTION_MS = 2;
 
 export interface ClockFixture extends Disposable {
-  /** Its time must advance automatically while a test waits. */
+  /** The clock under test. Its time must advance automatically while a test waits. */
   readonly clock: Clock;
 }
 

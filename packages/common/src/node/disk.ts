@@ -30,7 +30,7 @@ class NodeFile implements DiskFile {
   readonly #observer: FsyncObserver | undefined;
   /** A second handle, opened with O_DSYNC: writes through it are durable when they return. */
   #durable: Promise<FileHandle> | undefined;
-  /** That handle, once it is open. */
+  /** The O_DSYNC handle, once it is open. */
   #durableFile: FileHandle | undefined;
   /** Writes in flight. The descriptors must stay open meanwhile, or a write could go to another file. */
   #writes = 0;

@@ -2,7 +2,6 @@
 export interface Random {
   /** An integer in [0, 2^32). */
   uint32(): number;
-  /** `length` random bytes. */
   bytes(length: number): Uint8Array;
 }
 

@@ -37,7 +37,7 @@ export function withoutAliases(payload: Uint8Array, schema: Aliases): Uint8Array
   return encodeCommand(request, { ...write, path: `${device}.${series.measurement}` }, epoch);
 }
 
-/** Undefined when no item has an alias. */
+/** Replaces aliases with measurement names. Returns undefined if no item uses an alias. */
 function renamed<T extends Named>(items: readonly T[], schema: Aliases): readonly T[] | undefined {
   const hasAlias = ({ device, measurements }: T) =>
     measurements.some((name) => schema.findByAlias(device, name) !== undefined);

@@ -81,7 +81,7 @@ export interface CheckOptions {
   readonly timeLimit: Precision | undefined;
   /** True when the replica has applied all acknowledged entries. Value types are then checked too. */
   readonly isCurrent: boolean;
-  /** Default: "newest". */
+  /** The version of the write rules to apply. Default: "newest". */
   readonly rules?: WriteRules;
   /**
    * False for a duplicate of a write that took effect: it was accepted then, so it must not be rejected now. By
@@ -162,8 +162,8 @@ function takesTooMuch(): RingtideError {
 }
 
 /**
- * Also checks the types of items that the replica has already applied. It may have applied one without a rejected
- * column, and the response that named the column may have been lost.
+ * Checks an import, including the types of items that the replica has already applied. It may have applied one without
+ * a rejected column, and the response that named the column may have been lost.
  */
 function* checkImport(
   { items }: ImportCommand,

@@ -277,7 +277,7 @@ export function decodeWrite(payload: Uint8Array): {
   readonly request: RequestId | undefined;
   readonly epoch: number;
   readonly write: Write;
-  /** Undefined for anything but the output of `encodeWrittenRows`. */
+  /** The rules for converting numbers. Only the output of `encodeWrittenRows` has them. */
   readonly numbers: NumberRules | undefined;
 } {
   const reader = new ByteReader(payload, "write");

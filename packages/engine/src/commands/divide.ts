@@ -57,7 +57,6 @@ function divideSeries(item: ImportItem): Halves | undefined {
   return [part(0, middle), part(middle, measurements.length)];
 }
 
-/** Returns the rows with only the given columns. */
 export function withOnlyColumns<Rows extends DeviceBlock>(rows: Rows, kept: readonly number[]): Rows {
   const { measurements, block, meanings } = rows;
   return {

@@ -76,7 +76,6 @@ function isInt64(value: bigint): boolean {
   return value >= MIN_TIME && value <= MAX_TIME;
 }
 
-/** Encodes the row as a block. */
 export function blockOfRow(row: PlainRow, encoderVersion: EncoderVersion): DeviceBlock {
   const { device, layout } = row;
   const meanings = layout.types.map((type) => typedAs(type).meaning);

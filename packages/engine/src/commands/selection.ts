@@ -6,7 +6,7 @@ import { withOnlyColumns } from "./divide.ts";
 /** Chooses a part of a range. */
 export interface Selection {
   readonly takes: (device: string) => boolean;
-  /** Undefined: nothing of the item is sent. */
+  /** Returns the part of an item to send, or undefined to send nothing of it. */
   readonly partOf: (item: ImportItem) => ImportItem | undefined;
 }
 
@@ -38,7 +38,7 @@ function deletionWithin(item: Extract<ImportItem, { kind: "deletion" }>, range: 
   return from > to ? undefined : { ...item, from, to, dropsSeries: false };
 }
 
-/** Undefined when the block has no rows in the range. A block that lies in it is not encoded again. */
+/** Returns a block's rows in the range, or undefined if none. A block entirely in the range is not encoded again. */
 function rowsWithin(block: Uint8Array, { from, to }: TimeRange, encoderVersion: number): Uint8Array | undefined {
   const batch = blockBatch(block);
   const { times, rows } = batch;

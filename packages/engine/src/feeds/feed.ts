@@ -45,7 +45,7 @@ export interface FeedNews {
   readonly id: number;
   /** The newest position that the consumer has reached. Undefined if there is none or it has not changed. */
   readonly has: Border | undefined;
-  /** Undefined leaves the note unchanged. */
+  /** The feed's new note, or undefined to leave it unchanged. */
   readonly note: Uint8Array | undefined;
   /** Clears `missedDeletions` and `lost`, because an operator has acknowledged them. */
   readonly acknowledgesLosses?: boolean;

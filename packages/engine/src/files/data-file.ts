@@ -130,7 +130,7 @@ export class DataFile implements SourcePlace {
   readonly name: string;
   readonly path: string;
   readonly #place: FilePlace;
-  /** Undefined when the file could not be opened or is closed. */
+  /** The open reader. Undefined if the file could not be opened or is closed. */
   #reader: FileReader | undefined;
   /** Each opened file gets a new cache partition, so it never sees entries of the copy that it replaced. */
   readonly #cache: CachePart<readonly Source[]>;

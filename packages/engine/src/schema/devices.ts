@@ -8,7 +8,7 @@ export interface Device extends DeviceFacts {
   readonly slot: number;
   /** In creation order. */
   readonly byName: Map<string, Series>;
-  /** Undefined until a series has an alias. */
+  /** The series by alias. The map is created when the first series gets one. */
   byAlias: Map<string, Series> | undefined;
   isAligned: boolean;
   /** See StoredDevice. */

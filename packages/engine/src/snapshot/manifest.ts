@@ -72,7 +72,6 @@ function fail(problem: string): never {
   throw new RingtideError("FRAME_MALFORMED", `snapshot manifest: ${problem}`);
 }
 
-/** The data files of a manifest. */
 export function dataFilesOf({ files }: SnapshotManifest): readonly FileIdentity[] {
   return files.filter(({ name }) => name !== STATE_FILE);
 }
@@ -84,7 +83,6 @@ export function stateFileOf({ files }: SnapshotManifest): FileIdentity {
   return state;
 }
 
-/** The group state of a manifest as bytes. */
 export function groupStateOf({ groupState }: SnapshotManifest): Uint8Array {
   return hexBytes(groupState);
 }

@@ -149,7 +149,6 @@ export class StateRecords {
     return this.#state.disk.open(this.#state.path, "read");
   }
 
-  /** The records of one device. */
   async ofDevice(file: DiskFile, tag: KeyTag, id: number): Promise<readonly StoreEntry[]> {
     return (await this.#byDevice.get(tag)?.read(file, this.#state.path, id)) ?? [];
   }

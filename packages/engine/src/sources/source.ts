@@ -346,7 +346,7 @@ export function columnOfSeries(source: Source, seriesId: number, guess: number):
 /** A source that is a whole encoded block. Its bytes can be copied to another file. */
 export interface StoredBlock extends Source {
   type(column: number): DataType;
-  /** Its size in a data file. Undefined for a block in memory. */
+  /** The block's size in its data file. Undefined for a block in memory. */
   readonly storedBytes?: number;
   /** The bytes of the whole block, as it was encoded. */
   read(): Promise<Uint8Array>;

@@ -38,7 +38,6 @@ function withEncoderVersion(writer: ByteWriter, encoderVersion: EncoderVersion):
   return encoderVersion === 1 ? writer : writer.u8(encoderVersion);
 }
 
-/** A device with its series, as stored. */
 export interface StoredDevice {
   readonly id: number;
   readonly path: string;
@@ -46,7 +45,7 @@ export interface StoredDevice {
   readonly isAligned: boolean;
   /** The next series id at the last property change that a feed needs to know about. Undefined if there was none. */
   readonly alteredAt?: number | undefined;
-  /** Undefined if the last change was not recorded. Changes are recorded from cluster version 4 on. */
+  /** Earlier series properties, recorded from cluster version 4 on. Undefined if the last change was not recorded. */
   readonly history?: PropertyHistory | undefined;
 }
 

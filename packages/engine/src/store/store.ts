@@ -139,9 +139,9 @@ export interface StoredState {
   readonly compactions: readonly Compaction[];
   /** The deletions, by ascending index. */
   readonly deletions: readonly Deletion[];
-  /** Undefined before the first checkpoint. */
+  /** The encoded request table. Undefined before the first checkpoint. */
   readonly requests: Uint8Array | undefined;
-  /** Undefined while the group has never split. */
+  /** The slots that the group owns since its last split. Undefined if it has never split. */
   readonly ownership: Ownership | undefined;
   readonly feeds: readonly Feed[];
   /** The sizes of the deletions retained for feeds, by ascending index. */

@@ -34,7 +34,7 @@ const STEP_MS = 20;
 const QUIET_MS = 200;
 /** The flush holds the event loop for this long at a time, which bounds the delay for new rows. */
 const STRETCH_MS = 1;
-/** It then sleeps for a multiple of that time: the short one while a caller waits for the file, else the long one. */
+/** Sleep after each STRETCH_MS, as a multiple of it: short while a caller waits for the file, otherwise long. */
 const SHORT_REST = 1;
 const LONG_REST = 4;
 

@@ -22,7 +22,6 @@ export interface WritingOptions {
   readonly onFailure: (error: RingtideError) => void;
 }
 
-/** A device for a data file. */
 export interface FileDevice extends Pick<FileInput, "blocks" | "deletions"> {
   readonly id: number;
   readonly slot: number;

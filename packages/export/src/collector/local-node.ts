@@ -26,7 +26,7 @@ export class LocalNode {
   readonly directories: NodeDirectories;
   readonly calls: OwnNode;
   readonly #ports: CollectorPorts;
-  /** Undefined until the node has responded. */
+  /** The node's id, once it has responded. */
   id: number | undefined;
   /** Why the node does not respond. */
   trouble: string | undefined;

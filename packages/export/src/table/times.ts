@@ -38,7 +38,7 @@ function floorDivided(value: bigint, by: bigint): bigint {
 
 /** A calendar month in UTC, with its ticks as [from, to). */
 export interface Month {
-  /** Such as 2026-12. */
+  /** The year and month, such as 2026-12. */
   readonly name: string;
   readonly from: bigint;
   readonly to: bigint;

@@ -43,7 +43,7 @@ export function readChunkHeader(input: Input, marker: number, offset: number): C
 }
 
 export interface Page {
-  /** Undefined for an empty page of an aligned series. */
+  /** The page's data. Undefined for an empty page of an aligned series. */
   readonly input: Input | undefined;
   readonly statistics: Statistics | undefined;
 }

@@ -68,7 +68,7 @@ export interface ExecuteRequest {
   readonly sequence: number;
   /** The client has received the responses up to and including this sequence number. */
   readonly acknowledged: number;
-  /** The same (session, sequence) may have been sent before. */
+  /** Whether a request with this (session, sequence) may have been sent before. */
   readonly retry: boolean;
   /** Chosen by the client and unique within the session. Cancel refers to it. */
   readonly statementId: number;
@@ -215,7 +215,7 @@ export const WireError: MessageType<WireError> = messageType("WireError", ringti
 
 export interface InsertResponse {
   readonly sequence: number;
-  /** Absent on success. */
+  /** Why the insert failed. Absent on success. */
   readonly error: WireError | null;
   /** Rows written. */
   readonly affected: number;
@@ -295,7 +295,7 @@ export interface SyncSums {
   readonly sum: string;
   /** The largest absolute value, which bounds the rounding error of `sum`. Empty if there is no sum. */
   readonly largest: string;
-  /** The time of the first point, in ticks. Release 0.3.0 leaves it empty. */
+  /** The time of the first point, in the cluster's timestamp precision. Release 0.3.0 leaves it empty. */
   readonly firstTime: string;
 }
 export const SyncSums: MessageType<SyncSums> = messageType("SyncSums", ringtide.v1["SyncSums"] as never);
@@ -602,7 +602,7 @@ export interface SyncRange {
   readonly end: SyncBorder | null;
   /** A random number that changes whenever the range's rows may be divided into different blocks. */
   readonly cut: number;
-  /** The same values as in the greeting. All items of the range must be below `target_path`. */
+  /** `feed` and `target_path` repeat the greeting. All items of the range must be below `target_path`. */
   readonly feed: number;
   readonly targetPath: string;
   /** All splits of this group until its files were linked, and those of its ancestors. Once this range has started, data that was read from one of these groups before its split is rejected. */
@@ -649,7 +649,7 @@ export const SyncNotices: MessageType<SyncNotices> = messageType("SyncNotices", 
 
 export interface SyncAnswer {
   readonly sequence: number;
-  /** Absent if a majority of each group has the part on disk. */
+  /** Why the part failed. Absent if a majority of each group has the part on disk. */
   readonly error: WireError | null;
   /** The number of rows that were new on the target. */
   readonly affected: number;

@@ -31,7 +31,7 @@ const VERDICTS: Readonly<Record<Comparison, Verdicts>> = {
 export function compareColumns(left: Column, comparison: Comparison, right: Column): Uint8Array {
   const verdicts = VERDICTS[comparison];
   if (hasBytes(left) || hasBytes(right)) {
-    assert(hasBytes(left) && hasBytes(right), "texts are compared with texts only");
+    assert(hasBytes(left) && hasBytes(right), "strings can be compared only with strings");
     return compareTexts(left.values, right.values, verdicts);
   }
   if (left.type === DataType.INT64) {

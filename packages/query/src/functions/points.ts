@@ -28,7 +28,6 @@ export function rowsWithValue(column: Column, rows: number): Uint32Array {
   return found.subarray(0, count);
 }
 
-/** Converts a column of the batch to points. */
 export function pointsIn(batch: ColumnBatch, column: Column): Points {
   return pointsOf(timeColumn(batch), column);
 }

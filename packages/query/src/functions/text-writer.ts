@@ -9,7 +9,7 @@ export function checkTextBytes(bytes: number, rows: number): void {
   if (bytes <= MAX_BLOCK_DECODED_BYTES) return;
   throw new RingtideError(
     "QUERY_TOO_LARGE",
-    `a function produces more than ${MAX_BLOCK_DECODED_BYTES} bytes of text for ${rows} rows: produce shorter texts, or narrow the time range`,
+    `a function produces more than ${MAX_BLOCK_DECODED_BYTES} bytes of text for ${rows} rows: produce shorter strings, or narrow the time range`,
   );
 }
 

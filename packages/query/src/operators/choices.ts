@@ -147,7 +147,7 @@ class Feed {
   hasTime = true;
   readonly #source: AsyncIterator<ColumnBatch>;
   readonly #options: StageOptions;
-  /** Undefined if the input rows are not kept. */
+  /** The indexes of the input columns to keep. Undefined if the input rows are not kept. */
   readonly #kept: readonly number[] | undefined;
   readonly #rows: Waiting = [];
   readonly #calls: readonly RunningCall[];

@@ -130,7 +130,6 @@ function runBack(grid: WindowGrid, low: number, high: number, most: number): num
   return firstWhere(Math.max(low, high - most), high - 1, (window) => eraOf(grid.label(window)) === era);
 }
 
-/** Allocates the memory of a column. */
 type Allocate = ReturnType<typeof sharedMemory>;
 
 /** The approximate memory per window and series. */

@@ -18,7 +18,6 @@ export class OuterWindows {
   readonly #steps: WindowSteps;
   readonly #grid: WindowGrid;
   readonly #label: "first" | "last";
-  /** Number of windows in the range. */
   readonly #count: bigint;
 
   constructor(steps: WindowSteps, grid: WindowGrid, label: "first" | "last") {

@@ -124,7 +124,7 @@ function evictedError(unreadMs: number): RingtideError {
   );
 }
 
-/** Also sends the block counts before each message, because the coordinator may stop after the first rows. */
+/** Sends the block counts last, and before each message because the coordinator may stop after the first rows. */
 async function* withCounts(messages: AsyncGenerator<Uint8Array>, blocks: BlockCounts): AsyncGenerator<Uint8Array> {
   for await (const message of messages) {
     yield encodeCounts(blocks);

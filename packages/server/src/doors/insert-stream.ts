@@ -246,7 +246,7 @@ function columnOf(device: string, { name, type: typeText, values, texts, present
   const bits = present.length === 0 ? undefined : present;
   const type = typeOf(typeText);
   if (isBytesType(type)) {
-    if (texts.length !== rows) throw shape(device, `column ${name} has ${texts.length} texts for ${rows} rows`);
+    if (texts.length !== rows) throw shape(device, `column ${name} has ${texts.length} strings for ${rows} rows`);
     return { type, values: textsOf(texts), present: bits };
   }
   const wanted = rows * widthOf(type);

@@ -92,7 +92,7 @@ class ReplicaMetrics {
 
   read(cluster: RunningCluster): void {
     const gauges = this.#gauges;
-    // Drop old values: replicas move away, and close their storage when they stop.
+    // Clear the gauges, or they would keep reporting replicas that have moved away or stopped and closed their storage.
     for (const gauge of Object.values(gauges)) gauge.clear();
     for (const replica of cluster.localStatus().replicas) {
       const group = { group: replica.name };
@@ -155,7 +155,7 @@ export interface NodeMetricsOptions {
 export class NodeMetrics {
   readonly #options: NodeMetricsOptions;
   readonly #ready: Gauge;
-  /** Undefined until the node belongs to a cluster, so that unknown values do not show as 0. */
+  /** The cluster's metrics. Undefined until the node belongs to a cluster, so that unknown values do not show as 0. */
   #ofCluster:
     | {
         readonly serving: ServingMetrics;

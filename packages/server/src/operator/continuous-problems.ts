@@ -5,7 +5,7 @@ import type { Evidence } from "./facts.ts";
 
 /** The limit on queries that are named, since one cause often affects many. */
 const MAX_NAMED = 10;
-/** It is normal for a source to be empty for a run or two. */
+/** The number of consecutive empty runs that counts as a problem. One or two are normal. */
 const MIN_EMPTY_RUNS = 3;
 
 /** Finds problems with continuous queries. Queries that only wait for read-only mode to end are not reported. */

@@ -8,7 +8,7 @@ import { verifyReport } from "./verify.ts";
 /** An operator's request for a verify or repair job, resolved to existing groups and nodes. */
 export interface OrderedJob {
   readonly kind: JobKind;
-  /** Default: all groups. */
+  /** The groups that the job covers. Default: all. */
   readonly groups?: readonly GroupNumber[];
   readonly nodes: readonly NodeId[];
   readonly from?: NodeId;

@@ -10,13 +10,13 @@ type Group = Pick<ClusterFacts["groups"][number], "group" | "members">;
 interface Question {
   /** Restricts the check to groups that have devices of this storage group. */
   readonly storageGroup: string | undefined;
-  /** Also compares the replicas' entire content at one log position. */
+  /** Whether to also compare the replicas' entire content at one log position. */
   readonly isAdvanced?: boolean;
 }
 
 interface Findings extends Pick<ClusterFacts, "statuses"> {
   readonly examined: Examined;
-  /** Undefined unless the verification is advanced. */
+  /** The result of comparing the entire content. Undefined unless `isAdvanced` was set. */
   readonly compared: Compared | undefined;
 }
 

@@ -14,7 +14,7 @@ const FIRST_PAUSE_MS = 500;
 const LONGEST_PAUSE_MS = 30_000;
 
 export interface RunOutcome {
-  /** Absent if no window ends in the run's range. */
+  /** How much the run wrote. Absent if no window ends in the run's range. */
   readonly output?: { readonly points: number; readonly targets: number };
   /** True if the run skipped windows that no earlier run has written. */
   readonly isIncomplete?: boolean;

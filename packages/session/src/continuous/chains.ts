@@ -14,7 +14,7 @@ export interface Upstream {
   readonly query: ContinuousQuery;
   /** The scheduled time of its next run. */
   readonly next: bigint;
-  /** It has computed all rows before this time at least once. */
+  /** The upstream query has computed all rows before this time at least once. */
   readonly writtenBefore: bigint;
 }
 

@@ -22,7 +22,7 @@ import { ttlNotesOf } from "./ttl-notes.ts";
 const MAX_TTL_NOTES = 5;
 /** Replaces the full notes, which reveal a query's paths, TTLs and intervals. */
 const HIDDEN_TTL_NOTE =
-  "with this TTL, a continuous query of another user may lose rows, or its results may expire with their source: tell an administrator";
+  "the TTL change was applied, but a continuous query of another user may now lose rows, or its results may expire with their source: ask an administrator to check it in SHOW CONTINUOUS QUERIES";
 
 /** Creates, drops and lists continuous queries, and runs those assigned to this node. */
 export class ContinuousQueries {

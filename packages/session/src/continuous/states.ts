@@ -20,7 +20,7 @@ export interface ContinuousState {
   readonly user: string;
   readonly sql: string;
   readonly created: bigint;
-  /** Undefined if this node cannot parse the query. */
+  /** The parsed query, or undefined if this node cannot parse it. */
   readonly definition: Definition | undefined;
   readonly state: "active" | "waiting" | "behind" | "retrying" | "standing still" | "read-only";
   /** 0 if the query is not assigned yet. */

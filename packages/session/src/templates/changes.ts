@@ -267,7 +267,7 @@ export class TemplateChanges {
     if (nested.length > 0 && met.size > 1)
       throw new RingtideError(
         "SQL_SEMANTIC",
-        "these paths have several templates, one of them with nested series: specify the template",
+        "the paths in FROM match several templates, and one has nested series, so the devices are ambiguous: specify the template before FROM",
       );
     return [...patterns, ...fixed.flatMap(({ path }) => nested.map((below) => new PathPattern(`${path}.${below}!`)))];
   }

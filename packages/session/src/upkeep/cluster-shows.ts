@@ -21,7 +21,7 @@ type Asked<Kind> = Extract<Statement, { readonly kind: Kind }>;
 type Column<Row> = readonly [name: string, type: DataType, valueOf?: (row: Row) => Value | undefined];
 
 interface Member extends NodeRecord {
-  /** Undefined if the node does not respond. */
+  /** The node's report on itself, or undefined if it does not respond. */
   readonly status: NodeStatus | undefined;
   readonly state: "Running" | "ReadOnly" | "Removing" | "Unknown";
 }

@@ -16,7 +16,7 @@ type Content = Segment | typeof GAP;
 /** A column of the drawing. */
 export interface Drawn {
   readonly x: number;
-  /** Undefined for a gap. */
+  /** What to draw in this column, or undefined for a gap. */
   readonly segment: Segment | undefined;
 }
 

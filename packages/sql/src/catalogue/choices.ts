@@ -64,7 +64,7 @@ export const CHOICE_FUNCTIONS = {
     takes: [ZEROS],
     parameters: DURATIONS,
     result: "INT64",
-    about: "ticks from the first to the last point of each run of 0 or false",
+    about: "duration (in timestamp units) from the first to the last point of each run of 0 or false",
     example: "zero_duration(b)",
   },
   non_zero_duration: {
@@ -73,7 +73,7 @@ export const CHOICE_FUNCTIONS = {
     takes: [ZEROS],
     parameters: DURATIONS,
     result: "INT64",
-    about: "ticks from the first to the last point of each run without 0 or false",
+    about: "duration (in timestamp units) from the first to the last point of each run without 0 or false",
     example: "non_zero_duration(s, 'min'='1000')",
   },
   equal_size_bucket_random_sample: {
@@ -131,7 +131,8 @@ export const CHOICE_FUNCTIONS = {
       displayWindowEnd: { kind: "whole number", default: MOST },
     },
     result: "input",
-    about: "the first, minimum, maximum and last point of each window of windowSize points or timeInterval ticks",
+    about:
+      "the first, minimum, maximum and last point of each window of windowSize points or timeInterval timestamp units",
     example: "m4(s, 'windowSize'='4')",
   },
 } as const satisfies FunctionEntries;

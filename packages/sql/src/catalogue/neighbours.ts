@@ -24,7 +24,7 @@ export const NEIGHBOUR_FUNCTIONS = {
     number: 2,
     takes: [ANYTHING],
     result: "INT64",
-    about: "ticks since the previous point",
+    about: "time since the previous point, in timestamp units",
     example: "time_difference(s)",
   },
   derivative: {
@@ -32,7 +32,7 @@ export const NEIGHBOUR_FUNCTIONS = {
     number: 3,
     takes: [NUMBERS],
     result: "DOUBLE",
-    about: "change of the value per tick",
+    about: "change of the value per timestamp unit",
     example: "derivative(s)",
   },
   non_negative_derivative: {
@@ -40,7 +40,7 @@ export const NEIGHBOUR_FUNCTIONS = {
     number: 4,
     takes: [NUMBERS],
     result: "DOUBLE",
-    about: "absolute change of the value per tick",
+    about: "absolute change of the value per timestamp unit",
     example: "non_negative_derivative(s)",
   },
   diff: {

@@ -3,7 +3,6 @@ import type { FunctionEntries } from "./entry.ts";
 
 const ofNumber = { kind: "row", takes: [NUMBERS], result: "DOUBLE" } as const;
 
-/** Mathematical functions. */
 export const NUMBER_FUNCTIONS = {
   abs: { ...ofNumber, number: 6, result: "input", about: "absolute value", example: "abs(s)" },
   sign: { ...ofNumber, number: 7, about: "−1, 0 or 1", example: "sign(s)" },

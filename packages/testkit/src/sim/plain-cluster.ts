@@ -32,7 +32,7 @@ export interface PlainFaultsOptions {
   readonly say: (line: string) => void;
   /** Nodes join and leave, so that groups split and move. */
   readonly isElastic: boolean;
-  /** Default: a random subset of the faults, at a random rate. */
+  /** The faults to inject. Default: a random subset, at a random rate. */
   readonly plan?: FaultPlan;
 }
 

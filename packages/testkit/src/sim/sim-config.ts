@@ -20,7 +20,6 @@ export const SMALL_SIZES: Partial<Config> = {
   minGroupsPerNode: 1,
 };
 
-/** The address of a node for clients. */
 export function clientAddress(host: string): string {
   return `${host}:${CLIENT_PORT}`;
 }

@@ -27,7 +27,6 @@ const RELEASES = {
 
 export type Release = keyof typeof RELEASES;
 
-/** The state of a node's process. */
 export type NodeState = "off" | "starting" | "runs" | "stopping" | "failed";
 
 /** A node of a simulated cluster: a machine with the whole server on it. */

@@ -40,7 +40,6 @@ export function expand(
   );
 }
 
-/** An expression that reads a column. */
 export function columnOf(name: string): Expression {
   return { kind: "series", path: { text: name, place: { offset: 0, length: 0 } } };
 }

@@ -270,7 +270,7 @@ async function writeEdges([one, two, three]: Sessions, model: Model): Promise<vo
       model.put(`${device}.${name}`, time, values[name][row] ?? null);
     });
   }
-  // The same limits as SQL text.
+  // Write the limits again, this time as SQL text.
   for (const name of ["l", "i"] as const) await create(one, model, `root.edge.sql.${name}`, types[name]);
   await create(two, model, "root.edge.sql.d", "DOUBLE");
   await insertRows(

@@ -208,7 +208,7 @@ export function randomCall(
 
 export interface PlacedCall {
   readonly sql: string;
-  /** Undefined if the statement is invalid and must be rejected. */
+  /** The query for the model, or undefined if the statement is invalid and must be rejected. */
   readonly question: Question | undefined;
   /** The result begins with a tag column. `question` groups the same series by level, so it has no such column. */
   readonly hasTags: boolean;

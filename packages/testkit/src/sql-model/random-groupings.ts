@@ -5,7 +5,6 @@ import { randomExpression, TYPES } from "./random-expressions.ts";
 import { ofSameType } from "./random-series-calls.ts";
 import { ingredients, isCondition, isSelectable, type Subject, until } from "./subject.ts";
 
-/** A GROUP BY clause. */
 export interface Grouping {
   readonly kind: "time" | "rows" | "levels";
   readonly sql: string;

@@ -8,7 +8,7 @@ export interface RandomSeries extends Typed {
   readonly tags?: ReadonlyMap<string, string> | undefined;
   readonly attributes?: ReadonlyMap<string, string> | undefined;
   readonly template?: string | undefined;
-  /** The same for all series of a device. */
+  /** Whether the device is aligned. All series of a device have the same value. */
   readonly isAligned?: boolean;
   /** In order of time. */
   readonly points: readonly Point[];

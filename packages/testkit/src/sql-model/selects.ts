@@ -18,7 +18,7 @@ export interface Series {
 }
 
 export interface Answer {
-  /** Undefined for computed columns. */
+  /** The column names. A computed column has undefined. */
   readonly names: readonly (string | undefined)[];
   /** The index of the select item of each column. */
   readonly items: readonly number[];

@@ -18,7 +18,7 @@ let block: Promise<number> | undefined;
 /** Cycles through the block, so that a port is not handed out again before its user has had time to listen on it. */
 let nextOffset = 1;
 
-/** Undefined when the port is in use. */
+/** Listens on a port. Returns undefined if the port is in use. */
 function listenOn(port: number): Promise<Server | undefined> {
   return new Promise((resolve, reject) => {
     const server = createServer((socket) => socket.destroy());

@@ -45,7 +45,7 @@ export class KeySpace {
     this.devices = devicesOver(shape);
   }
 
-  /** The same points, but only the hot ones are picked. */
+  /** Returns a key space with the same points, from which only the hot ones are picked. */
   hot(): KeySpace {
     return new KeySpace({ ...this.#shape, hotShare: 1 });
   }

@@ -299,7 +299,7 @@ function checkTexts(values: TextVector, i: number): void {
   try {
     textDecoder.decode(bytes);
   } catch {
-    throw malformed(`texts of column ${i} are not valid UTF-8`);
+    throw malformed(`the strings of column ${i} are not valid UTF-8`);
   }
   for (let row = 0; row + 1 < offsets.length; row++) {
     const at = offsets[row] as number;

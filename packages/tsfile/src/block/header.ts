@@ -314,10 +314,10 @@ export class BlockHeader implements BlockSpan {
 
   #checkSpan(): void {
     const { base, firstTime, lastTime, rows } = this;
-    if (base % ERA_SPAN !== 0n) throw malformed(`base ${base} is not the start of an era`);
+    if (base % ERA_SPAN !== 0n) throw malformed(`base time ${base} is not a multiple of 2^52`);
     const isOrdered = 0 <= firstTime && firstTime <= lastTime && lastTime < ERA_TICKS;
     if (!isOrdered || !Number.isInteger(firstTime) || !Number.isInteger(lastTime))
-      throw malformed(`first and last time ${firstTime} and ${lastTime} are not valid offsets in an era`);
+      throw malformed(`first and last time ${firstTime} and ${lastTime} are not ordered integer offsets in [0, 2^52)`);
     if (rows > 0 && this.hasTimes && lastTime - firstTime < rows - 1)
       throw malformed(`${rows} rows cannot have ascending times from ${firstTime} to ${lastTime}`);
     if ((!this.hasTimes || rows === 0) && (this.timeBytes !== 0 || lastTime !== 0 || base !== 0n))

@@ -42,7 +42,6 @@ const SAMPLES = 31;
 const sample = new Float64Array(SAMPLES);
 const sampleRows = new Int32Array(SAMPLES);
 
-/** How a frame is packed. */
 interface Packing {
   readonly base: number;
   readonly width: number;

@@ -123,7 +123,7 @@ function writeDictionary(sink: Sink, values: TextVector, dictionary: Dictionary)
 export function decodePlainTexts(source: Source, out: TextVector, count: number): void {
   decodeInt32s(source, lengths, count);
   const total = readOffsets(source, out.offsets, count, out.bytes.length);
-  if (total !== out.bytes.length) throw source.malformed("texts shorter than the directory says");
+  if (total !== out.bytes.length) throw source.malformed("the strings are shorter than the block header declares");
   out.bytes.set(source.raw(total));
 }
 
@@ -154,9 +154,10 @@ export function decodeDictionaryTexts(source: Source, out: TextVector, count: nu
     if (entry < 0 || entry >= entries) throw source.malformed(`no entry ${entry} in a dictionary of ${entries}`);
     const end = starts[entry + 1] as number;
     const start = starts[entry] as number;
-    if (end - start > bytes.length - at) throw source.malformed("texts longer than the directory says");
+    if (end - start > bytes.length - at)
+      throw source.malformed("the strings are longer than the block header declares");
     for (let k = start; k < end; k++) bytes[at++] = dictionary[k] as number;
     offsets[i + 1] = at;
   }
-  if (at !== bytes.length) throw source.malformed("texts shorter than the directory says");
+  if (at !== bytes.length) throw source.malformed("the strings are shorter than the block header declares");
 }

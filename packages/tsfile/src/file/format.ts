@@ -130,7 +130,6 @@ export interface FileMeta {
   readonly encoderVersion: EncoderVersion;
 }
 
-/** Summary of a file's content. */
 export interface FileContent {
   /** The number of values, over all series. */
   readonly points: number;

@@ -19,7 +19,7 @@ export interface SalvageInput {
 /** Rows of a device that are intact in no copy. */
 export interface LostRows {
   readonly deviceId: number;
-  /** Undefined if all of the device's rows in the file are lost; their times and point count are then unknown. */
+  /** The times and point count of the lost rows. Unknown, and so undefined, if all of the device's rows are lost. */
   readonly known?: {
     readonly seriesIds: readonly number[];
     /** Both are inclusive. */
@@ -33,7 +33,7 @@ export interface Salvaged {
   /** The number of intact points. */
   readonly points: number;
   readonly lost: readonly LostRows[];
-  /** Undefined if nothing is intact, or if there was no target. */
+  /** The salvaged file. Undefined if nothing is intact, or if there was no target. */
   readonly file: FinishedFile | undefined;
 }
 

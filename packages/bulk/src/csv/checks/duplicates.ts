@@ -19,7 +19,7 @@ const SAMPLE_FIELDS = 500_000;
 export interface Repeats {
   /** The rows with the same timestamp and series as an earlier row. */
   rows: number;
-  /** Those that overwrite a value with a different one. */
+  /** The duplicate rows that overwrite a value with a different one. */
   conflicts: number;
   /** The conflicts in a night when daylight saving time usually ends. */
   atClockChanges: number;

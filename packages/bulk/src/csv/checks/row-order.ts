@@ -11,7 +11,7 @@ const MAX_KEYS = 100_000;
 export class RowOrder {
   readonly #last = new Map<string, bigint>();
   readonly #halfDay: bigint;
-  /** Also false if the order is unknown. */
+  /** False if the timestamps do not strictly increase, or if their order is unknown. */
   isAscending = true;
   /** The first line at which the time jumps back by more than 12 hours. */
   wrapLine: number | undefined;

@@ -16,7 +16,7 @@ export interface Title {
   readonly at: number;
   /** The header without its type. */
   readonly name: string;
-  /** Undefined if each row names its device. */
+  /** The column's device, or undefined if each row names its own. */
   readonly device: string | undefined;
   readonly measurement: string;
   readonly type: SeriesTypeName | undefined;

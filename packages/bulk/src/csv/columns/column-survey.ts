@@ -172,7 +172,10 @@ export class ColumnSurvey {
     return this.#texts > this.#numbers ? this.#firstText : (this.#whyMixedForms ?? this.#firstText);
   }
 
-  /** Undefined for a plain numeric column, and for a column of notes or codes that has some numbers. */
+  /**
+   * Why the column looks numeric but cannot be stored as is. Undefined for a plain numeric column, and for a column of
+   * notes or codes that has some numbers.
+   */
   get doubt(): ValueDoubt | undefined {
     const notFinite = [...(this.#notFinite?.keys() ?? [])];
     if (this.whyText === undefined)

@@ -9,7 +9,7 @@ export type ValueReader = (field: string, isQuoted: boolean) => Value | null | R
 
 /** The format of a column's values. */
 export interface ValueForm {
-  /** Undefined if the values do not show it. */
+  /** The decimal separator, if the values reveal it. */
   readonly decimal: DecimalSign | undefined;
   /** All text in the column is quoted, so an unquoted `null` means null. */
   readonly hasNullWord: boolean;

@@ -51,7 +51,7 @@ export function hasReasons({ titles, timeAt }: Layout): boolean {
 export function columnNamed(names: readonly string[], name: string): number {
   const at = names.findIndex((one) => one === name || one.replace(/\([A-Z]+\d*\)$/, "") === name);
   if (at >= 0 || !/^[1-9]\d*$/.test(name)) return at;
-  // The same flags must work for the rejected-rows file, which has an extra first column.
+  // A column number must also work for the rejected-rows file, which has an extra first column.
   const position = Number(name) - (decidedIn(names) === undefined ? 1 : 0);
   return position < names.length ? position : -1;
 }

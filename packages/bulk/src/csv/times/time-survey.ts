@@ -196,7 +196,7 @@ export class TimeSurvey {
       const mismatch = this.#mismatches[dates];
       // Otherwise, the rows that fit both orders would be stored with wrong dates.
       if (mismatch !== undefined && fitting.length > 0 && this.#twofold !== undefined)
-        throw ambiguous(path, `${placeOf(mismatch)} contradicts the order ${dates}; all dates fit ${flags}`);
+        throw ambiguous(path, `${placeOf(mismatch)} contradicts --dates ${dates}: pass ${flags}, which fits all dates`);
       return { order: dates, isOrderKnown: true };
     }
     if (named !== undefined && fitting.includes(named)) return { order: named, isOrderKnown: true };

@@ -5,7 +5,7 @@ import { offsetsOf } from "@ringtide/sql";
 
 const OFFSET = String.raw`[+\u2212-]\d{1,2}(?::?\d\d){0,2}`;
 const REGION = String.raw`[A-Za-z]+(?:/[A-Za-z][\w+-]*){1,2}`;
-/** `Z`, `+02:00`, `GMT+2`, `+0200 CEST`, `+02:00[Europe/Berlin]`, `CEST` or `Europe/Berlin`. */
+/** Matches a time zone: `Z`, `+02:00`, `GMT+2`, `+0200 CEST`, `+02:00[Europe/Berlin]`, `CEST`, `Europe/Berlin`. */
 export const ZONE = String.raw`(?:UTC|GMT)?\s?${OFFSET}(?:\s?[\[(]?[A-Za-z][\w/ +-]*[\])]?)?|[\[(]?(?:${REGION}|[A-Za-z]{1,5})[\])]?`;
 const WITH_OFFSET = /^(?:UTC|GMT)?\s?([+\u2212-])(\d{1,2})(?::?(\d\d)(?::?(\d\d))?)?(?![\d:])/i;
 
@@ -48,7 +48,7 @@ export function zoneSuffix(text: string): string | undefined {
 export interface HeaderZone {
   /** The zone as spelled in the header. */
   readonly text: string;
-  /** Undefined for an abbreviation: `CET` in a header may or may not include daylight saving time. */
+  /** The zone to apply. Undefined for an abbreviation: `CET` may or may not include daylight saving time. */
   readonly zone: string | undefined;
   /** The offset of such an abbreviation, if it is known. */
   readonly offset?: string | undefined;

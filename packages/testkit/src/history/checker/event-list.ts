@@ -63,7 +63,6 @@ export class EventList {
     return owner >= 0 && event !== HEAD ? owner : undefined;
   }
 
-  /** The time of a return. */
   timeOfReturn(event: number): number {
     return returnAt(this.#operations, -1 - (this.#owner[event] as number));
   }

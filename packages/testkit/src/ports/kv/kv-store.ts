@@ -127,7 +127,6 @@ export class KvStore {
     return this.#sorted;
   }
 
-  /** The current entries of a range. */
   entries({ from, to, reverse, limit }: KvRange = {}): KvEntry[] {
     const keys = this.#keys();
     let start = from === undefined ? 0 : firstAtOrAfter(keys, keyText(from));

@@ -16,7 +16,6 @@ export interface NetworkOptions {
 const FIRST_EPHEMERAL_PORT = 32768;
 const LOOPBACK_MS = 0.02;
 
-/** A machine on the network. */
 interface Host {
   isUp: boolean;
   nextPort: number;

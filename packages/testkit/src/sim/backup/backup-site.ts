@@ -22,9 +22,9 @@ const RETRY_TIMEOUT_MS = 20_000;
 const NEVER = new AbortController().signal;
 
 export interface RestoreChoice {
-  /** Default: the newest backup. */
+  /** The backup's number. Default: the newest backup. */
   readonly number?: number;
-  /** Default: the site's store. */
+  /** The store that holds the backup. Default: the site's store. */
   readonly store?: ObjectStore;
   readonly acceptsLoss?: boolean;
   readonly withoutTtl?: boolean;

@@ -16,7 +16,7 @@ export const pointKey = (device: string, time: number | bigint) => `${device} at
 
 /** A write of one point, with times in virtual ms. A write whose response was lost may take effect at any time. */
 interface Write {
-  /** Undefined for a deletion. */
+  /** The written value, or undefined for a deletion. */
   readonly value: number | undefined;
   readonly sentMs: number;
   acknowledgedMs: number;

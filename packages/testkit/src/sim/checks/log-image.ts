@@ -4,7 +4,6 @@ import { SECTOR_BYTES } from "../../ports/disk/sim-file.ts";
 import type { EntryCheck } from "./entry-check.ts";
 import { Violation } from "./violation.ts";
 
-/** An entry in a log file. */
 export interface LoggedEntry {
   readonly index: number;
   readonly term: number;

@@ -5,7 +5,7 @@ import { Violation } from "./violation.ts";
 /** The last known state of a replica that has lost entries. */
 interface Distrusted {
   readonly term: number;
-  /** Undefined after a restart, because a vote that was not durable was never sent. */
+  /** The replica's vote. Undefined after a restart, because a vote that was not durable was never sent. */
   readonly vote: NodeId | undefined;
 }
 

@@ -3,7 +3,7 @@ import { DiskImage } from "../../ports/disk/disk-image.ts";
 import { AGE_INTERVAL_MS, type SimNode } from "../sim-node.ts";
 import { type Scene, type StartFault, spareNode, upNodes } from "./fault.ts";
 
-/** A node may write its generation one tick late. */
+/** A node may write its generation one timer period (`tick_ms`) late. */
 const SLACK_MS = 1500;
 const LOOK_MS = 200;
 
