@@ -61,7 +61,7 @@ it.each([
 it.each([
   ["Time,v\n202604031000,1\n", "", /^(?!.*-tp)/s],
   ["Time,v\n13/04/2026,1\n03/04/2026,2\n04/14/2026,3\n", "", /^(?!.*--dates)/s],
-  ["Time,v\n03/04/2026,1\n04/14/2026,2\n", "--dates dmy", /all dates fit --dates mdy/],
+  ["Time,v\n03/04/2026,1\n04/14/2026,2\n", "--dates dmy", /pass --dates mdy, which fits all dates/],
   [`Time,Tag,Value\n${T0},a,1\n${T0},b,2\n`, "", /^(?!.*--duplicates)/s],
   [`Time,v\n${T0},1.5\n${T1},<0.5\n`, "", /^(?!.*--null)/s],
   [`Time,v\n${T0},1.5\n${T1},２．５\n`, "", /^(?!.*--null)/s],

@@ -125,7 +125,7 @@ describe("a configuration that is refused", () => {
     ],
     ["", "election_timeout_min_ms=3000", "CONFIG_CONFLICT", ["election_timeout_min_ms (3000)", "(2000)"]],
     ["", "heartbeat_interval_ms=900", "CONFIG_CONFLICT", ["heartbeat_interval_ms (2700)"]],
-    ["", "heartbeat_interval_ms=75\nelection_timeout_min_ms=225", "CONFIG_CONFLICT", ["ticks of tick_ms"]],
+    ["", "heartbeat_interval_ms=75\nelection_timeout_min_ms=225", "CONFIG_CONFLICT", ["periods of tick_ms"]],
     ["", "query_memory_percent=60", "CONFIG_CONFLICT", ["(130)"]],
     ["", "advertised_addresses=client=db.example.org:443", "UNSUPPORTED", ["nodes advertise their listen addresses"]],
     ["internal_data_port=9004", "", "CONFIG_CONFLICT", ["internal_meta_port + 1", "internal_data_port", "9004"]],
