@@ -177,7 +177,7 @@ export class GroupReader {
     const { metaState, replicas } = this.#parts;
     const request = encodeMessage(ReadRequest, {
       ...{ group, epoch, fragment, confirmWithinMs: wholeMs(confirmWithinMs) },
-      confirmedTerm: knows(metaState, "followerConfirmedReads") ? confirmedTerm(replicas.get(group)?.raft) : 0,
+      witnessedTerm: knows(metaState, "followerConfirmedReads") ? confirmedTerm(replicas.get(group)?.raft) : 0,
     });
     const connection = this.#parts.transport.readConnection(node);
     const messages = (ended: AbortSignal) =>

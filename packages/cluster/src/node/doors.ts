@@ -247,7 +247,7 @@ export class InternalDoors {
         Read: (bytes, caller, signal) => {
           const { cluster, from } = this.#member(caller);
           const request = decodeMessage(ReadRequest, bytes, "read request");
-          return cluster.coordinator.reader.serve(request, { node: from, term: request.confirmedTerm }, signal);
+          return cluster.coordinator.reader.serve(request, { node: from, term: request.witnessedTerm }, signal);
         },
       },
     };

@@ -247,7 +247,7 @@ export class Transport {
       encoderVersion: proof.encoderVersion,
       clusterVersion: proof.clusterVersion,
       drains: proof.drains,
-      unfitReasons: Array.from(proof.unfitReasons ?? [], ([group, unfitReasons]) => ({ group, unfitReasons })),
+      flaws: Array.from(proof.unfitReasons ?? [], ([group, flaws]) => ({ group, flaws })),
       wallMs: Math.max(0, this.#options.clock.wallMs()),
       age: ages.own,
       heardAge: ages.heardOf(to),
@@ -282,7 +282,7 @@ export class Transport {
         encoderVersion,
         clusterVersion,
         drains,
-        unfitReasons: new Map(batch.unfitReasons.map(({ group, unfitReasons }) => [group, unfitReasons])),
+        unfitReasons: new Map(batch.flaws.map(({ group, flaws }) => [group, flaws])),
       });
       if (batch.wallMs > 0) onWallTime(from, batch.wallMs);
       for (const wire of batch.messages) this.#deliver(fromWire(wire), from);

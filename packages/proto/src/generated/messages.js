@@ -4024,7 +4024,7 @@ export const ringtide = $root.ringtide = (() => {
 
             const BeatBatch = function (properties) {
                 this.messages = [];
-                this.unfitReasons = [];
+                this.flaws = [];
                 if (properties)
                     for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                         if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -4042,7 +4042,7 @@ export const ringtide = $root.ringtide = (() => {
             BeatBatch.prototype.age = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             BeatBatch.prototype.heardAge = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             BeatBatch.prototype.receiver = 0;
-            BeatBatch.prototype.unfitReasons = $util.emptyArray;
+            BeatBatch.prototype.flaws = $util.emptyArray;
 
             BeatBatch.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -4068,9 +4068,9 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(56).uint64(message.wallMs);
                 if (message.drains != null && $Object.hasOwnProperty.call(message, "drains") && message.drains !== false)
                     writer.uint32(64).bool(message.drains);
-                if (message.unfitReasons != null && message.unfitReasons.length)
-                    for (let i = 0; i < message.unfitReasons.length; ++i)
-                        $root.ringtide.v1.UnfitReplica.encode(message.unfitReasons[i], writer.uint32(74).fork(), _depth + 1).ldelim();
+                if (message.flaws != null && message.flaws.length)
+                    for (let i = 0; i < message.flaws.length; ++i)
+                        $root.ringtide.v1.UnfitReplica.encode(message.flaws[i], writer.uint32(74).fork(), _depth + 1).ldelim();
                 if (message.age != null && $Object.hasOwnProperty.call(message, "age") && (typeof message.age === "object" ? message.age.low || message.age.high : message.age !== 0))
                     writer.uint32(80).uint64(message.age);
                 if (message.heardAge != null && $Object.hasOwnProperty.call(message, "heardAge") && (typeof message.heardAge === "object" ? message.heardAge.low || message.heardAge.high : message.heardAge !== 0))
@@ -4211,9 +4211,9 @@ export const ringtide = $root.ringtide = (() => {
                     case 9: {
                             if (wireType !== 2)
                                 break;
-                            if (!(message.unfitReasons && message.unfitReasons.length))
-                                message.unfitReasons = [];
-                            message.unfitReasons.push($root.ringtide.v1.UnfitReplica.decode(reader, reader.size(), $undefined, _depth + 1));
+                            if (!(message.flaws && message.flaws.length))
+                                message.flaws = [];
+                            message.flaws.push($root.ringtide.v1.UnfitReplica.decode(reader, reader.size(), $undefined, _depth + 1));
                             continue;
                         }
                     }
@@ -4246,7 +4246,7 @@ export const ringtide = $root.ringtide = (() => {
             };
 
             UnfitReplica.prototype.group = 0;
-            UnfitReplica.prototype.unfitReasons = 0;
+            UnfitReplica.prototype.flaws = 0;
 
             UnfitReplica.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -4257,8 +4257,8 @@ export const ringtide = $root.ringtide = (() => {
                     throw $Error("max depth exceeded");
                 if (message.group != null && $Object.hasOwnProperty.call(message, "group") && message.group !== 0)
                     writer.uint32(8).uint32(message.group);
-                if (message.unfitReasons != null && $Object.hasOwnProperty.call(message, "unfitReasons") && message.unfitReasons !== 0)
-                    writer.uint32(16).uint32(message.unfitReasons);
+                if (message.flaws != null && $Object.hasOwnProperty.call(message, "flaws") && message.flaws !== 0)
+                    writer.uint32(16).uint32(message.flaws);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -4305,9 +4305,9 @@ export const ringtide = $root.ringtide = (() => {
                             if (wireType !== 0)
                                 break;
                             if (value = reader.uint32())
-                                message.unfitReasons = value;
+                                message.flaws = value;
                             else
-                                delete message.unfitReasons;
+                                delete message.flaws;
                             continue;
                         }
                     }
@@ -5061,7 +5061,7 @@ export const ringtide = $root.ringtide = (() => {
             ReadRequest.prototype.fragment = $util.newBuffer([]);
             ReadRequest.prototype.confirmWithinMs = 0;
             ReadRequest.prototype.epoch = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
-            ReadRequest.prototype.confirmedTerm = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+            ReadRequest.prototype.witnessedTerm = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
             ReadRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -5078,8 +5078,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(24).uint32(message.confirmWithinMs);
                 if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch") && (typeof message.epoch === "object" ? message.epoch.low || message.epoch.high : message.epoch !== 0))
                     writer.uint32(32).uint64(message.epoch);
-                if (message.confirmedTerm != null && $Object.hasOwnProperty.call(message, "confirmedTerm") && (typeof message.confirmedTerm === "object" ? message.confirmedTerm.low || message.confirmedTerm.high : message.confirmedTerm !== 0))
-                    writer.uint32(40).uint64(message.confirmedTerm);
+                if (message.witnessedTerm != null && $Object.hasOwnProperty.call(message, "witnessedTerm") && (typeof message.witnessedTerm === "object" ? message.witnessedTerm.low || message.witnessedTerm.high : message.witnessedTerm !== 0))
+                    writer.uint32(40).uint64(message.witnessedTerm);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -5153,9 +5153,9 @@ export const ringtide = $root.ringtide = (() => {
                             if (wireType !== 0)
                                 break;
                             if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                                message.confirmedTerm = value;
+                                message.witnessedTerm = value;
                             else
-                                delete message.confirmedTerm;
+                                delete message.witnessedTerm;
                             continue;
                         }
                     }

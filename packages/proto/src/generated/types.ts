@@ -378,14 +378,14 @@ export interface BeatBatch {
   /** The intended receiver, since another node may now have its address, or 0 if not sent. */
   readonly receiver: number;
   /** The sender's replicas that should neither lead nor serve reads while others can. */
-  readonly unfitReasons: readonly UnfitReplica[];
+  readonly flaws: readonly UnfitReplica[];
 }
 export const BeatBatch: MessageType<BeatBatch> = messageType("BeatBatch", ringtide.v1["BeatBatch"] as never);
 
 export interface UnfitReplica {
   readonly group: number;
   /** The sum of the unfit reason flags. */
-  readonly unfitReasons: number;
+  readonly flaws: number;
 }
 export const UnfitReplica: MessageType<UnfitReplica> = messageType("UnfitReplica", ringtide.v1["UnfitReplica"] as never);
 
@@ -456,7 +456,7 @@ export interface ReadRequest {
   /** The epoch of the group for which the query was planned: the log index of its last split, or 0. */
   readonly epoch: number;
   /** The term of the caller's replica after the query began, or 0. It counts as that replica's heartbeat response. */
-  readonly confirmedTerm: number;
+  readonly witnessedTerm: number;
 }
 export const ReadRequest: MessageType<ReadRequest> = messageType("ReadRequest", ringtide.v1["ReadRequest"] as never);
 
