@@ -47,7 +47,7 @@ describe("a local cluster", () => {
     const running = nodeOf(await startCluster(two), 2);
     const broken = nodeOf(await killNode(path, 1), 1);
     writeFileSync(`${broken.dataDirectory}/identity.json`, "{");
-    await expect(startCluster(two)).rejects.toThrow(/node 1 ended/);
+    await expect(startCluster(two)).rejects.toThrow(/node 1 exited/);
     expect(isNodeRunning(running)).toBe(true);
     expect(requireState(path).nodes).toEqual([broken, running]);
   });

@@ -40,7 +40,7 @@ export function shown(key: string): string {
  * Returns the properties of the series at `path` after a change, or throws PROPERTY_INVALID.
  *
  * Do not reword the errors, or change how `invalid` and `shown` format them: the IoTDB port of other nodes, including
- * older releases, matches them (iotdb/src/series-sentences.ts).
+ * older releases, matches them (iotdb/src/apply-errors.ts).
  */
 export function altered(path: string, old: SeriesProperties, alteration: Alteration): SeriesProperties {
   const [tags, attributes] = [new Map(old.tags), new Map(old.attributes)];

@@ -72,7 +72,7 @@ export class Creations {
    * Plans a new series. Throws SERIES_EXISTS if its path is taken, and ALIAS_EXISTS if its alias is.
    *
    * Do not reword the errors "P exists", "P exists as an alias" and that of `aliasExists`: the IoTDB port of other
-   * nodes, including older releases, matches them (iotdb/src/status.ts, series-sentences.ts).
+   * nodes, including older releases, matches them (iotdb/src/apply-errors.ts).
    */
   plan(device: string, measurement: string, wanted: Wanted): void {
     const path = `${device}.${measurement}`;

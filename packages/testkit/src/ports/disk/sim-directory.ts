@@ -80,10 +80,6 @@ export class NameJournal {
     for (const { parts } of this.#pending) for (const part of parts) set(part.directory.durable, part);
     this.#pending = [];
   }
-
-  get pendingChanges(): number {
-    return this.#pending.length;
-  }
 }
 
 function set(names: Map<string, Entry>, { name, entry }: NamePart): void {

@@ -100,10 +100,6 @@ export class KvStore {
     this.#unsynced = [];
   }
 
-  get unsyncedBatches(): number {
-    return this.#unsynced.length;
-  }
-
   /** Simulates a power loss: any number of the last unsynced batches are gone. */
   loseUnsynced(random: SeededRandom): void {
     const kept = random.below(this.#unsynced.length + 1);
