@@ -26,7 +26,6 @@ export interface ClusterData {
   createStorageGroup(path: string, request: RequestId | undefined, change?: StorageGroupChange): Promise<number>;
   /** Creates the storage group for a device that is in none, as an insert would. */
   createStorageGroupFor(device: string): Promise<void>;
-  /** Flushes all memtables. */
   flush(): Promise<void>;
   /** Starts compacting data files: those that are due, or all. */
   compactFiles(all: boolean): Promise<void>;
@@ -52,7 +51,6 @@ export interface ClusterFront {
   readonly sourceContacts: Pick<SourceContacts, "heard">;
   /** Returns the status of every member; undefined for a node that does not respond within 1 s. */
   clusterStatus(): Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
-  /** Clears the caches of this node. */
   clearCaches(): void;
   /** Registers a task that ticks while this node leads the meta group. */
   whileLeading(task: LeaderTask): void;

@@ -41,7 +41,6 @@ export interface ServingNode {
   readonly otherAddresses: () => Promise<ReadonlyMap<NodeId, Address>>;
 }
 
-/** Counts calls for monitoring. */
 export interface CallCounts {
   readonly nowMs: number;
   inserted(sinceMs: number, rows: number): void;

@@ -47,6 +47,5 @@ export type StatementResult =
       /** See `Written`. */
       readonly redirect: NodeId | undefined;
       readonly expired?: ExpiredRows | undefined;
-      /** Notes for the user. */
       readonly notes?: readonly string[];
     };

@@ -169,7 +169,6 @@ export class SessionService {
     return this.#options.cluster.record.formedAtVersion === undefined;
   }
 
-  /** Parses a statement with the session's dialect and time zone. */
   parse({ zone, dialect: { syntax } }: Session, sql: string): Promise<Statement> {
     const { precision } = this.#options;
     return parseInTurns(sql, { precision, zone, syntax, quotesKeywords: this.quotesKeywords }, this.#options);

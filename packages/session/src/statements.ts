@@ -26,7 +26,6 @@ import { showCluster, showRegions, showSession, withSettings } from "./upkeep/cl
 import { setMode } from "./upkeep/mode.ts";
 import { type Writes, writtenRows } from "./writes.ts";
 
-/** The components that execute statements. */
 export interface Executors {
   readonly cluster: ClusterFront;
   readonly guard: Guard;

@@ -52,7 +52,6 @@ export class StorageGroupStatements {
     return (await this.#cluster.coordinator.writeMeta(request, { ...statement, kind: "alterStorageGroup" })).affected;
   }
 
-  /** Implements SET TTL and UNSET TTL. */
   async setTtl(request: RequestId | undefined, { path, reach, ttlMs }: StatementOf<"setTtl">): Promise<number> {
     const { metaState, coordinator } = this.#cluster;
     const ttl = ttlMs === undefined ? {} : { ttlMs };

@@ -57,10 +57,8 @@ export interface PathText {
   readonly place: Place;
 }
 
-/** An expression, as in SELECT and WHERE. */
 export type Expression =
   | { readonly kind: "constant"; readonly value: Literal | TimeExpression }
-  /** The time of a row. */
   | { readonly kind: "time" }
   /** A suffix path (`s1`, `d1.s1`), which is appended to each FROM prefix, or in WHERE a full path from root. */
   | { readonly kind: "series"; readonly path: PathText }
@@ -411,7 +409,6 @@ export interface ParseOptions {
   readonly quotesKeywords?: boolean;
 }
 
-/** Suggestions for completing a statement in the shell. */
 export interface Completion {
   readonly keywords: readonly string[];
   /** True when a path can follow. */

@@ -90,7 +90,6 @@ export function signed(sign: IToken, value: Operand, options: ParseOptions): Ope
   return sign.tokenType === Plus && value.kind !== "string" ? value : callWith("negate", [input], place);
 }
 
-/** Joins conditions with AND or OR. */
 export function joined(name: "and" | "or", operands: readonly Operand[], options: ParseOptions): Operand {
   return wordOf(name, operands, options);
 }

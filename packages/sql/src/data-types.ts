@@ -6,7 +6,6 @@ export const DATA_TYPES = ["BOOLEAN", ...NUMERIC, "TEXT", ...WITH_ORDER, "BLOB"]
 /** The type of a series, or of a result. */
 export type TypeName = (typeof DATA_TYPES)[number];
 
-/** The types that a function accepts for an input. */
 export interface TypeSet {
   readonly types: readonly TypeName[];
   /** The name of the set in error messages and in the manual. */

@@ -47,7 +47,6 @@ function forEachSource(expression: Expression, see: (source: Source) => void): v
   }
 }
 
-/** True for an item that contains an aggregate. */
 export function isAggregated({ expression }: Pick<SelectItem, "expression">): boolean {
   let isFound = false;
   if (expression.kind === "call")

@@ -259,7 +259,6 @@ export function pathOf(operand: Operand): PathText | undefined {
   }
 }
 
-/** Converts an operand to a series, or throws. */
 export function seriesOf(operand: Operand): PathText {
   if (operand.kind === "series") return operand.path;
   if (fitnessAsSeries(operand) > 0) {

@@ -47,7 +47,6 @@ export type ClauseBody =
   | { readonly kind: "alignByTime" }
   | { readonly kind: "disableAlign" };
 
-/** A clause after WHERE, with its position. */
 export type Clause = ClauseBody & { readonly place: Place };
 
 /** Do not reword these names: errors carry them in `details.clause`. */

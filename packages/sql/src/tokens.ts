@@ -315,7 +315,6 @@ function keywordTokens(): Record<KeywordName, TokenType> {
   return tokens as Record<KeywordName, TokenType>;
 }
 
-/** Token types of the keywords, by name. */
 export const K: Readonly<Record<KeywordName, TokenType>> = keywordTokens();
 
 /** IoTDB keywords that are rejected or ignored. They are never suggested. */
@@ -410,7 +409,6 @@ const SYMBOLS: ReadonlyMap<string, TokenType> = new Map([
   ["]", CloseSquare],
 ]);
 
-/** The type of an operator or punctuation mark. */
 export function symbolOf(text: string): TokenType | undefined {
   return SYMBOLS.get(text);
 }

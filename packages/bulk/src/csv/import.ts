@@ -33,7 +33,6 @@ export interface ImportParts extends WriteParts {
 }
 
 export interface Imported {
-  /** A one-line summary. */
   readonly summary: string;
   /** False if a row was rejected or a column could not be imported. */
   readonly isWhole: boolean;

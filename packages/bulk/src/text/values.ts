@@ -1,7 +1,6 @@
 import type { Result } from "@ringtide/client";
 import { type Column, DataType, type Value, valueAt } from "@ringtide/tsfile";
 
-/** The parts of a result that are printed. */
 export type ResultRows = Pick<Result, "columns" | "hasTime" | "batches">;
 
 /**

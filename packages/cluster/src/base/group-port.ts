@@ -4,7 +4,6 @@ import { type GroupNumber, META_GROUP } from "@ringtide/common";
 export const GROUP_PORTS = ["meta", "data"] as const;
 export type GroupPort = (typeof GROUP_PORTS)[number];
 
-/** Returns the port on which the members of a group communicate. */
 export function portOf(group: GroupNumber): GroupPort {
   return group === META_GROUP ? "meta" : "data";
 }

@@ -57,12 +57,10 @@ export function addressText(addresses: NodeAddresses): string {
   return `${addresses.host}:${addresses.metaPort}:${addresses.dataPort}:${addresses.clientPort}`;
 }
 
-/** The meta group's plan for one data group. */
 export interface DataGroupPlan {
   readonly group: GroupNumber;
   /** The preferred leader. */
   readonly home: NodeId;
-  /** The nodes that have a replica. */
   readonly members: readonly NodeId[];
   /** The members after the current move. Undefined unless replicas are being moved. */
   readonly wanted?: readonly NodeId[];

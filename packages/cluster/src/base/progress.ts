@@ -4,7 +4,6 @@ export interface ContinuousProgress {
   readonly next?: string;
   /** The scheduled time of the last completed run. */
   readonly last?: string;
-  /** The number of skipped runs. */
   readonly skipped: number;
   /** The output of the last run that had something to compute. Absent before that run, and before cluster version 4. */
   readonly output?: {
@@ -14,7 +13,6 @@ export interface ContinuousProgress {
     /** The number of such runs so far, as long as none has written a point. After that it is 0. */
     readonly emptyRuns: number;
   };
-  /** The most recent error of a run. */
   readonly error?: string;
   /** Set while the next run fails: `passing` if the cause is transient, `lasting` if it needs operator action. */
   readonly trouble?: "passing" | "lasting";

@@ -36,7 +36,6 @@ export interface ReplicaStatus {
   readonly stateDigests?: readonly StateDigest[];
   /** The replica sent a snapshot that no majority could compare, and not all voters have agreed with it since. */
   readonly gaveUncompared?: boolean;
-  /** The snapshot that the replica is receiving. */
   readonly incoming?: IncomingSnapshot;
   readonly lastTerm?: number;
   /** The voters according to the last configuration in the log. */
@@ -97,7 +96,6 @@ export interface SourceContact {
   readonly bytesPerSecond: number;
 }
 
-/** The progress of a snapshot that a replica is receiving. */
 export interface IncomingSnapshot {
   readonly from: NodeId;
   /** The total size of the snapshot's files. */

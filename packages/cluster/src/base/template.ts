@@ -19,7 +19,6 @@ export interface Template {
   readonly series: readonly TemplateSeries[];
 }
 
-/** The part of a template that applies to one device. */
 export interface TemplateUse {
   /** The series that belong directly to this device, with unqualified names. */
   readonly template: Template;

@@ -292,7 +292,6 @@ export class Coordinator {
     return JSON.parse(decodeMessage(JsonText, reply, "members of a group").json) as NodeId[];
   }
 
-  /** Asks the leader of a group to flush its memtable. */
   async flush(group: GroupNumber): Promise<void> {
     await this.write(group, undefined, () => new ByteWriter(0).finish(), { kind: RequestKind.FLUSH });
   }

@@ -52,7 +52,6 @@ export class FeedProgress {
     return end === undefined && !this.#parts.storage().hasNewsAfter(done);
   }
 
-  /** Returns a status for each feed of the cluster. */
   status(): readonly FeedStatus[] {
     const { storage, agreed } = this.#parts;
     if (agreed.feeds.length === 0) return [];

@@ -355,7 +355,6 @@ export class LeaderWrites {
   }
 }
 
-/** Counts the rows without a timestamp, by device. */
 function countWithoutTime(rows: readonly WrittenRow[]): Map<string, number> {
   const counts = new Map<string, number>();
   for (const { device, time } of rows) if (time === undefined) counts.set(device, (counts.get(device) ?? 0) + 1);

@@ -24,7 +24,6 @@ interface SplittingParts {
   readonly raft: RaftGroup;
   readonly split: SplitHost;
   readonly storage: () => ReplicaStorage;
-  /** Switches the replica to the storage of its remaining part. */
   readonly replace: (opened: OpenedStorage) => void;
   readonly clock: Clock;
   readonly logger: Logger;

@@ -26,7 +26,6 @@ export interface Identity {
   readonly known?: KnownMembers;
   /** The data groups of which the node has a replica. If absent, they follow from the formation record. */
   readonly replicas?: readonly GroupNumber[];
-  /** The node was removed from the cluster. */
   readonly isRemoved?: true;
   /**
    * The log and the key-value store have been created. From then on, the node needs both to honor its votes and

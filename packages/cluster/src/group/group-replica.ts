@@ -8,7 +8,6 @@ import type { RaftGroup } from "./raft-group.ts";
 /** A node's replica of one group. The meta group and the data groups both implement it. */
 export interface GroupReplica {
   readonly raft: RaftGroup;
-  /** The nodes that have a replica of the group. */
   readonly members: readonly NodeId[];
   /** The storage engine. Undefined for the meta group, which keeps its state in memory. */
   readonly storage: ReplicaStorage | undefined;
@@ -26,14 +25,12 @@ export interface GroupReplica {
   close(): Promise<void>;
 }
 
-/** Creates snapshots of a replica. */
 export interface SnapshotExporter {
   readonly checkpointIndex: number;
   /** Writes a snapshot at `checkpointIndex` or later into the directory. */
   exportSnapshot(directory: string): Promise<SnapshotManifest>;
 }
 
-/** Installs a snapshot from another replica. */
 export interface SnapshotInstaller {
   /** Returns the names of the manifest's files that the replica already has and need not fetch. */
   present(manifest: SnapshotManifest, check: FileCheck): Promise<ReadonlySet<string>>;
@@ -43,7 +40,6 @@ export interface SnapshotInstaller {
   install(directory: string, manifest: SnapshotManifest, checked: readonly FileIdentity[]): Promise<void>;
 }
 
-/** Creates and installs the snapshots of an open replica. */
 export interface ReplicaSnapshot extends SnapshotInstaller {
   readonly exporter: SnapshotExporter;
   /** The snapshot is one small file, and must not queue behind the gigabytes of other groups. */

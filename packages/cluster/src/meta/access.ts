@@ -16,10 +16,8 @@ export const ROOT_USER = "root";
 /** The path of cluster-wide privileges. */
 const EVERYWHERE = "root";
 
-/** The privileges of a user or role, by path. */
 type Grants = Map<string, Set<Privilege>>;
 
-/** The privileges that a user or role has on one path. */
 export interface GrantedPath {
   readonly path: string;
   /** In the order of PRIVILEGES. */

@@ -12,7 +12,6 @@ import { readStorageGroupCommand, type StorageGroupCommand } from "./storage-gro
 import { readTemplateCommand, type TemplateCommand } from "./templates.ts";
 import { readVersionCommand, type VersionCommand } from "./versions.ts";
 
-/** The commands of each part of the meta state. */
 export interface CommandsByPart {
   readonly storageGroups: StorageGroupCommand;
   readonly versions: VersionCommand;
@@ -30,7 +29,6 @@ export interface CommandsByPart {
 
 export type PartName = keyof CommandsByPart;
 
-/** The commands in the log of the meta group. */
 export type MetaCommand = CommandsByPart[PartName];
 
 const OF_COPIES: ReadonlySet<string> = new Set<(FeedCommand | SourceCommand | ExportCommand)["kind"]>([

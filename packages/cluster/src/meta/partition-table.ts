@@ -132,7 +132,6 @@ export class PartitionTable {
     return plan === undefined ? [] : holdersOf(plan);
   }
 
-  /** Returns a copy with one group's plan replaced. */
   with(changed: DataGroupPlan): PartitionTable {
     const groups = this.groups.map((plan) => (plan.group === changed.group ? changed : plan));
     return new PartitionTable(groups, this.slots);

@@ -15,7 +15,6 @@ interface GroupPace {
 
 export interface GroupTickerOptions {
   readonly pace: GroupPace;
-  /** The other members of the cluster. */
   readonly others: () => readonly NodeId[];
   readonly peers: Peers;
   readonly transport: Pick<Transport, "heartbeatIfSilent">;

@@ -7,9 +7,7 @@ export interface LostGroup {
   readonly name: string;
   /** The node with the most up-to-date replica. */
   readonly node: NodeId;
-  /** The last log index of that replica. */
   readonly lastIndex: number;
-  /** The highest term of any replica. */
   readonly term: number;
   /** Voters that do not respond, or whose logs have lost entries. */
   readonly lost: readonly NodeId[];

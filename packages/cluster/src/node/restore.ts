@@ -36,14 +36,12 @@ export interface RestoreOptions extends NodeDirectories {
   readonly slotStrategy: SlotStrategy;
 }
 
-/** A data group of a backup. */
 interface GroupToPlace {
   readonly group: GroupNumber;
   readonly epoch: number;
   readonly slots: readonly SlotRun[];
 }
 
-/** The replica of one data group that is restored on this node. */
 export interface ReplicaToRestore {
   readonly manifest: SnapshotManifest;
   readonly members: readonly NodeId[];

@@ -38,7 +38,6 @@ interface StoreRebuildOptions {
   /** The damage found in the old store. */
   readonly damage: RingtideError;
   readonly connectionTo: (peer: NodeId) => Connection;
-  /** Aborts the wait for other nodes. */
   readonly signal: AbortSignal;
 }
 

@@ -36,13 +36,11 @@ export interface DamagedFile {
   readonly newPath: string;
   readonly peers: readonly NodeId[];
   readonly signal: AbortSignal;
-  /** Called when a request to a peer fails. */
   readonly onFailure: (peer: NodeId, error: unknown) => void;
 }
 
 type CopiedFile = Pick<DamagedFile, "group" | "identity" | "path" | "newPath" | "signal">;
 
-/** Statistics of a successful repair. */
 export interface Repaired {
   readonly from: readonly NodeId[];
   /** The number of blocks fetched from other nodes. */

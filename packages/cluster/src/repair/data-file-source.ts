@@ -33,7 +33,6 @@ export class DataFileSource {
     return snapshots.send(path, { offset }, signal);
   }
 
-  /** Serves the BlockDigests RPC. */
   async *blockDigests(
     { group, name, blockBytes }: BlockDigestsRequest,
     signal: AbortSignal,

@@ -130,7 +130,6 @@ export class Jobs {
     return askJson(this.#parts.transport.bulkConnection(member), "Job", question, TIMEOUT_MS);
   }
 
-  /** Serves the Job call. */
   async answer(question: JobQuestion): Promise<JobPart | null> {
     const unknown = (what: unknown) =>
       new RingtideError("UNSUPPORTED", `this node does not support '${String(what)}' for jobs`);

@@ -194,7 +194,6 @@ export class Losses {
     return node === self ? this.answer(question) : askOfLosses(transport.bulkConnection(node), question);
   }
 
-  /** Serves the Losses call. */
   async answer(question: LossQuestion): Promise<unknown> {
     const { lostFiles } = this.#parts;
     switch (question.do) {
@@ -253,7 +252,6 @@ function canMake(look: Look | undefined, looks: Looks, group: GroupNumber, file:
   );
 }
 
-/** The groups in which a replica has the file. */
 function groupsWith(looks: Looks): readonly GroupNumber[] {
   const having = Array.from(looks.values()).flatMap((of = []) => of.filter(hasFile));
   return Array.from(new Set(having.map(({ group }) => group))).sort((a, b) => a - b);

@@ -27,7 +27,6 @@ export interface SalvagedFile extends Omit<FileContentIdentity, "points"> {
   readonly group: GroupNumber;
   /** The name of the damaged file. */
   readonly name: string;
-  /** The node that has the salvaged file. */
   readonly from: NodeId;
 }
 

@@ -60,7 +60,6 @@ export class OwnPart {
     this.#parts = parts;
   }
 
-  /** Loads the last job from disk. */
   async load(): Promise<void> {
     const { disk, logger } = this.#parts;
     try {

@@ -128,7 +128,6 @@ export class Snapshots {
     await this.#largePuller.start();
   }
 
-  /** The numbers of outgoing and incoming snapshots. */
   get counts(): { readonly out: number; readonly in: number } {
     return { out: this.#source.count, in: this.#smallPuller.count + this.#largePuller.count };
   }
@@ -149,7 +148,6 @@ export class Snapshots {
     return manifest;
   }
 
-  /** Serves the HoldSnapshot RPC. */
   hold({ group, snapshotIndex }: HoldSnapshotRequest): void {
     this.#source.renew(group, snapshotIndex);
   }

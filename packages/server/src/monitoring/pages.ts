@@ -6,7 +6,6 @@ import { stopProblem } from "./safe-to-stop.ts";
 
 /** The client that requests a page. */
 interface Visitor {
-  /** The HTTP Authorization header. */
   readonly authorization: string | undefined;
   /** As `host:port`. */
   readonly from: string;

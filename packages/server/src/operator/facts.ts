@@ -76,7 +76,6 @@ export function groupNamed({ groups }: Pick<ClusterFacts, "groups">, name: strin
   throw new RingtideError("NODE_UNKNOWN", `there is no data group '${name}'; the groups are ${known}`);
 }
 
-/** Returns the replicas of a group on the nodes that responded. */
 export function replicasOf({ statuses }: Pick<ClusterFacts, "statuses">, group: GroupNumber): readonly ReplicaStatus[] {
   return Array.from(statuses.values()).flatMap((status) => replicaIn(status, group) ?? []);
 }

@@ -10,7 +10,6 @@ import type { CancelReport, MovesReport, NewReplica, NewReplicaState, PlannedMov
 import type { Statuses } from "../readiness.ts";
 import { bytesOf, type ClusterFacts, leaderOf, replicaOf, replicasOf } from "./facts.ts";
 
-/** Implements `nodetool moves`. */
 export function movesReport(facts: ClusterFacts): MovesReport {
   const moves = facts.groups.flatMap((plan) =>
     plan.wanted === undefined ? [] : [groupMove(facts, plan, plan.wanted)],

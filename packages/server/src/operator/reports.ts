@@ -19,7 +19,6 @@ interface GroupReport {
 export const OPEN_TO_ALL =
   "this cluster is reachable from other machines, and anyone has full access: set a password for root (ALTER USER root SET PASSWORD '…'), see docs/users.md";
 
-/** Implements `nodetool status`. */
 export async function statusReport({ cluster, sessions }: Serving) {
   const statuses = await cluster.clusterStatus();
   const { record, self, metaState, members } = cluster;

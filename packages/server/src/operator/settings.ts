@@ -2,7 +2,6 @@ import { SECRET_KEYS } from "@ringtide/common";
 import type { ConfigReport } from "@ringtide/proto";
 import type { Serving } from "../readiness.ts";
 
-/** Implements `nodetool config`. */
 export function configReport({ cluster, settings }: Serving): ConfigReport {
   return {
     node: cluster.self,

@@ -6,7 +6,6 @@ const DAY_SECONDS = 86_400;
 /** Network links can be down for days, for reasons that the operator already knows. */
 const STILL_DAYS = 7;
 
-/** Finds problems with sync to and from other clusters. */
 export function syncProblems(evidence: Evidence): readonly Problem[] {
   const { copies, troubles, sources } = syncReport(evidence);
   return [

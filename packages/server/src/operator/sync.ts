@@ -19,7 +19,6 @@ const BUSY_SECONDS = 60;
 
 export type SyncFacts = Pick<ClusterFacts, "statuses" | "groups" | "copies" | "sources" | "precision">;
 
-/** Implements `nodetool sync`. */
 export function syncReport(facts: SyncFacts): SyncReport {
   const troubles = Array.from(facts.statuses).flatMap(([node, status]) =>
     (status?.senderTroubles ?? []).map((trouble) => ({ node, ...trouble })),
@@ -105,7 +104,6 @@ function sourceReports({ sources, statuses }: SyncFacts): readonly SourceReport[
   });
 }
 
-/** Pauses or resumes the sync to a target. */
 export async function pauseCopy(
   { coordinator, metaState }: RunningCluster,
   given: string,

@@ -31,7 +31,6 @@ export interface AccessStatementsOptions {
 
 interface ChangedAccess {
   readonly affected: number;
-  /** Notes for the user. */
   readonly notes: readonly string[];
 }
 

@@ -9,7 +9,6 @@ import { pathsOf, type QueryPaths } from "./paths.ts";
 import { RowGrid } from "./row-grid.ts";
 import { Schedule } from "./schedule.ts";
 
-/** A parsed and analyzed continuous query. */
 export interface Definition extends QueryPaths {
   readonly statement: CreateContinuousQueryStatement;
   readonly schedule: Schedule;

@@ -9,7 +9,6 @@ export interface TtlChange extends Omit<StatementOf<"setTtl">, "kind"> {
   readonly mayRead: boolean;
 }
 
-/** The paths that a TTL change affects. */
 export interface TtlScope {
   /** The paths whose TTL it changes, written as in `Ttl`. */
   readonly paths: readonly string[];

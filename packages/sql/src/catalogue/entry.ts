@@ -22,7 +22,6 @@ export interface FunctionEntry {
   readonly kind: "comparison" | "condition" | "row" | "neighbours" | "choice" | "aggregate";
   /** Orders the functions of one kind in lists, and identifies them in messages between nodes. Never change it. */
   readonly number: number;
-  /** The accepted types of each input. */
   readonly takes: readonly TypeSet[];
   /** The number of trailing inputs that are optional. Default: 0. */
   readonly optional?: number;

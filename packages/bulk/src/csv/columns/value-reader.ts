@@ -7,7 +7,6 @@ import { isMissing, plainNumber, shortDecimal } from "./numbers.ts";
 /** Parses a field. Returns null if the row has no value in this column. */
 export type ValueReader = (field: string, isQuoted: boolean) => Value | null | Refusal;
 
-/** The format of a column's values. */
 export interface ValueForm {
   /** The decimal separator, if the values reveal it. */
   readonly decimal: DecimalSign | undefined;

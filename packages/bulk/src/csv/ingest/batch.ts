@@ -17,7 +17,6 @@ export interface Rejected {
 export interface WriteParts {
   readonly session: Session;
   readonly signal: AbortSignal;
-  /** Create new devices as aligned. */
   readonly isAligned?: boolean;
 }
 

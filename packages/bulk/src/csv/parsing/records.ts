@@ -15,7 +15,6 @@ export interface Dialect {
 export interface CsvRecord {
   /** The number of its first line, starting at 1. */
   readonly line: number;
-  /** The raw text. */
   readonly text: string;
   /** Empty if the quoting is invalid. */
   readonly fields: readonly string[];
