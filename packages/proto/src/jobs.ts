@@ -6,8 +6,9 @@ export type JobKind = "verify" | "partial" | "full";
 
 export interface JobOrder {
   readonly kind: JobKind;
-  /** Restricts the job to this group, or to the groups with devices in the storage group. */
+  /** Restricts the job to this Raft group. */
   readonly group?: string;
+  /** Restricts the job to the Raft groups that hold devices of this storage group. */
   readonly storageGroup?: string;
   /** Restricts the job to this node's replicas. Required for `full`. */
   readonly node?: number;

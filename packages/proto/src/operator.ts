@@ -302,7 +302,7 @@ export interface SourceReport {
 export interface AcknowledgedSync extends Pick<CopyReport, "name" | "lost" | "missesDeletions"> {}
 
 export interface ForgottenSync {
-  /** Whether a sync target (`copy`) or a source cluster was removed. */
+  /** What was removed: `copy` for a sync target, `source` for a source cluster. */
   readonly was: "copy" | "source";
   readonly name: string;
 }

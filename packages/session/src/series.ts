@@ -21,7 +21,8 @@ export async function createSeries(
   const wanted = statements.map(definitionOf);
   if (wanted.some(({ alias, tags, attributes }) => (alias ?? tags ?? attributes) !== undefined))
     await requireProperties(cluster);
-  // Earlier releases accept ALIGNED and settings but drop them. Do the same while the cluster has such nodes.
+  // Releases without `seriesProperties` accept ALIGNED and series settings such as LOSS=SDT, but do not store them.
+  // Drop them here too until every node supports that feature.
   const keepsWords = knows(cluster.metaState, "seriesProperties");
   const series = wanted.map((one) => (keepsWords ? { ...one, isAligned } : { ...one, settings: undefined }));
   return cluster.data.write({ kind: "series", series }, request);

@@ -328,7 +328,10 @@ export class ExpressionRules extends ValueRules {
     return false;
   }
 
-  /** Marks a string before `=` as a parameter name. If it is double-quoted, a string must follow the `=`. */
+  /**
+   * Retypes the next token as ParameterKey if it is a quoted string followed by `=`, as in `top_k(s, 'k'='2')`. A
+   * double-quoted token may also name a series, so it is retyped only if a string follows the `=`.
+   */
   #tellParameter(): void {
     if (this.LA(2).tokenType !== Equal) return;
     const key = this.LA(1);

@@ -21,7 +21,7 @@ export interface PlainRow {
   readonly values: readonly Value[];
 }
 
-/** A larger row gains nothing from being plain. */
+/** A larger row is sent as a block, because the unencoded format no longer saves anything. */
 const MAX_ROW_BYTES = 64 * 1024;
 /** The byte limit for the plain rows of one insert or log entry, which are parsed without yielding. */
 export const MAX_PLAIN_BYTES = 1024 * 1024;

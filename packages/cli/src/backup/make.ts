@@ -23,7 +23,7 @@ import { MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeCommandLine, whole
 const USAGE = `$0 --to DEST [-h HOST] [-p PORT] [-u USER]
 $0 list|verify|tidy --from DEST
 
-Back up a running cluster, including everything that was acknowledged before the command started. Every backup is complete, but only files missing from DEST are uploaded. Use restore.sh to restore it.
+Back up a running cluster, including everything that was acknowledged before the command started. Every backup is a full backup, but only files missing from DEST are uploaded. Use restore.sh to restore it.
 
 The subcommands list, verify and tidy show, check and prune backups. Each has its own --help.`;
 const EPILOGUE = `Environment for S3: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL, or AWS_PROFILE.

@@ -61,7 +61,7 @@ export function parseFlags(argv: readonly string[]) {
 
 export type Flags = Awaited<ReturnType<typeof parseFlags>>;
 
-/** IoTDB's long flags have underscores. */
+/** Converts a long flag from IoTDB's spelling (underscores) to ours (dashes). */
 function dashed(flag: string): string {
   return flag.replaceAll("_", "-");
 }

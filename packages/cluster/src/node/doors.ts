@@ -45,7 +45,7 @@ import type { RunningCluster } from "./running-cluster.ts";
 function lostReplica(group: GroupNumber): RingtideError {
   return new RingtideError(
     "DISK_CORRUPT",
-    `that node has lost its replica of ${groupName(group)} too, and is looking for another`,
+    `that node has lost its replica of ${groupName(group)} too, and is itself waiting for a snapshot`,
     {
       details: { lostGroup: group },
     },

@@ -293,7 +293,9 @@ export class StateWatch {
     const { is, peerCount } = await this.#untilCompared(group, CONFIRM_MS);
     // If the receiver is the only other voter, there is no third replica that the two could wrongly outvote.
     if (is === "agrees" || peerCount < 2) return;
-    logger.warn("sending a snapshot that no majority could verify", { group: groupName(group) });
+    logger.warn("sending a snapshot not compared with a majority of replicas; any divergence is copied too", {
+      group: groupName(group),
+    });
     this.#suspects.noteGiven(group, replicas.get(group)?.storage?.checkpointIndex ?? 0);
     await this.#suspects.save();
   }

@@ -5,7 +5,7 @@ import type { ResultSources } from "../api.ts";
 import type { RowColumn, Rows } from "../model.ts";
 import type { Found } from "../series.ts";
 
-/** Matches the first path in a column name. With GROUP BY LEVEL, it has wildcards. */
+/** Matches the first path in a column name. With GROUP BY LEVEL, that path contains wildcards. */
 const FIRST_PATH = new RegExp(String.raw`root(?:\.(?:"${QUOTED_CHAR}+"|[^\s.,()"]+))+`, "u");
 
 /** Determines the series that each result column comes from. */

@@ -24,7 +24,8 @@ export function aggregateComputed(rows: Rows, step: AggregateStep, run: AskedRun
   if (device === undefined) return { columns, batches: aggregate(rows.batches) };
   const ofDevice = (batches: AsyncGenerator<ColumnBatch>, { series }: DeviceSeries) => {
     const found = new Map(series.map(({ measurement, patterns }) => [measurement, patterns]));
-    // Check the pattern too: the name may be an alias that another item has read, and `*` does not match aliases.
+    // The device has an operand only if one of the item's own patterns matched it. The name is not enough: it may be
+    // an alias that another item selected, and `*` does not match aliases.
     const isFound = ({ item, key }: Pick<RowColumn, "item" | "key">) =>
       run.source.items[item]?.patterns.some((pattern) => found.get(key)?.includes(pattern)) === true;
     const has = ({ operands = [] }: RowColumn) => operands.some(isFound);

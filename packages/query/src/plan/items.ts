@@ -44,8 +44,8 @@ export class PlannedItems {
   }
 
   /**
-   * Returns the index of the item with this expression, adding a hidden item if there is none. Steps find its columns
-   * by `RowColumn.item`; there are several if its paths match several series.
+   * Returns the index of the item with this expression, adding a hidden item if there is none. The item's columns
+   * have this index in `RowColumn.item`. An item has several columns if its paths match several series.
    */
   numberOf(expression: Expression): number {
     const key = keyOf(expression);

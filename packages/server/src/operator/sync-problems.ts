@@ -26,7 +26,7 @@ function stillProblems({ name, state, secondsBehind = 0, secondsWaiting = 0 }: C
   const isAbandoned = secondsWaiting >= STILL_DAYS * DAY_SECONDS;
   const text = isAbandoned
     ? `no sync client has requested the pending rows for ${name} in ${days} days`
-    : `${name} has not been up to date for ${days} days`;
+    : `sync target ${name} last caught up with this cluster ${days} days ago`;
   return [
     {
       problem: "copy-stands-still",

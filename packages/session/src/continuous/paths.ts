@@ -59,7 +59,7 @@ export function pathsOf({ select, into }: SelectIntoStatement, { answers }: Dial
 /** Returns the patterns that a target expands to for the series of a source pattern. */
 function filled(target: readonly string[], source: Pattern): readonly Pattern[] {
   const deep = source.indexOf("**");
-  /** From `**` on, a level may have any name. */
+  /** The source levels before `**`. Later levels have no fixed position, so a placeholder for one becomes `*`. */
   const levels = deep < 0 ? source : source.slice(0, deep);
   const nameOf = (node: string) => {
     const names = Array.from(node.matchAll(/\$\{(\d+)\}/g), ([, level]) => levels[Number(level)] ?? "*");

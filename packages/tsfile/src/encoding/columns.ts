@@ -82,7 +82,7 @@ export function decodeTimes(source: Source, encoding: number, rows: number, firs
       pairsToDoubles(pairs, offsets, rows);
       break;
     default:
-      throw malformed(`unknown encoding ${encoding} of times`);
+      throw malformed(`unknown timestamp encoding ${encoding}`);
   }
   source.finish();
   return offsets;

@@ -88,7 +88,7 @@ export class TimeReader {
       const ticks = start === undefined ? BigInt(text) : this.#start + BigInt(text);
       if (this.#smallest === undefined || ticks >= this.#smallest || ticks <= -this.#smallest)
         return start === undefined ? ticks : inRange(ticks, text);
-      return new Refusal(`${shown(text)} would be a time around 1970 among recent ones: correct it`);
+      return new Refusal(`${shown(text)} means a time around 1970, but other rows are recent: correct the timestamp`);
     }
     const date = ISO.exec(text);
     if (date !== null) return this.#ofDate(date, text);

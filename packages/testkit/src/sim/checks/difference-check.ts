@@ -11,7 +11,7 @@ export interface Difference {
 }
 
 const FOUND = "replicas differ, though they have applied the same log";
-const UNCOMPARED = "sending a snapshot that no majority could verify";
+const UNCOMPARED = "sending a snapshot not compared with a majority of replicas; any divergence is copied too";
 const REPLACED = /^the state of a replica (is kept aside|cannot be kept)$/;
 
 /**
