@@ -38,7 +38,10 @@ it("lets a difference spread only through a snapshot that its node has logged as
   const has = (node: number, digest: string) =>
     differences.differs(node, GROUP, [{ index: 12, digest }], () => "right");
   expect([has(3, "wrong"), has(2, "wrong")]).toEqual([true, false]);
-  differences.look(line("sending a snapshot that no majority could verify"), 3);
+  differences.look(
+    line("sending a snapshot not compared with a majority of replicas; any divergence is copied too"),
+    3,
+  );
   expect([has(2, "wrong"), has(1, "a third one")]).toEqual([true, false]);
   differences.look(REPLACED, 2);
   expect(() => differences.look(REPLACED, 1)).toThrow("only a minority replaces itself");

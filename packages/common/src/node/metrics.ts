@@ -91,8 +91,8 @@ function processMetrics(metrics: Metrics): () => void {
   const gauge = (name: string, help: string) => metrics.gauge({ name: `process_${name}`, help });
   const cpu = metrics.counter({ name: "process_cpu_seconds_total", help: "CPU time used by the process" });
   const memory = gauge("resident_memory_bytes", "Resident memory of the process");
-  const files = gauge("open_fds", "Open file descriptors, including connections (Linux)");
-  gauge("max_fds", "Maximum number of open file descriptors (Linux)").set(maxFiles());
+  const files = gauge("open_fds", "Open files and connections (Linux)");
+  gauge("max_fds", "Maximum number of open files and connections (Linux)").set(maxFiles());
   gauge("start_time_seconds", "Start time of the process, in seconds since 1970").set(
     Date.now() / 1000 - process.uptime(),
   );
