@@ -1,2 +1,2 @@
-/** The number of concurrent file transfers. Each holds one piece in memory, both plain and sealed. */
+/** The number of concurrent file transfers. Each buffers one chunk, as plaintext and encrypted. */
 export const FILES_AT_ONCE = 4;

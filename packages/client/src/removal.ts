@@ -57,7 +57,7 @@ async function untilGone(
     else if (holdingClock.monotonicMs() - heardMs > SILENCE_MS)
       throw new RingtideError(
         "NET_UNREACHABLE",
-        `no other node responds; the removal of node ${node} resumes when a majority of the cluster is up`,
+        `no other node responds; the removal of node ${node} resumes automatically when a majority is up`,
       );
     await sleep(holdingClock, LOOK_MS);
   }

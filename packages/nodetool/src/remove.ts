@@ -59,7 +59,7 @@ async function removeNode({ address, access, args, note }: Call): Promise<Answer
   if (isPaused || args["wait"] === false) {
     const text = isPaused
       ? `leaving: moves are paused, so node ${node} will leave after nodetool moves --resume`
-      : `leaving: nodetool moves shows the progress of node ${node}`;
+      : `leaving: to follow the removal of node ${node}, run nodetool moves`;
     return { json: { answer: "leaving", ...report }, text };
   }
   let notedMs = performance.now();

@@ -220,7 +220,7 @@ export interface AnswerStyle {
   readonly fillsFromOutside: "always" | "last points" | "within a distance" | "never";
   /** FILL at a single timestamp treats `previousUntilLast` as `previous`, so no later point is required. */
   readonly fillsPastLast: boolean;
-  /** FILL at a single timestamp also fills series of types that it does not list. */
+  /** FILL at a single timestamp uses `previous` for data types that the clause omits. */
   readonly fillsOtherTypes: boolean;
   /** In SELECT LAST, an upper bound such as `time < 5` omits series whose last point is later. */
   readonly lastHasEnd: boolean;

@@ -11,8 +11,8 @@ export function wakeUp(state: RaftState): void {
   if (!state.quiet) return;
   state.quiet = false;
   restartElectionClock(state);
-  // A replica that stepped down waits before it campaigns. That wait is counted in ticks, and a quiescent group has
-  // none. Another replica has led since, so the wait is over.
+  // A replica that stepped down waits some ticks before it campaigns, but a quiescent group does not tick.
+  // Another replica has become leader in the meantime, so end the wait.
   state.campaignBlockedTicks = 0;
   const { leading } = state;
   if (leading === undefined) return;

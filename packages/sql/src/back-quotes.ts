@@ -38,7 +38,7 @@ const IN_QUOTES = `${IN_DOUBLE_QUOTES}|${IN_SINGLE_QUOTES}`;
 /** Matches a quoted name, optionally inside backquotes, or any other backquoted name, which is skipped. */
 const QUOTED_NAMES = new RegExp(`\`(${IN_QUOTES})\`(?!\`)|(${IN_QUOTES})|\`(?:[^\`]|\`\`)+\``, "g");
 
-/** Rewrites the quoted names of a syntax with `namesKeepQuotes`, so that `ownPath` can read the path. */
+/** Converts a path from IoTDB 0.13's quoting (`namesKeepQuotes`) to Ringtide's, for `ownPath`. */
 export function withOwnQuotes(path: string): string {
   // A longer path is rejected anyway, and matching unterminated quotes takes quadratic time.
   if (path.length > 2 * MAX_PATH_LENGTH) return path;

@@ -70,7 +70,7 @@ function passwordOf(statement: readonly Piece[]): Piece | undefined {
 
 function behindName([name, ...rest]: readonly Piece[]): Piece | undefined {
   let at = upper(rest[0]) === "SET" ? 1 : 0;
-  // If there is only one quoted string, the user name may be missing and the string may be the password.
+  // Treat a lone quoted string as the password, because the user name may be missing.
   if (at === 0 && isQuoted(name) && !rest.some(isQuoted)) return name;
   const isKeyword = upper(rest[at]) === "PASSWORD" || (isNearly("PASSWORD", rest[at]) && isQuoted(rest[at + 1]));
   if (isKeyword) at++;

@@ -13,7 +13,7 @@ import type { MetaPart } from "./part.ts";
 /** The superuser, which always exists. */
 export const ROOT_USER = "root";
 
-/** The path of cluster-wide privileges. */
+/** Cluster-wide privileges are stored under this path. */
 const EVERYWHERE = "root";
 
 type Grants = Map<string, Set<Privilege>>;

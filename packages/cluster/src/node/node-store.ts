@@ -80,7 +80,7 @@ export class NodeStore {
     await this.#kv.close();
   }
 
-  /** Makes `kv` the node's store. Call it when `kv` is complete. */
+  /** Replaces the damaged store with `this.kv`, which must be fully rebuilt. */
   async replaceDamaged(): Promise<void> {
     const { disk, openKv, logger, dataDirectory } = this.#options;
     const { live, fresh, damaged } = placesIn(dataDirectory);

@@ -43,7 +43,7 @@ import { checkMeaning, noDate } from "./meanings.ts";
 import { checkAlias } from "./properties.ts";
 import { castLoose, fitLoose, refusalOf, typeMismatch } from "./values.ts";
 
-/** The last tick of the year 9999. A 64-bit nanosecond timestamp does not reach that year. */
+/** The largest timestamp: the end of the year 9999, or for ns the 64-bit maximum. */
 export const LAST_TICKS: Readonly<Record<Precision, bigint>> = {
   ms: 253_402_300_799_999n,
   us: 253_402_300_799_999_999n,

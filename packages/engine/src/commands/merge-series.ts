@@ -107,7 +107,7 @@ function isFree(schema: Names, { device, change }: SeriesItem, alias: string, co
   const takes = named === undefined && change?.before === undefined;
   conflicts.push(
     takes
-      ? `alias ${shown(alias)} is taken from ${holder.measurement} in the target cluster`
+      ? `alias ${shown(alias)} is moved from ${holder.measurement} to this series in the target cluster`
       : `alias ${shown(alias)} is not set: in the target cluster it names the series ${holder.measurement}`,
   );
   return takes;

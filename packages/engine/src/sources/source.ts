@@ -54,7 +54,7 @@ export class Deletions {
     return list;
   }
 
-  /** Counts the deletions for a device from the entry at `index`, which must be the last one applied. */
+  /** Counts a device's deletions made by log entry `index`, which must be the last one applied. */
   countOf(index: number, deviceId: number): number {
     const last = this.#byDevice.get(deviceId)?.at(-1);
     return last?.index === index ? (last.nth ?? 0) + 1 : 0;

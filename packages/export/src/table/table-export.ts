@@ -169,7 +169,7 @@ export class TableExport {
     const id = randomUuid(this.#options.random);
     const { count } = this.#columns;
     if (!(await this.#table.commit([...this.#newColumns(), ...own, ...actions], { id, operation })))
-      throw new RingtideError("NOT_LEADER", `another program has written to ${this.url}, or has removed it`);
+      throw new RingtideError("NOT_LEADER", `commit failed: another writer changed or removed table ${this.url}`);
     this.#committedColumns = count;
   }
 

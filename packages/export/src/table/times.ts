@@ -5,7 +5,7 @@ const MICROS_IN_TICK = { ms: 1000n, us: 1n, ns: undefined } as const;
 const NANOS_IN_MICRO = 1000n;
 const MICROS_IN_MS = 1000n;
 
-/** Converts ticks to the tables' microseconds, rounding down, also before 1970. */
+/** Converts a timestamp to microseconds, rounding toward negative infinity. */
 export function microsOf(ticks: bigint, precision: Precision): bigint {
   const micros = MICROS_IN_TICK[precision];
   return micros === undefined ? floorDivided(ticks, NANOS_IN_MICRO) : ticks * micros;

@@ -20,7 +20,7 @@ export class Numbers {
   high = 0;
   low = 0;
 
-  /** `likely` estimates the count if `wanted` is undefined. */
+  /** Allocates for `wanted` values or, if that is unknown, about `likely`. */
   constructor(bits: 32 | 64, wanted?: number, likely = FIRST_ROOM) {
     this.bits = bits;
     this.isLong = bits === 64;

@@ -9,7 +9,7 @@ import type { ContinuousState } from "./states.ts";
 
 const { TEXT, INT32, INT64 } = DataType;
 
-/** Implements SHOW CONTINUOUS QUERIES, with the columns of the client's release. */
+/** Implements SHOW CONTINUOUS QUERIES, with the columns of the client's dialect. */
 export function showContinuous(
   states: readonly ContinuousState[],
   { dialect, zone }: Session,
