@@ -14,7 +14,7 @@ export interface ConnectOptions extends NetworkOptions {
   readonly zone?: string;
   /** Name of this client in the node's lists and logs. */
   readonly clientName?: string;
-  /** How long `connect` retries if attempts time out. If all nodes refuse, it fails immediately. Default: 5 s. */
+  /** How long `connect` retries if attempts time out. Refusals alone are not retried. Default: 5 s. */
   readonly openTimeoutMs?: number;
   /**
    * How long to wait for an unresponsive node before trying another. A statement may take longer while its node answers

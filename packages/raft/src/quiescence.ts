@@ -12,7 +12,7 @@ export function wakeUp(state: RaftState): void {
   state.quiet = false;
   restartElectionClock(state);
   // A replica that stepped down waits some ticks before it campaigns, but a quiescent group does not tick.
-  // Another replica has become leader in the meantime, so end the wait.
+  // Another replica has taken over, so end the wait.
   state.campaignBlockedTicks = 0;
   const { leading } = state;
   if (leading === undefined) return;

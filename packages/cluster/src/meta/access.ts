@@ -13,7 +13,7 @@ import type { MetaPart } from "./part.ts";
 /** The superuser, which always exists. */
 export const ROOT_USER = "root";
 
-/** Cluster-wide privileges are stored under this path. */
+/** Global privileges are stored on this path. */
 const EVERYWHERE = "root";
 
 type Grants = Map<string, Set<Privilege>>;
