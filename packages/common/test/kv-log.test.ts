@@ -22,10 +22,13 @@ async function open(directory: string) {
 it("a start keeps LevelDB's log of the run before", async () => {
   const directory = newDirectory();
   for (let run = 0; run < 2; run++) await (await open(directory)).close();
-  const last = readFileSync(join(directory, "LOG"), "utf8");
-  expect(last).toContain("Recovering log");
-  await (await open(directory)).close();
-  expect(readFileSync(join(directory, "LOG.old"), "utf8")).toBe(last);
+  // Several starts, because the rotation of the log could race with the check of the lock.
+  for (let start = 0; start < 20; start++) {
+    const last = readFileSync(join(directory, "LOG"), "utf8");
+    expect(last).toContain("Recovering log");
+    await (await open(directory)).close();
+    expect(readFileSync(join(directory, "LOG.old"), "utf8")).toBe(last);
+  }
 });
 
 it("a start that is refused leaves both logs of the open store alone", async () => {

@@ -259,13 +259,13 @@ async function openStore(directory: string): Promise<Store> {
  * Throws DATA_DIR_IN_USE if another process has the store open. A check would mistake its unfinished writes for damage.
  */
 async function refuseIfOpen(directory: string): Promise<void> {
-  // With these options LevelDB only takes the lock. Then it fails before it reads anything, whether the store exists or
-  // not, and releases the lock.
-  const probe = new Level<Bytes, Bytes>(directory, { ...STORE_OPTIONS, createIfMissing: false, errorIfExists: true });
   // LevelDB rotates its LOG file before it takes the lock. Preserve the existing ones: they record the store's history
   // and may belong to a running process.
   const logs = ["LOG", "LOG.old"].map((name) => join(directory, name));
   for (const log of logs) await moveIfPossible(log, `${log}.kept`);
+  // With these options LevelDB only takes the lock. Then it fails before it reads anything, whether the store exists or
+  // not, and releases the lock. The constructor starts to open the store, so it must come after the moves.
+  const probe = new Level<Bytes, Bytes>(directory, { ...STORE_OPTIONS, createIfMissing: false, errorIfExists: true });
   try {
     await probe.open();
   } catch (error) {
