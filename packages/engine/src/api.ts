@@ -1,11 +1,22 @@
 import type { GroupNumber, PathPattern, RequestId } from "@ringtide/common";
-import type { ColumnBatch, ColumnStatistics, EncoderVersion, Point } from "@ringtide/tsfile";
+import type { ColumnBatch, EncoderVersion, Point } from "@ringtide/tsfile";
 import type { Border, Feed, FeedUpdate, KnownBorder } from "./feeds/feed.ts";
+import type {
+  PieceRequest,
+  ScanRequest,
+  SeriesPiece,
+  SeriesStatistics,
+  StatisticsRequest,
+  TimeRange,
+} from "./reads.ts";
+import type { DevicesRequest, DeviceVisitor, LastVisitor } from "./scans.ts";
 import type { OwnSchema, SchemaView } from "./series.ts";
 import type { FileContentIdentity, ImportCommand, ImportItem, NumberRules, WriteRules, WrittenRow } from "./writes.ts";
 
 export type { Border, Feed, FeedNews, FeedUpdate } from "./feeds/feed.ts";
 export type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
+export type * from "./reads.ts";
+export type * from "./scans.ts";
 export type * from "./series.ts";
 export type * from "./writes.ts";
 
@@ -60,79 +71,6 @@ export interface ExpiredDevices {
   readonly to: bigint;
 }
 
-/** Both ends are inclusive. */
-export interface TimeRange {
-  readonly from: bigint;
-  readonly to: bigint;
-}
-
-/**
- * Counts the data file blocks that a read touches: those with requested points in its time range, and those that it
- * decodes. Blocks that are answered from statistics or lie beyond a LIMIT are not decoded.
- */
-export interface BlockCounts {
-  inRange: number;
-  decoded: number;
-  /** The number of rows in the blocks in range. */
-  rows: number;
-  /** The files that contain those blocks. */
-  readonly files: Set<object>;
-}
-
-export interface ScanRequest {
-  readonly device: string;
-  /** The result columns, in order. The scan fails with PATH_NOT_FOUND if one does not exist. */
-  readonly measurements: readonly string[];
-  readonly range: TimeRange;
-  readonly descending: boolean;
-  readonly signal: AbortSignal;
-  /** Skips files that are known to be damaged instead of failing. */
-  readonly skipsDamaged?: boolean;
-  /**
-   * Returns false for a block that may be skipped. `statisticsOf` takes the position of a measurement and returns
-   * undefined if there are no statistics. They may still count points that have been deleted since.
-   */
-  readonly needsBlock?: (statisticsOf: StatisticsOf) => boolean;
-  readonly blocks?: BlockCounts;
-}
-
-export type StatisticsOf = (column: number) => ColumnStatistics | undefined;
-
-/**
- * A piece of one series in time order, merged and without deleted points. `statistics` stands in for all points in
- * [firstTime, lastTime], which are offsets from `base`. It is returned only if the caller's `useStatistics` agreed and
- * no newer version, deletion or range boundary touches these points.
- */
-export type SeriesPiece =
-  | { readonly kind: "points"; readonly batch: ColumnBatch }
-  | { readonly kind: "statistics"; readonly base: bigint; readonly statistics: ColumnStatistics };
-
-/** Statistics that replace the points of a series in one block or a whole file. Times are offsets from `base`. */
-export interface SeriesStatistics {
-  readonly base: bigint;
-  readonly statistics: ColumnStatistics;
-}
-
-export interface StatisticsRequest {
-  readonly device: string;
-  readonly measurements: readonly string[];
-  readonly range: TimeRange;
-  /** Returns false for a span whose points are needed. If left out, no points are needed. */
-  readonly useStatistics?: (first: bigint, last: bigint) => boolean;
-  /** Counts the blocks of series that are answered from statistics. Other blocks are counted when they are read. */
-  readonly blocks?: BlockCounts;
-}
-
-export interface PieceRequest {
-  readonly device: string;
-  readonly measurement: string;
-  readonly range: TimeRange;
-  /** Called for each span that statistics could replace. Return false, or omit the function, to get the points. */
-  readonly useStatistics?: (first: bigint, last: bigint) => boolean;
-  readonly signal: AbortSignal;
-  readonly blocks?: BlockCounts;
-}
-
 /** The read interface of a replica. Each read sees the state at the time of its call. */
 export interface EngineReader {
   readonly group: GroupNumber;
@@ -153,6 +91,13 @@ export interface EngineReader {
   statistics(request: StatisticsRequest): Promise<readonly (readonly SeriesStatistics[] | undefined)[]>;
   /** For each measurement, the point with the greatest time. Undefined when there is none. */
   last(device: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]>;
+  /**
+   * Reads many devices that have little data each, much faster than one at a time. Each device is seen as it is at some
+   * moment during the call.
+   */
+  scanDevices(request: DevicesRequest, visitor: DeviceVisitor): Promise<void>;
+  /** Like `last` for many devices. It leaves out points before the range, and ignores the end of the range. */
+  lastOfDevices(request: DevicesRequest, visitor: LastVisitor): Promise<void>;
 }
 
 /** Identifies a file of a replica or a snapshot. All replicas of a group have the same files. */

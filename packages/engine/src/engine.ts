@@ -7,7 +7,7 @@ import {
   type RequestId,
   type RingtideError,
 } from "@ringtide/common";
-import { type ColumnBatch, DIGEST_WHOLE_FILE, type Point } from "@ringtide/tsfile";
+import { DIGEST_WHOLE_FILE } from "@ringtide/tsfile";
 import type {
   ApplyOutcome,
   CheckedWrite,
@@ -18,15 +18,10 @@ import type {
   FlushOrder,
   ImportCommand,
   OwnSchema,
-  PieceRequest,
   ReplicaStorage,
-  ScanRequest,
-  SeriesPiece,
-  SeriesStatistics,
   SlotRun,
   SnapshotManifest,
   StateDigest,
-  StatisticsRequest,
   WriteRules,
 } from "./api.ts";
 import { applyCommand } from "./commands/apply.ts";
@@ -407,21 +402,12 @@ export class Engine implements ReplicaStorage {
     this.#files.clearCache();
   }
 
-  scan(request: ScanRequest): AsyncGenerator<ColumnBatch> {
-    return this.#reader.scan(request);
-  }
-
-  pieces(request: PieceRequest): AsyncGenerator<SeriesPiece> {
-    return this.#reader.pieces(request);
-  }
-
-  statistics(request: StatisticsRequest): Promise<readonly (readonly SeriesStatistics[] | undefined)[]> {
-    return this.#reader.statistics(request);
-  }
-
-  last(device: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]> {
-    return this.#reader.last(device, measurements);
-  }
+  readonly scan: Reader["scan"] = (request) => this.#reader.scan(request);
+  readonly pieces: Reader["pieces"] = (request) => this.#reader.pieces(request);
+  readonly statistics: Reader["statistics"] = (request) => this.#reader.statistics(request);
+  readonly last: Reader["last"] = (device, measurements) => this.#reader.last(device, measurements);
+  readonly scanDevices: Reader["scanDevices"] = (request, visitor) => this.#reader.scanDevices(request, visitor);
+  readonly lastOfDevices: Reader["lastOfDevices"] = (request, visitor) => this.#reader.lastOfDevices(request, visitor);
 
   #pacer(): Pacer {
     return new Pacer(this.#options.clock);

@@ -165,6 +165,22 @@ export function sharedMemory(types: readonly SeriesType[], rows: number): typeof
   };
 }
 
+const POOL_BYTES = 32 * 1024;
+let pool = new ArrayBuffer(POOL_BYTES);
+let poolUsed = 0;
+
+/**
+ * Like `allocateValues`, but short columns share a buffer, because creating one costs more than decoding a few values.
+ * The memory is never reused. Use it only for short-lived columns: each keeps the whole buffer alive.
+ */
+export function pooledValues(type: DataType, rows: number, textBytes = 0): ColumnValues {
+  const sizeBytes = (rows * widthOf(type) + 7) & ~7;
+  if (isBytesType(type) || sizeBytes > POOL_BYTES / 4) return allocateValues(type, rows, textBytes);
+  if (poolUsed + sizeBytes > POOL_BYTES) [pool, poolUsed] = [new ArrayBuffer(POOL_BYTES), 0];
+  poolUsed += sizeBytes;
+  return valuesOver(type, pool, rows, poolUsed - sizeBytes);
+}
+
 /** A view of the values as bytes. */
 export function bytesOf(values: ArrayBufferView): Uint8Array {
   return new Uint8Array(values.buffer, values.byteOffset, values.byteLength);
@@ -274,7 +290,7 @@ export function columnFromValues(
   const type = storedType(seriesType);
   if (type === DataType.BLOB) return blobColumn(values);
   const filled = type === DataType.TEXT ? textsOf(values) : fixedOf(type, values, allocate);
-  return { ...filled, present: presenceOf(values) };
+  return { type, values: filled.values, present: presenceOf(values) } as Column;
 }
 
 /** Like columnFromValues for BLOB, but also accepts byte arrays. */

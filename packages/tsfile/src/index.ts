@@ -26,6 +26,7 @@ export {
   emptyColumn,
   hasBit,
   isPresent,
+  pooledValues,
   presenceBytes,
   rowsOf,
   setBit,
@@ -44,6 +45,7 @@ export {
   knownEncoderVersion,
   NEWEST_ENCODER_VERSION,
 } from "./encoding/codes.ts";
+export { BlockCursor } from "./file/block-cursor.ts";
 export { createDigest, type Digest, digestFile, digestOf } from "./file/digest.ts";
 export {
   type BlockRange,
@@ -59,7 +61,7 @@ export {
 export type { BlockRef } from "./file/file-reader.ts";
 export { type BlockRequest, FileReader, readAt } from "./file/file-reader.ts";
 export { FileWriter, type FinishedFile } from "./file/file-writer.ts";
-export { corrupt, type DevicePlace, type FileContent, type FileMeta } from "./file/format.ts";
+export { corrupt, type DevicePlace, type FileContent, type FileMeta, type Range } from "./file/format.ts";
 export { type LostRows, SALVAGE_FILE, type Salvaged, salvageFile } from "./file/salvage.ts";
 export type { SeriesOwners } from "./file/salvaged-directory.ts";
 export { type LargeText, longestText, writeTooLarge } from "./large-writes.ts";
@@ -88,4 +90,4 @@ export {
   MAX_BLOCK_ROWS,
   MAX_INSERT_DECODED_BYTES,
 } from "./types.ts";
-export { valueText } from "./value-texts.ts";
+export { valueNumber, valueText, valueTexts } from "./value-texts.ts";

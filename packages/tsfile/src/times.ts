@@ -184,3 +184,9 @@ function equalTimes(a: Float64Array, b: Float64Array): boolean {
   for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
   return true;
 }
+
+/** Returns the time as an offset in the era, clamped to just outside the era if it is in another one. */
+export function clampedOffset(base: bigint, time: bigint): number {
+  if (time < base) return -1;
+  return time < base + ERA_SPAN ? Number(time - base) : Number(ERA_SPAN);
+}

@@ -9,8 +9,9 @@ import {
   FileReader,
   joinStatistics,
   partBatch,
+  type Range,
 } from "@ringtide/tsfile";
-import type { FileIdentity } from "../api.ts";
+import type { FileIdentity, TimeRange } from "../api.ts";
 import {
   areSameSeries,
   columnOfSeries,
@@ -289,7 +290,7 @@ export class DataFile implements SourcePlace {
   }
 
   #batchOf(take: () => BlockPart, name: string | undefined): ColumnBatch {
-    const failed = (error: unknown) => this.#failureOf(error);
+    const failed = (error: unknown) => this.failureOf(error);
     try {
       const part = take();
       if (name === undefined) return partBatch(part, failed);
@@ -301,8 +302,8 @@ export class DataFile implements SourcePlace {
     }
   }
 
-  /** Malformed bytes count as damage even if their checksum is correct. */
-  #failureOf(error: unknown): RingtideError {
+  /** Returns the error for a failed read, and marks the file if that is damage. Malformed bytes count as damage too. */
+  failureOf(error: unknown): RingtideError {
     const known = asRingtideError(error);
     return known !== this.#refusal && hasCode(known, "DISK_CORRUPT", "BLOCK_MALFORMED") ? this.#damaged(known) : known;
   }
@@ -310,6 +311,32 @@ export class DataFile implements SourcePlace {
   /** No point in the file is earlier. */
   get minTime(): bigint {
     return this.#readable.content.minTime;
+  }
+
+  /** No point in the file is later. */
+  get maxTime(): bigint {
+    return this.#readable.content.maxTime;
+  }
+
+  /** False only if the file certainly has no point in the range. A file that could not be opened has unknown times. */
+  mayHaveTimes({ from, to }: TimeRange): boolean {
+    return this.#refusal !== undefined || (this.minTime <= to && this.maxTime >= from);
+  }
+
+  /** The average over the file's devices. */
+  get pointsPerDevice(): number {
+    const { content, deviceCount } = this.#readable;
+    return content.points / deviceCount;
+  }
+
+  /** The location of a device's index. Undefined if the file does not contain the device. */
+  indexOf(deviceId: number): Range | undefined {
+    return this.#readable.indexOf(deviceId);
+  }
+
+  /** Reads raw bytes. The caller must verify their checksums, and pass any error to `failureOf`. */
+  readInto(offset: number, into: Uint8Array): Promise<void> {
+    return this.#use((reader) => reader.readInto(offset, into));
   }
 
   get #readable(): FileReader {
@@ -339,7 +366,7 @@ export class DataFile implements SourcePlace {
     try {
       return await read(reader);
     } catch (error) {
-      throw this.#failureOf(error);
+      throw this.failureOf(error);
     } finally {
       this.#reads--;
       if (this.#reads === 0) this.#whenIdle?.();

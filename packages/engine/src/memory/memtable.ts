@@ -12,6 +12,7 @@ import {
   MAX_BLOCK_COLUMNS,
   MAX_INSERT_DECODED_BYTES,
   openBlock,
+  pooledValues,
   sharedMemory,
   sortBatchByTime,
   type Value,
@@ -134,6 +135,7 @@ class RowBuffer {
     const rows = this.#offsets.length;
     const { series } = this;
     const latestRow = this.#latestRow;
+    const seriesAt = (columns: readonly number[]) => columns.map((column) => series[column] as Wanted);
     return {
       index,
       seriesIds: series.map(({ id }) => id),
@@ -144,13 +146,8 @@ class RowBuffer {
       statistics: () => undefined,
       valueAtLast: (column) => this.#valueIn(latestRow, series[column] as Wanted, column),
       decodedBytes: () => Math.max(rows * VALUE_BYTES, this.#sizeBytes / series.length),
-      load: (wanted) =>
-        Promise.resolve(
-          this.#batchOf(
-            rows,
-            wanted.map((c) => series[c] as Wanted),
-          ),
-        ),
+      load: (columns) => Promise.resolve(this.#batchOf(rows, seriesAt(columns))),
+      decode: (columns) => this.#batchOf(rows, seriesAt(columns), pooledValues),
     };
   }
 
@@ -169,17 +166,20 @@ class RowBuffer {
   }
 
   /** A batch of the first `count` rows. */
-  #batchOf(count: number, series: readonly Wanted[]): ColumnBatch {
+  #batchOf(count: number, series: readonly Wanted[], pooled?: typeof pooledValues): ColumnBatch {
     assert(count > 0, "a row buffer has rows");
-    const allocate = sharedMemory(
-      series.map(({ type }) => type),
-      count,
-    );
+    const allocate =
+      pooled ??
+      sharedMemory(
+        series.map(({ type }) => type),
+        count,
+      );
     const columns = series.map(
       ({ id, type }, guess): Column => columnFromValues(type, this.#valuesOf(id, guess, count), allocate),
     );
-    const times = { base: this.#base, offsets: Float64Array.from(this.#offsets.slice(0, count)) };
-    return sortBatchByTime({ rows: count, times, columns });
+    const offsets = (pooled?.(DataType.DOUBLE, count).values as Float64Array | undefined) ?? new Float64Array(count);
+    for (let row = 0; row < count; row++) offsets[row] = this.#offsets[row] as number;
+    return sortBatchByTime({ rows: count, times: { base: this.#base, offsets }, columns });
   }
 
   /**

@@ -1,4 +1,4 @@
-import { ERA_SPAN } from "@ringtide/tsfile";
+import { clampedOffset } from "@ringtide/tsfile";
 import type { BlockCounts, TimeRange } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
 import type { Deletion, Source, Wanted } from "../sources/source.ts";
@@ -48,7 +48,7 @@ export function erasOf(
     const { base, first, last, seriesIds } = source;
     let era = eras.get(base);
     if (era === undefined) {
-      era = { base, sources: [], from: offsetIn(base, range.from), to: offsetIn(base, range.to) };
+      era = { base, sources: [], from: clampedOffset(base, range.from), to: clampedOffset(base, range.to) };
       eras.set(base, era);
     }
     if (first <= era.to && last >= era.from && seriesIds.some((id) => ids.has(id))) era.sources.push(source);
@@ -74,12 +74,6 @@ export function countInRange(
       blocks.files.add(place);
     }
   }
-}
-
-/** Returns the time as an offset in the era, clamped to just outside the era if it is in another one. */
-function offsetIn(base: bigint, time: bigint): number {
-  if (time < base) return -1;
-  return time < base + ERA_SPAN ? Number(time - base) : Number(ERA_SPAN);
 }
 
 /** The batch sizes of a read. */

@@ -1,9 +1,11 @@
 import { type Clock, Pacer, RingtideError } from "@ringtide/common";
 import { type ColumnBatch, EMPTY_STATISTICS, type Point, reverseBatch, sliceBatch } from "@ringtide/tsfile";
 import type { PieceRequest, ScanRequest, SeriesPiece, SeriesStatistics, StatisticsRequest, TimeRange } from "../api.ts";
-import { type DataFile, summariesOf } from "../files/data-file.ts";
-import type { Memtable } from "../memory/memtable.ts";
-import type { ReplicaState } from "../memory/state.ts";
+import { summariesOf } from "../files/data-file.ts";
+import type { ReadableReplica } from "../scanning/device-queue.ts";
+import { lastOfDevices } from "../scanning/last-of-devices.ts";
+import { scanDevices } from "../scanning/scan-devices.ts";
+import type { DevicesRequest, DeviceVisitor, LastVisitor } from "../scans.ts";
 import type { Device } from "../schema/schema.ts";
 import { clustersOf, mergeSources, rowsOfWidth } from "../sources/merge.ts";
 import { columnOfSeries, isDeletedFrom, type Source, type Wanted, withoutEmptyRows } from "../sources/source.ts";
@@ -136,11 +138,7 @@ function addEra(
   return true;
 }
 
-export interface ReaderOptions {
-  readonly state: ReplicaState;
-  readonly files: () => readonly DataFile[];
-  /** The memtables being flushed, oldest first, without the active memtable. */
-  readonly flushing: () => readonly Memtable[];
+export interface ReaderOptions extends ReadableReplica {
   readonly lastValues: LastValues;
   readonly limits: ReadLimits;
   readonly clock: Clock;
@@ -182,6 +180,14 @@ export class Reader {
     const device = this.#device(path);
     const wanted = measurements.map((measurement) => seriesOf(device, measurement));
     return this.#options.lastValues.of(this.#snapshot(device), wanted);
+  }
+
+  scanDevices(request: DevicesRequest, visitor: DeviceVisitor): Promise<void> {
+    return scanDevices(this.#options, request, visitor, new Pacer(this.#options.clock));
+  }
+
+  lastOfDevices(request: DevicesRequest, visitor: LastVisitor): Promise<void> {
+    return lastOfDevices(this.#options, request, visitor, new Pacer(this.#options.clock));
   }
 
   #device(path: string): Device {

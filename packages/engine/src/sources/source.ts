@@ -97,7 +97,7 @@ export class Deletions {
 }
 
 /** The deletions that affect a source of log position `index` with times in [first, last]. */
-function deletionsOver(
+export function deletionsOver(
   deletions: readonly Deletion[],
   index: number,
   first: bigint,
@@ -254,6 +254,8 @@ export interface Source {
   decodedBytes(column: number): number;
   /** Decodes the times and these columns, in this order. */
   load(columns: readonly number[]): Promise<ColumnBatch>;
+  /** Like `load`, but synchronous. Only sources in memory have it. */
+  decode?(columns: readonly number[]): ColumnBatch;
   /** The file of the source. Sources of the same file can be read together. Undefined for sources in memory. */
   readonly place?: SourcePlace;
 }
@@ -299,28 +301,51 @@ export async function loadWanted(
 ): Promise<ColumnBatch> {
   const columnsOfWanted = wanted.map(({ id }, i) => columnOfSeries(source, id, i));
   const batch = await load(columnsOfWanted.filter((column) => column >= 0));
-  const touching = deletionsOf(source, deletions);
-  if (touching.length === 0 && !columnsOfWanted.includes(-1)) {
-    for (const [i, { id, type }] of wanted.entries())
-      assert(typeAt(batch, i) === type, `a column of series ${id} has its type`);
-    return batch;
-  }
-  assert(batch.times !== undefined, "a source has times");
-  const deleted = new DeletedRows(batch.times, touching);
+  return withoutDeleted(spreadToWanted(batch, wanted, columnsOfWanted), wanted, deletionsOf(source, deletions));
+}
+
+/** Decodes a source in memory. */
+export function decodeInMemory(source: Source, columns: readonly number[]): ColumnBatch {
+  assert(source.decode !== undefined, "a source in memory decodes synchronously");
+  return source.decode(columns);
+}
+
+/** Returns the rows of a source in memory, with one column for each wanted series. Ignores deletions. */
+export function wantedIn(source: Source, wanted: readonly Wanted[]): ColumnBatch {
+  const columns = wanted.map(({ id }, i) => columnOfSeries(source, id, i));
+  const loaded = decodeInMemory(source, columns.includes(-1) ? columns.filter((column) => column >= 0) : columns);
+  return spreadToWanted(loaded, wanted, columns);
+}
+
+/** Inserts an empty column for each wanted series whose entry in `columns` is -1. */
+function spreadToWanted(batch: ColumnBatch, wanted: readonly Wanted[], columns: readonly number[]): ColumnBatch {
   let next = 0;
+  for (let i = 0; i < wanted.length; i++)
+    if (columns[i] !== -1) assert(typeAt(batch, next++) === wanted[i]?.type, "a column has the type of its series");
+  if (next === wanted.length) return batch;
+  next = 0;
   // Missing series of the same type share one empty column, because thousands may be missing.
   const empty = new Map<DataType, Column>();
-  const columns = wanted.map(({ id, type }, i) => {
-    if ((columnsOfWanted[i] as number) < 0) {
-      const known = empty.get(type) ?? emptyColumn(type, batch.rows);
-      empty.set(type, known);
-      return known;
-    }
-    const column = batch.columns[next++] as Column;
-    assert(column.type === type, `a column of series ${id} has its type`);
-    return withoutValues(column, batch.rows, deleted.of(id));
+  const all = wanted.map(({ type }, i) => {
+    if (columns[i] !== -1) return batch.columns[next++] as Column;
+    const known = empty.get(type) ?? emptyColumn(type, batch.rows);
+    empty.set(type, known);
+    return known;
   });
-  return { rows: batch.rows, times: batch.times, columns };
+  return { rows: batch.rows, times: batch.times, columns: all };
+}
+
+/** Removes the points that the deletions cover. The batch has a column for each wanted series. */
+export function withoutDeleted(
+  batch: ColumnBatch,
+  wanted: readonly Wanted[],
+  deletions: readonly Deletion[],
+): ColumnBatch {
+  if (deletions.length === 0) return batch;
+  const { rows, times, columns } = batch;
+  assert(times !== undefined, "a source has times");
+  const deleted = new DeletedRows(times, deletions);
+  return { rows, times, columns: wanted.map(({ id }, i) => withoutValues(columns[i] as Column, rows, deleted.of(id))) };
 }
 
 /** The source's columns that belong to a wanted series. */
@@ -369,6 +394,7 @@ export function blockSource(
     bytes,
     load: (columns) =>
       Promise.resolve(areAllColumns(columns, view.columnCount) ? blockBatch(bytes) : decodeColumns(view, columns)),
+    decode: (columns) => decodeColumns(view, columns),
     read: () => Promise.resolve(bytes),
   };
 }

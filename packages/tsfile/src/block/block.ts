@@ -31,8 +31,8 @@ import {
   FIXED_BYTES,
   HAS_TIMES,
   HeaderFacts,
-  writeStatistics,
 } from "./header.ts";
+import { writeStatistics } from "./stored-statistics.ts";
 
 /** The memory that a batch takes, in bytes. */
 export function decodedBytesOf(batch: ColumnBatch): number {

@@ -68,14 +68,20 @@ function isRegular(offsets: Float64Array): boolean {
 }
 
 /** Reads `rows` offsets. `first` and `last` come from the block's header. */
-export function decodeTimes(source: Source, encoding: number, rows: number, first: number, last: number): Float64Array {
-  const offsets = new Float64Array(rows);
+export function decodeTimes(
+  source: Source,
+  encoding: number,
+  rows: number,
+  first: number,
+  last: number,
+  offsets: Float64Array = new Float64Array(rows),
+): Float64Array {
   switch (encoding) {
     case TimeEncoding.REGULAR:
       fillRegular(offsets, first, last);
       break;
     case TimeEncoding.PLAIN:
-      new Uint8Array(offsets.buffer).set(source.raw(offsets.byteLength));
+      bytesOf(offsets).set(source.raw(offsets.byteLength));
       break;
     case TimeEncoding.PACKED:
       decodeInt64s(source, pairs, rows);
@@ -287,7 +293,7 @@ export function decodeColumn(source: Source, shape: ColumnShape, allocate = allo
   decodeValues(source, encoding, out, count);
   source.finish();
   if (present !== undefined) scatter(out, present, rows, count);
-  return { ...out, present };
+  return { type, values: out.values, present } as Column;
 }
 
 function readBits(source: Source, rows: number, count: number): Uint8Array {

@@ -196,6 +196,16 @@ export class FileReader {
     return this.#directory.has(deviceId);
   }
 
+  /** The location of a device's index, for a `BlockCursor`. Undefined if the file does not contain the device. */
+  indexOf(deviceId: number): Range | undefined {
+    return this.#directory.rangeOf(deviceId);
+  }
+
+  /** Reads raw bytes. The caller must verify their checksums. */
+  readInto(offset: number, into: Uint8Array): Promise<void> {
+    return readInto(this.#file, this.#path, offset, into);
+  }
+
   /**
    * The blocks of a device. The blocks of one `addDevice` call are in time order, and the calls are in their
    * original order. Each call reads the index from the disk.

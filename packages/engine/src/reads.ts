@@ -1,0 +1,74 @@
+import type { ColumnBatch, ColumnStatistics } from "@ringtide/tsfile";
+
+/** Both ends are inclusive. */
+export interface TimeRange {
+  readonly from: bigint;
+  readonly to: bigint;
+}
+
+/**
+ * Counts the data file blocks that a read touches: those with requested points in its time range, and those that it
+ * decodes. Blocks that are answered from statistics or lie beyond a LIMIT are not decoded.
+ */
+export interface BlockCounts {
+  inRange: number;
+  decoded: number;
+  /** The number of rows in the blocks in range. */
+  rows: number;
+  /** The files that contain those blocks. */
+  readonly files: Set<object>;
+}
+
+export interface ScanRequest {
+  readonly device: string;
+  /** The result columns, in order. The scan fails with PATH_NOT_FOUND if one does not exist. */
+  readonly measurements: readonly string[];
+  readonly range: TimeRange;
+  readonly descending: boolean;
+  readonly signal: AbortSignal;
+  /** Skips files that are known to be damaged instead of failing. */
+  readonly skipsDamaged?: boolean;
+  /**
+   * Returns false for a block that may be skipped. `statisticsOf` takes the position of a measurement and returns
+   * undefined if there are no statistics. They may still count points that have been deleted since.
+   */
+  readonly needsBlock?: (statisticsOf: StatisticsOf) => boolean;
+  readonly blocks?: BlockCounts;
+}
+
+export type StatisticsOf = (column: number) => ColumnStatistics | undefined;
+
+/**
+ * A piece of one series in time order, merged and without deleted points. `statistics` stands in for all points in
+ * [firstTime, lastTime], which are offsets from `base`. It is returned only if the caller's `useStatistics` agreed and
+ * no newer version, deletion or range boundary touches these points.
+ */
+export type SeriesPiece =
+  | { readonly kind: "points"; readonly batch: ColumnBatch }
+  | { readonly kind: "statistics"; readonly base: bigint; readonly statistics: ColumnStatistics };
+
+/** Statistics that replace the points of a series in one block or a whole file. Times are offsets from `base`. */
+export interface SeriesStatistics {
+  readonly base: bigint;
+  readonly statistics: ColumnStatistics;
+}
+
+export interface StatisticsRequest {
+  readonly device: string;
+  readonly measurements: readonly string[];
+  readonly range: TimeRange;
+  /** Returns false for a span whose points are needed. If left out, no points are needed. */
+  readonly useStatistics?: (first: bigint, last: bigint) => boolean;
+  /** Counts the blocks of series that are answered from statistics. Other blocks are counted when they are read. */
+  readonly blocks?: BlockCounts;
+}
+
+export interface PieceRequest {
+  readonly device: string;
+  readonly measurement: string;
+  readonly range: TimeRange;
+  /** Called for each span that statistics could replace. Return false, or omit the function, to get the points. */
+  readonly useStatistics?: (first: bigint, last: bigint) => boolean;
+  readonly signal: AbortSignal;
+  readonly blocks?: BlockCounts;
+}

@@ -1,0 +1,281 @@
+import {
+  type BlockCursor,
+  type ColumnBatch,
+  clampedOffset,
+  concatBatches,
+  EMPTY_STATISTICS,
+  emptyColumn,
+  lowerBound,
+  sliceBatch,
+  sortBatchByTime,
+  type TimeVector,
+} from "@ringtide/tsfile";
+import type { DataFile } from "../files/data-file.ts";
+import type { DevicesRequest, DeviceVisitor } from "../scans.ts";
+import {
+  columnsOfWanted,
+  deletionsOver,
+  type Source,
+  type Wanted,
+  wantedIn,
+  withoutDeleted,
+  withoutEmptyRows,
+} from "../sources/source.ts";
+import type { DeviceIndexes } from "./device-indexes.ts";
+import type { CapturedDevice } from "./device-queue.ts";
+import { RangeReads } from "./range-reads.ts";
+
+/** What happens to a block in a file. A block that is decoded has the number of its range in `RangeReads` instead. */
+const IGNORED = -1;
+const NOT_NEEDED = -2;
+const STATISTICS = -3;
+const DECODED = -4;
+
+/** A device that needs more memory than this for its bodies or its decoded rows is skipped. */
+const MAX_DEVICE_BYTES = 1024 * 1024;
+const VALUE_BYTES = 8;
+
+export interface PlannedDevice {
+  readonly device: CapturedDevice;
+  readonly firstIndex: number;
+  readonly endIndex: number;
+  readonly firstBlock: number;
+  /** The sources in memory that have wanted rows. */
+  readonly inMemory: readonly Source[];
+  /** True if each block begins after the one before it, so that none needs a merge. */
+  readonly isInOrder: boolean;
+}
+
+/**
+ * Reads the blocks of some devices in three steps: `plan` decides from the index which bodies are needed, `load` reads
+ * them all, and `open` and `next` pass the data of one device to the visitor.
+ */
+export class DeviceBlocks {
+  readonly #indexes: DeviceIndexes;
+  readonly #request: DevicesRequest;
+  readonly #visitor: DeviceVisitor;
+  readonly #bodies = new RangeReads();
+  /** One entry per block of all planned devices. */
+  readonly #actions: number[] = [];
+  /** For each block of the device being planned: its index, the range of its body, and its decoded size. */
+  readonly #costs: number[] = [];
+
+  /** The requested time range, as offsets in the era `#base`. */
+  #base: bigint | undefined;
+  #fromTime: bigint | undefined;
+  #from = 0;
+  #to = 0;
+
+  /** The end of the previous block of the device being planned. */
+  #endBase: bigint | undefined;
+  #end = 0;
+  #isInOrder = true;
+
+  /** The position of `next`. */
+  #plan!: PlannedDevice;
+  #cursor: BlockCursor | undefined;
+  #index = 0;
+  #block = 0;
+  #source = 0;
+  #merged: ColumnBatch[] | undefined;
+
+  constructor(indexes: DeviceIndexes, request: DevicesRequest, visitor: DeviceVisitor) {
+    this.#indexes = indexes;
+    this.#request = request;
+    this.#visitor = visitor;
+  }
+
+  get bodyBytes(): number {
+    return this.#bodies.wantedBytes;
+  }
+
+  clear(): void {
+    this.#bodies.clear();
+    this.#actions.length = 0;
+  }
+
+  /** Returns undefined if the device has too much data. */
+  plan(device: CapturedDevice, firstIndex: number, endIndex: number): PlannedDevice | undefined {
+    const firstBlock = this.#actions.length;
+    this.#costs.length = 0;
+    this.#endBase = undefined;
+    this.#isInOrder = true;
+    for (let index = firstIndex; index < endIndex; index++) {
+      try {
+        for (const cursor = this.#indexes.open(index); cursor.next(); ) this.#planBlock(device, cursor, index);
+      } catch (error) {
+        throw this.#indexes.fileOf(index).failureOf(error);
+      }
+    }
+    const inMemory = device.inMemory.filter((source) => {
+      const { base, first, last } = source;
+      const isWanted = this.#isInRange(device, base, first, last) && columnsOfWanted(source, device.wanted).length > 0;
+      if (isWanted) this.#follow(base, first, last);
+      return isWanted;
+    });
+    if (!this.#addBodies(firstBlock)) return undefined;
+    return { device, firstIndex, endIndex, firstBlock, inMemory, isInOrder: this.#isInOrder };
+  }
+
+  #planBlock(device: CapturedDevice, cursor: BlockCursor, index: number): void {
+    const { base, firstTime, lastTime, rows } = cursor;
+    const { wanted } = device;
+    let [bodyBytes, decodedBytes] = [-1, rows * VALUE_BYTES * (wanted.length + 1)];
+    if (this.#isInRange(device, base, firstTime, lastTime))
+      for (let i = 0, column = -1; i < wanted.length; i++) {
+        column = cursor.columnOf((wanted[i] as Wanted).id, column + 1);
+        if (column < 0) continue;
+        bodyBytes = Math.max(bodyBytes, cursor.endOf(column));
+        decodedBytes += cursor.textBytes(column);
+      }
+    this.#costs.push(index, cursor.bodyOffset, bodyBytes, decodedBytes);
+    if (bodyBytes >= 0) this.#follow(base, firstTime, lastTime);
+    this.#actions.push(bodyBytes < 0 ? IGNORED : this.#actionFor(device, cursor, this.#indexes.fileOf(index)));
+  }
+
+  #actionFor({ at, wanted, deletions }: CapturedDevice, cursor: BlockCursor, file: DataFile): number {
+    const { base, firstTime, lastTime } = cursor;
+    const statisticsOf = (i: number) => {
+      const column = cursor.columnOf((wanted[i] as Wanted).id, i);
+      return column < 0 ? EMPTY_STATISTICS : cursor.statistics(column);
+    };
+    if (this.#visitor.needsBlock?.(at, statisticsOf) === false) return NOT_NEEDED;
+    const isCovered = firstTime >= this.#from && lastTime <= this.#to;
+    if (!isCovered || this.#visitor.takesStatistics?.(at, base, firstTime, lastTime) !== true) return DECODED;
+    if (deletions.length === 0) return STATISTICS;
+    const touching = deletionsOver(deletions, file.record.index, base + BigInt(firstTime), base + BigInt(lastTime));
+    return touching.length === 0 ? STATISTICS : DECODED;
+  }
+
+  /** Also sets `#from` and `#to` for the era. */
+  #isInRange({ from }: CapturedDevice, base: bigint, first: number, last: number): boolean {
+    if (base !== this.#base || from !== this.#fromTime) {
+      [this.#base, this.#fromTime] = [base, from];
+      [this.#from, this.#to] = [clampedOffset(base, from), clampedOffset(base, this.#request.range.to)];
+    }
+    return first <= this.#to && last >= this.#from && this.#from <= this.#to;
+  }
+
+  #follow(base: bigint, first: number, last: number): void {
+    if (this.#endBase !== undefined && (base === this.#endBase ? first <= this.#end : base < this.#endBase))
+      this.#isInOrder = false;
+    this.#endBase = base;
+    this.#end = last;
+  }
+
+  /** Requests the bodies of the device just planned. Returns false, and requests none, if they are too large. */
+  #addBodies(firstBlock: number): boolean {
+    const [actions, costs] = [this.#actions, this.#costs];
+    let sizeBytes = 0;
+    for (let block = firstBlock, at = 0; block < actions.length; block++, at += 4) {
+      // Overlapping blocks may hide each other's values, so none can be left out or replaced by its statistics.
+      if (!this.#isInOrder && actions[block] !== IGNORED) actions[block] = DECODED;
+      if (actions[block] === DECODED) sizeBytes += (costs[at + 2] as number) + (costs[at + 3] as number);
+    }
+    if (sizeBytes > MAX_DEVICE_BYTES) return false;
+    for (let block = firstBlock, at = 0; block < actions.length; block++, at += 4) {
+      if (actions[block] !== DECODED) continue;
+      const file = this.#indexes.fileOf(costs[at] as number);
+      actions[block] = this.#bodies.add(file, costs[at + 1] as number, costs[at + 2] as number);
+    }
+    return true;
+  }
+
+  async load(): Promise<void> {
+    await this.#bodies.load();
+    this.#indexes.useBodies(this.#bodies.bytes);
+  }
+
+  open(plan: PlannedDevice): void {
+    this.#plan = plan;
+    this.#cursor = undefined;
+    this.#index = plan.firstIndex;
+    this.#block = plan.firstBlock;
+    this.#source = 0;
+    this.#merged = plan.isInOrder ? undefined : this.#mergeAll();
+  }
+
+  /** Returns the device's next rows. On the way, it passes statistics that come before them to the visitor. */
+  next(): ColumnBatch | undefined {
+    for (;;) {
+      const batch = this.#merged === undefined ? this.#nextBlock() : this.#merged.pop();
+      if (batch === undefined) return undefined;
+      const rows = withoutEmptyRows(batch);
+      if (rows.rows > 0) return rows;
+    }
+  }
+
+  /** Merges all blocks of the device into one batch per era, last era first. Newer values win. */
+  #mergeAll(): ColumnBatch[] {
+    const batches: ColumnBatch[] = [];
+    for (let batch = this.#nextBlock(); batch !== undefined; batch = this.#nextBlock()) batches.push(batch);
+    const eras = Array.from(Map.groupBy(batches, ({ times }) => (times as TimeVector).base));
+    return eras.sort(([a], [b]) => (a < b ? 1 : -1)).map(([, ofEra]) => sortBatchByTime(concatBatches(ofEra)));
+  }
+
+  /** Decodes the next block, in the order of their versions. */
+  #nextBlock(): ColumnBatch | undefined {
+    const { device, endIndex, inMemory } = this.#plan;
+    for (; this.#index < endIndex; this.#index++, this.#cursor = undefined) {
+      const file = this.#indexes.fileOf(this.#index);
+      try {
+        this.#cursor ??= this.#indexes.open(this.#index);
+        while (this.#cursor.next()) {
+          const batch = this.#readBlock(device, this.#cursor, file, this.#actions[this.#block++] as number);
+          if (batch !== undefined) return this.#visible(device, file.record.index, batch);
+        }
+      } catch (error) {
+        throw file.failureOf(error);
+      }
+    }
+    const source = inMemory[this.#source++];
+    return source && this.#visible(device, source.index, wantedIn(source, device.wanted));
+  }
+
+  #readBlock({ wanted }: CapturedDevice, cursor: BlockCursor, file: DataFile, action: number): ColumnBatch | undefined {
+    if (action === IGNORED) return undefined;
+    if (this.#request.blocks !== undefined) this.#count(wanted, cursor, file, action >= 0);
+    if (action === NOT_NEEDED) return undefined;
+    let column = -1;
+    if (action === STATISTICS) {
+      for (let i = 0; i < wanted.length; i++) {
+        column = cursor.columnOf((wanted[i] as Wanted).id, column + 1);
+        if (column >= 0) this.#visitor.statistics?.(i, cursor.base, cursor.statistics(column));
+      }
+      return undefined;
+    }
+    const { rows } = cursor;
+    const bodyAt = this.#bodies.positionOf(action);
+    const columns = wanted.map(({ id, type }) => {
+      column = cursor.columnOf(id, column + 1);
+      return column < 0 ? emptyColumn(type, rows) : cursor.column(bodyAt, column);
+    });
+    return { rows, times: cursor.times(bodyAt), columns };
+  }
+
+  /** Like reads of single devices, it counts a block once for rows, and once per series for aggregates. */
+  #count(wanted: readonly Wanted[], cursor: BlockCursor, file: DataFile, isDecoded: boolean): void {
+    const { blocks } = this.#request;
+    if (blocks === undefined) return;
+    const isPerSeries = this.#visitor.statistics !== undefined;
+    const count = isPerSeries ? wanted.filter(({ id }, i) => cursor.columnOf(id, i) >= 0).length : 1;
+    blocks.inRange += count;
+    blocks.rows += count * cursor.rows;
+    if (isDecoded) blocks.decoded += count;
+    blocks.files.add(file);
+  }
+
+  /** Removes deleted points, and rows outside the range. `index` is the log position of the block. */
+  #visible(device: CapturedDevice, index: number, batch: ColumnBatch): ColumnBatch {
+    const { base, offsets } = batch.times as TimeVector;
+    const [first, last] = [offsets[0] as number, offsets[offsets.length - 1] as number];
+    let kept = batch;
+    if (device.deletions.length > 0) {
+      const touching = deletionsOver(device.deletions, index, base + BigInt(first), base + BigInt(last));
+      kept = withoutDeleted(batch, device.wanted, touching);
+    }
+    this.#isInRange(device, base, first, last);
+    if (first >= this.#from && last <= this.#to) return kept;
+    return sliceBatch(kept, lowerBound(offsets, this.#from), lowerBound(offsets, this.#to + 1));
+  }
+}

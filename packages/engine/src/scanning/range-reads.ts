@@ -1,0 +1,71 @@
+import { inLanes } from "@ringtide/common";
+import type { DataFile } from "../files/data-file.ts";
+
+/** One read of a file, and its position in the buffer. */
+interface Span {
+  readonly file: DataFile;
+  readonly start: number;
+  end: number;
+  at: number;
+}
+
+/** Reading a gap of this size costs less than another read. */
+const MAX_GAP_BYTES = 32 * 1024;
+/** The total size of the gaps that are read. */
+const MAX_GAPS_BYTES = 4 * 1024 * 1024;
+/** The thread pool also serves the log, so a scan must not fill it. */
+const CONCURRENT_READS = 4;
+
+/** Collects byte ranges of data files, and reads them into one buffer. Nearby ranges of a file share a read. */
+export class RangeReads {
+  bytes = new Uint8Array(0);
+  /** The size of the ranges, without the gaps between them. */
+  wantedBytes = 0;
+  #gapBytes = 0;
+  readonly #spans: Span[] = [];
+  readonly #lastSpans = new Map<DataFile, Span>();
+  readonly #spanOf: Span[] = [];
+  readonly #starts: number[] = [];
+
+  /** Returns the number of the range. Add the ranges of each file in ascending order, so that they can be combined. */
+  add(file: DataFile, start: number, length: number): number {
+    let span = this.#lastSpans.get(file);
+    const gap = span === undefined ? -1 : start - span.end;
+    if (span !== undefined && gap >= 0 && gap <= Math.min(MAX_GAP_BYTES, MAX_GAPS_BYTES - this.#gapBytes)) {
+      span.end = start + length;
+      this.#gapBytes += gap;
+    } else {
+      span = { file, start, end: start + length, at: 0 };
+      this.#spans.push(span);
+      this.#lastSpans.set(file, span);
+    }
+    this.wantedBytes += length;
+    this.#starts.push(start);
+    return this.#spanOf.push(span) - 1;
+  }
+
+  /** Reads all ranges, and overwrites those of the previous call. */
+  async load(): Promise<void> {
+    let sizeBytes = 0;
+    for (const span of this.#spans) {
+      span.at = sizeBytes;
+      sizeBytes += span.end - span.start;
+    }
+    if (sizeBytes > this.bytes.length) this.bytes = new Uint8Array(Math.ceil(1.25 * sizeBytes));
+    await inLanes(this.#spans, CONCURRENT_READS, ({ file, start, end, at }) =>
+      file.readInto(start, this.bytes.subarray(at, at + end - start)),
+    );
+  }
+
+  /** The position of a range in `bytes`, after `load`. */
+  positionOf(range: number): number {
+    const { at, start } = this.#spanOf[range] as Span;
+    return at + (this.#starts[range] as number) - start;
+  }
+
+  clear(): void {
+    this.#spans.length = this.#spanOf.length = this.#starts.length = 0;
+    this.#lastSpans.clear();
+    this.wantedBytes = this.#gapBytes = 0;
+  }
+}

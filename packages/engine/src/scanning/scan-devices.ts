@@ -1,0 +1,116 @@
+import type { Pacer } from "@ringtide/common";
+import type { ColumnBatch } from "@ringtide/tsfile";
+import type { DataFile } from "../files/data-file.ts";
+import type { DevicesRequest, DeviceVisitor } from "../scans.ts";
+import { DeviceBlocks, type PlannedDevice } from "./device-blocks.ts";
+import { DeviceIndexes } from "./device-indexes.ts";
+import { type CapturedDevice, DeviceQueue, type ReadableReplica } from "./device-queue.ts";
+
+/** A run is a number of consecutive devices whose indexes are read together. These limit its memory and its pauses. */
+const RUN_DEVICES = 512;
+const RUN_INDEX_BYTES = 1024 * 1024;
+const RUN_BODY_BYTES = 1024 * 1024;
+
+/** A device with more than this is skipped: reading it by itself then adds little, and keeps memory bounded. */
+const MAX_INDEX_BYTES = 128 * 1024;
+const MAX_ROWS_IN_MEMORY = 2048;
+
+/**
+ * A request for a few devices with many points each skips them all. Their indexes and columns fit the cache, which only
+ * reads of single devices use.
+ */
+const FEW_DEVICES = 1000;
+const MANY_POINTS = 20_000;
+
+/** A device of a run. Its indexes have the numbers [firstIndex, endIndex) in `DeviceIndexes`. */
+interface RunDevice {
+  readonly device: CapturedDevice;
+  readonly firstIndex: number;
+  readonly endIndex: number;
+}
+
+/**
+ * Reads many devices by walking all data files side by side, each once and in its order. It costs a few large reads per
+ * run of devices, and no promise per device. See `EngineReader.scanDevices`.
+ */
+export async function scanDevices(
+  replica: ReadableReplica,
+  request: DevicesRequest,
+  visitor: DeviceVisitor,
+  pacer: Pacer,
+): Promise<void> {
+  const queue = await DeviceQueue.of(replica, request, pacer);
+  const indexes = new DeviceIndexes();
+  const blocks = new DeviceBlocks(indexes, request, visitor);
+  while (!queue.isEmpty) {
+    request.signal.throwIfAborted();
+    const files = replica.files().filter((file) => file.mayHaveTimes(request.range));
+    const run = nextRun(queue, files, indexes, request, visitor);
+    await indexes.load();
+    for (let next = 0; next < run.length; ) {
+      const planned: PlannedDevice[] = [];
+      blocks.clear();
+      for (; next < run.length && blocks.bodyBytes < RUN_BODY_BYTES; next++) {
+        const { device, firstIndex, endIndex } = run[next] as RunDevice;
+        const plan = blocks.plan(device, firstIndex, endIndex);
+        if (plan === undefined) visitor.skipped(device.at);
+        else planned.push(plan);
+      }
+      await blocks.load();
+      if (!(await visitAll(planned, blocks, visitor, pacer))) return;
+    }
+  }
+}
+
+function nextRun(
+  queue: DeviceQueue,
+  files: readonly DataFile[],
+  indexes: DeviceIndexes,
+  { devices }: DevicesRequest,
+  visitor: DeviceVisitor,
+): RunDevice[] {
+  const run: RunDevice[] = [];
+  const maxPoints = devices.length <= FEW_DEVICES ? MANY_POINTS : Number.POSITIVE_INFINITY;
+  indexes.clear();
+  for (let taken = 0; !queue.isEmpty && taken < RUN_DEVICES && indexes.sizeBytes < RUN_INDEX_BYTES; taken++) {
+    const device = queue.take();
+    const ranges = files.map((file) => file.indexOf(device.id));
+    let [indexBytes, points, rows] = [0, 0, 0];
+    for (let i = 0; i < files.length; i++) {
+      indexBytes += ranges[i]?.length ?? 0;
+      if (ranges[i] !== undefined) points += (files[i] as DataFile).pointsPerDevice;
+    }
+    for (const source of device.inMemory) rows += source.rows;
+    if (indexBytes > MAX_INDEX_BYTES || points > maxPoints || rows > MAX_ROWS_IN_MEMORY) {
+      visitor.skipped(device.at);
+      continue;
+    }
+    const firstIndex = indexes.count;
+    for (let i = 0; i < files.length; i++) {
+      const range = ranges[i];
+      if (range !== undefined) indexes.add(files[i] as DataFile, range);
+    }
+    run.push({ device, firstIndex, endIndex: indexes.count });
+  }
+  return run;
+}
+
+/** Returns false if the visitor has stopped the scan. */
+async function visitAll(
+  planned: readonly PlannedDevice[],
+  blocks: DeviceBlocks,
+  visitor: DeviceVisitor,
+  pacer: Pacer,
+): Promise<boolean> {
+  for (const plan of planned) {
+    if (pacer.isDue) await pacer.pace();
+    visitor.begin(plan.device.at);
+    blocks.open(plan);
+    for (let batch: ColumnBatch | undefined = blocks.next(); batch !== undefined; batch = blocks.next()) {
+      const working = visitor.rows(batch);
+      if (working !== undefined) await working;
+    }
+    if (!visitor.end(plan.device.at)) return false;
+  }
+  return true;
+}

@@ -1,0 +1,47 @@
+import type { ColumnBatch, ColumnStatistics, SeriesType, Value } from "@ringtide/tsfile";
+import type { BlockCounts, StatisticsOf, TimeRange } from "./reads.ts";
+
+/** A series that a scan reads from a device. It has no values if the device lacks it, or has it with another type. */
+export interface ScannedSeries {
+  readonly measurement: string;
+  readonly type: SeriesType;
+}
+
+/** A read of many devices. Its callbacks identify a device by its position in `devices`. */
+export interface DevicesRequest {
+  readonly devices: readonly string[];
+  readonly seriesOf: (device: number) => readonly ScannedSeries[];
+  readonly range: TimeRange;
+  /** The time before which a device's points have expired, if it has a TTL. */
+  readonly floorOf?: (path: string) => bigint | undefined;
+  readonly signal: AbortSignal;
+  readonly blocks?: BlockCounts;
+}
+
+/**
+ * Receives the data of `scanDevices`, one device at a time, in an order that suits the files. Between `begin` and `end`
+ * it gets the device's data in time order, merged and without deleted points.
+ */
+export interface DeviceVisitor {
+  /** Returns true if statistics can replace the rows of a block with this time span. Offsets count from `base`. */
+  takesStatistics?(device: number, base: bigint, first: number, last: number): boolean;
+  /** Returns false for a block that may be skipped. See `ScanRequest.needsBlock`. */
+  needsBlock?(device: number, statisticsOf: StatisticsOf): boolean;
+  begin(device: number): void;
+  /** `series` is a position in `seriesOf(device)`. */
+  statistics?(series: number, base: bigint, statistics: ColumnStatistics): void;
+  /** The batch has a column for each series, and no row without a value. The scan waits for a returned promise. */
+  rows(batch: ColumnBatch): Promise<void> | undefined;
+  /** Returns false to stop the scan. */
+  end(device: number): boolean;
+  /** Called instead of all other methods for a device with much data, which the caller must then read by itself. */
+  skipped(device: number): void;
+}
+
+/** Receives the results of `lastOfDevices`. */
+export interface LastVisitor {
+  /** Not called for a series without points. */
+  point(device: number, series: number, time: bigint, value: Value): void;
+  /** Called instead of `point` for a device whose statistics are not enough. The caller must use `last` for it. */
+  skipped(device: number): void;
+}
