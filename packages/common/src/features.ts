@@ -92,6 +92,8 @@ export const FEATURES = {
   syncedChanges: 4,
   /** Templates with nested series, such as `GPS.lat`. */
   nestedTemplates: 4,
+  /** With ALIGN BY DEVICE, replicas name only one device of each kind, and send many devices per message. */
+  streamedDevices: 4,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

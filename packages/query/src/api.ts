@@ -63,6 +63,10 @@ export interface QueryOptions {
   readonly lastNames?: ByteCache<unknown> | undefined;
   /** Whether the caller accepts a result with names and points separated (see `ResultSet.lastNames`). */
   readonly takesPoints?: boolean;
+  /** Whether the caller needs `sources` with ALIGN BY DEVICE. The query then lists all its series, which takes memory. */
+  readonly listsDevices?: boolean;
+  /** Whether the caller accepts batches with the rows of several devices. See `ResultSet.timesOrdered`. */
+  readonly mixesDevices?: boolean;
   /** Makes replicas send raw rows and the coordinator do all other work. Slower, with the same results. */
   readonly computesHere?: boolean;
   /** Paths without wildcards that select all series below them. See `selectsBelow`. */
@@ -80,7 +84,8 @@ export interface ResultSet {
   readonly descending: boolean;
   /**
    * True if timestamps strictly ascend or descend within a batch. False for SELECT LAST, whose rows are in path order.
-   * With ALIGN BY DEVICE, a batch holds rows of one device, and timestamps restart with the next device.
+   * With ALIGN BY DEVICE, timestamps restart with each device, and a batch holds rows of one device unless the caller
+   * has set `mixesDevices`.
    */
   readonly timesOrdered: boolean;
   /** Hints for the user, for example about paths that matched no series. */
@@ -99,7 +104,7 @@ export interface QueryResult extends ResultSet {
   received(): Received;
   /** Statistics of the coordinator's steps so far. Empty unless the query is traced. */
   steps(): readonly StepFigures[];
-  /** Set only for SELECT. */
+  /** Set only for SELECT. With ALIGN BY DEVICE, it is complete only if the caller has set `listsDevices`. */
   readonly sources?: () => ResultSources;
 }
 

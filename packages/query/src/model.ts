@@ -5,57 +5,11 @@ import type { ColumnBatch, EncoderVersion, LastNames, SeriesType, SeriesTypeName
 import type { AnswerStyle, ResultSet } from "./api.ts";
 import type { AskedProperties } from "./asked-properties.ts";
 import type { FillRule } from "./fill-rule.ts";
-import type { SentNames, TakesPoints } from "./last-points.ts";
+import type { TakesPoints } from "./last-points.ts";
+import type { DeviceSeries, MergedRun, ResolvedSeries, RowsMessage } from "./messages.ts";
 import type { PlannedWindows, WindowSpec } from "./window-spec.ts";
 
-/** A series of a group that matches the fragment's patterns. */
-export interface ResolvedSeries {
-  /** Device and measurement, joined once because the path is used to compare, sort and display series. */
-  readonly path: string;
-  readonly device: string;
-  readonly measurement: string;
-  readonly type: SeriesType;
-  /** The matching patterns, as indexes into the concatenation of `patterns` and `filterPatterns`. */
-  readonly patterns: readonly number[];
-  /** Increases in order of series creation. Set only if the fragment requests it. */
-  readonly number?: number;
-  /** The real path of the series, if `measurement` is an alias. */
-  readonly storedPath?: string;
-  /** With GROUP BY TAGS, the series' tag values as a JSON array. Used in place of its level name. */
-  readonly tags?: string;
-}
-
-/** A column of an aggregate response: one function applied to one series. */
-export interface AggregateColumn {
-  readonly name: AggregateName;
-  /** The SELECT item that this partial result belongs to, or WHOLE for a final value shared by all items. */
-  readonly item: number;
-  /** An index into the series listed in the response, or with ALIGN BY DEVICE into the device's series. */
-  readonly series: number;
-  readonly type: SeriesType;
-}
-
-export const WHOLE = -1;
-
-export interface RowsMessage {
-  readonly kind: "rows";
-  /** With ALIGN BY DEVICE, the index of the device among the group's devices in path order; otherwise 0. */
-  readonly device: number;
-  /**
-   * Identifies the columns. Sent with the first rows of an aggregate (of each device with ALIGN BY DEVICE) if the
-   * fragment requests it.
-   */
-  readonly columns: readonly AggregateColumn[] | undefined;
-  readonly batch: ColumnBatch;
-  /** Set if the batch holds last points without their names. */
-  readonly named?: SentNames;
-}
-
-/** The resolved series of one device. */
-export interface DeviceSeries {
-  readonly device: string;
-  readonly series: readonly ResolvedSeries[];
-}
+export * from "./messages.ts";
 
 /**
  * A WHERE clause in executable form: `not` is pushed into the leaves, and time expressions are resolved. Series are
@@ -165,6 +119,8 @@ export interface Fragment extends AskedProperties {
   /** Asks the replica to count the blocks that it reads. Supported from cluster version 3. */
   readonly countsBlocks: boolean;
   readonly takesPoints?: TakesPoints | undefined;
+  /** With `byDevice`, whether the replica sends `DevicesMessage`s. It then names only one device of each kind. */
+  readonly streamsDevices?: boolean;
   readonly operation: Operation;
 }
 
@@ -397,6 +353,8 @@ export interface Rows {
   readonly last?: { readonly names: LastNames; readonly staysApart: boolean };
   /** With ALIGN BY DEVICE, the per-device streams, until the `measurements` step combines them. */
   readonly devices?: readonly DeviceRows[];
+  /** Set if replicas stream their devices. `devices` then has only one device of each kind, and no rows. */
+  readonly runs?: AsyncGenerator<readonly MergedRun[]>;
   /** With ALIGN BY DEVICE, the devices in result order, including those without rows. */
   readonly aligned?: readonly DeviceSeries[];
 }

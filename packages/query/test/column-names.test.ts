@@ -2,8 +2,10 @@ import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { projectColumns } from "../src/columns.ts";
 import type { RowsMessage } from "../src/model.ts";
+import { encodeDevices } from "../src/wire/devices.ts";
 import { decodeFragment } from "../src/wire/fragment.ts";
-import { decodeMessage, encodeRows } from "../src/wire/message.ts";
+import { decodeMessage } from "../src/wire/message.ts";
+import { encodeRows } from "../src/wire/rows.ts";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
@@ -30,7 +32,10 @@ function clusterWith(change: (rows: RowsMessage) => RowsMessage): TestCluster {
   cluster.run = async function* (group, fragment, options) {
     for await (const bytes of run(group, fragment, options)) {
       const message = decodeMessage(bytes);
-      if (message.kind !== "rows") yield bytes;
+      if (message.kind === "devices") {
+        const parts = message.parts.map((part) => ({ ...part, ...change({ kind: "rows", device: 0, ...part }) }));
+        yield* encodeDevices(parts, message.runs);
+      } else if (message.kind !== "rows") yield bytes;
       else {
         const { device, columns, batch } = change(message);
         yield* encodeRows(device, batch, undefined, columns);

@@ -161,10 +161,12 @@ it("replicas send the names once, or every time while some members do not suppor
   expect(await bytesOf(cluster)).toBeGreaterThan(300 * 50);
 });
 
-it("cached series are charged the same query memory as freshly resolved ones", async () => {
+it("streams the series if they do not fit into the query's memory, even if they are cached", async () => {
   const cluster = fleet(300);
-  await bytesOf(cluster);
-  cluster.maxMemoryBytes = 15_000;
+  const { rows } = await cluster.rows(ALL);
+  cluster.maxMemoryBytes = 40_000;
+  expect((await cluster.rows(ALL)).rows).toEqual(rows);
+  cluster.maxMemoryBytes = 200;
   await expect(cluster.rows(ALL)).rejects.toMatchObject({ code: "QUERY_TOO_LARGE" });
 });
 

@@ -47,7 +47,7 @@ describe("the memory of a query", () => {
     const cluster = manyDevices(40, 100);
     cluster.maxMemoryBytes = 20_000;
     await expect(cluster.rows("select s from root.g.*")).rejects.toMatchObject({ code: "QUERY_TOO_LARGE" });
-    cluster.maxMemoryBytes = 2000;
+    cluster.maxMemoryBytes = 200;
     await expect(cluster.rows("select last s from root.g.*")).rejects.toMatchObject({ code: "QUERY_TOO_LARGE" });
     cluster.maxMemoryBytes = 1 << 20;
     expect((await cluster.rows("select s from root.g.*")).rows).toHaveLength(100);
@@ -215,7 +215,7 @@ describe("fragments", () => {
     }
     await expect(run(new Uint8Array(0))).rejects.toMatchObject({ code: "FRAME_MALFORMED" });
     await expect(run(new Uint8Array([...whole, 0]))).rejects.toMatchObject({ code: "FRAME_MALFORMED" });
-    await expect(run(new Uint8Array([100, ...whole.subarray(1)]))).rejects.toMatchObject({ code: "FORMAT_UNKNOWN" });
+    await expect(run(new Uint8Array([200, ...whole.subarray(1)]))).rejects.toMatchObject({ code: "FORMAT_UNKNOWN" });
     await expect(run(new Uint8Array(64).fill(255))).rejects.toMatchObject({ code: "FORMAT_UNKNOWN" });
   });
 });

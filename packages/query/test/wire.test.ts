@@ -11,7 +11,8 @@ import {
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { WHOLE } from "../src/model.ts";
-import { decodeMessage, encodeRows, encodeSeries } from "../src/wire/message.ts";
+import { decodeMessage, encodeSeries } from "../src/wire/message.ts";
+import { encodeRows } from "../src/wire/rows.ts";
 
 const { BOOLEAN, INT32, INT64, FLOAT, DOUBLE, TEXT } = DataType;
 

@@ -168,7 +168,8 @@ interface AskedQuery {
   readonly request: StatementRequest;
   readonly now: bigint;
   readonly watch: QueryWatch;
-  readonly takesPoints?: boolean | undefined;
+  /** The forms of the result that the caller needs or accepts. */
+  readonly forms?: Pick<QueryOptions, "takesPoints" | "listsDevices" | "mixesDevices">;
 }
 
 interface BegunQuery {
@@ -217,8 +218,9 @@ export class Queries {
     now: bigint,
     watch: QueryWatch,
   ): Promise<StatementResult> {
-    const { takesPoints } = request;
-    return this.#begin({ session, statement, request, now, watch, takesPoints }, ({ rows, places, turns }) => {
+    const { takesPoints = false, mixesDevices = false } = request;
+    const forms = { takesPoints, mixesDevices };
+    return this.#begin({ session, statement, request, now, watch, forms }, ({ rows, places, turns }) => {
       const { served, fallback } = places;
       const notes = [...(rows.notes ?? []), ...notesOn(watch.view, session.principal)];
       const tells = statement.kind === "select" && statement.traces === true;
@@ -248,7 +250,7 @@ export class Queries {
    */
   use<T>(asked: AskedQuery, act: (query: WorkingQuery) => Promise<T>): Promise<T> {
     return this.#begin(
-      { ...asked, request: { ...asked.request, consistency: "strong" } },
+      { ...asked, request: { ...asked.request, consistency: "strong" }, forms: { listsDevices: true } },
       async ({ rows, options, turns }) => {
         const { deadline, signal } = options;
         const how = { consistency: "strong", deadline, signal, onServed: () => {}, visible: undefined } as const;
@@ -315,7 +317,7 @@ export class Queries {
       const { signal } = abort;
       const { zone, dialect } = session;
       const traces = isTraced || (statement.kind === "select" && statement.traces === true);
-      const style = { precision, zone, answers: dialect.answers, takesPoints: asked.takesPoints === true };
+      const style = { precision, zone, answers: dialect.answers, ...asked.forms };
       const options = { now, maxMemoryBytes, deadline, signal, traces, lastNames: this.#lastNames, ...style };
       const { check, view } = watch;
       const how = { consistency, deadline, signal, onServed, visible: view };

@@ -21,6 +21,8 @@ export interface StatementRequest {
   readonly consistency: Consistency | undefined;
   /** True if the listener accepts a SELECT LAST result with `lastNames`. */
   readonly takesPoints?: boolean;
+  /** Whether a batch of ALIGN BY DEVICE may have the rows of several devices. */
+  readonly mixesDevices?: boolean;
   /** Aborted when the client disconnects, which ends a query. */
   readonly signal: AbortSignal;
 }

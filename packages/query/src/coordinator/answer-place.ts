@@ -1,6 +1,14 @@
 import type { RingtideError } from "@ringtide/common";
-import { sliceBatch, timeAt } from "@ringtide/tsfile";
-import type { AggregateColumn, Operation, ResolvedSeries, RowsMessage } from "../model.ts";
+import { sliceBatch, type TimeVector, timeAt } from "@ringtide/tsfile";
+import type {
+  AggregateColumn,
+  DevicePart,
+  DeviceRun,
+  DevicesMessage,
+  Operation,
+  ResolvedSeries,
+  RowsMessage,
+} from "../model.ts";
 import type { Message } from "../wire/message.ts";
 
 type Part = Exclude<Message, { kind: "blocks" }>;
@@ -22,6 +30,8 @@ export class AnswerPlace {
   /** The error that caused the failover. Set while the new replica resends data that was already delivered. */
   #repeats: RingtideError | undefined;
   #seriesAgain = 0;
+  /** The last run of streamed devices that the reader got, and its last time if it had rows. */
+  #lastRun: { readonly device: string; readonly time: bigint | undefined } | undefined;
 
   constructor(operation: Operation["kind"], descending: boolean, series: readonly ResolvedSeries[]) {
     this.#operation = operation;
@@ -40,6 +50,7 @@ export class AnswerPlace {
   /** Returns the part of the message that was not delivered yet, if any. */
   newIn(message: Part): Part | undefined {
     if (message.kind === "series") return this.#newSeries(message);
+    if (message.kind === "devices") return this.#newDevices(message);
     const rows = this.#repeats === undefined ? message : this.#newRows(message, this.#repeats);
     if (rows === undefined) return undefined;
     this.#repeats = undefined;
@@ -65,6 +76,32 @@ export class AnswerPlace {
     return { ...message, series: message.series.slice(known.length) };
   }
 
+  #newDevices(message: DevicesMessage): DevicesMessage | undefined {
+    const { parts } = message;
+    const timesOf = ({ part }: DeviceRun) => (parts[part] as DevicePart).batch.times as TimeVector;
+    const runs =
+      this.#repeats === undefined ? message.runs : message.runs.flatMap((run) => this.#newRun(run, timesOf(run)));
+    const last = runs.at(-1);
+    if (last === undefined) return undefined;
+    this.#repeats = undefined;
+    const time = last.rows === 0 ? undefined : timeAt(timesOf(last), last.from + last.rows - 1);
+    this.#lastRun = { device: last.device, time };
+    return { ...message, runs };
+  }
+
+  #newRun(run: DeviceRun, times: TimeVector): DeviceRun[] {
+    const last = this.#lastRun;
+    if (last === undefined || run.device > last.device) return [run];
+    if (run.device < last.device || last.time === undefined) return [];
+    let old = 0;
+    while (old < run.rows && this.#isOld(timeAt(times, run.from + old), last.time)) old++;
+    return old === run.rows ? [] : [{ ...run, from: run.from + old, rows: run.rows - old }];
+  }
+
+  #isOld(time: bigint, lastTime: bigint): boolean {
+    return this.#descending ? time >= lastTime : time <= lastTime;
+  }
+
   #newRows(message: RowsMessage, damage: RingtideError): RowsMessage | undefined {
     const last = this.#last;
     if (last === undefined || message.device > last.device) return message;
@@ -74,9 +111,8 @@ export class AnswerPlace {
     const { times } = batch;
     if (times === undefined || last.times === undefined) return undefined;
     const lastTime = timeAt(last.times, last.rows - 1);
-    const isOld = (time: bigint) => (this.#descending ? time >= lastTime : time <= lastTime);
     let first = 0;
-    while (first < batch.rows && isOld(timeAt(times, first))) first++;
+    while (first < batch.rows && this.#isOld(timeAt(times, first), lastTime)) first++;
     return first === batch.rows
       ? undefined
       : { ...message, columns: undefined, batch: sliceBatch(batch, first, batch.rows) };

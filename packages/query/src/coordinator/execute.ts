@@ -1,5 +1,4 @@
-import type { GroupNumber } from "@ringtide/common";
-import { asRingtideError } from "@ringtide/common";
+import { asRingtideError, type GroupNumber, knows } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import { typedAs } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement, ResultSet } from "../api.ts";
@@ -12,11 +11,12 @@ import type { AskedRun } from "../operators/asked-run.ts";
 import { chooseColumns } from "../operators/choose-columns.ts";
 import { arrangeColumns, hideColumns, noBatches } from "../operators/columns.ts";
 import { computeColumns } from "../operators/compute.ts";
+import { withoutDeviceStarts } from "../operators/devices.ts";
 import { filterRows } from "../operators/filter-rows.ts";
 import { lastRows } from "../operators/last-rows.ts";
 import { foldLevels } from "../operators/level.ts";
 import { limitRows } from "../operators/limit.ts";
-import { alignMeasurements } from "../operators/measurements.ts";
+import { alignMeasurements, type DeviceBatches } from "../operators/measurements.ts";
 import { nullablePlaces, sortKeys } from "../operators/named-columns.ts";
 import { sortRows } from "../operators/sort-rows.ts";
 import { rowsOfTags } from "../operators/tag-rows.ts";
@@ -35,6 +35,7 @@ import { fillResult } from "./fill.ts";
 import { foundBy, mergeDevices } from "./merge-devices.ts";
 import { LastMerge } from "./merge-last.ts";
 import { mergePaths } from "./merge-paths.ts";
+import { mergeRuns } from "./merge-runs.ts";
 import { mergeTimes } from "./merge-times.ts";
 import { noteMissing } from "./notes.ts";
 import { type Asked, closingBatches, type GroupReply, QueryRun } from "./reply.ts";
@@ -105,7 +106,11 @@ function answerOfNothing({ answer, below }: Plan): Plan["answer"] {
 
 interface PlanRun extends AskedRun {
   readonly query: QueryRun;
+  readonly deviceBatches: DeviceBatches;
 }
+
+/** With ALIGN BY DEVICE, these steps process each device separately, including those without rows. */
+const PER_DEVICE: ReadonlySet<Step["kind"]> = new Set(["compute", "turn", "aggregate"]);
 
 type Operator<S extends Step = Step> = (rows: Rows, step: S, run: PlanRun) => Rows | Promise<Rows>;
 
@@ -120,7 +125,7 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
   },
   tags: rowsOfTags,
   columns: arrangeColumns,
-  measurements: alignMeasurements,
+  measurements: (rows, step, run) => alignMeasurements(rows, step, run, run.deviceBatches),
   compute: computeColumns,
   turn: turnRows,
   aggregate: (rows, step, run) =>
@@ -159,26 +164,37 @@ async function runPlan(
   const { found, ...merged } = await merge(query, plan, replies, last);
   const { budget, pacer, notes } = query;
   const inOrder: AskedRun["inOrder"] = source.answers.order ?? ((series) => series);
-  const run: PlanRun = { query, source, found, inOrder, budget, pacer, notes };
+  const lastPerDevice = source.byDevice ? plan.above.findLast(({ kind }) => PER_DEVICE.has(kind)) : undefined;
+  const mixes = query.options.mixesDevices === true && plan.above.every(({ kind }) => kind !== "fill");
+  const deviceBatches = lastPerDevice !== undefined ? "marked" : mixes && "answer" in plan ? "mixed" : "separate";
+  const run: PlanRun = { query, source, found, inOrder, budget, pacer, notes, deviceBatches };
   let rows = watch(merged, undefined);
   let aligned: Rows["aligned"] = [];
   for (const step of plan.above) {
     if (rows.foundNothing === true && step.kind !== "notes") continue;
     const operator = OPERATORS[step.kind] as Operator;
-    rows = watch(await operator(rows, step, run), step);
+    const made = await operator(rows, step, run);
+    rows = watch(step === lastPerDevice ? { ...made, batches: withoutDeviceStarts(made.batches) } : made, step);
     aligned = rows.aligned ?? aligned;
   }
   return { ...rows, aligned, found };
 }
 
-function fragmentFor({ options }: QueryRun, plan: RowsPlan, group: GroupNumber, last: LastMerge | undefined): Asked {
+/** Replicas stream their devices in path order, so a query that needs another order, or the list of devices, cannot. */
+function streamsDevices({ cluster, options }: QueryRun, { source, merge, below }: RowsPlan): boolean {
+  const isPossible = merge === "device" && !source.ordersByFrom && below.every(({ kind }) => kind !== "fillAt");
+  return isPossible && options.listsDevices !== true && knows(cluster, "streamedDevices");
+}
+
+function fragmentFor(query: QueryRun, plan: RowsPlan, group: GroupNumber, last: LastMerge | undefined): Asked {
   const { source, merge, descending } = plan;
   return {
     patterns: source.patterns,
     range: rangeToRead(plan),
     byDevice: merge === "device",
     descending,
-    maxMemoryBytes: options.maxMemoryBytes,
+    maxMemoryBytes: query.options.maxMemoryBytes,
+    streamsDevices: streamsDevices(query, plan),
     tagKeys: source.tagKeys,
     takesPoints: last?.takesPoints(group),
     ...operationFor(plan, group),
@@ -204,7 +220,8 @@ async function merge(
     const devices = await mergeDevices(query, replies);
     // Devices often lack some measurements, so report an unknown path only if no item has a match.
     if (devices.length === 0) checkFound(withOneItem(source), []);
-    return { found: await foundBy(query, source, devices), columns: [], batches: noBatches(), devices };
+    const runs = streamsDevices(query, plan) && { runs: mergeRuns(replies) };
+    return { found: await foundBy(query, source, devices), columns: [], batches: noBatches(), devices, ...runs };
   }
   const found = findSeries(
     source,

@@ -31,6 +31,11 @@ class Cursor implements KeyedSource {
 
 /** Merges the sorted rows of all groups by their first column, a path. It moves whole columns, not single values. */
 export async function* mergePaths(replies: readonly RowSource[]): AsyncGenerator<ColumnBatch> {
+  const [only] = replies;
+  if (only !== undefined && replies.length === 1) {
+    for (let rows = await only.nextRows(); rows !== undefined; rows = await only.nextRows()) yield rows.batch;
+    return;
+  }
   for await (const open of refilled(replies.map((reply) => new Cursor(reply)))) {
     const batches = open.map(({ batch }) => batch as ColumnBatch);
     const starts = new Map<Cursor, number>();

@@ -19,7 +19,7 @@ import {
   type ResultSet,
 } from "../api.ts";
 import { MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
-import type { Fragment, Operation, ResolvedSeries, RowsMessage } from "../model.ts";
+import type { DevicesMessage, Fragment, Operation, ResolvedSeries, RowsMessage } from "../model.ts";
 import { columnBytes, seriesBytes } from "../series.ts";
 import { encodeFragment } from "../wire/fragment.ts";
 import { decodeMessage, type Message } from "../wire/message.ts";
@@ -157,7 +157,7 @@ export class QueryRun {
     const sum = (of: (reply: GroupReply) => number) => this.#replies.reduce((total, reply) => total + of(reply), 0);
     return {
       groups: this.#replies.length,
-      series: sum(({ series }) => series.length),
+      series: sum(({ series, seriesCount }) => seriesCount ?? series.length),
       bytes: sum(({ receivedBytes }) => receivedBytes),
       blocks: this.countsBlocks
         ? {
@@ -202,6 +202,8 @@ type Ask = (damage: readonly RingtideError[]) => AsyncIterable<Uint8Array>;
 export class GroupReply {
   readonly group: GroupNumber;
   receivedBytes = 0;
+  /** The number of selected series, if the group names only some. */
+  seriesCount: number | undefined;
   blocks: ReadBlocks = { inRange: 0, decoded: 0, rows: 0, files: 0 };
   readonly #ask: Ask;
   readonly #damage: RingtideError[] = [];
@@ -252,6 +254,7 @@ export class GroupReply {
         this.#run.budget.reserve(seriesBytes(series) + this.#columnBytes);
         this.#series.push(series);
       }
+      this.seriesCount = message.total;
       if (message.last) return;
       await this.#run.pacer.pace();
     }
@@ -276,6 +279,16 @@ export class GroupReply {
     }
     this.#device = message.device;
     this.#peeked = message;
+    return message;
+  }
+
+  async nextDevices(): Promise<DevicesMessage | undefined> {
+    const message = await this.#next();
+    if (message === undefined) return undefined;
+    if (message.kind !== "devices")
+      throw new RingtideError("FRAME_MALFORMED", `group ${this.group} sent ${message.kind} instead of devices`);
+    if (this.#namesColumns && message.parts.some(({ columns }) => columns === undefined))
+      throw new RingtideError("FRAME_MALFORMED", `group ${this.group} responded to a query without naming its columns`);
     return message;
   }
 

@@ -95,9 +95,11 @@ export class Gatherer {
   withSpan(before: Gathered | undefined, base: bigint, span: ColumnStatistics): Gathered | undefined {
     if (span.count === 0) return before;
     const statistics = this.#points.kept(span, before?.statistics);
-    return before === undefined
-      ? { firstBase: base, lastBase: base, statistics }
-      : { ...before, lastBase: base, statistics: joinStatistics(before.statistics, statistics) };
+    if (before === undefined) return { firstBase: base, lastBase: base, statistics };
+    const joined = joinStatistics(before.statistics, statistics);
+    // Spreading an object is slow, and this runs for every block.
+    if (this.takesStatistics) return { firstBase: before.firstBase, lastBase: base, statistics: joined };
+    return { ...before, lastBase: base, statistics: joined };
   }
 
   newCounts(type: DataType): ValueCounts {

@@ -7,9 +7,11 @@ import { type AggregateColumn, type AggregateItem, type KeyedColumn, type Resolv
 
 /** Returns a device's level name: `root` and the nodes at these levels are kept, and all others become `*`. */
 export function levelOfDevice(device: string, levels: readonly number[]): string {
-  return splitPath(device)
-    .map((node, at) => (at === 0 || levels.includes(at) ? node : "*"))
-    .join(".");
+  return levelOfNodes(splitPath(device), levels);
+}
+
+export function levelOfNodes(nodes: readonly string[], levels: readonly number[]): string {
+  return nodes.map((node, at) => (at === 0 || levels.includes(at) ? node : "*")).join(".");
 }
 
 /** Returns a series' level name for GROUP BY LEVEL, such as `root.sg.*.s`. */

@@ -1,12 +1,12 @@
 import { assert } from "@ringtide/common";
 import { entryOf, type RowWindows } from "@ringtide/sql";
 import { type ColumnBatch, emptyColumn } from "@ringtide/tsfile";
-import type { AggregateStep, DeviceSeries, ResolvedSeries, RowColumn, Rows } from "../model.ts";
+import type { AggregateStep, ResolvedSeries, RowColumn, Rows } from "../model.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { collectedColumns, inputOf } from "./collected-columns.ts";
 import { noBatches, projected } from "./columns.ts";
-import { ofEachDevice } from "./devices.ts";
+import { type DeviceStart, ofEachDevice } from "./devices.ts";
 import { placeOfDecider, windowsByRows } from "./row-windows.ts";
 import { windowsOfRows } from "./windows-of-rows.ts";
 
@@ -22,7 +22,7 @@ export function aggregateComputed(rows: Rows, step: AggregateStep, run: AskedRun
   const aggregate = (batches: AsyncGenerator<ColumnBatch>) =>
     projected(ofBatches(projected(batches, places, true)).batches, picked, hasTime);
   if (device === undefined) return { columns, batches: aggregate(rows.batches) };
-  const ofDevice = (batches: AsyncGenerator<ColumnBatch>, { series }: DeviceSeries) => {
+  const ofDevice = (batches: AsyncGenerator<ColumnBatch>, { series }: DeviceStart) => {
     const found = new Map(series.map(({ measurement, patterns }) => [measurement, patterns]));
     // The device has an operand only if one of the item's own patterns matched it. The name is not enough: it may be
     // an alias that another item selected, and `*` does not match aliases.

@@ -14,7 +14,7 @@ import {
   withTimesOf,
 } from "@ringtide/tsfile";
 import type { SeriesOrder } from "../api.ts";
-import { batchBytes, textColumn } from "../columns.ts";
+import { batchBytes, textBytes, textColumn } from "../columns.ts";
 import { type RowColumn, type Rows, type Source, type Step, WHOLE } from "../model.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { noRows } from "./columns.ts";
@@ -61,11 +61,12 @@ async function* withNames(names: LastNames, points: AsyncIterable<ColumnBatch>):
 async function* withStoredPaths(batches: AsyncIterable<ColumnBatch>): AsyncGenerator<ColumnBatch> {
   for await (const batch of batches) {
     const last = columnAt(batch, batch.columns.length - 1);
-    const stored = last.type === DataType.TEXT ? valuesIn(last) : [];
-    if (stored.every((path) => path === null)) {
+    const hasAny = last.type === DataType.TEXT && textBytes(last.values.offsets) > 0;
+    if (!hasAny) {
       yield batch;
       continue;
     }
+    const stored = valuesIn(last);
     const paths = valuesIn(columnAt(batch, 0)).map((path, row) => String(stored[row] ?? path));
     yield { rows: batch.rows, times: batch.times, columns: [textColumn(paths), ...batch.columns.slice(1)] };
   }

@@ -3,8 +3,8 @@ import { entryOf } from "@ringtide/sql";
 import { type Column, type ColumnBatch, columnAt, DataType, emptyColumn, SeriesType, typeName } from "@ringtide/tsfile";
 import { constantText } from "../columns.ts";
 import {
-  type AggregateColumn,
   type DeviceRows,
+  type MergedRun,
   type PlannedItem,
   type ResolvedSeries,
   type RowColumn,
@@ -16,8 +16,15 @@ import { isExact } from "../series.ts";
 import { aggregateColumns, SentColumns } from "./aggregate-columns.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { checkAlias, noRows } from "./columns.ts";
+import { batchesByDevice, batchesOfDevices } from "./device-batches.ts";
 
 type MeasurementsStep = Extract<Step, { kind: "measurements" }>;
+
+/**
+ * The form of the batches. `separate`: each has rows of one device. `marked`: the same, and a `deviceStart` precedes each
+ * device. `mixed`: a batch may have rows of many devices.
+ */
+export type DeviceBatches = "separate" | "marked" | "mixed";
 
 const DEVICE: RowColumn = { name: "Device", type: DataType.TEXT, aggregate: undefined, item: WHOLE, key: "Device" };
 
@@ -28,14 +35,24 @@ const TEXT_AS_NAME = /^"'.*'"$/s;
 type MeasurementColumn = RowColumn & { readonly constant?: string };
 
 /** Implements ALIGN BY DEVICE: one stream of all devices' rows, with a column per measurement of each item. */
-export async function alignMeasurements(rows: Rows, step: MeasurementsStep, run: AskedRun): Promise<Rows> {
+export async function alignMeasurements(
+  rows: Rows,
+  step: MeasurementsStep,
+  run: AskedRun,
+  form: DeviceBatches,
+): Promise<Rows> {
   const { devices: found = [] } = rows;
   const devices = step.ordersByFrom ? inOrderOfFrom(run.source.items, found) : found;
   if (devices.length === 0 && !run.source.answers.keepsColumns) return noRows();
   const columns = await columnsOf(run, devices);
+  const runs = rows.runs ?? listedRuns(run, devices);
+  const project = (one: MergedRun) => projected(run.source.items, one, columns, step);
   return {
     columns: [DEVICE, ...columns],
-    batches: deviceRows(run, devices, columns, step),
+    batches:
+      form === "mixed"
+        ? batchesOfDevices(runs, project, columns.length + 1)
+        : batchesByDevice(runs, project, form === "marked"),
     aligned: devices,
   };
 }
@@ -115,47 +132,48 @@ function typeOfFunction(item: PlannedItem, series: ResolvedSeries): SeriesType {
   return column?.type ?? series.type;
 }
 
-async function* deviceRows(
-  { source, pacer }: AskedRun,
-  devices: readonly DeviceRows[],
-  columns: readonly MeasurementColumn[],
-  { items, hasTime }: MeasurementsStep,
-): AsyncGenerator<ColumnBatch> {
-  for (const part of devices) {
+/** Presents the rows of devices that were all named in advance as runs. */
+async function* listedRuns({ pacer }: AskedRun, devices: readonly DeviceRows[]): AsyncGenerator<readonly MergedRun[]> {
+  for (const one of devices) {
     await pacer.pace();
-    let places: readonly (number | undefined)[] | undefined;
-    for (let rows = await part.next(); rows !== undefined; rows = await part.next()) {
-      // If the replica did not identify its columns, they are in the order that `aggregateColumns` returns.
-      places ??= placesOf(source.items, part, columns, rows.columns ?? aggregateColumns(items, part.series, false));
-      const { batch } = rows;
-      const values: Column[] = columns.map((column, at) => {
-        if (column.constant !== undefined) return constantText(column.constant, batch.rows);
-        const place = places?.[at];
-        return place === undefined ? emptyColumn(column.type, batch.rows) : columnAt(batch, place);
-      });
-      yield {
-        rows: batch.rows,
-        times: hasTime ? batch.times : undefined,
-        columns: [constantText(part.device, batch.rows), ...values],
-      };
-    }
+    const { group, device, series } = one;
+    let rows = await one.next();
+    const columns = rows?.columns;
+    const runOf = (batch: ColumnBatch) => [
+      { group, device, part: { series, columns, batch }, from: 0, rows: batch.rows },
+    ];
+    if (rows === undefined) yield runOf({ rows: 0, times: undefined, columns: [] });
+    for (; rows !== undefined; rows = await one.next()) yield runOf(rows.batch);
   }
 }
 
-/** Returns each column's index in the device's batches, or undefined if the device does not have it. */
-function placesOf(
+/** Returns the rows of a run's part with the columns of the result. A column that the part lacks is null. */
+function projected(
   items: readonly PlannedItem[],
-  { group, series }: DeviceRows,
-  columns: readonly RowColumn[],
-  named: readonly AggregateColumn[],
-): (number | undefined)[] {
+  { group, part }: MergedRun,
+  columns: readonly MeasurementColumn[],
+  step: MeasurementsStep,
+): ColumnBatch {
+  const { series, batch } = part;
+  // Replicas of release 0.1.0 do not name their columns, which are then in the order that is derived here.
+  const named =
+    part.columns ??
+    aggregateColumns(
+      step.items,
+      series.map((one) => ({ ...one, device: "", path: "" })),
+      false,
+    );
   const sent = new SentColumns(group, named, (at) => series[at]?.measurement ?? "");
   const positions = new Map(series.map(({ measurement }, at) => [measurement, at]));
-  return columns.map((column, likely) => {
-    const at = positions.get(column.key);
-    if (at === undefined) return undefined;
-    const { patterns = [] } = series[at] ?? {};
-    if (items[column.item]?.patterns.some((pattern) => patterns.includes(pattern)) !== true) return undefined;
-    return column.aggregate === undefined ? at : sent.placeOf({ ...column, item: WHOLE }, likely);
+  const values = columns.map((column, likely): Column => {
+    if (column.constant !== undefined) return constantText(column.constant, batch.rows);
+    const at = positions.get(column.key) ?? -1;
+    const one = series[at];
+    const isSelected = items[column.item]?.patterns.some((pattern) => one?.patterns.includes(pattern)) === true;
+    // A device that was created during the query may have the measurement with another type.
+    if (!isSelected || (column.aggregate === undefined && one?.type !== column.type))
+      return emptyColumn(column.type, batch.rows);
+    return columnAt(batch, column.aggregate === undefined ? at : sent.placeOf({ ...column, item: WHOLE }, likely));
   });
+  return { rows: batch.rows, times: step.hasTime ? batch.times : undefined, columns: values };
 }

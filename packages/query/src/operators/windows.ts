@@ -55,6 +55,15 @@ export class WindowChunk {
     return this.#edges;
   }
 
+  /** True if each window contains either all of a time span or none of it. The times are offsets from `base`. */
+  canTakeWhole(base: bigint, first: number, last: number): boolean {
+    if (this.grid.count === 1) return true;
+    const { firsts, lasts } = this.edgesIn(base);
+    const low = lowerBound(lasts, first);
+    const high = lowerBound(firsts, last + 1) - 1;
+    return low > high || ((firsts[high] as number) <= first && (lasts[low] as number) >= last);
+  }
+
   /** Calls `add` for each window that contains rows, with its index in the chunk and its rows [from, to). */
   cut({ base, offsets }: TimeVector, add: (window: number, from: number, to: number) => void): void {
     const { at, firsts, lasts } = this.edgesIn(base);
@@ -172,27 +181,16 @@ export class WindowState {
     return this.#gatherer.takesStatistics;
   }
 
-  /** True if each window contains either all of the span or none of it. */
-  canTakeWhole(first: bigint, last: bigint): boolean {
-    const { grid } = this.#chunk;
-    const low = grid.firstEndingFrom(first);
-    const high = grid.lastBeginningBy(last);
-    return low > high || (grid.first(high) <= first && grid.last(low) >= last);
-  }
-
   /** Adds a span for which `canTakeWhole` was true. */
   addStatistics(base: bigint, statistics: ColumnStatistics): void {
     if (statistics.count === 0) return;
-    const { grid, from, to } = this.#chunk;
-    if (grid.count === 1) {
+    if (this.#chunk.grid.count === 1) {
       this.#gathered[0] = this.#gatherer.withSpan(this.#gathered[0], base, statistics);
       return;
     }
-    const first = base + BigInt(statistics.firstTime);
-    const last = base + BigInt(statistics.lastTime);
-    const high = Math.min(grid.lastBeginningBy(first), to - 1);
-    for (let at = Math.max(grid.firstEndingFrom(last), from) - from; at <= high - from; at++)
-      this.#gathered[at] = this.#gatherer.withSpan(this.#gathered[at], base, statistics);
+    const { at, firsts, lasts } = this.#chunk.edgesIn(base);
+    for (let i = lowerBound(lasts, statistics.lastTime); (firsts[i] as number) <= statistics.firstTime; i++)
+      this.#gathered[at + i] = this.#gatherer.withSpan(this.#gathered[at + i], base, statistics);
   }
 
   /** Adds the batch's column at index `at`. */
@@ -217,6 +215,13 @@ export class WindowState {
     return values;
   }
 
+  /** Returns the function's value in one window, which is numbered within the chunk. */
+  value(name: AggregateName, window: number): Value | undefined {
+    const aggregate = aggregateOf(name);
+    const gathered = this.#gathered[window];
+    return gathered === undefined ? aggregate.withoutPoints : aggregate.value(gathered);
+  }
+
   column({ name, type }: AggregateColumn, [from, to]: readonly [number, number], allocate: Allocate): Column {
     return columnFromValues(type, this.values(name, from, to), allocate);
   }
@@ -228,12 +233,20 @@ export function statesOf(
   series: readonly ResolvedSeries[],
   items: readonly AggregateItem[],
 ): readonly WindowState[] {
+  return partsOfSeries(series, items).map((parts) => new WindowState(chunk, parts));
+}
+
+/** For each series, what the functions need besides statistics. */
+export function partsOfSeries(
+  series: readonly ResolvedSeries[],
+  items: readonly AggregateItem[],
+): (ReadonlySet<PointsPart> | undefined)[] {
   const hasStrings = series.some(({ type }) => isRankedByRows(type));
   const demanding = items.filter(({ name }) => madeFrom([{ name }], hasStrings).size > 0);
-  if (demanding.length === 0) return series.map(() => new WindowState(chunk));
+  if (demanding.length === 0) return series.map(() => undefined);
   return series.map(({ patterns, type }) => {
     const own = demanding.filter(({ pattern }) => patterns.includes(pattern));
-    return new WindowState(chunk, madeFrom(own, isRankedByRows(type)));
+    return madeFrom(own, isRankedByRows(type));
   });
 }
 

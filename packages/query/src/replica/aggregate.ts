@@ -1,5 +1,5 @@
 import type { EngineReader } from "@ringtide/engine";
-import { type ColumnBatch, columnAt } from "@ringtide/tsfile";
+import { type ColumnBatch, columnAt, eraOf } from "@ringtide/tsfile";
 import { throwIfAborted } from "../budget.ts";
 import { returnPoints } from "../functions/aggregates.ts";
 import { KeptPoints } from "../functions/gatherer.ts";
@@ -15,9 +15,12 @@ import {
   type WindowState,
   windowsPerBatch,
 } from "../operators/windows.ts";
-import { intersectRanges, isEmptyRange } from "../ranges.ts";
+import { isEmptyRange } from "../ranges.ts";
 import { isSelected } from "../series.ts";
-import { encodeRows } from "../wire/message.ts";
+import { encodeRows } from "../wire/rows.ts";
+import { type DeviceKind, seriesOfDevice, storedSeries } from "./device-kinds.ts";
+import type { DeviceList } from "./found-devices.ts";
+import { gatheringVisitor, rangeOfChunk, scanList } from "./gather-devices.ts";
 import { isThere, type ReplicaContext, readTogether } from "./resolve.ts";
 import { readPassingRows } from "./source.ts";
 
@@ -61,19 +64,21 @@ function itemsOf({ operation }: Fragment): readonly AggregateItem[] {
  * Aggregates one device's series into the windows, from statistics where possible and from pieces otherwise. Series
  * that were dropped after the query resolved them have no points.
  */
-export async function gatherDevice(
+async function gatherDevice(
   context: ReplicaContext,
   chunk: WindowChunk,
   { device, series }: DeviceSeries,
 ): Promise<readonly WindowState[]> {
   const { fragment, reader, signal } = context;
-  const { grid, from, to } = chunk;
+  const { grid } = chunk;
   throwIfAborted(signal);
   const states = statesOf(chunk, series, itemsOf(fragment));
-  const range = intersectRanges(fragment.range, { from: grid.first(from), to: grid.last(to - 1) });
-  const [any] = states;
-  if (isEmptyRange(range) || any === undefined) return states;
-  const useStatistics = (first: bigint, last: bigint) => any.canTakeWhole(first, last);
+  const range = rangeOfChunk(context, chunk);
+  if (isEmptyRange(range)) return states;
+  const useStatistics = (first: bigint, last: bigint) => {
+    const base = eraOf(first);
+    return chunk.canTakeWhole(base, Number(first - base), Number(last - base));
+  };
   const there = series.flatMap((one, at) => (isThere(reader, one) ? [{ one, state: states[at] as WindowState }] : []));
   if (there.length === 0) return states;
   const summable = there.filter(({ state }) => state.takesStatistics);
@@ -94,6 +99,27 @@ export async function gatherDevice(
       );
   }
   return states;
+}
+
+/** Aggregates the devices of a list in any order. `done` gets a state for each series of a device. */
+export async function gatherDevices(
+  context: ReplicaContext,
+  chunk: WindowChunk,
+  list: DeviceList,
+  done: (device: number, states: readonly WindowState[]) => void,
+): Promise<void> {
+  const visitor = gatheringVisitor(chunk, itemsOf(context.fragment), list, (device, states) => {
+    done(device, states);
+    return true;
+  });
+  for (const at of await scanList(context, list, rangeOfChunk(context, chunk), visitor)) {
+    await context.pacer.pace();
+    const device = list.paths[at] as string;
+    done(
+      at,
+      await gatherDevice(context, chunk, { device, series: seriesOfDevice(list.kinds[at] as DeviceKind, device) }),
+    );
+  }
 }
 
 async function addPieces(
@@ -164,7 +190,7 @@ export function gridOf(operation: AggregateOperation, { range }: Fragment): Wind
  * With a value filter, all windows are computed in one pass over the rows. Otherwise they are computed in chunks, from
  * the pieces of each series.
  */
-async function* windowBatches(
+export async function* windowBatches(
   context: ReplicaContext,
   operation: AggregateOperation,
   series: readonly ResolvedSeries[],
@@ -182,14 +208,17 @@ async function* windowBatches(
   }
   const used = new Set(columns.map((column) => column.series));
   const devices = Map.groupBy(used, (at) => series[at]?.device ?? "");
+  const positions = Array.from(devices.values());
+  const kinds = positions.map((ofDevice): DeviceKind => {
+    const own = ofDevice.map((at) => series[at] as ResolvedSeries);
+    return { series: own, selected: own.length, stored: own.map(storedSeries) };
+  });
+  const list = { paths: Array.from(devices.keys()), kinds };
   for (const chunk of windowChunks(context, grid, columns.length, used.size)) {
-    const states: WindowState[] = [];
-    for (const [device, positions] of devices) {
-      await context.pacer.pace();
-      const ofDevice = positions.map((at) => series[at] as ResolvedSeries);
-      const gathered = await gatherDevice(context, chunk, { device, series: ofDevice });
-      for (const [i, state] of gathered.entries()) states[positions[i] as number] = state;
-    }
+    const states: WindowState[] = new Array(series.length);
+    await gatherDevices(context, chunk, list, (device, gathered) => {
+      for (const [i, at] of (positions[device] as number[]).entries()) states[at] = gathered[i] as WindowState;
+    });
     yield* assembleWindows(grid, chunk.from, chunk.to, columns, (at) => states[at], fragment.descending);
   }
 }

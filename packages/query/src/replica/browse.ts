@@ -4,7 +4,7 @@ import { columnFromValues, DataType, seriesTypeOf, typeName } from "@ringtide/ts
 import { textColumn } from "../columns.ts";
 import { childPath } from "../plan/select.ts";
 import { comparePaths, pathOf } from "../series.ts";
-import { encodeRows } from "../wire/message.ts";
+import { encodeRows } from "../wire/rows.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { foundDevices, foundSeries } from "./search.ts";
 

@@ -1,5 +1,7 @@
 import type {
   BlockCounts,
+  DevicesRequest,
+  DeviceVisitor,
   EngineReader,
   PieceRequest,
   ScanRequest,
@@ -24,6 +26,10 @@ export class CountingReader extends PassingReader {
 
   override pieces(request: PieceRequest): AsyncGenerator<SeriesPiece> {
     return super.pieces({ ...request, blocks: this.#blocks });
+  }
+
+  override scanDevices(request: DevicesRequest, visitor: DeviceVisitor): Promise<void> {
+    return super.scanDevices({ ...request, blocks: this.#blocks }, visitor);
   }
 
   override statistics(request: StatisticsRequest): ReturnType<EngineReader["statistics"]> {

@@ -1,7 +1,10 @@
 import { nearestTtlPath } from "@ringtide/common";
 import type {
+  DevicesRequest,
+  DeviceVisitor,
   EngineReader,
   Expired,
+  LastVisitor,
   PieceRequest,
   ScanRequest,
   SeriesPiece,
@@ -44,6 +47,14 @@ export class ExpiringReader extends PassingReader {
   override async statistics(request: StatisticsRequest): ReturnType<EngineReader["statistics"]> {
     const range = this.#alive(request.device, request.range);
     return isEmptyRange(range) ? request.measurements.map(() => []) : super.statistics({ ...request, range });
+  }
+
+  override scanDevices(request: DevicesRequest, visitor: DeviceVisitor): Promise<void> {
+    return super.scanDevices({ ...request, floorOf: (device) => this.#floorOf(device) }, visitor);
+  }
+
+  override lastOfDevices(request: DevicesRequest, visitor: LastVisitor): Promise<void> {
+    return super.lastOfDevices({ ...request, floorOf: (device) => this.#floorOf(device) }, visitor);
   }
 
   override async last(device: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]> {

@@ -2,7 +2,7 @@ import { type Column, columnFromValues, MAX_TIME, MIN_TIME, timesFromBigints, ty
 import type { Fragment, ResolvedSeries } from "../model.ts";
 import { ruleFor } from "../operators/fill-rows.ts";
 import { interpolate } from "../operators/lines.ts";
-import { encodeRows } from "../wire/message.ts";
+import { encodeRows } from "../wire/rows.ts";
 import { nearestPoint } from "./nearest-point.ts";
 import { type ReplicaContext, readTogether } from "./resolve.ts";
 

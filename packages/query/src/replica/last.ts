@@ -1,4 +1,3 @@
-import type { TimeRange } from "@ringtide/engine";
 import {
   type Column,
   columnFromValues,
@@ -6,20 +5,23 @@ import {
   type LastNames,
   lastPointsOf,
   type Point,
-  timesFromBigints,
   typeName,
   valueText,
 } from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
 import { MAX_NAMED_POINTS } from "../last-points.ts";
 import type { Fragment, ResolvedSeries } from "../model.ts";
-import { compilePredicate, type RowMask } from "../operators/filter.ts";
-import { digestedNames, encodePoints, encodeRows, encodeSeries } from "../wire/message.ts";
+import { digestedNames, encodePoints } from "../wire/message.ts";
+import { encodeRows } from "../wire/rows.ts";
+import { fleetLast } from "./fleet-last.ts";
+import { findDevices, namedSeriesOf } from "./found-devices.ts";
 import { keep, type LastSeries, lastSeries } from "./last-series.ts";
-import { nearestPoint } from "./nearest-point.ts";
-import { isThere, type ReplicaContext } from "./resolve.ts";
+import { lastPassing, passes, timeJudge } from "./nearest-point.ts";
+import { isThere, type ReplicaContext, seriesMessages } from "./resolve.ts";
 
 const ROWS_PER_BATCH = 1024;
+/** The series are listed only if the query's memory has this much for each. */
+const LISTED_SERIES_BYTES = 1024;
 /** After this many yields, rows are sent as they are found, because the coordinator gives up on a silent replica. */
 const MAX_SILENT_TURNS = 200;
 /** Upper bounds for the encoded size of a row: its fixed part, and each UTF-16 code unit of its texts. */
@@ -46,13 +48,20 @@ class Found {
  */
 export async function* runLast(context: ReplicaContext): AsyncGenerator<Uint8Array> {
   const { reader, fragment, pacer } = context;
-  const { range, predicate, takesPoints } = fragment;
-  const all = await lastSeries(context);
-  for (const message of encodeSeries(all.named)) {
-    yield message;
-    await pacer.pace();
+  const { range, takesPoints } = fragment;
+  const devices = await findDevices(context);
+  if (devices.seriesCount > Math.min(MAX_NAMED_POINTS, context.budget.maxBytes / LISTED_SERIES_BYTES)) {
+    const named = Map.groupBy(namedSeriesOf(devices), ({ patterns }) => patterns.join());
+    yield* seriesMessages(
+      context,
+      Array.from(named.values(), ([first]) => first as ResolvedSeries),
+    );
+    yield* fleetLast(context, devices);
+    return;
   }
-  const judge = predicate && compilePredicate(predicate, () => []);
+  const all = await lastSeries(context);
+  yield* seriesMessages(context, all.named);
+  const judge = timeJudge(fragment);
   let roomBytes = all.count > MAX_NAMED_POINTS || all.hasAliases ? 0 : (takesPoints?.roomBytes ?? 0);
   let found = new Found();
   let turns = 0;
@@ -69,7 +78,7 @@ export async function* runLast(context: ReplicaContext): AsyncGenerator<Uint8Arr
       const one = series[i] as ResolvedSeries;
       const last = points[i];
       if (last === undefined || last.time < range.from) continue;
-      const point = passes(last.time, range, judge) ? last : await nearestPoint(context, one, range, true, judge);
+      const point = passes(last.time, range, judge) ? last : await lastPassing(context, one, last, judge);
       if (point !== undefined) found.add(one, point);
     }
     if (found.sizeBytes <= roomBytes || found.points.length < ROWS_PER_BATCH) continue;
@@ -85,11 +94,6 @@ export async function* runLast(context: ReplicaContext): AsyncGenerator<Uint8Arr
   const { digest, batch } = await namesOf(context, all, found.series);
   const names = digest === takesPoints?.digest ? undefined : batch;
   yield encodePoints({ digest, names }, lastPointsOf(found.series, found.points));
-}
-
-function passes(time: bigint, range: TimeRange, judge: RowMask | undefined): boolean {
-  if (time > range.to) return false;
-  return judge === undefined || judge({ rows: 1, times: timesFromBigints([time]), columns: [] })[0] === 1;
 }
 
 /** Series without a point have no row, so cached names are valid only while the same series have points. */

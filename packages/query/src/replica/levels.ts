@@ -1,8 +1,10 @@
 import { assert, RingtideError } from "@ringtide/common";
+import type { AggregateName } from "@ringtide/sql";
 import { type ColumnBatch, columnFromValues } from "@ringtide/tsfile";
+import type { MemoryBudget } from "../budget.ts";
 import { foldingOf, gathersTogether } from "../functions/aggregates.ts";
 import type { Fold } from "../functions/folds.ts";
-import type { AggregateColumn, DeviceSeries, ResolvedSeries } from "../model.ts";
+import type { AggregateColumn, ResolvedSeries } from "../model.ts";
 import { aggregateColumns, columnKey, keyedColumns, levelOfDevice } from "../operators/aggregate-columns.ts";
 import { foldPlan, type LevelColumn } from "../operators/level.ts";
 import type { WindowGrid } from "../operators/window-grid.ts";
@@ -17,12 +19,15 @@ import { runsOfDevices } from "../series.ts";
 import {
   type AggregateOperation,
   encodeNamed,
-  gatherDevice,
+  gatherDevices,
   gatherFiltered,
   gridOf,
   keptPoints,
   windowChunks,
 } from "./aggregate.ts";
+import type { DeviceKind } from "./device-kinds.ts";
+import { deviceLists, type FoundDevices } from "./found-devices.ts";
+import { perKind } from "./gather-devices.ts";
 import type { ReplicaContext } from "./resolve.ts";
 
 export type LevelOperation = AggregateOperation & { readonly levels: readonly number[] };
@@ -30,12 +35,12 @@ export type LevelOperation = AggregateOperation & { readonly levels: readonly nu
 /**
  * Runs GROUP BY LEVEL: one row, or one per window, with a column for each function and level name. Each device is
  * folded into the columns as soon as it is read, so memory does not grow with the number of series. `named` has at
- * least one series per level name.
+ * least one series per level name. A value filter aligns all series by time, so `read` must then list them.
  */
 export async function* runLevels(
   context: ReplicaContext,
   operation: LevelOperation,
-  series: readonly ResolvedSeries[],
+  read: FoundDevices | readonly ResolvedSeries[],
   named: readonly ResolvedSeries[],
 ): AsyncGenerator<Uint8Array> {
   const together = operation.items.find(({ name }) => gathersTogether(name));
@@ -45,41 +50,44 @@ export async function* runLevels(
   const columns = foldPlan(keyedColumns(parts, named, operation.levels));
   // The first series that is folded into a column represents all of them.
   const names = columns.map(({ sources }) => parts[sources[0] as number] as AggregateColumn);
-  yield* encodeNamed(context.fragment, 0, names, levelBatches(context, operation, series, columns));
+  yield* encodeNamed(context.fragment, 0, names, levelBatches(context, operation, read, columns));
 }
 
 async function* levelBatches(
   context: ReplicaContext,
   operation: LevelOperation,
-  series: readonly ResolvedSeries[],
+  read: FoundDevices | readonly ResolvedSeries[],
   folded: readonly LevelColumn[],
 ): AsyncGenerator<ColumnBatch> {
   const { fragment, pacer, budget } = context;
   const grid = gridOf(operation, fragment);
   const columns = folded.map(({ aggregate, item, type }, at) => ({ name: aggregate, item, type, series: at }));
   if (columns.length === 0) return;
-  const filtered = fragment.predicate === undefined ? undefined : await gatherFiltered(context, grid, series);
+  const places = new Map(folded.map(({ item, aggregate, key }, at) => [columnKey(item, aggregate, key), at]));
+  const inputsOf = (series: readonly ResolvedSeries[]) => foldInputs(operation, series, folded, places);
+  const inputsOfKind = perKind(({ series }) => inputsOf(series));
   for (const chunk of chunksOf(context, grid, columns.length)) {
-    const folds = folded.map(({ folding }) => folding.fold(chunk.to - chunk.from));
-    const foldOf = new Map(folded.map(({ item, aggregate, key }, at) => [columnKey(item, aggregate, key), folds[at]]));
-    let at = 0;
-    let textBytes = 0;
-    for (const { device, series: ofDevice } of runsOfDevices(series)) {
-      await pacer.pace();
-      const states =
-        filtered === undefined
-          ? await gatherDevice(context, chunk, { device, series: ofDevice })
-          : ofDevice.map((_, i) => filtered.get(at + i));
-      foldDevice(operation, chunk, { device, series: ofDevice }, states, foldOf);
-      if (filtered === undefined) chunk.points.release();
-      const heldBytes = folds.reduce((bytes, { textLength }) => bytes + 2 * textLength, 0);
-      budget.reserve(heldBytes - textBytes);
-      textBytes = heldBytes;
-      at += ofDevice.length;
+    const folds = new Folds(folded, chunk.to - chunk.from, budget);
+    if ("kinds" in read)
+      for await (const list of deviceLists(context, read))
+        await gatherDevices(context, chunk, list, (device, states) => {
+          folds.add(inputsOfKind(list.kinds[device] as DeviceKind), states);
+          chunk.points.release();
+        });
+    else {
+      const filtered = await gatherFiltered(context, grid, read);
+      let at = 0;
+      for (const { series } of runsOfDevices(read)) {
+        await pacer.pace();
+        folds.add(
+          inputsOf(series),
+          series.map(() => filtered.get(at++)),
+        );
+      }
     }
-    const valuesOf = (column: number) => windowValues(folds[column], chunk.from);
+    const valuesOf = (column: number) => windowValues(folds.all[column], chunk.from);
     yield* assembleWindows(grid, chunk.from, chunk.to, columns, valuesOf, fragment.descending);
-    budget.release(textBytes);
+    folds.release();
   }
 }
 
@@ -91,26 +99,64 @@ function chunksOf(context: ReplicaContext, grid: WindowGrid, columns: number): I
   return [new WindowChunk(grid, 0, grid.count, keptPoints(context))];
 }
 
-function foldDevice(
+/** One function of one series of a device, and the column that it is folded into. */
+interface FoldInput {
+  readonly series: number;
+  readonly name: AggregateName;
+  readonly using: readonly AggregateName[];
+  readonly column: number;
+}
+
+/** Leaves out series that have no column, because they were created after the query began. */
+function foldInputs(
   { items, levels }: LevelOperation,
-  { from, to }: WindowChunk,
-  { device, series }: DeviceSeries,
-  states: readonly (WindowState | undefined)[],
-  foldOf: ReadonlyMap<string, Fold | undefined>,
-): void {
-  const place = levelOfDevice(device, levels);
-  for (const { item, name, series: at } of aggregateColumns(items, series, true)) {
-    const state = states[at];
-    const fold = foldOf.get(columnKey(item, name, `${series[at]?.tags ?? place}.${series[at]?.measurement}`));
-    assert(
-      state !== undefined && fold !== undefined,
-      "every series of a column was read, and has a column for its level name",
-    );
-    const { using = [] } = foldingOf(name);
-    const values = state.values(name, from, to);
-    const [others, more] = using.map((used) => state.values(used, from, to));
-    for (let window = 0; window < values.length; window++)
-      fold.add(window, values[window], others?.[window], more?.[window]);
+  series: readonly ResolvedSeries[],
+  folded: readonly LevelColumn[],
+  places: ReadonlyMap<string, number>,
+): FoldInput[] {
+  const place = levelOfDevice(series[0]?.device ?? "root", levels);
+  return aggregateColumns(items, series, true).flatMap(({ item, name, series: at, type }) => {
+    const column = places.get(columnKey(item, name, `${series[at]?.tags ?? place}.${series[at]?.measurement}`)) ?? -1;
+    return folded[column]?.type === type ? [{ series: at, name, using: foldingOf(name).using ?? [], column }] : [];
+  });
+}
+
+/** The folds of all columns, for the windows of one chunk. */
+class Folds {
+  readonly all: readonly Fold[];
+  readonly #windows: number;
+  readonly #budget: MemoryBudget;
+  #textBytes = 0;
+
+  constructor(columns: readonly LevelColumn[], windows: number, budget: MemoryBudget) {
+    this.all = columns.map(({ folding }) => folding.fold(windows));
+    this.#windows = windows;
+    this.#budget = budget;
+  }
+
+  /** Folds the series of one device. */
+  add(inputs: readonly FoldInput[], states: readonly (WindowState | undefined)[]): void {
+    let textBytes = 0;
+    for (const { series, name, using, column } of inputs) {
+      const [state, fold] = [states[series], this.all[column] as Fold];
+      assert(state !== undefined, "every series of a column was read");
+      const [other, another] = using;
+      textBytes -= 2 * fold.textLength;
+      for (let window = 0; window < this.#windows; window++)
+        fold.add(
+          window,
+          state.value(name, window),
+          other && state.value(other, window),
+          another && state.value(another, window),
+        );
+      textBytes += 2 * fold.textLength;
+    }
+    this.#textBytes += textBytes;
+    this.#budget.reserve(textBytes);
+  }
+
+  release(): void {
+    this.#budget.release(this.#textBytes);
   }
 }
 

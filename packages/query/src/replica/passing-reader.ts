@@ -1,5 +1,8 @@
 import type {
+  DevicesRequest,
+  DeviceVisitor,
   EngineReader,
+  LastVisitor,
   PieceRequest,
   ScanRequest,
   SchemaView,
@@ -42,6 +45,14 @@ export abstract class PassingReader implements EngineReader {
 
   statistics(request: StatisticsRequest): ReturnType<EngineReader["statistics"]> {
     return this.reader.statistics(request);
+  }
+
+  scanDevices(request: DevicesRequest, visitor: DeviceVisitor): Promise<void> {
+    return this.reader.scanDevices(request, visitor);
+  }
+
+  lastOfDevices(request: DevicesRequest, visitor: LastVisitor): Promise<void> {
+    return this.reader.lastOfDevices(request, visitor);
   }
 
   last(device: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]> {

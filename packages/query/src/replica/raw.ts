@@ -2,11 +2,11 @@ import type { ColumnBatch } from "@ringtide/tsfile";
 import type { Fragment, ResolvedSeries } from "../model.ts";
 import { limitRows } from "../operators/limit.ts";
 import { isSelected } from "../series.ts";
-import { encodeRows } from "../wire/message.ts";
+import { encodeRows } from "../wire/rows.ts";
 import { type ReplicaContext, readTogether } from "./resolve.ts";
 import { readPassingRows, readRows } from "./source.ts";
 
-type RawOperation = Extract<Fragment["operation"], { kind: "raw" }>;
+export type RawOperation = Extract<Fragment["operation"], { kind: "raw" }>;
 
 /** Sends raw rows, aligned by time or device by device. */
 export async function* runRaw(
@@ -26,7 +26,7 @@ export async function* runRaw(
   }
 }
 
-function rowsOf(
+export function rowsOf(
   context: ReplicaContext,
   operation: RawOperation,
   series: readonly ResolvedSeries[],

@@ -6,6 +6,7 @@ import type { DeviceSeries, Fragment, ResolvedSeries } from "../model.ts";
 import { mergeSorted } from "../operators/merge.ts";
 import { leafSeries } from "../plan/range.ts";
 import { byDevice, columnBytes, seriesBytes } from "../series.ts";
+import { encodeSeries } from "../wire/message.ts";
 import type { NamedSeries } from "./alias-reader.ts";
 
 /** The state of a running fragment. */
@@ -19,7 +20,7 @@ export interface ReplicaContext {
   readonly lastSeries: ByteCache<unknown>;
 }
 
-type Matched = ResolvedSeries & { readonly patterns: number[] };
+export type Matched = ResolvedSeries & { readonly patterns: number[] };
 
 /**
  * Returns the group's series that match the fragment's patterns, deduplicated and in path order. Fails as soon as they
@@ -46,14 +47,8 @@ async function matchesOf(context: ReplicaContext, text: string, at: number): Pro
   return found;
 }
 
-/**
- * GROUP BY LEVEL folds each series as it reads it, so the series needs no column memory. With a value filter it does,
- * because all series are then read together.
- */
 function resolvedBytes(series: ResolvedSeries, fragment: Fragment): number {
-  const { operation, predicate } = fragment;
-  const isFolded = operation.kind === "aggregate" && operation.levels !== undefined && predicate === undefined;
-  return seriesBytes(series) + (isFolded ? 0 : columnBytes(fragment));
+  return seriesBytes(series) + columnBytes(fragment);
 }
 
 /** Merges the entries of a series that matched several patterns. */
@@ -72,7 +67,7 @@ async function joinSame({ fragment, budget, pacer }: ReplicaContext, sorted: rea
   return joined;
 }
 
-function resolvedAs(series: NamedSeries, patterns: number[], { numbersSeries, tagKeys }: Fragment): Matched {
+export function resolvedAs(series: NamedSeries, patterns: number[], { numbersSeries, tagKeys }: Fragment): Matched {
   const { id, device, measurement, storedPath, tags } = series;
   const resolved = { path: `${device}.${measurement}`, device, measurement, type: seriesTypeOf(series), patterns };
   if (!numbersSeries && storedPath === undefined && tagKeys === undefined) return resolved;
@@ -123,4 +118,16 @@ function withFilterSeries(part: DeviceSeries, fragment: Fragment, reader: Engine
   for (const { measurement } of part.series) named.delete(measurement);
   const others = [...named].flatMap((name) => reader.schema.find(part.device, name) ?? []);
   return [...part.series, ...others.map((series) => resolvedAs(series, [], fragment))];
+}
+
+/** The first messages of a SELECT, which name series. `total` counts all selected series, if only some are named. */
+export async function* seriesMessages(
+  { pacer }: ReplicaContext,
+  series: readonly ResolvedSeries[],
+  total?: number,
+): AsyncGenerator<Uint8Array> {
+  for (const message of encodeSeries(series, total)) {
+    yield message;
+    await pacer.pace();
+  }
 }

@@ -5,52 +5,36 @@ import type { ResolvedSeries } from "../model.ts";
 import { levelOfDevice } from "../operators/aggregate-columns.ts";
 import { columnBytes, runsOfDevices } from "../series.ts";
 import { decodeFragment } from "../wire/fragment.ts";
-import { encodeCounts, encodeSeries } from "../wire/message.ts";
+import { encodeCounts } from "../wire/message.ts";
 import { runAggregate } from "./aggregate.ts";
 import { AliasReader } from "./alias-reader.ts";
 import { countSeries, listChildren, listDevices, listSeries } from "./browse.ts";
+import { runByDevice } from "./by-device.ts";
 import { CountingReader } from "./counting-reader.ts";
 import { ExpiringReader } from "./expiring-reader.ts";
 import { runFill } from "./fill.ts";
+import { findDevices, namedSeriesOf } from "./found-devices.ts";
 import { runLast } from "./last.ts";
 import { runLevels } from "./levels.ts";
 import { runRaw } from "./raw.ts";
-import { type ReplicaContext, resolveSeries } from "./resolve.ts";
+import { type ReplicaContext, resolveSeries, seriesMessages } from "./resolve.ts";
 import { VisibleReader } from "./visible-reader.ts";
 
-/**
- * Returns the series that the coordinator must know: those that determine the result columns, and one per matched
- * pattern. GROUP BY LEVEL needs only the first series of each kind, however many there are.
- */
-async function namedSeries(
-  context: ReplicaContext,
+/** GROUP BY LEVEL names only the series that determine its columns: the first of each level name, type and patterns. */
+async function firstOfEachLevel(
+  { fragment, budget, pacer }: ReplicaContext,
   series: readonly ResolvedSeries[],
+  levels: readonly number[],
 ): Promise<readonly ResolvedSeries[]> {
-  const { operation } = context.fragment;
-  if (operation.kind !== "aggregate" || operation.levels === undefined) return series;
-  const { levels } = operation;
-  return await firstOfEach(context, series, (device) => {
-    const place = levelOfDevice(device, levels);
-    return (one) => `${one.tags ?? place}.${one.measurement} ${one.type} ${one.patterns.join()}`;
-  });
-}
-
-/** Returns the first series of each kind. `kindsIn` is called once per run of a device's series, for shared work. */
-async function firstOfEach(
-  context: ReplicaContext,
-  series: readonly ResolvedSeries[],
-  kindsIn: (device: string) => (series: ResolvedSeries) => string,
-): Promise<readonly ResolvedSeries[]> {
-  const { fragment, budget, pacer } = context;
   const firsts = new Map<string, ResolvedSeries>();
   for (const { device, series: ofDevice } of runsOfDevices(series)) {
-    const kindOf = kindsIn(device);
+    const place = levelOfDevice(device, levels);
     for (const one of ofDevice) {
       if (pacer.isDue) await pacer.pace();
-      const kind = kindOf(one);
-      if (firsts.has(kind)) continue;
+      const key = `${one.tags ?? place}.${one.measurement} ${one.type} ${one.patterns.join()}`;
+      if (firsts.has(key)) continue;
       budget.reserve(columnBytes(fragment));
-      firsts.set(kind, one);
+      firsts.set(key, one);
     }
   }
   return Array.from(firsts.values());
@@ -67,7 +51,7 @@ const LONG_FRAGMENT_BYTES = 65_536;
 
 /**
  * Runs a fragment against a replica's storage, yielding to the event loop during long work. The first messages of a
- * SELECT list the group's series (see `namedSeries`). All messages are bounded in size. Throws FRAME_MALFORMED or
+ * SELECT list the group's series (see `seriesMessages`). All messages are bounded in size. Throws FRAME_MALFORMED or
  * FORMAT_UNKNOWN for an invalid fragment, QUERY_TOO_LARGE, OVERLOADED if the node's query memory is exhausted, or the
  * abort reason.
  */
@@ -171,20 +155,28 @@ type SelectOperation = Exclude<
 >;
 
 async function* selectMessages(context: ReplicaContext, operation: SelectOperation): AsyncGenerator<Uint8Array> {
-  const series = await resolveSeries(context);
-  const named = await namedSeries(context, series);
-  for (const message of encodeSeries(named)) {
-    yield message;
-    await context.pacer.pace();
+  const { fragment } = context;
+  if (fragment.streamsDevices === true && operation.kind !== "fill") {
+    const found = await findDevices(context);
+    yield* seriesMessages(context, namedSeriesOf(found), found.seriesCount);
+    yield* runByDevice(context, operation, found);
+    return;
   }
+  if (operation.kind === "aggregate" && operation.levels !== undefined) {
+    const read = fragment.predicate === undefined ? await findDevices(context) : await resolveSeries(context);
+    const named = await firstOfEachLevel(context, "kinds" in read ? namedSeriesOf(read) : read, operation.levels);
+    yield* seriesMessages(context, named);
+    yield* runLevels(context, { ...operation, levels: operation.levels }, read, named);
+    return;
+  }
+  const series = await resolveSeries(context);
+  yield* seriesMessages(context, series);
   switch (operation.kind) {
     case "raw":
       yield* runRaw(context, operation, series);
       return;
     case "aggregate":
-      yield* operation.levels === undefined
-        ? runAggregate(context, operation, series)
-        : runLevels(context, { ...operation, levels: operation.levels }, series, named);
+      yield* runAggregate(context, operation, series);
       return;
     case "fill":
       yield* runFill(context, operation, series);

@@ -101,7 +101,10 @@ async function* firstRows(batches: AsyncIterable<ColumnBatch>, most: number | un
 }
 
 /** Returns a function that finds the columns for a series of the predicate. */
-function findColumns(fragment: Fragment, series: readonly ResolvedSeries[]): (text: string) => readonly FilterColumn[] {
+export function findColumns(
+  fragment: Fragment,
+  series: readonly ResolvedSeries[],
+): (text: string) => readonly FilterColumn[] {
   const columns = series.map((one, index) => ({ index, type: one.type, name: one.path }));
   if (fragment.byDevice) {
     return (text) => columns.filter((column) => series[column.index]?.measurement === text);

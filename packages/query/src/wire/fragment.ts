@@ -90,6 +90,8 @@ const COUNTS_BLOCKS = 8;
 const HAS_PROPERTIES = 16;
 /** `TakesPoints` follows all other fields. Requires cluster version 3. */
 const TAKES_POINTS = 32;
+/** Asks for the rows of many devices per message. Supported from cluster version 4. */
+const STREAMS_DEVICES = 64;
 const KINDS = ["raw", "aggregate", "last", "fill", "listSeries", "listDevices", "listChildren", "count"] as const;
 const FILTERS = ["here", "mark", "later"] as const;
 /** `linear` and `untilLast` require cluster version 3. Before that, FILL(linear) is sent as `weighted`. */
@@ -105,6 +107,7 @@ export function encodeFragment(fragment: Fragment): Uint8Array {
       (visible === undefined ? 0 : HIDES_SERIES) +
       (fragment.hasProperties === true ? HAS_PROPERTIES : 0) +
       (takesPoints === undefined ? 0 : TAKES_POINTS) +
+      (fragment.streamsDevices === true ? STREAMS_DEVICES : 0) +
       (fragment.countsBlocks ? COUNTS_BLOCKS : 0),
   );
   writeList(out, fragment.patterns, (text) => out.text(text));
@@ -134,7 +137,15 @@ function encoderIn(input: ByteReader): EncoderVersion | undefined {
 export function decodeFragment(bytes: Uint8Array): Fragment {
   const input = new ByteReader(bytes, "query fragment");
   const version = input.u8();
-  const newest = PLAIN + NAMES_COLUMNS + NUMBERS_SERIES + HIDES_SERIES + COUNTS_BLOCKS + HAS_PROPERTIES + TAKES_POINTS;
+  const newest =
+    PLAIN +
+    NAMES_COLUMNS +
+    NUMBERS_SERIES +
+    HIDES_SERIES +
+    COUNTS_BLOCKS +
+    HAS_PROPERTIES +
+    TAKES_POINTS +
+    STREAMS_DEVICES;
   if (version < PLAIN || version > newest) {
     throw new RingtideError(
       "FORMAT_UNKNOWN",
@@ -156,6 +167,7 @@ export function decodeFragment(bytes: Uint8Array): Fragment {
     expired: readList(input, 12, () => ({ path: input.text(), from: input.i64() })),
     operation: readOperation(input),
     visible: ((version - PLAIN) & HIDES_SERIES) === 0 ? undefined : readList(input, 4, () => input.text()),
+    ...(((version - PLAIN) & STREAMS_DEVICES) !== 0 && { streamsDevices: true }),
     ...(((version - PLAIN) & HAS_PROPERTIES) !== 0 && readProperties(input)),
     ...(((version - PLAIN) & TAKES_POINTS) !== 0 && {
       takesPoints: { roomBytes: input.u32(), digest: readOptional(input, () => input.i64()) },

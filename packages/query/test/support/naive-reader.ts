@@ -1,6 +1,8 @@
 import type { GroupNumber, PathPattern } from "@ringtide/common";
 import { splitPath } from "@ringtide/common";
 import type {
+  DevicesRequest,
+  DeviceVisitor,
   EngineReader,
   PieceRequest,
   ScanRequest,
@@ -41,6 +43,13 @@ export class NaiveReader implements EngineReader {
   openStreams = 0;
   readonly #series: readonly (NaiveSeries & Series)[];
   readonly #batchRows: number;
+
+  /** Leaves every device to the caller. The tests with real engines cover the scans. */
+  async scanDevices({ devices }: DevicesRequest, visitor: Pick<DeviceVisitor, "skipped">): Promise<void> {
+    for (const at of devices.keys()) visitor.skipped(at);
+  }
+
+  readonly lastOfDevices = this.scanDevices;
 
   hold(): () => void {
     this.openStreams++;

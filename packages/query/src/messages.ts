@@ -1,0 +1,84 @@
+import type { GroupNumber } from "@ringtide/common";
+import type { AggregateName } from "@ringtide/sql";
+import type { ColumnBatch, SeriesType } from "@ringtide/tsfile";
+import type { SentNames } from "./last-points.ts";
+
+/* What replicas send to the coordinator. `wire` has the encoding. */
+
+/** A series of a group that matches the fragment's patterns. */
+export interface ResolvedSeries {
+  /** Device and measurement, joined once because the path is used to compare, sort and display series. */
+  readonly path: string;
+  readonly device: string;
+  readonly measurement: string;
+  readonly type: SeriesType;
+  /** The matching patterns, as indexes into the concatenation of `patterns` and `filterPatterns`. */
+  readonly patterns: readonly number[];
+  /** Increases in order of series creation. Set only if the fragment requests it. */
+  readonly number?: number;
+  /** The real path of the series, if `measurement` is an alias. */
+  readonly storedPath?: string;
+  /** With GROUP BY TAGS, the series' tag values as a JSON array. Used in place of its level name. */
+  readonly tags?: string;
+}
+
+/** A column of an aggregate response: one function applied to one series. */
+export interface AggregateColumn {
+  readonly name: AggregateName;
+  /** The SELECT item that this partial result belongs to, or WHOLE for a final value shared by all items. */
+  readonly item: number;
+  /** An index into the series listed in the response, or with ALIGN BY DEVICE into the device's series. */
+  readonly series: number;
+  readonly type: SeriesType;
+}
+
+export const WHOLE = -1;
+
+export interface RowsMessage {
+  readonly kind: "rows";
+  /** With ALIGN BY DEVICE, the index of the device among the group's devices in path order; otherwise 0. */
+  readonly device: number;
+  /**
+   * Identifies the columns. Sent with the first rows of an aggregate (of each device with ALIGN BY DEVICE) if the
+   * fragment requests it.
+   */
+  readonly columns: readonly AggregateColumn[] | undefined;
+  readonly batch: ColumnBatch;
+  /** Set if the batch holds last points without their names. */
+  readonly named?: SentNames;
+}
+
+/** The resolved series of one device. */
+export interface DeviceSeries {
+  readonly device: string;
+  readonly series: readonly ResolvedSeries[];
+}
+
+/** A selected series of a device, without the device. */
+export type PartSeries = Pick<ResolvedSeries, "measurement" | "type" | "patterns">;
+
+/** The rows of some devices that have the same selected series. */
+export interface DevicePart extends Pick<RowsMessage, "columns" | "batch"> {
+  readonly series: readonly PartSeries[];
+}
+
+/** Consecutive rows of one device: rows [from, from + rows) of a part. A device without rows has one empty run. */
+export interface DeviceRun {
+  readonly device: string;
+  readonly part: number;
+  readonly from: number;
+  readonly rows: number;
+}
+
+/** The rows of several devices for ALIGN BY DEVICE. The runs are in path order. A device may span messages. */
+export interface DevicesMessage {
+  readonly kind: "devices";
+  readonly parts: readonly DevicePart[];
+  readonly runs: readonly DeviceRun[];
+}
+
+/** A run at the coordinator. */
+export interface MergedRun extends Omit<DeviceRun, "part"> {
+  readonly group: GroupNumber;
+  readonly part: DevicePart;
+}

@@ -1,0 +1,148 @@
+import { splitSeries } from "@ringtide/common";
+import type { ScannedSeries, Series } from "@ringtide/engine";
+import type { ResolvedSeries } from "../model.ts";
+import { levelOfNodes } from "../operators/aggregate-columns.ts";
+import { leafSeries } from "../plan/range.ts";
+import { comparePaths, seriesBytes } from "../series.ts";
+import type { NamedSeries } from "./alias-reader.ts";
+import { nodesOf, type SeriesPattern } from "./device-paths.ts";
+import { type ReplicaContext, resolvedAs } from "./resolve.ts";
+
+/**
+ * What a query reads from a device. Devices with the same measurements, types and matching patterns share a kind, so a
+ * fleet has few. With GROUP BY LEVEL or TAGS, they must also belong to the same columns of the result.
+ */
+export interface DeviceKind {
+  /** The series of the kind's first device: the selected ones in path order, then those that only the filter reads. */
+  readonly series: readonly ResolvedSeries[];
+  /** The number of selected series. */
+  readonly selected: number;
+  /** `series` as the engine knows them, without aliases. */
+  readonly stored: readonly ScannedSeries[];
+}
+
+export function storedSeries({ measurement, type, storedPath }: ResolvedSeries): ScannedSeries {
+  return { measurement: storedPath === undefined ? measurement : splitSeries(storedPath).measurement, type };
+}
+
+/** The series of a kind in another device. */
+export function seriesOfDevice({ series, stored }: DeviceKind, device: string): ResolvedSeries[] {
+  return series.map((one, at) => ({
+    ...one,
+    device,
+    path: `${device}.${one.measurement}`,
+    ...(one.storedPath !== undefined && { storedPath: `${device}.${stored[at]?.measurement}` }),
+  }));
+}
+
+export function kindBytes({ series }: DeviceKind): number {
+  return series.reduce((bytes, one) => bytes + seriesBytes(one), 0);
+}
+
+/** What decides the kind of a device. */
+interface Signature {
+  readonly patterns: readonly SeriesPattern[];
+  /** The candidates for `patterns`, followed by the series of the filter. */
+  readonly series: readonly NamedSeries[];
+  readonly candidates: number;
+  readonly level: string;
+}
+
+/** Assigns kinds to devices. Patterns are matched against measurements once per kind, not once per series. */
+export class DeviceKinds {
+  /** In order of first appearance. */
+  readonly all: DeviceKind[] = [];
+  readonly #context: ReplicaContext;
+  readonly #levels: readonly number[] | undefined;
+  readonly #filtered: readonly string[];
+  readonly #byKey = new Map<string, DeviceKind>();
+  /** Neighbors are usually of the same kind, and comparing with the last one needs no key. */
+  #last: { readonly signature: Signature; readonly kind: DeviceKind | undefined } | undefined;
+
+  constructor(context: ReplicaContext) {
+    const { operation, predicate, byDevice, tagKeys } = context.fragment;
+    this.#context = context;
+    this.#levels = operation.kind === "aggregate" && tagKeys === undefined ? operation.levels : undefined;
+    this.#filtered = byDevice ? Array.from(new Set(leafSeries(predicate).flat())) : [];
+  }
+
+  /** Undefined if the patterns select no series of the device. A new kind is charged to the query's budget. */
+  of(device: string, candidates: readonly SeriesPattern[]): DeviceKind | undefined {
+    const nodes = nodesOf(device);
+    const patterns = candidates.filter((one) => one.matchesDevice(nodes));
+    if (patterns.length === 0) return undefined;
+    const series = this.#candidates(device, patterns);
+    const count = series.length;
+    if (count === 0) return undefined;
+    for (const name of this.#filtered) {
+      const one = this.#context.reader.schema.find(device, name);
+      if (one !== undefined) series.push(one);
+    }
+    const level = this.#levels === undefined ? "" : levelOfNodes(nodes, this.#levels);
+    const signature = { patterns, series, candidates: count, level };
+    if (this.#last === undefined || !this.#isSame(signature, this.#last.signature))
+      this.#last = { signature, kind: this.#kindOf(signature) };
+    return this.#last.kind;
+  }
+
+  #candidates(device: string, patterns: readonly SeriesPattern[]): NamedSeries[] {
+    const { schema } = this.#context.reader;
+    const hasWildcard = patterns.some(({ measurement }) => measurement === undefined);
+    const series: NamedSeries[] = hasWildcard ? schema.ofDevice(device).slice() : [];
+    // Wildcards do not match aliases.
+    if (hasWildcard && !schema.hasAliases) return series;
+    for (const { measurement } of patterns) {
+      const one: NamedSeries | undefined = measurement === undefined ? undefined : schema.find(device, measurement);
+      if (one !== undefined && (!hasWildcard || one.storedPath !== undefined)) series.push(one);
+    }
+    return series;
+  }
+
+  #isSame(a: Signature, b: Signature): boolean {
+    if (a.level !== b.level || a.candidates !== b.candidates || a.series.length !== b.series.length) return false;
+    if (a.patterns.length !== b.patterns.length || a.patterns.some((one, at) => one !== b.patterns[at])) return false;
+    const hasTags = this.#context.fragment.tagKeys !== undefined;
+    for (let at = 0; at < a.series.length; at++) {
+      const [one, other] = [a.series[at] as NamedSeries, b.series[at] as NamedSeries];
+      if (one.measurement !== other.measurement || one.type !== other.type || one.meaning !== other.meaning)
+        return false;
+      if ((one.storedPath ?? other.storedPath) !== undefined || (hasTags && !this.#haveSameTags(one, other)))
+        return false;
+    }
+    return true;
+  }
+
+  #haveSameTags({ tags }: Series, other: Series): boolean {
+    const { tagKeys = [] } = this.#context.fragment;
+    return tags === other.tags || tagKeys.every((key) => tags?.get(key) === other.tags?.get(key));
+  }
+
+  #kindOf({ patterns, series: found, candidates, level }: Signature): DeviceKind | undefined {
+    const { fragment, budget } = this.#context;
+    const named = Map.groupBy(patterns, ({ measurement }) => measurement);
+    const byName = new Map<string, ResolvedSeries>();
+    for (const one of found.slice(0, candidates)) {
+      const wild = one.storedPath === undefined ? (named.get(undefined) ?? []) : [];
+      const matching = [
+        ...(named.get(one.measurement) ?? []),
+        ...wild.filter((w) => w.matchesMeasurement(one.measurement)),
+      ];
+      const positions = matching.map(({ at }) => at).sort((a, b) => a - b);
+      if (positions.length > 0) byName.set(one.measurement, resolvedAs(one, positions, fragment));
+    }
+    if (byName.size === 0) return undefined;
+    const series = Array.from(byName.values()).sort((a, b) => comparePaths(a.measurement, b.measurement));
+    for (const one of found.slice(candidates))
+      if (!byName.has(one.measurement)) series.push(resolvedAs(one, [], fragment));
+    const kind = { series, selected: byName.size, stored: series.map(storedSeries) };
+    let key = level;
+    for (const [at, one] of series.entries())
+      key += `\n${one.measurement} ${kind.stored[at]?.measurement} ${one.type} ${one.patterns.join()} ${one.tags}`;
+    const known = this.#byKey.get(key);
+    if (known !== undefined) return known;
+    budget.reserve(kindBytes(kind));
+    this.#byKey.set(key, kind);
+    this.all.push(kind);
+    return kind;
+  }
+}

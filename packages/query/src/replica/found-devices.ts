@@ -1,0 +1,127 @@
+import type { ResolvedSeries } from "../model.ts";
+import { leafSeries } from "../plan/range.ts";
+import { comparePaths } from "../series.ts";
+import { type DeviceKind, DeviceKinds, kindBytes } from "./device-kinds.ts";
+import { DevicePaths } from "./device-paths.ts";
+import type { ReplicaContext } from "./resolve.ts";
+
+/** Consecutive devices that a query reads, with the kind of each. */
+export interface DeviceList {
+  readonly paths: readonly string[];
+  readonly kinds: readonly DeviceKind[];
+}
+
+/** The result of one walk through the schema. It is cached for the next query with the same patterns. */
+export interface FoundDevices {
+  /** The schema version that was walked. */
+  readonly version: symbol;
+  readonly kinds: readonly DeviceKind[];
+  readonly seriesCount: number;
+  /** The first devices. Only these are kept, so that memory does not grow with the fleet. */
+  readonly first: DeviceList;
+  readonly hasMore: boolean;
+}
+
+/** The memory of a listed device: its list entries, and the arrays that scans keep by position. */
+const DEVICE_BYTES = 64;
+/** A list may take an eighth of the query's memory: 131,072 devices by default. */
+const MEMORY_PARTS = 8;
+const DEVICES_PER_STEP = 64;
+
+/**
+ * Finds the kinds of all devices that the fragment's patterns select. Devices are in path order, except for SELECT LAST,
+ * where they are in the order of their series.
+ */
+export async function findDevices(context: ReplicaContext): Promise<FoundDevices> {
+  const { reader, budget, lastSeries: cache } = context;
+  const key = cacheKey(context);
+  const { version, hasAliases } = reader.schema;
+  const cached = cache.get(key) as FoundDevices | undefined;
+  if (cached?.version === version) {
+    budget.reserve(kindsBytes(cached) + cached.first.paths.length * DEVICE_BYTES);
+    return cached;
+  }
+  const kinds = new DeviceKinds(context);
+  let first: DeviceList | undefined;
+  let [seriesCount, hasMore] = [0, false];
+  for await (const list of walk(context, kinds, undefined)) {
+    hasMore = first !== undefined;
+    first ??= list;
+    for (const { selected } of list.kinds) seriesCount += selected;
+  }
+  const found = { version, kinds: kinds.all, seriesCount, first: first ?? { paths: [], kinds: [] }, hasMore };
+  budget.reserve(found.first.paths.length * DEVICE_BYTES);
+  // The alias reader learns the aliases during the walk, so a later query must walk again.
+  if (!hasAliases && version === reader.schema.version)
+    cache.put(key, found, kindsBytes(found) + found.first.paths.length * CACHED_DEVICE_BYTES);
+  return found;
+}
+
+const CACHED_DEVICE_BYTES = 20;
+
+function kindsBytes({ kinds }: FoundDevices): number {
+  return kinds.reduce((bytes, kind) => bytes + kindBytes(kind), 0);
+}
+
+function cacheKey({ reader, fragment }: ReplicaContext): string {
+  const { patterns, visible, numbersSeries, tagKeys, operation, predicate, byDevice, maxMemoryBytes } = fragment;
+  const levels = operation.kind === "aggregate" ? operation.levels : undefined;
+  const filtered = byDevice ? leafSeries(predicate) : [];
+  const isLast = operation.kind === "last";
+  return JSON.stringify([
+    "devices",
+    reader.group,
+    patterns,
+    visible,
+    numbersSeries,
+    tagKeys,
+    levels,
+    filtered,
+    isLast,
+    maxMemoryBytes,
+  ]);
+}
+
+/** The selected series of each kind's first device, in path order. They determine the columns of the result. */
+export function namedSeriesOf({ kinds }: FoundDevices): ResolvedSeries[] {
+  return kinds
+    .flatMap(({ series, selected }) => series.slice(0, selected))
+    .sort((a, b) => comparePaths(a.path, b.path));
+}
+
+/** Yields all devices. Those after the first list are found again, so they may have kinds that are new. */
+export async function* deviceLists(context: ReplicaContext, found: FoundDevices): AsyncGenerator<DeviceList> {
+  yield found.first;
+  if (!found.hasMore) return;
+  const kinds = new DeviceKinds(context);
+  yield* walk(context, kinds, found.first.paths.at(-1));
+  context.budget.release(kindsBytes({ ...found, kinds: kinds.all }));
+}
+
+async function* walk(
+  context: ReplicaContext,
+  found: DeviceKinds,
+  after: string | undefined,
+): AsyncGenerator<DeviceList> {
+  const { fragment, reader, budget, pacer } = context;
+  const maxDevices = Math.max(1, Math.floor(budget.maxBytes / MEMORY_PARTS / DEVICE_BYTES));
+  const candidates = new DevicePaths(fragment.patterns);
+  const isLast = fragment.operation.kind === "last";
+  let skipsTo = after !== undefined && isLast ? `${after}.` : after;
+  let [paths, kinds]: [string[], DeviceKind[]] = [[], []];
+  let steps = 0;
+  for (const device of isLast ? candidates.inSeriesOrder(reader.schema) : candidates.inPathOrder(reader.schema)) {
+    if (++steps % DEVICES_PER_STEP === 0 || (kinds.at(-1)?.selected ?? 0) > DEVICES_PER_STEP) await pacer.pace();
+    if (skipsTo !== undefined && (isLast ? `${device}.` : device) <= skipsTo) continue;
+    skipsTo = undefined;
+    const kind = found.of(device, candidates.patternsOf(device));
+    if (kind === undefined) continue;
+    if (paths.length === maxDevices) {
+      yield { paths, kinds };
+      [paths, kinds] = [[], []];
+    }
+    paths.push(device);
+    kinds.push(kind);
+  }
+  if (paths.length > 0) yield { paths, kinds };
+}

@@ -1,0 +1,68 @@
+import type { DeviceVisitor, TimeRange } from "@ringtide/engine";
+import type { ColumnBatch, ColumnStatistics } from "@ringtide/tsfile";
+import type { AggregateItem } from "../model.ts";
+import { partsOfSeries, type WindowChunk, WindowState } from "../operators/windows.ts";
+import { intersectRanges } from "../ranges.ts";
+import type { DeviceKind } from "./device-kinds.ts";
+import type { DeviceList } from "./found-devices.ts";
+import type { ReplicaContext } from "./resolve.ts";
+
+/** The part of the fragment's range that the windows of a chunk cover. */
+export function rangeOfChunk({ fragment }: ReplicaContext, { grid, from, to }: WindowChunk): TimeRange {
+  return intersectRanges(fragment.range, { from: grid.first(from), to: grid.last(to - 1) });
+}
+
+/** Scans the devices of a list. Returns the positions of those that the caller must read one at a time. */
+export async function scanList(
+  { reader, signal }: ReplicaContext,
+  { paths, kinds }: DeviceList,
+  range: TimeRange,
+  visitor: Omit<DeviceVisitor, "skipped">,
+): Promise<Uint32Array> {
+  const skipped: number[] = [];
+  const request = { devices: paths, seriesOf: (at: number) => (kinds[at] as DeviceKind).stored, range, signal };
+  await reader.scanDevices(request, { ...visitor, skipped: (at) => void skipped.push(at) });
+  return Uint32Array.from(skipped).sort();
+}
+
+/**
+ * Returns a visitor that aggregates each device in the windows of a chunk. `done` gets a state for each selected series,
+ * and returns false to stop the scan.
+ */
+export function gatheringVisitor(
+  chunk: WindowChunk,
+  items: readonly AggregateItem[],
+  { kinds }: DeviceList,
+  done: (device: number, states: readonly WindowState[]) => boolean,
+): Omit<DeviceVisitor, "skipped" | "needsBlock"> {
+  const partsOf = perKind(({ series, selected }) => partsOfSeries(series.slice(0, selected), items));
+  const takesStatistics = perKind((kind) => partsOf(kind).every((parts) => (parts?.size ?? 0) === 0));
+  let states: readonly WindowState[] = [];
+  return {
+    takesStatistics: (device, base, first, last) =>
+      takesStatistics(kinds[device] as DeviceKind) && chunk.canTakeWhole(base, first, last),
+    begin: (device) => {
+      states = partsOf(kinds[device] as DeviceKind).map((parts) => new WindowState(chunk, parts));
+    },
+    statistics: (series: number, base: bigint, statistics: ColumnStatistics) =>
+      states[series]?.addStatistics(base, statistics),
+    rows: (batch: ColumnBatch) => {
+      for (let at = 0; at < states.length; at++) states[at]?.addBatch(batch, at);
+      return undefined;
+    },
+    end: (device) => done(device, states),
+  };
+}
+
+/** Caches a function of a kind for one query. */
+export function perKind<T>(make: (kind: DeviceKind) => T): (kind: DeviceKind) => T {
+  const made = new WeakMap<DeviceKind, T>();
+  return (kind) => {
+    let value = made.get(kind);
+    if (value === undefined) {
+      value = make(kind);
+      made.set(kind, value);
+    }
+    return value;
+  };
+}
