@@ -1,4 +1,4 @@
-import { clampedOffset } from "@ringtide/tsfile";
+import { clampedOffset, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { BlockCounts, TimeRange } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
 import type { Deletion, Source, Wanted } from "../sources/source.ts";
@@ -12,8 +12,12 @@ export interface DeviceSnapshot {
   readonly deletions: readonly Deletion[];
 }
 
-/** All sources of the device, oldest version first. May read the indexes of files from the disk. */
-export async function sourcesOf(snapshot: DeviceSnapshot): Promise<readonly Source[]> {
+/** The device's sources that may have rows in the range, oldest version first. May read indexes from the disk. */
+export async function sourcesOf(
+  all: DeviceSnapshot,
+  range: TimeRange = { from: MIN_TIME, to: MAX_TIME },
+): Promise<readonly Source[]> {
+  const snapshot = { ...all, files: all.files.filter((file) => file.mayHaveTimes(range)) };
   return [...(await fileSourcesOf(snapshot)), ...snapshot.inMemory];
 }
 

@@ -44,7 +44,7 @@ async function* scanDevice(
   const { deletions } = snapshot;
   const targetRows = rowsOfWidth(limits.targetRows, wanted.length);
   signal.throwIfAborted();
-  const all = await sourcesOf(snapshot);
+  const all = await sourcesOf(snapshot, range);
   countInRange(blocks, all, wanted, range);
   for (const era of erasOf(all, wanted, range, descending)) {
     const sources = needsBlock === undefined ? era.sources : neededOf(era.sources, wanted, needsBlock);
