@@ -27,7 +27,7 @@ export async function* seriesPieces(
 ): AsyncGenerator<SeriesPiece> {
   const { range, signal, blocks } = asked;
   signal.throwIfAborted();
-  const sources = await sourcesOf(snapshot);
+  const sources = await sourcesOf(snapshot, range);
   countInRange(blocks, sources, [series], range);
   for (const era of erasOf(sources, [series], range, false)) {
     const replaced: ColumnStatistics[] = [];
