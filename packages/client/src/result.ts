@@ -15,6 +15,7 @@ import {
   valuesIn,
   withTimesOf,
 } from "@ringtide/tsfile";
+import { deviceColumnOf } from "./device-runs.ts";
 import { type LastAsked, lastBatches } from "./last-names.ts";
 import { dateOf, jsTime, type Precision } from "./time.ts";
 
@@ -50,10 +51,17 @@ export interface Asked {
   readonly precision: Precision;
 }
 
+/** The rows in one message. */
+interface SentBlock {
+  readonly bytes: Uint8Array;
+  /** The Device column as runs. Empty if the block has all columns. */
+  readonly deviceRuns: Uint8Array;
+}
+
 /** The header and first block of a result. */
 interface Beginning {
   readonly header: ExecuteHeader;
-  readonly first: Uint8Array | undefined;
+  readonly first: SentBlock | undefined;
   /** For SELECT LAST: the paths and types of the series. The blocks then contain only their points. */
   readonly lastNames: LastNames | undefined;
 }
@@ -75,7 +83,7 @@ export class Result implements AsyncIterable<Row> {
   readonly #cancel: () => Promise<void>;
   readonly #asked: Asked;
   readonly #lastNames: LastNames | undefined;
-  #first: Uint8Array | undefined;
+  #first: SentBlock | undefined;
 
   constructor(
     { header, first, lastNames }: Beginning,
@@ -122,10 +130,10 @@ export class Result implements AsyncIterable<Row> {
       let block = this.#first ?? (await this.#reader.block());
       this.#first = undefined;
       while (block !== undefined) {
-        const sent = openBlock(block).batch();
+        const sent = openBlock(block.bytes).batch();
         if (this.#lastNames !== undefined) yield* lastBatches(this.#lastNames, sent);
         else {
-          const batch = await this.#whole(sent);
+          const batch = await this.#whole(sent, block.deviceRuns);
           if (this.hasTime && batch.times === undefined) yield* timesFromFront(batch);
           else yield batch;
         }
@@ -136,14 +144,19 @@ export class Result implements AsyncIterable<Row> {
     }
   }
 
-  /** Reassembles rows that have too many columns for one block. Their blocks all have the same times. */
-  async #whole(first: ColumnBatch): Promise<ColumnBatch> {
+  /**
+   * Restores the Device column, and reassembles rows that have too many columns for one block. Their blocks all have
+   * the same times.
+   */
+  async #whole(first: ColumnBatch, deviceRuns: Uint8Array): Promise<ColumnBatch> {
     const { rows, times } = first;
-    const count = this.columns.length + (this.hasTime && times === undefined ? 1 : 0);
+    const timeColumns = this.hasTime && times === undefined ? 1 : 0;
+    const count = this.columns.length + timeColumns;
     let { columns } = first;
+    if (deviceRuns.length > 0) columns = columns.toSpliced(timeColumns, 0, deviceColumnOf(deviceRuns, rows));
     while (columns.length < count) {
       const block = await this.#reader.block();
-      const next = block === undefined ? undefined : openBlock(block).batch();
+      const next = block === undefined ? undefined : openBlock(block.bytes).batch();
       if (next?.rows !== rows || next.columns.length === 0)
         throw new RingtideError("FRAME_MALFORMED", "columns of a result are missing");
       columns = [...columns, ...next.columns];
@@ -258,10 +271,10 @@ export class ResultReader {
   }
 
   /** Returns the next block, or undefined once the result is complete. */
-  async block(): Promise<Uint8Array | undefined> {
+  async block(): Promise<SentBlock | undefined> {
     if (this.done !== undefined) return undefined;
     const message = await this.#next();
-    if (message.batch !== null) return message.batch;
+    if (message.batch !== null) return { bytes: message.batch, deviceRuns: message.deviceRuns };
     if (message.done === null)
       throw new RingtideError("FRAME_MALFORMED", "a result message contains neither rows nor the end marker");
     this.done = message.done;

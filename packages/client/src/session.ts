@@ -164,6 +164,7 @@ export class Session {
       consistency: options.consistency ?? "",
       encoderVersion: NEWEST_ENCODER_VERSION,
       knowsLaterTypes: true,
+      takesDeviceRuns: true,
       ...last.request,
     });
     const late = new AbortController();

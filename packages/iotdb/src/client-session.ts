@@ -139,6 +139,7 @@ export class ClientSession {
       numbering: undefined,
       timeoutMs,
       consistency: undefined,
+      mixesDevices: true,
       signal: this.#parts.gone,
     });
     const result = await this.#notingExpired(performing);

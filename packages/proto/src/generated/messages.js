@@ -749,6 +749,7 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteRequest.prototype.knowsLaterTypes = false;
             ExecuteRequest.prototype.takesLastPoints = false;
             ExecuteRequest.prototype.lastNamesDigest = "";
+            ExecuteRequest.prototype.takesDeviceRuns = false;
 
             ExecuteRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -781,6 +782,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(88).bool(message.takesLastPoints);
                 if (message.lastNamesDigest != null && $Object.hasOwnProperty.call(message, "lastNamesDigest") && message.lastNamesDigest !== "")
                     writer.uint32(98).string(message.lastNamesDigest);
+                if (message.takesDeviceRuns != null && $Object.hasOwnProperty.call(message, "takesDeviceRuns") && message.takesDeviceRuns !== false)
+                    writer.uint32(104).bool(message.takesDeviceRuns);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -920,6 +923,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.lastNamesDigest = value;
                             else
                                 delete message.lastNamesDigest;
+                            continue;
+                        }
+                    case 13: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.takesDeviceRuns = value;
+                            else
+                                delete message.takesDeviceRuns;
                             continue;
                         }
                     }
@@ -1513,6 +1525,7 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteResponse.prototype.header = null;
             ExecuteResponse.prototype.batch = null;
             ExecuteResponse.prototype.done = null;
+            ExecuteResponse.prototype.deviceRuns = $util.newBuffer([]);
 
             let $oneOfFields;
 
@@ -1534,6 +1547,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(18).bytes(message.batch);
                 if (message.done != null && $Object.hasOwnProperty.call(message, "done"))
                     $root.ringtide.v1.ExecuteDone.encode(message.done, writer.uint32(26).fork(), _depth + 1).ldelim();
+                if (message.deviceRuns != null && $Object.hasOwnProperty.call(message, "deviceRuns") && message.deviceRuns.length)
+                    writer.uint32(34).bytes(message.deviceRuns);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -1547,7 +1562,7 @@ export const ringtide = $root.ringtide = (() => {
                     _depth = 0;
                 if (_depth > $Reader.recursionLimit)
                     throw $Error("max depth exceeded");
-                let end, message;
+                let end, message, value;
                 if (length === $undefined)
                     end = reader.len;
                 else {
@@ -1586,6 +1601,15 @@ export const ringtide = $root.ringtide = (() => {
                                 break;
                             message.done = $root.ringtide.v1.ExecuteDone.decode(reader, reader.size(), $undefined, _depth + 1, message.done);
                             message.part = "done";
+                            continue;
+                        }
+                    case 4: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.bytes()).length)
+                                message.deviceRuns = value;
+                            else
+                                delete message.deviceRuns;
                             continue;
                         }
                     }

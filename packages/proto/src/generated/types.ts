@@ -85,6 +85,8 @@ export interface ExecuteRequest {
   readonly takesLastPoints: boolean;
   /** The digest of the names that the client has cached for this statement, or "". */
   readonly lastNamesDigest: string;
+  /** The client accepts the Device column of ALIGN BY DEVICE as `device_runs` (see ExecuteResponse). */
+  readonly takesDeviceRuns: boolean;
 }
 export const ExecuteRequest: MessageType<ExecuteRequest> = messageType("ExecuteRequest", ringtide.v1["ExecuteRequest"] as never);
 
@@ -146,6 +148,8 @@ export interface ExecuteResponse {
   /** One block with the header's columns, in ascending time order. Rows in any other order use a block without times, whose first column (INT64) holds the times. More than 4,096 columns are split across consecutive messages for the same rows. */
   readonly batch: Uint8Array | null;
   readonly done: ExecuteDone | null;
+  /** If not empty, `batch` lacks the header's first column, Device. This block without times has a row for each run of consecutive rows with the same device: its name as TEXT, and the number of rows as INT32. The node decides for each batch, and only with `takes_device_runs`. If the columns span several messages, the first one has the runs. */
+  readonly deviceRuns: Uint8Array;
   /** The member of the oneof that is set. */
   readonly part: "header" | "batch" | "done" | undefined;
 }

@@ -181,6 +181,7 @@ async function* execute(
       timeoutMs: request.timeoutMs,
       consistency: consistencyOf(request.consistency),
       takesPoints: request.takesLastPoints && request.knowsLaterTypes,
+      mixesDevices: request.takesDeviceRuns,
       signal,
     });
     if (result.kind === "rows") {

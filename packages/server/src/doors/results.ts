@@ -1,4 +1,4 @@
-import { type ExecuteRequest, ExecuteResponse, encodeMessage } from "@ringtide/proto";
+import { type ExecuteRequest, ExecuteResponse, encodeMessage, type Init } from "@ringtide/proto";
 import type { StatementResult } from "@ringtide/session";
 import {
   blockOf,
@@ -15,12 +15,13 @@ import {
   timesAscend,
   typeName,
 } from "@ringtide/tsfile";
+import { withDeviceRuns } from "./device-runs.ts";
 import { gathered } from "./gathered.ts";
 
 /** Yields the messages of a result: header, rows and summary. Calls `onFirst` when the first rows are available. */
 export async function* sendRows(
   result: Extract<StatementResult, { kind: "rows" }>,
-  request: Pick<ExecuteRequest, "encoderVersion" | "lastNamesDigest">,
+  request: Pick<ExecuteRequest, "encoderVersion" | "lastNamesDigest" | "takesDeviceRuns">,
   onFirst: () => void,
 ): AsyncGenerator<Uint8Array> {
   const { rows, served, expired } = result;
@@ -38,13 +39,13 @@ export async function* sendRows(
         lastNames: rows.lastNames === undefined ? null : sentNames(rows.lastNames, request, newestEncoder),
       },
     });
+    const sendsRuns = request.takesDeviceRuns && rows.columns[0]?.name === "Device";
     let count = 0;
     for await (const batch of gathered(rows.batches)) {
       if (isFirst) onFirst();
       isFirst = false;
       count += batch.rows;
-      for (const block of encodeResultBatch(batch, newestEncoder))
-        yield encodeMessage(ExecuteResponse, { batch: block });
+      for (const message of messagesOf(batch, newestEncoder, sendsRuns)) yield encodeMessage(ExecuteResponse, message);
     }
     if (isFirst) onFirst();
     yield encodeMessage(ExecuteResponse, {
@@ -69,11 +70,21 @@ function sentNames(names: LastNames, request: Pick<ExecuteRequest, "lastNamesDig
  * Ascending timestamps become the block's own timestamps. Others (ORDER BY TIME DESC, SELECT LAST) are sent as a
  * leading INT64 column in a block without timestamps. Rows with too many columns for one block span several.
  */
-function* encodeResultBatch(batch: ColumnBatch, newestEncoder: EncoderVersion): Generator<Uint8Array> {
+function* messagesOf(
+  batch: ColumnBatch,
+  newestEncoder: EncoderVersion,
+  sendsRuns: boolean,
+): Generator<Init<ExecuteResponse>> {
   for (let from = 0; from < batch.rows; from += MAX_BLOCK_ROWS) {
     const part =
       batch.rows <= MAX_BLOCK_ROWS ? batch : sliceBatch(batch, from, Math.min(batch.rows, from + MAX_BLOCK_ROWS));
-    yield* blocksOf(timesAscend(part) ? part : timesInFront(part), newestEncoder);
+    const split = sendsRuns ? withDeviceRuns(part) : undefined;
+    const rest = split?.rest ?? part;
+    let deviceRuns = split && blockOf(split.runs, newestEncoder, READ_ONCE);
+    for (const block of blocksOf(timesAscend(rest) ? rest : timesInFront(rest), newestEncoder)) {
+      yield { batch: block, deviceRuns };
+      deviceRuns = undefined;
+    }
   }
 }
 
