@@ -1,6 +1,6 @@
 import { crc32c } from "@ringtide/common";
 import { widthOf } from "../columns.ts";
-import { type EncoderVersion, Encoding, Presence } from "../encoding/codes.ts";
+import { type EncoderVersion, Encoding, Presence, TimeEncoding } from "../encoding/codes.ts";
 import type { Sink } from "../encoding/streams.ts";
 import { isDataType, typeName } from "../series-types.ts";
 import { EMPTY_STATISTICS } from "../statistics.ts";
@@ -25,6 +25,8 @@ export interface BlockFacts {
   /** Offsets from `base`. Both are 0 without times or rows. */
   readonly firstTime: number;
   readonly lastTime: number;
+  /** True if the times are evenly spaced, so that the header alone determines them. */
+  readonly hasRegularTimes: boolean;
   readonly columnCount: number;
   /** `sizeBytes` is the size of the encoded block, and `decodedBytes` its size in memory once decoded. */
   readonly sizeBytes: number;
@@ -61,6 +63,9 @@ export class HeaderFacts implements BlockFacts {
   }
   get lastTime(): number {
     return this.header.lastTime;
+  }
+  get hasRegularTimes(): boolean {
+    return this.header.timeEncoding === TimeEncoding.REGULAR;
   }
   get columnCount(): number {
     return this.header.columnCount;
