@@ -64,6 +64,10 @@ export const BENCH: Script = {
     tags: { file: "bench/parts/tags.ts", description: "memory and lookup time of the tag index" },
     writer: { file: "bench/parts/row-writer.ts", description: "cost of a row in the client library's writer" },
     peers: { file: "bench/peers/peers.ts", description: "Ringtide compared with other installed databases" },
+    fleet: {
+      file: "bench/peers/fleet.ts",
+      description: "the queries of TSBS over thousands of hosts, compared with VictoriaMetrics and QuestDB",
+    },
     versus: {
       file: "bench/peers/versus.ts",
       description: "this build compared with an earlier one (--before DIR): queries, --inserts or --rows",

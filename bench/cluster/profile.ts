@@ -3,14 +3,12 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stopCluster } from "@ringtide/cli";
-import { addProfile, type CpuProfile, type Spent } from "../support/cpu-profile.ts";
-import { printTable, round } from "../support/figures.ts";
+import { addProfile, type CpuProfile, printShares, type Spent } from "../support/cpu-profile.ts";
 import { generate, Loader } from "../support/load.ts";
 import { benchArguments, openTarget } from "../support/target.ts";
 import { loadAverage } from "../support/usage.ts";
 
 const WARM_UP_MS = 8000;
-const FUNCTIONS = 15;
 
 const args = benchArguments();
 
@@ -33,13 +31,6 @@ async function ingest(addresses: readonly string[], measureMs: number): Promise<
   return [from, to];
 }
 
-/** Returns each entry's percentage of the non-idle time, largest first. */
-function sharesOf(spent: ReadonlyMap<string, number>): (readonly [string, number])[] {
-  const busy = [...spent].filter(([name]) => name !== "(idle)");
-  const total = busy.reduce((sum, [, micros]) => sum + micros, 0);
-  return busy.map(([name, micros]) => [name, round((100 * micros) / total)] as const).sort(([, a], [, b]) => b - a);
-}
-
 async function run(): Promise<void> {
   if (args.connect !== undefined) throw new Error("this benchmark must start its own cluster: omit --connect");
   // The nodes inherit this variable. A process writes its profile only when it exits normally.
@@ -52,23 +43,9 @@ async function run(): Promise<void> {
     const spent: Spent = { byPart: new Map(), byFunction: new Map() };
     for (const name of readdirSync(profiles))
       addProfile(spent, JSON.parse(readFileSync(join(profiles, name), "utf8")) as CpuProfile, from, to);
-    const parts = sharesOf(spent.byPart).filter(([, share]) => share >= 0.5);
-    const functions = sharesOf(spent.byFunction).slice(0, FUNCTIONS);
-    printTable(
-      [...parts, ["", 0] as const, ...functions].map(([name, share]) => [
-        name,
-        name === "" ? "" : `${share.toFixed(1)}%`,
-      ]),
-    );
+    const shares = printShares(spent);
     console.log(`machine load at the end ${loadAverage()}`);
-    if (args.json)
-      console.log(
-        JSON.stringify({
-          ...target.header,
-          parts: Object.fromEntries(parts),
-          functions: Object.fromEntries(functions),
-        }),
-      );
+    if (args.json) console.log(JSON.stringify({ ...target.header, ...shares }));
   } finally {
     await target.end();
     rmSync(profiles, { recursive: true, force: true });

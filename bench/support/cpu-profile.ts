@@ -1,3 +1,7 @@
+import { printTable, round } from "./figures.ts";
+
+const FUNCTIONS = 15;
+
 /** A CPU profile as V8 writes it. Times are microseconds of the monotonic clock. */
 export interface CpuProfile {
   readonly startTime: number;
@@ -33,6 +37,26 @@ export function addProfile(spent: Spent, profile: CpuProfile, fromMicros: number
     spent.byPart.set(place.part, (spent.byPart.get(place.part) ?? 0) + deltaMicros);
     spent.byFunction.set(place.name, (spent.byFunction.get(place.name) ?? 0) + deltaMicros);
   }
+}
+
+/** Prints and returns the percentages of the packages, and of the most expensive functions. */
+export function printShares(spent: Spent): Record<"parts" | "functions", Record<string, number>> {
+  const parts = sharesOf(spent.byPart).filter(([, share]) => share >= 0.5);
+  const functions = sharesOf(spent.byFunction).slice(0, FUNCTIONS);
+  printTable(
+    [...parts, ["", 0] as const, ...functions].map(([name, share]) => [
+      name,
+      name === "" ? "" : `${share.toFixed(1)}%`,
+    ]),
+  );
+  return { parts: Object.fromEntries(parts), functions: Object.fromEntries(functions) };
+}
+
+/** Returns each entry's percentage of the non-idle time, largest first. */
+function sharesOf(spent: ReadonlyMap<string, number>): (readonly [string, number])[] {
+  const busy = [...spent].filter(([name]) => name !== "(idle)");
+  const total = busy.reduce((sum, [, micros]) => sum + micros, 0);
+  return busy.map(([name, micros]) => [name, round((100 * micros) / total)] as const).sort(([, a], [, b]) => b - a);
 }
 
 interface Place {

@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ProbeCounts } from "./count-probe.ts";
 
-const ANSWER_MS = 10_000;
+const ANSWER_MS = 60_000;
 
 /** Loads the probe into all nodes started from now on. They write their counts to `directory`. */
 export function probeNodes(directory: string): void {
@@ -16,12 +16,17 @@ export type NodeCounts = ProbeCounts & { readonly sleeps: number };
 
 /** Returns a probed node's counts since it started. */
 export async function countsOf(pid: number, directory: string): Promise<NodeCounts> {
+  return { ...(await askProbe<ProbeCounts>(pid, directory)), sleeps: sleepsOf(pid) };
+}
+
+/** Signals the probe in a node, and returns what it then writes to `directory`. */
+export async function askProbe<Answer>(pid: number, directory: string): Promise<Answer> {
   const path = `${directory}/${pid}.json`;
   rmSync(path, { force: true });
   process.kill(pid, "SIGUSR2");
   for (const untilMs = performance.now() + ANSWER_MS; !existsSync(path); await sleep(1))
-    if (performance.now() > untilMs) throw new Error(`process ${pid} did not report its counts within ${ANSWER_MS} ms`);
-  return { ...(JSON.parse(readFileSync(path, "utf8")) as ProbeCounts), sleeps: sleepsOf(pid) };
+    if (performance.now() > untilMs) throw new Error(`process ${pid} did not respond within ${ANSWER_MS} ms`);
+  return JSON.parse(readFileSync(path, "utf8")) as Answer;
 }
 
 function sleepsOf(pid: number): number {

@@ -45,13 +45,14 @@ export class ServerProcesses {
     }
   }
 
-  async end(): Promise<void> {
+  /** Use SIGTERM if the servers' data is needed again. */
+  async end(signal: "SIGKILL" | "SIGTERM" = "SIGKILL"): Promise<void> {
     this.#hasEnded = true;
     process.off("exit", this.#kill);
     for (const { process: child } of this.#children) {
       if (hasEnded(child)) continue;
       const ended = once(child, "exit");
-      child.kill("SIGKILL");
+      child.kill(signal);
       await ended;
     }
   }

@@ -1,4 +1,4 @@
-import { type Range, range, short } from "../figures.ts";
+import { printColumns, type Range, range, short } from "../figures.ts";
 import type { Pair } from "../turns.ts";
 
 /** One metric, measured on both sides in every round. */
@@ -36,9 +36,5 @@ export function printFigures(peer: string, figures: readonly ComparedFigure[]): 
       [ratio.min, ratio.median, ratio.max].map(short).join(" / "),
     ]),
   ];
-  const widths = [0, 1, 2, 3].map((column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
-  for (const row of rows) {
-    const cells = row.map((cell, i) => (i === 0 ? cell.padEnd(widths[i] ?? 0) : cell.padStart(widths[i] ?? 0)));
-    console.log(cells.join("  "));
-  }
+  printColumns(rows);
 }

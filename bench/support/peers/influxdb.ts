@@ -90,6 +90,7 @@ async function start(directory: string, processes: ServerProcesses): Promise<Dat
       const rows = await rowsOf(QUERIES[name](question));
       return () => batchesOf(name, withoutTimes(rows));
     },
+    get: (path) => http.call("GET", path),
     close: () => http.close(),
   };
 }

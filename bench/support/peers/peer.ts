@@ -32,6 +32,8 @@ export interface TimeRange {
 /** A running database that accepts line protocol and queries over HTTP. */
 export interface Database {
   write(lines: Buffer): Promise<void>;
+  /** Returns the response to a GET request. */
+  get(path: string): Promise<string>;
   /** Waits until all acknowledged points are visible to queries. */
   untilReadable(): Promise<void>;
   /** Waits until all points are in the data files from which later queries read. */

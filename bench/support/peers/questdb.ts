@@ -82,6 +82,7 @@ async function start(jar: string, directory: string, processes: ServerProcesses)
       const answer = await query(QUERIES[name](question));
       return () => batchesOf(name, withoutNames(answer));
     },
+    get: (path) => http.call("GET", path),
     close: () => http.close(),
   };
 }

@@ -50,7 +50,7 @@ const POLL_MS = 500;
 const SETTLE_MS = 20_000;
 
 /** Waits until the data is in files and the servers have finished background work such as compaction. */
-export async function settle(side: Side): Promise<void> {
+export async function settle(side: Pick<Side, "pids" | "untilInFiles">): Promise<void> {
   await side.untilInFiles();
   const untilMs = performance.now() + SETTLE_MS;
   for (let cores = 1; cores > QUIET_CORES && performance.now() < untilMs; ) {

@@ -16,8 +16,8 @@ const OF_D = '{__name__=~"query_s.", device="d0"}';
 const lastSecond = ({ toMs }: TimeRange) => (toMs - 1) / 1000;
 const window = ({ fromMs, toMs }: TimeRange) => `[${toMs - fromMs}ms]`;
 
-interface Series {
-  readonly metric: { readonly rollup?: string };
+export interface Series {
+  readonly metric: { readonly rollup?: string; readonly __name__?: string; readonly hostname?: string };
   readonly value?: readonly [number, string];
   readonly values?: readonly (readonly [number, string])[];
 }
@@ -115,6 +115,8 @@ async function start(directory: string, processes: ServerProcesses): Promise<Dat
     storageDataPath: `${directory}/data`,
     retentionPeriod: "100y", // the default drops data older than a month
     "search.disableCache": true, // otherwise it would reuse the results of earlier queries
+    "search.maxUniqueTimeseries": 100_000_000, // the default rejects queries over more than 300,000 series
+    "search.maxQueryDuration": "10m",
   };
   const args = Object.entries(flags).map(([flag, value]) => `-${flag}=${value}`);
   processes.start("victoria-metrics", args, `${directory}/victoria-metrics.log`);
@@ -136,6 +138,7 @@ async function start(directory: string, processes: ServerProcesses): Promise<Dat
       if (query === undefined) throw new Error(`VictoriaMetrics does not support the query ${name}`);
       return query.decode(await http.call("GET", query.path(question)));
     },
+    get: (path) => http.call("GET", path),
     close: () => http.close(),
   };
 }

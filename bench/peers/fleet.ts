@@ -1,0 +1,167 @@
+/**
+ * The data and the queries of TSBS cpu-only, on Ringtide, VictoriaMetrics and QuestDB in turns. Measures the CPU time of
+ * the servers, and checks the results against the generated data.
+ */
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { cpuMsPerCall } from "../support/cpu-per-call.ts";
+import { percentile, printColumns, short } from "../support/figures.ts";
+import { countOf } from "../support/flags.ts";
+import { Fleet, MINUTE_MS, START_MS } from "../support/fleet/data.ts";
+import { askerOf, type Load, measureLoad, measureQuery, type Outcome } from "../support/fleet/measure.ts";
+import { ownSystem } from "../support/fleet/own-system.ts";
+import { fleetPeers, peerSystem } from "../support/fleet/peer-systems.ts";
+import { type FleetQuery, queriesOf } from "../support/fleet/queries.ts";
+import type { System } from "../support/fleet/system.ts";
+import { printHeader } from "../support/header.ts";
+import { chosenNames, findInstalled } from "../support/peers/installed.ts";
+import { settle } from "../support/peers/side.ts";
+import { inRunDirectory } from "../support/run-directory.ts";
+import { ServerProcesses } from "../support/server-processes.ts";
+import { loadAverage } from "../support/usage.ts";
+import { WatchedCluster } from "../support/watched-cluster.ts";
+
+/** By default, a fleet has this many minutes of rows in all, but at most an hour for each host. */
+const HOST_MINUTES = 400_000;
+
+const { values: flags } = parseArgs({
+  options: {
+    "cpu-ms": { type: "string", default: "500" },
+    dir: { type: "string", default: ".bench" },
+    hosts: { type: "string", default: "4000,40000,100000" },
+    keep: { type: "string" },
+    memory: { type: "boolean", default: false },
+    minutes: { type: "string" },
+    nodes: { type: "string", default: "1" },
+    only: { type: "string" },
+    peers: { type: "string" },
+    profile: { type: "string" },
+    project: { type: "string" },
+    questdb: { type: "string" },
+    turns: { type: "string", default: "3" },
+  },
+});
+
+const nodes = countOf("nodes", flags.nodes);
+const effort = { turns: countOf("turns", flags.turns), cpuMs: countOf("cpu-ms", flags["cpu-ms"]) };
+const sizes = flags.hosts.split(",").map((text) => {
+  const hosts = countOf("hosts", text);
+  const usual = Math.min(60, Math.ceil(HOST_MINUTES / hosts));
+  const minutes = flags.minutes === undefined ? usual : countOf("minutes", flags.minutes);
+  return { hosts, minutes, queries: chosenQueries(queriesOf({ endMs: START_MS + minutes * MINUTE_MS })) };
+});
+const known = fleetPeers(flags.questdb);
+const chosen = flags.peers === "none" ? [] : chosenNames(known, flags.peers);
+const peers = findInstalled(known.filter(({ name }) => chosen.includes(name)));
+
+/** `--only` lists the beginnings of names. */
+function chosenQueries(all: readonly FleetQuery[]): readonly FleetQuery[] {
+  const only = flags.only?.split(",") ?? [""];
+  const unknown = only.find((start) => !all.some(({ name }) => name.startsWith(start)));
+  if (unknown !== undefined)
+    throw new Error(`--only: "${unknown}" is not one of ${all.map(({ name }) => name).join(", ")}`);
+  return all.filter(({ name }) => only.some((start) => name.startsWith(start)));
+}
+
+const loadText = ({ cpuNsPerPoint, rssMb }: Load): string =>
+  `${short(cpuNsPerPoint)} ns of CPU per point, ${rssMb} MB resident`;
+
+/**
+ * Starts a system in `directory`, and loads it unless an earlier run has completed the load there. `load` returns its
+ * figures as text.
+ */
+async function open(
+  directory: string,
+  start: () => Promise<System>,
+  load: (system: System) => Promise<string>,
+): Promise<System> {
+  const marker = join(directory, "loaded.txt");
+  const isLoaded = existsSync(marker);
+  if (!isLoaded) rmSync(directory, { recursive: true, force: true });
+  const system = await start();
+  if (isLoaded) await settle(system);
+  else writeFileSync(marker, await load(system));
+  console.log(`${system.title}, load${isLoaded ? " of an earlier run" : ""}: ${readFileSync(marker, "utf8")}`);
+  return system;
+}
+
+async function loadWatched(cluster: WatchedCluster, system: System, fleet: Fleet): Promise<string> {
+  let text = "";
+  const pauses = await cluster.watch("pauses", async () => {
+    text = loadText(await measureLoad(system, fleet));
+  });
+  const longest = (key: "realMs" | "cpuMs") => short(Math.max(...pauses.map((pause) => pause[key])));
+  return `${text}, longest event loop pause ${longest("realMs")} ms (in CPU time ${longest("cpuMs")} ms)`;
+}
+
+/** The median CPU time. For a peer, also the median of Ringtide's time divided by the peer's in each round. */
+function cellOf(outcome: Outcome, ours: Outcome | undefined): string {
+  if (typeof outcome === "string") return outcome;
+  const median = short(percentile(outcome, 0.5));
+  if (ours === undefined || typeof ours === "string") return median;
+  const ratios = outcome.map((cpuMs, turn) => (ours[turn] as number) / cpuMs);
+  return `${median} (${short(percentile(ratios, 0.5))}x)`;
+}
+
+async function compare(
+  cluster: WatchedCluster,
+  systems: readonly [System, ...System[]],
+  fleet: Fleet,
+  queries: readonly FleetQuery[],
+): Promise<void> {
+  const rows = [["CPU ms per query", ...systems.map(({ title }) => title), ...(flags.memory ? ["Ringtide, MB"] : [])]];
+  for (const query of queries) {
+    const outcomes = await measureQuery(systems, fleet, query, effort);
+    const row = [query.name, ...outcomes.map((outcome, i) => cellOf(outcome, i === 0 ? undefined : outcomes[0]))];
+    rows.push(row);
+    if (outcomes.includes("FAILED")) process.exitCode = 1;
+    if (outcomes[0] === "FAILED") continue;
+    // Both slow the nodes down, so they have their own runs.
+    const ask = askerOf(systems[0], fleet, query);
+    if (flags.profile !== undefined)
+      await cluster.profile(flags.profile, `${fleet.hosts}-${query.name}`, () =>
+        cpuMsPerCall(cluster.pids, 2 * effort.cpuMs, ask),
+      );
+    if (flags.memory && query.hostCount === undefined)
+      row.push(short(Math.max(...(await cluster.watch("memory", ask))) / 1e6));
+  }
+  console.log();
+  printColumns(rows);
+}
+
+async function runSize({ hosts, minutes, queries }: (typeof sizes)[number]): Promise<void> {
+  const fleet = new Fleet(hosts, minutes);
+  console.log(`\n${hosts} hosts, ${minutes} minutes, ${fleet.points / 1e6} M points, machine load ${loadAverage()}`);
+  const ends: (() => Promise<void> | void)[] = [];
+  const run = async (scratch: string) => {
+    const parent = flags.keep === undefined ? scratch : resolve(flags.keep, `${hosts}x${minutes}`);
+    const directory = join(parent, `ringtide-${nodes}`);
+    const cluster = new WatchedCluster({ directory, scratch, nodes, project: flags.project });
+    ends.push(() => cluster.stop());
+    const startOurs = () => cluster.start().then(() => ownSystem(cluster, fleet));
+    const systems: [System, ...System[]] = [
+      await open(directory, startOurs, (system) => loadWatched(cluster, system, fleet)),
+    ];
+    for (const { peer } of peers) {
+      const processes = new ServerProcesses();
+      ends.push(() => processes.end("SIGTERM"));
+      const start = async () => {
+        const database = await peer.start(join(parent, peer.name), processes);
+        ends.push(() => database.close());
+        return peerSystem(peer, database, processes.pids, fleet);
+      };
+      systems.push(await open(join(parent, peer.name), start, (system) => measureLoad(system, fleet).then(loadText)));
+    }
+    await compare(cluster, systems, fleet, queries);
+  };
+  await inRunDirectory(flags.dir, run, async () => {
+    for (const end of ends.toReversed()) await end();
+  });
+}
+
+printHeader();
+const own = `Ringtide${flags.project === undefined ? "" : ` of ${flags.project}`} with ${nodes} node(s)`;
+console.log([own, ...peers.map(({ peer, version }) => `${peer.title} ${version}`)].join(", "));
+console.log(`medians of ${effort.turns} round(s); in parentheses, Ringtide's CPU time divided by the peer's`);
+for (const size of sizes) await runSize(size);
