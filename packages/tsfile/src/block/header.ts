@@ -110,6 +110,21 @@ export const ENTRY_BYTES = 12;
 
 const ERA_TICKS = Number(ERA_SPAN);
 
+/** The statistics of the column whose checked directory entry is at `at`. */
+export function statisticsOfEntry(view: DataView, at: number, span: BlockSpan): ColumnStatistics {
+  const type = view.getUint8(at) as DataType;
+  const presence = view.getUint8(at + 2);
+  if (presence === Presence.NONE || span.rows === 0) return EMPTY_STATISTICS;
+  return readStatistics(view, at + ENTRY_BYTES + (isBytesType(type) ? 4 : 0), type, presence === Presence.BITS, span);
+}
+
+/** The memory that the column whose directory entry is at `at` takes when decoded. */
+export function decodedBytesOfEntry(view: DataView, at: number, rows: number): number {
+  const type = view.getUint8(at) as DataType;
+  const bits = view.getUint8(at + 2) === Presence.ALL ? 0 : rows / 8;
+  return bits + rows * widthOf(type) + (isBytesType(type) ? view.getUint32(at + ENTRY_BYTES, true) : 0);
+}
+
 /** The checked header and directory of a block. docs/internals/file-format.md has the layout. */
 export class BlockHeader implements BlockSpan {
   readonly rows: number;
@@ -206,9 +221,7 @@ export class BlockHeader implements BlockSpan {
 
   /** The memory that column `i` takes when decoded. */
   decodedColumnBytes(i: number): number {
-    const type = this.type(i);
-    const bits = this.presence(i) === Presence.ALL ? 0 : this.rows / 8;
-    return bits + this.rows * widthOf(type) + (isBytesType(type) ? this.textBytes(i) : 0);
+    return decodedBytesOfEntry(this.#view, this.entryStart(i), this.rows);
   }
 
   #checkEntry(i: number, end: number): void {
@@ -270,12 +283,15 @@ export class BlockHeader implements BlockSpan {
     return presence === Presence.ALL ? this.rows : this.#view.getUint32(this.#statisticsAt(i), true);
   }
   statistics(i: number): ColumnStatistics {
-    if (this.presence(i) === Presence.NONE || this.rows === 0) return EMPTY_STATISTICS;
-    return readStatistics(this.#view, this.#statisticsAt(i), this.type(i), this.#isPartial(i), this);
+    return statisticsOfEntry(this.#view, this.entryStart(i), this);
   }
   first(i: number): Value | undefined {
     if (this.presence(i) === Presence.NONE || this.rows === 0) return undefined;
     return readFirst(this.#view, this.#statisticsAt(i), this.type(i), this.#isPartial(i));
+  }
+  /** Position of the directory entry of column `i`, from the start of the block. */
+  entryStart(i: number): number {
+    return this.#entries[i] as number;
   }
   /** The encoded directory entry of column `i`. */
   entry(i: number): Uint8Array {
