@@ -127,7 +127,7 @@ export class Engine implements ReplicaStorage {
       state: this.#state,
       files: () => files.list,
       flushing: () => this.#flusher.queue.map(({ captured }) => captured.memtable),
-      lastValues: new LastValues(options.indexCache),
+      lastValues: new LastValues(options.indexCache, this.#files),
       limits: { maxBatchRows: options.maxBatchRows ?? DEFAULT_MAX_BATCH_ROWS, targetRows: blockRows },
       clock,
     });

@@ -46,6 +46,7 @@ interface HostPorts {
 }
 
 export interface HostOptions extends HostPorts {
+  readonly cacheBytes?: number;
   readonly blockRows?: number;
   readonly maxBatchRows?: number;
   readonly autoCreateSeries?: boolean;
@@ -126,7 +127,7 @@ export class Host {
       clock,
       logger: nullLogger,
       metrics: createMetrics(),
-      indexCache: new IndexCache(1 << 20),
+      indexCache: new IndexCache(this.#options.cacheBytes ?? 1 << 20),
       slotStrategy: SLOT_STRATEGY,
       autoCreateSeries: this.#options.autoCreateSeries ?? true,
       maxEntryBytes: 16 * 1024 * 1024,
