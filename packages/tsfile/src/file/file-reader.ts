@@ -106,7 +106,7 @@ function readEntry(reader: ByteReader, bytes: Uint8Array, deviceId: number, bloc
 const GAP_BYTES = 16 * 1024;
 /** Largest read that combines several ranges. A single range may be longer. */
 const SPAN_BYTES = 1024 * 1024;
-/** Size of a read of the index in `blocksInOrder`. */
+/** Size of a read of the index in `indexesInOrder`. */
 const INDEX_STEP_BYTES = 256 * 1024;
 
 /** Size of a read of several blocks in `readsInOrder`. */
@@ -211,14 +211,27 @@ export class FileReader {
    * original order. Each call reads the index from the disk.
    */
   async blocks(deviceId: number): Promise<readonly BlockRef[]> {
-    return this.#blocks(deviceId, ({ start, length }) => readAt(this.#file, this.#path, start, length));
+    return this.#blocks(deviceId, (range) => this.readIndex(range));
+  }
+
+  /** Reads and verifies the index of a device. `range` comes from `indexOf`. */
+  async readIndex({ start, length, crc }: Range): Promise<Uint8Array> {
+    const bytes = await readAt(this.#file, this.#path, start, length);
+    this.#check(bytes, crc, start);
+    return bytes;
   }
 
   /** Like `blocks`, for callers that request devices in file order. Reads the index in large steps. */
   blocksInOrder(): (deviceId: number) => Promise<readonly BlockRef[]> {
+    const read = this.indexesInOrder();
+    return (deviceId) => this.#blocks(deviceId, read);
+  }
+
+  /** Like `readIndex`, for callers that request devices in file order. */
+  indexesInOrder(): (range: Range) => Promise<Uint8Array> {
     let from = 0;
     let step: Uint8Array = new Uint8Array(0);
-    const read = async ({ start, length }: Range) => {
+    return async ({ start, length, crc }) => {
       if (start < from || start + length > from + step.length) {
         from = start;
         step = await readAt(
@@ -228,17 +241,15 @@ export class FileReader {
           Math.min(Math.max(length, INDEX_STEP_BYTES), this.sizeBytes - start),
         );
       }
-      return step.subarray(start - from, start - from + length);
+      const bytes = step.subarray(start - from, start - from + length);
+      this.#check(bytes, crc, start);
+      return bytes;
     };
-    return (deviceId) => this.#blocks(deviceId, read);
   }
 
   async #blocks(deviceId: number, read: (range: Range) => Promise<Uint8Array>): Promise<readonly BlockRef[]> {
     const range = this.#directory.rangeOf(deviceId);
-    if (range === undefined) return [];
-    const bytes = await read(range);
-    this.#check(bytes, range.crc, range.start);
-    return readBlocks(bytes, deviceId, this.#path, range);
+    return range === undefined ? [] : readBlocks(await read(range), deviceId, this.#path, range);
   }
 
   /** The bytes of a block, as they were added. Checks all checksums. */
