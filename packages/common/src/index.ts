@@ -1,6 +1,6 @@
 export { bytesText, counted, durationText } from "./amounts.ts";
 export type { BrokenRule, QueryRule, SchemaRule } from "./broken-rules.ts";
-export { ByteCache, RecentlyUsed } from "./byte-cache.ts";
+export { ByteCache, RecentlyUsed, UseOrder } from "./byte-cache.ts";
 export * from "./bytes.ts";
 export * from "./config/index.ts";
 export * from "./errors.ts";

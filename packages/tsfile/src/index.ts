@@ -46,6 +46,7 @@ export {
   NEWEST_ENCODER_VERSION,
 } from "./encoding/codes.ts";
 export { BlockCursor } from "./file/block-cursor.ts";
+export { type BlockRun, DeviceIndex } from "./file/device-index.ts";
 export { createDigest, type Digest, digestFile, digestOf } from "./file/digest.ts";
 export {
   type BlockRange,
