@@ -1,102 +1,22 @@
 import { asRingtideError, assert, type Disk, hasCode, RingtideError } from "@ringtide/common";
 import {
   type BlockPart,
-  type BlockRef,
   type BlockRequest,
   type ColumnBatch,
-  type ColumnStatistics,
+  DeviceIndex,
   type DevicePlace,
   FileReader,
-  joinStatistics,
+  MAX_TIME,
+  MIN_TIME,
   partBatch,
   type Range,
 } from "@ringtide/tsfile";
 import type { FileIdentity, TimeRange } from "../api.ts";
-import {
-  areSameSeries,
-  columnOfSeries,
-  describeBlock,
-  type Source,
-  type SourcePlace,
-  type SourceRequest,
-} from "../sources/source.ts";
+import type { Source, SourcePlace, SourceRequest } from "../sources/source.ts";
 import type { FileRecord } from "../store/records.ts";
 import { nameOf } from "./directory.ts";
+import { type BlockHolder, FileBlocks, type FileSource } from "./file-blocks.ts";
 import type { CachePart, IndexCache } from "./index-cache.ts";
-
-/** Approximate memory of the joined statistics of a column. */
-const SUMMARY_COLUMN_BYTES = 400;
-
-/**
- * Caches the summaries of a device's blocks in one file. The key is the index cache's list, so both are evicted
- * together.
- */
-const SUMMARIES = new WeakMap<readonly Source[], readonly Source[]>();
-
-/**
- * Combines a device's blocks in one file into one source per era. Such a summary has only statistics and cannot load
- * rows. It lets an aggregate over all time cost one step per file instead of one per block.
- */
-export function summariesOf(blocks: readonly Source[]): readonly Source[] {
-  const known = SUMMARIES.get(blocks);
-  if (known !== undefined) return known;
-  const summaries = Array.from(Map.groupBy(blocks, ({ base }) => base).values(), summaryOf);
-  SUMMARIES.set(blocks, summaries);
-  return summaries;
-}
-
-/** Estimates the memory of these blocks' summaries. */
-function summaryBytes(blocks: readonly Source[]): number {
-  return blocks.length < 2 ? 0 : seriesOf(blocks).length * SUMMARY_COLUMN_BYTES;
-}
-
-/** Returns the series of all blocks. Usually all blocks have the same series. */
-function seriesOf(blocks: readonly Source[]): number[] {
-  const ids = new Set<number>();
-  let before: readonly number[] = [];
-  for (const { seriesIds } of blocks) {
-    if (areSameSeries(seriesIds, before)) continue;
-    for (const id of seriesIds) ids.add(id);
-    before = seriesIds;
-  }
-  return Array.from(ids);
-}
-
-function summaryOf(blocks: readonly Source[]): Source {
-  const [block] = blocks;
-  if (block === undefined || blocks.length === 1) return block as Source;
-  const seriesIds = seriesOf(blocks);
-  const joined = new Map<number, ColumnStatistics | undefined>();
-  return {
-    index: block.index,
-    seriesIds,
-    rows: blocks.reduce((rows, one) => rows + one.rows, 0),
-    base: block.base,
-    first: blocks.reduce((first, one) => Math.min(first, one.first), block.first),
-    last: blocks.reduce((last, one) => Math.max(last, one.last), block.last),
-    statistics: (column) => {
-      if (!joined.has(column)) joined.set(column, join(blocks, seriesIds[column] as number, column));
-      return joined.get(column);
-    },
-    decodedBytes: () => 0,
-    load: () => Promise.reject(new Error("a summary has no rows")),
-  };
-}
-
-/** Combines the statistics of one series. Undefined if a block has none or the blocks are not in time order. */
-function join(blocks: readonly Source[], seriesId: number, guess: number): ColumnStatistics | undefined {
-  let joined: ColumnStatistics | undefined;
-  for (const block of blocks) {
-    const column = columnOfSeries(block, seriesId, guess);
-    if (column < 0) continue;
-    const statistics = block.statistics(column);
-    if (statistics === undefined) return undefined;
-    if (joined === undefined || joined.count === 0) joined = statistics;
-    else if (statistics.count > 0 && statistics.firstTime <= joined.lastTime) return undefined;
-    else joined = joinStatistics(joined, statistics);
-  }
-  return joined;
-}
 
 /** The directory of a group's data files, and what these files share. */
 export interface FilePlace {
@@ -109,15 +29,7 @@ export interface FilePlace {
 }
 
 const NO_SOURCES: readonly Source[] = [];
-/** Approximate memory of a block's part of the index, and of each of its columns. */
-const BLOCK_BYTES = 600;
-const COLUMN_BYTES = 50;
-
-interface FileSource extends Source {
-  readonly ref: BlockRef;
-  /** The block's cache key. Undefined when its columns should not be cached. */
-  readonly name: string | undefined;
-}
+const ALWAYS: TimeRange = { from: MIN_TIME, to: MAX_TIME };
 
 /** Approximate memory of a cached column, on top of its encoded and decoded bytes. */
 const CACHED_COLUMN_BYTES = 800;
@@ -134,7 +46,8 @@ export class DataFile implements SourcePlace {
   /** The open reader. Undefined if the file could not be opened or is closed. */
   #reader: FileReader | undefined;
   /** Each opened file gets a new cache partition, so it never sees entries of the copy that it replaced. */
-  readonly #cache: CachePart<readonly Source[]>;
+  readonly #cache: CachePart<FileBlocks>;
+  readonly #holder: BlockHolder;
   /** Cached single-column batches. Whatever a read has decoded stays decoded. */
   readonly #columns: CachePart<ColumnBatch>;
   #isDamaged = false;
@@ -152,6 +65,7 @@ export class DataFile implements SourcePlace {
     this.#reader = reader;
     this.#cache = place.indexCache.part();
     this.#columns = place.indexCache.columnPart();
+    this.#holder = { index: record.index, place: this, onGrowth: (blocks) => this.#keep(blocks) };
   }
 
   /**
@@ -213,27 +127,37 @@ export class DataFile implements SourcePlace {
     return error;
   }
 
-  /** Returns the blocks of a device. Blocks that share a series are in time order. */
-  async sources(deviceId: number): Promise<readonly Source[]> {
-    if (!this.#readable.has(deviceId)) return NO_SOURCES;
-    return this.#cache.get(deviceId) ?? this.#readSources(deviceId);
+  /** Returns the blocks of a device that overlap the range. Blocks that share a series are in time order. */
+  async sources(deviceId: number, range = ALWAYS): Promise<readonly Source[]> {
+    return (await this.blocksOf(deviceId))?.sources(range) ?? NO_SOURCES;
   }
 
-  async #readSources(deviceId: number): Promise<readonly Source[]> {
-    const blocks = await this.#use((reader) => reader.blocks(deviceId));
-    const sizeBytes = blocks.reduce(
-      (bytes, { columnCount, indexBytes }) => bytes + BLOCK_BYTES + columnCount * COLUMN_BYTES + indexBytes,
-      0,
-    );
-    const sources = blocks.map((ref, i) => this.#source(ref, `${deviceId}/${i}`));
-    this.#cache.put(deviceId, sources, sizeBytes + summaryBytes(sources));
-    return sources;
+  /** Returns a device's index from the cache or the disk. Undefined if the file does not contain the device. */
+  async blocksOf(deviceId: number): Promise<FileBlocks | undefined> {
+    if (!this.#readable.has(deviceId)) return undefined;
+    const known = this.#cache.get(deviceId);
+    if (known !== undefined) return known;
+    const blocks = await this.#readBlocks(deviceId, (range) => this.#readable.readIndex(range));
+    if (blocks !== undefined) this.#keep(blocks);
+    return blocks;
   }
 
-  /** Like `sources`, for callers that iterate over the devices in file order. Bypasses the cache. */
+  #keep(blocks: FileBlocks): void {
+    if (!this.#isClosing) this.#cache.put(blocks.deviceId, blocks, blocks.sizeBytes);
+  }
+
+  #readBlocks(deviceId: number, read: (range: Range) => Promise<Uint8Array>): Promise<FileBlocks | undefined> {
+    return this.#use(async (reader) => {
+      const range = reader.indexOf(deviceId);
+      if (range === undefined) return undefined;
+      return new FileBlocks(this.#holder, deviceId, new DeviceIndex(await read(range), deviceId, this.path, range));
+    });
+  }
+
+  /** Like `sources`, for callers that iterate over the devices in file order. Bypasses the index cache. */
   sourcesInOrder(): (deviceId: number) => Promise<readonly Source[]> {
-    const read = this.#readable.blocksInOrder();
-    return async (deviceId) => (await this.#use(() => read(deviceId))).map((ref) => this.#source(ref));
+    const read = this.#readable.indexesInOrder();
+    return async (deviceId) => (await this.#readBlocks(deviceId, read))?.sources(ALWAYS) ?? NO_SOURCES;
   }
 
   /** False only if the file certainly has no data for the device. True if the file's directory cannot be read. */
@@ -251,51 +175,35 @@ export class DataFile implements SourcePlace {
     this.#damaged(reason);
   }
 
-  #source(ref: BlockRef, name?: string): FileSource {
-    const source: FileSource = {
-      ...describeBlock(this.record.index, Array.from(ref.seriesIds), ref),
-      ref,
-      name,
-      place: this,
-      load: async (columns) => {
-        const [take] = await this.loadMany([{ source, columns }]);
-        assert(take !== undefined, "a result for each request");
-        return take();
-      },
-    };
-    return source;
-  }
-
   /** Caches single-column reads, because queries over recent data read the same blocks repeatedly. */
   async loadMany(requests: readonly SourceRequest[]): Promise<(() => ColumnBatch)[]> {
-    const names = requests.map(({ source, columns }) => {
-      const { name } = source as FileSource;
-      return name === undefined || columns.length !== 1 ? undefined : `${name}/${columns[0]}`;
-    });
-    const known = names.map((name) => (name === undefined ? undefined : this.#columns.get(name)));
+    const keys = requests.map(({ source, columns }) =>
+      columns.length === 1 ? (source as FileSource).keyOf(columns[0] as number) : undefined,
+    );
+    const known = keys.map((key) => (key === undefined ? undefined : this.#columns.get(key)));
     const missing = requests.filter((_, i) => known[i] === undefined);
     const taken =
       missing.length === 0
         ? []
-        : await this.#read(missing.map(({ source, columns }) => ({ ref: (source as FileSource).ref, columns })));
+        : await this.#read(missing.map(({ source, columns }) => ({ ref: (source as FileSource).ref(), columns })));
     const results: (() => ColumnBatch)[] = [];
     let next = 0;
     for (const [i, batch] of known.entries()) {
       const take = batch === undefined ? taken[next++] : undefined;
       if (batch !== undefined) results.push(() => batch);
-      else if (take !== undefined) results.push(() => this.#batchOf(take, names[i]));
+      else if (take !== undefined) results.push(() => this.#batchOf(take, keys[i]));
       else break; // the read-ahead failed
     }
     return results;
   }
 
-  #batchOf(take: () => BlockPart, name: string | undefined): ColumnBatch {
+  #batchOf(take: () => BlockPart, key: number | undefined): ColumnBatch {
     const failed = (error: unknown) => this.failureOf(error);
     try {
       const part = take();
-      if (name === undefined) return partBatch(part, failed);
+      if (key === undefined) return partBatch(part, failed);
       const batch = partBatch(part.copy(), failed);
-      this.#columns.put(name, batch, part.encodedBytes + part.decodedBytes + CACHED_COLUMN_BYTES);
+      this.#columns.put(key, batch, part.encodedBytes + part.decodedBytes + CACHED_COLUMN_BYTES);
       return batch;
     } catch (error) {
       throw failed(error);
@@ -382,8 +290,9 @@ export class DataFile implements SourcePlace {
         this.#whenIdle = resolve;
       });
     await this.#reader?.close();
-    // The cache may keep this object alive for a while. Release the file's in-memory directory now.
     this.#reader = undefined;
+    this.#cache.clear();
+    this.#columns.clear();
   }
 
   /** Closes the file after another copy has replaced it. Reads that still use it fail and can be retried. */

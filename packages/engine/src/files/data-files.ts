@@ -52,6 +52,7 @@ export class DataFiles {
   #list: readonly DataFile[] = [];
   /** Resolves when the files that were replaced are closed. */
   #closing: Promise<void> = Promise.resolve();
+  #losses = 0;
 
   private constructor(options: DataFilesOptions) {
     const { disk, directory, group, indexCache } = options;
@@ -77,6 +78,14 @@ export class DataFiles {
   /** The files, oldest first. The list is replaced, never mutated, so a read keeps the list that it started with. */
   get list(): readonly DataFile[] {
     return this.#list;
+  }
+
+  /**
+   * Counts the changes of the list that may have removed points: salvages, and compactions that wrote fewer points than
+   * they read. While it stays the same, every point that was in a file still is.
+   */
+  get losses(): number {
+    return this.#losses;
   }
 
   get damaged(): readonly DataFile[] {
@@ -119,12 +128,14 @@ export class DataFiles {
 
   /** Replaces the inputs of a compaction with its output in the list. */
   swap(gone: readonly DataFile[], made: DataFile | undefined): void {
+    if (gone.reduce((points, { record }) => points + record.points, 0) !== (made?.record.points ?? 0)) this.#losses++;
     const list = this.#list.filter((file) => !gone.includes(file));
     this.#list = (made === undefined ? list : [...list, made]).sort((a, b) => a.record.order - b.record.order);
   }
 
   /** Replaces damaged files with salvaged ones. Reports those missing on this node, so that they are repaired. */
   exchange(gone: readonly DataFile[], made: readonly DataFile[]): void {
+    if (gone.length > 0) this.#losses++;
     const list = this.#list.filter((file) => !gone.includes(file));
     this.#list = [...list, ...made].sort((a, b) => a.record.order - b.record.order);
     for (const { isDamaged, identity } of made)

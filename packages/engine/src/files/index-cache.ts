@@ -1,9 +1,10 @@
-import { RecentlyUsed } from "@ringtide/common";
+import { RecentlyUsed, UseOrder } from "@ringtide/common";
 
 /** The cache partition of one data file or one replica. Indexes are keyed by device id. */
 export interface CachePart<T> {
-  get(key: number | string): T | undefined;
-  put(key: number | string, value: T, sizeBytes: number): void;
+  get(key: number): T | undefined;
+  put(key: number, value: T, sizeBytes: number): void;
+  clear(): void;
 }
 
 /** Columns may use at most a quarter of the cache. */
@@ -15,15 +16,14 @@ const COLUMN_PART = 4;
  */
 export class IndexCache {
   readonly #maxBytes: number;
-  readonly #indexes = new RecentlyUsed<unknown>();
-  readonly #columns = new RecentlyUsed<unknown>();
-  #parts = 0;
+  readonly #indexes = new UseOrder();
+  readonly #columns = new UseOrder();
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }
 
-  /** Creates a partition for an open file or replica. Its entries are not removed on close; they age out. */
+  /** Creates a partition for an open file or replica. */
   part<T>(): CachePart<T> {
     return this.#part(this.#indexes);
   }
@@ -33,12 +33,13 @@ export class IndexCache {
     return this.#part(this.#columns);
   }
 
-  #part<T>(entries: RecentlyUsed<unknown>): CachePart<T> {
-    const number = ++this.#parts;
+  #part<T>(order: UseOrder): CachePart<T> {
+    const entries = new RecentlyUsed<T, number>(order);
     return {
-      get: (key) => entries.get(`${number}/${key}`) as T | undefined,
+      get: (key) => entries.get(key),
+      clear: () => entries.clear(),
       put: (key, value, sizeBytes) => {
-        entries.put(`${number}/${key}`, value, sizeBytes);
+        entries.put(key, value, sizeBytes);
         this.#indexes.shrinkTo(this.#maxBytes);
         this.#columns.shrinkTo(Math.min(this.#maxBytes / COLUMN_PART, this.#maxBytes - this.#indexes.usedBytes));
       },

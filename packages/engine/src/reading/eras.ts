@@ -1,6 +1,7 @@
-import { clampedOffset, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { clampedOffset } from "@ringtide/tsfile";
 import type { BlockCounts, TimeRange } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
+import type { FileBlocks } from "../files/file-blocks.ts";
 import type { Deletion, Source, Wanted } from "../sources/source.ts";
 
 /** The state of one device at the start of a read. Later writes do not change it. */
@@ -13,20 +14,20 @@ export interface DeviceSnapshot {
 }
 
 /** The device's sources that may have rows in the range, oldest version first. May read indexes from the disk. */
-export async function sourcesOf(
-  all: DeviceSnapshot,
-  range: TimeRange = { from: MIN_TIME, to: MAX_TIME },
-): Promise<readonly Source[]> {
-  const snapshot = { ...all, files: all.files.filter((file) => file.mayHaveTimes(range)) };
-  return [...(await fileSourcesOf(snapshot)), ...snapshot.inMemory];
+export async function sourcesOf(snapshot: DeviceSnapshot, range: TimeRange): Promise<readonly Source[]> {
+  const inFiles = blocksIn(await indexesOf(snapshot, range), range);
+  return [...inFiles, ...snapshot.inMemory];
 }
 
-export async function fileSourcesOf(snapshot: DeviceSnapshot): Promise<readonly Source[]> {
-  return (await sourcesByFile(snapshot)).flat();
+/** The device's indexes in the files that may have rows in the range, oldest first. */
+export async function indexesOf({ deviceId, files }: DeviceSnapshot, range: TimeRange): Promise<readonly FileBlocks[]> {
+  const inRange = files.filter((file) => file.mayHaveTimes(range));
+  return (await Promise.all(inRange.map((file) => file.blocksOf(deviceId)))).filter((one) => one !== undefined);
 }
 
-export function sourcesByFile({ deviceId, files }: DeviceSnapshot): Promise<readonly (readonly Source[])[]> {
-  return Promise.all(files.map((file) => file.sources(deviceId)));
+export function blocksIn(indexes: readonly FileBlocks[], range: TimeRange): readonly Source[] {
+  // `flatMap` copies long lists much more slowly.
+  return ([] as Source[]).concat(...indexes.map((index) => index.sources(range)));
 }
 
 /** The sources of one era that a read needs, and the requested part of the era. */

@@ -1,5 +1,7 @@
 import { type Column, type ColumnStatistics, computeStatistics, type Point } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
+import type { DataFiles } from "../files/data-files.ts";
+import { textBytes } from "../files/file-blocks.ts";
 import type { CachePart, IndexCache } from "../files/index-cache.ts";
 import {
   columnOfSeries,
@@ -9,85 +11,122 @@ import {
   type Source,
   type Wanted,
 } from "../sources/source.ts";
-import { type DeviceSnapshot, fileSourcesOf, sourcesOf } from "./eras.ts";
+import type { DeviceSnapshot } from "./eras.ts";
 
-type Known = ReturnType<typeof lastKnown>;
+/** The last point of a series in the files up to an order. */
+interface Known {
+  readonly point: Point | undefined;
+  readonly order: number;
+}
 
-/** A cache entry: the last points of a device for the given files and deletions. */
+/** A cache entry: the last points of a device, by series id, and the state in which they were found. */
 interface Kept {
-  readonly files: readonly DataFile[];
   readonly deletions: readonly Deletion[];
-  /** The last points by series id. Undefined where statistics are not enough and the points must be read. */
+  readonly losses: number;
   readonly series: ReadonlyMap<number, Known>;
 }
 
 const NONE: Kept["series"] = new Map();
+const UNKNOWN: Known = { point: undefined, order: -1 };
 
 /** Approximate memory of a device and of each of its series. */
 const DEVICE_BYTES = 350;
-const POINT_BYTES = 150;
+const POINT_BYTES = 170;
 
 /**
- * Finds the last points of devices, and caches the result for the data files. An entry is valid while the device has
- * the same lists of files and deletions; these are replaced, never mutated, so comparing references is enough. Rows in
- * memory are checked on every call, so late rows count too.
+ * Finds the last points of devices, and caches the result for the data files. After a flush, only the new file is
+ * searched. An entry is valid while the device has the same list of deletions, which is replaced and never mutated, and
+ * while no file has lost points: a deletion may come and be compacted away between two reads. Rows in memory are
+ * checked on every call, so late rows count too.
  */
 export class LastValues {
   readonly #cache: CachePart<Kept>;
+  readonly #files: DataFiles;
 
-  constructor(indexCache: IndexCache) {
+  constructor(indexCache: IndexCache, files: DataFiles) {
     this.#cache = indexCache.part();
+    this.#files = files;
   }
 
-  /** For each series, the point with the greatest time. */
+  /** For each series, the point with the greatest time. The snapshot must have been taken in this turn. */
   async of(snapshot: DeviceSnapshot, wanted: readonly Wanted[]): Promise<(Point | undefined)[]> {
+    const { files, inMemory, deletions } = snapshot;
+    const order = files.at(-1)?.record.order ?? UNKNOWN.order;
     const kept = this.#kept(snapshot);
-    const inFiles = hasAll(kept, wanted) ? kept : await this.#inFiles(snapshot, wanted, kept);
-    const { inMemory, deletions } = snapshot;
+    const isCurrent = wanted.every(({ id }) => (kept.get(id) ?? UNKNOWN).order === order);
+    const inFiles = isCurrent ? kept : await this.#update(snapshot, wanted, kept, order);
     const points: (Point | undefined)[] = [];
-    let all: readonly Source[] | undefined;
     for (const series of wanted) {
-      const older = inFiles.get(series.id);
-      if (older === undefined) {
-        all ??= await sourcesOf(snapshot);
-        points.push(await lastRead(all, series, deletions));
-        continue;
-      }
-      if (inMemory.length === 0) {
-        points.push(older.point);
-        continue;
-      }
       const known = lastKnown(inMemory, series, deletions);
-      points.push(later(older.point, known === undefined ? await lastRead(inMemory, series, deletions) : known.point));
+      const newer = known === undefined ? await lastRead(inMemory, series, deletions) : known.point;
+      points.push(later(inFiles.get(series.id)?.point, newer));
     }
     return points;
   }
 
   #kept({ deviceId, files, deletions }: DeviceSnapshot): Kept["series"] {
     const kept = this.#cache.get(deviceId);
-    const holds = kept?.files === files && kept.deletions === deletions && !files.some((file) => file.isDamaged);
-    return holds ? kept.series : NONE;
+    const holds = kept?.deletions === deletions && kept.losses === this.#files.losses;
+    return holds && !files.some((file) => file.isDamaged) ? kept.series : NONE;
   }
 
-  async #inFiles(snapshot: DeviceSnapshot, wanted: readonly Wanted[], known: Kept["series"]): Promise<Kept["series"]> {
-    const { deviceId, files, deletions } = snapshot;
-    const sources = await fileSourcesOf(snapshot);
+  async #update(
+    snapshot: DeviceSnapshot,
+    wanted: readonly Wanted[],
+    known: Kept["series"],
+    order: number,
+  ): Promise<Kept["series"]> {
+    const { losses } = this.#files;
+    const searches = wanted.map((series): Search => {
+      const { point, order: searched } = known.get(series.id) ?? UNKNOWN;
+      return { series, searched, point, version: searched };
+    });
+    await searchFiles(snapshot, searches);
     const series = new Map(known);
-    for (const one of wanted) if (!series.has(one.id)) series.set(one.id, lastKnown(sources, one, deletions));
+    for (const one of searches) series.set(one.series.id, { point: one.point, order });
     let sizeBytes = DEVICE_BYTES;
-    for (const one of series.values()) sizeBytes += POINT_BYTES + textBytes(one?.point);
-    this.#cache.put(deviceId, { files, deletions, series }, sizeBytes);
+    for (const { point } of series.values()) sizeBytes += POINT_BYTES + textBytes(point?.value);
+    this.#cache.put(snapshot.deviceId, { deletions: snapshot.deletions, losses, series }, sizeBytes);
     return series;
   }
 }
 
-function hasAll(known: Kept["series"], wanted: readonly Wanted[]): boolean {
-  for (const { id } of wanted) if (!known.has(id)) return false;
-  return true;
+/** The search for the last point of one series in the files. */
+interface Search {
+  readonly series: Wanted;
+  /** Files up to this order were searched by an earlier call. */
+  readonly searched: number;
+  /** The latest point so far, and the order of its file. */
+  point: Point | undefined;
+  version: number;
 }
 
-function textBytes(point: Point | undefined): number {
-  return typeof point?.value === "string" ? 2 * point.value.length : 0;
+/** True if a point at `time` in this file would replace the one found so far. */
+function improves({ searched, point, version }: Search, time: bigint, { record: { order } }: DataFile): boolean {
+  if (order <= searched) return false;
+  return point === undefined || time > point.time || (time === point.time && order > version);
+}
+
+/** Searches from the latest file back, and skips those that cannot have a later point. */
+async function searchFiles({ deviceId, files, deletions }: DeviceSnapshot, searches: readonly Search[]): Promise<void> {
+  // A file that could not be opened may have any device and time. Its `maxTime` throws, which fails the read.
+  const latestFirst = files
+    .filter((file) => file.mayHave(deviceId))
+    .map((file) => ({ file, maxTime: file.maxTime }))
+    .reverse()
+    .sort((a, b) => Number(b.maxTime - a.maxTime));
+  for (const { file, maxTime } of latestFirst) {
+    const open = searches.filter((search) => improves(search, maxTime, file));
+    if (open.length === 0) continue;
+    const sources = await file.sources(deviceId);
+    for (const search of open) {
+      const known = lastKnown(sources, search.series, deletions);
+      const point = known === undefined ? await lastRead(sources, search.series, deletions) : known.point;
+      if (point === undefined || !improves(search, point.time, file)) continue;
+      search.point = point;
+      search.version = file.record.order;
+    }
+  }
 }
 
 /** The later of two points. If the times are equal, the newer version wins. */

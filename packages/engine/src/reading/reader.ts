@@ -1,7 +1,6 @@
 import { type Clock, Pacer, RingtideError } from "@ringtide/common";
 import { type ColumnBatch, EMPTY_STATISTICS, type Point, reverseBatch, sliceBatch } from "@ringtide/tsfile";
 import type { PieceRequest, ScanRequest, SeriesPiece, SeriesStatistics, StatisticsRequest, TimeRange } from "../api.ts";
-import { summariesOf } from "../files/data-file.ts";
 import type { ReadableReplica } from "../scanning/device-queue.ts";
 import { lastOfDevices } from "../scanning/last-of-devices.ts";
 import { scanDevices } from "../scanning/scan-devices.ts";
@@ -10,12 +9,13 @@ import type { Device } from "../schema/schema.ts";
 import { clustersOf, mergeSources, rowsOfWidth } from "../sources/merge.ts";
 import { columnOfSeries, isDeletedFrom, type Source, type Wanted, withoutEmptyRows } from "../sources/source.ts";
 import {
+  blocksIn,
   countInRange,
   type DeviceSnapshot,
   type EraSources,
   erasOf,
+  indexesOf,
   type ReadLimits,
-  sourcesByFile,
   sourcesOf,
 } from "./eras.ts";
 import type { LastValues } from "./last.ts";
@@ -88,7 +88,7 @@ async function statisticsOf(
   wanted: readonly Wanted[],
   asked: AskedColumns,
 ): Promise<readonly (readonly SeriesStatistics[] | undefined)[]> {
-  const inFiles = await sourcesByFile(snapshot);
+  const inFiles = await indexesOf(snapshot, asked.range);
   const { inMemory } = snapshot;
   const find = (sources: readonly Source[]) => {
     const eras = erasOf(sources, wanted, asked.range, false).map((era) => ({
@@ -101,11 +101,14 @@ async function statisticsOf(
     });
   };
   // If the whole range is one window, statistics of whole files may be enough. Several windows need smaller units.
-  const byFile = asked.useStatistics === undefined ? find([...inFiles.flatMap(summariesOf), ...inMemory]) : [];
-  const isEnough = byFile.length > 0 && !byFile.includes(undefined);
-  const found = isEnough ? byFile : find([...inFiles.flat(), ...inMemory]);
+  const isOneWindow = asked.useStatistics === undefined;
+  const coarse = isOneWindow ? inFiles.flatMap((one) => one.summaries(asked.range)) : blocksIn(inFiles, asked.range);
+  let found = find([...coarse, ...inMemory]);
+  // A summary has no place. Its blocks may avoid the overlap or deletion that makes it useless.
+  if (found.includes(undefined) && coarse.some(({ place }) => place === undefined))
+    found = find([...blocksIn(inFiles, asked.range), ...inMemory]);
   if (asked.blocks !== undefined) {
-    const blocks = inFiles.flat();
+    const blocks = blocksIn(inFiles, asked.range);
     for (const [i, series] of wanted.entries())
       if (found[i] !== undefined) countInRange(asked.blocks, blocks, [series], asked.range);
   }
