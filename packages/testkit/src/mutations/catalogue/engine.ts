@@ -64,8 +64,8 @@ export const APPLY_MUTATIONS: readonly Mutation[] = [
   {
     name: "files-over-memory",
     file: `${SRC}/reading/eras.ts`,
-    pattern: "[...(await fileSourcesOf(snapshot)), ...snapshot.inMemory]",
-    replacement: "[...snapshot.inMemory, ...(await fileSourcesOf(snapshot))]",
+    pattern: "[...inFiles, ...snapshot.inMemory]",
+    replacement: "[...snapshot.inMemory, ...inFiles]",
     what: "a value in a file hides a newer one in the memtable",
   },
 ];
