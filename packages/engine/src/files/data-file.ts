@@ -12,10 +12,10 @@ import {
   type Range,
 } from "@ringtide/tsfile";
 import type { FileIdentity, TimeRange } from "../api.ts";
-import type { Source, SourcePlace, SourceRequest } from "../sources/source.ts";
+import type { Remainder, Source, SourcePlace, SourceRequest } from "../sources/source.ts";
 import type { FileRecord } from "../store/records.ts";
 import { nameOf } from "./directory.ts";
-import { type BlockHolder, FileBlocks, type FileSource } from "./file-blocks.ts";
+import { type BlockHolder, FileBlocks, type FileSource, textBytes } from "./file-blocks.ts";
 import type { CachePart, IndexCache } from "./index-cache.ts";
 
 /** The directory of a group's data files, and what these files share. */
@@ -33,6 +33,8 @@ const ALWAYS: TimeRange = { from: MIN_TIME, to: MAX_TIME };
 
 /** Approximate memory of a cached column, on top of its encoded and decoded bytes. */
 const CACHED_COLUMN_BYTES = 800;
+/** Approximate memory of a cached remainder without its texts. */
+const REMAINDER_BYTES = 450;
 
 /**
  * Reads one data file of the manifest. A read that hits corruption fails, but other parts stay readable because each
@@ -50,6 +52,8 @@ export class DataFile implements SourcePlace {
   readonly #holder: BlockHolder;
   /** Cached single-column batches. Whatever a read has decoded stays decoded. */
   readonly #columns: CachePart<ColumnBatch>;
+  /** Cached with the indexes, so that the columns from which they are computed do not evict them. */
+  readonly #remainders: CachePart<Remainder>;
   #isDamaged = false;
   /** Set when nothing of the file may be read. The error says why. */
   #refusal: RingtideError | undefined;
@@ -65,6 +69,7 @@ export class DataFile implements SourcePlace {
     this.#reader = reader;
     this.#cache = place.indexCache.part();
     this.#columns = place.indexCache.columnPart();
+    this.#remainders = place.indexCache.part();
     this.#holder = { index: record.index, place: this, onGrowth: (blocks) => this.#keep(blocks) };
   }
 
@@ -175,11 +180,22 @@ export class DataFile implements SourcePlace {
     this.#damaged(reason);
   }
 
-  /** Caches single-column reads, because queries over recent data read the same blocks repeatedly. */
+  remainderOf(source: Source, column: number): Remainder | undefined {
+    return this.#remainders.get((source as FileSource).keyOf(column));
+  }
+
+  keepRemainder(source: Source, column: number, remainder: Remainder): void {
+    const { first, last } = remainder.statistics;
+    const sizeBytes = REMAINDER_BYTES + textBytes(first) + textBytes(last);
+    if (!this.#isClosing) this.#remainders.put((source as FileSource).keyOf(column), remainder, sizeBytes);
+  }
+
+  /**
+   * Caches single-column reads, because queries over recent data read the same blocks repeatedly. Also caches reads of
+   * the times alone, which all series of a block share.
+   */
   async loadMany(requests: readonly SourceRequest[]): Promise<(() => ColumnBatch)[]> {
-    const keys = requests.map(({ source, columns }) =>
-      columns.length === 1 ? (source as FileSource).keyOf(columns[0] as number) : undefined,
-    );
+    const keys = requests.map(cacheKeyOf);
     const known = keys.map((key) => (key === undefined ? undefined : this.#columns.get(key)));
     const missing = requests.filter((_, i) => known[i] === undefined);
     const taken =
@@ -293,6 +309,7 @@ export class DataFile implements SourcePlace {
     this.#reader = undefined;
     this.#cache.clear();
     this.#columns.clear();
+    this.#remainders.clear();
   }
 
   /** Closes the file after another copy has replaced it. Reads that still use it fail and can be retried. */
@@ -303,6 +320,13 @@ export class DataFile implements SourcePlace {
     });
     await this.close();
   }
+}
+
+/** The key of a request in the column cache. Undefined if it has several columns. */
+function cacheKeyOf({ source, columns }: SourceRequest): number | undefined {
+  if (columns.length > 1) return undefined;
+  const key = (source as FileSource).keyOf(columns[0] ?? 0);
+  return columns.length === 0 ? -key : key;
 }
 
 async function openReader(disk: Disk, path: string): Promise<FileReader> {
