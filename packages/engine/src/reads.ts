@@ -40,8 +40,8 @@ export type StatisticsOf = (column: number) => ColumnStatistics | undefined;
 
 /**
  * A piece of one series in time order, merged and without deleted points. `statistics` stands in for all points in
- * [firstTime, lastTime], which are offsets from `base`. It is returned only if the caller's `useStatistics` agreed and
- * no newer version, deletion or range boundary touches these points.
+ * [firstTime, lastTime], which are offsets from `base`. It is returned only if the caller's `useStatistics` agreed to
+ * a span that contains these times.
  */
 export type SeriesPiece =
   | { readonly kind: "points"; readonly batch: ColumnBatch }

@@ -119,7 +119,7 @@ describe("reads", () => {
     expect(times).toEqual(range(1000, 2000));
   });
 
-  it("return statistics only for spans that no other version, deletion or range boundary touches", async () => {
+  it("return statistics for the spans within the range, corrected for other versions and deletions", async () => {
     const host = await start();
     for (const from of [0, 1000, 2000, 3000]) insert(host, rowsFrom(from, 1000));
     await host.flushMemtable();
@@ -129,10 +129,10 @@ describe("reads", () => {
     const useStatistics = (first: bigint) => asked.push(first) > 0;
     const request = { device: DEVICE, measurement: "s", range: { from: 0n, to: 3998n }, useStatistics, signal };
     const pieces = await collect(host.engine.pieces(request));
-    expect(asked).toEqual([0n]);
-    expect(pieces.map(({ kind }) => kind)).toEqual(["statistics", "points"]);
+    expect(asked).toEqual([0n, 1000n, 2000n, 1500n]);
+    expect(pieces.map(({ kind }) => kind)).toEqual(["statistics", "statistics", "statistics", "points"]);
     expect(pieces.map((piece) => (piece.kind === "points" ? piece.batch.rows : piece.statistics.count))).toEqual([
-      1000, 2898,
+      1000, 1000, 899, 999,
     ]);
   });
 
