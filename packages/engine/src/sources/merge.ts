@@ -85,10 +85,12 @@ export class ReadAhead {
 
   #following(source: Source, queue: readonly { readonly source: Source }[]): Source[] {
     const found: Source[] = [];
-    let values = source.rows * this.#wanted.length;
+    // Without a wanted series, only the times are read.
+    const width = Math.max(1, this.#wanted.length);
+    let values = source.rows * width;
     for (let i = queue.length - 1; i >= 0 && found.length + 1 < this.#blocks; i--) {
       const next = (queue[i] as { readonly source: Source }).source;
-      values += next.rows * this.#wanted.length;
+      values += next.rows * width;
       if (next.place !== source.place || values > MAX_VALUES) break;
       found.push(next);
     }

@@ -7,19 +7,18 @@ import {
   type Column,
   type ColumnBatch,
   type ColumnStatistics,
-  type ColumnValues,
-  DataType,
+  type DataType,
   emptyColumn,
   filterRows,
   hasFullColumn,
-  isPresent,
   lowerBound,
   selectColumns,
-  type TextVector,
   type TimeVector,
   typeAt,
   type Value,
 } from "@ringtide/tsfile";
+import { RangeTree } from "./range-tree.ts";
+import { type RowRange, withoutValues } from "./without-values.ts";
 
 /** A deletion record (tombstone): hides the points of `seriesIds` in [from, to] written before log position `index`. */
 export interface Deletion {
@@ -96,7 +95,13 @@ export class Deletions {
   }
 }
 
-/** The deletions that affect a source of log position `index` with times in [first, last]. */
+/** The search tree of each long list of deletions. It is built by the first search, and freed with the list. */
+const TREES = new WeakMap<readonly Deletion[], RangeTree<Deletion>>();
+
+/**
+ * The deletions that affect a source of log position `index` with times in [first, last], in the order of the list.
+ * The list must not change afterwards.
+ */
 export function deletionsOver(
   deletions: readonly Deletion[],
   index: number,
@@ -104,17 +109,18 @@ export function deletionsOver(
   last: bigint,
 ): readonly Deletion[] {
   if (deletions.length === 0) return NONE;
-  return deletions.filter((one) => one.index > index && one.from <= last && one.to >= first);
-}
-
-/** Rows [from, to) of a batch. */
-interface RowRange {
-  readonly from: number;
-  readonly to: number;
+  if (deletions.length <= SHORT)
+    return deletions.filter((one) => one.index > index && one.from <= last && one.to >= first);
+  let tree = TREES.get(deletions);
+  if (tree === undefined) {
+    tree = new RangeTree(deletions);
+    TREES.set(deletions, tree);
+  }
+  return tree.overlapping(first, last).filter((one) => one.index > index);
 }
 
 /** Finds the rows that deletions remove from a source. They are looked up once for all columns. */
-class DeletedRows {
+export class DeletedRows {
   /** Sorted by first row. */
   readonly #taken: readonly (RowRange & { readonly seriesIds: ReadonlySet<number> })[];
 
@@ -158,72 +164,6 @@ export function withoutEmptyRows(batch: ColumnBatch): ColumnBatch {
   return filterRows(batch, used);
 }
 
-/** Returns a copy of the column without the values in these row ranges, which must ascend and not overlap. */
-function withoutValues(column: Column, rows: number, ranges: readonly RowRange[]): Column {
-  if (ranges.length === 0) return column;
-  const present = new Uint8Array((rows + 7) >> 3);
-  let row = 0;
-  const keepUpTo = (end: number) => {
-    for (; row < end; row++)
-      if (isPresent(column, row)) present[row >> 3] = (present[row >> 3] as number) | (1 << (row & 7));
-  };
-  for (const { from, to } of ranges) {
-    keepUpTo(from);
-    row = to;
-  }
-  keepUpTo(rows);
-  return { ...zeroed(column, ranges), present };
-}
-
-/** Clears the removed cells: a cell without a value must hold 0 or the empty string. */
-function zeroed(column: ColumnValues, ranges: readonly RowRange[]): ColumnValues {
-  switch (column.type) {
-    case DataType.BOOLEAN:
-      return { type: column.type, values: filled(column.values.slice(), 0, ranges) };
-    case DataType.INT32:
-      return { type: column.type, values: filled(column.values.slice(), 0, ranges) };
-    case DataType.INT64:
-      return { type: column.type, values: filled(column.values.slice(), 0n, ranges) };
-    case DataType.FLOAT:
-      return { type: column.type, values: filled(column.values.slice(), 0, ranges) };
-    case DataType.DOUBLE:
-      return { type: column.type, values: filled(column.values.slice(), 0, ranges) };
-    case DataType.TEXT:
-    case DataType.BLOB:
-      return { type: column.type, values: emptied(column.values, ranges) };
-  }
-}
-
-function filled<V, A extends { fill(value: V, from: number, to: number): unknown }>(
-  values: A,
-  zero: V,
-  ranges: readonly RowRange[],
-): A {
-  for (const { from, to } of ranges) values.fill(zero, from, to);
-  return values;
-}
-
-function emptied({ offsets, bytes }: TextVector, ranges: readonly RowRange[]): TextVector {
-  const startOf = (row: number) => offsets[row] as number;
-  const cutBytes = ranges.reduce((sum, { from, to }) => sum + startOf(to) - startOf(from), 0);
-  const rest = new Uint8Array(bytes.length - cutBytes);
-  const moved = offsets.slice();
-  let cut = 0;
-  let kept = 0;
-  let row = 0;
-  for (const { from, to } of ranges) {
-    rest.set(bytes.subarray(kept, startOf(from)), kept - cut);
-    for (; row < from; row++) moved[row] = startOf(row) - cut;
-    moved.fill(startOf(from) - cut, from, to);
-    row = to;
-    kept = startOf(to);
-    cut += kept - startOf(from);
-  }
-  rest.set(bytes.subarray(kept), kept - cut);
-  for (; row < offsets.length; row++) moved[row] = startOf(row) - cut;
-  return { offsets: moved, bytes: rest };
-}
-
 /** A series that a read asks for. */
 export interface Wanted {
   readonly id: number;
@@ -246,6 +186,8 @@ export interface Source {
   /** First and last time, as offsets from `base`. */
   readonly first: number;
   readonly last: number;
+  /** True if the times are known to be evenly spaced from `first` to `last`. */
+  readonly hasRegularTimes?: boolean;
   /** The statistics of one column. Undefined when they are not known without loading the rows. */
   statistics(column: number): ColumnStatistics | undefined;
   /** For a source without statistics: the value of a column at the time `last`. Undefined when that is not known. */
@@ -266,7 +208,17 @@ export interface SourceRequest {
   readonly columns: readonly number[];
 }
 
+/** The statistics of the points that deletions leave of a block's column. */
+export interface Remainder {
+  /** Identifies the newest deletion that touches the column. No deletion is ever added before it. */
+  readonly newest: Pick<Deletion, "index" | "nth">;
+  readonly statistics: ColumnStatistics;
+}
+
 export interface SourcePlace {
+  /** The remainder that was last cached for a column. It may be of other deletions than the caller's. */
+  remainderOf(source: Source, column: number): Remainder | undefined;
+  keepRemainder(source: Source, column: number, remainder: Remainder): void;
   /** Reads several sources together. Each is decoded when its function is called. */
   loadMany(requests: readonly SourceRequest[]): Promise<(() => ColumnBatch)[]>;
 }
@@ -415,6 +367,7 @@ export function describeBlock(
     base: block.base,
     first: block.firstTime,
     last: block.lastTime,
+    hasRegularTimes: block.hasRegularTimes,
     statistics: (column) => block.statistics(column),
     decodedBytes: (column) => block.decodedColumnBytes(column),
     type: (column) => block.type(column),
