@@ -27,6 +27,10 @@ export const BENCH: Script = {
       file: "bench/cluster/growth.ts",
       description: "ingest, queries, memory and restart time at 10, 100 and 1000 million points",
     },
+    history: {
+      file: "bench/cluster/history.ts",
+      description: "queries over 100 and 1000 million points, with late rows, deletions and a TTL",
+    },
     continuous: { file: "bench/cluster/continuous.ts", description: "cost of 1,000 idle continuous queries" },
     catchup: {
       file: "bench/cluster/catch-up.ts",

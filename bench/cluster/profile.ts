@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stopCluster } from "@ringtide/cli";
-import { addProfile, type CpuProfile, printShares, type Spent } from "../support/cpu-profile.ts";
+import { addProfile, type CpuProfile, nowMicros, printShares, type Spent } from "../support/cpu-profile.ts";
 import { generate, Loader } from "../support/load.ts";
 import { benchArguments, openTarget } from "../support/target.ts";
 import { loadAverage } from "../support/usage.ts";
@@ -11,8 +11,6 @@ import { loadAverage } from "../support/usage.ts";
 const WARM_UP_MS = 8000;
 
 const args = benchArguments();
-
-const nowMicros = () => Number(process.hrtime.bigint() / 1000n);
 
 async function ingest(addresses: readonly string[], measureMs: number): Promise<readonly [from: number, to: number]> {
   const loader = await Loader.open("ingest", generate(), addresses);

@@ -7,7 +7,7 @@ import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { cpuMsPerCall } from "../support/cpu-per-call.ts";
 import { percentile, printColumns, short } from "../support/figures.ts";
-import { countOf } from "../support/flags.ts";
+import { countOf, onlyOf } from "../support/flags.ts";
 import { Fleet, MINUTE_MS, START_MS } from "../support/fleet/data.ts";
 import { askerOf, type Load, measureLoad, measureQuery, type Outcome } from "../support/fleet/measure.ts";
 import { ownSystem } from "../support/fleet/own-system.ts";
@@ -49,20 +49,11 @@ const sizes = flags.hosts.split(",").map((text) => {
   const hosts = countOf("hosts", text);
   const usual = Math.min(60, Math.ceil(HOST_MINUTES / hosts));
   const minutes = flags.minutes === undefined ? usual : countOf("minutes", flags.minutes);
-  return { hosts, minutes, queries: chosenQueries(queriesOf({ endMs: START_MS + minutes * MINUTE_MS })) };
+  return { hosts, minutes, queries: onlyOf(queriesOf(START_MS + minutes * MINUTE_MS), flags.only) };
 });
 const known = fleetPeers(flags.questdb);
 const chosen = flags.peers === "none" ? [] : chosenNames(known, flags.peers);
 const peers = findInstalled(known.filter(({ name }) => chosen.includes(name)));
-
-/** `--only` lists the beginnings of names. */
-function chosenQueries(all: readonly FleetQuery[]): readonly FleetQuery[] {
-  const only = flags.only?.split(",") ?? [""];
-  const unknown = only.find((start) => !all.some(({ name }) => name.startsWith(start)));
-  if (unknown !== undefined)
-    throw new Error(`--only: "${unknown}" is not one of ${all.map(({ name }) => name).join(", ")}`);
-  return all.filter(({ name }) => only.some((start) => name.startsWith(start)));
-}
 
 const loadText = ({ cpuNsPerPoint, rssMb }: Load): string =>
   `${short(cpuNsPerPoint)} ns of CPU per point, ${rssMb} MB resident`;

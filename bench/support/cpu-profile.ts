@@ -14,6 +14,9 @@ export interface CpuProfile {
   readonly timeDeltas: readonly number[];
 }
 
+/** Reads the clock that profiles use. */
+export const nowMicros = (): number => Number(process.hrtime.bigint() / 1000n);
+
 /** CPU time in µs, broken down in two ways. */
 export interface Spent {
   /** By package (ours or from npm), "Node.js", or V8's "(idle)", "(program)" and "(garbage collector)". */

@@ -1,9 +1,9 @@
-import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { stopCluster } from "@ringtide/cli";
+import { type LocalClusterState, stopCluster } from "@ringtide/cli";
 import { connect, type Session } from "@ringtide/client";
 import { flushEveryReplica } from "./checkpoint.ts";
-import { addProfile, printShares, type Spent } from "./cpu-profile.ts";
+import { addProfile, nowMicros, printShares, type Spent } from "./cpu-profile.ts";
 import { askProbe } from "./node-counts.ts";
 import { type Build, startBuild, THIS_BUILD } from "./two-builds.ts";
 import type { Watched } from "./watch-probe.ts";
@@ -39,6 +39,13 @@ export class WatchedCluster {
     this.#running = { ...build, session: await connect({ addresses: build.addresses, ...patience }) };
   }
 
+  /** Sets configuration keys of the stopped cluster. The launcher accepts them only for a new one. */
+  configure(flags: LocalClusterState["flags"]): void {
+    const path = join(this.#options.directory, "cluster.json");
+    const state = JSON.parse(readFileSync(path, "utf8")) as LocalClusterState;
+    writeFileSync(path, JSON.stringify({ ...state, flags }));
+  }
+
   get #started(): Build & { readonly session: Session } {
     if (this.#running === undefined) throw new Error("the cluster is not running");
     return this.#running;
@@ -72,9 +79,16 @@ export class WatchedCluster {
   async profile(directory: string, name: string, work: () => Promise<unknown>): Promise<void> {
     mkdirSync(directory, { recursive: true });
     const spent: Spent = { byPart: new Map(), byFunction: new Map() };
-    for (const [i, profile] of (await this.watch("profile", work)).entries()) {
+    // The summary omits the time that the profiler takes to start and stop.
+    let [fromMicros, toMicros] = [0, 0];
+    const profiles = await this.watch("profile", async () => {
+      fromMicros = nowMicros();
+      await work();
+      toMicros = nowMicros();
+    });
+    for (const [i, profile] of profiles.entries()) {
       writeFileSync(join(directory, `${name}-node${i + 1}.cpuprofile`), JSON.stringify(profile));
-      addProfile(spent, profile, 0, Number.POSITIVE_INFINITY);
+      addProfile(spent, profile, fromMicros, toMicros);
     }
     console.log(`\nprofile of ${name}`);
     printShares(spent);

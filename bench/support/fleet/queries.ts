@@ -31,7 +31,7 @@ export interface Question extends FleetQuery {
 }
 
 /** Each query reads the latest windows of its span, or all rows if there are fewer. */
-export function queriesOf({ endMs }: Pick<Fleet, "endMs">): FleetQuery[] {
+export function queriesOf(endMs: number): FleetQuery[] {
   const query = (
     name: string,
     kind: FleetQuery["kind"],
