@@ -107,13 +107,17 @@ export class DeviceBlocks {
         throw this.#indexes.fileOf(index).failureOf(error);
       }
     }
+    let inMemoryBytes = 0;
     const inMemory = device.inMemory.filter((source) => {
-      const { base, first, last } = source;
-      const isWanted = this.#isInRange(device, base, first, last) && columnsOfWanted(source, device.wanted).length > 0;
-      if (isWanted) this.#follow(base, first, last);
-      return isWanted;
+      const { base, first, last, rows } = source;
+      const columns = this.#isInRange(device, base, first, last) ? columnsOfWanted(source, device.wanted) : [];
+      if (columns.length === 0) return false;
+      this.#follow(base, first, last);
+      inMemoryBytes += rows * VALUE_BYTES * (device.wanted.length - columns.length + 1);
+      for (const column of columns) inMemoryBytes += source.decodedBytes(column);
+      return true;
     });
-    if (!this.#addBodies(firstBlock)) return undefined;
+    if (!this.#addBodies(firstBlock, inMemoryBytes)) return undefined;
     return { device, firstIndex, endIndex, firstBlock, inMemory, isInOrder: this.#isInOrder };
   }
 
@@ -163,10 +167,10 @@ export class DeviceBlocks {
     this.#end = last;
   }
 
-  /** Requests the bodies of the device just planned. Returns false, and requests none, if they are too large. */
-  #addBodies(firstBlock: number): boolean {
+  /** Requests the bodies of the device just planned. Returns false, and requests none, if the device is too large. */
+  #addBodies(firstBlock: number, inMemoryBytes: number): boolean {
     const [actions, costs] = [this.#actions, this.#costs];
-    let sizeBytes = 0;
+    let sizeBytes = inMemoryBytes;
     for (let block = firstBlock, at = 0; block < actions.length; block++, at += 4) {
       // Overlapping blocks may hide each other's values, so none can be left out or replaced by its statistics.
       if (!this.#isInOrder && actions[block] !== IGNORED) actions[block] = DECODED;
