@@ -88,6 +88,7 @@ export async function lastOfDevices(
     }
     const latestFirst = Array.from(files.entries()).sort(([, a], [, b]) => Number(b.maxTime - a.maxTime));
     for (const [version, file] of latestFirst) {
+      if (pacer.isDue) await pacer.pace();
       const { maxTime } = file;
       const open = run.filter((search) => search.needs(maxTime, version));
       if (open.length > 0) await searchFile(open, file, version, indexes);

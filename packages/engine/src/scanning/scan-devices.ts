@@ -8,6 +8,8 @@ import { type CapturedDevice, DeviceQueue, type ReadableReplica } from "./device
 
 /** A run is a number of consecutive devices whose indexes are read together. These limit its memory and its pauses. */
 const RUN_DEVICES = 512;
+/** One for each wanted series and each file, per device. */
+const RUN_LOOKUPS = 32_768;
 const RUN_INDEX_BYTES = 1024 * 1024;
 const RUN_BODY_BYTES = 1024 * 1024;
 
@@ -43,6 +45,7 @@ export async function scanDevices(
   const indexes = new DeviceIndexes();
   const blocks = new DeviceBlocks(indexes, request, visitor);
   while (!queue.isEmpty) {
+    if (pacer.isDue) await pacer.pace();
     request.signal.throwIfAborted();
     const files = replica.files().filter((file) => file.mayHaveTimes(request.range));
     const run = nextRun(queue, files, indexes, request, visitor);
@@ -72,8 +75,10 @@ function nextRun(
   const run: RunDevice[] = [];
   const maxPoints = devices.length <= FEW_DEVICES ? MANY_POINTS : Number.POSITIVE_INFINITY;
   indexes.clear();
-  for (let taken = 0; !queue.isEmpty && taken < RUN_DEVICES && indexes.sizeBytes < RUN_INDEX_BYTES; taken++) {
+  for (let taken = 0, lookups = 0; !queue.isEmpty && taken < RUN_DEVICES; taken++) {
+    if (lookups >= RUN_LOOKUPS || indexes.sizeBytes >= RUN_INDEX_BYTES) break;
     const device = queue.take();
+    lookups += device.wanted.length + files.length;
     const ranges = files.map((file) => file.indexOf(device.id));
     let [indexBytes, points, rows] = [0, 0, 0];
     for (let i = 0; i < files.length; i++) {
