@@ -78,7 +78,9 @@ export class DeviceKinds {
       const one = this.#context.reader.schema.find(device, name);
       if (one !== undefined) series.push(one);
     }
-    const level = this.#levels === undefined ? "" : levelOfNodes(nodes, this.#levels);
+    // A nested device may have the first series of a GROUP BY TAGS column, so it does not share its parent's kind.
+    const depth = this.#context.fragment.tagKeys === undefined ? "" : String(nodes.length);
+    const level = this.#levels === undefined ? depth : levelOfNodes(nodes, this.#levels);
     const signature = { patterns, series, candidates: count, level };
     if (this.#last === undefined || !this.#isSame(signature, this.#last.signature))
       this.#last = { signature, kind: this.#kindOf(signature) };

@@ -29,8 +29,8 @@ const MEMORY_PARTS = 8;
 const DEVICES_PER_STEP = 64;
 
 /**
- * Finds the kinds of all devices that the fragment's patterns select. Devices are in path order, except for SELECT LAST,
- * where they are in the order of their series.
+ * Finds the kinds of all devices that the fragment's patterns select. With ALIGN BY DEVICE, devices are in path order.
+ * Otherwise they are in the order of their series, which decides the order of rows or columns.
  */
 export async function findDevices(context: ReplicaContext): Promise<FoundDevices> {
   const { reader, budget, lastSeries: cache } = context;
@@ -67,7 +67,6 @@ function cacheKey({ reader, fragment }: ReplicaContext): string {
   const { patterns, visible, numbersSeries, tagKeys, operation, predicate, byDevice, maxMemoryBytes } = fragment;
   const levels = operation.kind === "aggregate" ? operation.levels : undefined;
   const filtered = byDevice ? leafSeries(predicate) : [];
-  const isLast = operation.kind === "last";
   return JSON.stringify([
     "devices",
     reader.group,
@@ -77,7 +76,7 @@ function cacheKey({ reader, fragment }: ReplicaContext): string {
     tagKeys,
     levels,
     filtered,
-    isLast,
+    byDevice,
     maxMemoryBytes,
   ]);
 }
@@ -106,13 +105,13 @@ async function* walk(
   const { fragment, reader, budget, pacer } = context;
   const maxDevices = Math.max(1, Math.floor(budget.maxBytes / MEMORY_PARTS / DEVICE_BYTES));
   const candidates = new DevicePaths(fragment.patterns);
-  const isLast = fragment.operation.kind === "last";
-  let skipsTo = after !== undefined && isLast ? `${after}.` : after;
+  const { byDevice } = fragment;
+  let skipsTo = after !== undefined && !byDevice ? `${after}.` : after;
   let [paths, kinds]: [string[], DeviceKind[]] = [[], []];
   let steps = 0;
-  for (const device of isLast ? candidates.inSeriesOrder(reader.schema) : candidates.inPathOrder(reader.schema)) {
+  for (const device of byDevice ? candidates.inPathOrder(reader.schema) : candidates.inSeriesOrder(reader.schema)) {
     if (++steps % DEVICES_PER_STEP === 0 || (kinds.at(-1)?.selected ?? 0) > DEVICES_PER_STEP) await pacer.pace();
-    if (skipsTo !== undefined && (isLast ? `${device}.` : device) <= skipsTo) continue;
+    if (skipsTo !== undefined && (byDevice ? device : `${device}.`) <= skipsTo) continue;
     skipsTo = undefined;
     const kind = found.of(device, candidates.patternsOf(device));
     if (kind === undefined) continue;
