@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { nullLogger, utf8Bytes } from "@ringtide/common";
 import { createCompute, createMetrics, openLevelKv, systemClock } from "@ringtide/common/node";
-import { type Command, Engine, encodeCommand, IndexCache } from "@ringtide/engine";
+import { type Command, Engine, encodeCommand, encodeCompaction, IndexCache } from "@ringtide/engine";
 import type { Dice } from "@ringtide/testkit/sql-model/dice";
 import { type ColumnBatch, columnFromValues, encodeBlock, eraOf, type Point, timesFromBigints } from "@ringtide/tsfile";
 import { unsyncedDisk } from "../../../../test/support/unsynced-disk.ts";
@@ -59,7 +59,7 @@ export class Engines {
 
   apply(engine: Engine, command: Command): void {
     const payload = encodeCommand(undefined, command);
-    for (const _ of engine.check(payload));
+    if (command.kind !== "insertPlain") for (const _ of engine.check(payload));
     const outcome = engine.apply(this.#next(engine), payload);
     if (!outcome.ok) throw new Error(`${outcome.code}: ${outcome.message}`);
   }
@@ -68,6 +68,17 @@ export class Engines {
     for (const engine of this.engines)
       engine.flushMemtable(this.#next(engine), new Uint8Array(0), { encoderVersion: 2, digestVersion: 1 });
     await Promise.all(this.engines.map((engine) => engine.settled()));
+  }
+
+  /** Compacts the files of each group into one. */
+  async compact(): Promise<void> {
+    for (const engine of this.engines) {
+      const inputs = engine.files().map(({ index }) => index);
+      if (inputs.length > 1)
+        engine.compact(this.#next(engine), encodeCompaction({ inputs, encoderVersion: 2, border: 0 }));
+    }
+    await this.flush();
+    await Promise.all(this.engines.map((engine) => engine.compacted()));
   }
 
   #next(engine: Engine): number {

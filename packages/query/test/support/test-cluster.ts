@@ -53,6 +53,7 @@ export class TestCluster implements QueryCluster {
   readonly memory = new FragmentMemory(64 << 20);
   lastNames: ByteCache<unknown> | undefined = lastNamesCache(64 << 20);
   takesPoints = false;
+  mixesDevices = false;
   visible: readonly string[] | undefined;
   /** Number of messages that the groups have sent. */
   messages = 0;
@@ -131,6 +132,7 @@ export class TestCluster implements QueryCluster {
       answers,
       lastNames: this.lastNames,
       takesPoints: this.takesPoints,
+      mixesDevices: this.mixesDevices,
       computesHere: this.computesHere,
     });
   }
