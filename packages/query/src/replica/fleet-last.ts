@@ -73,8 +73,9 @@ export async function* fleetLast(context: ReplicaContext, found: FoundDevices): 
         const next = paths[from + at + 1];
         // The series of a device below this one may come between its own. The next list is not known yet.
         const mayInterleave = next === undefined || (next.length > device.length && next.startsWith(`${device}.`));
+        rows.begin(device);
         if (points.isAlone[at] === 1) rows.addPoints(device, kind, await readAlone(context, device, kind));
-        else if (mayInterleave || !rows.isClearFor(device)) rows.addPoints(device, kind, heldPoints(points, at));
+        else if (mayInterleave) rows.addPoints(device, kind, heldPoints(points, at));
         else addDirectly(rows, device, kind, points, at);
         if (!rows.isFull) continue;
         yield* rows.take();

@@ -14,7 +14,6 @@ import {
 } from "@ringtide/tsfile";
 import { TextBuilder, textColumn } from "../columns.ts";
 import type { ResolvedSeries } from "../model.ts";
-import { comparePaths } from "../series.ts";
 import { encodeRows } from "../wire/rows.ts";
 import type { DeviceKind } from "./device-kinds.ts";
 import { perKind } from "./gather-devices.ts";
@@ -22,6 +21,10 @@ import type { ReplicaContext } from "./resolve.ts";
 
 const BATCH_ROWS = 8192;
 const BATCH_BYTES = 1024 * 1024;
+/** The coordinator holds a message of each group, so one may take only this part of the query's memory. */
+const MEMORY_PARTS = 64;
+/** The size of a row without its path and its text. */
+const ROW_BYTES = 40;
 
 /** A point that cannot be sent yet, because series of a device below its own may precede it. */
 interface Waiting extends Point {
@@ -51,21 +54,19 @@ export class LastRows {
   #storedPaths: (string | undefined)[] = [];
   #textLength = 0;
   /** In descending path order. */
-  #waiting: Waiting[] = [];
+  readonly #waiting: Waiting[] = [];
 
   constructor(context: ReplicaContext) {
     this.#context = context;
   }
 
   get isFull(): boolean {
-    return this.#times.length >= BATCH_ROWS || this.#paths.sizeBytes + this.#textLength >= BATCH_BYTES;
+    const rows = this.#times.length;
+    const maxBytes = Math.min(BATCH_BYTES, this.#context.budget.maxBytes / MEMORY_PARTS);
+    return rows >= BATCH_ROWS || rows * ROW_BYTES + this.#paths.sizeBytes + this.#textLength >= maxBytes;
   }
 
-  get hasWaiting(): boolean {
-    return this.#waiting.length > 0;
-  }
-
-  /** Adds a row. No row may be waiting, and no later row may have a smaller path. */
+  /** Adds a row. No waiting or later row may have a smaller path. */
   add(device: string, kind: DeviceKind, series: number, time: bigint, value: Value): void {
     const { type, storedPath, measurement } = kind.series[series] as ResolvedSeries;
     const bytes = this.#bytesOf(kind)[series] as { readonly name: Uint8Array; readonly type: Uint8Array };
@@ -84,14 +85,13 @@ export class LastRows {
     if (fragment.numbersSeries) this.#ids.push(BigInt(reader.schema.find(device, measurement)?.id ?? 0));
   }
 
-  /** Adds the points of any device. They wait until a later device shows that nothing precedes them. */
+  /** Adds the points of the current device. They wait until a later device shows that nothing precedes them. */
   addPoints(device: string, kind: DeviceKind, points: readonly (Point | undefined)[]): void {
-    this.#addWaiting(`${device}.`);
     const own = points.flatMap((point, series): Waiting[] => {
       const path = `${device}.${kind.series[series]?.measurement}`;
       return point === undefined ? [] : [{ ...point, path, device, kind, series }];
     });
-    this.#waiting = this.#waiting.concat(own).sort((a, b) => comparePaths(b.path, a.path));
+    for (const point of own.reverse()) this.#waiting.push(point);
   }
 
   /** Adds the waiting points with paths before `end`. Undefined means all. */
@@ -103,10 +103,9 @@ export class LastRows {
     }
   }
 
-  /** Returns true if `add` can be used for the series of this device. */
-  isClearFor(device: string): boolean {
-    if (this.hasWaiting) this.#addWaiting(`${device}.`);
-    return !this.hasWaiting;
+  /** Call it before adding a device's points. Those that still wait afterward follow all series of this device. */
+  begin(device: string): void {
+    if (this.#waiting.length > 0) this.#addWaiting(`${device}.`);
   }
 
   finish(): Iterable<Uint8Array> {
