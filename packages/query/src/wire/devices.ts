@@ -1,5 +1,5 @@
 import { type ByteReader, ByteWriter } from "@ringtide/common";
-import { type ColumnBatch, columnAt, type EncoderVersion, sliceBatch, valuesIn } from "@ringtide/tsfile";
+import { type ColumnBatch, columnAt, columnCountOf, type EncoderVersion, sliceBatch, valuesIn } from "@ringtide/tsfile";
 import { batchBytes, seriesTypeFrom, textColumn } from "../columns.ts";
 import type { DevicePart, DeviceRun, DevicesMessage, RowsMessage } from "../model.ts";
 import { readBatch, writeBatch } from "./batch.ts";
@@ -64,6 +64,8 @@ export function readDevices(input: ByteReader): DevicesMessage {
       patterns: readList(input, 4, () => input.u32()),
     }));
     const { columns, batch }: RowsMessage = readRowsMessage(input.bytes());
+    if (batch.rows > 0 && (batch.times === undefined || columnCountOf(batch) < (columns ?? series).length))
+      input.fail("rows of devices lack their times or a column");
     return { series, columns, batch };
   });
   const names: ColumnBatch = readBatch(input);
