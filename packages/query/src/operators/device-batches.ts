@@ -1,17 +1,21 @@
 import { utf8Bytes } from "@ringtide/common";
 import { type Column, type ColumnBatch, concatBatches, DataType, sliceBatch, takeRows } from "@ringtide/tsfile";
+import type { QueryPacer } from "../budget.ts";
 import { constantText } from "../columns.ts";
 import type { DevicePart, MergedRun } from "../model.ts";
 import { deviceStart } from "./devices.ts";
+import { MAX_ROWS } from "./merge.ts";
 
 /** Returns a part's rows with the columns of the result, without the Device column. */
 export type ProjectPart = (run: MergedRun) => ColumnBatch;
 
+/** Keeps a part until its last run. If devices have different measurements, all parts together are too large. */
 function cached(project: ProjectPart): ProjectPart {
   const batches = new Map<DevicePart, ColumnBatch>();
   return (run) => {
     const batch = batches.get(run.part) ?? project(run);
-    batches.set(run.part, batch);
+    if (run.from + run.rows < batch.rows) batches.set(run.part, batch);
+    else batches.delete(run.part);
     return batch;
   };
 }
@@ -21,11 +25,13 @@ export async function* batchesByDevice(
   merged: AsyncIterable<readonly MergedRun[]>,
   project: ProjectPart,
   marksDevices: boolean,
+  pacer: QueryPacer,
 ): AsyncGenerator<ColumnBatch> {
   let last: string | undefined;
   for await (const runs of merged) {
     const batchOf = cached(project);
     for (const run of runs) {
+      if (pacer.isDue) await pacer.pace();
       const { device, part, from, rows } = run;
       if (marksDevices && device !== last) yield deviceStart(device, part.series);
       last = device;
@@ -44,20 +50,23 @@ export async function* batchesOfDevices(
   merged: AsyncIterable<readonly MergedRun[]>,
   project: ProjectPart,
   columns: number,
+  pacer: QueryPacer,
 ): AsyncGenerator<ColumnBatch> {
+  const maxRows = Math.min(MAX_ROWS, MAX_CELLS / columns);
   for await (const all of merged) {
     const batchOf = cached(project);
     let runs: MergedRun[] = [];
-    let cells = 0;
+    let rows = 0;
     for (const run of all) {
       if (run.rows === 0) continue;
       const isSameEra = runs[0]?.part.batch.times?.base === run.part.batch.times?.base;
-      if (runs.length > 0 && (!isSameEra || cells + run.rows * columns > MAX_CELLS)) {
+      if (runs.length > 0 && (!isSameEra || rows + run.rows > maxRows)) {
         yield joined(runs, batchOf);
-        [runs, cells] = [[], 0];
+        await pacer.pace();
+        [runs, rows] = [[], 0];
       }
       runs.push(run);
-      cells += run.rows * columns;
+      rows += run.rows;
     }
     if (runs.length > 0) yield joined(runs, batchOf);
   }
@@ -70,7 +79,7 @@ function joined(runs: readonly MergedRun[], batchOf: ProjectPart): ColumnBatch {
   let rows = 0;
   for (const [part, ofPart] of Map.groupBy(runs, ({ part }) => part)) {
     const [first, last] = [ofPart[0] as MergedRun, ofPart.at(-1) as MergedRun];
-    slices.push(sliceBatch(batchOf(first), first.from, last.from + last.rows));
+    slices.push(sliceBatch(batchOf(last), first.from, last.from + last.rows));
     shifts.set(part, rows - first.from);
     rows += last.from + last.rows - first.from;
   }

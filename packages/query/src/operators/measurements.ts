@@ -1,5 +1,5 @@
 import { nameOfNode, RingtideError } from "@ringtide/common";
-import { entryOf } from "@ringtide/sql";
+import { aggregateResultType, entryOf } from "@ringtide/sql";
 import { type Column, type ColumnBatch, columnAt, DataType, emptyColumn, SeriesType, typeName } from "@ringtide/tsfile";
 import { constantText } from "../columns.ts";
 import {
@@ -51,8 +51,8 @@ export async function alignMeasurements(
     columns: [DEVICE, ...columns],
     batches:
       form === "mixed"
-        ? batchesOfDevices(runs, project, columns.length + 1)
-        : batchesByDevice(runs, project, form === "marked"),
+        ? batchesOfDevices(runs, project, columns.length + 1, run.pacer)
+        : batchesByDevice(runs, project, form === "marked", run.pacer),
     aligned: devices,
   };
 }
@@ -165,15 +165,23 @@ function projected(
     );
   const sent = new SentColumns(group, named, (at) => series[at]?.measurement ?? "");
   const positions = new Map(series.map(({ measurement }, at) => [measurement, at]));
+  const blanks = new Map<SeriesType, Column>();
   const values = columns.map((column, likely): Column => {
     if (column.constant !== undefined) return constantText(column.constant, batch.rows);
     const at = positions.get(column.key) ?? -1;
     const one = series[at];
-    const isSelected = items[column.item]?.patterns.some((pattern) => one?.patterns.includes(pattern)) === true;
+    const isSelected = one && items[column.item]?.patterns.some((pattern) => one.patterns.includes(pattern));
     // A device that was created during the query may have the measurement with another type.
-    if (!isSelected || (column.aggregate === undefined && one?.type !== column.type))
-      return emptyColumn(column.type, batch.rows);
+    if (one === undefined || isSelected !== true || typeInColumn(column, one.type) !== column.type) {
+      const blank = blanks.get(column.type) ?? emptyColumn(column.type, batch.rows);
+      blanks.set(column.type, blank);
+      return blank;
+    }
     return columnAt(batch, column.aggregate === undefined ? at : sent.placeOf({ ...column, item: WHOLE }, likely));
   });
   return { rows: batch.rows, times: step.hasTime ? batch.times : undefined, columns: values };
+}
+
+function typeInColumn({ aggregate }: MeasurementColumn, type: SeriesType): SeriesType {
+  return aggregate === undefined ? type : SeriesType[aggregateResultType(aggregate, typeName(type))];
 }

@@ -96,7 +96,7 @@ const REFILLS_AT_ONCE = 64;
 const MIN_SHARE = 2;
 /** The maximum cells (rows × columns) per batch, except that MIN_ROWS rows are always allowed. */
 const MAX_CELLS = 131072;
-const MAX_ROWS = 16384;
+export const MAX_ROWS = 16384;
 /** The cell limit including the columns of streams without rows in the batch, which are cheaper but not free. */
 const MAX_CELLS_WITH_BLANKS = 4 * MAX_CELLS;
 const MIN_ROWS = 64;

@@ -1,5 +1,6 @@
 import { type ColumnBatch, columnFromValues, type SeriesType, type Value, valueAt } from "@ringtide/tsfile";
 import type { MemoryBudget } from "../budget.ts";
+import { MAX_ROWS } from "../operators/merge.ts";
 import { HeldValues } from "./held-values.ts";
 
 /** The rows may take a quarter of the query's memory. */
@@ -47,8 +48,8 @@ export class HeldDevices {
   addRows(base: bigint, rows: number): boolean {
     const device = this.#device;
     const known = this.#rows[device] as number;
-    // A batch cannot span eras. Such a device is rare enough to be read again.
-    if (known === IS_READ_ALONE || (known > 0 && this.baseOf(device) !== base)) {
+    // The rows become one batch, which has one era and a limited size. Other devices are rare, and are read again.
+    if (known === IS_READ_ALONE || known + rows > MAX_ROWS || (known > 0 && this.baseOf(device) !== base)) {
       this.readAlone(device);
       return false;
     }
