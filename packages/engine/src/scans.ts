@@ -9,6 +9,7 @@ export interface ScannedSeries {
 
 /** A read of many devices. Its callbacks identify a device by its position in `devices`. */
 export interface DevicesRequest {
+  /** A request that passes the same array again must have the same `seriesOf`. It then saves the schema lookups. */
   readonly devices: readonly string[];
   readonly seriesOf: (device: number) => readonly ScannedSeries[];
   readonly range: TimeRange;

@@ -33,6 +33,7 @@ const ALWAYS: TimeRange = { from: MIN_TIME, to: MAX_TIME };
 
 /** Approximate memory of a cached column, on top of its encoded and decoded bytes. */
 const CACHED_COLUMN_BYTES = 800;
+const CACHED_RANGE_BYTES = 300;
 /** Approximate memory of a cached remainder without its texts. */
 const REMAINDER_BYTES = 450;
 
@@ -52,6 +53,8 @@ export class DataFile implements SourcePlace {
   readonly #holder: BlockHolder;
   /** Cached single-column batches. Whatever a read has decoded stays decoded. */
   readonly #columns: CachePart<ColumnBatch>;
+  /** Raw bytes that small scans have read, by their offset. */
+  readonly #ranges: CachePart<Uint8Array>;
   /** Cached with the indexes, so that the columns from which they are computed do not evict them. */
   readonly #remainders: CachePart<Remainder>;
   #isDamaged = false;
@@ -69,6 +72,7 @@ export class DataFile implements SourcePlace {
     this.#reader = reader;
     this.#cache = place.indexCache.part();
     this.#columns = place.indexCache.columnPart();
+    this.#ranges = place.indexCache.columnPart();
     this.#remainders = place.indexCache.part();
     this.#holder = { index: record.index, place: this, onGrowth: (blocks) => this.#keep(blocks) };
   }
@@ -263,6 +267,14 @@ export class DataFile implements SourcePlace {
     return this.#use((reader) => reader.readInto(offset, into));
   }
 
+  /** Like `readInto`, but through the cache. */
+  async readCached(offset: number, into: Uint8Array): Promise<void> {
+    const known = this.#isDamaged ? undefined : this.#ranges.get(offset);
+    if (known !== undefined && known.length >= into.length) return into.set(known.subarray(0, into.length));
+    await this.readInto(offset, into);
+    this.#ranges.put(offset, into.slice(), into.length + CACHED_RANGE_BYTES);
+  }
+
   get #readable(): FileReader {
     if (this.#refusal !== undefined) throw this.#refusal;
     if (this.#isClosing) throw new RingtideError("SHUTTING_DOWN", `${this.path} was closed during a read`);
@@ -309,6 +321,7 @@ export class DataFile implements SourcePlace {
     this.#reader = undefined;
     this.#cache.clear();
     this.#columns.clear();
+    this.#ranges.clear();
     this.#remainders.clear();
   }
 

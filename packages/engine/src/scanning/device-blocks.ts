@@ -54,7 +54,7 @@ export class DeviceBlocks {
   readonly #indexes: DeviceIndexes;
   readonly #request: DevicesRequest;
   readonly #visitor: DeviceVisitor;
-  readonly #bodies = new RangeReads();
+  readonly #bodies: RangeReads;
   /** One entry per block of all planned devices. */
   readonly #actions: number[] = [];
   /** For each block of the device being planned: its index, the range of its body, and its decoded size. */
@@ -81,6 +81,7 @@ export class DeviceBlocks {
 
   constructor(indexes: DeviceIndexes, request: DevicesRequest, visitor: DeviceVisitor) {
     this.#indexes = indexes;
+    this.#bodies = new RangeReads(request);
     this.#request = request;
     this.#visitor = visitor;
   }
@@ -124,7 +125,8 @@ export class DeviceBlocks {
   #planBlock(device: CapturedDevice, cursor: BlockCursor, index: number): void {
     const { base, firstTime, lastTime, rows } = cursor;
     const { wanted } = device;
-    let [bodyBytes, decodedBytes] = [-1, rows * VALUE_BYTES * (wanted.length + 1)];
+    let bodyBytes = -1;
+    let decodedBytes = rows * VALUE_BYTES * (wanted.length + 1);
     if (this.#isInRange(device, base, firstTime, lastTime))
       for (let i = 0, column = -1; i < wanted.length; i++) {
         column = cursor.columnOf((wanted[i] as Wanted).id, column + 1);
@@ -154,8 +156,10 @@ export class DeviceBlocks {
   /** Also sets `#from` and `#to` for the era. */
   #isInRange({ from }: CapturedDevice, base: bigint, first: number, last: number): boolean {
     if (base !== this.#base || from !== this.#fromTime) {
-      [this.#base, this.#fromTime] = [base, from];
-      [this.#from, this.#to] = [clampedOffset(base, from), clampedOffset(base, this.#request.range.to)];
+      this.#base = base;
+      this.#fromTime = from;
+      this.#from = clampedOffset(base, from);
+      this.#to = clampedOffset(base, this.#request.range.to);
     }
     return first <= this.#to && last >= this.#from && this.#from <= this.#to;
   }
@@ -169,7 +173,8 @@ export class DeviceBlocks {
 
   /** Requests the bodies of the device just planned. Returns false, and requests none, if the device is too large. */
   #addBodies(firstBlock: number, inMemoryBytes: number): boolean {
-    const [actions, costs] = [this.#actions, this.#costs];
+    const actions = this.#actions;
+    const costs = this.#costs;
     let sizeBytes = inMemoryBytes;
     for (let block = firstBlock, at = 0; block < actions.length; block++, at += 4) {
       // Overlapping blocks may hide each other's values, so none can be left out or replaced by its statistics.
@@ -272,7 +277,8 @@ export class DeviceBlocks {
   /** Removes deleted points, and rows outside the range. `index` is the log position of the block. */
   #visible(device: CapturedDevice, index: number, batch: ColumnBatch): ColumnBatch {
     const { base, offsets } = batch.times as TimeVector;
-    const [first, last] = [offsets[0] as number, offsets[offsets.length - 1] as number];
+    const first = offsets[0] as number;
+    const last = offsets[offsets.length - 1] as number;
     let kept = batch;
     if (device.deletions.length > 0) {
       const touching = deletionsOver(device.deletions, index, base + BigInt(first), base + BigInt(last));

@@ -1,20 +1,22 @@
 import { crc32c } from "@ringtide/common";
 import { BlockCursor, corrupt, type Range } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
+import type { DevicesRequest } from "../scans.ts";
 import { RangeReads } from "./range-reads.ts";
 
-/**
- * Holds the file indexes of some devices as bytes, and opens a cursor on each. It bypasses the index cache, because a
- * scan would evict everything else from it.
- */
+/** Holds the file indexes of some devices as bytes, and opens a cursor on each. */
 export class DeviceIndexes {
   readonly #cursor = new BlockCursor();
-  readonly #reads = new RangeReads();
+  readonly #reads: RangeReads;
   readonly #files: DataFile[] = [];
   /** The checksum of each index. Undefined once it has been verified. */
   readonly #crcs: (number | undefined)[] = [];
   readonly #starts: number[] = [];
   readonly #lengths: number[] = [];
+
+  constructor(request: DevicesRequest) {
+    this.#reads = new RangeReads(request);
+  }
 
   get count(): number {
     return this.#files.length;

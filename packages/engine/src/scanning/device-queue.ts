@@ -3,7 +3,8 @@ import { lowerBound, seriesTypeOf, storedType } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { Memtable } from "../memory/memtable.ts";
 import type { ReplicaState } from "../memory/state.ts";
-import type { DevicesRequest } from "../scans.ts";
+import type { DevicesRequest, ScannedSeries } from "../scans.ts";
+import type { Device, Schema } from "../schema/schema.ts";
 import type { Deletion, Source, Wanted } from "../sources/source.ts";
 
 /** The parts of a replica that reads use. */
@@ -32,33 +33,52 @@ const NO_ID = 0;
 const NO_SOURCES: readonly Source[] = [];
 const DEVICES_PER_STEP = 1024;
 
-/** Hands out the devices of a request in the order of the data files: by slot, then by id. */
+/** The ids of a request's devices and series, in the order of the data files: by slot, then by id. */
+interface Ids {
+  /** They are valid while the schema has this version. */
+  readonly version: symbol;
+  /** The position of each device in the request. */
+  readonly order: Uint32Array;
+  /** For each device, its id and then the ids of its series. Undefined until the list is scanned a second time. */
+  ids: Uint32Array | undefined;
+}
+
+/**
+ * Looking up a large fleet in the schema takes a quarter of a scan. A caller that repeats a query passes the same list
+ * again, and an entry lives as long as that list.
+ */
+const KNOWN_IDS = new WeakMap<readonly string[], Ids>();
+
+/** Hands out the devices of a request in the order of the data files. */
 export class DeviceQueue {
   readonly #replica: ReadableReplica;
   readonly #request: DevicesRequest;
-  readonly #order: Uint32Array;
+  readonly #known: Ids;
+  readonly #ids: Uint32Array | undefined;
   #next = 0;
+  #nextId = 0;
 
-  private constructor(replica: ReadableReplica, request: DevicesRequest, order: Uint32Array) {
+  private constructor(replica: ReadableReplica, request: DevicesRequest, known: Ids) {
     this.#replica = replica;
     this.#request = request;
-    this.#order = order;
+    this.#known = known;
+    this.#ids = known.ids;
   }
 
   static async of(replica: ReadableReplica, request: DevicesRequest, pacer: Pacer): Promise<DeviceQueue> {
-    const { devices } = request;
-    // A key has the slot in its high bits and the id in its low ones. Sorting plain numbers needs no callback.
-    const keys = new Float64Array(devices.length);
-    for (let at = 0; at < devices.length; at++) {
-      if (at % DEVICES_PER_STEP === 0 && pacer.isDue) await pacer.pace();
-      const device = replica.state.schema.device(devices[at] as string);
-      keys[at] = device === undefined ? -1 - at : device.slot * 2 ** 32 + device.id;
+    const { schema } = replica.state;
+    const { version } = schema;
+    let known = KNOWN_IDS.get(request.devices);
+    if (known?.version === version) known.ids ??= await idsOf(schema, request, known.order, pacer);
+    else {
+      known = { version, order: await fileOrder(schema, request.devices, pacer), ids: undefined };
+      KNOWN_IDS.set(request.devices, known);
     }
-    return new DeviceQueue(replica, request, await positionsInOrder(keys, pacer));
+    return new DeviceQueue(replica, request, known);
   }
 
   get isEmpty(): boolean {
-    return this.#next === this.#order.length;
+    return this.#next === this.#known.order.length;
   }
 
   /**
@@ -68,13 +88,13 @@ export class DeviceQueue {
   take(): CapturedDevice {
     const { state, flushing } = this.#replica;
     const { devices, seriesOf, range, floorOf } = this.#request;
-    const at = this.#order[this.#next++] as number;
+    const at = this.#known.order[this.#next++] as number;
     const path = devices[at] as string;
-    const device = state.schema.device(path);
-    const id = device?.id ?? NO_ID;
-    const wanted = seriesOf(at).map(({ measurement, type }): Wanted => {
-      const series = device?.byName.get(measurement);
-      return series !== undefined && seriesTypeOf(series) === type ? series : { id: NO_ID, type: storedType(type) };
+    const ids = this.#known.version === state.schema.version ? this.#ids : undefined;
+    const device = ids === undefined ? state.schema.device(path) : undefined;
+    const id = ids?.[this.#nextId++] ?? device?.id ?? NO_ID;
+    const wanted = seriesOf(at).map((series): Wanted => {
+      return { id: ids?.[this.#nextId++] ?? idOf(device, series), type: storedType(series.type) };
     });
     let inMemory = NO_SOURCES;
     for (const memtable of flushing()) inMemory = inMemory.concat(memtable.sourcesOf(id));
@@ -84,6 +104,43 @@ export class DeviceQueue {
     const from = floor !== undefined && floor > range.from ? floor : range.from;
     return { at, id, wanted, inMemory, deletions: state.deletions.of(id), from };
   }
+}
+
+function idOf(device: Device | undefined, { measurement, type }: ScannedSeries): number {
+  const series = device?.byName.get(measurement);
+  return series !== undefined && seriesTypeOf(series) === type ? series.id : NO_ID;
+}
+
+async function idsOf(
+  schema: Schema,
+  { devices, seriesOf }: DevicesRequest,
+  order: Uint32Array,
+  pacer: Pacer,
+): Promise<Uint32Array> {
+  const ids = new Uint32Array(order.reduce((count, at) => count + 1 + seriesOf(at).length, 0));
+  let next = 0;
+  let pacedAt = 0;
+  for (const at of order) {
+    if (next - pacedAt >= DEVICES_PER_STEP) {
+      pacedAt = next;
+      await pacer.pace();
+    }
+    const device = schema.device(devices[at] as string);
+    ids[next++] = device?.id ?? NO_ID;
+    for (const series of seriesOf(at)) ids[next++] = idOf(device, series);
+  }
+  return ids;
+}
+
+async function fileOrder(schema: Schema, devices: readonly string[], pacer: Pacer): Promise<Uint32Array> {
+  // A key has the slot in its high bits and the id in its low ones. Sorting plain numbers needs no callback.
+  const keys = new Float64Array(devices.length);
+  for (let at = 0; at < devices.length; at++) {
+    if (at % DEVICES_PER_STEP === 0 && pacer.isDue) await pacer.pace();
+    const device = schema.device(devices[at] as string);
+    keys[at] = device === undefined ? -1 - at : device.slot * 2 ** 32 + device.id;
+  }
+  return await positionsInOrder(keys, pacer);
 }
 
 /** Returns the positions of the keys in ascending order of the keys. Equal keys keep their order. */

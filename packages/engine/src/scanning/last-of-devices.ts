@@ -74,7 +74,7 @@ export async function lastOfDevices(
   pacer: Pacer,
 ): Promise<void> {
   const queue = await DeviceQueue.of(replica, request, pacer);
-  const indexes = new DeviceIndexes();
+  const indexes = new DeviceIndexes(request);
   while (!queue.isEmpty) {
     if (pacer.isDue) await pacer.pace();
     request.signal.throwIfAborted();

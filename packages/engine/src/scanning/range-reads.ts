@@ -1,5 +1,6 @@
 import { inLanes } from "@ringtide/common";
 import type { DataFile } from "../files/data-file.ts";
+import type { DevicesRequest } from "../scans.ts";
 
 /** One read of a file, and its position in the buffer. */
 interface Span {
@@ -15,9 +16,12 @@ const MAX_GAP_BYTES = 32 * 1024;
 const MAX_GAPS_BYTES = 4 * 1024 * 1024;
 /** The thread pool also serves the log, so a scan must not fill it. */
 const CONCURRENT_READS = 4;
+/** Dashboards read the same few devices repeatedly. A larger scan would evict everything else from the cache. */
+const MAX_CACHED_DEVICES = 256;
 
 /** Collects byte ranges of data files, and reads them into one buffer. Nearby ranges of a file share a read. */
 export class RangeReads {
+  readonly #isCached: boolean;
   bytes = new Uint8Array(0);
   /** The size of the ranges, without the gaps between them. */
   wantedBytes = 0;
@@ -26,6 +30,10 @@ export class RangeReads {
   readonly #lastSpans = new Map<DataFile, Span>();
   readonly #spanOf: Span[] = [];
   readonly #starts: number[] = [];
+
+  constructor({ devices }: Pick<DevicesRequest, "devices">) {
+    this.#isCached = devices.length <= MAX_CACHED_DEVICES;
+  }
 
   /** Returns the number of the range. Add the ranges of each file in ascending order, so that they can be combined. */
   add(file: DataFile, start: number, length: number): number {
@@ -52,9 +60,10 @@ export class RangeReads {
       sizeBytes += span.end - span.start;
     }
     if (sizeBytes > this.bytes.length) this.bytes = new Uint8Array(Math.ceil(1.25 * sizeBytes));
-    await inLanes(this.#spans, CONCURRENT_READS, ({ file, start, end, at }) =>
-      file.readInto(start, this.bytes.subarray(at, at + end - start)),
-    );
+    await inLanes(this.#spans, CONCURRENT_READS, ({ file, start, end, at }) => {
+      const into = this.bytes.subarray(at, at + end - start);
+      return this.#isCached ? file.readCached(start, into) : file.readInto(start, into);
+    });
   }
 
   /** The position of a range in `bytes`, after `load`. */

@@ -18,8 +18,8 @@ const MAX_INDEX_BYTES = 128 * 1024;
 const MAX_ROWS_IN_MEMORY = 2048;
 
 /**
- * A request for a few devices with many points each skips them all. Their indexes and columns fit the cache, which only
- * reads of single devices use.
+ * A request for a few devices with many points each skips them all. Reads of single devices cache their summaries and
+ * decoded columns.
  */
 const FEW_DEVICES = 1000;
 const MANY_POINTS = 20_000;
@@ -42,7 +42,7 @@ export async function scanDevices(
   pacer: Pacer,
 ): Promise<void> {
   const queue = await DeviceQueue.of(replica, request, pacer);
-  const indexes = new DeviceIndexes();
+  const indexes = new DeviceIndexes(request);
   const blocks = new DeviceBlocks(indexes, request, visitor);
   while (!queue.isEmpty) {
     if (pacer.isDue) await pacer.pace();
@@ -80,7 +80,9 @@ function nextRun(
     const device = queue.take();
     lookups += device.wanted.length + files.length;
     const ranges = files.map((file) => file.indexOf(device.id));
-    let [indexBytes, points, rows] = [0, 0, 0];
+    let indexBytes = 0;
+    let points = 0;
+    let rows = 0;
     for (let i = 0; i < files.length; i++) {
       indexBytes += ranges[i]?.length ?? 0;
       if (ranges[i] !== undefined) points += (files[i] as DataFile).pointsPerDevice;

@@ -5,7 +5,7 @@ import { encodeDevices, encodeOneDevice } from "../wire/devices.ts";
 import type { AggregateOperation } from "./aggregate.ts";
 import { type DeviceKind, seriesOfDevice } from "./device-kinds.ts";
 import { aggregateResults, type DeviceResults, rawResults } from "./device-results.ts";
-import { type DeviceList, deviceLists, type FoundDevices } from "./found-devices.ts";
+import { type DeviceList, deviceLists, type FoundDevices, partOfList } from "./found-devices.ts";
 import { scanList } from "./gather-devices.ts";
 import { HeldDevices } from "./held-devices.ts";
 import type { RawOperation } from "./raw.ts";
@@ -38,7 +38,7 @@ export async function* runByDevice(
   let size = limit === undefined ? Number.POSITIVE_INFINITY : FIRST_LIMITED_DEVICES;
   for await (const all of deviceLists(context, found)) {
     for (let from = 0; from < all.paths.length && !sender.isDone; ) {
-      const list = { paths: all.paths.slice(from, from + size), kinds: all.kinds.slice(from, from + size) };
+      const list = partOfList(all, from, from + size);
       const held = await scan(context, results, list);
       const fitting = Math.floor((FILL * held.maxBytes * held.count) / held.values.sizeBytes) || 1;
       if (held.isFull && list.paths.length > 1) size = Math.min(fitting, list.paths.length - 1);

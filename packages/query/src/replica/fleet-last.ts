@@ -1,7 +1,7 @@
 import type { LastVisitor } from "@ringtide/engine";
 import { MAX_TIME, type Point, type Value } from "@ringtide/tsfile";
 import { type DeviceKind, seriesOfDevice } from "./device-kinds.ts";
-import { type DeviceList, deviceLists, type FoundDevices } from "./found-devices.ts";
+import { type DeviceList, deviceLists, type FoundDevices, partOfList } from "./found-devices.ts";
 import { HeldValues } from "./held-values.ts";
 import { LastRows } from "./last-rows.ts";
 import { lastPassing, passes, timeJudge } from "./nearest-point.ts";
@@ -64,7 +64,7 @@ export async function* fleetLast(context: ReplicaContext, found: FoundDevices): 
     for (let from = 0, to = 0; from < paths.length; from = to) {
       for (let series = 0; to < paths.length && (series < maxSeries || to === from); to++)
         series += (kinds[to] as DeviceKind).selected;
-      const list = { paths: paths.slice(from, to), kinds: kinds.slice(from, to) };
+      const list = partOfList({ paths, kinds }, from, to);
       const points = await pointsOf(context, list);
       const heldBytes = points.times.length * POINT_BYTES;
       budget.reserve(heldBytes);

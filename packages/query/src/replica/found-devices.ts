@@ -53,11 +53,14 @@ export async function findDevices(context: ReplicaContext): Promise<FoundDevices
   budget.reserve(found.first.paths.length * DEVICE_BYTES);
   // The alias reader learns the aliases during the walk, so a later query must walk again.
   if (!hasAliases && version === reader.schema.version)
-    cache.put(key, found, kindsBytes(found) + found.first.paths.length * CACHED_DEVICE_BYTES);
+    cache.put(key, found, kindsBytes(found) + cachedBytes(found.first));
   return found;
 }
 
-const CACHED_DEVICE_BYTES = 20;
+/** Includes the ids that the engine keeps for a list: two numbers per device and one per series. */
+function cachedBytes({ kinds }: DeviceList): number {
+  return kinds.reduce((bytes, { stored }) => bytes + 28 + 4 * stored.length, 0);
+}
 
 function kindsBytes({ kinds }: FoundDevices): number {
   return kinds.reduce((bytes, kind) => bytes + kindBytes(kind), 0);
@@ -79,6 +82,12 @@ function cacheKey({ reader, fragment }: ReplicaContext): string {
     byDevice,
     maxMemoryBytes,
   ]);
+}
+
+/** Returns devices [from, to) of a list. A complete list keeps its identity, so that the engine recognizes it. */
+export function partOfList(list: DeviceList, from: number, to: number): DeviceList {
+  const { paths, kinds } = list;
+  return from === 0 && to >= paths.length ? list : { paths: paths.slice(from, to), kinds: kinds.slice(from, to) };
 }
 
 /** The selected series of each kind's first device, in path order. They determine the columns of the result. */

@@ -86,7 +86,8 @@ export class BlockCursor {
   }
 
   #readEntry(): void {
-    const [view, at] = [this.#view, this.#at];
+    const view = this.#view;
+    const at = this.#at;
     if (at + ENTRY_HEAD_BYTES > this.#end) throw malformed("an index entry is truncated");
     this.#nextBodyOffset = view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
     this.#blocksLeft = view.getUint32(at + 8, true);
@@ -96,15 +97,18 @@ export class BlockCursor {
   }
 
   #readHeader(): void {
-    const [view, at] = [this.#view, this.#at];
+    const view = this.#view;
+    const at = this.#at;
     if (at + FIXED_BYTES > this.#end) throw malformed("its header extends past the index");
     const end = at + FIXED_BYTES + view.getUint32(at + 12, true);
     this.rows = view.getUint32(at + 4, true);
     if (end + 4 > this.#end || this.rows > MAX_BLOCK_ROWS || view.getUint16(at + 8, true) !== this.#columnCount)
       throw malformed("its header does not match the index");
-    const [low, high] = [view.getInt32(at + 16, true), view.getInt32(at + 20, true)];
+    const low = view.getInt32(at + 16, true);
+    const high = view.getInt32(at + 20, true);
     if (low !== this.#baseLow || high !== this.#baseHigh) {
-      [this.#baseLow, this.#baseHigh] = [low, high];
+      this.#baseLow = low;
+      this.#baseHigh = high;
       this.base = view.getBigInt64(at + 16, true);
     }
     this.firstTime = view.getFloat64(at + 24, true);
@@ -138,7 +142,9 @@ export class BlockCursor {
 
   /** Returns the column of a series, or -1. Position `guess` is tried first. */
   columnOf(seriesId: number, guess: number): number {
-    const [view, at, count] = [this.#view, this.#idsAt, this.#columnCount];
+    const view = this.#view;
+    const at = this.#idsAt;
+    const count = this.#columnCount;
     if (guess < count && view.getUint32(at + 4 * guess, true) === seriesId) return guess;
     for (let i = 0; i < count; i++) if (view.getUint32(at + 4 * i, true) === seriesId) return i;
     return -1;
@@ -179,7 +185,8 @@ export class BlockCursor {
 
   /** Decodes the times. `bodyAt` is the position of the block's body in the buffer of `useBodies`. */
   times(bodyAt: number): TimeVector {
-    const [view, at] = [this.#view, this.#headerAt];
+    const view = this.#view;
+    const at = this.#headerAt;
     const source = this.#part(bodyAt, 0, view.getUint32(at + 40, true), view.getUint32(at + 44, true));
     const offsets = pooledValues(DataType.DOUBLE, this.rows).values as Float64Array;
     decodeTimes(source, view.getUint8(at + 3), this.rows, this.firstTime, this.lastTime, offsets);
