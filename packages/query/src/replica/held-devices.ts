@@ -5,6 +5,7 @@ import { HeldValues } from "./held-values.ts";
 
 /** The rows may take a quarter of the query's memory. */
 const MEMORY_PARTS = 4;
+const SAMPLED_DEVICES = 512;
 const IS_READ_ALONE = -1;
 
 /**
@@ -35,8 +36,11 @@ export class HeldDevices {
     return this.#budget.maxBytes / MEMORY_PARTS;
   }
 
+  /** Also true if the devices so far show that the rest will not fit. A scan's order samples the list at random. */
   get isFull(): boolean {
-    return this.values.sizeBytes > this.maxBytes;
+    const devices = this.#rows.length;
+    const isForeseen = this.count >= SAMPLED_DEVICES && this.count <= devices / 4;
+    return this.values.sizeBytes * (isForeseen ? devices / this.count : 1) > this.maxBytes;
   }
 
   begin(device: number): void {
