@@ -1,0 +1,96 @@
+import { amount, seeds } from "@ringtide/testkit/testing";
+import { columnAt, computeStatistics, type DataType, MAX_TIME, type TimeVector } from "@ringtide/tsfile";
+import { expect, it } from "vitest";
+import type { Engine } from "../src/engine.ts";
+import type { DevicesRequest } from "../src/scans.ts";
+import { lastOf, type ScannedDevice, scanned } from "./scan-results.ts";
+import { collect, rowsOf } from "./support/blocks.ts";
+import { useHosts } from "./support/fixtures.ts";
+import { Model } from "./support/model.ts";
+import { SeededRandom } from "./support/random.ts";
+import { randomCommand, randomRange } from "./support/workload.ts";
+
+const start = useHosts();
+const { signal } = new AbortController();
+
+/** Some series of each device in any order, some of them twice, and sometimes a TTL. */
+function randomRequest(random: SeededRandom, model: Model): DevicesRequest {
+  const devices = model.devices();
+  const series = devices.map((device) =>
+    Array.from({ length: 1 + random.below(4) }, () => {
+      const measurement = random.pick(model.measurements(device));
+      return { measurement, type: model.type(device, measurement) as DataType };
+    }),
+  );
+  const floors = new Map(devices.filter(() => random.chance(30)).map((device) => [device, randomRange(random).from]));
+  const seriesOf = (at: number) => series[at] ?? [];
+  return { devices, seriesOf, range: randomRange(random), floorOf: (device) => floors.get(device), signal };
+}
+
+/** The count, the first point and the last point of a series. */
+function summaryOf({ pieces }: ScannedDevice, series: number): unknown {
+  const spans = pieces
+    .flatMap((piece) => {
+      if ("series" in piece) return piece.series === series ? [piece] : [];
+      const { base } = piece.times as TimeVector;
+      return [{ base, statistics: computeStatistics(columnAt(piece, series), piece.times) }];
+    })
+    .filter(({ statistics }) => statistics.count > 0);
+  const [first, last] = [spans[0], spans.at(-1)];
+  return [
+    spans.reduce((count, { statistics }) => count + statistics.count, 0),
+    first && [first.base + BigInt(first.statistics.firstTime), first.statistics.first],
+    last && [last.base + BigInt(last.statistics.lastTime), last.statistics.last],
+  ];
+}
+
+/** Returns how many statistics and last points were compared. */
+async function compare(engine: Engine, model: Model, request: DevicesRequest): Promise<[number, number]> {
+  const release = engine.hold();
+  const withRows = await scanned(engine, request);
+  const withStatistics = await scanned(engine, request, { takesStatistics: () => true });
+  const lasts = await lastOf(engine, request);
+  for (const [at, device] of request.devices.entries()) {
+    const measurements = request.seriesOf(at).map(({ measurement }) => measurement);
+    const floor = request.floorOf?.(device) ?? request.range.from;
+    const range = { ...request.range, ...(floor > request.range.from && { from: floor }) };
+    expect(withRows[at]?.rows).toEqual(model.rows(device, measurements, range));
+    if (range.from <= range.to && new Set(measurements).size === measurements.length) {
+      const alone = engine.scan({ device, measurements, range, descending: false, signal });
+      expect(withRows[at]?.rows).toEqual(rowsOf(await collect(alone)));
+    }
+    for (const [series, measurement] of measurements.entries()) {
+      const points = model.points(device, measurement, range);
+      expect(summaryOf(withStatistics[at] as ScannedDevice, series)).toEqual([points.length, points[0], points.at(-1)]);
+      if (lasts[at] === "skipped") continue;
+      const last = model.points(device, measurement, { from: range.from, to: MAX_TIME }).at(-1);
+      expect(lasts[at]?.[series]).toEqual(last && { time: last[0], value: last[1] });
+      if (last !== undefined) expect([lasts[at]?.[series]]).toEqual(await engine.last(device, [measurement]));
+    }
+  }
+  release();
+  const statistics = withStatistics.flatMap((one) => one?.pieces ?? []).filter((piece) => "series" in piece);
+  return [statistics.length, lasts.flat().filter((point) => point !== "skipped").length];
+}
+
+it.each(seeds(amount(1, 20)))("reads of many devices equal those of single ones, seed %i", async (seed) => {
+  const random = new SeededRandom(seed);
+  const model = new Model();
+  const host = await start({ blockRows: 16 });
+  const counts: [number, number][] = [];
+  for (let step = 1; step <= 200; step++) {
+    const command = randomCommand(random, model);
+    if (host.apply(command).ok) model.apply(command);
+    if (random.chance(12)) host.append("close");
+    if (random.chance(8)) await host.engine.settled();
+    if (step % 50 === 0) {
+      await host.flushMemtable();
+      const files = host.engine.files().map(({ index }) => index);
+      await host.compact(step % 100 === 0 ? files : files.slice(0, -1));
+    }
+    for (let left = step % 50 === 0 ? 10 : random.below(2); left > 0; left--)
+      counts.push(await compare(host.engine, model, randomRequest(random, model)));
+  }
+  expect(counts.some(([statistics]) => statistics > 0)).toBe(true);
+  expect(counts.some(([, lasts]) => lasts > 0)).toBe(true);
+});

@@ -1,0 +1,198 @@
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { type Clock, RingtideError, wrapDisk, wrapFile } from "@ringtide/common";
+import { DataType } from "@ringtide/tsfile";
+import { describe, expect, it } from "vitest";
+import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
+import type { DevicesRequest } from "../src/scans.ts";
+import { lastOf, scanned, visitorOf } from "./scan-results.ts";
+import { block, range } from "./support/blocks.ts";
+import { HastyClock } from "./support/clocks.ts";
+import { flipByte, regionsOf } from "./support/damage.ts";
+import { ALWAYS, expectedRows, insert, rowsFrom, useHosts } from "./support/fixtures.ts";
+import type { Host, HostOptions } from "./support/host.ts";
+import { overriding } from "./support/overriding.ts";
+
+const start = useHosts();
+const { signal } = new AbortController();
+const S = [{ measurement: "s", type: DataType.DOUBLE }];
+
+const devicesOf = (count: number) => range(0, count).map((at) => `root.sg.d${at}`);
+
+function requestOf(devices: readonly string[], more: Partial<DevicesRequest> = {}): DevicesRequest {
+  return { devices, seriesOf: () => S, range: ALWAYS, signal, ...more };
+}
+
+function insertAll(host: Host, devices: readonly string[], from: number): void {
+  insert(host, ...devices.map((device) => rowsFrom(from, 3, device)));
+}
+
+/** Each file has three rows of each device. */
+async function fleet(devices: readonly string[], files: number, options: HostOptions = {}): Promise<Host> {
+  const host = await start(options);
+  for (let file = 0; file < files; file++) {
+    insertAll(host, devices, 3 * file);
+    await host.flushMemtable();
+  }
+  return host;
+}
+
+describe("disk reads", () => {
+  async function readsOf(count: number): Promise<Record<string, number>> {
+    let reads = 0;
+    const real = unsyncedDisk();
+    const disk = wrapDisk(real, {
+      open: async (path, mode) => {
+        const file = await real.open(path, mode);
+        const read: typeof file.read = (into, offset) => {
+          reads++;
+          return file.read(into, offset);
+        };
+        return wrapFile(file, { read });
+      },
+    });
+    const devices = devicesOf(count);
+    const { engine } = await fleet(devices, 3, { disk });
+    const counted = async (read: () => Promise<unknown>) => {
+      reads = 0;
+      await read();
+      return reads;
+    };
+    return {
+      rows: await counted(() => scanned(engine, requestOf(devices))),
+      statistics: await counted(() => scanned(engine, requestOf(devices), { takesStatistics: () => true })),
+      unneeded: await counted(() => scanned(engine, requestOf(devices), { needsBlock: () => false })),
+      recent: await counted(() => scanned(engine, requestOf(devices, { range: { from: 7n, to: 99n } }))),
+      last: await counted(() => lastOf(engine, requestOf(devices))),
+    };
+  }
+
+  it.each([20, 200])("are one of the index and one of the bodies per needed file, for %i devices", async (count) => {
+    expect(await readsOf(count)).toEqual({ rows: 6, statistics: 3, unneeded: 3, recent: 2, last: 1 });
+  });
+});
+
+describe("a damaged file", () => {
+  const devices = devicesOf(5);
+
+  it.each(["header", "blocks", "index", "directory", "trailer"] as const)(
+    "fails the reads that need its %s, and is marked for repair",
+    async (region) => {
+      const host = await fleet(devices, 2);
+      const name = host.engine.files()[1]?.name ?? "";
+      const path = join(host.filesDirectory, name);
+      const [from, to] = regionsOf(path)[region];
+      const corrupt = { code: "DISK_CORRUPT", details: { file: name } };
+      const damaged = () => host.engine.damagedFiles().map((file) => file.name);
+      for (const at of [from, to - 1]) {
+        flipByte(path, at);
+        await host.restart();
+        await expect(scanned(host.engine, requestOf(devices))).rejects.toMatchObject(corrupt);
+        expect(damaged()).toEqual([name]);
+        await host.restart();
+        const last = lastOf(host.engine, requestOf(devices));
+        if (region === "blocks") expect(await last).toEqual(devices.map(() => [{ time: 5n, value: 5 }]));
+        else await expect(last).rejects.toMatchObject(corrupt);
+        expect(damaged()).toEqual(region === "blocks" ? [] : [name]);
+        flipByte(path, at);
+      }
+    },
+  );
+
+  it("that could not be opened is not skipped by time", async () => {
+    const host = await fleet(devices, 1);
+    insertAll(host, devices, 100);
+    rmSync(join(host.filesDirectory, host.engine.files()[0]?.name ?? ""));
+    await host.restart();
+    const request = requestOf(devices, { range: { from: 100n, to: 200n } });
+    await expect(scanned(host.engine, request)).rejects.toMatchObject({ code: "DISK_CORRUPT" });
+    await expect(lastOf(host.engine, request)).rejects.toMatchObject({ code: "DISK_CORRUPT" });
+  });
+});
+
+it("sees each device at one moment while rows are deleted, flushed and compacted", async () => {
+  const devices = devicesOf(600);
+  const host = await fleet(devices, 1);
+  insertAll(host, devices, 3);
+  const release = host.engine.hold();
+  const { visitor, found } = visitorOf(devices.length);
+  let changed: Promise<void> | undefined;
+  const change = async () => {
+    host.apply({ kind: "deleteData", patterns: ["root.sg.*.s"], from: 2n, to: 3n });
+    await host.flushMemtable();
+    await host.compact(host.engine.files().map(({ index }) => index));
+  };
+  await host.engine.scanDevices(requestOf(devices), {
+    ...visitor,
+    rows: (batch) => {
+      void visitor.rows(batch);
+      changed ??= change();
+      return changed;
+    },
+  });
+  release();
+  expect(host.engine.files()).toHaveLength(1);
+  const states = new Set(found.map((one) => one?.rows.join(" ")));
+  expect(states).toEqual(new Set([expectedRows(0, 6).join(" "), "0,0 1,1 4,4 5,5"]));
+});
+
+it("finds no rows of a missing device, a missing series, or a series with another type", async () => {
+  const { engine } = await fleet(devicesOf(2), 1);
+  const series = [S, [{ measurement: "t", type: DataType.DOUBLE }], [{ measurement: "s", type: DataType.TEXT }], S];
+  const devices = ["root.sg.none", "root.sg.d0", "root.sg.d0", "root.sg.d0"];
+  const request = requestOf(devices, { seriesOf: (at) => series[at] ?? [] });
+  expect((await scanned(engine, request)).map((one) => one?.rows)).toEqual([[], [], [], expectedRows(0, 3)]);
+  expect(await lastOf(engine, request)).toEqual([[], [], [], [{ time: 2n, value: 2 }]]);
+});
+
+it("stops when the visitor says so, and throws the reason of an abort", async () => {
+  const devices = devicesOf(5);
+  const { engine } = await fleet(devices, 1);
+  expect((await scanned(engine, requestOf(devices), { end: () => false })).filter(Boolean)).toHaveLength(1);
+  const reason = new RingtideError("QUERY_CANCELLED", "enough");
+  const aborted = requestOf(devices, { signal: AbortSignal.abort(reason) });
+  await expect(scanned(engine, aborted)).rejects.toBe(reason);
+  await expect(lastOf(engine, aborted)).rejects.toBe(reason);
+});
+
+describe("a device with much data is left to the caller", () => {
+  const times = (count: number) => range(0, count).map(BigInt);
+  const texts = range(0, 30).map((at) => `${at}`.padEnd(50_000, "x"));
+  const numbers = range(0, 200).map((at) => [`s${at}`, DataType.DOUBLE, range(0, 1000)] as const);
+
+  it.each([
+    ["many rows", [["s", DataType.DOUBLE, range(0, 50_000)] as const]],
+    ["many series", numbers],
+    ["long texts", [["s", DataType.TEXT, texts] as const]],
+  ] as const)("%s, in memory or in a file", async (_, columns) => {
+    const host = await start();
+    insert(host, block("root.sg.d0", times(columns[0]?.[2].length ?? 0), ...columns));
+    const seriesOf = () => columns.map(([measurement, type]) => ({ measurement, type }));
+    const isSkipped = async () => (await scanned(host.engine, requestOf(devicesOf(1), { seriesOf })))[0]?.isSkipped;
+    expect(await isSkipped()).toBe(true);
+    await host.flushMemtable();
+    expect(await isSkipped()).toBe(true);
+  });
+});
+
+it("yields to the event loop between wide devices, also if it skips them all", async () => {
+  let [taken, mostTaken] = [0, 0];
+  const hasty = new HastyClock({ isStill: true, lookMs: 10 });
+  const clock = overriding<Clock>(hasty, {
+    nextTurn: (callback) => {
+      taken = 0;
+      hasty.nextTurn(callback);
+    },
+  });
+  const host = await start({ clock });
+  insert(host, rowsFrom(0, 3000, "root.sg.d0"));
+  const wide = range(0, 2000).map((at) => ({ measurement: `s${at}`, type: DataType.DOUBLE }));
+  const seriesOf = () => {
+    taken += wide.length;
+    mostTaken = Math.max(mostTaken, taken);
+    return wide;
+  };
+  const found = await scanned(host.engine, requestOf(new Array(100).fill("root.sg.d0"), { seriesOf }));
+  expect(found.map((one) => one?.isSkipped)).toEqual(new Array(100).fill(true));
+  expect(mostTaken).toBeLessThan(50_000);
+});
