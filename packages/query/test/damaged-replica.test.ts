@@ -1,8 +1,9 @@
 import { type GroupNumber, RingtideError } from "@ringtide/common";
 import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
+import { clusterOf, mixedQuery, openEngines } from "./fleet-support.ts";
 import type { NaiveSeries } from "./support/naive-reader.ts";
-import { TestCluster } from "./support/test-cluster.ts";
+import { collect, TestCluster } from "./support/test-cluster.ts";
 
 const SERIES: readonly NaiveSeries[] = ["d1", "d2", "d3", "d4", "d5", "d6"].flatMap((name, d) =>
   ["s1", "s2"].map((measurement, s) => ({
@@ -57,6 +58,30 @@ describe("a query resumes on another replica if the first one hits corrupted dat
       expect(answer.names).toEqual(names);
       expect(answer.rows, `damage after ${messages} messages`).toEqual(rows);
     }
+  });
+});
+
+describe("streamed devices resume on a replica that divides them into other messages", () => {
+  it.each([
+    "SELECT * FROM root.g.* ALIGN BY DEVICE",
+    "SELECT s1 FROM root.g.* WHERE s1 > 344 ORDER BY TIME DESC ALIGN BY DEVICE",
+    "SELECT s2 FROM root.g.* LIMIT 70 OFFSET 9 ALIGN BY DEVICE",
+    "SELECT s1 + 1 FROM root.g.* WHERE s1 > 344 ALIGN BY DEVICE",
+    "SELECT count(s1) FROM root.g.* ALIGN BY DEVICE",
+  ])("%s", async (sql) => {
+    const engines = await openEngines();
+    // A block cannot span eras, and the first points are before time 0.
+    const series = SERIES.map((one) => ({ ...one, points: one.points.slice(3) }));
+    for (const one of series) engines.insertPoints(one);
+    // The naive replica sends a few rows per message, and the real one several devices.
+    const [naive, real] = [TestCluster.naive(series, ["root.g"], 16), clusterOf(engines)];
+    const { rows } = await naive.rows(sql);
+    expect(rows.length).toBeGreaterThan(0);
+    for (let messages = 1; messages < 8; messages++) {
+      expect((await damageAfter(messages, [naive, real]).rows(sql)).rows).toEqual(rows);
+      expect(await collect(await mixedQuery(damageAfter(messages, [naive, real]), sql))).toEqual(rows);
+    }
+    expect((await damageAfter(2, [real, naive]).rows(sql)).rows).toEqual(rows);
   });
 });
 

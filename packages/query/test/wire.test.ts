@@ -5,12 +5,14 @@ import {
   columnFromValues,
   DataType,
   encodeBlock,
+  sliceBatch,
   timesFromBigints,
   valueAt,
 } from "@ringtide/tsfile";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { WHOLE } from "../src/model.ts";
+import { type DevicePart, type DeviceRun, type DevicesMessage, WHOLE } from "../src/model.ts";
+import { encodeDevices, encodeOneDevice } from "../src/wire/devices.ts";
 import { decodeMessage, encodeSeries } from "../src/wire/message.ts";
 import { encodeRows } from "../src/wire/rows.ts";
 
@@ -144,5 +146,77 @@ describe("messages", () => {
       }),
       { numRuns: 500 },
     );
+  });
+});
+
+describe("messages with devices", () => {
+  function partOf(texts: readonly string[]): DevicePart {
+    const times = timesFromBigints(texts.map((_, row) => BigInt(row)));
+    const batch = { rows: texts.length, times, columns: [columnFromValues(TEXT, texts)] };
+    return { series: [{ measurement: "t", type: TEXT, patterns: [0, 2] }], columns: undefined, batch };
+  }
+
+  /** The device and the values of each run. */
+  function contentOf({ parts, runs }: Pick<DevicesMessage, "parts" | "runs">): [string, unknown, unknown][] {
+    return runs.map(({ device, part, from, rows }) => {
+      const { batch, ...names } = parts[part] as DevicePart;
+      return [device, names, valuesOf(sliceBatch(batch, from, from + rows))];
+    });
+  }
+
+  const decoded = (messages: Iterable<Uint8Array>) => Array.from(messages, decodeMessage) as DevicesMessage[];
+  const named = { ...partOf(["c"]), columns: [{ name: "last_value", item: WHOLE, series: 0, type: TEXT }] } as const;
+  const runs: readonly DeviceRun[] = [
+    { device: "root.g.a", part: 0, from: 0, rows: 2 },
+    { device: "root.g.b", part: 1, from: 0, rows: 1 },
+    { device: "root.g.c", part: 0, from: 2, rows: 0 },
+    { device: "root.g.ü", part: 0, from: 2, rows: 1 },
+  ];
+  const parts = [partOf(["a", "", "ü"]), named];
+
+  it.each([
+    [1, 1],
+    [1_500_000, 5],
+  ])("carry their runs in order: texts of %i bytes in %i messages", (length, count) => {
+    const long = [partOf(["a", "b", "c"].map((text) => text.repeat(length))), named];
+    const messages = decoded(encodeDevices(long, runs));
+    expect(messages).toHaveLength(count);
+    const halves = [0, 1].map((from) => ({ device: "root.g.a", part: 0, from, rows: 1 }));
+    const expected = count === 1 ? runs : [...halves, ...runs.slice(1)];
+    expect(messages.flatMap(contentOf)).toEqual(contentOf({ parts: long, runs: expected }));
+  });
+
+  it("carry the rows of one device as a block", () => {
+    const part = partOf(new Array<string>(100).fill("the same text"));
+    const [plain = [], compact = []] = [undefined, 2 as const].map((encoder) => [
+      ...encodeOneDevice("root.g.a", part, encoder),
+    ]);
+    expect(compact[0]?.length).toBeLessThan((plain[0]?.length ?? 0) / 2);
+    expect(decoded(compact).map(contentOf)).toEqual(decoded(plain).map(contentOf));
+  });
+
+  const part = partOf(["a"]);
+  it.each([
+    ["a run beyond its part", part, { rows: 2 }],
+    ["a run of a missing part", part, { part: 1 }],
+    ["rows without times", { ...part, batch: { ...part.batch, times: undefined } }, {}],
+    ["a series without a column", { ...part, batch: { ...part.batch, columns: [] } }, {}],
+    ["a named column that is missing", { ...named, columns: [...named.columns, ...named.columns] }, {}],
+  ])("are rejected with %s", (_, invalid, change) => {
+    const messages = encodeDevices([invalid], [{ device: "root.g.a", part: 0, from: 0, rows: 1, ...change }]);
+    expect(() => decoded(messages)).toThrow(expect.objectContaining({ code: "FRAME_MALFORMED" }));
+  });
+
+  it("that are truncated or changed never give an INTERNAL error", () => {
+    const [bytes = new Uint8Array(0)] = encodeDevices(parts, runs);
+    const codes = new Set<unknown>();
+    for (let at = 0; at < bytes.length; at++)
+      for (const input of [bytes.slice(0, at), bytes.with(at, 0), bytes.with(at, 255)])
+        try {
+          decodeMessage(input);
+        } catch (error) {
+          codes.add(error instanceof RingtideError ? error.code : error);
+        }
+    expect(codes).toEqual(new Set(["FRAME_MALFORMED", "BLOCK_MALFORMED", "FORMAT_UNKNOWN"]));
   });
 });
