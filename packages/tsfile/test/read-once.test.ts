@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { type Column, DataType, encodeBlock, openBlock } from "../src/index.ts";
+import { type Column, columnFromValues, DataType, encodeBlock, openBlock } from "../src/index.ts";
 
 const ROWS = 4000;
 
@@ -17,4 +17,16 @@ it("blocks that are read once still pack decimals, and leave other numbers as th
   const roots = sizes({ type: DataType.DOUBLE, values: decimals.map(Math.sqrt), present: undefined });
   expect(roots.once).toBeGreaterThanOrEqual(8 * ROWS);
   expect(roots.once).toBeLessThan(8 * ROWS + 200);
+});
+
+it("looks for repeated texts only if they recur early, or in a cycle", () => {
+  const sizesOf = (textAt: (row: number) => string) => {
+    const texts = Array.from({ length: 4000 }, (_, row) => textAt(row));
+    const batch = { rows: texts.length, times: undefined, columns: [columnFromValues(DataType.TEXT, texts)] };
+    return [true, false].map((isReadOnce) => encodeBlock(batch, 2, { isReadOnce }).length) as [number, number];
+  };
+  const [cycleOnce, cycleStored] = sizesOf((row) => `root.fleet.d${row % 1000}`);
+  expect(cycleOnce).toBe(cycleStored);
+  const [lateOnce, lateStored] = sizesOf((row) => `root.fleet.d${Math.min(row, 1000)}`);
+  expect(lateOnce).toBeGreaterThan(2 * lateStored);
 });

@@ -119,7 +119,7 @@ export interface Effort {
 
 /** Writes all values in the encoding that suits them best, and returns that encoding. */
 function encodeValues(sink: Sink, column: ColumnValues, { version, isReadOnce }: Effort): Encoding {
-  if (hasBytes(column)) return encodeTexts(sink, column.values);
+  if (hasBytes(column)) return encodeTexts(sink, column.values, isReadOnce);
   if (isConstant(column.values)) {
     sink.raw(bytesOf(column.values).subarray(0, column.values.BYTES_PER_ELEMENT));
     return Encoding.CONSTANT;

@@ -20,13 +20,18 @@ const MIN_TEXTS = 8;
  * The limit on the mean number of probes per text. Beyond it, the texts were crafted to collide, and are stored plain.
  */
 const MAX_PROBES = 8;
+/**
+ * A block that is read once is stored plain if this many texts at its start are distinct, and its first text does not
+ * recur as it would in a cycle. Hashing half of the paths of a SELECT LAST result takes longer than sending them.
+ */
+const SAMPLE_TEXTS = 256;
 const FNV_OFFSET = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
 
 const table = new Int32Array(TABLE_SIZE);
 
 /** Writes the entry number of each text to `numbers`. Undefined when more than half of the texts are distinct. */
-function buildDictionary(values: TextVector, numbers: Int32Array): Dictionary | undefined {
+function buildDictionary(values: TextVector, numbers: Int32Array, isReadOnce: boolean): Dictionary | undefined {
   const count = values.offsets.length - 1;
   if (count < MIN_TEXTS) return undefined;
   const limit = count >>> 1;
@@ -46,6 +51,7 @@ function buildDictionary(values: TextVector, numbers: Int32Array): Dictionary | 
     }
     if (entry < 0) {
       if (entries === limit) return undefined;
+      if (isReadOnce && i === SAMPLE_TEXTS && entries === i && !firstRecurs(values)) return undefined;
       entry = entries++;
       table[slot] = entry;
       rows[entry] = i;
@@ -54,6 +60,11 @@ function buildDictionary(values: TextVector, numbers: Int32Array): Dictionary | 
     numbers[i] = entry;
   }
   return { entries, rows, textBytes };
+}
+
+function firstRecurs(values: TextVector): boolean {
+  for (let row = 1; row < values.offsets.length - 1; row++) if (isEqual(values, 0, row)) return true;
+  return false;
 }
 
 /** FNV-1a hash of a text's bytes. */
@@ -71,7 +82,8 @@ function isEqual(values: TextVector, a: number, b: number): boolean {
   const startB = offsets[b] as number;
   const length = (offsets[a + 1] as number) - startA;
   if ((offsets[b + 1] as number) - startB !== length) return false;
-  for (let k = 0; k < length; k++) if (bytes[startA + k] !== bytes[startB + k]) return false;
+  // Paths mostly differ near their end.
+  for (let k = length - 1; k >= 0; k--) if (bytes[startA + k] !== bytes[startB + k]) return false;
   return true;
 }
 
@@ -85,9 +97,9 @@ const numbers = new Int32Array(MAX_BLOCK_ROWS);
 const lengths = new Int32Array(MAX_BLOCK_ROWS);
 
 /** Writes all texts and returns the encoding that it chose. */
-export function encodeTexts(sink: Sink, values: TextVector): Encoding {
+export function encodeTexts(sink: Sink, values: TextVector, isReadOnce: boolean): Encoding {
   const count = values.offsets.length - 1;
-  const dictionary = buildDictionary(values, numbers);
+  const dictionary = buildDictionary(values, numbers, isReadOnce);
   if (dictionary !== undefined && isWorth(dictionary, count, textBytesOf(values))) {
     writeDictionary(sink, values, dictionary);
     encodeInt32s(sink, numbers, count);
