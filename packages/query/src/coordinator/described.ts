@@ -1,4 +1,5 @@
-import type { Value } from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, DataType, emptyColumn, valuesIn } from "@ringtide/tsfile";
+import { textColumn } from "../columns.ts";
 
 export const SERIES_COLUMNS = [
   "timeseries",
@@ -15,18 +16,27 @@ export const SERIES_COLUMNS = [
 export const SERIES_DETAILS = ["deadband", "deadband parameters", "max point number"];
 export const DEVICE_DETAILS = ["isAligned", "template"];
 
-type Row = readonly (Value | null)[];
-
-/** Converts a replica's row to a SHOW TIMESERIES DETAILS row. Replicas of earlier releases send no properties. */
-export function seriesRow(listed: Row, storageGroup: string | null): Row {
-  const [path, type, encoding, compression, , alias, tags, attributes, settings] = listed;
-  const row = [path, alias, storageGroup, type, encoding, compression, tags, attributes];
-  return [...row.map((value) => value ?? null), ...(typeof settings === "string" ? detailsOf(settings) : [])];
+/** Converts a replica's rows to those of SHOW TIMESERIES. Replicas of earlier releases send no properties. */
+export function seriesRows(
+  { rows, columns: listed }: ColumnBatch,
+  storageGroupOf: (path: string) => string | null,
+  isDetailed: boolean,
+): ColumnBatch {
+  const none = emptyColumn(DataType.TEXT, rows);
+  const [paths = none, types, encodings, compressions, , aliases, tags, attributes, settings = none] = listed;
+  const groups = textColumn(valuesIn(paths).map((path) => storageGroupOf(String(path)) ?? undefined));
+  const columns = [paths, aliases, groups, types, encodings, compressions, tags, attributes].map((one) => one ?? none);
+  return { rows, times: undefined, columns: isDetailed ? [...columns, ...detailColumns(settings)] : columns };
 }
 
-function detailsOf(settings: string): Row {
+function detailColumns(settings: Column): Column[] {
+  const details = valuesIn(settings).map((text) => (typeof text === "string" ? detailsOf(text) : undefined));
+  return SERIES_DETAILS.map((_, at) => textColumn(details.map((row) => row?.[at])));
+}
+
+function detailsOf(settings: string): readonly (string | undefined)[] {
   const { LOSS, MAX_POINT_NUMBER, ...others } = JSON.parse(settings) as Readonly<Record<string, string>>;
   const parameters = Object.entries(others).map(([key, value]) => [key.toLowerCase(), value]);
-  const text = parameters.length === 0 ? null : JSON.stringify(Object.fromEntries(parameters));
-  return [LOSS?.toUpperCase() ?? null, text, MAX_POINT_NUMBER ?? null];
+  const text = parameters.length === 0 ? undefined : JSON.stringify(Object.fromEntries(parameters));
+  return [LOSS?.toUpperCase(), text, MAX_POINT_NUMBER];
 }

@@ -1,12 +1,23 @@
 import { findPrefix, knows, PathPattern, splitPath } from "@ringtide/common";
-import { type Column, type ColumnBatch, columnFromValues, DataType, type Value, valuesIn } from "@ringtide/tsfile";
+import {
+  type Column,
+  type ColumnBatch,
+  columnFromValues,
+  concatBatches,
+  DataType,
+  takeRows,
+  type Value,
+  valuesIn,
+} from "@ringtide/tsfile";
 import type { QueryStatement, ResultSet, SeriesOrder } from "../api.ts";
+import { limitRows } from "../operators/limit.ts";
 import { type KeyedSource, nextOf, refilled } from "../operators/merge.ts";
 import { childPath, semantic } from "../plan/select.ts";
 import { comparePaths, isExact } from "../series.ts";
 import { browse } from "./browse.ts";
-import { DEVICE_DETAILS, SERIES_COLUMNS, SERIES_DETAILS, seriesRow } from "./described.ts";
+import { DEVICE_DETAILS, SERIES_COLUMNS, SERIES_DETAILS, seriesRows } from "./described.ts";
 import { latestFirst } from "./latest.ts";
+import { mergePaths } from "./merge-paths.ts";
 import { closingBatches, type GroupReply, type QueryRun, showResult } from "./reply.ts";
 
 /** A row of a SHOW or COUNT result: a path as the key, followed by its values. */
@@ -115,6 +126,7 @@ export type ShowStatement = Exclude<QueryStatement, { kind: "select" | "explain"
 const { TEXT, INT32 } = DataType;
 type Row = readonly (Value | null)[];
 type Rows = AsyncIterable<readonly Row[]>;
+type Batches = AsyncIterable<ColumnBatch>;
 type KeyedRows = AsyncIterable<readonly KeyedRow[]>;
 
 /** Runs SHOW or COUNT. A path also covers its subtree, unless the answer style has `fixesDepth`. */
@@ -141,7 +153,7 @@ async function showOwn(run: QueryRun, statement: ShowStatement): Promise<ResultS
     case "countStorageGroups":
       return oneNumber(run, numberOf(storageGroups(run, statement.path?.text)));
     case "countDevices":
-      return oneNumber(run, numberOf(mergeByKey(await browse(run, statement, ALL_DEVICES), below)));
+      return oneNumber(run, rowsIn(await browse(run, statement, ALL_DEVICES)));
     case "countNodes":
       return oneNumber(run, countNodes(run, new PathPattern(statement.path?.text ?? "root"), statement.level));
     case "countTimeseries":
@@ -159,6 +171,13 @@ function below(device: string): string {
 async function numberOf(rows: AsyncIterable<readonly unknown[]>): Promise<number> {
   let count = 0;
   for await (const some of rows) count += some.length;
+  return count;
+}
+
+/** A device belongs to one group, so counting needs no merge. */
+async function rowsIn(replies: readonly GroupReply[]): Promise<number> {
+  let count = 0;
+  for (const reply of replies) for await (const { rows } of reply.batches()) count += rows;
   return count;
 }
 
@@ -181,6 +200,10 @@ function texts(run: QueryRun, names: readonly string[], rows: Rows): ResultSet {
     rows,
     names.map(() => TEXT),
   );
+  return textResult(run, names, batches);
+}
+
+function textResult(run: QueryRun, names: readonly string[], batches: AsyncGenerator<ColumnBatch>): ResultSet {
   return { ...showResult(names.map((name) => ({ name, type: TEXT }))), batches: closingBatches(run, batches) };
 }
 
@@ -205,11 +228,15 @@ async function showDevices(
   const devices = limitKeys(mergeByKey(replies, below), { offset, limit });
   const groupOf = storageGroupsOf(run);
   const names = ["devices", ...(groupColumn === undefined ? [] : [groupColumn]), ...(isDetailed ? DEVICE_DETAILS : [])];
-  const rows = mapped(devices, ([device, isAligned, template = null]) => {
+  const rowOf = ([device, isAligned, template = null]: KeyedRow): Row => {
     const details = [isAligned ?? "false", template];
     return groupColumn === undefined ? [device, ...details] : [device, groupOf(device), ...details];
-  });
-  return texts(run, names, rows);
+  };
+  return texts(
+    run,
+    names,
+    eachOf(devices, (some) => some.map(rowOf)),
+  );
 }
 
 async function showTimeseries(
@@ -220,40 +247,56 @@ async function showTimeseries(
   // All clients expect the results of a tag search in path order.
   const order = where?.kind === "tag" ? undefined : run.answers.order;
   const most = order !== undefined || isLatestFirst === true ? undefined : mostRows(offset, limit);
-  const listed = mergeByKey(await browse(run, statement, { kind: "listSeries", limit: most }));
+  const listed = mergePaths(await browse(run, statement, { kind: "listSeries", limit: most }));
   const inPlace = order === undefined ? listed : inOrder(listed, order);
-  const found = isLatestFirst === true ? latestFirst(run, path?.text ?? "root", listed) : inPlace;
+  const found = isLatestFirst === true ? inLatestOrder(run, path?.text ?? "root", listed) : inPlace;
   const groupOf = storageGroupsOf(run);
-  const rows = mapped(limitKeys(found, { offset, limit }), (row) => seriesRow(row, groupOf(row[0])));
-  return texts(run, isDetailed ? [...SERIES_COLUMNS, ...SERIES_DETAILS] : SERIES_COLUMNS, rows);
+  const batches = eachOf(limitRows(found, offset, limit), (batch) => seriesRows(batch, groupOf, isDetailed));
+  return textResult(run, isDetailed ? [...SERIES_COLUMNS, ...SERIES_DETAILS] : SERIES_COLUMNS, batches);
+}
+
+/** The most columns in a replica's list of series. */
+const LISTED_COLUMNS = 9;
+
+function inLatestOrder(run: QueryRun, path: string, batches: Batches): Batches {
+  const types = new Array<DataType>(LISTED_COLUMNS).fill(TEXT);
+  return batchRows(latestFirst(run, path, eachOf(batches, rowsOf)), types);
 }
 
 /** Any order other than path order requires all series in memory, so larger results stay in path order. */
 const MAX_ORDERED = 10_000;
 
 /** Sorts the series by `order`, unless there are more than MAX_ORDERED. */
-async function* inOrder(rows: KeyedRows, order: SeriesOrder): AsyncGenerator<readonly KeyedRow[]> {
-  let held: KeyedRow[] | undefined = [];
-  for await (const some of rows) {
-    held?.push(...some);
-    if (held === undefined) yield some;
-    else if (held.length > MAX_ORDERED) {
-      yield held;
-      held = undefined;
-    }
+async function* inOrder(batches: Batches, order: SeriesOrder): AsyncGenerator<ColumnBatch> {
+  const held: ColumnBatch[] = [];
+  let rows = 0;
+  for await (const batch of batches) {
+    held.push(batch);
+    rows += batch.rows;
+    if (rows > MAX_ORDERED) yield* held.splice(0);
   }
-  if (held === undefined) return;
-  yield order(held.map((row) => ({ path: row[0], number: Number(row[4]), row }))).map(({ row }) => row);
+  if (held.length === 0) return;
+  const all = concatBatches(held);
+  const series = rowsOf(all).map((values, row) => ({ path: values[0], number: Number(values[4]), row }));
+  yield takeRows(
+    all,
+    Uint32Array.from(order(series), ({ row }) => row),
+  );
 }
 
-async function* mapped(rows: KeyedRows, map: (row: KeyedRow) => Row): AsyncGenerator<Row[]> {
-  for await (const some of rows) yield some.map(map);
+async function* eachOf<From, To>(items: AsyncIterable<From>, map: (item: From) => To): AsyncGenerator<To> {
+  for await (const item of items) yield map(item);
 }
 
-/** Returns a function that finds the storage group of a path. */
+/** Returns a function that finds the storage group of a path. It is fastest for paths in order. */
 function storageGroupsOf(run: QueryRun): (path: string) => string | null {
   const groups = new Set(run.cluster.storageGroups());
-  return (path) => findPrefix(path, (prefix) => groups.has(prefix)) ?? null;
+  let last: string | undefined;
+  return (path) => {
+    if (last === undefined || path[last.length] !== "." || !path.startsWith(last))
+      last = findPrefix(path, (prefix) => groups.has(prefix));
+    return last ?? null;
+  };
 }
 
 async function showChildren(

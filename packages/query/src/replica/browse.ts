@@ -1,15 +1,17 @@
-import { PathPattern, splitPath } from "@ringtide/common";
+import { isNode, PathPattern } from "@ringtide/common";
 import type { Series } from "@ringtide/engine";
-import { columnFromValues, DataType, seriesTypeOf, typeName } from "@ringtide/tsfile";
+import { type Column, columnFromValues, DataType, emptyColumn, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
-import { childPath } from "../plan/select.ts";
 import { comparePaths, pathOf } from "../series.ts";
 import { encodeRows } from "../wire/rows.ts";
+import { nodesOf } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
 import { foundDevices, foundSeries } from "./search.ts";
 
 const ROWS_PER_BATCH = 4096;
 const NAME_BYTES = 64;
+/** COUNT by level sends its complete nodes when it holds this many. */
+const HELD_NODES = 1024;
 
 type Field<Item> = (item: Item) => string | undefined;
 
@@ -35,9 +37,9 @@ function jsonOf(pairs: ReadonlyMap<string, string> | undefined): string | undefi
  * number, then alias, tags, attributes and settings.
  */
 export function listSeries(context: ReplicaContext, limit: number | undefined): AsyncGenerator<Uint8Array> {
-  const { numbersSeries, hasProperties } = context.fragment;
+  const { patterns, numbersSeries, hasProperties } = context.fragment;
   const fields = hasProperties === true ? SERIES_FIELDS : SERIES_FIELDS.slice(0, numbersSeries ? 5 : 4);
-  return listed(foundSeries(context), fields, limit);
+  return listed(context, foundSeries(context, patterns, limit), fields, limit);
 }
 
 /**
@@ -51,7 +53,8 @@ export function listDevices(context: ReplicaContext, limit: number | undefined):
     (device) => (schema.factsOf(device)?.isAligned === true ? "true" : undefined),
     (device) => schema.factsOf(device)?.template,
   ];
-  return listed(foundDevices(context), context.fragment.hasProperties === true ? fields : fields.slice(0, 1), limit);
+  const asked = context.fragment.hasProperties === true ? fields : fields.slice(0, 1);
+  return listed(context, foundDevices(context, limit), asked, limit);
 }
 
 /** Batches are also limited by text length, because tags may take 64 KiB per series. */
@@ -59,74 +62,128 @@ const MAX_BATCH_LENGTH = 1 << 20;
 
 /** Sends up to `limit` items as rows, with one text column per field. */
 async function* listed<Item>(
-  items: AsyncIterable<Item>,
+  { pacer }: ReplicaContext,
+  chunks: AsyncIterable<readonly Item[]>,
   fields: readonly Field<Item>[],
   limit = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<Uint8Array> {
   const columns = fields.map((field) => ({ field, texts: [] as (string | undefined)[] }));
   let [rows, length, left] = [0, 0, limit];
   const flush = (): Iterable<Uint8Array> => {
-    const batch = { rows, times: undefined, columns: columns.map(({ texts }) => textColumn(texts.splice(0))) };
+    const batch = { rows, times: undefined, columns: columns.map(({ texts }) => columnOf(texts.splice(0))) };
     [rows, length] = [0, 0];
     return batch.rows === 0 ? [] : encodeRows(0, batch);
   };
   if (left === 0) return;
-  for await (const item of items) {
-    for (const { field, texts } of columns) {
-      const text = field(item);
-      texts.push(text);
-      length += text?.length ?? 0;
+  for await (const items of chunks) {
+    for (const item of items.slice(0, left)) {
+      for (const { field, texts } of columns) {
+        const text = field(item);
+        texts.push(text);
+        length += text?.length ?? 0;
+      }
+      if (++rows < ROWS_PER_BATCH && length <= MAX_BATCH_LENGTH) continue;
+      yield* flush();
+      await pacer.pace();
     }
-    if (++rows === ROWS_PER_BATCH || length > MAX_BATCH_LENGTH) yield* flush();
-    if (--left === 0) break;
+    left -= items.length;
+    if (left <= 0) break;
   }
   yield* flush();
 }
 
-/** Runs SHOW CHILD PATHS. */
-export async function* listChildren(context: ReplicaContext): AsyncGenerator<Uint8Array> {
-  const patterns = context.fragment.patterns.map((text) => new PathPattern(text));
-  const children = new Set<string>();
-  for await (const series of foundSeries(context, ["root"])) {
-    const nodes = splitPath(pathOf(series));
-    for (const pattern of patterns) {
-      const child = childPath(pattern, nodes);
-      if (child === undefined || children.has(child)) continue;
-      context.budget.reserve(NAME_BYTES + 2 * child.length);
-      children.add(child);
-    }
-  }
-  yield* names([...children].sort(comparePaths));
+/** Most series have no properties, and an empty column is much cheaper to build. */
+function columnOf(texts: readonly (string | undefined)[]): Column {
+  return texts.some((text) => text !== undefined) ? textColumn(texts) : emptyColumn(DataType.TEXT, texts.length);
 }
 
-function* names(found: readonly string[]): Generator<Uint8Array> {
-  for (let at = 0; at < found.length; at += ROWS_PER_BATCH) {
-    const part = found.slice(at, at + ROWS_PER_BATCH);
-    yield* encodeRows(0, { rows: part.length, times: undefined, columns: [textColumn(part)] });
-  }
+/** Runs SHOW CHILD PATHS. */
+export async function* listChildren(context: ReplicaContext): AsyncGenerator<Uint8Array> {
+  const pattern = new PathPattern(context.fragment.patterns[0] ?? "root");
+  const series = foundSeries(context, [pattern.exactPrefix.join(".") || "root"]);
+  const isParent = (nodes: readonly string[]) => pattern.nodes.every((_, at) => pattern.matchesNode(at, nodes[at]));
+  for await (const { names } of countsByNode(context, series, nodeAtLevel(pattern.nodes.length, isParent)))
+    yield* encodeRows(0, { rows: names.length, times: undefined, columns: [textColumn(names)] });
 }
 
 /** Runs COUNT TIMESERIES: each node at the level with its series count. Without a level, the node name is empty. */
 export async function* countSeries(context: ReplicaContext, level: number | undefined): AsyncGenerator<Uint8Array> {
-  const counts = new Map<string, number>();
-  for await (const series of foundSeries(context)) {
-    const nodes = level === undefined ? [] : splitPath(pathOf(series));
-    if (level !== undefined && nodes.length <= level) continue;
-    const name = level === undefined ? "" : nodes.slice(0, level + 1).join(".");
-    const known = counts.get(name);
-    if (known === undefined) context.budget.reserve(NAME_BYTES + 2 * name.length);
-    counts.set(name, (known ?? 0) + 1);
+  const series = foundSeries(context, context.fragment.patterns);
+  const nodeOf = level === undefined ? () => "" : nodeAtLevel(level, () => true);
+  for await (const { names, counts } of countsByNode(context, series, nodeOf)) {
+    const columns = [textColumn(names), columnFromValues(DataType.INT64, counts)];
+    yield* encodeRows(0, { rows: names.length, times: undefined, columns });
   }
-  const rows = [...counts].sort(([a], [b]) => comparePaths(a, b));
-  for (let at = 0; at < rows.length; at += ROWS_PER_BATCH) {
-    const part = rows.slice(at, at + ROWS_PER_BATCH);
-    const columns = [
-      textColumn(part.map(([name]) => name)),
-      columnFromValues(
-        DataType.INT64,
-        part.map(([, count]) => BigInt(count)),
-      ),
-    ];
-    yield* encodeRows(0, { rows: part.length, times: undefined, columns });
+}
+
+/** Returns the path of the node that a series counts for, if any. */
+type NodeOf = (series: Series) => string | undefined;
+
+/** Finds a series' node at the level, if its device's nodes pass `fits`. Consecutive series share the work. */
+function nodeAtLevel(level: number, fits: (device: readonly string[]) => boolean): NodeOf {
+  let device: string | undefined;
+  let isCounted = false;
+  let shared: string | undefined;
+  return (series) => {
+    if (series.device !== device) {
+      device = series.device;
+      const nodes = nodesOf(device);
+      isCounted = nodes.length >= level && fits(nodes);
+      shared = nodes.length > level ? nodes.slice(0, level + 1).join(".") : undefined;
+    }
+    return isCounted ? (shared ?? pathOf(series)) : undefined;
+  };
+}
+
+interface NodeCounts {
+  readonly names: readonly string[];
+  readonly counts: readonly number[];
+}
+
+/** Counts series, which come in path order, by node. It yields nodes in path order as soon as they are complete. */
+async function* countsByNode(
+  context: ReplicaContext,
+  chunks: AsyncIterable<readonly Series[]>,
+  nodeOf: NodeOf,
+): AsyncGenerator<NodeCounts> {
+  const { budget } = context;
+  const held = new Map<string, number>();
+  function* takeBefore(end: string | undefined): Generator<NodeCounts> {
+    const complete = Array.from(held.keys()).filter((name) => end === undefined || name < end);
+    complete.sort(comparePaths);
+    for (let at = 0; at < complete.length; at += ROWS_PER_BATCH) {
+      const names = complete.slice(at, at + ROWS_PER_BATCH);
+      yield { names, counts: names.map((name) => held.get(name) as number) };
+    }
+    for (const name of complete) {
+      held.delete(name);
+      budget.release(NAME_BYTES + 2 * name.length);
+    }
   }
+  let fullSize = HELD_NODES;
+  for await (const chunk of chunks)
+    for (const series of chunk) {
+      const name = nodeOf(series);
+      if (name === undefined) continue;
+      const known = held.get(name);
+      if (known === undefined) budget.reserve(NAME_BYTES + 2 * name.length);
+      held.set(name, (known ?? 0) + 1);
+      if (held.size < fullSize) continue;
+      yield* takeBefore(firstOpenNode(context, name));
+      fullSize = Math.max(HELD_NODES, 2 * held.size);
+    }
+  yield* takeBefore(undefined);
+}
+
+/**
+ * Returns the least node that may get more series after one of `path`. That is mostly `path` itself, but the node `d1`
+ * sorts before `d1-a`, whereas its series `d1.s` sorts after `d1-a.s`.
+ */
+function firstOpenNode({ reader }: ReplicaContext, path: string): string {
+  const start = path.length - (nodesOf(path).at(-1) as string).length;
+  for (let end = start + 1; end < path.length; end++) {
+    if (path.charAt(end) >= "." || !isNode(path.slice(start, end))) continue;
+    for (const _ of reader.schema.matchDevices(new PathPattern(path.slice(0, end)))) return path.slice(0, end);
+  }
+  return path;
 }
