@@ -31,7 +31,7 @@ function naiveCluster({ data, batchRows, computesHere }: Omit<AskedHow, "questio
   return cluster;
 }
 
-async function answerOf(cluster: TestCluster, sql: string, zone: string): Promise<Answer> {
+export async function answerOf(cluster: TestCluster, sql: string, zone: string): Promise<Answer> {
   const { names, rows, result } = await cluster.rows(sql, zone);
   return { names, types: result.columns.map(seriesTypeOf), rows };
 }

@@ -41,7 +41,9 @@ export function randomQuestion(dice: Dice, data: RandomData): Question {
   const subject = subjectOf(data);
   for (;;) {
     const question = randomSelect(dice, subject);
-    if (!question.byDevice || !namesTooLittle(question, data)) return question;
+    const isThere = (name: string) =>
+      modelSeries(data).some(({ device, measurement }) => measurement === name && question.from.includes(device));
+    if (!question.byDevice || !namesTooLittle(question, isThere)) return question;
   }
 }
 
@@ -50,10 +52,8 @@ export function randomQuestion(dice: Dice, data: RandomData): Question {
  * unspecified which constants fill their columns. If a query selects only such names and has a condition, whether it is
  * rejected depends on where the condition runs.
  */
-function namesTooLittle({ items, from, where, clauses }: Question, data: RandomData): boolean {
-  const series = modelSeries(data);
-  const isThere = (name: string) =>
-    name.startsWith("_") || series.some(({ device, measurement }) => measurement === name && from.includes(device));
+export function namesTooLittle({ items, where, clauses }: Question, isFound: (name: string) => boolean): boolean {
+  const isThere = (name: string) => name.startsWith("_") || isFound(name);
   const names = items.flatMap(seriesTexts);
   const isConstant = clauses.fill.some(({ method }) => !["previous", "previousUntilLast", "linear"].includes(method));
   return (isConstant && !names.every(isThere)) || (where !== undefined && !names.some(isThere));

@@ -16,11 +16,12 @@ interface Result {
   readonly byDevice: boolean;
   /** Each name resolves to one column. */
   readonly isFewDevices: boolean;
+  readonly levelShare: number;
 }
 
-export function randomGrouping(dice: Dice, subject: Subject, { byDevice, isFewDevices }: Result): Grouping {
+export function randomGrouping(dice: Dice, subject: Subject, { byDevice, isFewDevices, levelShare }: Result): Grouping {
   const levels = `LEVEL = ${dice.chance(0.6) ? dice.below(4) : `${dice.below(4)}, ${dice.below(4)}`}`;
-  const joinsLevels = !byDevice && dice.chance(0.2);
+  const joinsLevels = !byDevice && dice.chance(levelShare);
   if (joinsLevels && dice.chance(0.4)) return { kind: "levels", sql: `GROUP BY ${levels}`, joinsLevels };
   if (!joinsLevels && isFewDevices && dice.chance(0.35))
     return { kind: "rows", sql: `GROUP BY ${rowWindows(dice, subject)}`, joinsLevels };

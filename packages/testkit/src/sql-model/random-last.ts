@@ -4,8 +4,10 @@ import type { Dice } from "./dice.ts";
 import { columnOf } from "./expand.ts";
 import { differenceBetween } from "./expected-answer.ts";
 import { valueIn } from "./expressions.ts";
+import { modelSeries } from "./random-answers.ts";
 import type { RandomSeries } from "./random-properties.ts";
 import { DEVICES, type RandomData, typeNameOf, underAllNames } from "./random-series.ts";
+import { matching } from "./selects.ts";
 
 /** A statement with its only valid result. */
 export interface FixedQuestion {
@@ -15,14 +17,28 @@ export interface FixedQuestion {
 
 type Test = (time: bigint) => boolean;
 
-export function randomLast(dice: Dice, data: RandomData): FixedQuestion {
-  const devices = dice.shuffled(DEVICES).slice(0, 1 + dice.below(3));
-  const there = underAllNames(data).filter(({ device }) => devices.includes(device));
-  const chosen = [...new Set(there.map(({ measurement }) => measurement))].filter(() => dice.chance(0.2));
+interface LastPaths {
+  readonly from: readonly string[];
+  /** The probability that a measurement is selected. If none is, the query selects `*`. */
+  readonly nameShare: number;
+}
+
+function fewDevices(dice: Dice): LastPaths {
+  return { from: dice.shuffled(DEVICES).slice(0, 1 + dice.below(3)), nameShare: 0.2 };
+}
+
+export function randomLast(dice: Dice, data: RandomData, { from, nameShare } = fewDevices(dice)): FixedQuestion {
+  const all = underAllNames(data);
+  const seriesOf = (texts: readonly string[]) => {
+    const found = texts.flatMap((text) => from.flatMap((path) => matching(modelSeries(data), path, text)));
+    const paths = new Set(found.map(({ path }) => path));
+    return all.filter(({ device, measurement }) => paths.has(`${device}.${measurement}`));
+  };
+  const namesOf = (series: readonly RandomSeries[]) => [...new Set(series.map(({ measurement }) => measurement))];
+  const chosen = namesOf(seriesOf(namesOf(all))).filter(() => dice.chance(nameShare));
   const items = chosen.length === 0 ? ["*"] : chosen;
   const { condition, passes } = randomTimes(dice, data);
-  const rows = there
-    .filter(({ measurement, isAlias }) => (items[0] === "*" ? isAlias !== true : items.includes(measurement)))
+  const rows = seriesOf(items)
     .flatMap((series) => lastRow(series, passes))
     .toSorted((a, b) => (String(a.values[0]) < String(b.values[0]) ? -1 : 1));
   const order = dice.pick(["", " ORDER BY timeseries DESC", " ORDER BY time, timeseries"]);
@@ -33,7 +49,7 @@ export function randomLast(dice: Dice, data: RandomData): FixedQuestion {
       : rows.toSorted((a, b) => Number((a.time ?? 0n) - (b.time ?? 0n)));
   const limit = dice.chance(0.3) ? 1 + dice.below(5) : undefined;
   return {
-    sql: `SELECT LAST ${items.join(", ")} FROM ${devices.join(", ")}${condition}${order}${limit === undefined ? "" : ` LIMIT ${limit}`}`,
+    sql: `SELECT LAST ${items.join(", ")} FROM ${from.join(", ")}${condition}${order}${limit === undefined ? "" : ` LIMIT ${limit}`}`,
     expected: {
       names: ["timeseries", "value", "dataType"],
       types: [DataType.TEXT, DataType.TEXT, DataType.TEXT],

@@ -31,7 +31,7 @@ function seriesSearch(dice: Dice, data: RandomData): FixedQuestion {
   if (dice.chance(0.15)) {
     const level = dice.below(3);
     const nodes = Map.groupBy(found, ({ device }) => device.split(".", level + 1).join("."));
-    const rows = Array.from(nodes, ([node, below]) => [node, String(below.length)]);
+    const rows = [...nodes.keys()].sort().map((node) => [node, String(nodes.get(node)?.length)]);
     return { sql: `COUNT ${what} GROUP BY LEVEL = ${level}`, expected: texts(["column", "count"], rows) };
   }
   const isLatest = dice.chance(0.3);
@@ -63,7 +63,7 @@ function seriesPath(dice: Dice, all: readonly RandomSeries[]): Filter<RandomSeri
     { sql: "", passes: () => true },
     { sql: "root.**", passes: () => true },
     { sql: "root.a", passes: (one) => one.device.startsWith("root.a.") },
-    { sql: device, passes: (one) => one.device === device },
+    { sql: device, passes: (one) => pathOf(one).startsWith(`${device}.`) },
     { sql: `${device}.${alias}`, passes: (one) => one.device === device && isNamed(one) },
     { sql: `root.*.*.${alias}`, passes: (one) => one.device.split(".").length === 3 && isNamed(one) },
   ]);
@@ -101,7 +101,8 @@ function deviceSearch(dice: Dice, data: RandomData): FixedQuestion {
     ([path, series]): Device => ({ path, series, template: series.find((one) => one.template)?.template ?? null }),
   )
     .filter((device) => device.path.startsWith(`${above}.`) && where.passes(device))
-    .toSorted((a, b) => (a.path < b.path ? -1 : 1));
+    // Devices are in the order of their series, so `d1-a` comes before `d1`.
+    .toSorted((a, b) => (`${a.path}.` < `${b.path}.` ? -1 : 1));
   if (dice.chance(0.3)) return { sql: `COUNT DEVICES ${above}${where.sql}`, expected: counted(found.length) };
   const part = randomPart(dice);
   const rows = part.of(found).map(({ path, series, template }) => {

@@ -23,18 +23,37 @@ export interface Question {
 }
 
 /** An item becomes a column for each combination of its series. */
-const MOST_COMBINATIONS = 40;
+export const MOST_COMBINATIONS = 40;
+
+/** The choices that the rest of a SELECT depends on. */
+export interface Outline extends Pick<Question, "from" | "byDevice" | "isAggregated"> {
+  /** Items are series or aggregates of series, without expressions. */
+  readonly isPlain: boolean;
+  /** The number of devices that FROM can match. */
+  readonly devices: number;
+  /** The probability that a GROUP BY has a LEVEL, if it may have one. */
+  readonly levelShare: number;
+  /** The probability that a condition is only on time. */
+  readonly timeShare: number;
+}
 
 /** Draws a SELECT whose functions come from the catalog. */
 export function randomSelect(dice: Dice, subject: Subject): Question {
   const isAggregated = dice.chance(0.5);
   const isPlain = dice.chance(0.3);
   const byDevice = dice.chance(0.3);
-  const { from, devices } = randomFrom(dice, subject, isPlain && !byDevice);
+  const paths = randomFrom(dice, subject, isPlain && !byDevice);
+  return selectWith(dice, subject, { isAggregated, isPlain, byDevice, ...paths, levelShare: 0.2, timeShare: 0.2 });
+}
+
+export function selectWith(dice: Dice, subject: Subject, outline: Outline): Question {
+  const { isAggregated, isPlain, byDevice, from, devices, levelShare, timeShare } = outline;
   const hasFew = (one: Expression) => devices ** seriesTexts(one).length <= MOST_COMBINATIONS;
   const isFewDevices = byDevice || devices === 1;
   const grouping =
-    isAggregated && dice.chance(0.7) ? randomGrouping(dice, subject, { byDevice, isFewDevices }) : undefined;
+    isAggregated && dice.chance(0.7)
+      ? randomGrouping(dice, subject, { byDevice, isFewDevices, levelShare })
+      : undefined;
   const joinsLevels = grouping?.joinsLevels === true;
   const makeItem = (): Expression => {
     if (grouping?.kind === "rows" && dice.chance(0.15)) return columnOf("__endTime");
@@ -67,7 +86,7 @@ export function randomSelect(dice: Dice, subject: Subject): Question {
     isSingle,
     unit: subject.unit,
   });
-  const where = randomCondition(dice, subject, { hasFew, byDevice });
+  const where = randomCondition(dice, subject, { hasFew, byDevice, timeShare });
   // With FILL, such a query returns a row at that time even without points. The fixed questions cover that.
   const isOneTime =
     !isAggregated && where?.kind === "call" && where.function === "=" && where.inputs[0]?.kind === "time";
@@ -89,12 +108,16 @@ function randomFrom(dice: Dice, { devices, wildcards, wide }: Subject, isWide: b
 function randomCondition(
   dice: Dice,
   subject: Subject,
-  { hasFew, byDevice }: { readonly hasFew: (one: Expression) => boolean; readonly byDevice: boolean },
+  {
+    hasFew,
+    byDevice,
+    timeShare,
+  }: Pick<Outline, "byDevice" | "timeShare"> & { readonly hasFew: (one: Expression) => boolean },
 ): Expression | undefined {
   if (dice.chance(0.4)) return undefined;
   const isFull = !byDevice && dice.chance(0.2);
   const ofTime = timeCondition(dice, subject);
-  if (dice.chance(0.2)) return ofTime;
+  if (dice.chance(timeShare)) return ofTime;
   const depth = dice.pick([1, 3]);
   const condition = until(
     () => randomExpression(dice, ingredients(subject), { types: ["BOOLEAN"], depth }),

@@ -31,6 +31,13 @@ export interface RandomData {
   readonly unit: bigint;
 }
 
+/** Rows of a device, with some of its columns. */
+export interface Piece {
+  readonly device: string;
+  readonly columns: readonly { readonly name: string; readonly type: TypeName }[];
+  readonly rows: readonly { readonly time: bigint; readonly cells: readonly (Value | null)[] }[];
+}
+
 /** Zones, and a time shortly before their clocks change: back, forward, with two midnights, without midnight. */
 const CHANGES = [
   ["Europe/Berlin", "2024-10-24T01:00:00Z"],

@@ -113,7 +113,9 @@ function namesOf({ measurement, isAlias }: Series): readonly string[] {
 }
 
 function byDevice({ from, items, where, having, groupByRows }: SelectStatement, all: readonly Series[]) {
-  const found = (text: string) => from.flatMap(({ text: path }) => matching(all, path, text));
+  const ofDevices = Map.groupBy(all, ({ device }) => device);
+  const inDeviceOrder = [...ofDevices.keys()].sort().flatMap((device) => ofDevices.get(device) ?? []);
+  const found = once((text) => from.flatMap(({ text: path }) => matching(inDeviceOrder, path, text)));
   const find: Find = once((text) => {
     const names = new Set(found(text).map(({ measurement }) => (text === "*" ? measurement + NO_ALIAS : measurement)));
     // A measurement that no device has still gets a column.
@@ -121,14 +123,18 @@ function byDevice({ from, items, where, having, groupByRows }: SelectStatement, 
     return Array.from(names, (name) => ({ prefix: 0, name }));
   });
   const read = [...items.map(({ expression }) => expression), having, groupByRows?.decider].flatMap(textsIn);
-  const selected = read.flatMap(found);
+  const selected = read.flatMap((text) => found(text));
   const devices = [...new Set(selected.map(({ device }) => device))].sort();
   const types = new Map(all.flatMap((one) => namesOf(one).map((name) => [name, one.type] as const)));
   const passes = (row: Row) => where === undefined || holds(where, row, (text) => [text]);
+  const filters = textsIn(where);
+  // The item `*` also finds nested devices. Other items do not read those, unless FROM matches them.
+  const named = new Set([...read, ...filters].flatMap((text) => (text === "*" ? [] : found(text))));
   const parts = devices.map((device): Part => {
-    const own = all.filter((one) => one.device === device);
+    const own = ofDevices.get(device) ?? [];
     const series = new Map(own.flatMap((one) => namesOf(one).map((name) => [name, one] as const)));
-    return { device, series, types, passes, filters: textsIn(where) };
+    for (const one of own) if (!named.has(one)) series.delete(one.measurement);
+    return { device, series, types, passes, filters };
   });
   return { parts, find };
 }
@@ -143,7 +149,11 @@ function isFull(path: string): boolean {
 
 export function matching(all: readonly Series[], prefix: string, text: string): readonly Series[] {
   const pattern = new PathPattern(isFull(text) ? text : `${prefix}.${text}`);
-  return all.filter(({ path, isAlias }) => pattern.matches(nodesOf(path)) && (isAlias !== true || !text.endsWith("*")));
+  // Comparing the end first is faster.
+  const named = text.includes("*") ? all : all.filter(({ path }) => path.endsWith(text));
+  return named.filter(
+    ({ path, isAlias }) => pattern.matches(nodesOf(path)) && (isAlias !== true || !text.endsWith("*")),
+  );
 }
 
 const nodesOf = once(splitPath);

@@ -4,15 +4,9 @@ import { createStatements, templateStatements } from "./create-series.ts";
 import { Dice } from "./dice.ts";
 import { textOfDate } from "./expressions.ts";
 import { type Cell, literal } from "./model.ts";
+import type { FleetStage, FleetWrite } from "./random-fleets.ts";
 import type { RandomSeries } from "./random-properties.ts";
-import { type RandomData, randomValue, STORAGE_GROUPS, typeNameOf } from "./random-series.ts";
-
-/** Rows of a device, with some of its columns. */
-interface Piece {
-  readonly device: string;
-  readonly columns: readonly { readonly name: string; readonly type: TypeName }[];
-  readonly rows: readonly { readonly time: bigint; readonly cells: readonly Cell[] }[];
-}
+import { type Piece, type RandomData, randomValue, STORAGE_GROUPS, typeNameOf } from "./random-series.ts";
 
 const DAY_MS = 86_400_000n;
 
@@ -22,12 +16,8 @@ const DAY_MS = 86_400_000n;
  */
 export async function writeSeries(dice: Dice, sessions: readonly Session[], data: RandomData): Promise<void> {
   const execute = async (sql: string) => await dice.pick(sessions).execute(sql);
-  const known = (await rowsOf(dice.pick(sessions), "SHOW STORAGE GROUP")).flat();
-  const old = STORAGE_GROUPS.filter((name) => known.includes(name));
-  if (old.length > 0) await execute(`DELETE STORAGE GROUP ${old.join(", ")}`);
+  await dropAll(dice, sessions);
   const ofDevices = [...Map.groupBy(data.series, ({ device }) => device)];
-  for (const [name] of await rowsOf(dice.pick(sessions), "SHOW SCHEMA TEMPLATES"))
-    await execute(`DROP SCHEMA TEMPLATE ${String(name)}`);
   for (const sql of templateStatements(data.series)) await execute(sql);
   // Statements for different devices run concurrently. Each device has its own generator, so a seed can be replayed.
   const plans = ofDevices.map(([device, series]) => ({ device, series, own: new Dice(dice.below(2 ** 31)) }));
@@ -40,6 +30,43 @@ export async function writeSeries(dice: Dice, sessions: readonly Session[], data
   for (const { storageGroup, from } of data.expired) await expire(dice, execute, data, { storageGroup, from });
   // After this query, every node knows the TTLs.
   for (const session of sessions) await rowsOf(session, "SHOW ALL TTL");
+}
+
+async function dropAll(dice: Dice, sessions: readonly Session[]): Promise<void> {
+  const known = (await rowsOf(dice.pick(sessions), "SHOW STORAGE GROUP")).flat();
+  const old = STORAGE_GROUPS.filter((name) => known.includes(name));
+  if (old.length > 0) await dice.pick(sessions).execute(`DELETE STORAGE GROUP ${old.join(", ")}`);
+  for (const [name] of await rowsOf(dice.pick(sessions), "SHOW SCHEMA TEMPLATES"))
+    await dice.pick(sessions).execute(`DROP SCHEMA TEMPLATE ${String(name)}`);
+}
+
+/** Replaces the cluster's data with that of a fleet's last stage. Its expired points are deleted. */
+export async function writeFleet(
+  dice: Dice,
+  sessions: readonly Session[],
+  stages: readonly FleetStage[],
+): Promise<void> {
+  await dropAll(dice, sessions);
+  for (const write of stages.flatMap(({ writes }) => writes)) {
+    if (write.kind === "insert") await Promise.all(write.pieces.map((one) => insert(dice, one)(dice.pick(sessions))));
+    else await Promise.all(statementsOf(dice, write).map((sqls) => executeAll(dice.pick(sessions), sqls)));
+  }
+  for (const { storageGroup, from } of stages.at(-1)?.data.expired ?? [])
+    await dice.pick(sessions).execute(`DELETE FROM ${storageGroup}.** WHERE time < ${from}`);
+}
+
+/** Returns lists of statements that do not depend on each other. */
+function statementsOf(dice: Dice, write: Exclude<FleetWrite, { kind: "insert" }>): readonly (readonly string[])[] {
+  if (!("series" in write)) return [[write.kind === "flush" ? "FLUSH" : "FULL MERGE"]];
+  const paths = write.series.map(({ device, measurement }) => `${device}.${measurement}`).join(", ");
+  if (write.kind === "delete") return [[`DELETE FROM ${paths} WHERE time >= ${write.from} AND time <= ${write.to}`]];
+  if (write.kind === "drop") return [[`DELETE TIMESERIES ${paths}`]];
+  const devices = Map.groupBy(write.series, ({ device }) => device);
+  return Array.from(devices, ([device, series]) => [...createStatements(dice, device, series)]);
+}
+
+async function executeAll(session: Session, statements: readonly string[]): Promise<void> {
+  for (const sql of statements) await session.execute(sql);
 }
 
 type Execute = (sql: string) => Promise<unknown>;
