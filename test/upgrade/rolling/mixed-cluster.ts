@@ -9,6 +9,7 @@ import { connectPinned } from "../../robustness/support/pinned-session.ts";
 import { caughtUp, statusOf } from "../../support/cluster.ts";
 import { portsFor } from "../../support/ports.ts";
 import { type Finished, runScript } from "../../support/scripts.ts";
+import { Fleet } from "../support/fleet.ts";
 import { Load } from "../support/load.ts";
 import { compareNodes } from "../support/mixed-state.ts";
 import { ReleasedPrograms } from "../support/released-programs.ts";
@@ -24,6 +25,7 @@ export class MixedCluster {
   readonly #programs: ReleasedPrograms;
   readonly #report: string[] = [];
   readonly #beginMs = performance.now();
+  #fleet: Fleet | undefined;
   #joining: UpgradableNode | undefined;
 
   constructor(version: string) {
@@ -33,6 +35,7 @@ export class MixedCluster {
 
   async end(): Promise<void> {
     for (const load of this.loads) load.abandon();
+    this.#fleet?.abandon();
     await Promise.all(this.nodes.map((node) => node.stop("SIGKILL")));
     rmSync(this.home, { recursive: true, force: true });
     this.#programs.remove();
@@ -41,7 +44,7 @@ export class MixedCluster {
 
   /** The rejected requests and wrong results of all loads so far. */
   get failures(): string[] {
-    return this.loads.flatMap(({ refused, wrong }) => [...refused, ...wrong]);
+    return [...this.loads.flatMap(({ refused, wrong }) => [...refused, ...wrong]), ...(this.#fleet?.failures ?? [])];
   }
 
   get addresses(): string[] {
@@ -53,8 +56,12 @@ export class MixedCluster {
     this.nodes.push(...ports.map((_, i) => new UpgradableNode(i + 1, this.home, ports, this.#programs)));
     this.#joining = this.nodes.pop();
     await Promise.all(this.nodes.map((node) => node.start("released")));
+    const released = await this.#programs.client();
+    this.#fleet = new Fleet({ old_client: released, new_client: today });
+    await this.#fleet.start(released, this.addresses);
+    await this.#askFleet();
     this.loads.push(
-      await Load.start("old_client", await this.#programs.client(), this.addresses),
+      await Load.start("old_client", released, this.addresses),
       await Load.start("new_client", today, this.addresses.toReversed()),
     );
     return [...this.nodes] as [UpgradableNode, UpgradableNode, UpgradableNode];
@@ -76,7 +83,7 @@ export class MixedCluster {
     this.say(`node ${this.nodes.indexOf(node) + 1} runs again, with the program of ${program}`);
   }
 
-  /** Runs the mixed cases at every member. */
+  /** Runs the mixed cases and the fleet queries at every member. */
   async compare(step: string): Promise<void> {
     const asked = await Promise.all(
       this.nodes.map(async (node) => ({ node, session: await connectPinned(node.address, HANG_LIMIT_MS) })),
@@ -85,6 +92,14 @@ export class MixedCluster {
     await Promise.all(asked.map(({ session }) => session.close()));
     expect(differences.join("\n\n")).toBe("");
     this.say(`${answers} answers are the same at ${this.nodes.map((node) => node.version).join(", ")}`);
+    await this.#askFleet();
+  }
+
+  async #askFleet(): Promise<void> {
+    const fleet = this.#fleet as Fleet;
+    await fleet.askEverywhere(this.addresses);
+    expect(fleet.failures).toEqual([]);
+    this.say(`${fleet.answers} answers over the fleet were correct`);
   }
 
   /** Polls, because a node that responds slowly is shown without a version. */
@@ -115,6 +130,7 @@ export class MixedCluster {
 
   /** Stops the loads, and checks every row that they wrote. */
   async stopLoads(): Promise<void> {
+    await this.#fleet?.stop();
     for (const load of this.loads) await load.stop();
     for (const { name, rows, rounds, reads, refused, wrong, longestPauseMs } of this.loads)
       this.#report.push(

@@ -1,4 +1,4 @@
-import type { Session } from "@ringtide/client";
+import type { Row, Session } from "@ringtide/client";
 import { amount, letTimePass } from "@ringtide/testkit/testing";
 import type { Client } from "./released-programs.ts";
 
@@ -74,17 +74,9 @@ export class Load {
     await letTimePass(APART_MS);
   }
 
-  /** Returns the first row. Retries, because 0.1.0 nodes abort running queries when they stop. */
   async #first(sql: string): Promise<readonly unknown[]> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        const [row] = await (await this.#session.execute(sql, { consistency: "strong" })).toArray();
-        return row?.values.map(Number) ?? [];
-      } catch (error) {
-        if ((error as { code?: string }).code !== "NET_CLOSED" || attempt === ATTEMPTS) throw error;
-        await letTimePass(APART_MS);
-      }
-    }
+    const [row] = await rowsWithRetries(this.#session, sql);
+    return row?.values.map(Number) ?? [];
   }
 
   async #read(): Promise<void> {
@@ -127,6 +119,18 @@ export class Load {
     if (numbers.length !== this.rounds || new Set(numbers).size !== this.rounds)
       this.wrong.push(`${this.name}_now: ${numbers.length} rows of ${this.rounds}, ${new Set(numbers).size} different`);
     await this.#session.close();
+  }
+}
+
+/** Retries, because 0.1.0 nodes abort running queries when they stop. */
+export async function rowsWithRetries(session: Session, sql: string): Promise<Row[]> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await (await session.execute(sql, { consistency: "strong" })).toArray();
+    } catch (error) {
+      if ((error as { code?: string }).code !== "NET_CLOSED" || attempt === ATTEMPTS) throw error;
+      await letTimePass(APART_MS);
+    }
   }
 }
 
