@@ -1,3 +1,4 @@
+import { tabletFromArrays } from "@ringtide/client";
 import { expect, it } from "vitest";
 import type { Cluster } from "../support/cluster.ts";
 import type { Sql } from "../support/sql.ts";
@@ -67,6 +68,30 @@ export function queryScenarios(cluster: Cluster): void {
     ]);
     expect(await windows("((0, 60], 20ms) HAVING count(v) > 1")).toEqual([[20, 2n, 2]]);
     expect(await db.rows("SELECT count(v), sum(v) FROM root.aggregates.* GROUP BY LEVEL = 1")).toEqual([[6n, 318]]);
+  });
+
+  it("queries a fleet by device, by level and for its last points", async () => {
+    const db = await cluster.connect();
+    const devices = Array.from({ length: 200 }, (_, at) => `root.hosts.d${at}`).sort();
+    const send = (time: number, step: number) => {
+      const rowOf = (device: string, at: number) =>
+        tabletFromArrays({ device, times: [time], columns: [{ name: "v", type: "INT32", values: [at * step] }] });
+      return db.session.insert(devices.map(rowOf));
+    };
+    await send(10, 7);
+    await send(20, 2);
+    await db.run("FLUSH");
+    // A late row overwrites the first one.
+    await send(10, 1);
+    const select = (items: string, clauses = "") => db.rows(`SELECT ${items} FROM root.hosts.* ${clauses}`);
+    expect(await select("sum(v)", "ALIGN BY DEVICE")).toEqual(devices.map((device, at) => [device, 3 * at]));
+    expect(await select("v", "WHERE v >= 198 ORDER BY TIME DESC LIMIT 3 OFFSET 100 ALIGN BY DEVICE")).toEqual([
+      [10, devices[198], 198],
+      [20, devices[199], 398],
+      [10, devices[199], 199],
+    ]);
+    expect(await select("count(v), sum(v)", "GROUP BY LEVEL = 1")).toEqual([[400n, 59_700]]);
+    expect(await select("LAST v")).toEqual(devices.map((device, at) => [20, `${device}.v`, String(2 * at), "INT32"]));
   });
 
   it("fills missing values", async () => {
