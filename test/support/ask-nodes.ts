@@ -1,6 +1,7 @@
 import { connect, type Session } from "@ringtide/client";
 import type { Answer, ResultRow } from "@ringtide/testkit/sql-model/clauses";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
+import { randomFleetFixed, randomFleetQuestion } from "@ringtide/testkit/sql-model/fleet-questions";
 import {
   type Asked,
   differenceOf,
@@ -9,13 +10,14 @@ import {
   UNDECIDED,
   withSmallerQuestion,
 } from "@ringtide/testkit/sql-model/random-answers";
+import { type FleetStage, randomFleet } from "@ringtide/testkit/sql-model/random-fleets";
 import { type AskedInto, askInto, randomInto, TARGETS } from "@ringtide/testkit/sql-model/random-intos";
 import { askFixed, type FixedQuestion, randomLast } from "@ringtide/testkit/sql-model/random-last";
 import { randomSearch } from "@ringtide/testkit/sql-model/random-searches";
 import { sqlOf } from "@ringtide/testkit/sql-model/random-selects";
 import { type RandomData, randomData } from "@ringtide/testkit/sql-model/random-series";
 import { randomTagGroups } from "@ringtide/testkit/sql-model/random-tag-groups";
-import { writeSeries } from "@ringtide/testkit/sql-model/write-series";
+import { writeFleet, writeSeries } from "@ringtide/testkit/sql-model/write-series";
 import { SeriesType, type SeriesTypeName, type Value } from "@ringtide/tsfile";
 import { caughtUp } from "./cluster.ts";
 
@@ -24,6 +26,8 @@ const QUESTIONS_PER_ROUND = 100;
 const SHARES = { searches: 10, tagGroups: 6, intos: 6 };
 /** SELECT LAST queries come on top of `QUESTIONS_PER_ROUND`. */
 const LASTS_PER_ROUND = 6;
+/** The data is a fleet if the seed of the round is a multiple of this. */
+const ROUNDS_PER_FLEET = 4;
 
 /** A random data set, and random queries on it. */
 export interface Round {
@@ -46,13 +50,29 @@ export async function askNodes(addresses: readonly string[], seed: number, count
   let undecided = 0;
   for (let left = count; left > 0; left -= QUESTIONS_PER_ROUND) {
     const ofRound = seed + (count - left) / QUESTIONS_PER_ROUND;
-    const dice = new Dice(ofRound);
-    const data = randomData(dice, BigInt(Date.now()));
-    await withSessions(addresses, data.zone, async (sessions) => await writeSeries(dice, sessions, data));
-    last = { seed: ofRound, data, ...randomRound(dice, data, Math.min(left, QUESTIONS_PER_ROUND)) };
+    const start = ofRound % ROUNDS_PER_FLEET === 0 ? startFleetRound : startRound;
+    last = { seed: ofRound, ...(await start(addresses, new Dice(ofRound), Math.min(left, QUESTIONS_PER_ROUND))) };
     undecided += await askRound(addresses, last);
   }
   return { last, undecided };
+}
+
+async function startRound(addresses: readonly string[], dice: Dice, count: number): Promise<Omit<Round, "seed">> {
+  const data = randomData(dice, BigInt(Date.now()));
+  await withSessions(addresses, data.zone, async (sessions) => await writeSeries(dice, sessions, data));
+  return { data, ...randomRound(dice, data, count) };
+}
+
+async function startFleetRound(addresses: readonly string[], dice: Dice, count: number): Promise<Omit<Round, "seed">> {
+  const stages = randomFleet(dice);
+  const { data } = stages.at(-1) as FleetStage;
+  await withSessions(addresses, data.zone, async (sessions) => await writeFleet(dice, sessions, stages));
+  const fixed = Array.from({ length: Math.floor(count / 4) }, () => randomFleetFixed(dice, data));
+  const questions = Array.from({ length: count - fixed.length }, () => ({
+    question: randomFleetQuestion(dice, data),
+    data,
+  }));
+  return { data, questions, fixed, intos: [] };
 }
 
 function randomRound(dice: Dice, data: RandomData, count: number): Omit<Round, "seed" | "data"> {
