@@ -104,6 +104,15 @@ function timesInFront(batch: ColumnBatch): ColumnBatch {
   const { times, rows, columns } = batch;
   if (times === undefined) return batch;
   const values = new BigInt64Array(rows);
-  for (let i = 0; i < rows; i++) values[i] = times.base + BigInt(times.offsets[i] as number);
+  // Writing 32-bit halves avoids a BigInt per row. The base is a multiple of 2^52, so it has no low half.
+  const halves = new Int32Array(values.buffer);
+  const { offsets } = times;
+  const high = Number(times.base >> 32n);
+  for (let i = 0; i < rows; i++) {
+    const offset = offsets[i] as number;
+    const upper = Math.floor(offset / 2 ** 32);
+    halves[2 * i] = offset - upper * 2 ** 32;
+    halves[2 * i + 1] = high + upper;
+  }
   return { rows, times: undefined, columns: [{ type: DataType.INT64, values, present: undefined }, ...columns] };
 }
