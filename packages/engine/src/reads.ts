@@ -69,6 +69,8 @@ export interface PieceRequest {
   readonly range: TimeRange;
   /** Called for each span that statistics could replace. Return false, or omit the function, to get the points. */
   readonly useStatistics?: (first: bigint, last: bigint) => boolean;
+  /** Accepts statistics for any span, even one of many blocks. This saves a piece per block. Overrides `useStatistics`. */
+  readonly isOneWindow?: boolean;
   readonly signal: AbortSignal;
   readonly blocks?: BlockCounts;
 }

@@ -86,6 +86,7 @@ async function gatherDevice(
   // A single window covers the whole range, so it can use all statistics.
   const request = { device, measurements, range, ...(grid.count > 1 && { useStatistics }) };
   const known = summable.length === 0 ? [] : await reader.statistics(request);
+  const accepted = { useStatistics, isOneWindow: grid.count === 1 };
   const others = summable.length === there.length ? [] : there.filter(({ state }) => !state.takesStatistics);
   for (const [i, { one, state }] of [...summable, ...others].entries()) {
     const { measurement } = one;
@@ -93,7 +94,7 @@ async function gatherDevice(
     if (parts !== undefined) for (const { base, statistics } of parts) state.addStatistics(base, statistics);
     else if (isThere(reader, one))
       await addPieces(
-        reader.pieces({ device, measurement, range, signal, ...(state.takesStatistics && { useStatistics }) }),
+        reader.pieces({ device, measurement, range, signal, ...(state.takesStatistics && accepted) }),
         state,
         signal,
       );
