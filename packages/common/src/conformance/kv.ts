@@ -77,6 +77,15 @@ function values(withStore: WithStore): void {
       expect(await texts(kv)).toEqual(["a=199"]);
     }));
 
+  it("applies a large batch as a whole, before a later write", () =>
+    withStore(async (kv) => {
+      const large = Array.from({ length: 5000 }, (_, i) => put(`k${i}`, "old"));
+      const written = Promise.all([kv.write(large, { sync: false }), kv.write([put("k4999", "new")], { sync: false })]);
+      expect([0, 5000]).toContain((await texts(kv)).length);
+      await written;
+      expect(await texts(kv)).toContain("k4999=new");
+    }));
+
   it("lets the caller reuse its buffers once the write is done", () =>
     withStore(async (kv) => {
       const value = utf8Bytes("before");

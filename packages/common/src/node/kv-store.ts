@@ -1,12 +1,11 @@
 import { readdir, rename, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
-import { type BatchOperation, Level, type Iterator as LevelIterator } from "level";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import { Level, type Iterator as LevelIterator } from "level";
 import { hasCode, RingtideError } from "../errors.ts";
 import { guarded, spaceOf } from "./disk-errors.ts";
 import { checkStore } from "./kv-check.ts";
 import { kvError } from "./kv-errors.ts";
-import type { Batch } from "./kv-writes.ts";
 
 /**
  * LevelDB creates and removes files while a check reads them, which can look like damage. Real damage is found in every
@@ -74,7 +73,9 @@ async function damageOf(directory: string): Promise<RingtideError | undefined> {
 
 type Bytes = Uint8Array;
 type Store = Level<Bytes, Bytes>;
-export type StoreOperation = BatchOperation<Store, Bytes, Bytes>;
+export type StoreOperation =
+  | { readonly type: "put"; readonly key: Bytes; readonly value: Bytes }
+  | { readonly type: "del"; readonly key: Bytes };
 export type StoreIterator = LevelIterator<Store, Bytes, Bytes>;
 
 /** A range of keys: from `gte` to before `lt`. */
@@ -97,6 +98,9 @@ const STORE_OPTIONS = {
   writeBufferSize: 4 * 1024 * 1024,
   maxOpenFiles: 100,
 } as const;
+
+/** A checkpoint may have an operation for each device of a fleet. A batch is built in steps of this many. */
+const OPERATIONS_A_TURN = 1024;
 
 /** The disk space needed to open a store, on top of twice the size of its log. Opening writes the log into a table. */
 const ROOM_TO_OPEN_BYTES = 1024 * 1024;
@@ -172,11 +176,11 @@ export class KvStore {
    * Writes a batch. Only one call may run at a time. After DISK_FULL, the store has all of the batch or none of it, and
    * the batch may be retried. After any other disk error, all writes fail.
    */
-  async write({ operations, sync }: Batch<StoreOperation>): Promise<void> {
+  async write(operations: Iterable<StoreOperation>, sync: boolean): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
     if (this.#isSpoiled) await this.#reopen();
     try {
-      await this.#guarded("write", () => this.#store.batch([...operations], { sync }));
+      await this.#guarded("write", () => writeInTurns(this.#store, operations, sync));
     } catch (error) {
       if (hasCode(error, "DISK_FULL")) this.#isSpoiled = true;
       else if (hasCode(error, "DISK_IO", "DISK_DENIED", "DISK_CORRUPT")) this.#failure = error;
@@ -240,6 +244,21 @@ export class KvStore {
     } catch (error) {
       throw kvError(this.#directory, operation, error);
     }
+  }
+}
+
+/** Nothing of the batch takes effect before all of it does. */
+async function writeInTurns(store: Store, operations: Iterable<StoreOperation>, sync: boolean): Promise<void> {
+  const batch = store.batch();
+  try {
+    for (const operation of operations) {
+      if (operation.type === "put") batch.put(operation.key, operation.value);
+      else batch.del(operation.key);
+      if (batch.length % OPERATIONS_A_TURN === 0) await nextTurn();
+    }
+    await batch.write({ sync });
+  } finally {
+    await batch.close();
   }
 }
 

@@ -41,7 +41,7 @@ export class WriteQueue<Operation> {
   async #run(): Promise<void> {
     while (this.#waiting.length > 0) {
       const joined = this.#takeJoined();
-      const operations = joined.flatMap((each) => each.operations);
+      const operations = ([] as Operation[]).concat(...joined.map((each) => each.operations));
       try {
         await this.#store({ operations, sync: joined.some((each) => each.sync) });
         for (const each of joined) each.resolve();

@@ -74,7 +74,7 @@ export async function openLevelKv(directory: string, checkEveryMs = CHECK_INTERV
 class LevelKv implements Kv {
   readonly #store: KvStore;
   readonly #directory: string;
-  readonly #writes = new WriteQueue<StoreOperation>((batch) => this.#writeBatch(batch));
+  readonly #writes = new WriteQueue<KvChange>((batch) => this.#writeBatch(batch));
 
   constructor(store: KvStore, directory: string) {
     this.#store = store;
@@ -97,14 +97,18 @@ class LevelKv implements Kv {
   }
 
   async write(changes: readonly KvChange[], options: { readonly sync: boolean }): Promise<void> {
-    await this.#writes.write({ operations: changes.map(toOperation), sync: options.sync });
+    // Check here, so that one caller's mistake does not fail the batches that are combined with its own.
+    for (const change of changes)
+      if (change.op === "put" && change.value.length > MAX_VALUE_BYTES)
+        assert(false, `a value of ${change.value.length} bytes is above the store's limit`);
+    await this.#writes.write({ operations: changes, sync: options.sync });
   }
 
-  async #writeBatch({ operations, sync }: Batch<StoreOperation>): Promise<void> {
-    const batch = [...operations];
+  async #writeBatch({ operations, sync }: Batch<KvChange>): Promise<void> {
     // LevelDB does not sync an empty batch, nor the writes before it. So a synced batch always has an operation.
-    if (batch.length === 0 && sync) batch.push({ type: "put", key: FORMAT_KEY, value: sealValue(FORMAT_KEY, FORMAT) });
-    await this.#store.write({ operations: batch, sync });
+    if (operations.length === 0 && sync)
+      await this.#store.write([{ type: "put", key: FORMAT_KEY, value: sealValue(FORMAT_KEY, FORMAT) }], sync);
+    else await this.#store.write(operations.values().map(toOperation), sync);
   }
 
   entries(range: KvRange): AsyncIterable<readonly [key: Bytes, value: Bytes]> {
@@ -157,7 +161,6 @@ class LevelKv implements Kv {
 function toOperation(change: KvChange): StoreOperation {
   const key = withPrefix(change.key);
   if (change.op === "delete") return { type: "del", key };
-  assert(change.value.length <= MAX_VALUE_BYTES, `a value of ${change.value.length} bytes is above the store's limit`);
   return { type: "put", key, value: sealValue(key, change.value) };
 }
 

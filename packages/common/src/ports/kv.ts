@@ -19,7 +19,7 @@ export interface Kv {
   get(key: Uint8Array): Promise<Uint8Array | undefined>;
   /**
    * Writes a batch. Batches are atomic and take effect in call order. With `sync`, the batch is durable on return;
-   * otherwise after a later synced batch, or after some time.
+   * otherwise after a later synced batch, or after some time. The changes must not be modified until the call has ended.
    *
    * After DISK_FULL, all of the batch took effect or none of it. It may be retried, and succeeds some time after space
    * is freed. After DISK_IO, all later writes fail too.
