@@ -20,13 +20,19 @@ import {
 import { RangeTree } from "./range-tree.ts";
 import { type RowRange, withoutValues } from "./without-values.ts";
 
+/** The series that a deletion applies to. A Set is one. */
+export interface SeriesIds extends Iterable<number> {
+  readonly size: number;
+  has(id: number): boolean;
+}
+
 /** A deletion record (tombstone): hides the points of `seriesIds` in [from, to] written before log position `index`. */
 export interface Deletion {
   readonly index: number;
   readonly deviceId: number;
   /** The number of earlier deletions for this device in the same log entry. Omitted if 0. */
   readonly nth?: number;
-  readonly seriesIds: ReadonlySet<number>;
+  readonly seriesIds: SeriesIds;
   readonly from: bigint;
   readonly to: bigint;
 }
@@ -63,7 +69,8 @@ export class Deletions {
     const { deviceId } = deletion;
     const list = this.#byDevice.get(deviceId);
     if (list === undefined) this.#byDevice.set(deviceId, [deletion]);
-    else if (list.length <= SHORT || this.#lent.delete(deviceId)) this.#byDevice.set(deviceId, list.concat(deletion));
+    else if (list.length <= SHORT || this.#lent.delete(deviceId))
+      this.#byDevice.set(deviceId, list.toSpliced(list.length, 0, deletion));
     else list.push(deletion);
   }
 
@@ -74,14 +81,19 @@ export class Deletions {
 
   /** The devices that have deletions before and after a log position. */
   devicesAround(position: number): readonly number[] {
-    return Array.from(this.#byDevice).flatMap(([device, list]) => {
-      const isAround = (list[0] as Deletion).index < position && (list.at(-1) as Deletion).index > position;
-      return isAround ? [device] : [];
-    });
+    const devices: number[] = [];
+    for (const list of this.#byDevice.values()) {
+      const { index, deviceId } = list[0] as Deletion;
+      if (index < position && (list.at(-1) as Deletion).index > position) devices.push(deviceId);
+    }
+    return devices;
   }
 
   all(): Deletion[] {
-    return Array.from(this.#byDevice.values()).flat();
+    // `flat` is several times slower, and every device may have a list.
+    const all: Deletion[] = [];
+    for (const list of this.#byDevice.values()) for (const deletion of list) all.push(deletion);
+    return all;
   }
 
   remove(gone: readonly Deletion[]): void {
@@ -122,7 +134,7 @@ export function deletionsOver(
 /** Finds the rows that deletions remove from a source. They are looked up once for all columns. */
 export class DeletedRows {
   /** Sorted by first row. */
-  readonly #taken: readonly (RowRange & { readonly seriesIds: ReadonlySet<number> })[];
+  readonly #taken: readonly (RowRange & { readonly seriesIds: SeriesIds })[];
 
   constructor({ base, offsets }: TimeVector, deletions: readonly Deletion[]) {
     this.#taken = deletions
