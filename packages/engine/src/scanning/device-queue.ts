@@ -144,7 +144,7 @@ async function fileOrder(schema: Schema, devices: readonly string[], pacer: Pace
 }
 
 /** Returns the positions of the keys in ascending order of the keys. Equal keys keep their order. */
-async function positionsInOrder(keys: Float64Array, pacer: Pacer): Promise<Uint32Array> {
+export async function positionsInOrder(keys: Float64Array, pacer: Pacer): Promise<Uint32Array> {
   const sorted = keys.toSorted();
   const order = new Uint32Array(keys.length);
   const taken = new Uint32Array(keys.length);
