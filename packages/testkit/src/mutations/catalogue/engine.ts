@@ -50,7 +50,7 @@ export const APPLY_MUTATIONS: readonly Mutation[] = [
   {
     name: "delete-misses-open-rows",
     file: `${SRC}/memory/state.ts`,
-    pattern: "    this.#memtable.sealRowsOf(deletion.deviceId);\n",
+    pattern: "    device.deletedAt = points.index;\n",
     replacement: "",
     what: "unencoded rows survive a deletion if another row follows it",
   },
