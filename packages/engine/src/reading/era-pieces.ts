@@ -1,5 +1,5 @@
 import { assert, type Pacer } from "@ringtide/common";
-import { type ColumnBatch, lowerBound, sliceBatch, typeAt } from "@ringtide/tsfile";
+import { type ColumnBatch, joinStatistics, lowerBound, sliceBatch, typeAt } from "@ringtide/tsfile";
 import type { BlockCounts, SeriesPiece } from "../api.ts";
 import { clustersOf, mergeSources, ReadAhead } from "../sources/merge.ts";
 import { type Deletion, type Wanted, withoutEmptyRows } from "../sources/source.ts";
@@ -13,6 +13,8 @@ export interface SeriesRead {
   readonly series: Wanted;
   /** The deletions of this series. */
   readonly deletions: readonly Deletion[];
+  /** True if consecutive statistics may be joined into one piece. */
+  readonly isOneWindow: boolean;
   readonly limits: ReadLimits;
   readonly pacer: Pacer;
   readonly signal: AbortSignal;
@@ -129,7 +131,11 @@ export class EraPieces {
           yield [{ kind: "points", batch }];
       } else {
         const { statistics } = part;
-        if (statistics.count > 0) pieces.push({ kind: "statistics", base, statistics });
+        const before = pieces.at(-1);
+        if (this.#read.isOneWindow && before?.kind === "statistics") {
+          const joined = joinStatistics(before.statistics, statistics);
+          pieces[pieces.length - 1] = { kind: "statistics", base, statistics: joined };
+        } else if (statistics.count > 0) pieces.push({ kind: "statistics", base, statistics });
       }
     }
     yield pieces;

@@ -40,9 +40,9 @@ export function planSpans(
   const summarized: SummarizedSpan[] = [];
   const read: Span[] = [];
   for (const cluster of clustersOf(spansOf(era, series, deletions, useStatistics))) {
-    const chosen = cluster.length === 1 ? undefined : densestOf(cluster.filter(hasStatistics));
+    const sparse = cluster.length === 1 ? undefined : sparseOf(cluster.filter(hasStatistics));
     for (const span of cluster) {
-      if (hasStatistics(span) && (chosen === undefined || chosen.has(span))) summarized.push(span);
+      if (hasStatistics(span) && !sparse?.has(span)) summarized.push(span);
       else read.push(span);
     }
   }
@@ -78,10 +78,10 @@ function spansOf(
 }
 
 /**
- * Chooses the disjoint spans that have the most points together (weighted interval scheduling). Of equal spans it takes
- * the oldest, whose overwritten points are the cheapest to subtract.
+ * Chooses the disjoint spans that have the most points together (weighted interval scheduling), and returns the others.
+ * Of equal spans it chooses the oldest, whose overwritten points are the cheapest to subtract.
  */
-function densestOf(spans: readonly SummarizedSpan[]): ReadonlySet<Span> {
+function sparseOf(spans: readonly SummarizedSpan[]): ReadonlySet<Span> {
   const byEnd = spans.toSorted((a, b) => a.last - b.last || a.version - b.version);
   const ends = new Float64Array(byEnd.map(({ last }) => last));
   // points[n] is the best result among the first n spans.
@@ -89,14 +89,12 @@ function densestOf(spans: readonly SummarizedSpan[]): ReadonlySet<Span> {
   byEnd.forEach(({ first, statistics }, n) => {
     points.push(Math.max(points[n] as number, statistics.count + (points[lowerBound(ends, first)] as number)));
   });
-  const chosen = new Set<Span>();
-  for (let n = byEnd.length; n > 0; ) {
+  const sparse = new Set<Span>();
+  let chosenFrom = Number.POSITIVE_INFINITY;
+  for (let n = byEnd.length; n > 0; n--) {
     const span = byEnd[n - 1] as Span;
-    if (points[n] === points[n - 1]) n--;
-    else {
-      chosen.add(span);
-      n = lowerBound(ends, span.first);
-    }
+    if (span.last >= chosenFrom || points[n] === points[n - 1]) sparse.add(span);
+    else chosenFrom = span.first;
   }
-  return chosen;
+  return sparse;
 }
