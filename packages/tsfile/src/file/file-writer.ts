@@ -32,12 +32,17 @@ export class FileWriter {
   readonly #digest: Digest;
   readonly #pause: (bytes: number) => Promise<void>;
   readonly #piece = new Uint8Array(PIECE_BYTES);
-  readonly #index = new ByteWriter(64 * 1024);
+  /** The index is kept in parts of whole devices, so that it is never copied or checksummed in one long step. */
+  readonly #indexParts: Uint8Array[] = [];
+  #indexPartsBytes = 0;
+  /** The last part of the index. */
+  #index = new ByteWriter(64 * 1024);
   #pieceLength = 0;
   /** The number of bytes written to the disk. The current piece comes after them. */
   #written = 0;
-  /** The devices, each with the position where its part of the index begins. */
-  readonly #devices: Pick<DirectoryEntry, "id" | "slot" | "start">[] = [];
+  readonly #entries: DirectoryEntry[] = [];
+  /** The device that was added last, with its position in `#index`. It has no entry yet. */
+  #device: Pick<DirectoryEntry, "id" | "slot" | "start"> | undefined;
   #points = 0;
   #minTime: bigint | undefined;
   #maxTime: bigint | undefined;
@@ -91,12 +96,15 @@ export class FileWriter {
     types: readonly DataType[],
     blocks: readonly Uint8Array[],
   ): Promise<void> {
-    const before = this.#devices.at(-1);
+    const before = this.#device;
     const isAgain = before?.id === deviceId && before.slot === slot;
     const isNext = before === undefined || slot > before.slot || (slot === before.slot && deviceId > before.id);
     assert(isAgain || isNext, "devices must be ordered by slot and id");
     assert(blocks.length > 0, "a device must have blocks");
-    if (isNext) this.#devices.push({ id: deviceId, slot, start: this.#index.length });
+    if (isNext) {
+      this.#endDevice();
+      this.#device = { id: deviceId, slot, start: this.#index.length };
+    }
     this.#index.u53(this.#position).u32(blocks.length).u32(seriesIds.length);
     for (const id of seriesIds) this.#index.u32(id);
     let last: BlockHeader | undefined;
@@ -145,23 +153,23 @@ export class FileWriter {
     await this.#pause(piece.length);
   }
 
-  /** Encodes the directory of an index that is written at `offset`. */
-  #directoryOf(offset: number, index: Uint8Array): Uint8Array {
-    return writeDirectory(
-      offset,
-      this.#devices.map((device, i) => {
-        const bytes = index.subarray(device.start, this.#devices[i + 1]?.start);
-        return { ...device, length: bytes.length, crc: crc32c(bytes) };
-      }),
-    );
+  #endDevice(): void {
+    if (this.#device === undefined) return;
+    const { id, slot, start } = this.#device;
+    const bytes = this.#index.view().subarray(start);
+    this.#entries.push({ id, slot, start: this.#indexPartsBytes + start, length: bytes.length, crc: crc32c(bytes) });
+    if (this.#index.length < PIECE_BYTES) return;
+    this.#indexParts.push(this.#index.finish());
+    this.#indexPartsBytes += this.#index.length;
+    this.#index = new ByteWriter(2 * PIECE_BYTES);
   }
 
   /** Writes index, directory and trailer and makes the file durable. Then renames it to its final name, durably. */
   async finish(): Promise<FinishedFile> {
-    const index = this.#index.view();
-    const directory = this.#directoryOf(this.#position, index);
+    this.#endDevice();
+    const directory = writeDirectory(this.#position, this.#entries);
     const content = { points: this.#points, minTime: this.#minTime ?? 0n, maxTime: this.#maxTime ?? -1n };
-    await this.#write(index);
+    for (const part of [...this.#indexParts, this.#index.view()]) await this.#write(part);
     const start = this.#position;
     await this.#write(directory);
     await this.#write(writeTrailer({ start, length: directory.length, crc: crc32c(directory) }, content));

@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter, crc32c, RingtideError } from "@ringtide/common";
 import { type EncoderVersion, knownEncoderVersion } from "../encoding/codes.ts";
+import { lowerBound } from "../times.ts";
 
 /** A range of a file with its checksum. */
 export interface Range {
@@ -21,14 +22,25 @@ export interface DirectoryEntry extends DevicePlace, Range {}
 const HEAD_BYTES = 12;
 /** Then, for each device, five u32: id, slot, start, length, CRC. */
 const ENTRY_BYTES = 20;
+const ID_SPAN = 2 ** 32;
 
 /** Encodes the directory, sorted by device id. */
 export function writeDirectory(indexOffset: number, entries: readonly DirectoryEntry[]): Uint8Array {
-  const writer = new ByteWriter(HEAD_BYTES + entries.length * ENTRY_BYTES);
-  writer.u53(indexOffset).u32(entries.length);
-  for (const { id, slot, start, length, crc } of entries.toSorted((a, b) => a.id - b.id))
-    writer.u32(id).u32(slot).u32(start).u32(length).u32(crc);
-  return writer.finish();
+  const bytes = new Uint8Array(directoryBytes(entries.length));
+  const view = new DataView(bytes.buffer);
+  view.setBigUint64(0, BigInt(indexOffset), true);
+  view.setUint32(8, entries.length, true);
+  // Sorting plain numbers needs no callback, which matters for the devices of a fleet.
+  const ids = new Float64Array(entries.map(({ id }) => id)).sort();
+  for (const { id, slot, start, length, crc } of entries) {
+    const at = directoryBytes(lowerBound(ids, id));
+    view.setUint32(at, id, true);
+    view.setUint32(at + 4, slot, true);
+    view.setUint32(at + 8, start, true);
+    view.setUint32(at + 12, length, true);
+    view.setUint32(at + 16, crc, true);
+  }
+  return bytes;
 }
 
 /** The size of a directory with this many devices. */
@@ -75,11 +87,12 @@ export class FileDirectory {
 
   /** All devices in the order of the index, which is the fastest order to read them: by slot, then by id. */
   devices(): DevicePlace[] {
-    const devices = Array.from({ length: this.deviceCount }, (_, place) => ({
-      id: this.#field(place, 0),
-      slot: this.#field(place, 1),
-    }));
-    return devices.sort((a, b) => a.slot - b.slot || a.id - b.id);
+    const keys = new Float64Array(this.deviceCount);
+    for (let place = 0; place < keys.length; place++)
+      keys[place] = this.#field(place, 1) * ID_SPAN + this.#field(place, 0);
+    const devices: DevicePlace[] = [];
+    for (const key of keys.sort()) devices.push({ id: key >>> 0, slot: (key / ID_SPAN) >>> 0 });
+    return devices;
   }
 
   /** Returns the position of a device's entry, or −1 if the file does not contain the device. */
