@@ -170,7 +170,7 @@ export class SyncedWrites {
       bySeries.set(series.id, known ?? spans);
       return true;
     };
-    const deleted = Array.from(deletedBy(command, storage.schema));
+    const deleted = await deletedBy(command, storage.schema, pacer);
     let skipped = deleted.reduce((sum, [all]) => sum + all.length, 0);
     await readBeforeWrite(storage, deadline, async (signal) => {
       for (const [all, range] of deleted)
@@ -241,16 +241,24 @@ function patternsOf(command: Command): readonly PathPattern[] {
   return texts.map((text) => new PathPattern(text));
 }
 
-/** Yields the series and time ranges that the command deletes. Each list is a copy, because the schema may change. */
-function* deletedBy(command: Command, schema: SchemaView): Generator<readonly [readonly Series[], TimeRange]> {
+/** Returns the series and time ranges that the command deletes. Each list is a copy, because the schema may change. */
+async function deletedBy(command: Command, schema: SchemaView, pacer: Pacer) {
+  const deleted: (readonly [readonly Series[], TimeRange])[] = [];
   if (command.kind === "import")
     for (const item of command.items)
       if (item.kind === "deletion" && item.isGuarded !== true)
-        yield [item.measurements.flatMap((name) => schema.find(item.device, name) ?? []), item];
-  const matched = patternsOf(command).flatMap((pattern) =>
-    command.kind === "deactivateTemplate"
-      ? Array.from(schema.matchDevices(pattern)).flatMap((path) => schema.ofDevice(path))
-      : Array.from(schema.match(pattern, { prefix: true })),
-  );
-  yield [Array.from(new Set(matched)), command.kind === "deleteData" ? command : ALL_TIME];
+        deleted.push([item.measurements.flatMap((name) => schema.find(item.device, name) ?? []), item]);
+  const matched = new Set<Series>();
+  for (const pattern of patternsOf(command)) {
+    const found =
+      command.kind === "deactivateTemplate"
+        ? Iterator.from(schema.matchDevices(pattern)).flatMap((path) => schema.ofDevice(path))
+        : schema.match(pattern, { prefix: true });
+    for (const series of found) {
+      matched.add(series);
+      if (pacer.isDue) await pacer.pace();
+    }
+  }
+  deleted.push([Array.from(matched), command.kind === "deleteData" ? command : ALL_TIME]);
+  return deleted;
 }
