@@ -83,11 +83,17 @@ export class Engine implements ReplicaStorage {
   /** Log index of the first command since the last FLUSH; 0 when there is none. */
   #oldestIndex = 0;
 
-  private constructor(options: EngineOptions, store: Store, stored: StoredState, files: DataFiles) {
+  private constructor(
+    options: EngineOptions,
+    store: Store,
+    stored: StoredState,
+    state: ReplicaState,
+    files: DataFiles,
+  ) {
     const blockRows = options.blockRows ?? DEFAULT_BLOCK_ROWS;
     this.group = options.group;
     this.#options = options;
-    this.#state = new ReplicaState(options.slotStrategy, stored);
+    this.#state = state;
     this.#store = store;
     this.#files = files;
     this.#appliedIndex = stored.checkpoint.index;
@@ -147,9 +153,10 @@ export class Engine implements ReplicaStorage {
       await makeDirectory(disk, directory);
     const manifest = stored.files.map((record) => identityOf(group, record));
     await tidyDirectory(disk, directory, manifest, logger);
+    const state = await ReplicaState.restore(options.slotStrategy, stored, new Pacer(options.clock));
     const files = await DataFiles.open(options, stored.files);
     try {
-      return new Engine(options, store, stored, files);
+      return new Engine(options, store, stored, state, files);
     } catch (error) {
       await files.close();
       throw error;

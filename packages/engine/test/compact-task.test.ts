@@ -68,7 +68,7 @@ it("syncs a compacted file in small steps, so that syncs of the log do not wait 
       index: 3,
       inputs: [1, 2].map((index) => ({ index, name: fileName(GROUP, index) })),
       slots: undefined,
-      deletions: [],
+      deletions: new Uint8Array(0),
       blockRows: ROWS,
       encoderVersion: 1,
       bytesPerSecond: 1e9,

@@ -23,7 +23,7 @@ it("forgets any number of deletions at once, with a checkpoint and with a compac
   await store.write({
     checkpoint: { index: 2, nextDeviceId: 1, nextSeriesId: 1, encoderVersion: 2, stateDigest: "0" },
     groupState: new Uint8Array(0),
-    devices: new Map(),
+    devices: [],
     file: undefined,
     addedDeletions: [],
     removedDeletions,

@@ -25,10 +25,13 @@ import type {
 } from "../api.ts";
 import { keptRecords } from "../feeds/kept-deletions.ts";
 import type { VisibleRows } from "../feeds/visible-rows.ts";
-import type { Memtable, Row } from "../memory/memtable.ts";
+import type { Memtable } from "../memory/memtable.ts";
+import type { Row } from "../memory/row-buffer.ts";
 import type { ReplicaState } from "../memory/state.ts";
 import { Creations, type NamingRules } from "../schema/creations.ts";
+import { type Match, matchByDevice } from "../schema/matched-series.ts";
 import type { Device, Schema } from "../schema/schema.ts";
+import { seriesIdsOf } from "../schema/series-ids.ts";
 import { alterSeries, createSeries, ensureSeries } from "./apply-schema.ts";
 import { missingOf } from "./import.ts";
 import { mergeSeries } from "./merge-series.ts";
@@ -327,7 +330,7 @@ function importItems(state: ReplicaState, index: number, command: ImportCommand,
 function matchItem(schema: Schema, { device: path, measurements }: ImportItem): Matched {
   const device = schema.device(path);
   const ids = measurements.flatMap((measurement) => device?.byName.get(measurement)?.id ?? []);
-  return device === undefined || ids.length === 0 ? [] : [[device, new Set(ids)]];
+  return device === undefined || ids.length === 0 ? [] : [{ device, ids: new Set(ids) }];
 }
 
 function matchTemplate(schema: Schema, { patterns, template }: DeactivateTemplateCommand): Matched {
@@ -335,8 +338,8 @@ function matchTemplate(schema: Schema, { patterns, template }: DeactivateTemplat
   return Array.from(paths).flatMap((path): Matched => {
     const device = schema.device(path);
     if (device?.template === undefined || (template !== undefined && device.template !== template)) return [];
-    const series = device.byName.values().filter((one) => one.template !== undefined);
-    return [[device, new Set(series.map(({ id }) => id))]];
+    const series = schema.ofDevice(path).filter((one) => one.template !== undefined);
+    return [{ device, ids: seriesIdsOf(series.map(({ id }) => id)) }];
   });
 }
 
@@ -344,8 +347,7 @@ function matchTemplate(schema: Schema, { patterns, template }: DeactivateTemplat
 function deleteSeries(state: ReplicaState, entry: Deleter, matched: Matched): number {
   keepForFeeds(state, entry, matched, { from: MIN_TIME, to: MAX_TIME, dropsSeries: true });
   const count = deletePoints(state, entry.index, matched, MIN_TIME, MAX_TIME);
-  for (const [{ byName }, seriesIds] of matched)
-    for (const series of byName.values()) if (seriesIds.has(series.id)) state.deleteSeries(series);
+  for (const { device, ids } of matched) state.deleteSeries(device, ids);
   return count;
 }
 
@@ -369,29 +371,25 @@ function keepForFeeds(
 
 function deletePoints(state: ReplicaState, index: number, matched: Matched, from: bigint, to: bigint): number {
   let count = 0;
-  for (const [{ id }, seriesIds] of matched) {
-    state.deletePoints({ index, deviceId: id, seriesIds, from, to });
-    count += seriesIds.size;
+  for (const { device, ids } of matched) {
+    state.deletePoints(device, { index, deviceId: device.id, seriesIds: ids, from, to });
+    count += ids.size;
   }
   return count;
 }
 
 /** Matching series ids, grouped by device: processing a million series one by one would take too long. */
-type Matched = readonly (readonly [Device, ReadonlySet<number>])[];
+type Matched = readonly Match[];
 
 /** Matches the series of exactly these devices. Devices below them may have a different TTL. */
 function matchDevices(schema: Schema, devices: readonly string[]): Matched {
   const named = new Set(devices);
-  return matchAll(schema, devices).filter(([{ path }]) => named.has(path));
+  return matchAll(schema, devices).filter(({ device }) => named.has(device.path));
 }
 
 function matchAll(schema: Schema, patterns: readonly string[]): Matched {
-  const [first = [], ...others] = patterns.map((text) => Array.from(schema.matchByDevice(new PathPattern(text))));
-  if (others.length === 0) return first;
-  const matched = new Map(first);
-  for (const [device, ids] of others.flat()) {
-    const known = matched.get(device);
-    matched.set(device, known === undefined || known === ids ? ids : known.union(ids));
-  }
-  return Array.from(matched);
+  return matchByDevice(
+    schema,
+    patterns.map((text) => new PathPattern(text)),
+  );
 }

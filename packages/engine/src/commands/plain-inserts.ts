@@ -33,9 +33,9 @@ export function insertPlain(state: ReplicaState, index: number, inserts: readonl
   let affected = 0;
   const add = (rows: readonly PlainRow[]): ApplyOutcome => {
     for (const { device: path, time, layout, values } of rows) {
-      const target = schema.rowTargets.find(path, layout);
-      assert(target !== undefined, "the series of a plain row were found before");
-      memtable.addRow(target.device, index, { time, series: target.series, values });
+      const device = schema.rowTargets.find(path, layout);
+      assert(device !== undefined, "the series of a plain row were found before");
+      memtable.addRow(device, index, { time, series: device.rowSeries, values });
     }
     affected += rows.length;
     return { ok: true, affected: rows.length };

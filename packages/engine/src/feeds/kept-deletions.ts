@@ -35,12 +35,12 @@ interface Device {
   readonly byName: ReadonlyMap<string, { readonly id: number; readonly measurement: string }>;
 }
 
-type Matched = readonly (readonly [Device, ReadonlySet<number>])[];
+type Matched = readonly { readonly device: Device; readonly ids: Pick<ReadonlySet<number>, "size" | "has"> }[];
 type Ordered = Pick<KeptDeletion, "from" | "to" | "dropsSeries">;
 
 /** Returns the encoded records for a deletion that matches these series now. */
 export function keptRecords(matched: Matched, what: Ordered, visible: VisibleRows | undefined): readonly Uint8Array[] {
-  const devices = matched.map(([{ path, byName }, ids]) => {
+  const devices = matched.map(({ device: { path, byName }, ids }) => {
     const names = Array.from(byName.keys());
     const isAll = ids.size === byName.size;
     return { path, measurements: isAll ? names : names.filter((name) => ids.has(byName.get(name)?.id ?? 0)) };
@@ -51,25 +51,42 @@ export function keptRecords(matched: Matched, what: Ordered, visible: VisibleRow
   );
 }
 
+type Span = Pick<KeptDeletion, "from" | "to">;
+
+interface Part extends Span {
+  readonly devices: { readonly path: string; readonly measurements: string[] }[];
+}
+
 /** One record for each distinct time span. */
 function visibleParts(matched: Matched, what: Ordered, { bySeries, byDevice }: VisibleRows) {
-  const parts = new Map<string, { from: bigint; to: bigint; devices: { path: string; measurements: string[] }[] }>();
-  for (const [{ path, byName }, ids] of matched) {
+  const parts = new Map<string, Part>();
+  /** Series with equal spans share their objects, so the key of a span is built once. Null: nothing of it is deleted. */
+  const bySpan = new Map<Span, Part | null>();
+  const partOf = (span: Span): Part | null => {
+    let { from, to } = span;
+    if (from < what.from) from = what.from;
+    if (to > what.to) to = what.to;
+    const key = `${from} ${to}`;
+    const part = from > to ? null : (parts.get(key) ?? { from, to, devices: [] });
+    if (part !== null) parts.set(key, part);
+    bySpan.set(span, part);
+    return part;
+  };
+  const add = (span: Span, path: string, measurement: string): void => {
+    const known = bySpan.get(span);
+    const part = known === undefined ? partOf(span) : known;
+    if (part === null) return;
+    const last = part.devices.at(-1);
+    if (last?.path !== path) part.devices.push({ path, measurements: [measurement] });
+    else if (last.measurements.at(-1) !== measurement) last.measurements.push(measurement);
+  };
+  for (const { device, ids } of matched) {
+    const { path, byName } = device;
     const written = byDevice.get(path);
     for (const { id, measurement } of byName.values()) {
       if (!ids.has(id)) continue;
-      for (const span of (bySeries.get(id) ?? []).concat(written ?? [])) {
-        let { from, to } = span;
-        if (from < what.from) from = what.from;
-        if (to > what.to) to = what.to;
-        if (from > to) continue;
-        const key = `${from} ${to}`;
-        const part = parts.get(key) ?? { from, to, devices: [] };
-        parts.set(key, part);
-        const last = part.devices.at(-1);
-        if (last?.path !== path) part.devices.push({ path, measurements: [measurement] });
-        else if (last.measurements.at(-1) !== measurement) last.measurements.push(measurement);
-      }
+      for (const span of bySeries.get(id) ?? []) add(span, path, measurement);
+      if (written !== undefined) add(written, path, measurement);
     }
   }
   return Array.from(parts.values(), (part) => ({ ...part, dropsSeries: false, role: "visible" as const }));

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, isErrorCode, type RequestId, type SlotStrategy } from "@ringtide/common";
+import { ByteReader, ByteWriter, isErrorCode, type Pacer, type RequestId, type SlotStrategy } from "@ringtide/common";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { ApplyOutcome, ReplaceFileCommand, Series, SeriesProperties } from "../api.ts";
 import type { FeedUpdate } from "../feeds/feed.ts";
@@ -6,9 +6,10 @@ import { type FeedChanges, FeedTable } from "../feeds/feed-table.ts";
 import { type ChangedOrigin, Origins } from "../feeds/origins.ts";
 import { pruned, recordChange } from "../property-history.ts";
 import type { Creations } from "../schema/creations.ts";
+import { seriesOf } from "../schema/devices.ts";
 import { type Device, Schema } from "../schema/schema.ts";
-import { type Deletion, Deletions } from "../sources/source.ts";
-import type { Compaction, StoredDevice } from "../store/records.ts";
+import { type Deletion, Deletions, type SeriesIds } from "../sources/source.ts";
+import type { Compaction, DeviceChange } from "../store/records.ts";
 import type { StoredState } from "../store/store.ts";
 import { Memtable } from "./memtable.ts";
 
@@ -207,8 +208,7 @@ export interface Captured {
   /** The encoder version for this file's new blocks, and for later ones. */
   readonly encoderVersion: EncoderVersion;
   readonly nextIds: { readonly device: number; readonly series: number };
-  /** Devices whose schema changed, by id. Undefined for a device that is gone. */
-  readonly devices: ReadonlyMap<number, StoredDevice | undefined>;
+  readonly devices: readonly DeviceChange[];
   readonly addedDeletions: readonly Deletion[];
   readonly compactions: readonly Compaction[];
   readonly replacements: readonly FileReplacement[];
@@ -225,22 +225,33 @@ export class ReplicaState {
   readonly feeds: FeedTable;
   readonly origins: Origins;
   #memtable: Memtable;
-  /** Paths of devices whose schema changed since the last FLUSH, by id. */
-  #changedDevices = new Map<number, string>();
+  /** The devices whose schema changed since the last FLUSH. */
+  #changedDevices = new Set<Device>();
   #addedDeletions: Deletion[] = [];
   #compactions: Compaction[] = [];
   #replacements: FileReplacement[] = [];
 
-  constructor(strategy: SlotStrategy, stored: StoredState) {
+  private constructor(strategy: SlotStrategy, stored: StoredState) {
     this.#memtable = new Memtable(stored.checkpoint.encoderVersion);
     this.schema = new Schema(strategy);
-    for (const { id, path, series, isAligned, alteredAt, history } of stored.devices)
-      this.schema.restore(id, path, series, isAligned, alteredAt, history);
     this.schema.restoreNextIds({ device: stored.checkpoint.nextDeviceId, series: stored.checkpoint.nextSeriesId });
-    for (const deletion of stored.deletions) this.deletions.add(deletion);
     this.origins = new Origins(stored.origins);
     this.feeds = new FeedTable(stored.feeds, stored.keptDeletions);
     this.requests = stored.requests === undefined ? new RequestTable() : RequestTable.decode(stored.requests);
+  }
+
+  /** Yields to the event loop, because a running node opens a replica after a snapshot or a split. */
+  static async restore(strategy: SlotStrategy, stored: StoredState, pacer: Pacer): Promise<ReplicaState> {
+    const state = new ReplicaState(strategy, stored);
+    for (const { id, path, series, isAligned, alteredAt, history } of stored.devices) {
+      state.schema.restore(id, path, series, isAligned, alteredAt, history);
+      if (pacer.isDue) await pacer.pace();
+    }
+    for (const deletion of stored.deletions) {
+      state.deletions.add(deletion);
+      if (pacer.isDue) await pacer.pace();
+    }
+    return state;
   }
 
   get memtable(): Memtable {
@@ -256,9 +267,9 @@ export class ReplicaState {
   /** Creates the planned series. Returns their number. */
   create(creations: Creations): number {
     const created = creations.commit();
-    for (const { device } of created) {
-      const id = this.schema.device(device)?.id;
-      if (id !== undefined) this.#changedDevices.set(id, device);
+    for (const series of created) {
+      const device = this.schema.device(series.device);
+      if (device !== undefined) this.#changedDevices.add(device);
     }
     return created.length;
   }
@@ -277,7 +288,7 @@ export class ReplicaState {
 
   /** `before` is the series before the change, if the change is tracked. */
   #noteAltered(device: Device, before?: Series): void {
-    this.#changedDevices.set(device.id, device.path);
+    this.#changedDevices.add(device);
     // A consumer that has received nothing yet will get all series anyway.
     if (!this.feeds.keepsDeletions) return;
     const history = device.history ?? { untrackedAt: device.alteredAt, bySeries: new Map() };
@@ -286,16 +297,15 @@ export class ReplicaState {
     if (before !== undefined) recordChange(history, before, at, Math.max(...this.feeds.seriesBorders));
   }
 
-  deleteSeries(series: Series): void {
-    const device = this.schema.remove(series);
-    if (device === undefined) return;
-    this.#changedDevices.set(device.id, device.path);
+  deleteSeries(device: Device, ids: SeriesIds): void {
+    this.schema.remove(device, ids);
+    this.#changedDevices.add(device);
   }
 
-  deletePoints(points: Omit<Deletion, "nth">): void {
-    const nth = this.deletions.countOf(points.index, points.deviceId);
-    const deletion = nth === 0 ? points : { ...points, nth };
-    this.#memtable.sealRowsOf(deletion.deviceId);
+  deletePoints(device: Device, points: Omit<Deletion, "nth">): void {
+    const isFirst = device.deletedAt < points.index;
+    const deletion = isFirst ? points : { ...points, nth: this.deletions.countOf(points.index, device.id) };
+    device.deletedAt = points.index;
     this.deletions.add(deletion);
     this.#addedDeletions.push(deletion);
   }
@@ -327,7 +337,7 @@ export class ReplicaState {
       memtable: this.#memtable,
       encoderVersion,
       nextIds: this.schema.nextIds,
-      devices: new Map(Array.from(this.#changedDevices, ([id, path]) => [id, this.#storedDevice(id, path)])),
+      devices: Array.from(this.#changedDevices, (device) => this.#changeOf(device)),
       addedDeletions: this.#addedDeletions,
       compactions: this.#compactions,
       replacements: this.#replacements,
@@ -336,18 +346,17 @@ export class ReplicaState {
       origins: this.origins.capture(),
     };
     this.#memtable = new Memtable(encoderVersion);
-    this.#changedDevices = new Map();
+    this.#changedDevices = new Set();
     this.#addedDeletions = [];
     this.#compactions = [];
     this.#replacements = [];
     return captured;
   }
 
-  #storedDevice(id: number, path: string): StoredDevice | undefined {
-    const device = this.schema.device(path);
-    if (device?.id !== id) return undefined;
-    const { isAligned, alteredAt } = device;
-    const series = this.schema.ofDevice(path);
+  #changeOf(device: Device): DeviceChange {
+    const { id, path, isAligned, alteredAt, isGone } = device;
+    if (isGone) return { id, isGone };
+    const series = seriesOf(device);
     if (device.history === undefined) return { id, path, series, isAligned, alteredAt };
     const history = pruned(device.history, series, this.feeds.seriesBorders);
     // The record is written later, and must not see later changes.

@@ -1,5 +1,8 @@
+import { splitPath } from "@ringtide/common";
 import type { DeviceFacts, Series } from "../api.ts";
 import type { PropertyHistory } from "../property-history.ts";
+import type { SeriesIds } from "../sources/source.ts";
+import { seriesIdsOf } from "./series-ids.ts";
 
 /** A device of the group. The group never reuses its id or the ids of its series. */
 export interface Device extends DeviceFacts {
@@ -18,11 +21,40 @@ export interface Device extends DeviceFacts {
   template: string | undefined;
   /** The number of its series that came from the template. */
   templateSeries: number;
-  /** The ids of all its series, rebuilt lazily after a change. Deletions of the whole device share this set. */
-  seriesIds: ReadonlySet<number> | undefined;
+  /** The values of `byName`, rebuilt lazily after a change; see `seriesOf`. */
+  series: readonly Series[] | undefined;
+  /** The ids of all its series, or undefined until `idsOf` rebuilds them. Deletions of the whole device share them. */
+  seriesIds: SeriesIds | undefined;
+  /** The series of its last unencoded row, and the number of that row's layout; see `RowTargets`. */
+  rowSeries: readonly Series[];
+  rowLayout: number;
+  /** False if none of its series has ever had a tag, an alias or a template. */
+  mayHaveExtras: boolean;
+  /** The log position of its last deletion since the replica was opened, or 0. */
+  deletedAt: number;
   /** True once its last series was removed. */
   isGone: boolean;
 }
+
+/** The series of a device in creation order. Later changes do not affect the list. */
+export function seriesOf(device: Device): readonly Series[] {
+  device.series ??= Array.from(device.byName.values());
+  return device.series;
+}
+
+export function idsOf(device: Device): SeriesIds {
+  device.seriesIds ??= seriesIdsOf(seriesOf(device).map(({ id }) => id));
+  return device.seriesIds;
+}
+
+/** Splits the path of a device, which is known to be valid. */
+export function nodesOf({ path }: Device): string[] {
+  return path.includes('"') ? splitPath(path) : path.split(".");
+}
+
+/** New devices are sorted in when there are this many, plus a share of the others, so that no reader sorts a fleet. */
+const MAX_UNSORTED = 2048;
+const UNSORTED_SHARE = 1 / 64;
 
 const DOT = 46;
 
@@ -44,7 +76,7 @@ export class DeviceOrder {
   #hasGone = false;
 
   add(device: Device): void {
-    this.#added.push(device);
+    if (this.#added.push(device) >= MAX_UNSORTED + this.#sorted.length * UNSORTED_SHARE) this.#current();
   }
 
   /** Call it after `isGone` was set for a device. */
@@ -56,7 +88,12 @@ export class DeviceOrder {
   below(path: string): readonly Device[] {
     const list = this.#current();
     if (path === "") return list;
-    return list.slice(firstFrom(list, `${path}.`), firstFrom(list, `${path}/`)); // '/' is the code unit after '.'
+    const start = firstNot(list, 0, list.length, (device) => isBefore(device.path, path));
+    const above = `${path}.`;
+    const isWithin = (device: Device | undefined) => device?.path === path || device?.path.startsWith(above) === true;
+    // Expiry asks for thousands of single devices at once.
+    const limit = isWithin(list[start + 1]) ? list.length : Math.min(start + 1, list.length);
+    return list.slice(start, firstNot(list, start, limit, isWithin));
   }
 
   #current(): readonly Device[] {
@@ -73,25 +110,28 @@ export class DeviceOrder {
   }
 }
 
+/** `b` is usually much shorter, so only its devices cause comparisons. */
 function merge(a: readonly Device[], b: readonly Device[]): readonly Device[] {
   if (a.length === 0) return b;
-  const merged: Device[] = [];
-  let i = 0;
-  for (const next of b) {
-    for (let one = a[i]; one !== undefined && isBefore(one.path, next.path); one = a[++i]) merged.push(one);
-    merged.push(next);
+  if (b.length === 0) return a;
+  const merged = a.concat(b);
+  let end = a.length;
+  for (let j = b.length - 1; j >= 0; j--) {
+    const next = b[j] as Device;
+    const place = firstNot(a, 0, end, ({ path }) => isBefore(path, next.path));
+    for (; end > place; end--) merged[end + j] = a[end - 1] as Device;
+    merged[place + j] = next;
   }
-  for (let one = a[i]; one !== undefined; one = a[++i]) merged.push(one);
   return merged;
 }
 
-/** Returns the position of the first device whose path, with a dot appended, is not less than `key`. */
-function firstFrom(list: readonly Device[], key: string): number {
-  let low = 0;
-  let high = list.length;
+/** Returns the first position in [start, end) whose device is not early, or `end`. The early devices come first. */
+function firstNot(list: readonly Device[], start: number, end: number, isEarly: (device: Device) => boolean): number {
+  let low = start;
+  let high = end;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (`${(list[middle] as Device).path}.` < key) low = middle + 1;
+    if (isEarly(list[middle] as Device)) low = middle + 1;
     else high = middle;
   }
   return low;

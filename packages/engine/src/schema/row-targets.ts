@@ -1,60 +1,51 @@
 import { type RowLayout, seriesTypeOf } from "@ringtide/tsfile";
 import type { Series } from "../api.ts";
-import type { Device } from "./devices.ts";
+import { type Device, seriesOf } from "./devices.ts";
 
-/** The device and series that a row layout resolves to. */
-export interface RowTarget {
-  readonly layout: RowLayout;
-  readonly device: Device;
-  readonly series: readonly Series[];
-}
-
-/** The cache is cleared at this many series. Resolving a device again is cheap. */
-const MAX_SERIES = 500_000;
-/** The memory overhead of an entry, expressed as a number of series. */
-const ENTRY_SERIES = 20;
+/** The row fields of a device that has had no row, or whose series have changed since. */
+export const NO_LAYOUT = 0;
+export const NO_SERIES: readonly Series[] = [];
 
 /** Caches the series of each device's last unencoded row. The next row usually has the same: one lookup suffices. */
 export class RowTargets {
   readonly #devices: ReadonlyMap<string, Device>;
-  readonly #kept = new Map<string, RowTarget>();
-  #seriesCount = 0;
+  /** Devices refer to layouts by number, so that they do not keep them in memory. */
+  readonly #numbers = new WeakMap<RowLayout, number>();
+  #lastNumber = NO_LAYOUT;
 
   constructor(devices: ReadonlyMap<string, Device>) {
     this.#devices = devices;
   }
 
-  /** Returns undefined unless all series of the layout exist with matching types. */
-  find(path: string, layout: RowLayout): RowTarget | undefined {
-    const known = this.#kept.get(path);
-    if (known?.layout === layout) return known;
+  /**
+   * Returns the device, with the layout's series in `rowSeries` until the next call. Returns undefined unless all series
+   * of the layout exist with matching types.
+   */
+  find(path: string, layout: RowLayout): Device | undefined {
     const device = this.#devices.get(path);
     if (device === undefined) return undefined;
-    const series: Series[] = [];
-    for (const [i, measurement] of layout.measurements.entries()) {
-      const one = device.byName.get(measurement);
-      if (one === undefined || seriesTypeOf(one) !== layout.types[i]) return undefined;
-      series.push(one);
-    }
-    return this.#keep({ layout, device, series });
+    const number = this.#numberOf(layout);
+    if (device.rowLayout === number) return device;
+    const series = resolve(device, layout);
+    if (series === undefined) return undefined;
+    device.rowSeries = series;
+    device.rowLayout = number;
+    return device;
   }
 
-  #keep(target: RowTarget): RowTarget {
-    this.forget(target.device);
-    if (this.#seriesCount > MAX_SERIES) {
-      this.#kept.clear();
-      this.#seriesCount = 0;
-    }
-    this.#kept.set(target.device.path, target);
-    this.#seriesCount += ENTRY_SERIES + target.series.length;
-    return target;
+  #numberOf(layout: RowLayout): number {
+    const known = this.#numbers.get(layout);
+    if (known !== undefined) return known;
+    this.#numbers.set(layout, ++this.#lastNumber);
+    return this.#lastNumber;
   }
+}
 
-  /** Call it whenever a series of the device is changed or removed. */
-  forget({ path }: Device): void {
-    const known = this.#kept.get(path);
-    if (known === undefined) return;
-    this.#kept.delete(path);
-    this.#seriesCount -= ENTRY_SERIES + known.series.length;
-  }
+function resolve(device: Device, { measurements, types }: RowLayout): readonly Series[] | undefined {
+  const series = measurements.map((measurement) => device.byName.get(measurement));
+  if (!series.every((one, i): one is Series => one !== undefined && seriesTypeOf(one) === types[i])) return undefined;
+  if (series.length < device.byName.size) return series;
+  // Most rows have all series in creation order, and can share the device's list.
+  const all = seriesOf(device);
+  return all.every((one, i) => one === series[i]) ? all : series;
 }

@@ -1,9 +1,11 @@
 import { type PathPattern, type SlotStrategy, slotOf, splitPath, splitSeries } from "@ringtide/common";
 import type { DeviceFacts, OwnSchema, Pairs, Series, SeriesProperties, TagFilter } from "../api.ts";
 import type { PropertyHistory } from "../property-history.ts";
-import { type Device, DeviceOrder, inPathOrder } from "./devices.ts";
+import type { SeriesIds } from "../sources/source.ts";
+import { type Device, DeviceOrder, inPathOrder, nodesOf, seriesOf } from "./devices.ts";
 import { SharedPairs } from "./pairs.ts";
-import { RowTargets } from "./row-targets.ts";
+import { NO_LAYOUT, NO_SERIES, RowTargets } from "./row-targets.ts";
+import { NO_IDS, withNextId } from "./series-ids.ts";
 import { hasTag, TagIndex } from "./tag-index.ts";
 
 export type { Device };
@@ -89,8 +91,8 @@ export class Schema implements OwnSchema {
   }
 
   ofDevice(device: string): readonly Series[] {
-    const byName = this.#devices.get(device)?.byName;
-    return byName === undefined ? [] : Array.from(byName.values());
+    const found = this.#devices.get(device);
+    return found === undefined ? NO_SERIES : seriesOf(found);
   }
 
   /** True when a series has the path `device`, and no device has it yet. */
@@ -104,7 +106,7 @@ export class Schema implements OwnSchema {
   add(series: NewSeries, isAligned = false): Series {
     const path = series.device;
     const device = this.#devices.get(path) ?? this.#newDevice(this.#nextDeviceId++, path, isAligned);
-    return this.#link(device, this.#nextSeriesId++, series);
+    return this.#append(device, this.#nextSeriesId++, series);
   }
 
   /** Restores a stored device and its series with their ids. */
@@ -119,7 +121,7 @@ export class Schema implements OwnSchema {
     const device = this.#newDevice(id, path, isAligned);
     device.alteredAt = alteredAt;
     device.history = history;
-    for (const one of series) this.#link(device, one.id, one);
+    device.series = series.map((one) => this.#append(device, one.id, one));
   }
 
   /** Replaces all properties of a series. */
@@ -127,6 +129,7 @@ export class Schema implements OwnSchema {
     // Overwriting preserves the creation order, and lets the tag index see that the old object is stale.
     const series = { ...old, alias, tags, attributes, settings };
     device.byName.set(old.measurement, series);
+    this.#forget(device, 1);
     this.#unlink(device, old);
     this.#link(device, old.id, series);
   }
@@ -154,7 +157,12 @@ export class Schema implements OwnSchema {
       isAligned,
       template: undefined,
       templateSeries: 0,
-      seriesIds: undefined,
+      series: undefined,
+      seriesIds: NO_IDS,
+      rowSeries: NO_SERIES,
+      rowLayout: NO_LAYOUT,
+      mayHaveExtras: false,
+      deletedAt: 0,
       isGone: false,
     };
     this.#devices.set(path, device);
@@ -162,10 +170,16 @@ export class Schema implements OwnSchema {
     return device;
   }
 
+  #append(device: Device, id: number, given: NewSeries): Series {
+    device.seriesIds = withNextId(device.seriesIds, id);
+    return this.#link(device, id, given);
+  }
+
   #link(device: Device, id: number, given: NewSeries): Series {
     const series = this.#tags.add(given.tags, (tags) => this.#compact(id, device.path, given, tags));
     device.byName.set(series.measurement, series);
-    device.seriesIds = undefined;
+    device.series = undefined;
+    device.mayHaveExtras ||= (series.tags ?? series.alias ?? series.template) !== undefined;
     this.#version = undefined;
     this.#seriesCount++;
     if (series.alias !== undefined) {
@@ -209,30 +223,44 @@ export class Schema implements OwnSchema {
     return { id, device, measurement, type, encoding, compression };
   }
 
+  /** Call it when `count` series of the device are replaced or removed. */
+  #forget(device: Device, count: number): void {
+    device.series = undefined;
+    device.rowSeries = NO_SERIES;
+    device.rowLayout = NO_LAYOUT;
+    this.#version = undefined;
+    this.#seriesCount -= count;
+  }
+
   /** Call it once `byName` no longer has this object. */
   #unlink(device: Device, series: Series): void {
-    device.seriesIds = undefined;
-    this.rowTargets.forget(device);
-    this.#version = undefined;
-    this.#seriesCount--;
     this.#tags.removed(series);
     if (series.alias !== undefined && device.byAlias?.delete(series.alias)) this.#aliasCount--;
     if (series.template !== undefined && --device.templateSeries === 0) device.template = undefined;
   }
 
-  /**
-   * Removes a series, and its device if it was the last one. Returns the device, or undefined for an unknown series.
-   */
-  remove(series: Series): Device | undefined {
-    const device = this.#devices.get(series.device);
-    if (device?.byName.get(series.measurement) !== series) return undefined;
-    device.byName.delete(series.measurement);
-    this.#unlink(device, series);
-    if (device.byName.size > 0) return device;
+  /** Removes series, and their device if it has no others. The device must have all of them. */
+  remove(device: Device, ids: SeriesIds): void {
+    const isWhole = ids.size === device.byName.size;
+    // One entry may remove a whole fleet, so its series are not even looked at unless that is needed.
+    const all = isWhole && !device.mayHaveExtras ? NO_SERIES : seriesOf(device);
+    if (isWhole) device.byName.clear();
+    for (const series of all) {
+      if (!ids.has(series.id)) continue;
+      device.byName.delete(series.measurement);
+      this.#unlink(device, series);
+    }
+    this.#forget(device, ids.size);
+    device.seriesIds = undefined;
+    if (!isWhole) return;
     this.#devices.delete(device.path);
     device.isGone = true;
     this.#order.removed();
-    return device;
+  }
+
+  /** The device with this path and those below it, in the order of their series' paths. All devices for "". */
+  devicesBelow(path: string): readonly Device[] {
+    return this.#order.below(path);
   }
 
   devices(): Iterable<Device> {
@@ -276,46 +304,12 @@ export class Schema implements OwnSchema {
     for (const { series } of found.sort((a, b) => (a.path < b.path ? -1 : 1))) yield series;
   }
 
-  /** The ids, by device, of all series that match or lie below a match. */
-  *matchByDevice(pattern: PathPattern): Generator<readonly [Device, ReadonlySet<number>]> {
-    const { nodes, exactPrefix } = pattern;
-    if (exactPrefix.length === nodes.length) {
-      const device = this.#devices.get(nodes.slice(0, -1).join("."));
-      const own = device?.byName.get(nodes.at(-1) ?? "");
-      if (device !== undefined && own !== undefined) yield [device, new Set([own.id])];
-      if (pattern.hasFixedDepth) return;
-    }
-    const isAll = pattern.takesAllBelow;
-    for (const device of this.#order.below(exactPrefix.join("."))) {
-      const ids = isAll ? idsOf(device) : matchingIds(device, pattern);
-      if (ids.size > 0) yield [device, ids];
-    }
-  }
-
   *matchDevices(pattern: PathPattern): Generator<string> {
-    const isWhole = pattern.isExact && !pattern.hasFixedDepth;
-    for (const device of this.#order.below(pattern.exactPrefix.join(".")))
-      if (!device.isGone && (isWhole || pattern.matchesPrefixOf(splitPath(device.path)))) yield device.path;
+    const prefix = pattern.exactPrefix.join(".");
+    const isAll = pattern.takesAllBelow;
+    for (const device of this.#order.below(prefix)) {
+      const isBelow = isAll && device.path.length > prefix.length;
+      if (!device.isGone && (isBelow || pattern.matchesPrefixOf(nodesOf(device)))) yield device.path;
+    }
   }
-}
-
-function idsOf(device: Device): ReadonlySet<number> {
-  if (device.seriesIds === undefined) {
-    const ids = new Set<number>();
-    for (const { id } of device.byName.values()) ids.add(id);
-    device.seriesIds = ids;
-  }
-  return device.seriesIds;
-}
-
-function matchingIds(device: Device, pattern: PathPattern): ReadonlySet<number> {
-  const path = splitPath(device.path);
-  if (!pattern.hasFixedDepth && pattern.matchesPrefixOf(path)) return idsOf(device);
-  const ids = new Set<number>();
-  for (const { id, measurement } of device.byName.values()) {
-    path.push(measurement);
-    if (pattern.matchesPrefixOf(path)) ids.add(id);
-    path.pop();
-  }
-  return ids.size === device.byName.size ? idsOf(device) : ids;
 }

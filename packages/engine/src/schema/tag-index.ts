@@ -16,6 +16,8 @@ export class TagIndex {
   readonly #isCurrent: (series: Series) => boolean;
   readonly #sets = new Map<string, TagSet>();
   readonly #byKey = new Map<string, Map<string, Set<TagSet>>>();
+  /** The set of the series that was removed last. The next series of its device usually has the same tags. */
+  #lastRemoved: TagSet | undefined;
 
   /** `isCurrent` returns true while the schema holds that exact object. */
   constructor(isCurrent: (series: Series) => boolean) {
@@ -48,14 +50,15 @@ export class TagIndex {
   /** Call it once the schema no longer has the series. */
   removed({ tags }: Series): void {
     if (tags === undefined) return;
-    const key = keyOf(tags);
-    const set = this.#sets.get(key);
+    const set = this.#lastRemoved?.tags === tags ? this.#lastRemoved : this.#sets.get(keyOf(tags));
     assert(set !== undefined, "the tags of a series are in the index");
     if (--set.count > 0) {
+      this.#lastRemoved = set;
       if (set.series.length > 2 * set.count) set.series = set.series.filter(this.#isCurrent);
       return;
     }
-    this.#sets.delete(key);
+    this.#lastRemoved = undefined;
+    this.#sets.delete(keyOf(tags));
     for (const [tag, value] of tags) {
       const values = this.#byKey.get(tag);
       const sets = values?.get(value);

@@ -49,6 +49,9 @@ export interface StoredDevice {
   readonly history?: PropertyHistory | undefined;
 }
 
+/** A device whose schema has changed since the last checkpoint. */
+export type DeviceChange = StoredDevice | { readonly id: number; readonly isGone: true };
+
 /** The record version for devices that are aligned or altered, or have a series with extras. */
 const EXTRAS_DEVICE_VERSION = 2;
 const IS_ALIGNED = 1;

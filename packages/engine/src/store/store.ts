@@ -6,6 +6,7 @@ import {
   type Kv,
   type KvChange,
   type KvRange,
+  Pacer,
   RingtideError,
   yieldTurn,
 } from "@ringtide/common";
@@ -16,6 +17,7 @@ import type { Deletion } from "../sources/source.ts";
 import {
   type Checkpoint,
   type Compaction,
+  type DeviceChange,
   decodeCheckpoint,
   decodeCompaction,
   decodeDeletion,
@@ -156,8 +158,7 @@ export type StoreEntry = readonly [key: Uint8Array, value: Uint8Array];
 export interface CheckpointChanges {
   readonly checkpoint: Checkpoint;
   readonly groupState: Uint8Array;
-  /** Devices whose schema changed, by id. Undefined for a device that is gone. */
-  readonly devices: ReadonlyMap<number, StoredDevice | undefined>;
+  readonly devices: readonly DeviceChange[];
   readonly file: FileRecord | undefined;
   readonly addedDeletions: readonly Deletion[];
   readonly removedDeletions: readonly Deletion[];
@@ -269,7 +270,13 @@ export class Store {
       if (known === undefined) parts.set(id, [value]);
       else this.#deviceParts.set(id, known.push(value));
     }
-    return Array.from(parts, ([id, values]) => decodeDevice(id, concatBytes(values)));
+    const devices: StoredDevice[] = [];
+    const pacer = new Pacer(this.#clock);
+    for (const [id, values] of parts) {
+      devices.push(decodeDevice(id, concatBytes(values)));
+      if (pacer.isDue) await pacer.pace();
+    }
+    return devices;
   }
 
   async #loadRequests(): Promise<Uint8Array | undefined> {
@@ -296,10 +303,11 @@ export class Store {
     ];
     const deviceParts = new Map<number, number>();
     let done = 0;
-    for (const [id, device] of changes.devices) {
-      const bytes = device === undefined ? undefined : encodeDevice(device);
+    for (const device of changes.devices) {
+      const { id } = device;
+      const bytes = "isGone" in device ? undefined : encodeDevice(device);
       const parts = this.#putParts(batch, KeyTag.device, [id], bytes, this.#deviceParts.get(id) ?? 1);
-      deviceParts.set(id, parts);
+      if (parts > 1 || this.#deviceParts.has(id)) deviceParts.set(id, parts);
       if (++done % DEVICES_A_TURN === 0) await yieldTurn(this.#clock);
     }
     const requestParts = this.#putParts(batch, KeyTag.requests, [], changes.requests, this.#requestParts);

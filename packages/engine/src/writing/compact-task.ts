@@ -1,5 +1,7 @@
 import {
   ByteRate,
+  ByteReader,
+  ByteWriter,
   type ComputeTask,
   Pacer,
   RingtideError,
@@ -10,6 +12,7 @@ import {
 import type { EncoderVersion, FinishedFile } from "@ringtide/tsfile";
 import type { SlotRun } from "../api.ts";
 import type { Deletion } from "../sources/source.ts";
+import { decodeDeletion, encodeDeletion } from "../store/records.ts";
 import { StoredFiles } from "./stored-files.ts";
 import { writeFile } from "./write-file.ts";
 
@@ -23,8 +26,8 @@ export interface CompactionInput {
   readonly inputs: readonly { readonly index: number; readonly name: string }[];
   /** Devices in other slots are dropped. Undefined keeps all devices. */
   readonly slots: readonly SlotRun[] | undefined;
-  /** The deletions before `index` that still affect the files. */
-  readonly deletions: readonly Deletion[];
+  /** The deletions before `index` that still affect the files; see `packDeletions`. */
+  readonly deletions: Uint8Array;
   readonly blockRows: number;
   readonly encoderVersion: EncoderVersion;
   readonly bytesPerSecond: number;
@@ -51,11 +54,30 @@ export async function compactFiles(input: CompactionInput, ports: TaskPorts): Pr
       giveUpWhenStopped(input.stop);
     };
     const file = { ...input, disk: syncOften(ports.disk), pause };
-    const devices = files.devices({ ...input, onDevice: () => giveUpWhenStopped(input.stop) });
+    const deletions = unpackDeletions(input.deletions);
+    const devices = files.devices({ ...input, deletions, onDevice: () => giveUpWhenStopped(input.stop) });
     return await writeFile(file, devices, new Pacer(ports.clock));
   } finally {
     await files.close();
   }
+}
+
+/** Encodes the deletions before a log position. As objects, they would be copied to the worker in one long step. */
+export async function packDeletions(deletions: readonly Deletion[], before: number, pacer: Pacer): Promise<Uint8Array> {
+  const writer = new ByteWriter();
+  for (const one of deletions) {
+    if (one.index < before) writer.u53(one.index).u53(one.deviceId).bytes(encodeDeletion(one));
+    if (pacer.isDue) await pacer.pace();
+  }
+  return writer.finish();
+}
+
+function unpackDeletions(bytes: Uint8Array): readonly Deletion[] {
+  const reader = new ByteReader(bytes, "deletions of a compaction");
+  const deletions: Deletion[] = [];
+  while (reader.remaining > 0)
+    deletions.push(decodeDeletion({ index: reader.u53(), deviceId: reader.u53() }, reader.bytes()));
+  return deletions;
 }
 
 function giveUpWhenStopped(stop: Int32Array): void {

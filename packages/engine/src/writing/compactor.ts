@@ -16,9 +16,9 @@ import type { DataFiles } from "../files/data-files.ts";
 import { type Compaction, type FileRecord, ownsSlot } from "../store/records.ts";
 import { Backlog } from "./background.ts";
 import type { CleaningPart, CleaningTurns } from "./cleaning-turns.ts";
-import { COMPACT_FILES } from "./compact-task.ts";
+import { COMPACT_FILES, packDeletions } from "./compact-task.ts";
 import { coveredDeletions } from "./covered.ts";
-import { findGarbage, needlessDeletions } from "./garbage.ts";
+import { findGarbage, forgetDeletions, needlessDeletions } from "./garbage.ts";
 import { recordOf, type WritingOptions } from "./write-file.ts";
 
 export interface CompactorOptions extends WritingOptions {
@@ -225,19 +225,19 @@ export class Compactor {
     return (await findGarbage(inputs, deletions, new Pacer(clock))) !== undefined;
   }
 
-  #compact(
+  async #compact(
     { index, encoderVersion }: Compaction,
     inputs: readonly DataFile[],
     signal: AbortSignal,
   ): Promise<FinishedFile | undefined> {
-    const { group, directory, compute, deletions, blockRows, bytesPerSecond } = this.#options;
+    const { group, directory, compute, deletions, blockRows, bytesPerSecond, clock } = this.#options;
     const input = {
       group,
       directory,
       index,
       inputs: inputs.map(({ record, name }) => ({ index: record.index, name })),
       slots: this.#options.slots,
-      deletions: deletions.all().filter((one) => one.index < index),
+      deletions: await packDeletions(deletions.all(), index, new Pacer(clock)),
       blockRows,
       encoderVersion,
       bytesPerSecond,
@@ -291,29 +291,42 @@ export class Compactor {
     // Covered deletions that only this compaction needed can be dropped now.
     const pending = this.uncommitted.flatMap((one) => (one === compaction ? [] : [one.index]));
     const around = deletions.devicesAround(compaction.index);
-    const covered = await coveredDeletions(deletions, around, index, pending, new Pacer(clock));
-    const needless = needlessDeletions(deletions, opened === undefined ? left : [...left, opened], index);
-    const removedDeletions = Array.from(new Set([...needless, ...covered]));
+    const pacer = new Pacer(clock);
+    const covered = await coveredDeletions(deletions, around, index, pending, pacer);
+    const after = opened === undefined ? left : [...left, opened];
+    const removedDeletions = Array.from(await needlessDeletions(deletions, after, index, covered, pacer));
     const removedFiles = inputs.map((file) => file.record.index);
     await store.writeCompaction({ compaction, removedFiles, file: record, removedDeletions });
-    deletions.remove(removedDeletions);
     this.#committed = compaction;
     files.swap(inputs, opened);
+    // Only now, because reads of the old files needed them.
+    await forgetDeletions(deletions, removedDeletions, pacer);
     return inputs;
   }
 }
 
 /** True when the file also contains data of groups that have split off. `slots` are this group's slots. */
 export function hasForeignData(file: DataFile, slots: readonly SlotRun[] | undefined): boolean {
-  return slots !== undefined && (file.isDamaged || file.devices().some(({ slot }) => !ownsSlot(slots, slot)));
+  return slots !== undefined && (file.isDamaged || ownShare(file, slots) < 1);
 }
 
 /** Estimates the bytes of a shared file that belong to these slots. */
 function ownBytes(file: DataFile, slots: readonly SlotRun[] = []): number {
   const { sizeBytes } = file.record;
-  if (file.isDamaged) return sizeBytes;
+  return file.isDamaged ? sizeBytes : sizeBytes * ownShare(file, slots);
+}
+
+/** The leader asks at every tick. An open file belongs to one replica, whose slots never change. */
+const OWN_SHARES = new WeakMap<DataFile, number>();
+
+/** The share of a file's devices that are in these slots. */
+function ownShare(file: DataFile, slots: readonly SlotRun[]): number {
+  const known = OWN_SHARES.get(file);
+  if (known !== undefined) return known;
   const devices = file.devices();
-  return (sizeBytes * devices.filter(({ slot }) => ownsSlot(slots, slot)).length) / devices.length;
+  const share = devices.filter(({ slot }) => ownsSlot(slots, slot)).length / devices.length;
+  OWN_SHARES.set(file, share);
+  return share;
 }
 
 function sizeOf(files: readonly DataFile[]): number {

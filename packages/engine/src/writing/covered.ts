@@ -1,6 +1,6 @@
 import type { Pacer } from "@ringtide/common";
 import type { TimeRange } from "../api.ts";
-import type { Deletion, Deletions } from "../sources/source.ts";
+import type { Deletion, Deletions, SeriesIds } from "../sources/source.ts";
 
 /** Holds time ranges of which none covers another. They are sorted by start, and therefore also by end. */
 class OuterRanges {
@@ -35,7 +35,7 @@ class OuterRanges {
 
 /** The ranges of all deletions that name the same series. */
 interface Cover {
-  readonly seriesIds: ReadonlySet<number>;
+  readonly seriesIds: SeriesIds;
   readonly ranges: OuterRanges;
 }
 
@@ -61,7 +61,7 @@ class LaterDeletions {
   }
 }
 
-function firstOf(ids: ReadonlySet<number>): number | undefined {
+function firstOf(ids: SeriesIds): number | undefined {
   for (const id of ids) return id;
   return undefined;
 }
@@ -89,8 +89,11 @@ export async function coveredAmong(
   return covered;
 }
 
-function isWithin(ids: ReadonlySet<number>, others: ReadonlySet<number>): boolean {
-  return ids === others || ids.isSubsetOf(others);
+function isWithin(ids: SeriesIds, others: SeriesIds): boolean {
+  if (ids === others) return true;
+  if (ids.size > others.size) return false;
+  for (const id of ids) if (!others.has(id)) return false;
+  return true;
 }
 
 /**
@@ -105,7 +108,11 @@ export async function coveredDeletions(
   pacer: Pacer,
 ): Promise<readonly Deletion[]> {
   const covered: Deletion[] = [];
-  for (const device of new Set(devices)) {
+  const seen = new Set<number>();
+  for (const device of devices) {
+    if (pacer.isDue) await pacer.pace();
+    if (seen.has(device)) continue;
+    seen.add(device);
     const list = deletions.of(device);
     if (list.length < 2) continue;
     const earlier = list.filter((one) => one.index < index);

@@ -4,11 +4,12 @@ import type { DataFile } from "../files/data-file.ts";
 import type { DataFiles } from "../files/data-files.ts";
 import type { Memtable } from "../memory/memtable.ts";
 import type { Captured } from "../memory/state.ts";
+import type { Deletion } from "../sources/source.ts";
 import type { Checkpoint, Compaction, FileRecord } from "../store/records.ts";
 import { Backlog } from "./background.ts";
 import { coveredDeletions } from "./covered.ts";
 import { FileReplacer, type ReplacedFiles } from "./file-replacer.ts";
-import { needlessDeletions } from "./garbage.ts";
+import { forgetDeletions, needlessDeletions } from "./garbage.ts";
 import { digestWithout, nextStateDigest } from "./state-digest.ts";
 import { type FileDevice, recordOf, type WritingOptions, writeFile } from "./write-file.ts";
 
@@ -245,8 +246,9 @@ export class Flusher {
     const replacer = this.#replacer;
     const replaced = await replacer.begin(flushing.captured.replacements);
     const stateDigest = replaced.lacksFile && logDigest !== undefined ? await digestWithout(logDigest) : logDigest;
+    let needless: Iterable<Deletion>;
     try {
-      await this.#write(flushing, record, replaced, stateDigest);
+      needless = await this.#write(flushing, record, replaced, stateDigest);
     } catch (error) {
       await replacer.abort(replaced);
       throw error;
@@ -258,22 +260,26 @@ export class Flusher {
     const removeOld = replacer.finish(replaced);
     this.#backlog.done();
     this.#options.onDone(flushing, file);
+    // Only now, because reads of the memtable needed them.
+    await forgetDeletions(this.#options.deletions, needless, new Pacer(this.#options.clock));
     return removeOld;
   }
 
+  /** Returns the deletions that the store no longer has. */
   async #write(
     flushing: PendingFlush,
     record: FileRecord | undefined,
     { list, records: replacedFiles }: ReplacedFiles,
     stateDigest: string | undefined,
-  ): Promise<void> {
+  ): Promise<Iterable<Deletion>> {
     const { store, deletions, clock } = this.#options;
     const { index, captured, groupState } = flushing;
     const pending = [...this.#options.compactions(), ...captured.compactions].map((one) => one.index);
     // Only a new deletion covers others. But a replica may start with covered ones, from a release that kept them.
     const devices = this.#hasFlushed ? captured.addedDeletions.map((one) => one.deviceId) : deletions.devices();
-    const covered = await coveredDeletions(deletions, devices, index, pending, new Pacer(clock));
-    const needless = new Set([...needlessDeletions(deletions, list, index), ...covered]);
+    const pacer = new Pacer(clock);
+    const covered = await coveredDeletions(deletions, devices, index, pending, pacer);
+    const needless = await needlessDeletions(deletions, list, index, covered, pacer);
     const { nextIds, encoderVersion } = captured;
     await store.write({
       checkpoint: { index, nextDeviceId: nextIds.device, nextSeriesId: nextIds.series, encoderVersion, stateDigest },
@@ -288,7 +294,7 @@ export class Flusher {
       feeds: captured.feeds,
       origins: captured.origins,
     });
-    deletions.remove(Array.from(needless));
+    return needless;
   }
 
   /** Writes a memtable to a file. Undefined when there is nothing to write. */

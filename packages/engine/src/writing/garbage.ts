@@ -7,17 +7,39 @@ import type { Schema } from "../schema/schema.ts";
 import { type Deletion, type Deletions, deletionsOf, type Source } from "../sources/source.ts";
 
 /**
- * Returns the deletions before log position `index` that no file needs any more. A file needs a deletion that is newer
- * than the file, if it may contain the device. A flush applies the deletions to its memtable.
+ * Returns `covered` together with the deletions before log position `index` that no file needs any more. A file needs a
+ * deletion that is newer than the file, if it may contain the device. A flush applies the deletions to its memtable.
  */
-export function needlessDeletions(
+export async function needlessDeletions(
   deletions: Deletions,
   files: readonly DataFile[],
   index: number,
-): readonly Deletion[] {
+  covered: readonly Deletion[],
+  pacer: Pacer,
+): Promise<ReadonlySet<Deletion>> {
   const isNeeded = ({ index: position, deviceId }: Deletion) =>
     files.some((file) => file.record.index < position && file.mayHave(deviceId));
-  return deletions.all().filter((one) => one.index < index && !isNeeded(one));
+  const needless = new Set<Deletion>();
+  for (const one of deletions.all()) {
+    if (one.index < index && !isNeeded(one)) needless.add(one);
+    if (pacer.isDue) await pacer.pace();
+  }
+  for (const one of covered) {
+    needless.add(one);
+    if (pacer.isDue) await pacer.pace();
+  }
+  return needless;
+}
+
+const FORGOTTEN_PER_STEP = 4096;
+
+/** Removes deletions that nothing needs any more from memory. Reads give the same results with and without them. */
+export async function forgetDeletions(deletions: Deletions, needless: Iterable<Deletion>, pacer: Pacer): Promise<void> {
+  const all = Array.from(needless);
+  for (let at = 0; at < all.length; at += FORGOTTEN_PER_STEP) {
+    if (at > 0) await pacer.pace();
+    deletions.remove(all.slice(at, at + FORGOTTEN_PER_STEP));
+  }
 }
 
 /** Returns a lower bound for the times of points written after a log index, or undefined if there are none. */
@@ -55,15 +77,17 @@ export async function findExpired(
 ): Promise<readonly ExpiredDevices[]> {
   if (expired.length === 0) return [];
   const floors = new Map(expired.map(({ path, from }) => [path, from]));
-  const paths = new Map(Array.from(schema.devices(), ({ id, path }) => [id, path]));
+  let paths: ReadonlyMap<number, string> | undefined;
   for (const file of files) {
     const found = new Map<string, string[]>();
     let points = 0;
     let isNew = false;
     try {
       if (expired.every(({ from }) => file.minTime >= from)) continue;
+      paths ??= await pathsById(schema, pacer);
       const sourcesOf = file.sourcesInOrder();
       for (const { id } of file.devices()) {
+        if (pacer.isDue) await pacer.pace();
         const path = paths.get(id);
         const ttlPath = path === undefined ? undefined : nearestTtlPath(floors, path);
         if (path === undefined || ttlPath === undefined) continue;
@@ -76,7 +100,6 @@ export async function findExpired(
           if (devices === undefined) found.set(ttlPath, [path]);
           else devices.push(path);
         }
-        await pacer.pace();
       }
     } catch (error) {
       // Skip a damaged file: it is repaired first.
@@ -89,9 +112,21 @@ export async function findExpired(
   return [];
 }
 
+async function pathsById(schema: Schema, pacer: Pacer): Promise<ReadonlyMap<number, string>> {
+  const paths = new Map<number, string>();
+  for (const { id, path } of schema.devices()) {
+    paths.set(id, path);
+    if (pacer.isDue) await pacer.pace();
+  }
+  return paths;
+}
+
 function pointsOf(source: Source): number {
   return source.seriesIds.reduce((points, _, column) => points + (source.statistics(column)?.count ?? 0), 0);
 }
+
+/** The index of more devices than this is read in the order of the file, which joins the reads and spares the cache. */
+const FEW_DEVICES = 1024;
 
 /**
  * Returns the index of the oldest file that is at least half deleted, so that rewriting it frees that much. Counts only
@@ -102,14 +137,18 @@ export async function findGarbage(
   deletions: Deletions,
   pacer: Pacer,
 ): Promise<number | undefined> {
-  const devices = new Set(deletions.all().map(({ deviceId }) => deviceId));
   for (const file of files) {
     const { index, points } = file.record;
     let deleted = 0;
     try {
-      for (const device of devices) {
+      const devices = await devicesDeletedFrom(file, deletions, pacer);
+      const isFew = devices.length <= FEW_DEVICES;
+      const sourcesOf = isFew ? (id: number) => file.sources(id) : file.sourcesInOrder();
+      const ids = new Set(devices);
+      for (const device of isFew ? ids : file.devices().map(({ id }) => id)) {
+        if (!ids.has(device)) continue;
         const ofDevice = deletions.of(device).toSorted((a, b) => (a.from < b.from ? -1 : 1));
-        for (const source of await file.sources(device)) {
+        for (const source of await sourcesOf(device)) {
           deleted += deletedPoints(source, ofDevice);
           await pacer.pace();
         }
@@ -122,6 +161,17 @@ export async function findGarbage(
     }
   }
   return undefined;
+}
+
+/** The devices of a file that have a deletion that may affect it. */
+async function devicesDeletedFrom(file: DataFile, deletions: Deletions, pacer: Pacer): Promise<readonly number[]> {
+  const affects = (one: Deletion) => one.index > file.record.index && file.mayHaveTimes(one);
+  const devices: number[] = [];
+  for (const id of deletions.devices()) {
+    if (deletions.of(id).some(affects) && file.mayHave(id)) devices.push(id);
+    if (pacer.isDue) await pacer.pace();
+  }
+  return devices;
 }
 
 /** `deletions` must be sorted by first time. */

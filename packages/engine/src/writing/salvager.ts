@@ -4,6 +4,7 @@ import type { FileIdentity, FileLoss, FileSalvage, SalvageReport, SalvageTarget 
 import type { DataFile } from "../files/data-file.ts";
 import { type DataFiles, findFault, pacedDigester } from "../files/data-files.ts";
 import { replacedBySalvaged, salvagedName } from "../files/directory.ts";
+import { positionsInOrder } from "../scanning/device-queue.ts";
 import type { Device, Schema } from "../schema/schema.ts";
 
 interface SalvagerParts {
@@ -67,16 +68,20 @@ export class Salvager implements FileSalvage {
   async #owners(): Promise<SeriesOwners> {
     const { clock, schema } = this.#parts;
     const pacer = new Pacer(clock);
-    const all: { readonly series: number; readonly device: Device }[] = [];
+    const ids: number[] = [];
+    const owners: Device[] = [];
     for (const device of schema.devices()) {
-      for (const { id } of device.byName.values()) all.push({ series: id, device });
+      for (const { id } of device.byName.values()) {
+        ids.push(id);
+        owners.push(device);
+      }
       if (pacer.isDue) await pacer.pace();
     }
-    all.sort((a, b) => a.series - b.series);
+    const order = await positionsInOrder(new Float64Array(ids), pacer);
     return {
-      seriesIds: Uint32Array.from(all, ({ series }) => series),
-      deviceIds: Uint32Array.from(all, ({ device }) => device.id),
-      slots: Uint32Array.from(all, ({ device }) => device.slot),
+      seriesIds: order.map((at) => ids[at] as number),
+      deviceIds: order.map((at) => (owners[at] as Device).id),
+      slots: order.map((at) => (owners[at] as Device).slot),
     };
   }
 

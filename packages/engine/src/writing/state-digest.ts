@@ -4,8 +4,16 @@ import type { DigestVersion } from "../api.ts";
 import { encodeFeed } from "../feeds/feed.ts";
 import { encodeOriginNote } from "../feeds/origins.ts";
 import type { Captured, EncodedRequests } from "../memory/state.ts";
+import { positionsInOrder } from "../scanning/device-queue.ts";
 import type { Deletion } from "../sources/source.ts";
-import { encodeCompaction, encodeDeletion, encodeDevice, encodeFile, type FileRecord } from "../store/records.ts";
+import {
+  type DeviceChange,
+  encodeCompaction,
+  encodeDeletion,
+  encodeDevice,
+  encodeFile,
+  type FileRecord,
+} from "../store/records.ts";
 
 export const NEWEST_DIGEST_VERSION: DigestVersion = 1;
 
@@ -44,14 +52,14 @@ export async function nextStateDigest(previous: string, change: Change, pacer: P
   parts.next.text(previous).u53(index).bytes(groupState);
   parts.next.u8(encoderVersion).u53(nextIds.device).u53(nextIds.series);
   parts.next.bytes(file === undefined ? GONE : encodeFile(file));
-  parts.next.u32(devices.size);
-  for (const [id, device] of Array.from(devices).sort(([a], [b]) => a - b)) {
-    parts.next.u53(id).bytes(device === undefined ? GONE : encodeDevice(device));
+  parts.next.u32(devices.length);
+  for (const at of await positionsInOrder(new Float64Array(devices.map(({ id }) => id)), pacer)) {
+    const device = devices[at] as DeviceChange;
+    parts.next.u53(device.id).bytes("isGone" in device ? GONE : encodeDevice(device));
     await parts.passed();
   }
   parts.next.u32(addedDeletions.length);
-  const byPlace = (a: Deletion, b: Deletion) => a.index - b.index || a.deviceId - b.deviceId;
-  for (const one of addedDeletions.toSorted(byPlace)) {
+  for (const one of await byEntryAndDevice(addedDeletions, pacer)) {
     const { deviceId, nth = 0 } = one;
     parts.next.u53(one.index).u53(deviceId).u53(nth).bytes(encodeDeletion(one));
     await parts.passed();
@@ -80,6 +88,20 @@ export async function nextStateDigest(previous: string, change: Change, pacer: P
   parts.end();
   digestRequests(digest, captured.requests);
   return digest.hex();
+}
+
+/** Sorts the deletions of each log entry by device. They must be in log order. */
+async function byEntryAndDevice(deletions: readonly Deletion[], pacer: Pacer): Promise<readonly Deletion[]> {
+  const sorted: Deletion[] = [];
+  while (sorted.length < deletions.length) {
+    const start = sorted.length;
+    const { index } = deletions[start] as Deletion;
+    const ids: number[] = [];
+    for (let one = deletions[start]; one?.index === index; one = deletions[start + ids.length]) ids.push(one.deviceId);
+    for (const at of await positionsInOrder(new Float64Array(ids), pacer))
+      sorted.push(deletions[start + at] as Deletion);
+  }
+  return sorted;
 }
 
 /**
