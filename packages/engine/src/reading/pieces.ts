@@ -9,15 +9,17 @@ import { planSpans } from "./spans.ts";
 export async function* seriesPieces(
   snapshot: DeviceSnapshot,
   series: Wanted,
-  { range, useStatistics, signal, blocks }: Pick<PieceRequest, "range" | "useStatistics" | "signal" | "blocks">,
+  request: PieceRequest,
   limits: ReadLimits,
   pacer: Pacer,
 ): AsyncGenerator<SeriesPiece> {
+  const { range, isOneWindow = false, signal, blocks } = request;
+  const useStatistics = isOneWindow ? () => true : request.useStatistics;
   signal.throwIfAborted();
   const sources = await sourcesOf(snapshot, range);
   countInRange(blocks, sources, [series], range);
   const deletions = snapshot.deletions.filter(({ seriesIds }) => seriesIds.has(series.id));
-  const read = { series, deletions, limits, pacer, signal, blocks };
+  const read = { series, deletions, isOneWindow, limits, pacer, signal, blocks };
   for (const era of erasOf(sources, [series], range, false)) {
     const plan = planSpans(era, series, deletions, useStatistics);
     for await (const pieces of new EraPieces(read, era, plan).groups()) {
