@@ -129,7 +129,7 @@ describe("reads", () => {
     const useStatistics = (first: bigint) => asked.push(first) > 0;
     const request = { device: DEVICE, measurement: "s", range: { from: 0n, to: 3998n }, useStatistics, signal };
     const pieces = await collect(host.engine.pieces(request));
-    expect(asked).toEqual([0n, 1000n, 2000n, 1500n]);
+    expect(asked).toEqual([0n, 1000n, 2000n]);
     expect(pieces.map(({ kind }) => kind)).toEqual(["statistics", "statistics", "statistics", "points"]);
     expect(pieces.map((piece) => (piece.kind === "points" ? piece.batch.rows : piece.statistics.count))).toEqual([
       1000, 1000, 899, 999,
