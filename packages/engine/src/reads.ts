@@ -71,6 +71,8 @@ export interface PieceRequest {
   readonly useStatistics?: (first: bigint, last: bigint) => boolean;
   /** Accepts statistics for any span, even one of many blocks. This saves a piece per block. Overrides `useStatistics`. */
   readonly isOneWindow?: boolean;
+  /** Returns the points of blocks that have deletions or overlaps, so that the caller sees the gaps within them. */
+  readonly keepsGaps?: boolean;
   readonly signal: AbortSignal;
   readonly blocks?: BlockCounts;
 }

@@ -31,9 +31,9 @@ function remove(host: Host, from: number, to: number, measurement = "s"): void {
 }
 
 /** The sum of each piece, and the number of blocks whose values were decoded. */
-async function sums(host: Host, measurement = "s") {
+async function sums(host: Host, measurement = "s", keepsGaps = false) {
   const blocks: BlockCounts = { inRange: 0, decoded: 0, rows: 0, files: new Set() };
-  const request = { device: DEVICE, measurement, range: ALWAYS, useStatistics: () => true, signal, blocks };
+  const request = { device: DEVICE, measurement, range: ALWAYS, useStatistics: () => true, keepsGaps, signal, blocks };
   const pieces = (await collect(host.engine.pieces(request))).map((piece) =>
     piece.kind === "statistics"
       ? piece.statistics.sum
@@ -113,6 +113,13 @@ it("a block is decoded once after each deletion that removes a part of its colum
   expect(await sums(host)).toEqual({ pieces: [80, 99, 100], decoded: 2 });
   write(host, [0, 100], 1000);
   expect(await sums(host)).toEqual({ pieces: [2079, 99, 100], decoded: 1 });
+});
+
+it("a read that looks for gaps gets the points of a block with a deletion", async () => {
+  const host = await start({ blockRows: 100 });
+  await writeBlocks(host);
+  remove(host, 1100, 1890);
+  expect((await sums(host, "s", true)).pieces).toEqual([100, { points: 20 }, 100, 100]);
 });
 
 it("a read of one window gets one piece for consecutive blocks", async () => {

@@ -56,7 +56,7 @@ async function readSpans(
   useStatistics: (first: bigint, last: bigint) => boolean,
 ): Promise<Spans> {
   const spans = new Spans(minGap);
-  for await (const piece of reader.pieces({ device, measurement, range, useStatistics, signal })) {
+  for await (const piece of reader.pieces({ device, measurement, range, useStatistics, keepsGaps: true, signal })) {
     if (piece.kind === "statistics") {
       const { base, statistics } = piece;
       spans.add(base + BigInt(statistics.firstTime), base + BigInt(statistics.lastTime));

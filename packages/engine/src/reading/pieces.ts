@@ -14,14 +14,14 @@ export async function* seriesPieces(
   pacer: Pacer,
 ): AsyncGenerator<SeriesPiece> {
   const { range, isOneWindow = false, signal, blocks } = request;
-  const useStatistics = isOneWindow ? () => true : request.useStatistics;
+  const accepted = isOneWindow ? { useStatistics: () => true } : request;
   signal.throwIfAborted();
   const sources = await sourcesOf(snapshot, range);
   countInRange(blocks, sources, [series], range);
   const deletions = snapshot.deletions.filter(({ seriesIds }) => seriesIds.has(series.id));
   const read = { series, deletions, isOneWindow, limits, pacer, signal, blocks };
   for (const era of erasOf(sources, [series], range, false)) {
-    const plan = planSpans(era, series, deletions, useStatistics);
+    const plan = planSpans(era, series, deletions, accepted);
     for await (const pieces of new EraPieces(read, era, plan).groups()) {
       for (const piece of pieces) {
         signal.throwIfAborted();

@@ -35,14 +35,15 @@ export function planSpans(
   era: EraSources,
   series: Wanted,
   deletions: readonly Deletion[],
-  useStatistics: PieceRequest["useStatistics"],
+  { useStatistics, keepsGaps }: Pick<PieceRequest, "useStatistics" | "keepsGaps">,
 ): SpanPlan {
   const summarized: SummarizedSpan[] = [];
   const read: Span[] = [];
   for (const cluster of clustersOf(spansOf(era, series, deletions, useStatistics))) {
     const sparse = cluster.length === 1 ? undefined : sparseOf(cluster.filter(hasStatistics));
     for (const span of cluster) {
-      if (hasStatistics(span) && !sparse?.has(span)) summarized.push(span);
+      const needsPoints = keepsGaps === true && (cluster.length > 1 || span.deletions.length > 0);
+      if (hasStatistics(span) && !sparse?.has(span) && !needsPoints) summarized.push(span);
       else read.push(span);
     }
   }

@@ -20,7 +20,7 @@ import { findColumns } from "./source.ts";
 type Visitor = Omit<DeviceVisitor, "skipped">;
 
 /** The columns that a kind of device sends. `named` is undefined for raw rows, which have a column per series. */
-export interface KindColumns {
+interface KindColumns {
   readonly types: readonly SeriesType[];
   readonly named: readonly AggregateColumn[] | undefined;
 }
