@@ -53,13 +53,15 @@ describe("disk reads", () => {
     });
     const devices = devicesOf(count);
     const { engine } = await fleet(devices, 3, { disk });
-    const counted = async (read: () => Promise<unknown>) => {
+    const counted = async (read: () => Promise<unknown>, isCold = true) => {
+      if (isCold) engine.clearCache();
       reads = 0;
       await read();
       return reads;
     };
     return {
       rows: await counted(() => scanned(engine, requestOf(devices))),
+      again: await counted(() => scanned(engine, requestOf(devices)), false),
       statistics: await counted(() => scanned(engine, requestOf(devices), { takesStatistics: () => true })),
       unneeded: await counted(() => scanned(engine, requestOf(devices), { needsBlock: () => false })),
       recent: await counted(() => scanned(engine, requestOf(devices, { range: { from: 7n, to: 99n } }))),
@@ -67,8 +69,11 @@ describe("disk reads", () => {
     };
   }
 
-  it.each([20, 200])("are one of the index and one of the bodies per needed file, for %i devices", async (count) => {
-    expect(await readsOf(count)).toEqual({ rows: 6, statistics: 3, unneeded: 3, recent: 2, last: 1 });
+  it.each([
+    [20, 0],
+    [300, 6],
+  ])("are two per needed file for %i devices, and %i in all when repeated", async (count, again) => {
+    expect(await readsOf(count)).toEqual({ rows: 6, again, statistics: 3, unneeded: 3, recent: 2, last: 1 });
   });
 });
 

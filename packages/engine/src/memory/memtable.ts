@@ -81,7 +81,7 @@ export class Memtable {
 
   /**
    * Yields all devices by slot and id. The memtable must be frozen. Each device's buffered rows are encoded only when
-   * it is reached, which avoids one long pause. The block is not kept, because for few rows it is the larger form.
+   * it is reached, which avoids one long pause. The block replaces them only if it is smaller: for few rows it is not.
    */
   *sealedDevices(): Generator<SealedDevice> {
     const keys = new Float64Array(this.#devices.size);
@@ -89,8 +89,16 @@ export class Memtable {
     // Sorting plain numbers needs no callback.
     for (const { id, slot } of this.#devices.values()) keys[count++] = slot * ID_SPAN + id;
     for (const key of keys.sort()) {
-      const { id, slot, blocks, rows, rowsIndex } = this.#devices.get(key % ID_SPAN) as DeviceData;
-      yield { id, slot, blocks: rows === undefined ? blocks : [...blocks, this.#blockOf(rows, rowsIndex)] };
+      const data = this.#devices.get(key % ID_SPAN) as DeviceData;
+      const { id, slot, blocks, rows, rowsIndex } = data;
+      if (rows === undefined) {
+        yield data;
+        continue;
+      }
+      const block = this.#blockOf(rows, rowsIndex);
+      const all = [...blocks, block];
+      if (block.bytes.length + BLOCK_OVERHEAD_BYTES < rows.sizeBytes) this.#sealRows(data, block);
+      yield { id, slot, blocks: all };
     }
   }
 
@@ -116,12 +124,12 @@ export class Memtable {
     return data;
   }
 
-  #sealRows(data: DeviceData): void {
+  #sealRows(data: DeviceData, block?: BlockSource): void {
     const { rows } = data;
     if (rows === undefined) return;
     data.rows = undefined;
     this.#rowBytes -= rows.sizeBytes;
-    this.#push(data, this.#blockOf(rows, data.rowsIndex));
+    this.#push(data, block ?? this.#blockOf(rows, data.rowsIndex));
   }
 
   #blockOf(rows: RowBuffer, index: number): BlockSource {
