@@ -249,9 +249,15 @@ export class KvStore {
 
 /** Nothing of the batch takes effect before all of it does. */
 async function writeInTurns(store: Store, operations: Iterable<StoreOperation>, sync: boolean): Promise<void> {
+  const rest = Iterator.from(operations);
+  const first: StoreOperation[] = [];
+  for (let next = rest.next(); next.done !== true; next = rest.next())
+    if (first.push(next.value) === OPERATIONS_A_TURN) break;
+  // A chained batch frees its native memory only when it is garbage collected, so use it only for many operations.
+  if (first.length < OPERATIONS_A_TURN) return await store.batch(first, { sync });
   const batch = store.batch();
   try {
-    for (const operation of operations) {
+    for (const operation of [first, rest].values().flatMap((some) => some)) {
       if (operation.type === "put") batch.put(operation.key, operation.value);
       else batch.del(operation.key);
       if (batch.length % OPERATIONS_A_TURN === 0) await nextTurn();
