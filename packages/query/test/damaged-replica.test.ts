@@ -85,6 +85,16 @@ describe("streamed devices resume on a replica that divides them into other mess
   });
 });
 
+it("COUNT by level resumes after the last node that it has delivered", async () => {
+  const series = Array.from({ length: 4000 }, (_, d) => ({ ...(SERIES[0] as NaiveSeries), device: `root.g.d${d}` }));
+  const sql = "COUNT TIMESERIES root.g GROUP BY LEVEL = 2";
+  const both = replicas([5, 5], [series, series]);
+  const { rows } = await both[1].rows(sql);
+  expect(rows).toHaveLength(4000);
+  expect(both[1].messages).toBeGreaterThan(3);
+  expect((await damageAfter(1, both).rows(sql)).rows).toEqual(rows);
+});
+
 it("fails if the other replica has different series, which would mix up the columns", async () => {
   const more = [...SERIES, ...SERIES.map((series) => ({ ...series, measurement: "s0" }))];
   const cluster = damageAfter(2, replicas([5, 5], [[...SERIES], more]));

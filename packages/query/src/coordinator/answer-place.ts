@@ -1,5 +1,5 @@
 import type { RingtideError } from "@ringtide/common";
-import { sliceBatch, type TimeVector, timeAt } from "@ringtide/tsfile";
+import { columnAt, sliceBatch, type TimeVector, timeAt, valueAt } from "@ringtide/tsfile";
 import type {
   AggregateColumn,
   DevicePart,
@@ -30,6 +30,8 @@ export class AnswerPlace {
   /** The error that caused the failover. Set while the new replica resends data that was already delivered. */
   #repeats: RingtideError | undefined;
   #seriesAgain = 0;
+  /** The last node of COUNT that the reader got. */
+  #lastNode: string | undefined;
   /** The last run of streamed devices that the reader got, and its last time if it had rows. */
   #lastRun: { readonly device: string; readonly time: bigint | undefined } | undefined;
 
@@ -51,6 +53,7 @@ export class AnswerPlace {
   newIn(message: Part): Part | undefined {
     if (message.kind === "series") return this.#newSeries(message);
     if (message.kind === "devices") return this.#newDevices(message);
+    if (this.#operation === "count") return this.#newCounts(message);
     const rows = this.#repeats === undefined ? message : this.#newRows(message, this.#repeats);
     if (rows === undefined) return undefined;
     this.#repeats = undefined;
@@ -74,6 +77,19 @@ export class AnswerPlace {
     if (this.#hasAllSeries) return undefined;
     this.#hasAllSeries = message.last;
     return { ...message, series: message.series.slice(known.length) };
+  }
+
+  /** The nodes of COUNT ascend by name. */
+  #newCounts(message: RowsMessage): RowsMessage | undefined {
+    const { batch } = message;
+    const nameAt = (row: number) => String(valueAt(columnAt(batch, 0), row));
+    const last = this.#repeats === undefined ? undefined : this.#lastNode;
+    let first = 0;
+    while (last !== undefined && first < batch.rows && nameAt(first) <= last) first++;
+    if (first === batch.rows) return undefined;
+    this.#repeats = undefined;
+    this.#lastNode = nameAt(batch.rows - 1);
+    return { ...message, batch: sliceBatch(batch, first, batch.rows) };
   }
 
   #newDevices(message: DevicesMessage): DevicesMessage | undefined {

@@ -229,7 +229,7 @@ async function merge(
   );
   checkFound(source, found);
   if (last !== undefined) return { found, columns: [], ...(await last.merge(replies)) };
-  if (plan.merge === "path") return { found, columns: [], batches: mergePaths(replies) };
+  if (plan.merge === "path") return { found, columns: [], batches: mergePaths(replies, query.pacer) };
   return { found, ...mergeTimes(query, plan, replies) };
 }
 

@@ -100,7 +100,7 @@ export class LastMerge {
     const joined = await this.#keep(parts, joins);
     if (joined === undefined) {
       const sources = replies.map((reply) => ({ nextRows: () => rowsOf(reply, parts.get(reply.group)) }));
-      return { batches: this.#handOver(mergePaths(sources), sizeBytes, []) };
+      return { batches: this.#handOver(mergePaths(sources, this.#query.pacer), sizeBytes, []) };
     }
     const points = takeRows(concatLastPoints(all.map((part) => part.points)), joined.places);
     const staysApart = this.#query.options.takesPoints === true && this.#plan.above.at(-1) === this.#step;

@@ -177,7 +177,10 @@ async function numberOf(rows: AsyncIterable<readonly unknown[]>): Promise<number
 /** A device belongs to one group, so counting needs no merge. */
 async function rowsIn(replies: readonly GroupReply[]): Promise<number> {
   let count = 0;
-  for (const reply of replies) for await (const { rows } of reply.batches()) count += rows;
+  const countRows = async (reply: GroupReply) => {
+    for await (const { rows } of reply.batches()) count += rows;
+  };
+  await Promise.all(replies.map(countRows));
   return count;
 }
 
@@ -247,7 +250,7 @@ async function showTimeseries(
   // All clients expect the results of a tag search in path order.
   const order = where?.kind === "tag" ? undefined : run.answers.order;
   const most = order !== undefined || isLatestFirst === true ? undefined : mostRows(offset, limit);
-  const listed = mergePaths(await browse(run, statement, { kind: "listSeries", limit: most }));
+  const listed = mergePaths(await browse(run, statement, { kind: "listSeries", limit: most }), run.pacer);
   const inPlace = order === undefined ? listed : inOrder(listed, order);
   const found = isLatestFirst === true ? inLatestOrder(run, path?.text ?? "root", listed) : inPlace;
   const groupOf = storageGroupsOf(run);

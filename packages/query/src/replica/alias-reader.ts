@@ -23,7 +23,7 @@ export function* withOthers(sorted: Iterable<Series>, others: Iterable<Series>):
   for (const series of sorted) {
     for (let next = left.at(-1); next !== undefined && next.path <= pathOf(series); next = left.at(-1)) {
       left.pop();
-      if (next.series !== series) yield next.series;
+      if (next.series.id !== series.id || next.series.measurement !== series.measurement) yield next.series;
     }
     yield series;
   }

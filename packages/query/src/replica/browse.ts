@@ -148,9 +148,11 @@ async function* countsByNode(
 ): AsyncGenerator<NodeCounts> {
   const { budget } = context;
   const held = new Map<string, number>();
+  let sentBefore = "";
   function* takeBefore(end: string | undefined): Generator<NodeCounts> {
     const complete = Array.from(held.keys()).filter((name) => end === undefined || name < end);
     complete.sort(comparePaths);
+    sentBefore = complete.at(-1) ?? sentBefore;
     for (let at = 0; at < complete.length; at += ROWS_PER_BATCH) {
       const names = complete.slice(at, at + ROWS_PER_BATCH);
       yield { names, counts: names.map((name) => held.get(name) as number) };
@@ -164,7 +166,8 @@ async function* countsByNode(
   for await (const chunk of chunks)
     for (const series of chunk) {
       const name = nodeOf(series);
-      if (name === undefined) continue;
+      // A node can sort before those already sent only if it was deleted after its series were collected.
+      if (name === undefined || name < sentBefore) continue;
       const known = held.get(name);
       if (known === undefined) budget.reserve(NAME_BYTES + 2 * name.length);
       held.set(name, (known ?? 0) + 1);
