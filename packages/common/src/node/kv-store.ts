@@ -257,11 +257,12 @@ async function writeInTurns(store: Store, operations: Iterable<StoreOperation>, 
   if (first.length < OPERATIONS_A_TURN) return await store.batch(first, { sync });
   const batch = store.batch();
   try {
-    for (const operation of [first, rest].values().flatMap((some) => some)) {
-      if (operation.type === "put") batch.put(operation.key, operation.value);
-      else batch.del(operation.key);
-      if (batch.length % OPERATIONS_A_TURN === 0) await nextTurn();
-    }
+    for (const part of [first, rest])
+      for (const operation of part) {
+        if (operation.type === "put") batch.put(operation.key, operation.value);
+        else batch.del(operation.key);
+        if (batch.length % OPERATIONS_A_TURN === 0) await nextTurn();
+      }
     await batch.write({ sync });
   } finally {
     await batch.close();
