@@ -26,7 +26,8 @@ export function storedSeries({ measurement, type, storedPath }: ResolvedSeries):
 }
 
 /** The series of a kind in another device. */
-export function seriesOfDevice({ series, stored }: DeviceKind, device: string): ResolvedSeries[] {
+export function seriesOfDevice({ series, stored }: DeviceKind, device: string): readonly ResolvedSeries[] {
+  if (series[0]?.device === device) return series;
   return series.map((one, at) => ({
     ...one,
     device,

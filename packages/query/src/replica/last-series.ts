@@ -26,21 +26,34 @@ export interface LastSeries {
 const SERIES_BYTES = 64;
 const DEVICE_BYTES = 192;
 
-/** Resolves the series, using the cache if possible. A cache hit is charged the same memory as a miss. */
-export async function lastSeries(context: ReplicaContext): Promise<LastSeries> {
-  const { fragment, reader, budget, lastSeries: cache } = context;
-  const { patterns, filterPatterns, visible, numbersSeries, hasProperties } = fragment;
-  const key = JSON.stringify([reader.group, patterns, filterPatterns, visible, numbersSeries, hasProperties]);
-  const { version } = reader.schema;
-  const kept = cache.get(key) as LastSeries | undefined;
-  if (kept?.version !== version) {
-    const found = { key, version, ...(await find(context)) };
-    keep(context, found);
-    return found;
-  }
+function keyOf({ fragment, reader }: ReplicaContext): string {
+  const { patterns, filterPatterns, visible, numbersSeries, hasProperties, maxMemoryBytes } = fragment;
+  return JSON.stringify([
+    reader.group,
+    patterns,
+    filterPatterns,
+    visible,
+    numbersSeries,
+    hasProperties,
+    maxMemoryBytes,
+  ]);
+}
+
+/** Returns the cached series, if they are current. They are charged the same memory as freshly resolved ones. */
+export function cachedLastSeries(context: ReplicaContext): LastSeries | undefined {
+  const { reader, budget, lastSeries: cache } = context;
+  const kept = cache.get(keyOf(context)) as LastSeries | undefined;
+  if (kept?.version !== reader.schema.version) return undefined;
   budget.reserve(kept.peakBytes);
   budget.release(kept.peakBytes - kept.heldBytes);
   return kept;
+}
+
+/** Resolves the series, and caches them. */
+export async function resolveLastSeries(context: ReplicaContext): Promise<LastSeries> {
+  const found = { key: keyOf(context), version: context.reader.schema.version, ...(await find(context)) };
+  keep(context, found);
+  return found;
 }
 
 async function find(context: ReplicaContext): Promise<Omit<LastSeries, "key" | "version">> {

@@ -15,7 +15,7 @@ import { digestedNames, encodePoints } from "../wire/message.ts";
 import { encodeRows } from "../wire/rows.ts";
 import { fleetLast } from "./fleet-last.ts";
 import { findDevices, namedSeriesOf } from "./found-devices.ts";
-import { keep, type LastSeries, lastSeries } from "./last-series.ts";
+import { cachedLastSeries, keep, type LastSeries, resolveLastSeries } from "./last-series.ts";
 import { lastPassing, passes, timeJudge } from "./nearest-point.ts";
 import { isThere, type ReplicaContext, seriesMessages } from "./resolve.ts";
 
@@ -49,8 +49,10 @@ class Found {
 export async function* runLast(context: ReplicaContext): AsyncGenerator<Uint8Array> {
   const { reader, fragment, pacer } = context;
   const { range, takesPoints } = fragment;
-  const devices = await findDevices(context);
-  if (devices.seriesCount > Math.min(MAX_NAMED_POINTS, context.budget.maxBytes / LISTED_SERIES_BYTES)) {
+  const cached = cachedLastSeries(context);
+  const devices = cached === undefined ? await findDevices(context) : undefined;
+  const maxListed = Math.min(MAX_NAMED_POINTS, context.budget.maxBytes / LISTED_SERIES_BYTES);
+  if (devices !== undefined && devices.seriesCount > maxListed) {
     const named = Map.groupBy(namedSeriesOf(devices), ({ patterns }) => patterns.join());
     yield* seriesMessages(
       context,
@@ -59,7 +61,7 @@ export async function* runLast(context: ReplicaContext): AsyncGenerator<Uint8Arr
     yield* fleetLast(context, devices);
     return;
   }
-  const all = await lastSeries(context);
+  const all = cached ?? (await resolveLastSeries(context));
   yield* seriesMessages(context, all.named);
   const judge = timeJudge(fragment);
   let roomBytes = all.count > MAX_NAMED_POINTS || all.hasAliases ? 0 : (takesPoints?.roomBytes ?? 0);
