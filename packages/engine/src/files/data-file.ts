@@ -254,7 +254,7 @@ export class DataFile implements SourcePlace {
   /** The average over the file's devices. */
   get pointsPerDevice(): number {
     const { content, deviceCount } = this.#readable;
-    return content.points / deviceCount;
+    return content.points / Math.max(1, deviceCount);
   }
 
   /** The location of a device's index. Undefined if the file does not contain the device. */

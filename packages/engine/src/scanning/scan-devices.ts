@@ -41,6 +41,10 @@ export async function scanDevices(
   visitor: DeviceVisitor,
   pacer: Pacer,
 ): Promise<void> {
+  if (isForCache(replica, request)) {
+    for (const at of request.devices.keys()) visitor.skipped(at);
+    return;
+  }
   const queue = await DeviceQueue.of(replica, request, pacer);
   const indexes = new DeviceIndexes(request);
   const blocks = new DeviceBlocks(indexes, request, visitor);
@@ -48,7 +52,7 @@ export async function scanDevices(
     if (pacer.isDue) await pacer.pace();
     request.signal.throwIfAborted();
     const files = replica.files().filter((file) => file.mayHaveTimes(request.range));
-    const run = nextRun(queue, files, indexes, request, visitor);
+    const run = nextRun(queue, files, indexes, visitor);
     await indexes.load();
     for (let next = 0; next < run.length; ) {
       const planned: PlannedDevice[] = [];
@@ -65,15 +69,20 @@ export async function scanDevices(
   }
 }
 
+function isForCache(replica: ReadableReplica, { devices, range }: DevicesRequest): boolean {
+  if (devices.length > FEW_DEVICES) return false;
+  let points = 0;
+  for (const file of replica.files()) if (file.mayHaveTimes(range)) points += file.pointsPerDevice;
+  return points > MANY_POINTS;
+}
+
 function nextRun(
   queue: DeviceQueue,
   files: readonly DataFile[],
   indexes: DeviceIndexes,
-  { devices }: DevicesRequest,
   visitor: DeviceVisitor,
 ): RunDevice[] {
   const run: RunDevice[] = [];
-  const maxPoints = devices.length <= FEW_DEVICES ? MANY_POINTS : Number.POSITIVE_INFINITY;
   indexes.clear();
   for (let taken = 0, lookups = 0; !queue.isEmpty && taken < RUN_DEVICES; taken++) {
     if (lookups >= RUN_LOOKUPS || indexes.sizeBytes >= RUN_INDEX_BYTES) break;
@@ -81,14 +90,10 @@ function nextRun(
     lookups += device.wanted.length + files.length;
     const ranges = files.map((file) => file.indexOf(device.id));
     let indexBytes = 0;
-    let points = 0;
     let rows = 0;
-    for (let i = 0; i < files.length; i++) {
-      indexBytes += ranges[i]?.length ?? 0;
-      if (ranges[i] !== undefined) points += (files[i] as DataFile).pointsPerDevice;
-    }
+    for (const range of ranges) indexBytes += range?.length ?? 0;
     for (const source of device.inMemory) rows += source.rows;
-    if (indexBytes > MAX_INDEX_BYTES || points > maxPoints || rows > MAX_ROWS_IN_MEMORY) {
+    if (indexBytes > MAX_INDEX_BYTES || rows > MAX_ROWS_IN_MEMORY) {
       visitor.skipped(device.at);
       continue;
     }
