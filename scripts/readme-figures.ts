@@ -28,6 +28,12 @@ export function fillReadme(readme: string, page: string): string {
   const factor = (row: string, peer: string) =>
     rounded(required(/\((.+x)\)/.exec(peers.cell(row, peer))?.[1], `factor for '${row}' and ${peer}`));
   const ingestFactor = (peer: string) => `${factor("ingest, M points/s", peer)} ${peer}`;
+  const fleets = readSection(page, "Fleets");
+  const fleetFactor = (row: string, peer: string) =>
+    rounded(required(/\((.+x)\)/.exec(fleets.cell(row, peer))?.[1], `factor for '${row}' and ${peer}`));
+  const fleetFactors = (row: string) =>
+    `${fleetFactor(row, "VictoriaMetrics 1.79.5")} and ${fleetFactor(row, "QuestDB 9.1.0")}`;
+  const history = readSection(page, "Long histories");
 
   const lines = [
     `Ingest: ${rounded(ingest.value)} million points/s (version ${ingest.version}).`,
@@ -36,6 +42,8 @@ export function fillReadme(readme: string, page: string): string {
     `Median write stall after \`kill -9\` of a node: ${stall("median")} ms; p99: ${stall("p99")} ms (version ${kill.version()}).`,
     `Compared with three nodes of IoTDB 2.0.1-beta, which acknowledges writes before they are on disk: ${iotdb.cell("ingest, M points/s", "ratio")}x the ingest rate, but ${iotdb.cell("single rows/s, 1 client", "ratio")}x the rate of single rows from one client (version ${iotdb.version()}).`,
     `Ingest rate compared with single-node databases: ${ingestFactor("InfluxDB 1.6.7")}, ${ingestFactor("VictoriaMetrics 1.79.5")} and ${ingestFactor("QuestDB 9.1.0")} (version ${peers.version()}). One of the ten queries is slower: last values, at ${factor("last1000, ms", "QuestDB 9.1.0")} the speed of QuestDB (version ${peers.version("repeated")}).`,
+    `CPU time of queries over 40,000 hosts, relative to VictoriaMetrics and QuestDB (lower is better): ${fleetFactors("double-groupby-all")} for hourly averages of all series, ${fleetFactors("lastpoint")} for their last values, and ${fleetFactors("single-groupby-5-8-1")} for eight hosts (version ${fleets.version()}, unreleased).`,
+    `Counting 1 billion points takes ${history.cell("plain", "count, 1 B")} ms of CPU time, or ${history.cell("late-rows", "count, 1 B")} ms if 5% of the rows arrived late (version ${history.version()}, unreleased).`,
   ];
   return placeBetween(readme, BEGIN, END, lines.map(listItem).join("\n"));
 }
