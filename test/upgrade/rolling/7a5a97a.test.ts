@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { MixedCluster } from "./mixed-cluster.ts";
-import { addNode, replaceNodes } from "./scenario.ts";
+import { addNode, replaceFirstNode } from "./scenario.ts";
 
 describe("a cluster of version 7a5a97a", () => {
   let cluster: MixedCluster;
@@ -9,8 +9,18 @@ describe("a cluster of version 7a5a97a", () => {
   });
   afterAll(() => cluster.end());
 
+  let replaceOtherNodes: () => Promise<void>;
+
+  it("serves its load with one node upgraded, with no rejected request or wrong result", async () => {
+    replaceOtherNodes = await replaceFirstNode(cluster, {
+      reports: { itself: null, others: undefined },
+      wildcard: 703,
+      user: "UNSUPPORTED",
+    });
+  });
+
   it("is upgraded node by node under load, with no rejected request, lost or duplicate row, or wrong result", () =>
-    replaceNodes(cluster, { reports: { itself: null, others: undefined }, wildcard: 703, user: "UNSUPPORTED" }));
+    replaceOtherNodes());
 
   it("then adds a node under the same load, and has every row", () => addNode(cluster));
 });

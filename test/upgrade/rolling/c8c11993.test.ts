@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { MixedCluster } from "./mixed-cluster.ts";
-import { addNode, replaceNodes } from "./scenario.ts";
+import { addNode, replaceFirstNode } from "./scenario.ts";
 
 describe("a cluster of version c8c11993", () => {
   let cluster: MixedCluster;
@@ -9,8 +9,18 @@ describe("a cluster of version c8c11993", () => {
   });
   afterAll(() => cluster.end());
 
+  let replaceOtherNodes: () => Promise<void>;
+
+  it("serves its load with one node upgraded, with no rejected request or wrong result", async () => {
+    replaceOtherNodes = await replaceFirstNode(cluster, {
+      reports: { itself: "0.2.0", others: "0.2.0" },
+      wildcard: 200,
+      user: "",
+    });
+  });
+
   it("is upgraded node by node under load, with no rejected request, lost or duplicate row, or wrong result", () =>
-    replaceNodes(cluster, { reports: { itself: "0.2.0", others: "0.2.0" }, wildcard: 200, user: "" }));
+    replaceOtherNodes());
 
   it("then adds a node under the same load, and has every row", () => addNode(cluster));
 });

@@ -22,6 +22,8 @@ export class MixedCluster {
   readonly home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
   readonly nodes: UpgradableNode[] = [];
   readonly loads: Load[] = [];
+  /** Stops the programs that run beside the cluster across several tests. */
+  readonly beforeEnd: (() => unknown)[] = [];
   readonly #programs: ReleasedPrograms;
   readonly #report: string[] = [];
   readonly #beginMs = performance.now();
@@ -36,6 +38,7 @@ export class MixedCluster {
   async end(): Promise<void> {
     for (const load of this.loads) load.abandon();
     this.#fleet?.abandon();
+    for (const stop of this.beforeEnd.toReversed()) await stop();
     await Promise.all(this.nodes.map((node) => node.stop("SIGKILL")));
     rmSync(this.home, { recursive: true, force: true });
     this.#programs.remove();

@@ -2,7 +2,7 @@ import { operate, parseAddress } from "@ringtide/client";
 import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { VERSION } from "@ringtide/common";
 import { eventually, isFull } from "@ringtide/testkit/testing";
-import { expect, onTestFinished } from "vitest";
+import { expect } from "vitest";
 import { caughtUp } from "../../support/cluster.ts";
 import { CountingQuery } from "../../support/counting-query.ts";
 import { askAsIotdb, comparedFrom, groupsFor, readAsUser, verifiedFrom } from "../support/asking.ts";
@@ -90,8 +90,8 @@ async function startsVersion3AndRestarts(site: Site): Promise<CountingQuery> {
   return counting;
 }
 
-/** Starts the cluster, and upgrades its nodes one at a time. */
-export async function replaceNodes(cluster: MixedCluster, whileMixed: WhileMixed): Promise<void> {
+/** Starts the cluster, and upgrades its first node. Returns the step that upgrades the others. */
+export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileMixed): Promise<() => Promise<void>> {
   const { release, nodes } = cluster;
   const [first, second, third] = await cluster.start();
 
@@ -104,9 +104,9 @@ export async function replaceNodes(cluster: MixedCluster, whileMixed: WhileMixed
   expect(await readAsUser("early", first, second)).toBe(whileMixed.user);
   await createUntagged(first.address);
   const partner = await SyncPartner.start(first, ["root.iotdb", "root.load"]);
-  onTestFinished(() => partner.end());
+  cluster.beforeEnd.push(() => partner.end());
   const exporter = await Exporter.start(cluster.home, nodes);
-  onTestFinished(() => exporter.end());
+  cluster.beforeEnd.push(() => exporter.end());
   const site = { cluster, first, second, partner, exporter };
   let counting: CountingQuery | undefined;
   if (isBefore(release, "0.3.0")) await refusesVersion3(site, whileMixed.user === "");
@@ -114,11 +114,17 @@ export async function replaceNodes(cluster: MixedCluster, whileMixed: WhileMixed
     counting = await startsVersion3(site);
     await operates(site, "early");
   }
+  expect(cluster.failures).toEqual([]);
+  return () => replaceOtherNodes(site, third, counting);
+}
 
+async function replaceOtherNodes(site: Site, third: UpgradableNode, running: CountingQuery | undefined): Promise<void> {
+  const { cluster, second, partner, exporter } = site;
+  const { release, nodes } = cluster;
   await cluster.replace(third, "released");
   await cluster.replace(second, "today");
   await cluster.compare("two");
-  expect(await counting?.points(), "an earlier release would drop them from the meta state").toBeUndefined();
+  expect(await running?.points(), "an earlier release would drop them from the meta state").toBeUndefined();
   await cluster.replace(third, "today");
   if (release.clusterVersion < NEWEST_CLUSTER_VERSION)
     await eventually("the cluster uses what is new", () =>
@@ -131,7 +137,7 @@ export async function replaceNodes(cluster: MixedCluster, whileMixed: WhileMixed
   expect(await readAsUser("late", third, second)).toBe("");
   await operates(site, "late");
   await partner.end();
-  counting ??= await startsVersion3AndRestarts(site);
+  const counting = running ?? (await startsVersion3AndRestarts(site));
   await exporter.follows(2);
   await exporter.end();
   await counting.catchesUp();
@@ -141,7 +147,7 @@ export async function replaceNodes(cluster: MixedCluster, whileMixed: WhileMixed
   expect(cluster.failures).toEqual([]);
 }
 
-/** Runs after `replaceNodes`, whose load is still running. */
+/** Runs after `replaceOtherNodes`, whose load is still running. */
 export async function addNode(cluster: MixedCluster): Promise<void> {
   const { nodes } = cluster;
   expect(nodes.map(({ version }) => version)).toEqual(["today", "today", "today"]);
