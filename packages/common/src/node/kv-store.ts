@@ -249,12 +249,13 @@ export class KvStore {
 
 /** Nothing of the batch takes effect before all of it does. */
 async function writeInTurns(store: Store, operations: Iterable<StoreOperation>, sync: boolean): Promise<void> {
-  const rest = Iterator.from(operations);
+  const iterator = operations[Symbol.iterator]();
   const first: StoreOperation[] = [];
-  for (let next = rest.next(); next.done !== true; next = rest.next())
+  for (let next = iterator.next(); next.done !== true; next = iterator.next())
     if (first.push(next.value) === OPERATIONS_A_TURN) break;
   // A chained batch frees its native memory only when it is garbage collected, so use it only for many operations.
   if (first.length < OPERATIONS_A_TURN) return await store.batch(first, { sync });
+  const rest = { [Symbol.iterator]: () => iterator };
   const batch = store.batch();
   try {
     for (const part of [first, rest])

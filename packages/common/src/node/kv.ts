@@ -108,7 +108,7 @@ class LevelKv implements Kv {
     // LevelDB does not sync an empty batch, nor the writes before it. So a synced batch always has an operation.
     if (operations.length === 0 && sync)
       await this.#store.write([{ type: "put", key: FORMAT_KEY, value: sealValue(FORMAT_KEY, FORMAT) }], sync);
-    else await this.#store.write(operations.values().map(toOperation), sync);
+    else await this.#store.write(toOperations(operations), sync);
   }
 
   entries(range: KvRange): AsyncIterable<readonly [key: Bytes, value: Bytes]> {
@@ -156,6 +156,11 @@ class LevelKv implements Kv {
     await this.#writes.idle();
     await this.#store.close();
   }
+}
+
+/** Converts lazily, so that the store can yield to the event loop between the parts of a large batch. */
+function* toOperations(changes: readonly KvChange[]): Generator<StoreOperation> {
+  for (const change of changes) yield toOperation(change);
 }
 
 function toOperation(change: KvChange): StoreOperation {
