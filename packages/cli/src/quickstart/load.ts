@@ -3,7 +3,6 @@ import cliProgress from "cli-progress";
 import type { Station } from "./dataset.ts";
 
 const ROWS_PER_TABLET = 500;
-const IN_FLIGHT = 4;
 
 /** Inserts the stations with a progress bar, and returns the number of acknowledged rows and points. */
 export async function loadStations(
@@ -19,23 +18,19 @@ export async function loadStations(
   const session = await connect({ addresses });
   bar.start(total, 0);
   let points = 0;
-  const pending = new Set<Promise<void>>();
   const send = async (station: Station, from: number, to: number) => {
     const columns = station.columns.map((column) => ({ ...column, values: column.values.slice(from, to) }));
     await session.insert(tabletFromArrays({ device: station.device, times: station.times.slice(from, to), columns }));
     points += (to - from) * columns.length;
     bar.increment(to - from);
   };
+  // Tablets that overtake each other change the last digits of an average, and every run should print the same.
+  const sendInOrder = async (station: Station) => {
+    for (let from = 0; from < station.times.length; from += ROWS_PER_TABLET)
+      await send(station, from, Math.min(from + ROWS_PER_TABLET, station.times.length));
+  };
   try {
-    for (const station of stations) {
-      for (let from = 0; from < station.times.length; from += ROWS_PER_TABLET) {
-        const sending = send(station, from, Math.min(from + ROWS_PER_TABLET, station.times.length));
-        const settled = sending.finally(() => pending.delete(settled));
-        pending.add(settled);
-        if (pending.size >= IN_FLIGHT) await Promise.race(pending);
-      }
-    }
-    await Promise.all(pending);
+    await Promise.all(stations.map(sendInOrder));
   } finally {
     bar.stop();
     await session.close();
