@@ -21,7 +21,7 @@ const roomRules = Object.entries(ROOMS).flatMap(([name, levels]) =>
 
 /** Code that may import `node:` modules. All other code uses the environment interfaces, so that it can be simulated. */
 const ADAPTERS =
-  "^packages/((common/src/node|backup|iotdb-files|object-store|parquet|rpc|server|program|bulk|shell|cli|nodetool|testkit)/|iotdb/src/door\\.ts$)";
+  "^packages/((common/src/node|backup|iotdb-files|object-store|parquet|rpc|http|server|program|bulk|shell|cli|nodetool|testkit)/|iotdb/src/door\\.ts$|ingest/src/mqtt/door\\.ts$)";
 
 const levelRules = LEVELS.flatMap((packages, level) =>
   packages.map((name) => {

@@ -94,6 +94,8 @@ export const FEATURES = {
   nestedTemplates: 4,
   /** With ALIGN BY DEVICE, replicas name only one device of each kind, and send many devices per message. */
   streamedDevices: 4,
+  /** Replicas read tags from paths, choose series by conditions on tags, and list tag keys and values. */
+  pathTags: 4,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -1,6 +1,7 @@
 import type { ClusterFront } from "@ringtide/cluster";
-import type { Address, Clock, Config, Logger, NodeId, Random } from "@ringtide/common";
+import type { Address, Clock, Config, ErrorCode, Logger, NodeId, Random } from "@ringtide/common";
 import type { Guests, OpenDoorPort } from "@ringtide/rpc";
+import type { Principal } from "./access/principal.ts";
 import type { SessionService } from "./service.ts";
 
 /** A listener for one client protocol, which translates its requests to calls of `SessionService`. */
@@ -24,6 +25,7 @@ export interface DoorHost {
   readonly random: Random;
   readonly logger: Logger;
   readonly calls: CallCounts;
+  readonly protocols: ProtocolCounts;
   /** Opens the listener's configured port, with its allowlist and TLS settings. */
   readonly openPort: OpenDoorPort;
   /** Registers a handler for other protocols ("guests") on the client port. Returns that port, if there is one. */
@@ -46,4 +48,24 @@ export interface CallCounts {
   inserted(sinceMs: number, rows: number): void;
   done(kind: "query" | "write", sinceMs: number): void;
   failed(error: unknown): void;
+}
+
+/** A client that has logged in, and the node that serves it. */
+export interface Caller {
+  readonly node: ServingNode;
+  readonly principal: Principal;
+}
+
+/** The protocols that metrics and `doctor` report on. `line` is line protocol over HTTP, `rest` is IoTDB's REST API. */
+export type Protocol = "sql" | "rest" | "line" | "mqtt";
+
+/** Why a protocol changed or skipped input that it did not refuse. */
+export type Adjustment = "timeTruncated" | "retainedSkipped" | "systemTopicSkipped" | "valueSkipped" | "expired";
+
+/** Counts what each protocol wrote, refused and adjusted. Call it once per batch and reason, never per point. */
+export interface ProtocolCounts {
+  written(protocol: Protocol, points: number): void;
+  /** Counts lines, messages, fields or whole requests. `example` says what was wrong with one of them. */
+  refused(protocol: Protocol, code: ErrorCode, count: number, example: string): void;
+  adjusted(protocol: Protocol, how: Adjustment, count: number, example: string): void;
 }

@@ -7,7 +7,17 @@ export type { ColumnsWritten, DeviceRows, SentRows } from "./column-writes.ts";
 export type { ContinuousState } from "./continuous/states.ts";
 export type { Dialect, DialectName } from "./dialects/dialect.ts";
 export { DIALECTS } from "./dialects/index.ts";
-export type { CallCounts, Door, DoorHost, OpenDoor, ServingNode } from "./door.ts";
+export type {
+  Adjustment,
+  CallCounts,
+  Caller,
+  Door,
+  DoorHost,
+  OpenDoor,
+  Protocol,
+  ProtocolCounts,
+  ServingNode,
+} from "./door.ts";
 export { withEarlierTypes } from "./earlier-types.ts";
 export { addExpired } from "./expired-rows.ts";
 export { IMPORT, needsOfImport, type SentImport } from "./imports.ts";

@@ -1,0 +1,1 @@
+export type { HttpRequest, HttpResponse, Method, PublicRoute, Route, UserRoute } from "./route.ts";

@@ -1,0 +1,56 @@
+import type { RingtideError } from "@ringtide/common";
+
+export type Method = "GET" | "POST";
+
+/** A request whose head has arrived. Its body can be read once, by one of the three methods. */
+export interface HttpRequest {
+  /** HEAD counts as GET. */
+  readonly method: Method;
+  readonly path: string;
+  /** May contain a password, so never log it. */
+  readonly query: URLSearchParams;
+  /** The client's address, as `host:port`. */
+  readonly from: string;
+  /** Aborted when the client disconnects before the response is complete. */
+  readonly signal: AbortSignal;
+  /** `name` is in lower case. */
+  header(name: string): string | undefined;
+  /** The decompressed body, read as fast as the caller takes it. Throws if it stalls or expands beyond the limit. */
+  chunks(): AsyncIterable<Uint8Array>;
+  /** The whole body as text. Throws at once if it is longer than `maxBytes`. */
+  text(maxBytes: number): Promise<string>;
+  /** The whole body, parsed. Throws if it is longer than `maxBytes`, nested too deeply or not JSON. */
+  json(maxBytes: number): Promise<unknown>;
+}
+
+export interface HttpResponse {
+  readonly status: number;
+  /** Names are in lower case. */
+  readonly headers?: Readonly<Record<string, string>>;
+  /** An iterable is sent as fast as the client reads. If it throws, the connection is cut, so the client sees an error. */
+  readonly body?: string | Uint8Array | AsyncIterable<string | Uint8Array>;
+}
+
+interface RouteBase {
+  readonly path: string;
+  readonly methods: readonly Method[];
+  /**
+   * Puts an error into the form of the route's protocol, with `status` as the usual HTTP status for it. It gets the
+   * errors of the handler, the login and the limits. The server adds `Retry-After` to a 503.
+   */
+  errorResponse(error: RingtideError, status: number): HttpResponse;
+}
+
+/** A route that needs no login, such as `/ping`. */
+export interface PublicRoute extends RouteBase {
+  readonly isPublic: true;
+  handle(request: HttpRequest): HttpResponse | Promise<HttpResponse>;
+}
+
+/** A route whose handler runs after the login, which gives it the `Caller`. */
+export interface UserRoute<Caller> extends RouteBase {
+  readonly isPublic?: false;
+  handle(request: HttpRequest, caller: Caller): HttpResponse | Promise<HttpResponse>;
+}
+
+export type Route<Caller> = PublicRoute | UserRoute<Caller>;
