@@ -1,1 +1,1 @@
-export {};
+export { mqttDoor } from "./mqtt/door.ts";
