@@ -12,6 +12,7 @@ export { listed } from "./listed.ts";
 export { markdownTable } from "./markdown-table.ts";
 export * from "./names.ts";
 export * from "./null-logger.ts";
+export { nameOfPlainNode, plainNode, tagNode, tagOfNode } from "./path-tags.ts";
 export * from "./ports/index.ts";
 export { printable, printableLines, printableMessage } from "./printable.ts";
 export * from "./privileges.ts";
