@@ -19,6 +19,7 @@ export * from "./privileges.ts";
 export { type RetryOptions, retry } from "./retry.ts";
 export { readSealedJson, sealedJson } from "./sealed-json.ts";
 export * from "./time.ts";
+export { isTransient } from "./transient.ts";
 export * from "./ttls.ts";
 export { VERSION } from "./version.ts";
 export { readInSteps, syncOften, wrapDisk, wrapFile, writeAndSync } from "./wrap-disk.ts";
