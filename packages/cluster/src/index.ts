@@ -14,6 +14,7 @@ export { type Applied, type GroupRequest, RequestKind } from "./base/request.ts"
 export { differenceText, type StateDifference, standingOf, stateDifference } from "./base/state-difference.ts";
 export {
   type DoorAddresses,
+  type DoorsStatus,
   doorAddress,
   type ExportProgramsStatus,
   type FeedStatus,

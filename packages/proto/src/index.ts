@@ -7,6 +7,7 @@ export * from "./exports.ts";
 export * from "./generated/types.ts";
 export type * from "./jobs.ts";
 export type * from "./operator.ts";
+export type * from "./protocols.ts";
 
 /** The gRPC service name in proto/client.proto. */
 export const CLIENT_SERVICE = "ringtide.v1.Client";

@@ -1,6 +1,6 @@
 import type { Address, DoorName, GroupNumber, NodeId } from "@ringtide/common";
 import type { StateDigest } from "@ringtide/engine";
-import type { CopyBorder, CopyNotices, CopyRefusal, ToolProgress } from "@ringtide/proto";
+import type { CopyBorder, CopyNotices, CopyRefusal, ProtocolStatus, ToolProgress } from "@ringtide/proto";
 import type { ProgressNote } from "./progress.ts";
 
 /** A node's report on its replica of one group. Older nodes may omit the optional fields. */
@@ -126,6 +126,14 @@ export interface NodeSettings {
 /** The addresses of a node's open ports. */
 export type DoorAddresses = Readonly<Partial<Record<DoorName, Address>>>;
 
+/** What a node's listeners report. Nodes of 0.3 and earlier send none of it. */
+export interface DoorsStatus {
+  /** The counters of the HTTP and MQTT protocols. Absent until one of them is used. */
+  readonly protocols?: readonly ProtocolStatus[];
+  /** The configured port numbers that the node could not open. Absent if there are none. */
+  readonly unopenedPorts?: Readonly<Partial<Record<DoorName, number>>>;
+}
+
 /** The error that prevents a node's sync client from sending to a target cluster. */
 export interface SenderTrouble {
   /** The address of the target cluster, as the sync client names it. */
@@ -141,7 +149,7 @@ export interface ExportProgramsStatus {
 }
 
 /** A node's report on itself. Older nodes may omit the optional fields. */
-export interface NodeStatus {
+export interface NodeStatus extends DoorsStatus {
   readonly node: NodeId;
   /** The node's release. Nodes before 0.2 do not send it. */
   readonly version?: string;

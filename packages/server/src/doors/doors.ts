@@ -1,10 +1,11 @@
-import type { DoorAddresses } from "@ringtide/cluster";
-import type { DoorName } from "@ringtide/common";
+import type { DoorAddresses, DoorsStatus } from "@ringtide/cluster";
+import { type DoorName, doorSettings } from "@ringtide/common";
 import type { Door, DoorHost, OpenDoor } from "@ringtide/session";
 import type { NodeOptions } from "../node-options.ts";
 import { CallMetrics } from "./call-metrics.ts";
 import { KnownDoors } from "./known-doors.ts";
 import { type DoorParts, doorsOf } from "./list.ts";
+import { ProtocolCounters } from "./protocol-counters.ts";
 
 /** Opens and closes a node's listeners, except the internal ports, which belong to the cluster package. */
 export class Doors {
@@ -12,12 +13,16 @@ export class Doors {
   readonly #parts: DoorParts;
   readonly #doors: readonly (readonly [DoorName, Door])[];
   readonly #open = new Map<DoorName, OpenDoor>();
+  /** The configured port numbers that could not be opened. */
+  readonly #unopened = new Map<DoorName, number>();
+  readonly #protocols: ProtocolCounters;
   #calls: CallMetrics | undefined;
   #known: KnownDoors | undefined;
 
   constructor(options: NodeOptions, parts: DoorParts) {
     this.#options = options;
     this.#parts = parts;
+    this.#protocols = new ProtocolCounters(options.ports.metrics, options.ports.clock);
     this.#doors = Object.entries(doorsOf(parts)) as [DoorName, Door][];
   }
 
@@ -27,6 +32,15 @@ export class Doors {
     return Object.fromEntries(
       Array.from(this.#open).flatMap(([name, { port }]) => (port === undefined ? [] : [[name, { host, port }]])),
     );
+  }
+
+  /** The listeners' part of the node's status. */
+  get status(): DoorsStatus {
+    const protocols = this.#protocols.status;
+    return {
+      ...(protocols.length > 0 && { protocols }),
+      ...(this.#unopened.size > 0 && { unopenedPorts: Object.fromEntries(this.#unopened) }),
+    };
   }
 
   /** Opens the early listeners (monitoring) or the client-facing ones. Skips those that are already open. */
@@ -58,7 +72,8 @@ export class Doors {
       get calls() {
         return calls();
       },
-      openPort: sockets?.portOf(door) ?? (async () => undefined),
+      protocols: this.#protocols,
+      openPort: this.#portOf(door),
       serveGuests: (guests) => sockets?.serveGuests(guests),
       serving: () => {
         const { cluster, sessions } = this.#parts.readiness.requireForSession();
@@ -71,6 +86,19 @@ export class Doors {
           otherAddresses: () => known.others(door),
         };
       },
+    };
+  }
+
+  /** Returns the function that opens a listener's port, and records it if that fails. */
+  #portOf(door: DoorName): DoorHost["openPort"] {
+    const { config, sockets } = this.#options;
+    if (sockets === undefined) return async () => undefined;
+    const open = sockets.portOf(door);
+    return async (server, protocol) => {
+      const opened = await open(server, protocol);
+      const { port } = doorSettings(config, door).address;
+      if (opened === undefined && port !== 0) this.#unopened.set(door, port);
+      return opened;
     };
   }
 }

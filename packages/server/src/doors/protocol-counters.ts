@@ -1,0 +1,116 @@
+import { type Clock, type Counter, type ErrorCode, type Metrics, printable } from "@ringtide/common";
+import type { ProtocolEvents, ProtocolStatus } from "@ringtide/proto";
+import type { Adjustment, Protocol, ProtocolCounts } from "@ringtide/session";
+
+const PROTOCOLS: readonly Protocol[] = ["sql", "rest", "line", "mqtt"];
+const MAX_EXAMPLE_LENGTH = 300;
+/** Matches the text that precedes a password in a statement, a field, a JSON object, a URL or a header. */
+const BEFORE_PASSWORD =
+  /\b(?:create|alter)\s+user\s+\S+\s+(?:set\s+password\s+)?|(?:password|passwd|pwd|secret|token)\\?["']?\s*[=:]\s*|\bpassword\s+(?=\\?["'])|[?&]p=|\bauthorization:\s*/i;
+
+interface Events {
+  count: number;
+  example: string;
+  lastMs: number;
+}
+
+interface Tally {
+  points: number;
+  lastWriteMs: number | undefined;
+  readonly refused: Map<ErrorCode, Events>;
+  readonly adjusted: Map<Adjustment, Events>;
+}
+
+/** Counts what each protocol wrote, refused and adjusted, for the metrics and for the node's status. */
+export class ProtocolCounters implements ProtocolCounts {
+  readonly #clock: Clock;
+  readonly #tallies = new Map<Protocol, Tally>();
+  readonly #written: Counter;
+  readonly #refused: Counter;
+  readonly #adjusted: Counter;
+
+  constructor(metrics: Metrics, clock: Clock) {
+    this.#clock = clock;
+    this.#written = metrics.counter({
+      name: "ringtide_protocol_written_points_total",
+      help: "Points written through /sql (sql), IoTDB's REST API (rest), line protocol over HTTP (line) and MQTT (mqtt)",
+      labels: ["protocol"],
+    });
+    this.#refused = metrics.counter({
+      name: "ringtide_protocol_refused_total",
+      help: "Requests, messages, lines and fields that were rejected, by error code",
+      labels: ["protocol", "code"],
+    });
+    this.#adjusted = metrics.counter({
+      name: "ringtide_protocol_adjusted_total",
+      help: "Timestamps, values and messages that were changed or skipped without an error, by reason",
+      labels: ["protocol", "reason"],
+    });
+    for (const protocol of PROTOCOLS) this.#written.add(0, { protocol });
+  }
+
+  written(protocol: Protocol, points: number): void {
+    if (points === 0) return;
+    const tally = this.#tallyOf(protocol);
+    tally.points += points;
+    tally.lastWriteMs = this.#clock.monotonicMs();
+    this.#written.add(points, { protocol });
+  }
+
+  refused(protocol: Protocol, code: ErrorCode, count: number, example: string): void {
+    if (count === 0) return;
+    // A client that confuses its settings sends the password as the user name. The audit log has the name.
+    const shown = code === "UNAUTHENTICATED" ? "the user name or password is missing or wrong" : example;
+    this.#add(this.#tallyOf(protocol).refused, code, count, shown);
+    this.#refused.add(count, { protocol, code });
+  }
+
+  adjusted(protocol: Protocol, how: Adjustment, count: number, example: string): void {
+    if (count === 0) return;
+    this.#add(this.#tallyOf(protocol).adjusted, how, count, example);
+    this.#adjusted.add(count, { protocol, reason: how });
+  }
+
+  /** The counters of the protocols that have been used since the node started. */
+  get status(): readonly ProtocolStatus[] {
+    const nowMs = this.#clock.monotonicMs();
+    const listOf = (events: ReadonlyMap<string, Events>): ProtocolEvents[] =>
+      Array.from(events, ([reason, { count, example, lastMs }]) => ({
+        reason,
+        count,
+        example,
+        agoMs: Math.round(nowMs - lastMs),
+      }));
+    return Array.from(this.#tallies, ([protocol, { points, lastWriteMs, refused, adjusted }]) => ({
+      protocol,
+      points,
+      ...(lastWriteMs !== undefined && { writtenAgoMs: Math.round(nowMs - lastWriteMs) }),
+      refused: listOf(refused),
+      adjusted: listOf(adjusted),
+    }));
+  }
+
+  #tallyOf(protocol: Protocol): Tally {
+    let tally = this.#tallies.get(protocol);
+    if (tally === undefined) {
+      tally = { points: 0, lastWriteMs: undefined, refused: new Map(), adjusted: new Map() };
+      this.#tallies.set(protocol, tally);
+    }
+    return tally;
+  }
+
+  #add<Reason>(events: Map<Reason, Events>, reason: Reason, count: number, example: string): void {
+    const earlier = events.get(reason)?.count ?? 0;
+    events.set(reason, { count: earlier + count, example: safeExample(example), lastMs: this.#clock.monotonicMs() });
+  }
+}
+
+/** Shortens a client's text, escapes its control characters, and cuts it off where a password may begin. */
+function safeExample(text: string): string {
+  const start = text.slice(0, MAX_EXAMPLE_LENGTH + 1);
+  const secret = BEFORE_PASSWORD.exec(start);
+  const escaped = printable(secret === null ? start : `${start.slice(0, secret.index + secret[0].length)}***`);
+  const shown = escaped.length > MAX_EXAMPLE_LENGTH ? `${escaped.slice(0, MAX_EXAMPLE_LENGTH - 1)}…` : escaped;
+  // A slice would keep the whole request in memory. The copy also replaces a surrogate pair that was cut in half.
+  return Buffer.from(shown).toString();
+}
