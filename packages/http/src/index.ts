@@ -1,1 +1,2 @@
 export type { HttpRequest, HttpResponse, Method, PublicRoute, Route, UserRoute } from "./route.ts";
+export { statusOf } from "./status.ts";
