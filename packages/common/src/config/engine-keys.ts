@@ -2,6 +2,7 @@ import { FOREVER_MS, parseTtl } from "../ttls.ts";
 import { isHost } from "./addresses.ts";
 import { ADVERTISED, ALLOW_KEYS, DOORS, PORT_KEYS, parseAdvertised } from "./doors.ts";
 import { ANY_DELAY, ANY_SIZE, boolean, choice, integer, list, special, text } from "./key.ts";
+import { parseOrigins } from "./origins.ts";
 
 const MIB = 1_048_576;
 const GIB = 1024 * MIB;
@@ -162,6 +163,18 @@ const SERVING = {
     help: `Listen address for ${DOORS.iotdb.port}. Empty: bind_address.`,
   }),
   ...OPTIONAL_PORT_KEYS,
+  http_needs_password: boolean(true, {
+    help: "While root has its initial password, the data routes of http_port and influx_port serve other machines only for users that have a password. false: anyone who can reach these ports has full access until root has a password.",
+  }),
+  http_origins: special(
+    "",
+    "origins",
+    "comma-separated origins without a path, such as https://app.example.com or http://localhost:3000, or empty",
+    parseOrigins,
+    {
+      help: "Web pages of these origins may call the data routes of http_port and influx_port (CORS). Their host names are also accepted in the Host header while root has its initial password. Empty: none.",
+    },
+  ),
   is_sync_enable: boolean(false, {
     help: "Accepts rows from other clusters on sync_server_port.",
   }),

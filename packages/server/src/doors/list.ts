@@ -17,7 +17,7 @@ export interface DoorParts {
 }
 
 /** Returns all listeners of a node, in the order in which they open. */
-export function doorsOf({ net, compression, readiness, metrics }: DoorParts): Readonly<Record<DoorName, Door>> {
+export function doorsOf({ net, compression, readiness, metrics }: DoorParts): Partial<Record<DoorName, Door>> {
   return {
     http: httpDoor(monitoringPages(metrics, readiness)),
     client: clientDoor(net, readiness),
