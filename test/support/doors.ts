@@ -37,6 +37,7 @@ export function unformedNode(
     random: systemRandom,
     logger,
     calls: { nowMs: 0, inserted: () => undefined, done: () => undefined, failed: () => undefined },
+    protocols: { written: () => undefined, refused: () => undefined, adjusted: () => undefined },
     openPort: doorPort(config, door, opener, logger),
     serveGuests: () => undefined,
     serving: () => {

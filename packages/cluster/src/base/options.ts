@@ -13,7 +13,7 @@ import type {
 import type { EngineReader } from "@ringtide/engine";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { NodeAddresses } from "./members.ts";
-import type { DoorAddresses, NodeSettings } from "./status.ts";
+import type { DoorAddresses, DoorsStatus, NodeSettings } from "./status.ts";
 import type { ClusterVersion } from "./version.ts";
 
 /** The environment interfaces, through which a node accesses its machine. */
@@ -39,6 +39,7 @@ export interface ClusterOptions {
   readonly bindHost: string;
   /** Returns the addresses of the node's open ports. */
   readonly doorAddresses?: () => DoorAddresses;
+  readonly doorsStatus?: () => DoorsStatus;
   readonly seeds: readonly NodeAddresses[];
   /**
    * Makes the node join the running cluster of `seeds` instead of forming a new one with them. With `replace`, it

@@ -48,6 +48,7 @@ export class NodeStatuses {
       settings: settingsOf(options),
       ...(doors.iotdb !== undefined && { iotdb: doors.iotdb }),
       doors,
+      ...options.doorsStatus?.(),
       ...(sources.length > 0 && { sources }),
       ...(senderTroubles.list.length > 0 && { senderTroubles: senderTroubles.list }),
       ...(exportPrograms !== undefined && { exportPrograms }),
