@@ -52,8 +52,9 @@ export class Node {
         await names.unresolvedOf(wait.missing);
       };
       const unresolvedOf: ClusterOptions["unresolvedOf"] = (seeds) => names.unresolvedOf(seeds);
+      const ofDoors = { doorAddresses: () => doors.addresses, doorsStatus: () => doors.status };
       node = await ClusterNode.start(
-        { ...clusterOptions(options, queryMemory), onWait, unresolvedOf, doorAddresses: () => doors.addresses },
+        { ...clusterOptions(options, queryMemory), onWait, unresolvedOf, ...ofDoors },
         signal,
       );
       const { cluster } = node;
