@@ -192,6 +192,9 @@ describe("local-cluster.sh and nodetool.sh", () => {
         rpc: `127.0.0.1:${basePort + i * 6 + 4}`,
         iotdb: `127.0.0.1:${basePort + 3 * 6 + i}`,
         sync: `127.0.0.1:${basePort + 3 * 7 + i}`,
+        http: `127.0.0.1:${basePort + i * 6 + 5}`,
+        influx: `127.0.0.1:${basePort + 3 * 8 + i}`,
+        mqtt: `127.0.0.1:${basePort + 3 * 9 + i}`,
       })),
     });
     expect(pids(launched).every(isAlive)).toBe(true);
