@@ -31,7 +31,7 @@ export async function addNode(directory: string): Promise<LocalClusterState> {
   const first = firstOf(found);
   const number = first.lastNumber + 1;
   const taken = found.nodes
-    .flatMap(({ meta, iotdb = meta, sync = meta }) => [meta, iotdb, sync])
+    .flatMap(({ meta, iotdb = meta, sync = meta, influx = meta, mqtt = meta }) => [meta, iotdb, sync, influx, mqtt])
     .map((at) => Number(portOf(at)));
   const [ports] = await choosePorts(1, undefined, taken);
   if (ports === undefined) throw new RingtideError("INTERNAL", "no ports were chosen");

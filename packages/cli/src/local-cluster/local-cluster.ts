@@ -121,7 +121,8 @@ async function newState(options: StartOptions): Promise<LocalClusterState> {
 }
 
 /** Returns the state of a node that has not been started yet. */
-export function newNode(directory: string, number: number, { rpc, meta, data, iotdb, sync }: NodePorts): LocalNode {
+export function newNode(directory: string, number: number, ports: NodePorts): LocalNode {
+  const { rpc, meta, data, iotdb, sync, influx, mqtt } = ports;
   return {
     number,
     pid: 0,
@@ -132,6 +133,9 @@ export function newNode(directory: string, number: number, { rpc, meta, data, io
     data: `${HOST}:${data}`,
     iotdb: `${HOST}:${iotdb}`,
     sync: `${HOST}:${sync}`,
+    http: `${HOST}:${rpc + 1}`,
+    influx: `${HOST}:${influx}`,
+    mqtt: `${HOST}:${mqtt}`,
   };
 }
 
@@ -153,12 +157,24 @@ export function commandOf(state: LocalClusterState, node: LocalNode) {
     http_port: String(Number(portOf(node.rpc)) + 1),
     rpc_port: node.iotdb === undefined ? "0" : portOf(node.iotdb),
     ...(node.sync !== undefined && { is_sync_enable: "true", sync_server_port: portOf(node.sync) }),
+    ...(node.influx !== undefined && { influx_port: portOf(node.influx) }),
+    ...(node.mqtt !== undefined && { mqtt_port: portOf(node.mqtt) }),
     seed_nodes: isSeed ? seeds : seedList(others),
     default_replica_num: String(state.replicas),
     data_dirs: node.dataDirectory,
     ...state.flags,
   };
   return { home, flags, isSeed };
+}
+
+/** Returns the addresses of a node's ports for HTTP, InfluxDB clients and MQTT, which `--set` may change or disable. */
+export function dataAddressesOf(
+  state: LocalClusterState,
+  node: LocalNode,
+): Pick<LocalNode, "http" | "influx" | "mqtt"> {
+  const { http_port: http, influx_port: influx = "0", mqtt_port: mqtt = "0" } = commandOf(state, node).flags;
+  const open = Object.entries({ http, influx, mqtt }).filter(([, port]) => Number(port) !== 0);
+  return Object.fromEntries(open.map(([name, port]) => [name, `${HOST}:${port}`]));
 }
 
 /** Starts a stopped node. A node that is not a seed joins the cluster if it is not a member yet. */

@@ -4,7 +4,7 @@ import { commandLine, print, quoted, runProgram, say, sayLines } from "@ringtide
 import { RESTORE_FLAGS } from "../restore/node.ts";
 import { addNode, removeNode } from "./elastic.ts";
 import { type BackupFlags, fromBackup } from "./from-backup.ts";
-import { killNode, restartNode, startCluster, stopCluster } from "./local-cluster.ts";
+import { dataAddressesOf, killNode, restartNode, startCluster, stopCluster } from "./local-cluster.ts";
 import { isNodeRunning } from "./processes.ts";
 import { type LocalClusterState, nodeOf, portOf } from "./state.ts";
 
@@ -13,18 +13,14 @@ function show(state: LocalClusterState, json: boolean): void {
     const running = isNodeRunning(node) ? `pid ${node.pid}` : "not running";
     const { number, rpc, meta, data, sync = "off", dataDirectory } = node;
     print(`node ${number}  ${running}  clients ${rpc}  meta ${meta}  data ${data}  sync ${sync}  ${dataDirectory}`);
+    const { http = "off", influx = "off", mqtt = "off" } = dataAddressesOf(state, node);
+    print(`        http ${http}  influx ${influx}  mqtt ${mqtt}  iotdb ${node.iotdb ?? "off"}`);
   }
   if (json) {
-    const nodes = state.nodes.map(({ number, pid, dataDirectory, rpc, meta, data, iotdb, sync }) => ({
-      node: number,
-      pid,
-      dataDirectory,
-      rpc,
-      meta,
-      data,
-      ...(iotdb !== undefined && { iotdb }),
-      ...(sync !== undefined && { sync }),
-    }));
+    const nodes = state.nodes.map((node) => {
+      const { number, pid, dataDirectory, rpc, meta, data, iotdb, sync } = node;
+      return { node: number, pid, dataDirectory, rpc, meta, data, iotdb, sync, ...dataAddressesOf(state, node) };
+    });
     print(JSON.stringify({ directory: state.directory, replicas: state.replicas, nodes }));
   }
 }
@@ -38,7 +34,7 @@ function parse(argv: readonly string[]) {
       y
         .option("nodes", { type: "number", describe: "number of nodes (default: 3)" })
         .option("replicas", { type: "number", describe: "replicas per slot (default: 3, or fewer with fewer nodes)" })
-        .option("base-port", { type: "number", describe: "first port; each node uses 8 (default: any free range)" })
+        .option("base-port", { type: "number", describe: "first port; each node uses 10 (default: any free range)" })
         .option("set", {
           type: "string",
           array: true,

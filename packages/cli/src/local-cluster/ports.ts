@@ -8,12 +8,14 @@ export interface NodePorts {
   readonly rpc: number;
   readonly iotdb: number;
   readonly sync: number;
+  readonly influx: number;
+  readonly mqtt: number;
 }
 
 /** Consecutive ports, starting at `meta`. */
 const PORTS_PER_NODE = 6;
-/** The IoTDB ports of all nodes follow these ranges, and the sync ports follow those. */
-const PORTS_BEHIND = 2;
+/** The IoTDB ports of all nodes follow these ranges, then the sync ports, the InfluxDB ports and the MQTT ports. */
+const PORTS_BEHIND = 4;
 /** Below the system's ephemeral range, so that no outgoing connection takes the port of a node that is down. */
 const FIRST = 20_000;
 const LAST = 32_000;
@@ -61,7 +63,8 @@ function portsFrom(start: number, count: number): NodePorts[] {
   return Array.from({ length: count }, (_, i) => {
     const at = start + i * PORTS_PER_NODE;
     const iotdb = start + count * PORTS_PER_NODE + i;
-    return { meta: at, data: at + 2, rpc: at + 4, iotdb, sync: iotdb + count };
+    const [sync, influx, mqtt] = [iotdb + count, iotdb + 2 * count, iotdb + 3 * count];
+    return { meta: at, data: at + 2, rpc: at + 4, iotdb, sync, influx, mqtt };
   });
 }
 

@@ -18,6 +18,10 @@ export interface LocalNode {
   readonly iotdb?: string;
   /** The sync listener. Absent, and disabled, if an earlier version chose the ports. */
   readonly sync?: string;
+  /** The listeners for HTTP, InfluxDB clients and MQTT. Absent if an earlier version chose the ports. */
+  readonly http?: string;
+  readonly influx?: string;
+  readonly mqtt?: string;
   /** The CA file if the node requires TLS, or "" if not. Absent if an earlier version started the node. */
   readonly authorities?: string;
 }
