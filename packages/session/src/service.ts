@@ -143,6 +143,15 @@ export class SessionService {
     return new Session({ session: 0, principal, zone: "UTC" }, this.#options.clock.monotonicMs());
   }
 
+  /**
+   * Creates a session for a single request. It is not registered, so it counts against no limit on sessions and needs no
+   * closing. Its statement ends with the request's signal.
+   */
+  requestSession(request: OpenRequest): Session {
+    const { clock, defaultZone } = this.#options;
+    return new Session({ ...request, zone: request.zone === "" ? defaultZone : request.zone }, clock.monotonicMs());
+  }
+
   /** Throws NO_PERMISSION if the user lacks one of the privileges. `what` describes the call in the audit log. */
   async require(principal: Principal, needs: readonly Need[], what: string): Promise<void> {
     await this.#guard.require(principal, needs, what);
