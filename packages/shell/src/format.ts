@@ -1,9 +1,8 @@
 import { setImmediate } from "node:timers/promises";
-import type { ResultRows } from "@ringtide/bulk";
-import { shownValue } from "@ringtide/bulk";
+import { headerOf, type ResultRows, shownRow } from "@ringtide/bulk";
 import { printable } from "@ringtide/common";
 import { formatTimestamp } from "@ringtide/sql";
-import { dateText, timeAt, type Value } from "@ringtide/tsfile";
+import type { Value } from "@ringtide/tsfile";
 import { csvPrinter } from "./csv.ts";
 import type { Printer, RowStyle } from "./printer.ts";
 import { tablePrinter } from "./table.ts";
@@ -26,9 +25,8 @@ export async function printRows(
   write: Write,
   signal: AbortSignal,
 ): Promise<number> {
-  const names = result.columns.map((column) => column.name);
-  const types = result.columns.map((column) => column.type);
-  const header = result.hasTime ? ["Time", ...names] : names;
+  const header = headerOf(result);
+  const shownTime = (time: bigint) => timeOf(time, style);
   let count = 0;
   let ready = "";
   const printer =
@@ -44,8 +42,7 @@ export async function printRows(
   };
   for await (const batch of result.batches()) {
     for (let row = 0; row < batch.rows; row++) {
-      const values = batch.columns.map((column, at) => asMeant(shownValue(column, row), types[at], style));
-      printer?.row(batch.times === undefined ? values : [timeOf(timeAt(batch.times, row), style), ...values]);
+      printer?.row(shownRow(result, batch, row, shownTime));
       const isTurn = ++count % ROWS_A_TURN === 0;
       if (isTurn || ready.length > CHARACTERS_A_WRITE) await handOver();
       if (!isTurn) continue;
@@ -73,13 +70,6 @@ function printerOf(
     case "json":
       return jsonPrinter(header, write);
   }
-}
-
-/** Formats a DATE as a calendar date, and a TIMESTAMP like the time of a row. */
-function asMeant(value: Value | null, type: string | undefined, style: RowStyle): Value | null {
-  if (value === null) return null;
-  if (type === "DATE") return dateText(Number(value));
-  return type === "TIMESTAMP" ? timeOf(BigInt(value), style) : value;
 }
 
 function timeOf(time: bigint, style: RowStyle): Value {
