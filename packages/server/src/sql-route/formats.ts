@@ -1,0 +1,106 @@
+/* The two formats of a result: CSV and JSON lines. */
+
+import { csvLines, headerOf, type ResultRows, type ShownRow, shownRow, textOf } from "@ringtide/bulk";
+import { detailsJson, type Precision, printable, type RingtideError } from "@ringtide/common";
+import { formatTimestamp } from "@ringtide/sql";
+import type { ColumnBatch, Value } from "@ringtide/tsfile";
+import type { SqlRequest, TimeFormat } from "./request.ts";
+
+export type ResultShape = Pick<ResultRows, "columns" | "hasTime">;
+
+export interface ResultStyle extends Pick<SqlRequest, "format" | "timeFormat" | "zone" | "forSpreadsheets"> {
+  readonly precision: Precision;
+}
+
+/** What is known when a result is complete. */
+export interface Summary {
+  readonly rows: number;
+  /** Only for a statement without a result set. */
+  readonly affected: number | undefined;
+  readonly notes: readonly string[];
+}
+
+export interface ResultFormat {
+  readonly contentType: string;
+  readonly head: string;
+  /** Notes about the text that was formatted so far. */
+  notes(): readonly string[];
+  row(batch: ColumnBatch, row: number): string;
+  end(summary: Summary): string;
+  /** The last line of a result that failed after its status was sent. */
+  failure(error: RingtideError): string;
+  /** True if a complete result has no end marker, so that the connection must be cut after a failure. */
+  readonly cutsOnFailure: boolean;
+}
+
+const FORMULA_NOTE = "a spreadsheet would run some of these values as formulas; for_spreadsheets=true prevents that";
+
+export function formatOf(shape: ResultShape, style: ResultStyle): ResultFormat {
+  return style.format === "csv" ? csvFormat(shape, style) : jsonFormat(shape, style);
+}
+
+function csvFormat(shape: ResultShape, style: ResultStyle): ResultFormat {
+  const { forSpreadsheets } = style;
+  let hasFormulas = false;
+  const onFormula = () => {
+    hasFormulas = true;
+  };
+  const lineOf = csvLines({ hasTime: shape.hasTime, isPrintable: false, forSpreadsheets, onFormula });
+  const timeOf = timeWriter(style);
+  const header = headerOf(shape);
+  return {
+    contentType: "text/csv; charset=utf-8",
+    head: header.length === 0 ? "" : lineOf(header),
+    notes: () => (hasFormulas && !forSpreadsheets ? [FORMULA_NOTE] : []),
+    row: (batch, row) => lineOf(shownRow(shape, batch, row, timeOf)),
+    end: () => "",
+    // The quote is never closed, so a CSV parser also fails on a file that was saved despite the broken connection.
+    failure: ({ code, message }) => `"incomplete result: ${code}: ${printable(message).replaceAll('"', "'")}\n`,
+    cutsOnFailure: true,
+  };
+}
+
+function jsonFormat(shape: ResultShape, style: ResultStyle): ResultFormat {
+  const columns = shape.hasTime ? [{ name: "Time", type: "TIMESTAMP" }, ...shape.columns] : shape.columns;
+  const { zone, precision, timeFormat } = style;
+  const timeOf = timeWriter(style);
+  // Times as numbers keep all their digits, so they do not pass through a double.
+  const isNumericTime = columns.map(({ type }) => type === "TIMESTAMP" && timeFormat !== "iso");
+  const lineOf = (values: ShownRow) =>
+    `[${values.map((value, at) => (isNumericTime[at] === true ? String(value) : jsonOf(value))).join(",")}]\n`;
+  return {
+    contentType: "application/x-ndjson",
+    head: `${JSON.stringify({ columns, zone, precision })}\n`,
+    notes: () => [],
+    row: (batch, row) => lineOf(shownRow(shape, batch, row, timeOf)),
+    end: (summary) => `${JSON.stringify(summary)}\n`,
+    failure: errorJson,
+    cutsOnFailure: false,
+  };
+}
+
+/** INT64 is a string, because many parsers round it. So are NaN and the infinities, which JSON lacks. */
+function jsonOf(value: Value | null): string {
+  if (typeof value === "string" || value === null) return JSON.stringify(value);
+  const isBare = typeof value === "boolean" || Number.isFinite(value);
+  return isBare ? textOf(value) : `"${textOf(value)}"`;
+}
+
+export function errorJson(error: RingtideError): string {
+  const { code, message } = error;
+  return `{"error":{"code":"${code}","message":${JSON.stringify(message)},"details":${detailsJson(error)}}}\n`;
+}
+
+const DECIMALS: Readonly<Record<Exclude<TimeFormat, "iso">, number>> = { s: 0, ms: 3, us: 6, ns: 9 };
+
+/** A unit that is coarser than the cluster's precision gets decimals, so that no digit is lost. */
+function timeWriter({ timeFormat, precision, zone }: ResultStyle): (time: bigint) => Value {
+  if (timeFormat === "iso") return (time) => formatTimestamp(time, precision, zone);
+  const decimals = DECIMALS[precision] - DECIMALS[timeFormat];
+  const scale = 10n ** BigInt(Math.abs(decimals));
+  if (decimals <= 0) return (time) => time * scale;
+  return (time) => {
+    const size = time < 0n ? -time : time;
+    return `${time < 0n ? "-" : ""}${size / scale}.${String(size % scale).padStart(decimals, "0")}`;
+  };
+}

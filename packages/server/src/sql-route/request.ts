@@ -1,0 +1,114 @@
+/* Reads the statement and the parameters of a request to /sql. */
+
+import type { Consistency } from "@ringtide/cluster";
+import { RingtideError } from "@ringtide/common";
+import type { HttpRequest } from "@ringtide/http";
+
+/** Holds the longest statement that the parser accepts, in any script. */
+const MAX_BODY_BYTES = 4 * 1024 * 1024;
+/** The longest delay of a timer. */
+export const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+
+/** The parameters that have a fixed set of values. */
+export const CHOICES = {
+  format: ["csv", "json"],
+  time_format: ["iso", "s", "ms", "us", "ns"],
+  consistency: ["strong", "mid", "weak"],
+  for_spreadsheets: ["false", "true"],
+} as const;
+
+const PARAMETERS = ["q", "format", "time_format", "zone", "consistency", "timeout_ms", "for_spreadsheets"] as const;
+export type Parameter = (typeof PARAMETERS)[number];
+/** The login has already used these. */
+const CREDENTIALS = ["u", "p"];
+
+/** `curl -d` labels every body as a form, so the text must tell. No statement begins like this. */
+const FORM = /^\w+=/;
+
+export type TimeFormat = (typeof CHOICES.time_format)[number];
+
+export interface SqlRequest {
+  readonly sql: string;
+  readonly format: (typeof CHOICES.format)[number];
+  readonly timeFormat: TimeFormat;
+  /** Empty selects the node's time zone. */
+  readonly zone: string;
+  readonly consistency: Consistency | undefined;
+  /** 0 selects the node's default. */
+  readonly timeoutMs: number;
+  readonly forSpreadsheets: boolean;
+}
+
+/** Throws REQUEST_INVALID, naming the parameter, for anything that it would otherwise have to ignore. */
+export async function readRequest(request: HttpRequest): Promise<SqlRequest> {
+  const given = new Map<string, string>();
+  add(given, new URLSearchParams([...request.query].filter(([name]) => !CREDENTIALS.includes(name))));
+  const body = (await request.text(MAX_BODY_BYTES)).replace(/^\ufeff/, "");
+  const isForm = request.header("content-type")?.toLowerCase().startsWith("application/x-www-form-urlencoded") === true;
+  if (isForm && FORM.test(body)) add(given, formOf(body));
+  else if (body.trim() !== "") {
+    if (given.has("q")) throw invalid("there is a statement in the body and another in the parameter q: send only one");
+    given.set("q", body);
+  }
+  const sql = given.get("q");
+  if (sql === undefined)
+    throw invalid("the statement is missing: send it as the body of a POST, or in the parameter q");
+  const format = choice(given, "format") ?? "csv";
+  const forSpreadsheets = choice(given, "for_spreadsheets") === "true";
+  if (forSpreadsheets && format !== "csv") throw invalid("the parameter for_spreadsheets needs format=csv");
+  return {
+    sql,
+    format,
+    timeFormat: choice(given, "time_format") ?? "iso",
+    // In a URL, the plus sign of an offset such as +08:00 means a space.
+    zone: (given.get("zone") ?? "").replace(/^ (?=\d)/, "+"),
+    consistency: choice(given, "consistency"),
+    timeoutMs: timeoutOf(given.get("timeout_ms")),
+    forSpreadsheets,
+  };
+}
+
+function add(given: Map<string, string>, parameters: URLSearchParams): void {
+  for (const [name, value] of parameters) {
+    if (!PARAMETERS.some((known) => known === name))
+      throw invalid(`${quoted(name)} is not a parameter of /sql: use ${PARAMETERS.join(", ")}`);
+    if (given.has(name)) throw invalid(`the parameter ${name} is given twice`);
+    // Decoding replaces invalid bytes, which must not be stored in place of the user's text.
+    if (name === "q" && value.includes("\ufffd"))
+      throw invalid("the parameter q is not UTF-8, or contains U+FFFD: send the statement as the body, in UTF-8");
+    given.set(name, value);
+  }
+}
+
+/** Splits off at most one field more than a valid form has, so that a body of only separators costs nothing. */
+function formOf(body: string): URLSearchParams {
+  const fields = body.split("&", PARAMETERS.length + 1);
+  if (fields.length > PARAMETERS.length) throw invalid(`the form has more than ${PARAMETERS.length} fields`);
+  return new URLSearchParams(body);
+}
+
+function choice<Name extends keyof typeof CHOICES>(
+  given: ReadonlyMap<string, string>,
+  name: Name,
+): (typeof CHOICES)[Name][number] | undefined {
+  const text = given.get(name);
+  if (text === undefined) return undefined;
+  const values: readonly (typeof CHOICES)[Name][number][] = CHOICES[name];
+  const value = values.find((each) => each === text.toLowerCase());
+  if (value === undefined) throw invalid(`the parameter ${name} is ${quoted(text)}: use ${values.join(", ")}`);
+  return value;
+}
+
+function timeoutOf(text: string | undefined): number {
+  if (text === undefined) return 0;
+  if (/^\d+$/.test(text) && Number(text) <= MAX_TIMEOUT_MS) return Number(text);
+  throw invalid(`the parameter timeout_ms is ${quoted(text)}: use a whole number from 0 to ${MAX_TIMEOUT_MS}`);
+}
+
+function quoted(text: string): string {
+  return `'${text.length > 40 ? `${text.slice(0, 37)}...` : text}'`;
+}
+
+function invalid(message: string): RingtideError {
+  return new RingtideError("REQUEST_INVALID", message);
+}

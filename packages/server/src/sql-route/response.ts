@@ -1,0 +1,124 @@
+/* Streams the result of a statement as an HTTP response. */
+
+import { asRingtideError, type Clock, Pacer, type RingtideError } from "@ringtide/common";
+import type { HttpResponse } from "@ringtide/http";
+import type { StatementResult } from "@ringtide/session";
+import { type ColumnBatch, seriesTypeOf, typeName } from "@ringtide/tsfile";
+import { formatOf, type ResultFormat, type ResultStyle } from "./formats.ts";
+
+/** The size of a piece of the body. The status waits for the first piece, so a short result never fails after it. */
+const PIECE_CHARACTERS = 64 * 1024;
+/** Proxies limit all headers together to as little as 4 KiB. */
+const MAX_NOTES_CHARACTERS = 2000;
+
+const FALLBACK_NOTE = "served by a replica that may be behind the leader";
+
+export interface ResponseParts {
+  readonly clock: Clock;
+  readonly style: ResultStyle;
+  /** False if the client asked for a read from any replica. */
+  readonly notesFallback: boolean;
+  /** Called for an error that comes too late for the status. */
+  readonly onLateError: (error: RingtideError) => void;
+}
+
+/** Throws the errors that happen within the first piece of the result. */
+export async function responseOf(result: StatementResult, parts: ResponseParts): Promise<HttpResponse> {
+  if (result.kind === "done") {
+    const { affected, notes = [] } = result;
+    const format = formatOf({ columns: [], hasTime: false }, parts.style);
+    const headers = {
+      "content-type": format.contentType,
+      "ringtide-affected": String(affected),
+      ...notesHeader(notes),
+    };
+    return { status: 200, headers, body: format.head + format.end({ rows: 0, affected, notes }) };
+  }
+  const { rows, served } = result;
+  const columns = rows.columns.map((column) => ({ name: column.name, type: typeName(seriesTypeOf(column)) }));
+  const format = formatOf({ columns, hasTime: rows.hasTime }, parts.style);
+  const notes = () => {
+    const isFallback = parts.notesFallback && (served() === "local" || served() === "replica");
+    return [...(isFallback ? [FALLBACK_NOTE] : []), ...format.notes(), ...(rows.notes ?? [])];
+  };
+  const pieces = piecesOf(rows.batches, format, notes, new Pacer(parts.clock));
+  const first = await pieces.next();
+  const sent = notes();
+  const headers = { "content-type": format.contentType, ...notesHeader(sent) };
+  if (first.done === true) return { status: 200, headers, body: first.value };
+  const body = bodyOf(first.value, pieces, format, parts);
+  const trailers = () => notesHeader(notes().filter((note) => !sent.includes(note)));
+  return { status: 200, headers, body, trailers };
+}
+
+/** Yields full pieces, and returns the rest. Ending it early ends the query. */
+async function* piecesOf(
+  batches: AsyncIterable<ColumnBatch>,
+  format: ResultFormat,
+  notes: () => readonly string[],
+  pacer: Pacer,
+): AsyncGenerator<string, string> {
+  let text = format.head;
+  let rows = 0;
+  for await (const batch of batches) {
+    for (let row = 0; row < batch.rows; row++) {
+      text += format.row(batch, row);
+      if (pacer.isDue) await pacer.pace();
+      if (text.length < PIECE_CHARACTERS) continue;
+      yield text;
+      text = "";
+    }
+    rows += batch.rows;
+  }
+  return text + format.end({ rows, affected: undefined, notes: notes() });
+}
+
+function bodyOf(
+  first: string,
+  pieces: AsyncGenerator<string, string>,
+  format: ResultFormat,
+  { onLateError }: ResponseParts,
+): AsyncIterable<string> {
+  async function* all(): AsyncGenerator<string> {
+    try {
+      yield first;
+      const rest = yield* pieces;
+      if (rest !== "") yield rest;
+    } catch (thrown) {
+      const error = asRingtideError(thrown);
+      onLateError(error);
+      yield format.failure(error);
+      if (format.cutsOnFailure) throw error;
+    }
+  }
+  const body = all();
+  // A generator that was never started, as for HEAD, cannot pass on its end to the query.
+  const iterator: AsyncIterator<string> = {
+    next: () => body.next(),
+    return: async () => {
+      await pieces.return("");
+      return body.return(undefined);
+    },
+  };
+  return { [Symbol.asyncIterator]: () => iterator };
+}
+
+/** Returns the notes as a JSON array in ASCII, or no header if there are none. */
+function notesHeader(notes: readonly string[]): Readonly<Record<string, string>> {
+  if (notes.length === 0) return {};
+  const texts: string[] = [];
+  let room = MAX_NOTES_CHARACTERS;
+  for (const note of notes) {
+    const text = JSON.stringify(note).replaceAll(/[^ -~]/g, escaped);
+    if (text.length > room) continue;
+    room -= text.length + 1;
+    texts.push(text);
+  }
+  const left = notes.length - texts.length;
+  if (left > 0) texts.push(`"notes that do not fit in this header: ${left}; format=json returns all"`);
+  return { "ringtide-notes": `[${texts.join(",")}]` };
+}
+
+function escaped(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+}

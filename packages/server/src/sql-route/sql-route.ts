@@ -1,0 +1,86 @@
+import { hasCode, RingtideError, randomId } from "@ringtide/common";
+import type { HttpRequest, HttpResponse, UserRoute } from "@ringtide/http";
+import type { Caller, DoorHost, StatementResult } from "@ringtide/session";
+import type { Statement } from "@ringtide/sql";
+import { errorJson } from "./formats.ts";
+import { readRequest } from "./request.ts";
+import { responseOf } from "./response.ts";
+
+/** The kinds of statement that GET may run. EXPLAIN cannot have INTO, and SELECT INTO is a kind of its own. */
+const READS_ONLY = /^(select|explain|(show|count|list)[A-Z]\w*)$/;
+
+/** A session id and its last request number. One statement at a time uses them. */
+interface Numbers {
+  readonly session: number;
+  sequence: number;
+}
+
+/** `/sql`: runs one statement per request, each in a session of its own. */
+export class SqlRoute implements UserRoute<Caller> {
+  readonly path = "/sql";
+  readonly methods = ["GET", "POST"] as const;
+  readonly #host: DoorHost;
+  /** Groups remember a limited number of session ids, so a statement continues the numbers of a finished one. */
+  readonly #unusedNumbers: Numbers[] = [];
+
+  constructor(host: DoorHost) {
+    this.#host = host;
+  }
+
+  async handle(request: HttpRequest, { node: { sessions, cluster }, principal }: Caller): Promise<HttpResponse> {
+    const { calls, clock, random } = this.#host;
+    const sinceMs = calls.nowMs;
+    const asked = await readRequest(request);
+    const { sql, timeoutMs, consistency } = asked;
+    const { signal } = request;
+    const numbers = this.#unusedNumbers.pop() ?? { session: randomId(random), sequence: 0 };
+    try {
+      const session = sessions.requestSession({ session: numbers.session, principal, zone: asked.zone });
+      const statement = await sessions.parse(session, sql);
+      if (request.method === "GET" && !READS_ONLY.test(statement.kind)) return this.#needsPost();
+      const sequence = ++numbers.sequence;
+      const numbering = { sequence, acknowledged: sequence - 1, retry: false };
+      const how = { sql, statementId: 1, numbering, timeoutMs, consistency, mixesDevices: true, signal };
+      const result = await sessions.perform(session, statement, how);
+      this.#countWritten(statement, result);
+      const response = await responseOf(result, {
+        clock,
+        style: { ...asked, zone: session.zone, precision: cluster.record.precision },
+        notesFallback: consistency !== "weak",
+        onLateError: (error) => this.#countFailed(error),
+      });
+      calls.done(result.kind === "rows" ? "query" : "write", sinceMs);
+      return response;
+    } finally {
+      this.#unusedNumbers.push(numbers);
+    }
+  }
+
+  errorResponse(error: RingtideError, status: number): HttpResponse {
+    this.#countFailed(error);
+    return { status, headers: { "content-type": "application/json" }, body: errorJson(error) };
+  }
+
+  #needsPost(): HttpResponse {
+    const error = new RingtideError("REQUEST_INVALID", "GET runs only statements that change nothing: use POST");
+    const response = this.errorResponse(error, 405);
+    return { ...response, headers: { ...response.headers, allow: "POST" } };
+  }
+
+  #countWritten(statement: Statement, { expired }: StatementResult): void {
+    if (statement.kind !== "insert") return;
+    const { protocols } = this.#host;
+    let points = 0;
+    for (const { values } of statement.rows) for (const { kind } of values) if (kind !== "null") points++;
+    protocols.written("sql", points);
+    if (expired !== undefined) protocols.adjusted("sql", "expired", expired.rows, `rows of ${statement.device}`);
+  }
+
+  #countFailed(error: RingtideError): void {
+    const { calls, protocols } = this.#host;
+    calls.failed(error);
+    // The later lines of a message quote the statement.
+    const [example = ""] = error.message.split("\n", 1);
+    if (!hasCode(error, "QUERY_CANCELLED")) protocols.refused("sql", error.code, 1, example);
+  }
+}
