@@ -26,6 +26,7 @@ export type {
   PartitionsReport,
   PlannedMove,
   Problem,
+  ProtocolsReport,
   RemovalReport,
   ReplicasReport,
   SourceReport,
