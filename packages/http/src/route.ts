@@ -29,6 +29,8 @@ export interface HttpResponse {
   readonly headers?: Readonly<Record<string, string>>;
   /** An iterable is sent as fast as the client reads. If it throws, the connection is cut, so the client sees an error. */
   readonly body?: string | Uint8Array | AsyncIterable<string | Uint8Array>;
+  /** Called when an iterable body has ended. HTTP/1.0 has no trailers. */
+  readonly trailers?: () => Readonly<Record<string, string>>;
 }
 
 interface RouteBase {
@@ -41,7 +43,7 @@ interface RouteBase {
   errorResponse(error: RingtideError, status: number): HttpResponse;
 }
 
-/** A route that needs no login, such as `/ping`. */
+/** A probe such as `/ping`. Anyone gets its answer, even at the port's limit, so it must be cheap and change nothing. */
 export interface PublicRoute extends RouteBase {
   readonly isPublic: true;
   handle(request: HttpRequest): HttpResponse | Promise<HttpResponse>;

@@ -1,0 +1,96 @@
+import { isIP, type Socket } from "node:net";
+import { isLoopback, RingtideError } from "@ringtide/common";
+import type { HttpRequest, HttpResponse } from "./route.ts";
+
+/** Who may use the routes that need a login. */
+export interface AccessRules {
+  /** `http_origins`. */
+  readonly origins: readonly string[];
+  /** `http_needs_password`. */
+  readonly needsPassword: boolean;
+  /** The host names of the cluster's nodes. */
+  readonly nodeNames: readonly string[];
+}
+
+const PROXY_HEADERS = ["forwarded", "x-forwarded-for", "x-real-ip"] as const;
+const PREFLIGHT_SECONDS = 600;
+/** Longer header values are truncated in messages. */
+const MAX_SHOWN = 100;
+
+/** Keeps foreign web pages out, and other machines too while the cluster has no passwords. */
+export class Access {
+  readonly #rules: AccessRules;
+  readonly #hosts: ReadonlySet<string>;
+
+  constructor(rules: AccessRules) {
+    this.#rules = rules;
+    const names = [...rules.nodeNames, ...rules.origins.map((origin) => new URL(origin).hostname)];
+    this.#hosts = new Set(names.map(canonicalHost));
+  }
+
+  /** Returns the headers that let a page of an allowed origin read the response. */
+  corsHeaders(request: HttpRequest): HttpResponse["headers"] {
+    const origin = request.header("origin");
+    if (origin === undefined || !this.#rules.origins.includes(origin)) return undefined;
+    return { "access-control-allow-origin": origin, "access-control-expose-headers": "*", vary: "origin" };
+  }
+
+  /** Answers a browser that asks whether a page may send a request. */
+  preflight(request: HttpRequest, methods: string): HttpResponse {
+    const headers = {
+      allow: methods,
+      "access-control-allow-methods": methods,
+      "access-control-allow-headers": request.header("access-control-request-headers") ?? "authorization",
+      "access-control-max-age": String(PREFLIGHT_SECONDS),
+    };
+    return { status: 204, headers };
+  }
+
+  /** Returns the refusal if a browser sends the request for a page of an origin that is not allowed. */
+  foreignPage(request: HttpRequest): RingtideError | undefined {
+    const origin = request.header("origin");
+    if (origin !== undefined && this.#rules.origins.includes(origin)) return undefined;
+    const site = request.header("sec-fetch-site");
+    // Browsers omit Sec-Fetch-Site over plain HTTP. Where they send it, it also holds behind a proxy that changes Host.
+    const isOwn =
+      site === undefined || site === "none"
+        ? origin === undefined || origin.replace(/^https?:\/\//, "") === request.header("host")?.toLowerCase()
+        : site === "same-origin";
+    if (isOwn) return undefined;
+    const page = origin === undefined ? "another site" : origin.slice(0, MAX_SHOWN);
+    return refusal(`the request comes from a web page of ${page}: to allow that, add its origin to http_origins`);
+  }
+
+  /** Throws NO_PERMISSION unless the request may be served without a password. */
+  requireTrusted(request: HttpRequest, socket: Socket): void {
+    const isLocal = isSameMachine(socket) && PROXY_HEADERS.every((name) => request.header(name) === undefined);
+    if (this.#rules.needsPassword && !isLocal)
+      throw refusal(
+        "root has its initial password, so this node serves only its own machine, and not through a proxy: set a password with ALTER USER root SET PASSWORD '…', or set http_needs_password=false",
+      );
+    // A foreign page becomes the same origin if its own DNS name is made to resolve to this node.
+    const host = canonicalHost((request.header("host") ?? "").replace(/:\d*$/, "").replace(/^\[(.*)\]$/, "$1"));
+    if (isIP(host) !== 0 || !host.includes(".") || host.endsWith(".localhost") || this.#hosts.has(host)) return;
+    const shown = host.slice(0, MAX_SHOWN);
+    throw refusal(
+      `root has its initial password, so this node does not answer to the name ${shown}: use its address, set a password, or add http://${shown} to http_origins`,
+    );
+  }
+}
+
+function canonicalHost(host: string): string {
+  return host.toLowerCase().replace(/\.$/, "");
+}
+
+/** True if the peer of a connection is on this machine. */
+export function isSameMachine({
+  remoteAddress,
+  localAddress,
+}: Pick<Socket, "remoteAddress" | "localAddress">): boolean {
+  if (remoteAddress === undefined) return false;
+  return remoteAddress === localAddress || isLoopback(remoteAddress.replace(/^::ffff:/, ""));
+}
+
+function refusal(message: string): RingtideError {
+  return new RingtideError("NO_PERMISSION", message);
+}

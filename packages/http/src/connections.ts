@@ -1,0 +1,87 @@
+import type { Socket } from "node:net";
+
+/** A TCP connection, from before its TLS handshake. */
+export interface Connection {
+  readonly key: string;
+  readonly socket: Socket;
+  /** The functions that abort its requests, the first of which is being served. */
+  readonly requests: Set<() => void>;
+  /** Resolves when its last request has been served. */
+  served: Promise<void>;
+  /** True while a response is partly written. */
+  isResponding: boolean;
+  /** True for HTTP/1.0, which has no chunks: only a reset tells its client that a response is incomplete. */
+  needsReset: boolean;
+}
+
+/**
+ * The connections of a port. Above the limit, a new connection replaces the one that has been idle the longest. Only a
+ * request on a route that needs a login keeps a connection from being replaced, so probes always find room.
+ */
+export class Connections {
+  readonly #limit: number;
+  readonly #onChange: (count: number) => void;
+  /** By the addresses of both ends, which a TLS socket shares with its TCP socket. */
+  readonly #all = new Map<string, Connection>();
+  /** In least recently used order. */
+  readonly #idle = new Set<Connection>();
+
+  constructor(limit: number, onChange: (count: number) => void) {
+    this.#limit = limit;
+    this.#onChange = onChange;
+  }
+
+  add(socket: Socket): void {
+    const key = keyOf(socket);
+    // The allowlist has closed it, or the client has reset it.
+    if (socket.destroyed || socket.remoteAddress === undefined) return void socket.destroy();
+    const connection: Connection = {
+      key,
+      socket,
+      requests: new Set(),
+      served: Promise.resolve(),
+      isResponding: false,
+      needsReset: false,
+    };
+    this.#all.set(key, connection);
+    this.#idle.add(connection);
+    socket.once("close", () => this.close(connection));
+    const [oldest] = this.#idle;
+    if (this.#all.size > this.#limit && oldest !== undefined) this.close(oldest);
+    this.#onChange(this.#all.size);
+  }
+
+  /** Returns undefined if the connection has closed. */
+  of(socket: Socket): Connection | undefined {
+    return this.#all.get(keyOf(socket));
+  }
+
+  setBusy(connection: Connection): void {
+    this.#idle.delete(connection);
+  }
+
+  /** Makes it the last connection to be replaced. */
+  setIdle(connection: Connection): void {
+    this.#idle.delete(connection);
+    if (!connection.socket.destroyed) this.#idle.add(connection);
+  }
+
+  /** Closes the connection and aborts its requests. */
+  close(connection: Connection): void {
+    const { key, socket, requests, isResponding, needsReset } = connection;
+    if (this.#all.get(key) === connection) this.#all.delete(key);
+    this.#idle.delete(connection);
+    if (isResponding && needsReset && !socket.destroyed) socket.resetAndDestroy();
+    else socket.destroy();
+    for (const abort of requests) abort();
+    this.#onChange(this.#all.size);
+  }
+
+  closeAll(): void {
+    for (const connection of this.#all.values()) this.close(connection);
+  }
+}
+
+function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
+  return `${remoteAddress} ${remotePort} ${localAddress}`;
+}

@@ -1,0 +1,36 @@
+const MIB = 1_048_576;
+
+/** The limits that follow from the node's configuration. */
+export interface HttpLimits {
+  /** Requests in progress on routes that need a login. The port keeps `RESERVE_CONNECTIONS` more connections. */
+  readonly maxRequests: number;
+  /** How long a streamed response may go unread. */
+  readonly unreadMs: number;
+}
+
+/** Connections above `maxRequests`, so that probes are answered while all others are busy. */
+export const RESERVE_CONNECTIONS = 64;
+/** Requests that a client may send on one connection without waiting for the responses. */
+export const MAX_PIPELINED = 64;
+export const MAX_HEADER_BYTES = 16 * 1024;
+
+/** How long the head of a request may take, and how long a body may make no progress. */
+export const STALL_MS = 10_000;
+/** Longer than the 90 s after which Go's clients close an idle connection, so that both sides rarely close at once. */
+export const KEEP_ALIVE_MS = 120_000;
+/** How long the rest of a refused body is discarded, so that a client that sends before it reads gets the response. */
+export const LINGER_MS = 30_000;
+
+/**
+ * A gzip body may expand to `GZIP_FREE_BYTES`, plus `MAX_GZIP_RATIO` times its compressed size. Lines that differ only
+ * in their timestamps stay below that ratio, because deflate needs a new reference every 258 bytes. Zeros reach 1,030.
+ */
+export const MAX_GZIP_RATIO = 200;
+export const GZIP_FREE_BYTES = 32 * MIB;
+
+/** A streamed body counts against the node's limit with at most this, because its route keeps only a part of it. */
+export const STREAM_WINDOW_BYTES = 4 * MIB;
+
+export const MAX_JSON_DEPTH = 64;
+/** An empty array takes 3 bytes of JSON, but many times that in memory. */
+export const MAX_JSON_CONTAINERS = 1_000_000;

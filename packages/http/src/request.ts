@@ -1,0 +1,171 @@
+import type { IncomingMessage } from "node:http";
+import { assert, bytesText, type Clock, hasCode, RingtideError } from "@ringtide/common";
+import type { BodyBudget } from "./body-budget.ts";
+import { gunzipped } from "./gzip.ts";
+import { JsonShape, parseJson } from "./json.ts";
+import { LINGER_MS, STALL_MS, STREAM_WINDOW_BYTES } from "./limits.ts";
+import type { HttpRequest, Method } from "./route.ts";
+import { ClientWait } from "./wait.ts";
+
+/** Removes a byte order mark. */
+const UTF8 = new TextDecoder("utf-8", { fatal: true });
+
+interface RequestParts {
+  readonly clock: Clock;
+  readonly budget: BodyBudget;
+  /** Sends `100 Continue`, if the client waits for it. */
+  readonly invite: (() => void) | undefined;
+}
+
+/** A request as routes see it, over Node's message. */
+export class IncomingRequest implements HttpRequest {
+  readonly method: Method;
+  readonly path: string;
+  readonly query: URLSearchParams;
+  readonly from: string;
+  readonly #message: IncomingMessage;
+  readonly #parts: RequestParts;
+  readonly #abort = new AbortController();
+  #wait: ClientWait;
+  #isRead = false;
+  #isReleased = false;
+  #heldBytes = 0;
+
+  constructor(message: IncomingMessage, parts: RequestParts) {
+    const { method, url = "", socket } = message;
+    const [path = ""] = url.split("?", 1);
+    this.method = method === "POST" ? "POST" : "GET";
+    // Clients append their paths to a configured address, which often ends with a slash.
+    this.path = path.replaceAll(/\/+/g, "/").replace(/(?<=.)\/$/, "");
+    this.query = new URLSearchParams(url.slice(path.length));
+    this.from = `${socket.remoteAddress ?? "unknown"}:${socket.remotePort ?? 0}`;
+    this.#message = message;
+    this.#parts = parts;
+    this.#wait = new ClientWait(parts.clock);
+  }
+
+  get signal(): AbortSignal {
+    return this.#abort.signal;
+  }
+
+  /** True if the client has not sent all of its body yet. */
+  get isIncomplete(): boolean {
+    const hasBody = this.header("transfer-encoding") !== undefined || Number(this.header("content-length")) > 0;
+    return hasBody && !this.#message.complete;
+  }
+
+  header(name: string): string | undefined {
+    const value = this.#message.headers[name];
+    return Array.isArray(value) ? value.join(", ") : value;
+  }
+
+  /** Returns undefined for an encoding that the server cannot decode. */
+  get encoding(): "identity" | "gzip" | undefined {
+    const encoding = this.header("content-encoding")?.toLowerCase() || "identity";
+    if (encoding === "identity") return encoding;
+    return encoding === "gzip" || encoding === "x-gzip" ? "gzip" : undefined;
+  }
+
+  async *chunks(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of this.#decoded()) {
+      this.#hold(Math.min(chunk.length, STREAM_WINDOW_BYTES - this.#heldBytes));
+      yield chunk;
+    }
+  }
+
+  text(maxBytes: number): Promise<string> {
+    return this.#text(maxBytes, undefined);
+  }
+
+  async json(maxBytes: number): Promise<unknown> {
+    return parseJson(await this.#text(maxBytes, new JsonShape()));
+  }
+
+  /** Call when the response will not be completed. */
+  abort(): void {
+    const error = new RingtideError("NET_CLOSED", "the connection closed before the request was answered");
+    this.#wait.fail(error);
+    this.#abort.abort(error);
+  }
+
+  /** Call when the route has answered. It can read no more, and its bytes no longer count against the node's limit. */
+  release(): void {
+    this.#isReleased = true;
+    if (this.#isRead) this.#wait.fail(answered());
+    this.#parts.budget.give(this.#heldBytes);
+    this.#heldBytes = 0;
+  }
+
+  /** Discards the rest of the body, until it ends, stalls or has taken `LINGER_MS`. */
+  async discard(): Promise<void> {
+    const { clock } = this.#parts;
+    const untilMs = clock.monotonicMs() + LINGER_MS;
+    if (this.signal.aborted) return;
+    this.#wait = new ClientWait(clock);
+    this.#message.on("readable", this.#wait.wake);
+    try {
+      while (clock.monotonicMs() < untilMs && (await this.#receive()) !== undefined);
+    } catch (error) {
+      if (!hasCode(error, "NET_TIMEOUT", "NET_CLOSED")) throw error;
+    }
+  }
+
+  async #text(maxBytes: number, shape: JsonShape | undefined): Promise<string> {
+    if (this.encoding === "identity" && Number(this.header("content-length")) > maxBytes) throw tooLong(maxBytes);
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of this.#decoded()) {
+      if (this.#heldBytes + chunk.length > maxBytes) throw tooLong(maxBytes);
+      shape?.check(chunk);
+      this.#hold(chunk.length);
+      chunks.push(chunk);
+    }
+    try {
+      return UTF8.decode(Buffer.concat(chunks));
+    } catch {
+      throw new RingtideError("REQUEST_INVALID", "the body is not valid UTF-8: convert it to that encoding");
+    }
+  }
+
+  #hold(bytes: number): void {
+    if (this.#isReleased) throw answered();
+    if (bytes === 0) return;
+    this.#parts.budget.take(bytes, this.#heldBytes);
+    this.#heldBytes += bytes;
+  }
+
+  #decoded(): AsyncIterable<Uint8Array> {
+    assert(!this.#isRead, "the body of a request is read only once");
+    this.#isRead = true;
+    this.#message.on("readable", this.#wait.wake);
+    if (!this.#isReleased) this.#parts.invite?.();
+    return this.encoding === "gzip" ? gunzipped(() => this.#next()) : this.#plain();
+  }
+
+  async *#plain(): AsyncGenerator<Uint8Array> {
+    let chunk = await this.#next();
+    if (chunk?.[0] === 0x1f && chunk[1] === 0x8b)
+      throw new RingtideError("REQUEST_INVALID", "the body is compressed: send the header Content-Encoding: gzip");
+    for (; chunk !== undefined; chunk = await this.#next()) yield chunk;
+  }
+
+  #next(): Promise<Uint8Array | undefined> {
+    return this.#isReleased ? Promise.reject(answered()) : this.#receive();
+  }
+
+  async #receive(): Promise<Uint8Array | undefined> {
+    for (;;) {
+      const chunk = this.#message.read() as Uint8Array | null;
+      if (chunk !== null) return chunk;
+      if (this.#message.complete && this.#message.readableLength === 0) return undefined;
+      await this.#wait.next(STALL_MS, "the body is incomplete: the client has sent nothing");
+    }
+  }
+}
+
+function answered(): RingtideError {
+  return new RingtideError("NET_CLOSED", "the request was answered before its body was read");
+}
+
+function tooLong(maxBytes: number): RingtideError {
+  return new RingtideError("TABLET_TOO_LARGE", `the body is longer than ${bytesText(maxBytes)}: send smaller requests`);
+}

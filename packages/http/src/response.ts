@@ -1,0 +1,71 @@
+import type { ServerResponse } from "node:http";
+import type { Clock } from "@ringtide/common";
+import { STALL_MS } from "./limits.ts";
+import type { IncomingRequest } from "./request.ts";
+import type { HttpResponse } from "./route.ts";
+import { ClientWait } from "./wait.ts";
+
+/** A large body is written in pieces, so that a slow reader can be told from a stalled one. */
+const PIECE_BYTES = 256 * 1024;
+/** InfluxDB's clients use this instead of their own backoff, and drop a batch after five attempts. */
+const RETRY_AFTER_SECONDS = 10;
+
+export function textResponse(status: number, text: string, headers?: HttpResponse["headers"]): HttpResponse {
+  return { status, headers: { "content-type": "text/plain; charset=utf-8", ...headers }, body: `${text}\n` };
+}
+
+/** Writes one response, no faster than the client reads it. */
+export class ResponseWriter {
+  readonly #response: ServerResponse;
+  readonly #request: IncomingRequest;
+  readonly #wait: ClientWait;
+  readonly #unreadMs: number;
+
+  constructor(response: ServerResponse, request: IncomingRequest, clock: Clock, unreadMs: number) {
+    this.#response = response;
+    this.#request = request;
+    this.#wait = new ClientWait(clock);
+    this.#unreadMs = unreadMs;
+    const { signal } = request;
+    if (signal.aborted) this.#wait.fail(signal.reason);
+    else signal.addEventListener("abort", () => this.#wait.fail(signal.reason));
+  }
+
+  /** Sends everything but the end. Throws if the body throws, or if the client stalls or disconnects. */
+  async send({ status, headers, body = "", trailers }: HttpResponse, added: HttpResponse["headers"]): Promise<void> {
+    const content = typeof body === "string" ? Buffer.from(body) : body;
+    const isWhole = content instanceof Uint8Array;
+    const response = this.#response;
+    response.writeHead(status, {
+      "cache-control": "no-store",
+      "x-content-type-options": "nosniff",
+      ...(isWhole && status !== 204 && { "content-length": String(content.length) }),
+      ...(status === 401 && { "www-authenticate": 'Basic realm="ringtide", charset="UTF-8"' }),
+      ...(status === 503 && { "retry-after": String(RETRY_AFTER_SECONDS) }),
+      ...headers,
+      ...added,
+    });
+    if (response.req.method === "HEAD" || status === 204 || (isWhole && content.length === 0)) {
+      response.flushHeaders();
+      if (!isWhole) await this.#drop(content);
+    } else if (isWhole) await this.#write(content, STALL_MS);
+    else {
+      for await (const chunk of content)
+        await this.#write(typeof chunk === "string" ? Buffer.from(chunk) : chunk, this.#unreadMs);
+      if (trailers !== undefined) response.addTrailers(trailers());
+    }
+  }
+
+  async #drop(body: AsyncIterable<unknown>): Promise<void> {
+    this.#request.abort();
+    await body[Symbol.asyncIterator]().return?.();
+  }
+
+  async #write(bytes: Uint8Array, limitMs: number): Promise<void> {
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+      // After an error the connection closes, which ends the wait.
+      this.#response.write(bytes.subarray(at, at + PIECE_BYTES), (error) => error ?? this.#wait.wake());
+      await this.#wait.next(limitMs, "the client has read nothing");
+    }
+  }
+}

@@ -1,0 +1,37 @@
+import { assert } from "@ringtide/common";
+import { textResponse } from "./response.ts";
+import type { HttpResponse, Route } from "./route.ts";
+
+/** Finds the route of a request by its exact path and its method. */
+export class Router<Caller> {
+  readonly #paths = new Map<string, Map<string, Route<Caller>>>();
+
+  constructor(routes: readonly Route<Caller>[]) {
+    for (const route of routes) {
+      const methods = this.#paths.get(route.path) ?? new Map<string, Route<Caller>>();
+      this.#paths.set(route.path, methods);
+      for (const method of route.methods) {
+        assert(!methods.has(method), `only one route serves ${method} ${route.path}`);
+        methods.set(method, route);
+        if (method === "GET") methods.set("HEAD", route);
+      }
+    }
+  }
+
+  find(method: string, path: string): Route<Caller> | undefined {
+    return this.#paths.get(path)?.get(method);
+  }
+
+  /** Returns an empty list for an unknown path. */
+  methodsOf(path: string): readonly string[] {
+    return [...(this.#paths.get(path)?.keys() ?? [])];
+  }
+
+  /** Returns the 404 or 405 for a request without a route. It does not repeat the path, which a stranger may choose. */
+  missing(path: string): HttpResponse {
+    const methods = this.methodsOf(path);
+    if (methods.length > 0)
+      return textResponse(405, `method not allowed: use ${methods.join(" or ")}`, { allow: methods.join(", ") });
+    return textResponse(404, `no such page; available pages: ${[...this.#paths.keys()].join(", ")}`);
+  }
+}

@@ -1,0 +1,219 @@
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import { type Address, asRingtideError, type Clock, type Deferred, deferred, RingtideError } from "@ringtide/common";
+import type { OpenDoorPort, Port } from "@ringtide/rpc";
+import { Access, type AccessRules } from "./access.ts";
+import type { BodyBudget } from "./body-budget.ts";
+import { type Connection, Connections } from "./connections.ts";
+import {
+  type HttpLimits,
+  KEEP_ALIVE_MS,
+  MAX_HEADER_BYTES,
+  MAX_PIPELINED,
+  RESERVE_CONNECTIONS,
+  STALL_MS,
+} from "./limits.ts";
+import { refuseMalformed, refusePlain } from "./raw-responses.ts";
+import { IncomingRequest } from "./request.ts";
+import { ResponseWriter, textResponse } from "./response.ts";
+import type { HttpRequest, HttpResponse, Route } from "./route.ts";
+import { Router } from "./router.ts";
+import { statusOf } from "./status.ts";
+
+export interface LoggedIn<Caller> {
+  readonly caller: Caller;
+  /** False if the caller was let in because the cluster has no passwords. */
+  readonly hasPassword: boolean;
+}
+
+export interface HttpServerOptions<Caller> {
+  readonly clock: Clock;
+  readonly openPort: OpenDoorPort;
+  /** Called once, if the port opens. */
+  readonly routes: () => readonly Route<Caller>[];
+  readonly logIn: (request: HttpRequest) => Promise<LoggedIn<Caller>>;
+  readonly access: AccessRules;
+  readonly limits: HttpLimits;
+  readonly budget: BodyBudget;
+}
+
+/** A request with its response. */
+interface Exchange {
+  readonly connection: Connection;
+  readonly request: IncomingRequest;
+  readonly response: ServerResponse;
+}
+
+/** Serves routes on one port. */
+export class HttpServer<Caller> {
+  readonly #options: HttpServerOptions<Caller>;
+  readonly #port: Port;
+  readonly #router: Router<Caller>;
+  readonly #access: Access;
+  readonly #connections: Connections;
+  /** The requests in progress on routes that need a login. */
+  readonly #admitted = new Set<Exchange>();
+  /** Set once the server drains. Resolves when no admitted request is left. */
+  #drained: Deferred<void> | undefined;
+
+  private constructor(options: HttpServerOptions<Caller>, port: Port) {
+    this.#options = options;
+    this.#port = port;
+    this.#router = new Router(options.routes());
+    this.#access = new Access(options.access);
+    const maxConnections = options.limits.maxRequests + RESERVE_CONNECTIONS;
+    this.#connections = new Connections(maxConnections, (count) => port.reports.connections(count));
+  }
+
+  /** Returns undefined if the port is disabled or cannot be opened. */
+  static async open<Caller>(options: HttpServerOptions<Caller>): Promise<HttpServer<Caller> | undefined> {
+    const listener = createServer({
+      maxHeaderSize: MAX_HEADER_BYTES,
+      headersTimeout: STALL_MS,
+      requestTimeout: 0,
+      connectionsCheckingInterval: STALL_MS / 2,
+      keepAliveTimeout: KEEP_ALIVE_MS,
+    });
+    const port = await options.openPort(listener, { silenceMs: STALL_MS, names: ["http/1.1"], refusePlain });
+    if (port === undefined) return undefined;
+    const server = new HttpServer(options, port);
+    // Added after the port has opened, this listener also gets the connections that have not begun TLS yet.
+    listener.on("connection", (socket) => server.#connections.add(socket));
+    listener.on("request", (message, response) => server.#accept(message, response, undefined));
+    listener.on("checkContinue", (message, response) =>
+      server.#accept(message, response, () => response.writeContinue()),
+    );
+    listener.on("clientError", (error, duplex) => {
+      const socket = duplex as Socket;
+      if (server.#connections.of(socket)?.isResponding === true) socket.destroy();
+      else refuseMalformed(socket, error, port.reports);
+    });
+    return server;
+  }
+
+  get address(): Address {
+    return this.#port.address;
+  }
+
+  /** Refuses new requests except on public routes, and gives those in progress `graceMs` to finish. */
+  async drain(graceMs: number): Promise<void> {
+    this.#drained ??= deferred();
+    const { promise, resolve } = this.#drained;
+    if (this.#admitted.size === 0) return;
+    const timer = this.#options.clock.setTimer(graceMs, resolve);
+    await promise;
+    timer.cancel();
+    for (const { connection } of this.#admitted) this.#connections.close(connection);
+  }
+
+  async close(graceMs: number): Promise<void> {
+    await this.drain(graceMs);
+    const closed = this.#port.close();
+    this.#connections.closeAll();
+    await closed;
+  }
+
+  /** Serves the requests of a connection one after the other, so that pipelined writes keep their order. */
+  #accept(message: IncomingMessage, response: ServerResponse, invite: (() => void) | undefined): void {
+    const connection = this.#connections.of(message.socket);
+    if (connection === undefined || connection.requests.size >= MAX_PIPELINED) return void message.socket.destroy();
+    const { clock, budget } = this.#options;
+    const request = new IncomingRequest(message, { clock, budget, invite });
+    const abort = () => request.abort();
+    connection.requests.add(abort);
+    connection.served = connection.served.then(async () => {
+      if (message.socket.writable) await this.#serve({ connection, request, response });
+      connection.requests.delete(abort);
+    });
+  }
+
+  /** Never rejects. */
+  async #serve(exchange: Exchange): Promise<void> {
+    const { connection, request, response } = exchange;
+    const { clock, limits } = this.#options;
+    this.#connections.setIdle(connection);
+    try {
+      const answer = await this.#answer(exchange).finally(() => request.release());
+      const { isIncomplete } = request;
+      const isLast = isIncomplete || this.#drained !== undefined;
+      const headers = { ...this.#access.corsHeaders(request), ...(isLast && { connection: "close" }) };
+      connection.isResponding = true;
+      connection.needsReset = response.req.httpVersion === "1.0";
+      await new ResponseWriter(response, request, clock, limits.unreadMs).send(answer, headers);
+      // Closing a socket with unread bytes resets it, and the client would lose the response.
+      if (isIncomplete && request.method === "POST") {
+        this.#dismiss(exchange);
+        await request.discard();
+      }
+      response.end();
+      connection.isResponding = false;
+    } catch (error) {
+      this.#logBug(request, asRingtideError(error));
+      this.#connections.close(connection);
+    } finally {
+      this.#dismiss(exchange);
+    }
+  }
+
+  async #answer(exchange: Exchange): Promise<HttpResponse> {
+    const { request, response } = exchange;
+    const { method = "", socket } = response.req;
+    const route = this.#router.find(method, request.path);
+    if (route === undefined) return this.#answerWithoutRoute(method, request);
+    try {
+      if (route.isPublic === true) return await route.handle(request);
+      const refusal = this.#access.foreignPage(request);
+      if (refusal !== undefined) throw refusal;
+      this.#admit(exchange);
+      const { caller, hasPassword } = await this.#options.logIn(request);
+      if (!hasPassword) this.#access.requireTrusted(request, socket);
+      if (request.encoding === undefined)
+        return route.errorResponse(
+          new RingtideError("REQUEST_INVALID", "Content-Encoding must be gzip or absent"),
+          415,
+        );
+      return await route.handle(request, caller);
+    } catch (thrown) {
+      const error = asRingtideError(thrown);
+      this.#logBug(request, error);
+      return route.errorResponse(error, statusOf(error));
+    }
+  }
+
+  #answerWithoutRoute(method: string, request: HttpRequest): HttpResponse {
+    const methods = this.#router.methodsOf(request.path);
+    const isPreflight = method === "OPTIONS" && request.header("origin") !== undefined && methods.length > 0;
+    if (!isPreflight) return this.#router.missing(request.path);
+    const refusal = this.#access.foreignPage(request);
+    if (refusal !== undefined) return textResponse(403, refusal.message);
+    return this.#access.preflight(request, methods.join(", "));
+  }
+
+  #admit(exchange: Exchange): void {
+    if (this.#drained !== undefined)
+      throw new RingtideError("SHUTTING_DOWN", "this node is stopping: use another node");
+    const { maxRequests } = this.#options.limits;
+    if (this.#admitted.size >= maxRequests) {
+      this.#port.reports.aboveLimit(exchange.connection.socket.remoteAddress);
+      exchange.response.setHeader("connection", "close");
+      throw new RingtideError(
+        "TOO_MANY_CONNECTIONS",
+        `this port has ${maxRequests} requests in progress, the limit of max_concurrent_client_num: retry later`,
+      );
+    }
+    this.#admitted.add(exchange);
+    this.#connections.setBusy(exchange.connection);
+  }
+
+  #dismiss(exchange: Exchange): void {
+    if (!this.#admitted.delete(exchange)) return;
+    this.#connections.setIdle(exchange.connection);
+    if (this.#admitted.size === 0) this.#drained?.resolve();
+  }
+
+  /** Logs the path without the query string, which may contain a password. */
+  #logBug({ path, from }: HttpRequest, { code, message }: RingtideError): void {
+    if (code === "INTERNAL")
+      this.#port.reports.log("error", "failed to answer an HTTP request", from, { path, reason: message });
+  }
+}
