@@ -164,7 +164,7 @@ const SERVING = {
   }),
   ...OPTIONAL_PORT_KEYS,
   http_needs_password: boolean(true, {
-    help: "While root has its initial password, the data routes of http_port and influx_port serve other machines only for users that have a password. false: anyone who can reach these ports has full access until root has a password.",
+    help: "While root has its initial password, mqtt_port and the data routes of http_port and influx_port accept other machines only as users that have a password. false: anyone who can reach these ports has full access until root has a password.",
   }),
   http_origins: special(
     "",

@@ -1,4 +1,5 @@
 import type { Compression, DoorName, Net } from "@ringtide/common";
+import { mqttDoor } from "@ringtide/ingest";
 import { iotdbDoor } from "@ringtide/iotdb";
 import type { Door } from "@ringtide/session";
 import { syncDoor } from "@ringtide/sync-server";
@@ -6,7 +7,7 @@ import type { NodeMetrics } from "../monitoring/node-metrics.ts";
 import { monitoringPages } from "../monitoring/pages.ts";
 import type { Readiness } from "../readiness.ts";
 import { clientDoor } from "./client-door.ts";
-import { httpDoor } from "./http-door.ts";
+import { httpDoors } from "./http/doors.ts";
 
 /** What this package's listeners need from the node, in addition to `DoorHost`. */
 export interface DoorParts {
@@ -17,11 +18,12 @@ export interface DoorParts {
 }
 
 /** Returns all listeners of a node, in the order in which they open. */
-export function doorsOf({ net, compression, readiness, metrics }: DoorParts): Partial<Record<DoorName, Door>> {
+export function doorsOf({ net, compression, readiness, metrics }: DoorParts): Readonly<Record<DoorName, Door>> {
   return {
-    http: httpDoor(monitoringPages(metrics, readiness)),
+    ...httpDoors(monitoringPages(metrics, readiness)),
     client: clientDoor(net, readiness),
     iotdb: iotdbDoor,
+    mqtt: mqttDoor,
     sync: syncDoor(net, compression),
   };
 }

@@ -1,0 +1,45 @@
+import { hostname } from "node:os";
+import { DOORS } from "@ringtide/common";
+import { BodyBudget, HttpServer, type Route } from "@ringtide/http";
+import type { Caller, Door, DoorHost } from "@ringtide/session";
+import type { Pages } from "../../monitoring/pages.ts";
+import { HttpLogIns } from "./log-in.ts";
+import { httpPortRoutes, influxPortRoutes } from "./routes.ts";
+
+/** The request bodies in progress may take this share of `memory_budget_bytes`, in addition to it. */
+const BODY_SHARE = 1 / 8;
+
+type HttpDoorName = "http" | "influx";
+
+/** Returns the listeners of `http_port` and `influx_port`. They open early, and answer 503 until the node serves. */
+export function httpDoors(pages: Pages): Readonly<Record<HttpDoorName, Door>> {
+  let budget: BodyBudget | undefined;
+  const doorOf = (door: HttpDoorName, routes: (host: DoorHost) => readonly Route<Caller>[]): Door => ({
+    isEarly: true,
+    async open(host) {
+      const { config, clock, logger, openPort } = host;
+      budget ??= new BodyBudget(config.memoryBudgetBytes * BODY_SHARE);
+      const logIns = new HttpLogIns(host, door);
+      const server = await HttpServer.open({
+        clock,
+        openPort,
+        budget,
+        routes: () => routes(host),
+        logIn: (request) => logIns.logIn(request),
+        limits: { maxRequests: config.maxConcurrentClientNum, unreadMs: config.sessionTimeoutMs },
+        access: {
+          origins: config.httpOrigins,
+          needsPassword: config.httpNeedsPassword,
+          nodeNames: [hostname(), config.clusterRpcIp, config.bindAddress, ...config.seedNodes.map(({ host }) => host)],
+        },
+      });
+      if (server !== undefined) logger.info(`serving HTTP on ${DOORS[door].port}`, { ...server.address });
+      return {
+        port: server?.address.port,
+        drain: async (graceMs) => server?.drain(graceMs),
+        close: async (graceMs) => server?.close(graceMs),
+      };
+    },
+  });
+  return { http: doorOf("http", (host) => httpPortRoutes(host, pages)), influx: doorOf("influx", influxPortRoutes) };
+}

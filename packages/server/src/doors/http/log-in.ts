@@ -1,0 +1,50 @@
+import { type DoorName, hasCode, RingtideError } from "@ringtide/common";
+import { credentialsOf, type HttpRequest, type LoggedIn } from "@ringtide/http";
+import type { Caller, DoorHost, Principal } from "@ringtide/session";
+
+/** Every request logs in, so a user's logins from one host are audited only once in this period. */
+const AUDIT_PERIOD_MS = 3_600_000;
+/** The limit on remembered pairs of user and host. Reaching it starts a new period. */
+const MAX_AUDITED = 100_000;
+
+/** Authenticates the requests of one HTTP port. */
+export class HttpLogIns {
+  readonly #host: DoorHost;
+  readonly #door: DoorName;
+  readonly #audited = new Set<string>();
+  #periodEndMs = Number.NEGATIVE_INFINITY;
+
+  constructor(host: DoorHost, door: DoorName) {
+    this.#host = host;
+    this.#door = door;
+  }
+
+  async logIn(request: HttpRequest): Promise<LoggedIn<Caller>> {
+    const node = this.#host.serving();
+    const { user, password, isUnreadable } = credentialsOf(request);
+    try {
+      const principal = await node.sessions.logIn({ user, password, from: request.from, door: this.#door });
+      const hasPassword = principal.credential !== undefined;
+      if (hasPassword && this.#isDueForAudit(principal)) node.sessions.noteLogIn(principal);
+      return { caller: { node, principal }, hasPassword };
+    } catch (error) {
+      if (!isUnreadable || !hasCode(error, "UNAUTHENTICATED")) throw error;
+      throw new RingtideError(
+        "UNAUTHENTICATED",
+        "the Authorization header names no user: use basic authentication, or USER:PASSWORD as the token",
+      );
+    }
+  }
+
+  #isDueForAudit({ name, from }: Principal): boolean {
+    const nowMs = this.#host.clock.monotonicMs();
+    if (nowMs >= this.#periodEndMs || this.#audited.size >= MAX_AUDITED) {
+      this.#audited.clear();
+      this.#periodEndMs = nowMs + AUDIT_PERIOD_MS;
+    }
+    const key = `${from.slice(0, from.lastIndexOf(":"))} ${name}`;
+    if (this.#audited.has(key)) return false;
+    this.#audited.add(key);
+    return true;
+  }
+}

@@ -1,0 +1,29 @@
+import type { LocalClusterState } from "@ringtide/cli";
+
+/** Returns the base URL of a node's `http_port` or `influx_port`. Nodes are numbered from 0. */
+export function urlOf({ nodes }: LocalClusterState, port: "http" | "influx" = "http", node = 0): string {
+  const address = nodes[node]?.[port];
+  if (address === undefined) throw new Error(`node ${node} has no ${port} port`);
+  return `http://${address}`;
+}
+
+/** Returns the header for basic authentication. */
+export function basic(user: string, password: string): { readonly authorization: string } {
+  return { authorization: `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}` };
+}
+
+export interface Answer {
+  readonly status: number;
+  readonly headers: Headers;
+  readonly text: string;
+}
+
+/** Sends a POST, or a GET if there is no body, and reads the whole response. */
+export async function send(
+  url: string,
+  body?: string | Uint8Array,
+  headers: Readonly<Record<string, string>> = {},
+): Promise<Answer> {
+  const response = await fetch(url, { headers, ...(body !== undefined && { method: "POST", body }) });
+  return { status: response.status, headers: response.headers, text: await response.text() };
+}
