@@ -14,6 +14,8 @@ export interface Door {
 export interface OpenDoor {
   /** The port on which it listens, if any. */
   readonly port: number | undefined;
+  /** For an early listener: ends the calls that use sessions, before these shut down. Gives them `graceMs` to finish. */
+  drain?(graceMs: number): Promise<void>;
   /** Gives running calls `graceMs` to finish. */
   close(graceMs: number): Promise<void>;
 }

@@ -53,7 +53,10 @@ export class Doors {
   /** Gives running calls `graceMs` to finish. */
   async close(which: "early" | "clients", graceMs: number): Promise<void> {
     const closing = this.#doors.filter(([, door]) => door.isEarly === (which === "early"));
-    await Promise.all(closing.map(async ([name]) => this.#open.get(name)?.close(graceMs)));
+    await Promise.all([
+      ...closing.map(async ([name]) => this.#open.get(name)?.close(graceMs)),
+      ...Array.from(this.#open.values(), async (open) => open.drain?.(graceMs)),
+    ]);
   }
 
   #hostOf(door: DoorName): DoorHost {
