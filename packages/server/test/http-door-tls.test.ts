@@ -5,7 +5,7 @@ import { freePort } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { HOST, unformedNode } from "../../../test/support/doors.ts";
 import { authority, certificatesOf, keepLines } from "../../../test/support/tls.ts";
-import { httpDoor } from "../src/doors/http-door.ts";
+import { httpDoors } from "../src/doors/http/doors.ts";
 import { textPage } from "../src/monitoring/pages.ts";
 
 /** Returns the status and text of the page, or the connection's error. */
@@ -33,11 +33,11 @@ it.each([
   const { logger, lines } = keepLines();
   const tls = { certificates: await certificatesOf(), isRequired: mode === "required", asksCertificate: false };
   const rules = mode === "off" ? {} : { tls };
-  const door = await httpDoor({ "/works": () => textPage(200, "yes") }).open(
+  const door = await httpDoors({ "/works": () => textPage(200, "yes") }).http.open(
     unformedNode("http", { port, rules, logger }),
   );
   onTestFinished(() => door.close(0));
   for (let i = 0; i < 3; i++) expect(await get(port, isTls)).toMatch(expected);
   const refusals = lines.filter(({ level }) => level === "warn").map(({ fields }) => fields["code"]);
-  expect(refusals).toEqual(mode === "required" && !isTls ? ["TLS_FAILED", "TLS_FAILED", "TLS_FAILED"] : []);
+  expect(refusals).toEqual(typeof expected === "string" ? [] : Array(3).fill(isTls ? "REQUEST_INVALID" : "TLS_FAILED"));
 });

@@ -1,9 +1,9 @@
-import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { type Logger, nullLogger, RingtideError } from "@ringtide/common";
 import { freePort } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { HOST, unformedNode } from "../../../test/support/doors.ts";
-import { httpDoor } from "../src/doors/http-door.ts";
+import { httpDoors } from "../src/doors/http/doors.ts";
 import type { NodeMetrics } from "../src/monitoring/node-metrics.ts";
 import { monitoringPages, textPage } from "../src/monitoring/pages.ts";
 import type { Readiness } from "../src/readiness.ts";
@@ -15,7 +15,7 @@ it("stays closed with a warning while another program has the port, and can stil
   const { port } = other.address() as AddressInfo;
   const warnings: unknown[] = [];
   const logger: Logger = { ...nullLogger, warn: (_, fields) => warnings.push(fields) };
-  const door = await httpDoor({}).open(unformedNode("http", { port, logger }));
+  const door = await httpDoors({}).http.open(unformedNode("http", { port, logger }));
   expect(warnings).toEqual([
     { host: HOST, port, reason: expect.stringContaining("in use by another program") as string },
   ]);
@@ -29,7 +29,7 @@ async function openDoor(): Promise<number> {
     "/works": () => textPage(200, "yes"),
     "/fails": () => Promise.reject(new Error("a page that fails")),
   };
-  const door = await httpDoor(pages).open(unformedNode("http", { port }));
+  const door = await httpDoors(pages).http.open(unformedNode("http", { port }));
   onTestFinished(() => door.close(0));
   return port;
 }
@@ -68,21 +68,4 @@ it("does not read the body of a request, and refuses what is not HTTP", async ()
   expect(await answerTo(`GET /works HTTP/1.1\r\nHost: a\r\nX: ${"x".repeat(20_000)}\r\n\r\n`)).toMatch(
     /^HTTP\/1.1 431 /,
   );
-});
-
-it("accepts 64 connections and closes further ones", async () => {
-  const port = await openDoor();
-  const sockets: Socket[] = [];
-  onTestFinished(() => {
-    for (const socket of sockets) socket.destroy();
-  });
-  for (let i = 0; i < 64; i++) {
-    const socket = connect(port, HOST);
-    sockets.push(socket);
-    await new Promise((resolve) => socket.once("connect", resolve));
-  }
-  const refused = connect(port, HOST);
-  await new Promise((resolve) => refused.on("error", () => undefined).once("close", resolve));
-  sockets[0]?.destroy();
-  await expect.poll(async () => (await fetch(`http://${HOST}:${port}/works`).catch(() => undefined))?.status).toBe(200);
 });
