@@ -21,6 +21,7 @@ import { QueryGate } from "./query-gate.ts";
 import type { Numbering, StatementRequest, StatementResult } from "./requests.ts";
 import { SchemaExport } from "./schema-export/schema-export.ts";
 import { type OpenRequest, Session } from "./session.ts";
+import { SharedSessions } from "./shared-sessions.ts";
 import { type Executors, execute } from "./statements.ts";
 import { StorageGroupStatements } from "./storage-groups.ts";
 import { TemplateChanges } from "./templates/changes.ts";
@@ -34,6 +35,8 @@ function namesOf({ device, layout }: PlainRow) {
 
 /** A node's sessions, statements and inserts. Every listener translates its protocol to these calls. */
 export class SessionService {
+  /** For listeners whose clients have no sessions of their own. */
+  readonly shared: SharedSessions;
   readonly #options: SessionServiceOptions;
   readonly #sessions: OpenSessions;
   readonly #executors: Executors;
@@ -56,6 +59,9 @@ export class SessionService {
         return options.sessionTimeoutMs;
       },
     });
+    const { clock, random } = options;
+    const open = (request: OpenRequest) => this.open(request);
+    this.shared = new SharedSessions({ clock, random, guard: this.#guard, open });
     const gate = new QueryGate({
       clock: options.clock,
       queryMemoryBytes: options.queryMemoryBytes,
@@ -198,6 +204,16 @@ export class SessionService {
     return this.#insert(session, session.request(numbering), rows, isAligned);
   }
 
+  /** Like `insert`, with a request number from `SharedSessions`. */
+  insertNumbered(session: Session, request: RequestId, rows: Encoded): Promise<Written> {
+    return this.#insert(session, request, rows, false);
+  }
+
+  /** True if this node knows that the user may insert at `path`. `require` has the last word on a refusal. */
+  mayInsert({ name }: Principal, path: string): boolean {
+    return name === ROOT_USER || this.#options.cluster.metaState.access.may(name, "INSERT_TIMESERIES", path);
+  }
+
   #insert(session: Session, request: RequestId | undefined, what: Encoded, isAligned: boolean): Promise<Written> {
     const { principal } = session;
     const { rights, limits } = this.#guard;
@@ -211,7 +227,8 @@ export class SessionService {
     if (!limits.limitsCalls && missing() === undefined) return write();
     const bytes =
       what.kind === "plain" ? plainBytes(what.rows) : what.blocks.reduce((sum, { block }) => sum + block.length, 0);
-    return rights.require(principal, missing, "an insert").then(() => this.#guard.limited(session, bytes, write));
+    const limited = () => this.#guard.limited(session, bytes, write, request?.waitsForRoom);
+    return rights.require(principal, missing, "an insert").then(limited);
   }
 
   /** Returns the note on already expired rows, for responses that have no field for their count. */
@@ -224,15 +241,23 @@ export class SessionService {
     return takeImport(sent, { cluster: this.#options.cluster, guard: this.#guard });
   }
 
-  /** Inserts columnar rows. Columns that their series reject are omitted and listed in the result. */
-  insertColumns(session: Session, rows: readonly SentRows[], isAligned = false): Promise<ColumnsWritten> {
+  /**
+   * Inserts columnar rows. Columns that their series reject are omitted and listed in the result. Concurrent writes of
+   * one session need `nextRequest` from `SharedSessions`.
+   */
+  insertColumns(
+    session: Session,
+    rows: readonly SentRows[],
+    isAligned = false,
+    nextRequest = () => session.nextRequest(),
+  ): Promise<ColumnsWritten> {
     const { clock, cluster } = this.#options;
     return writeColumns(rows, {
       clock,
       encoderVersion: cluster.metaState.encoderVersion,
       castsNumbers: session.dialect.writes.castsNumbers,
       write: (what, request) => this.#insert(session, request, what, isAligned),
-      nextRequest: () => session.nextRequest(),
+      nextRequest,
     });
   }
 
@@ -240,13 +265,18 @@ export class SessionService {
    * Inserts rows for an IoTDB client, converting values to the types of their series. TYPE_MISMATCH or
    * VALUE_OUT_OF_RANGE lists the measurements that could not be converted; the others are written.
    */
-  async insertRows(session: Session, rows: readonly WrittenRow[], isAligned = false): Promise<Written> {
+  async insertRows(
+    session: Session,
+    rows: readonly WrittenRow[],
+    isAligned = false,
+    nextRequest = () => session.nextRequest(),
+  ): Promise<Written> {
     const { rights } = this.#guard;
     const { principal } = session;
     await rights.require(principal, () => rights.missingForSeries(principal.name, rows), "an insert");
     const how = { isAligned, aliasesCount: rights.aliasesCount(principal.name, "INSERT_TIMESERIES", rows) };
     return this.#guard.limited(session, bytesOfRows(rows), () =>
-      this.#executors.writes.insertWhatFits(session, rows, how),
+      this.#executors.writes.insertWhatFits(session, rows, how, nextRequest),
     );
   }
 

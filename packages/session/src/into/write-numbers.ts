@@ -18,20 +18,30 @@ export class WriteNumbers {
     return this.#last;
   }
 
-  async write<T>(send: (request: RequestId) => Promise<T>): Promise<T> {
+  /** The count of numbers from the oldest write in flight to the newest. A group must remember that many outcomes. */
+  get span(): number {
+    const [oldest] = this.#open;
+    return oldest === undefined ? 0 : this.#last - oldest + 1;
+  }
+
+  /** Numbers a write, which is in flight until `end` is called. */
+  begin(): RequestId {
     const sequence = ++this.#last;
     const [oldest = sequence] = this.#open;
     this.#open.add(sequence);
+    return { session: this.#session, sequence, acknowledged: oldest - 1, retry: false, waitsForRoom: true };
+  }
+
+  end({ sequence }: RequestId): void {
+    this.#open.delete(sequence);
+  }
+
+  async write<T>(send: (request: RequestId) => Promise<T>): Promise<T> {
+    const request = this.begin();
     try {
-      return await send({
-        session: this.#session,
-        sequence,
-        acknowledged: oldest - 1,
-        retry: false,
-        waitsForRoom: true,
-      });
+      return await send(request);
     } finally {
-      this.#open.delete(sequence);
+      this.end(request);
     }
   }
 }

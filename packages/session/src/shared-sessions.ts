@@ -1,0 +1,114 @@
+import { type Clock, msText, type Random, type RequestId, RingtideError, randomId, within } from "@ringtide/common";
+import { MAX_OUTCOMES } from "@ringtide/engine";
+import type { Principal } from "./access/principal.ts";
+import type { DialectName } from "./dialects/dialect.ts";
+import { WriteNumbers } from "./into/write-numbers.ts";
+import type { OpenRequest, Session } from "./session.ts";
+
+/** Leaves time to respond within 4 s. Telegraf gives up after 5 s. */
+const ANSWER_MS = 3800;
+/** The limit on the memory of all writes in flight, including those whose clients no longer wait. */
+const MAX_BYTES = 256 * 1024 * 1024;
+/** The memory of a write apart from its rows. */
+const WRITE_BYTES = 8 * 1024;
+/** The limit on number sequences. Each one takes an entry in the request table of every group. */
+const MAX_SEQUENCES = 64;
+/** The limit on remembered session ids. A session whose id is forgotten is closed once it is idle. */
+const MAX_IDS = 10_000;
+
+interface SharedSessionsParts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly guard: { requireCurrent(principal: Principal): void };
+  readonly open: (request: OpenRequest) => Session;
+}
+
+/** The arguments for the inserts of one write. Its request numbers stay valid until the write ends. */
+export interface SharedWrite {
+  readonly session: Session;
+  readonly nextRequest: () => RequestId;
+}
+
+/**
+ * Sessions for clients that have none of their own, as in HTTP and MQTT. All requests of one user on one port and in
+ * one dialect share a session, so any number of them counts once against `max_sessions_per_user`.
+ */
+export class SharedSessions {
+  readonly #parts: SharedSessionsParts;
+  readonly #ids = new Map<string, number>();
+  readonly #sequences: WriteNumbers[] = [];
+  #bytes = 0;
+
+  constructor(parts: SharedSessionsParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Returns the user's session, and reopens it if it was closed for being idle. Do not keep it or change its zone.
+   * Throws UNAUTHENTICATED if the password has changed since this login.
+   */
+  sessionOf(principal: Principal, dialect: DialectName = "ringtide"): Session {
+    const { clock, random, guard, open } = this.#parts;
+    guard.requireCurrent(principal);
+    const key = `${principal.door} ${dialect} ${principal.name}`;
+    const id = this.#ids.get(key) ?? randomId(random);
+    if (this.#ids.size >= MAX_IDS) this.#ids.clear();
+    this.#ids.set(key, id);
+    const session = open({ session: id, principal, zone: "", dialect });
+    session.lastUsedMs = clock.monotonicMs();
+    return session;
+  }
+
+  /**
+   * Runs a write concurrently with the user's other writes, and counts its `bytes` until it ends. Throws OVERLOADED if
+   * too much is in flight. Pass the result to `inTime` if a client waits for it.
+   */
+  async write<T>(
+    principal: Principal,
+    { bytes, dialect }: { readonly bytes: number; readonly dialect?: DialectName },
+    act: (write: SharedWrite) => Promise<T>,
+  ): Promise<T> {
+    const session = this.sessionOf(principal, dialect);
+    const sizeBytes = bytes + WRITE_BYTES;
+    if (this.#bytes > 0 && this.#bytes + sizeBytes > MAX_BYTES)
+      throw new RingtideError("OVERLOADED", `${this.#bytes} bytes of writes are in progress on this node: retry later`);
+    const taken: (readonly [WriteNumbers, RequestId])[] = [];
+    const nextRequest = (): RequestId => {
+      const numbers = this.#sequenceWithRoom();
+      const request = numbers.begin();
+      taken.push([numbers, request]);
+      return request;
+    };
+    this.#bytes += sizeBytes;
+    try {
+      return await act({ session, nextRequest });
+    } finally {
+      this.#bytes -= sizeBytes;
+      for (const [numbers, request] of taken) numbers.end(request);
+    }
+  }
+
+  /** Waits for a write, but throws WRITE_TIMEOUT before the client gives up. The write then continues. */
+  inTime<T>(writing: Promise<T>): Promise<T> {
+    const late = () =>
+      new RingtideError(
+        "WRITE_TIMEOUT",
+        `the write was not committed within ${msText(ANSWER_MS)}, and may still take effect: send it again`,
+      );
+    return within(writing, this.#parts.clock, ANSWER_MS, late);
+  }
+
+  /**
+   * A group remembers a limited span of each sequence. A write that waits for one group holds its sequence back, so
+   * later writes continue in another.
+   */
+  #sequenceWithRoom(): WriteNumbers {
+    const known = this.#sequences.find(({ span }) => span < MAX_OUTCOMES);
+    if (known !== undefined) return known;
+    if (this.#sequences.length >= MAX_SEQUENCES)
+      throw new RingtideError("OVERLOADED", "too many writes are in progress on this node: retry later");
+    const numbers = new WriteNumbers(randomId(this.#parts.random));
+    this.#sequences.push(numbers);
+    return numbers;
+  }
+}
