@@ -300,6 +300,11 @@ export class DataRouter {
     return { slot, group, nodes: table.plan(group)?.members ?? [] };
   }
 
+  localSchemaOf(device: string): OwnSchema | undefined {
+    const { table, formation } = this.#parts.metaState;
+    return this.#parts.schemaOf(table.groupOfSlot(slotOf(device, formation.slotStrategy)));
+  }
+
   async flush(): Promise<void> {
     const { metaState, coordinator } = this.#parts;
     await Promise.all(metaState.table.groups.map(({ group }) => coordinator.flush(group)));

@@ -1,0 +1,272 @@
+import type { ErrorCode } from "@ringtide/common";
+import type { DeviceRows } from "@ringtide/session";
+import {
+  type Column,
+  columnFromValues,
+  DataType,
+  MAX_BLOCK_COLUMNS,
+  type PlainRow,
+  plainRow,
+  type SeriesType,
+  storedType,
+  typeName,
+  type Value,
+} from "@ringtide/tsfile";
+import { converted } from "./conversion.ts";
+import type { Layout, RowBatch } from "./row-batch.ts";
+
+/** Why values are not written. The message names the series. */
+export interface Reason {
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
+/** A value, row or line that was not written. */
+export interface Refusal extends Reason {
+  /** The number of its line or message. */
+  readonly origin: number;
+}
+
+/** The type in which a field's values are sent, or the reason to send none. */
+type Verdict = SeriesType | Reason;
+
+/** The values of one measurement. */
+interface Field {
+  readonly name: string;
+  readonly cells: number[];
+  /** For each cell, the position of its row among the device's rows. */
+  readonly places: number[];
+}
+
+/** The types that a device's series probably have. */
+export interface Hints {
+  typeOf(measurement: string): SeriesType | undefined;
+  /** True if a value that does not fit may be refused without asking the leader. */
+  readonly isTrusted: boolean;
+}
+
+/** If a block would have more than this many cells per value, each field gets its own block. */
+const MAX_SPARSENESS = 16;
+
+/** The rows of one device in a batch, and the types in which their values are sent. */
+export class DeviceValues {
+  readonly device: string;
+  readonly rows: number[] = [];
+  readonly #batch: RowBatch;
+  readonly #layouts: Layout[] = [];
+  /** What is certain about some fields. */
+  #judged: Map<string, Verdict> | undefined;
+  /** The verdicts for the next attempt. Undefined if all values are sent as they are, which is the usual case. */
+  #verdicts: Map<string, Verdict> | undefined;
+  #fields: readonly Field[] | undefined;
+
+  constructor(batch: RowBatch, device: string) {
+    this.#batch = batch;
+    this.device = device;
+  }
+
+  add(row: number): void {
+    const layout = this.#batch.layouts[row] as Layout;
+    this.rows.push(row);
+    // Looking only at the latest layouts keeps this fast, and a repeated layout does no harm.
+    const layouts = this.#layouts;
+    if (layouts.at(-1) !== layout && !layouts.includes(layout, -8)) layouts.push(layout);
+  }
+
+  /** Splits the rows into earlier and later ones. */
+  halves(): readonly DeviceValues[] {
+    const middle = this.rows.length >>> 1;
+    return [this.rows.slice(0, middle), this.rows.slice(middle)].map((rows) => {
+      const half = new DeviceValues(this.#batch, this.device);
+      for (const row of rows) half.add(row);
+      half.#judged = new Map(this.#judged);
+      return half;
+    });
+  }
+
+  get measurements(): readonly string[] {
+    const [first] = this.#layouts;
+    if (first !== undefined && this.#layouts.length === 1) return first.measurements;
+    return Array.from(new Set(this.#layouts.flatMap(({ measurements }) => measurements)));
+  }
+
+  /** Records a field's type or refusal. Returns false if that changes nothing. A refusal is final. */
+  judge(measurement: string, verdict: Verdict): boolean {
+    const before = this.#judged?.get(measurement);
+    if (before === verdict || typeof before === "object") return false;
+    this.#judged = (this.#judged ?? new Map<string, Verdict>()).set(measurement, verdict);
+    return true;
+  }
+
+  refuseAll(reason: Reason): void {
+    for (const name of this.measurements) this.judge(name, reason);
+  }
+
+  get isRefused(): boolean {
+    return this.measurements.every((name) => typeof this.#judged?.get(name) === "object");
+  }
+
+  /** Chooses the types for the next attempt. Returns true if the hints know all series that it sends. */
+  settle(hints: Hints): boolean {
+    let knowsAll = true;
+    let isUsual = this.#judged === undefined;
+    for (const { measurements, types } of this.#layouts)
+      for (let i = 0; i < types.length; i++) {
+        const hint = hints.typeOf(measurements[i] as string);
+        if (hint === types[i]) continue;
+        knowsAll &&= hint !== undefined || typeof this.#judged?.get(measurements[i] as string) === "object";
+        isUsual &&= hint === undefined && this.#layouts.length === 1;
+      }
+    this.#verdicts = isUsual
+      ? undefined
+      : new Map(this.#allFields().map((field) => [field.name, this.#verdictOn(field, hints)]));
+    return knowsAll;
+  }
+
+  #verdictOn({ name, cells }: Field, hints: Hints): Verdict {
+    const batch = this.#batch;
+    const judged = this.#judged?.get(name);
+    if (judged !== undefined) return judged;
+    const hint = hints.typeOf(name);
+    if (hint !== undefined && (hints.isTrusted || cells.every((cell) => this.#fits(cell, hint)))) return hint;
+    // The first value decides, except that integers give way to floats.
+    const first = batch.typeAt(cells[0] as number);
+    const widens = first === DataType.INT64 && cells.some((cell) => batch.typeAt(cell) === DataType.DOUBLE);
+    return widens ? DataType.DOUBLE : first;
+  }
+
+  #fits(cell: number, verdict: Verdict): boolean {
+    if (typeof verdict === "object") return false;
+    return this.#batch.typeAt(cell) === verdict || converted(this.#batch.valueAt(cell), verdict) !== undefined;
+  }
+
+  #allFields(): readonly Field[] {
+    this.#fields ??= this.#layouts.length === 1 ? this.#uniformFields() : this.#mixedFields();
+    return this.#fields;
+  }
+
+  #uniformFields(): readonly Field[] {
+    const { starts } = this.#batch;
+    const places = this.rows.map((_, place) => place);
+    const firsts = this.rows.map((row) => starts[row] as number);
+    return this.measurements.map((name, i) => ({ name, places, cells: firsts.map((first) => first + i) }));
+  }
+
+  #mixedFields(): readonly Field[] {
+    const { starts, layouts } = this.#batch;
+    const fields = new Map(this.measurements.map((name): [string, Field] => [name, { name, cells: [], places: [] }]));
+    this.rows.forEach((row, place) => {
+      (layouts[row] as Layout).measurements.forEach((name, i) => {
+        const { cells, places } = fields.get(name) as Field;
+        cells.push((starts[row] as number) + i);
+        places.push(place);
+      });
+    });
+    return Array.from(fields.values());
+  }
+
+  /** Returns the rows unencoded, or undefined if one of them needs a block. */
+  asPlainRows(): readonly PlainRow[] | undefined {
+    const batch = this.#batch;
+    const plain: PlainRow[] = [];
+    for (const row of this.rows) {
+      const layout = batch.layouts[row] as Layout;
+      const start = batch.starts[row] as number;
+      const values = layout.types.map((_, i) => batch.valueAt(start + i));
+      const sent = this.#verdicts === undefined ? undefined : fitting(layout, values, this.#verdicts);
+      if (sent?.values.length === 0) continue;
+      const { measurements, types } = sent ?? layout;
+      const one = plainRow({ device: this.device, measurements, types }, batch.timeOf(row), sent?.values ?? values);
+      if (one === undefined) return undefined;
+      plain.push(one);
+    }
+    return plain;
+  }
+
+  /** Returns the values as tablets. A series is in only one of them, so their order does not matter. */
+  asTablets(): readonly DeviceRows[] {
+    const fields = this.#allFields().flatMap((field) => this.#fittingPart(field));
+    const values = fields.reduce((sum, { cells }) => sum + cells.length, 0);
+    if (values === 0) return [];
+    const isDense = fields.length * this.rows.length <= MAX_SPARSENESS * values && fields.length <= MAX_BLOCK_COLUMNS;
+    return isDense ? [this.#tablet(fields)] : fields.map((field) => this.#tablet([field]));
+  }
+
+  #fittingPart(field: Field): readonly Field[] {
+    const verdict = this.#verdicts?.get(field.name);
+    if (verdict === undefined) return [field];
+    const fits = field.cells.map((cell) => this.#fits(cell, verdict));
+    const kept = (numbers: readonly number[]): number[] => numbers.filter((_, i) => fits[i]);
+    return fits.includes(true) ? [{ name: field.name, cells: kept(field.cells), places: kept(field.places) }] : [];
+  }
+
+  #tablet(fields: readonly Field[]): DeviceRows {
+    const batch = this.#batch;
+    const full = fields.find(({ places }) => places.length === this.rows.length);
+    const places = full?.places ?? Array.from(new Set(fields.flatMap((field) => field.places))).sort((a, b) => a - b);
+    const timeCells = places.map((place) => batch.timeCellOf(this.rows[place] as number));
+    return {
+      device: this.device,
+      measurements: fields.map(({ name }) => name),
+      times: batch.column(DataType.INT64, timeCells).values as BigInt64Array,
+      columns: fields.map((field) => this.#column(field, places)),
+    };
+  }
+
+  #column(field: Field, places: readonly number[]): Column {
+    const batch = this.#batch;
+    let next = 0;
+    const cells =
+      field.cells.length === places.length
+        ? field.cells
+        : places.map((place) => (field.places[next] === place ? (field.cells[next++] as number) : -1));
+    const own = batch.typeAt(field.cells[0] as number);
+    const type = this.#verdicts?.get(field.name) as SeriesType | undefined;
+    if (type === undefined || field.cells.every((cell) => batch.typeAt(cell) === storedType(type)))
+      return batch.column(own, cells);
+    return columnFromValues(
+      type,
+      cells.map((cell) => (cell < 0 ? null : converted(batch.valueAt(cell), type))),
+    );
+  }
+
+  /** Reports the values that the last attempt left out, and returns the number of those that it sent. */
+  tally(refuse: (refusal: Refusal) => void): number {
+    const batch = this.#batch;
+    if (this.#verdicts === undefined)
+      return this.rows.reduce((sum, row) => sum + (batch.layouts[row] as Layout).types.length, 0);
+    let points = 0;
+    for (const { name, cells, places } of this.#allFields()) {
+      const verdict = this.#verdicts.get(name) as Verdict;
+      cells.forEach((cell, i) => {
+        if (this.#fits(cell, verdict)) points++;
+        else {
+          const { code, message } = typeof verdict === "object" ? verdict : this.#mismatch(name, verdict, cell);
+          refuse({ origin: batch.origins[this.rows[places[i] as number] as number] as number, code, message });
+        }
+      });
+    }
+    return points;
+  }
+
+  #mismatch(measurement: string, type: SeriesType, cell: number): Reason {
+    const value = this.#batch.valueAt(cell);
+    const shown = typeof value === "string" ? "a string" : String(value);
+    const message = `${this.device}.${measurement} is ${typeName(type)}, but the value is ${shown}`;
+    return { code: "TYPE_MISMATCH", message };
+  }
+}
+
+/** Converts the values of a row, and leaves out those that are refused. */
+function fitting(layout: Layout, given: readonly Value[], verdicts: ReadonlyMap<string, Verdict>) {
+  const kept = { measurements: [] as string[], types: [] as SeriesType[], values: [] as Value[] };
+  layout.measurements.forEach((name, i) => {
+    const type = verdicts.get(name);
+    const value = typeof type === "number" ? converted(given[i] as Value, type) : undefined;
+    if (typeof type !== "number" || value === undefined) return;
+    kept.measurements.push(name);
+    kept.types.push(type);
+    kept.values.push(value);
+  });
+  return kept;
+}

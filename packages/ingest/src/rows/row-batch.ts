@@ -1,0 +1,222 @@
+import { assert, ByteCache, utf8Bytes } from "@ringtide/common";
+import { type Column, DataType, pooledValues, presenceBytes, setBit, type Value } from "@ringtide/tsfile";
+
+/** The types that foreign protocols have. */
+export type FieldType = (typeof DataType)["BOOLEAN" | "INT64" | "DOUBLE" | "TEXT"];
+
+/** The distinct measurements of a row, as path nodes, and the types of its values. Rows share their layouts. */
+export interface Layout {
+  readonly measurements: readonly string[];
+  readonly types: readonly FieldType[];
+}
+
+const layouts = new ByteCache<Layout>(4 * 1024 * 1024);
+
+/** Returns the same object for equal layouts, as long as it is cached. Batches are written faster with those. */
+export function layoutFor(measurements: readonly string[], types: readonly FieldType[]): Layout {
+  const key = `${types.join("")}.${measurements.join(".")}`;
+  const known = layouts.get(key);
+  if (known !== undefined) return known;
+  assert(measurements.length > 0 && measurements.length === types.length, "a layout has a type for each measurement");
+  assert(new Set(measurements).size === measurements.length, "the measurements of a layout are distinct");
+  const layout = { measurements: [...measurements], types: [...types] };
+  layouts.put(key, layout, 2 * key.length + 48 * types.length);
+  return layout;
+}
+
+/** Estimates of the memory that a row and a value take until they are written. */
+const ROW_BYTES = 96;
+const CELL_BYTES = 16;
+const TWO_32 = 2 ** 32;
+
+const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/**
+ * Rows of any devices, in arrival order. Add the values of a row, then call `endRow`. A value takes one 8-byte cell of
+ * a typed array. Writing does not change the batch, so it can be written again.
+ */
+export class RowBatch {
+  readonly devices: string[] = [];
+  readonly layouts: Layout[] = [];
+  /** For each row, the number of its line or message. */
+  readonly origins: number[] = [];
+  /** For each row, its first cell. The row's time is in the cell after its values. */
+  readonly starts: number[] = [];
+  #types = new Uint8Array(256);
+  #doubles = new Float64Array(256);
+  #integers = new BigInt64Array(this.#doubles.buffer);
+  /** Two per cell, low half first. For a text, they are its start and end in `#texts`. */
+  #words = new Int32Array(this.#doubles.buffer);
+  #texts = new Uint8Array(0);
+  #textBytes = 0;
+  #cells = 0;
+  #rowStart = 0;
+  #rowTextStart = 0;
+
+  get rows(): number {
+    return this.starts.length;
+  }
+
+  /** An estimate of the memory that the batch takes while it is written. */
+  get sizeBytes(): number {
+    return ROW_BYTES * this.starts.length + CELL_BYTES * this.#cells + this.#textBytes;
+  }
+
+  addDouble(value: number): void {
+    const cell = this.#newCell(DataType.DOUBLE);
+    this.#doubles[cell] = value;
+  }
+
+  /** Takes a safe integer, or a bigint that fits in 64 bits. */
+  addInteger(value: number | bigint): void {
+    const cell = this.#newCell(DataType.INT64);
+    if (typeof value === "bigint") this.#integers[cell] = value;
+    else {
+      this.#words[2 * cell] = value;
+      this.#words[2 * cell + 1] = Math.floor(value / TWO_32);
+    }
+  }
+
+  addBoolean(value: boolean): void {
+    const cell = this.#newCell(DataType.BOOLEAN);
+    this.#words[2 * cell] = value ? 1 : 0;
+  }
+
+  /** The text must be well formed. */
+  addText(text: string): void {
+    const bytes = utf8Bytes(text);
+    this.addUtf8(bytes, 0, bytes.length);
+  }
+
+  /** Adds a text from bytes, which must be valid UTF-8. */
+  addUtf8(bytes: Uint8Array, from: number, to: number): void {
+    const cell = this.#newCell(DataType.TEXT);
+    const start = this.#textBytes;
+    this.#textBytes += to - from;
+    if (this.#textBytes > this.#texts.length) {
+      const texts = new Uint8Array(2 * this.#textBytes + 256);
+      texts.set(this.#texts);
+      this.#texts = texts;
+    }
+    copyBytes(bytes, from, to, this.#texts, start);
+    this.#words[2 * cell] = start;
+    this.#words[2 * cell + 1] = this.#textBytes;
+  }
+
+  /** Reduces the unfinished row to the values at these ascending positions. */
+  keepValues(positions: readonly number[]): void {
+    const start = this.#rowStart;
+    for (const [to, from] of positions.entries()) {
+      this.#integers.copyWithin(start + to, start + from, start + from + 1);
+      this.#types[start + to] = this.#types[start + from] as number;
+    }
+    this.#cells = start + positions.length;
+  }
+
+  /**
+   * Makes a row of the values added since the last one. `time` is in the cluster's precision. If a device has several
+   * rows with one time, the later one wins, field by field.
+   */
+  endRow(device: string, layout: Layout, time: number | bigint, origin: number): void {
+    assert(this.#cells - this.#rowStart === layout.types.length, "a row has a value for each measurement");
+    this.addInteger(time);
+    this.devices.push(device);
+    this.layouts.push(layout);
+    this.origins.push(origin);
+    this.starts.push(this.#rowStart);
+    this.#rowStart = this.#cells;
+    this.#rowTextStart = this.#textBytes;
+  }
+
+  /** Discards the values added since the last row. */
+  dropRow(): void {
+    this.#cells = this.#rowStart;
+    this.#textBytes = this.#rowTextStart;
+  }
+
+  #newCell(type: FieldType): number {
+    if (this.#cells === this.#types.length) this.#grow();
+    this.#types[this.#cells] = type;
+    return this.#cells++;
+  }
+
+  #grow(): void {
+    const types = new Uint8Array(4 * this.#cells);
+    const words = new Int32Array(2 * types.length);
+    types.set(this.#types);
+    words.set(this.#words);
+    this.#types = types;
+    this.#words = words;
+    this.#doubles = new Float64Array(words.buffer);
+    this.#integers = new BigInt64Array(words.buffer);
+  }
+
+  timeCellOf(row: number): number {
+    return (this.starts[row + 1] ?? this.#rowStart) - 1;
+  }
+
+  timeOf(row: number): bigint {
+    return this.#integers[this.timeCellOf(row)] as bigint;
+  }
+
+  typeAt(cell: number): FieldType {
+    return this.#types[cell] as FieldType;
+  }
+
+  valueAt(cell: number): Value {
+    const type = this.#types[cell];
+    if (type === DataType.DOUBLE) return this.#doubles[cell] as number;
+    if (type === DataType.INT64) return this.#integers[cell] as bigint;
+    if (type === DataType.BOOLEAN) return this.#words[2 * cell] === 1;
+    return utf8.decode(this.#texts.subarray(this.#words[2 * cell], this.#words[2 * cell + 1]));
+  }
+
+  /** Gathers cells of one type into a column. A negative cell stands for a row without a value. */
+  column(type: FieldType, cells: readonly number[]): Column {
+    const words = this.#words;
+    const present = presenceOf(cells);
+    if (type === DataType.TEXT) return { type, values: this.#textColumn(cells), present };
+    if (type === DataType.BOOLEAN)
+      return {
+        type,
+        values: new Uint8Array(cells.map((cell) => (cell < 0 ? 0 : (words[2 * cell] as number)))),
+        present,
+      };
+    const values = pooledValues(type, cells.length).values as Float64Array | BigInt64Array;
+    const out = new Int32Array(values.buffer, values.byteOffset, 2 * cells.length);
+    for (let i = 0; i < cells.length; i++) {
+      const cell = cells[i] as number;
+      if (cell < 0) continue;
+      out[2 * i] = words[2 * cell] as number;
+      out[2 * i + 1] = words[2 * cell + 1] as number;
+    }
+    return { type, values, present } as Column;
+  }
+
+  #textColumn(cells: readonly number[]): { readonly offsets: Uint32Array; readonly bytes: Uint8Array } {
+    const startOf = (cell: number): number => (cell < 0 ? 0 : (this.#words[2 * cell] as number));
+    const endOf = (cell: number): number => (cell < 0 ? 0 : (this.#words[2 * cell + 1] as number));
+    const offsets = new Uint32Array(cells.length + 1);
+    cells.forEach((cell, i) => {
+      offsets[i + 1] = (offsets[i] as number) + endOf(cell) - startOf(cell);
+    });
+    const bytes = new Uint8Array(offsets[cells.length] as number);
+    cells.forEach((cell, i) => {
+      copyBytes(this.#texts, startOf(cell), endOf(cell), bytes, offsets[i] as number);
+    });
+    return { offsets, bytes };
+  }
+}
+
+function presenceOf(cells: readonly number[]): Uint8Array | undefined {
+  if (!cells.includes(-1)) return undefined;
+  const present = new Uint8Array(presenceBytes(cells.length));
+  for (let i = 0; i < cells.length; i++) if (cells[i] !== -1) setBit(present, i);
+  return present;
+}
+
+/** For a few bytes, a loop is faster than creating a view. */
+function copyBytes(source: Uint8Array, from: number, to: number, target: Uint8Array, at: number): void {
+  if (to - from > 48) target.set(source.subarray(from, to), at);
+  else for (let i = from; i < to; i++) target[at + i - from] = source[i] as number;
+}
