@@ -25,13 +25,18 @@ export class Writes {
   }
 
   /** Inserts rows for an IoTDB client; see `SessionService.insertRows`. */
-  async insertWhatFits(session: Session, rows: readonly WrittenRow[], how: HowInserted): Promise<Written> {
+  async insertWhatFits(
+    session: Session,
+    rows: readonly WrittenRow[],
+    how: HowInserted,
+    nextRequest: () => RequestId,
+  ): Promise<Written> {
     const numbers = session.dialect.writes.newNumbers;
     const { result, refused, error } = await writePartially(
       rows,
       withoutRefused,
       (part, request) => this.#cluster.data.write({ kind: "rows", rows: part, numbers, ...how }, request),
-      () => session.nextRequest(),
+      nextRequest,
     );
     if (refused.length > 0) throw partlyRefused(refused, error?.code, result?.expired);
     return result ?? { affected: 0, redirect: undefined };

@@ -118,9 +118,9 @@ export class Guard {
     };
   }
 
-  /** Runs a write, and counts it against the user's limits meanwhile. */
-  async limited<T>(session: Session, bytes: number, act: () => Promise<T>): Promise<T> {
-    const end = await this.#begin(session, bytes);
+  /** Runs a write, and counts it against the user's limits meanwhile. With `waits`, it waits for room. */
+  async limited<T>(session: Session, bytes: number, act: () => Promise<T>, waits = false): Promise<T> {
+    const end = await this.#begin(session, bytes, waits);
     try {
       return await act();
     } finally {
@@ -129,13 +129,13 @@ export class Guard {
   }
 
   /** IoTDB clients do not retry when their user is over a limit, so their writes wait here instead. */
-  async #begin({ principal, dialect }: Session, bytes: number): Promise<() => void> {
+  async #begin({ principal, dialect }: Session, bytes: number, waits: boolean): Promise<() => void> {
     const deadline = this.#options.cluster.coordinator.writeDeadline();
     for (;;) {
       try {
         return this.limits.begin(principal.name, bytes);
       } catch (error) {
-        if (dialect.writes.repeatsRequests || deadline.leftMs <= PAUSE_MS) throw error;
+        if ((dialect.writes.repeatsRequests && !waits) || deadline.leftMs <= PAUSE_MS) throw error;
         await sleep(deadline.clock, PAUSE_MS);
       }
     }
