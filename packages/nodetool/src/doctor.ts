@@ -1,7 +1,7 @@
 import { type DoctorReport, operate } from "@ringtide/client";
-import { printable } from "@ringtide/common";
 import type { Command } from "./command.ts";
-import { countText } from "./text.ts";
+import { protocolsText } from "./protocols.ts";
+import { countText, wrapped } from "./text.ts";
 
 export const doctor: Command = {
   usage: "doctor",
@@ -12,28 +12,12 @@ export const doctor: Command = {
   },
 };
 
-const WIDTH = 80;
-
-export function doctorText({ problems }: DoctorReport): string {
-  if (problems.length === 0) return "nothing is wrong";
-  const parts = problems.map(({ problem, text, advice }) =>
-    [wrapped(printable(`${problem}: ${text}`), ""), wrapped(printable(`→ ${advice}`), "  ")].join("\n"),
-  );
-  return [...parts, countText(problems.length, "problem")].join("\n");
-}
-
-/** Wraps the text at 80 columns, with a hanging indent. */
-function wrapped(text: string, indent: string): string {
-  const lines: string[] = [];
-  let line = indent;
-  for (const word of text.split(" ")) {
-    const next = line.trim() === "" ? `${line}${word}` : `${line} ${word}`;
-    if (next.length <= WIDTH || line.trim() === "") {
-      line = next;
-      continue;
-    }
-    lines.push(line);
-    line = `${indent}  ${word}`;
-  }
-  return [...lines, line].join("\n");
+export function doctorText({ problems, protocols }: DoctorReport): string {
+  const counters = protocols === undefined ? [] : [protocolsText(protocols), ""];
+  const parts = problems.flatMap(({ problem, text, advice }) => [
+    wrapped(`${problem}: ${text}`, ""),
+    wrapped(`→ ${advice}`, "  "),
+  ]);
+  const verdict = problems.length === 0 ? "nothing is wrong" : countText(problems.length, "problem");
+  return [...counters, ...parts, verdict].join("\n");
 }

@@ -11,6 +11,7 @@ import { logview } from "./logview.ts";
 import { moves } from "./moves.ts";
 import { readOriginalForms } from "./original-forms.ts";
 import { partition } from "./partition.ts";
+import { protocols } from "./protocols.ts";
 import { remove } from "./remove.ts";
 import { repair } from "./repair.ts";
 import { replicas } from "./replicas.ts";
@@ -28,6 +29,7 @@ runTool({
   commands: [
     status,
     doctor,
+    protocols,
     verify,
     repair,
     ring,

@@ -1,3 +1,5 @@
+import { printable } from "@ringtide/common";
+
 /** Formats a count with its noun: `1 group`, `2 groups`. */
 export function countText(count: number, what: string): string {
   return `${count} ${what}${count === 1 ? "" : "s"}`;
@@ -9,4 +11,22 @@ export function nodesText(nodes: readonly number[]): string {
 
 export function leaderText(leader: number): string {
   return leader === 0 ? "none" : String(leader);
+}
+
+const WIDTH = 80;
+
+/** Escapes the text, and wraps it at 80 columns with a hanging indent. */
+export function wrapped(text: string, indent: string): string {
+  const lines: string[] = [];
+  let line = indent;
+  for (const word of printable(text).split(" ")) {
+    const next = line.trim() === "" ? `${line}${word}` : `${line} ${word}`;
+    if (next.length <= WIDTH || line.trim() === "") {
+      line = next;
+      continue;
+    }
+    lines.push(line);
+    line = `${indent}  ${word}`;
+  }
+  return [...lines, line].join("\n");
 }

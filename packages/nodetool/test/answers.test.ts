@@ -249,3 +249,20 @@ it("verify --advanced is inconclusive when a group was not compared", () => {
   expect(verifyText({ groups: [{ group: "data(1,0)", replicas, comparedAt: 5 }] }, question)).toMatch(/agree$/);
   expect(verifyText({ groups: [{ group: "data(1,0)", replicas }] }, question)).toMatch(/\ninconclusive: a group/);
 });
+
+it("shows the counters of the protocols above doctor's verdict, and escapes their examples", () => {
+  const events = { count: 1200, agoMs: 4000, node: 2, advice: "Do this." };
+  const refused = [{ ...events, reason: "PATH_INVALID", example: "a\u001b[2J" }];
+  const adjusted = [{ ...events, reason: "timeTruncated", example: "line 1" }];
+  const protocols = [{ protocol: "line", points: 5000, writtenAgoMs: 2000, refused, adjusted }];
+  expect(doctorText({ problems: [], protocols }).split("\n")).toEqual([
+    "HTTP and MQTT since the nodes started:",
+    "line protocol: 5,000 points written, last 2 s ago",
+    "  1,200 refused (PATH_INVALID), last 4 s ago on node 2: a\\u001b[2J",
+    "    → Do this.",
+    "  1,200 adjusted (timeTruncated), last 4 s ago on node 2: line 1",
+    "    → Do this.",
+    "",
+    "nothing is wrong",
+  ]);
+});

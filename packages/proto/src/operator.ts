@@ -1,6 +1,7 @@
 import type { CopyNotices, CopyRefusal, CopySettings } from "./copies.ts";
 import type { ExportCommand } from "./exports.ts";
 import type { JobOrder } from "./jobs.ts";
+import type { ProtocolTotals } from "./protocols.ts";
 
 /** The operator requests, sent with `operate`. */
 export type OperatorCommand =
@@ -60,6 +61,8 @@ export type OperatorCommand =
   | { readonly do: "forgetSync"; readonly name: string }
   /** Lists the cluster's problems, with advice. Returns `DoctorReport`. */
   | { readonly do: "doctor" }
+  /** Lists what the HTTP and MQTT protocols have written, rejected and adjusted. Returns `ProtocolsReport`. */
+  | { readonly do: "protocols" }
   /**
    * Checks whether the replicas agree. `storageGroup` restricts the check to the groups with devices in it.
    * `isAdvanced` compares their entire contents at one log index. Returns `VerifyReport`.
@@ -309,6 +312,8 @@ export interface ForgottenSync {
 
 export interface DoctorReport {
   readonly problems: readonly Problem[];
+  /** As in `ProtocolsReport`. Absent if no protocol has been used. */
+  readonly protocols?: readonly ProtocolTotals[];
 }
 
 export interface LossReport {

@@ -9,6 +9,8 @@ import { collectFacts, type Evidence } from "./facts.ts";
 import { groupProblems } from "./group-problems.ts";
 import { moveProblems } from "./move-problems.ts";
 import { nodeProblems } from "./node-problems.ts";
+import { protocolProblems } from "./protocol-problems.ts";
+import { protocolsReport } from "./protocols.ts";
 import { settingProblems } from "./setting-problems.ts";
 import { syncProblems } from "./sync-problems.ts";
 
@@ -22,7 +24,9 @@ export async function examine({ cluster, clock, config, sessions }: Serving): Pr
   const { isReadOnly } = cluster.metaState;
   const facts = await collectFacts(cluster);
   const continuousQueries = await sessions.continuous.states(facts.statuses.values());
-  return { problems: problemsOf({ ...facts, continuousQueries, ...backups, isReadOnly, earlier }) };
+  const problems = problemsOf({ ...facts, continuousQueries, ...backups, isReadOnly, earlier });
+  const { protocols } = protocolsReport(facts);
+  return { problems, ...(protocols.length > 0 && { protocols }) };
 }
 
 /** Returns every problem with advice. The `problem` names are a public interface. */
@@ -36,6 +40,7 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
     exportProblems,
     backupProblems,
     continuousProblems,
+    protocolProblems,
     settingProblems,
   ].flatMap((find) => find(evidence));
 }

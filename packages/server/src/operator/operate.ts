@@ -16,6 +16,7 @@ import { logsReport } from "./logs.ts";
 import { acceptLoss } from "./losses.ts";
 import { cancelMoves, movesReport, msOf, plannedMove } from "./moves.ts";
 import { partitionsReport } from "./partitions.ts";
+import { protocolsReport } from "./protocols.ts";
 import { removeNode } from "./removal.ts";
 import { configReport } from "./settings.ts";
 import { acknowledgeLosses, forgetSync, pauseCopy, syncReport } from "./sync.ts";
@@ -36,6 +37,7 @@ const QUESTIONS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["config", (serving) => configReport(serving)],
   ["sync", async ({ cluster }) => syncReport(await collectFacts(cluster))],
   ["doctor", examine],
+  ["protocols", async ({ cluster }) => protocolsReport(await collectFacts(cluster))],
   [
     "verify",
     ({ cluster }, fields) =>

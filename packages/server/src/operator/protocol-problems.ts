@@ -1,0 +1,44 @@
+import { DOORS, durationText } from "@ringtide/common";
+import type { Problem } from "@ringtide/proto";
+import type { Evidence } from "./facts.ts";
+import { isRetried, protocolsReport } from "./protocols.ts";
+
+/** A rejection stops being a problem after this time, because the counters only restart with the node. */
+const RECENT_MS = 5 * 60_000;
+/** Nobody reads the errors that these senders get, and they drop what is rejected. */
+const UNATTENDED: Readonly<Record<string, string>> = { line: "line protocol", mqtt: "MQTT" };
+
+/** Finds HTTP and MQTT ports that are closed although they are configured, and senders that lose data. */
+export function protocolProblems(evidence: Evidence): readonly Problem[] {
+  return [...unopenedPorts(evidence), ...rejectedWrites(evidence)];
+}
+
+function unopenedPorts({ statuses }: Evidence): readonly Problem[] {
+  return Array.from(statuses).flatMap(([node, status]) =>
+    (["http", "influx", "mqtt"] as const).flatMap((door) => {
+      const port = status?.unopenedPorts?.[door];
+      if (port === undefined) return [];
+      const key = DOORS[door].port;
+      return {
+        problem: "port-not-open",
+        text: `node ${node} could not open ${key} (${port}), and runs without it`,
+        advice: `the node's log gives the reason. If another program uses the port, stop it or change ${key} (0 disables it). Then restart the node`,
+      };
+    }),
+  );
+}
+
+/** Leaves out the errors on which senders retry. Other checks report their causes, such as a full disk. */
+function rejectedWrites(evidence: Evidence): readonly Problem[] {
+  return protocolsReport(evidence).protocols.flatMap(({ protocol, refused }) => {
+    const name = UNATTENDED[protocol];
+    if (name === undefined) return [];
+    return refused
+      .filter((events) => events.agoMs < RECENT_MS && !isRetried(events))
+      .map(({ reason, agoMs, node, example, advice }) => ({
+        problem: "writes-refused",
+        text: `node ${node} rejected ${name} data with ${reason} ${durationText(agoMs)} ago: ${example}`,
+        advice,
+      }));
+  });
+}

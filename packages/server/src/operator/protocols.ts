@@ -1,0 +1,83 @@
+import { ERRORS, type ErrorCode, isErrorCode, isTransient, type NodeId, RingtideError } from "@ringtide/common";
+import type { AdvisedEvents, ProtocolEvents, ProtocolStatus, ProtocolsReport } from "@ringtide/proto";
+import type { Adjustment } from "@ringtide/session";
+import type { ClusterFacts } from "./facts.ts";
+
+type Facts = Pick<ClusterFacts, "statuses" | "precision">;
+type Counted = ProtocolStatus & { readonly node: NodeId };
+
+/** Adds up the protocol counters of all nodes that respond. Nodes of earlier releases have none. */
+export function protocolsReport({ statuses, precision }: Facts): ProtocolsReport {
+  const counted = Array.from(statuses).flatMap(([node, status]) =>
+    (status?.protocols ?? []).map((counts): Counted => ({ ...counts, node })),
+  );
+  const protocols = Array.from(
+    Map.groupBy(counted, ({ protocol }) => protocol),
+    ([protocol, ofNodes]) => {
+      const agesMs = ofNodes.flatMap(({ writtenAgoMs }) => writtenAgoMs ?? []);
+      return {
+        protocol,
+        points: ofNodes.reduce((sum, { points }) => sum + points, 0),
+        ...(agesMs.length > 0 && { writtenAgoMs: Math.min(...agesMs) }),
+        refused: totalsOf(ofNodes, "refused", refusalAdvice),
+        adjusted: totalsOf(ofNodes, "adjusted", ({ reason }) => adjustmentAdvice(reason, precision)),
+      };
+    },
+  );
+  return {
+    protocols: protocols.sort((a, b) => (a.protocol < b.protocol ? -1 : 1)),
+    silentNodes: Array.from(statuses).flatMap(([node, status]) => (status === undefined ? [node] : [])),
+  };
+}
+
+/** Adds up the events of each reason, and keeps the most recent example. */
+function totalsOf(
+  ofNodes: readonly Counted[],
+  kind: "refused" | "adjusted",
+  adviceFor: (last: ProtocolEvents) => string,
+): readonly AdvisedEvents[] {
+  const all = ofNodes.flatMap((counts) => counts[kind].map((events) => ({ ...events, node: counts.node })));
+  const totals = new Map<string, AdvisedEvents>();
+  for (const events of all.sort((a, b) => a.agoMs - b.agoMs)) {
+    const last = totals.get(events.reason) ?? { ...events, count: 0, advice: adviceFor(events) };
+    totals.set(events.reason, { ...last, count: last.count + events.count });
+  }
+  return Array.from(totals.values());
+}
+
+/** True if the sender was told to try again. A code of a later release counts as lasting. */
+export function isRetried({ reason, example }: ProtocolEvents): boolean {
+  return isErrorCode(reason) && isTransient(new RingtideError(reason, example));
+}
+
+/** Replaces the help of the error table where that does not tell the operator of a sender what to do. */
+const REFUSAL_ADVICE: Readonly<Partial<Record<ErrorCode, string>>> = {
+  UNAUTHENTICATED:
+    "Correct the sender's user name and password; a token is USER:PASSWORD. The audit log has the sender's address. While root has its initial password, see http_needs_password.",
+  TYPE_MISMATCH:
+    "A series keeps the type that it was created with. Make the sender use that type or another name, or drop the series with DELETE TIMESERIES.",
+  TIME_OUT_OF_RANGE: "Check that the sender's timestamps have the unit that it declares, or that the protocol assumes.",
+  TABLET_TOO_LARGE: "Make the sender use smaller batches, lines or messages.",
+};
+
+function refusalAdvice(last: ProtocolEvents): string {
+  const { reason } = last;
+  if (!isErrorCode(reason)) return ASK_NEWER_NODE;
+  const help = REFUSAL_ADVICE[reason] ?? ERRORS[reason].help;
+  return isRetried(last) ? `${help} Senders that retry lose nothing while their buffers last.` : help;
+}
+
+const ASK_NEWER_NODE = "A node of a later release reported this. Ask that node for advice.";
+
+function adjustmentAdvice(reason: string, precision: Facts["precision"]): string {
+  const advice: Readonly<Record<string, string>> = {
+    timeTruncated: `Timestamp digits finer than the cluster's precision (${precision}) were truncated. That is harmless unless a series has several points within 1 ${precision}, which overwrite each other. Only a new cluster can have another timestamp_precision.`,
+    retainedSkipped:
+      "A retained message without a timestamp may be old, so it is not stored. To store such messages, put a timestamp into them.",
+    systemTopicSkipped: "Topics that begin with $ carry a broker's own state, and are not stored. No action is needed.",
+    valueSkipped: "A value that no series can hold was left out, and the rest of its message was written.",
+    expired:
+      "The data was already older than its TTL, so no query returns it. Check the sender's clock and timestamp unit, and SHOW ALL TTL.",
+  } satisfies Record<Adjustment, string>;
+  return advice[reason] ?? ASK_NEWER_NODE;
+}
