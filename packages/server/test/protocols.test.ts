@@ -1,0 +1,129 @@
+import { createMetrics, systemClock } from "@ringtide/common/node";
+import { describe, expect, it } from "vitest";
+import { ProtocolCounters } from "../src/doors/protocol-counters.ts";
+import { problemsOf } from "../src/operator/doctor.ts";
+import { protocolsReport } from "../src/operator/protocols.ts";
+import { soundCluster } from "./support/cluster-facts.ts";
+
+/** The counters of nodes 1 and 2. Node 3 reports none, like a node of an earlier release. */
+function twoNodes() {
+  const time = { nowMs: 0 };
+  const clock = { ...systemClock, monotonicMs: () => time.nowMs };
+  const metrics = createMetrics();
+  const [one, two] = [new ProtocolCounters(metrics, clock), new ProtocolCounters(createMetrics(), clock)];
+  const facts = (others: Parameters<typeof soundCluster>[0] = {}) =>
+    soundCluster({ 1: { node: { protocols: one.status } }, 2: { node: { protocols: two.status } }, ...others });
+  return { time, metrics, one, two, facts };
+}
+
+it("exports what each protocol wrote, refused and adjusted as metrics", async () => {
+  const { one, metrics } = twoNodes();
+  one.written("line", 40);
+  one.written("line", 2);
+  one.refused("mqtt", "TYPE_MISMATCH", 3, "x");
+  one.adjusted("line", "timeTruncated", 7, "x");
+  expect((await metrics.render()).split("\n")).toEqual(
+    expect.arrayContaining([
+      'ringtide_protocol_written_points_total{protocol="line"} 42',
+      'ringtide_protocol_written_points_total{protocol="mqtt"} 0',
+      'ringtide_protocol_refused_total{protocol="mqtt",code="TYPE_MISMATCH"} 3',
+      'ringtide_protocol_adjusted_total{protocol="line",reason="timeTruncated"} 7',
+    ]),
+  );
+});
+
+it("adds up the nodes that respond, and keeps the most recent example of each reason", () => {
+  const { time, one, two, facts } = twoNodes();
+  one.written("line", 10);
+  one.refused("line", "PATH_INVALID", 1, "oldest");
+  one.refused("line", "TYPE_MISMATCH", 2, "older");
+  time.nowMs = 1000;
+  two.written("line", 5);
+  two.refused("line", "TYPE_MISMATCH", 3, "newest");
+  two.adjusted("mqtt", "expired", 0, "nothing");
+  time.nowMs = 1500;
+  expect(protocolsReport(facts({ 4: undefined }))).toMatchObject({
+    silentNodes: [4],
+    protocols: [
+      {
+        protocol: "line",
+        points: 15,
+        writtenAgoMs: 500,
+        refused: [
+          { reason: "TYPE_MISMATCH", count: 5, example: "newest", node: 2, agoMs: 500 },
+          { reason: "PATH_INVALID", count: 1, example: "oldest", node: 1, agoMs: 1500 },
+        ],
+      },
+    ],
+  });
+});
+
+describe("doctor", () => {
+  it("names truncated timestamps, retried writes and mistyped statements, but not as problems", () => {
+    const { one, facts } = twoNodes();
+    one.adjusted("line", "timeTruncated", 1000, "line 1");
+    one.refused("line", "NO_LEADER", 1, "no leader");
+    one.refused("sql", "SQL_SYNTAX", 1, "SELEC");
+    expect(problemsOf(facts())).toEqual([]);
+    const [line, sql] = protocolsReport(facts()).protocols;
+    expect(line?.adjusted[0]?.advice).toContain("finer than the cluster's precision (ms) were truncated");
+    expect(line?.refused[0]?.advice).toContain("Senders that retry lose nothing");
+    expect(sql?.refused).toMatchObject([{ reason: "SQL_SYNTAX", count: 1 }]);
+  });
+
+  it("reports data that a sender loses as a problem, until it has stopped for five minutes", () => {
+    const { time, two, facts } = twoNodes();
+    two.refused("mqtt", "TYPE_MISMATCH", 1, "root.a.d.s is INT32");
+    time.nowMs = 299_000;
+    expect(problemsOf(facts())).toMatchObject([
+      {
+        problem: "writes-refused",
+        text: "node 2 rejected MQTT data with TYPE_MISMATCH 5 min ago: root.a.d.s is INT32",
+      },
+    ]);
+    time.nowMs = 300_000;
+    expect(problemsOf(facts())).toEqual([]);
+  });
+
+  it("names the ports that a node could not open", () => {
+    const unopenedPorts = { http: 18080, influx: 8086, mqtt: 1883 };
+    expect(problemsOf(soundCluster({ 3: { node: { unopenedPorts } } })).map(({ text }) => text)).toEqual([
+      "node 3 could not open http_port (18080), and runs without it",
+      "node 3 could not open influx_port (8086), and runs without it",
+      "node 3 could not open mqtt_port (1883), and runs without it",
+    ]);
+  });
+});
+
+describe("an example", () => {
+  function shown(example: string, code: "REQUEST_INVALID" | "UNAUTHENTICATED" = "REQUEST_INVALID") {
+    const { one } = twoNodes();
+    one.refused("line", code, 1, example);
+    return one.status[0]?.refused[0]?.example ?? "";
+  }
+
+  it("has no control characters, and at most 300 others", () => {
+    expect(shown("a\u001b[2J\nb\u202e")).toBe("a\\u001b[2J\\nb\\u202e");
+    for (const long of ["x".repeat(1e6), "\u001b".repeat(200), "🌊".repeat(200)]) {
+      expect(shown(long)).toHaveLength(300);
+      expect(shown(long).isWellFormed()).toBe(true);
+    }
+  });
+
+  it.each([
+    "cannot parse 'CREATE USER jo hunter2'",
+    "cannot parse \"ALTER USER jo SET PASSWORD 'hunter2'\"",
+    "cannot parse \"ALTR USER jo SET PASSWORD 'hunter2'\"",
+    'line 1: login password="hunter2" x',
+    'not JSON: {"password": "hunter2"',
+    "POST /write?u=jo&p=hunter2",
+    "Authorization: Token jo:hunter2",
+  ])("ends before the password in %s", (example) => {
+    expect(shown(example)).toBe(`${example.slice(0, shown(example).length - 3)}***`);
+    expect(shown(example)).not.toContain("hunter2");
+  });
+
+  it("does not quote the user name of a failed login, which may be a password", () => {
+    expect(shown("wrong password for user hunter2", "UNAUTHENTICATED")).not.toContain("hunter2");
+  });
+});
