@@ -27,3 +27,4 @@ export type { StatementResult, Told } from "./requests.ts";
 export { SessionService } from "./service.ts";
 export type { OpenRequest, Session } from "./session.ts";
 export type { SharedWrite } from "./shared-sessions.ts";
+export { writtenRows } from "./writes.ts";
