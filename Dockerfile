@@ -26,11 +26,12 @@ WORKDIR /ringtide
 RUN useradd --uid 1000 --home-dir /ringtide --no-create-home ringtide \
   && mkdir conf data \
   && touch conf/ringtide-cluster.properties \
-  && printf 'bind_address=0.0.0.0\nshutdown_grace_ms=2000\n' >conf/ringtide-engine.properties \
+  && printf '%s\n' bind_address=0.0.0.0 shutdown_grace_ms=2000 influx_port=8086 mqtt_port=1883 \
+    >conf/ringtide-engine.properties \
   && chown -R ringtide:ringtide .
 USER ringtide
 VOLUME /ringtide/data
-EXPOSE 6667 9003 9004 18080 40010 40011 55560
+EXPOSE 1883 6667 8086 9003 9004 18080 40010 40011 55560
 # Requests /ready, with or without TLS. `docker inspect` shows the response, which names what the node is waiting for.
 HEALTHCHECK --interval=5s --timeout=10s --start-period=1m \
   CMD ["sh", "-c", "cd /opt/ringtide/lib/node_modules/ringtide && exec node_modules/node-linux-*/bin/node bin/container-health.mjs 18080"]

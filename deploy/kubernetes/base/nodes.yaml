@@ -67,6 +67,8 @@ spec:
             - { name: clients, containerPort: 55560 }
             - { name: iotdb, containerPort: 6667 }
             - { name: http, containerPort: 18080 }
+            - { name: influx, containerPort: 8086 }
+            - { name: mqtt, containerPort: 1883 }
           # /health succeeds while the node waits for DNS, seeds or replicas, because a restart would not help.
           livenessProbe:
             httpGet: { path: /health, port: http }

@@ -25,3 +25,6 @@ spec:
   ports:
     - { name: clients, port: 55560, targetPort: clients }
     - { name: iotdb, port: 6667, targetPort: iotdb }
+    - { name: http, port: 18080, targetPort: http }
+    - { name: influx, port: 8086, targetPort: influx }
+    - { name: mqtt, port: 1883, targetPort: mqtt }
