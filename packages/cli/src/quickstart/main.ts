@@ -5,8 +5,14 @@ import { VERSION } from "@ringtide/common";
 import { asDiskError } from "@ringtide/common/node";
 import { commandLine, EXIT_INTERRUPTED, quoted, runProgram, say, sayLines } from "@ringtide/program";
 import { quickstartDirectory } from "../installation.ts";
-import { destroyCluster, killNode, restartNode, startCluster } from "../local-cluster/local-cluster.ts";
-import { type LocalNode, nodeOf, portOf } from "../local-cluster/state.ts";
+import {
+  dataAddressesOf,
+  destroyCluster,
+  killNode,
+  restartNode,
+  startCluster,
+} from "../local-cluster/local-cluster.ts";
+import { type LocalClusterState, type LocalNode, nodeOf, portOf } from "../local-cluster/state.ts";
 import { heading, out, runCommand } from "./commands.ts";
 import { readStations } from "./dataset.ts";
 import { loadStations } from "./load.ts";
@@ -77,6 +83,7 @@ async function quickstart(directory: string): Promise<void> {
   const restarted = nodeOf(await restartNode(directory, VICTIM), VICTIM);
   sql(restarted, "SELECT count(wind) FROM root.weather.*, root.normals.*", "--consistency", "weak");
 
+  showPorts(state);
   heading("The cluster is running. Next steps");
   const commands = [
     [`sbin/start-cli.sh -p ${portOf(first.rpc)}`, "open the SQL shell"],
@@ -85,6 +92,18 @@ async function quickstart(directory: string): Promise<void> {
   ] as const;
   const longest = Math.max(...commands.map(([typed]) => typed.length));
   for (const [typed, what] of commands) out(`  ${typed.padEnd(longest)}  ${what}`);
+}
+
+function showPorts(state: LocalClusterState): void {
+  heading("Ports for other programs, such as curl, Telegraf and MQTT clients");
+  for (const node of state.nodes) {
+    const { http, influx, mqtt } = dataAddressesOf(state, node);
+    out(`node ${node.number}: HTTP on ${http}, InfluxDB clients on ${influx}, MQTT on ${mqtt}`);
+  }
+  const url = `http://${dataAddressesOf(state, nodeOf(state, 1)).http}`;
+  out("To write a point in line protocol, and to read it as CSV:");
+  out(`  curl '${url}/write?db=home' -d 'climate,room=kitchen temperature=21.5'`);
+  out(`  curl '${url}/sql?format=csv' -d 'SELECT * FROM root.home.**'`);
 }
 
 /** The command line that runs this script for the directory. */
