@@ -46,7 +46,12 @@ export class ProtocolCounters implements ProtocolCounts {
       help: "Timestamps, values and messages that were changed or skipped without an error, by reason",
       labels: ["protocol", "reason"],
     });
-    for (const protocol of PROTOCOLS) this.#written.add(0, { protocol });
+    // Prometheus sees the first event as an increase only if the counter starts at 0, so the usual ones do.
+    for (const protocol of PROTOCOLS) {
+      this.#written.add(0, { protocol });
+      for (const code of ["TYPE_MISMATCH", "UNAUTHENTICATED"]) this.#refused.add(0, { protocol, code });
+      this.#adjusted.add(0, { protocol, reason: "expired" });
+    }
   }
 
   written(protocol: Protocol, points: number): void {
