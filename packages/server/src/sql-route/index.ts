@@ -1,7 +1,16 @@
-import type { Route } from "@ringtide/http";
+import { type PublicRoute, type Route, textResponse } from "@ringtide/http";
 import type { Caller, DoorHost } from "@ringtide/session";
+import { OPENAPI } from "./openapi.ts";
 import { SqlRoute } from "./sql-route.ts";
 
+const openapiRoute: PublicRoute = {
+  path: "/openapi.json",
+  methods: ["GET"],
+  isPublic: true,
+  handle: () => ({ status: 200, headers: { "content-type": "application/json" }, body: JSON.stringify(OPENAPI) }),
+  errorResponse: ({ message }, status) => textResponse(status, message),
+};
+
 export function sqlRoutes(host: DoorHost): readonly Route<Caller>[] {
-  return [new SqlRoute(host)];
+  return [new SqlRoute(host), openapiRoute];
 }

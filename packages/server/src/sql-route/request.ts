@@ -43,7 +43,7 @@ export interface SqlRequest {
 export async function readRequest(request: HttpRequest): Promise<SqlRequest> {
   const given = new Map<string, string>();
   add(given, new URLSearchParams([...request.query].filter(([name]) => !CREDENTIALS.includes(name))));
-  const body = (await request.text(MAX_BODY_BYTES)).replace(/^\ufeff/, "");
+  const body = await request.text(MAX_BODY_BYTES);
   const isForm = request.header("content-type")?.toLowerCase().startsWith("application/x-www-form-urlencoded") === true;
   if (isForm && FORM.test(body)) add(given, formOf(body));
   else if (body.trim() !== "") {

@@ -1,4 +1,4 @@
-import { hasCode, RingtideError, randomId } from "@ringtide/common";
+import { RingtideError, randomId } from "@ringtide/common";
 import type { HttpRequest, HttpResponse, UserRoute } from "@ringtide/http";
 import type { Caller, DoorHost, StatementResult } from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
@@ -81,6 +81,6 @@ export class SqlRoute implements UserRoute<Caller> {
     calls.failed(error);
     // The later lines of a message quote the statement.
     const [example = ""] = error.message.split("\n", 1);
-    if (!hasCode(error, "QUERY_CANCELLED")) protocols.refused("sql", error.code, 1, example);
+    if (error.code !== "QUERY_CANCELLED") protocols.refused("sql", error.code, 1, example);
   }
 }

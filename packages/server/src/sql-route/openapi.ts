@@ -1,0 +1,106 @@
+/* The OpenAPI description of http_port. docs/openapi.json is generated from it. */
+
+import { CHOICES, MAX_TIMEOUT_MS, type Parameter } from "./request.ts";
+
+type Part = Readonly<Record<string, unknown>>;
+
+const TEXT = { type: "string" } as const;
+
+const choice = (values: readonly string[]): Part => ({ ...TEXT, enum: values });
+const content = (type: string, schema: Part = TEXT): Part => ({ [type]: { schema } });
+const text = (description: string): Part => ({ description, content: content("text/plain") });
+
+const SQL_PARAMETERS: Readonly<Record<Parameter, readonly [description: string, schema: Part]>> = {
+  q: ["The statement, if it is not in the body.", TEXT],
+  format: ["CSV (default) or JSON lines.", choice(CHOICES.format)],
+  time_format: ["ISO 8601 (default), or numbers in this unit since 1970.", choice(CHOICES.time_format)],
+  zone: ["The time zone of the statement and the result. Default: the node's.", TEXT],
+  consistency: ["The read consistency. Default: the node's.", choice(CHOICES.consistency)],
+  timeout_ms: ["The query timeout. 0 selects the node's.", { type: "integer", minimum: 0, maximum: MAX_TIMEOUT_MS }],
+  for_spreadsheets: ["In CSV, prefixes an apostrophe to text that would be a formula.", { type: "boolean" }],
+};
+
+const SQL_ERROR: Part = {
+  type: "object",
+  required: ["error"],
+  properties: {
+    error: {
+      type: "object",
+      required: ["code", "message", "details"],
+      properties: { code: TEXT, message: TEXT, details: { type: "object" } },
+    },
+  },
+};
+
+const SQL_RESPONSES: Part = {
+  200: {
+    description:
+      "The result. JSON lines are an object with the columns, an array per row, and an object with the summary or an error. CSV that fails later ends with a broken connection.",
+    headers: {
+      "Ringtide-Notes": { description: "A JSON array of notes. Later notes are in a trailer.", schema: TEXT },
+      "Ringtide-Affected": { description: "Set for a statement without a result set.", schema: { type: "integer" } },
+    },
+    content: { ...content("text/csv"), ...content("application/x-ndjson") },
+  },
+  default: {
+    description: "An error. 503 has Retry-After. For invalid SQL, the details have the line and column.",
+    content: content("application/json", SQL_ERROR),
+  },
+};
+
+function sql(operationId: string, summary: string, needsQ: boolean): Part {
+  const parameters = Object.entries(SQL_PARAMETERS).map(([name, [description, schema]]) => ({
+    name,
+    in: "query",
+    description,
+    schema,
+    ...(needsQ && name === "q" && { required: true }),
+  }));
+  return { operationId, summary, parameters, responses: SQL_RESPONSES };
+}
+
+function probe(operationId: string, summary: string): Part {
+  return { get: { operationId, summary, security: [], responses: { 200: text("Yes."), 503: text("No, and why.") } } };
+}
+
+export const OPENAPI = {
+  openapi: "3.1.0",
+  info: { title: "Ringtide HTTP API", version: "1", license: { name: "Apache-2.0", identifier: "Apache-2.0" } },
+  servers: [{ url: "/" }],
+  security: [{ basic: [] }, { bearer: [] }, { user: [], password: [] }, {}],
+  components: {
+    securitySchemes: {
+      basic: { type: "http", scheme: "basic" },
+      bearer: { type: "http", scheme: "bearer", bearerFormat: "USER:PASSWORD" },
+      user: { type: "apiKey", in: "query", name: "u" },
+      password: { type: "apiKey", in: "query", name: "p" },
+    },
+  },
+  paths: {
+    "/sql": {
+      get: sql("query", "Runs a statement that changes nothing.", true),
+      post: {
+        ...sql("execute", "Runs any statement.", false),
+        requestBody: { description: "One statement, in UTF-8.", content: content("text/plain") },
+      },
+    },
+    "/health": probe("health", "Tells whether the process responds."),
+    "/ready": probe("ready", "Tells whether the node serves clients."),
+    "/safe-to-stop": probe("safeToStop", "Tells whether the node can be stopped safely."),
+    "/metrics": {
+      get: {
+        operationId: "metrics",
+        summary: "Returns the node's metrics. Needs MONITOR.",
+        responses: { 200: text("The Prometheus text format."), default: text("An error.") },
+      },
+    },
+    "/openapi.json": {
+      get: {
+        operationId: "openapi",
+        summary: "Returns this description.",
+        security: [],
+        responses: { 200: { description: "OpenAPI 3.1.", content: content("application/json", { type: "object" }) } },
+      },
+    },
+  },
+} as const;

@@ -1,0 +1,32 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { DoorHost } from "@ringtide/session";
+import { expect, it } from "vitest";
+import { httpPortRoutes } from "../src/doors/http/routes.ts";
+import type { NodeMetrics } from "../src/monitoring/node-metrics.ts";
+import { monitoringPages } from "../src/monitoring/pages.ts";
+import type { Readiness } from "../src/readiness.ts";
+import { OPENAPI } from "../src/sql-route/openapi.ts";
+
+const FILE = join(import.meta.dirname, "../../../docs/openapi.json");
+
+/** The routes of IoTDB's REST API and of InfluxDB's queries, which those projects describe. */
+const DESCRIBED_ELSEWHERE = /^\/(?:rest\/|grafana\/|ping$|query$)/;
+
+it("describes exactly the mounted routes and their methods", () => {
+  // The routes are only listed, so they need no node.
+  const routes = httpPortRoutes({} as DoorHost, monitoringPages({} as NodeMetrics, {} as Readiness));
+  const mounted = routes
+    .filter(({ path }) => !DESCRIBED_ELSEWHERE.test(path))
+    .flatMap(({ path, methods }) => methods.map((method) => `${method.toLowerCase()} ${path}`));
+  const described = Object.entries(OPENAPI.paths).flatMap(([path, operations]) =>
+    Object.keys(operations).map((method) => `${method} ${path}`),
+  );
+  expect(described.toSorted()).toEqual(mounted.toSorted());
+});
+
+it("equals docs/openapi.json", () => {
+  const text = `${JSON.stringify(OPENAPI, null, 2)}\n`;
+  if (process.env["UPDATE_GENERATED"] === "1") writeFileSync(FILE, text);
+  expect(readFileSync(FILE, "utf8")).toBe(text);
+});
