@@ -55,6 +55,10 @@ export const GENERATE: Script<Generator> = {
       ]),
       description: "the tables of privileges in docs/users.md and docs/sync.md; starts nodes",
     },
+    openapi: {
+      ...byTests(["packages/server/test/sql-route-openapi.test.ts"]),
+      description: "docs/openapi.json",
+    },
     compatibility: {
       ...byTests(["test/e2e/iotdb/iotdb-compatibility.test.ts"]),
       description: "the summary table in docs/iotdb-compatibility.md; starts nodes",
