@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import {
   connect,
@@ -10,10 +11,12 @@ import {
 } from "@ringtide/client";
 import { asRingtideError, hasCode, markdownTable, PRIVILEGES } from "@ringtide/common";
 import { NEEDS } from "@ringtide/session";
+import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { compareWithManual } from "../../support/manual-table.ts";
+import { basic, send } from "../http/support.ts";
 import { ABOUT_ROLES, STATEMENTS } from "./examples.ts";
 
 /** Tries every statement and operator command with every privilege on every port, for a table in the manual. */
@@ -127,6 +130,43 @@ const ORDERS: readonly OperatorCommand[] = [
   { do: "stopJob" },
 ];
 
+/** A request to each HTTP route that needs a login: its name in the manual, its path, and its body if it is a POST. */
+const REQUESTS: readonly (readonly [name: string, path: string, body?: string])[] = [
+  ["GET /sql: SELECT", `/sql?q=${encodeURIComponent(STATEMENTS.select)}`],
+  ["POST /sql: INSERT", "/sql", STATEMENTS.insert],
+];
+
+async function rowsOfRoutes(): Promise<string[][]> {
+  const rows: string[][] = [];
+  for (const [name, path, body] of REQUESTS) {
+    const needed = await whoMay(async (user) => {
+      const { status, text } = await send(`http://${node().http}${path}`, body, basic(user, PASSWORD));
+      expect([200, 204, 403], text).toContain(status);
+      return status !== 403;
+    });
+    rows.push([`http_port: ${name}`, needed, "–"]);
+  }
+  return rows;
+}
+
+it("each HTTP route rejects a wrong password, audits it, and delays further guesses", async () => {
+  const guess = async (user: string, [, path, body]: (typeof REQUESTS)[number]) =>
+    expect((await send(`http://${node().http}${path}`, body, basic(user, "wrong"))).status, path).toBe(401);
+  for (const [at, request] of REQUESTS.entries()) {
+    const user = `guesser${at}`;
+    await guess(user, request);
+    const isAudited = (line: string) => ["log-in refused", user, "http_port"].every((part) => line.includes(part));
+    await eventually("the refusal is audited", () => readFileSync(node().logFile, "utf8").split("\n").some(isAudited));
+  }
+  const again = () => guess("guesser0", ["", "/sql", "FLUSH"]);
+  for (let failures = 1; failures < 5; failures++) await again();
+  // The sixth failure delays the seventh check by 2 s.
+  const sinceMs = performance.now();
+  await again();
+  await again();
+  expect(performance.now() - sinceMs).toBeGreaterThan(2000);
+});
+
 it("each call needs the privilege that the manual names, on every port", async () => {
   expect(Object.keys(STATEMENTS).sort()).toEqual(Object.keys(NEEDS).sort());
   const sessions = new Map<string, Session>();
@@ -165,7 +205,7 @@ it("each call needs the privilege that the manual names, on every port", async (
     ),
   ];
   for (const [what, call] of calls) rows.push([what, await whoMay((user) => isAllowed(call(user))), "–"]);
-  for (const page of ["/metrics", "/health", "/ready", "/safe-to-stop"])
+  for (const page of ["/metrics", "/health", "/ready", "/safe-to-stop", "/openapi.json"])
     rows.push([
       `http_port: ${page}`,
       await whoMay(async (user) => {
@@ -178,5 +218,6 @@ it("each call needs the privilege that the manual names, on every port", async (
       }),
       "–",
     ]);
+  rows.push(...(await rowsOfRoutes()));
   compareWithManual("users.md", [BEGIN, END], markdownTable(["call", "cluster_rpc_port, http_port", "rpc_port"], rows));
 });
