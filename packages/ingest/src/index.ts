@@ -1,1 +1,2 @@
+export { influxProbes, lineRoutes } from "./lines/routes.ts";
 export { mqttDoor } from "./mqtt/door.ts";

@@ -8,8 +8,6 @@ const LEARNED_BYTES = 16 * 1024 * 1024;
 
 /** Writes the batches of one protocol, and counts what they wrote, refused and found expired. */
 export class BatchWriter {
-  /** Write a batch when its `sizeBytes` reaches this. */
-  readonly maxBatchBytes: number;
   readonly #host: DoorHost;
   readonly #protocol: Protocol;
   readonly #learned = new ByteCache<LearnedTypes>(LEARNED_BYTES);
@@ -17,7 +15,11 @@ export class BatchWriter {
   constructor(host: DoorHost, protocol: Protocol) {
     this.#host = host;
     this.#protocol = protocol;
-    this.maxBatchBytes = Math.min(MAX_BATCH_BYTES, host.config.raftLogBufferSize / 4);
+  }
+
+  /** Write a batch when its `sizeBytes` reaches this. */
+  get maxBatchBytes(): number {
+    return Math.min(MAX_BATCH_BYTES, this.#host.config.raftLogBufferSize / 4);
   }
 
   /**

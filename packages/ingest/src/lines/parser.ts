@@ -1,0 +1,338 @@
+import { concatBytes, murmur3, type Precision } from "@ringtide/common";
+import type { Protocol, ProtocolCounts } from "@ringtide/session";
+import { MAX_BLOCK_COLUMNS } from "@ringtide/tsfile";
+import type { Reason, Refusal } from "../rows/device-values.ts";
+import { type FieldType, layoutFor, type RowBatch } from "../rows/row-batch.ts";
+import * as syntax from "./bytes.ts";
+import type { Name, NameCache, Shape } from "./name-cache.ts";
+import { deviceOf, malformed, measurementOf } from "./paths.ts";
+import { TimeReader, type TimeUnit } from "./times.ts";
+import { BAD, INCOMPLETE, TOO_LARGE, ValueReader } from "./values.ts";
+
+const { BACKSLASH, COMMA, EQUALS, HASH, LF, MINUS, QUOTE, SPACE, ZERO } = syntax;
+const { closingQuote, endsValue, skipBlanks, strictText, textOf } = syntax;
+
+export const MAX_LINE_BYTES = 1024 * 1024;
+const MAX_FIELDS = MAX_BLOCK_COLUMNS;
+/** The part of a bad line that its refusal quotes. */
+const SHOWN_BYTES = 120;
+const HASH_MASK = 0x3fffffff;
+const NO_BYTES: Uint8Array = new Uint8Array(0);
+const NO_VIEW: DataView = new DataView(NO_BYTES.buffer);
+
+/** The types of the current line's values. Parsers share this, because they never pause within a line. */
+const types = new Uint8Array(MAX_FIELDS);
+
+export interface LineRefusal extends Refusal {
+  /** The start of the line, if it could not be parsed. */
+  readonly text?: string;
+}
+
+export interface ParserOptions {
+  /** The path of the database, such as `root.telegraf`. */
+  readonly database: string;
+  readonly unit: TimeUnit;
+  readonly precision: Precision;
+  /** The cluster's time, for lines without a timestamp. If it is undefined, they are skipped and counted. */
+  readonly now: bigint | undefined;
+  /** The origin of all rows and refusals. By default, each has the number of its line. */
+  readonly origin?: number;
+  readonly refuse: (refusal: LineRefusal) => void;
+}
+
+/** Parses the lines of one body or message into batches. A bad line is refused, and has no effect on the others. */
+export class LineParser {
+  /** The number of the next line. Line breaks in strings count, as in an editor. */
+  line = 1;
+  untimedLines = 0;
+  readonly #cache: NameCache;
+  readonly #options: ParserOptions;
+  readonly #seed: number;
+  readonly #times: TimeReader;
+  readonly #values = new ValueReader();
+  readonly #now: bigint | undefined;
+  readonly #truncated = { count: 0, example: "" };
+  readonly #skipped = { count: 0, example: "" };
+  #bytes = NO_BYTES;
+  #view = NO_VIEW;
+  #end = 0;
+  #isLast = false;
+  /** Why the current line is BAD. */
+  #reason = malformed("");
+  /** What `#name` or `#fields` has found. */
+  #found: Name | undefined;
+  #fieldCount = 0;
+
+  constructor(cache: NameCache, options: ParserOptions) {
+    this.#cache = cache;
+    this.#options = options;
+    this.#seed = murmur3(options.database, 0) | 0;
+    this.#times = new TimeReader(options.unit, options.precision);
+    this.#now = options.now === undefined ? undefined : this.#times.rounded(options.now);
+  }
+
+  /** Parses a whole message, or the end of a body. */
+  parseAll(batch: RowBatch, bytes: Uint8Array): void {
+    this.#isLast = true;
+    this.parse(batch, bytes.at(-1) === LF ? bytes : concatBytes([bytes, Uint8Array.of(LF)]));
+  }
+
+  /** Parses the complete lines, and returns the number of bytes that they take. Pass the rest again with more input. */
+  parse(batch: RowBatch, bytes: Uint8Array): number {
+    // Every scan stops at a line feed, so it needs no other check of its position.
+    const end = bytes.lastIndexOf(LF) + 1;
+    if (end === 0) return 0;
+    this.#bytes = bytes;
+    this.#view = new DataView(bytes.buffer, bytes.byteOffset, end);
+    this.#end = end;
+    let at = this.line === 1 && bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0;
+    while (at < end) {
+      this.#values.sawLineBreak = false;
+      let next = this.#parseLine(batch, at);
+      if (next < 0) {
+        batch.dropRow();
+        next = next === INCOMPLETE && !this.#isLast ? next : this.#refuseLine(at, next);
+        if (next === INCOMPLETE) break;
+      }
+      this.line += this.#values.sawLineBreak ? lineFeedsIn(bytes, at, next) : 1;
+      at = next;
+    }
+    this.#bytes = NO_BYTES;
+    this.#view = NO_VIEW;
+    return at;
+  }
+
+  /** Counts what the lines so far have lost without being refused. */
+  countAdjustments(counts: ProtocolCounts, protocol: Protocol): void {
+    const truncated = this.#truncated;
+    const skipped = this.#skipped;
+    if (truncated.count > 0) counts.adjusted(protocol, "timeTruncated", truncated.count, truncated.example);
+    if (skipped.count > 0) counts.adjusted(protocol, "valueSkipped", skipped.count, skipped.example);
+    truncated.count = 0;
+    skipped.count = 0;
+  }
+
+  /** Returns the position of the next line, BAD or INCOMPLETE. */
+  #parseLine(batch: RowBatch, from: number): number {
+    const bytes = this.#bytes;
+    const start = skipBlanks(bytes, from);
+    if (bytes[start] === LF) return start + 1;
+    if (bytes[start] === HASH) return bytes.indexOf(LF, start) + 1;
+    const afterKey = this.#seriesKey(start);
+    if (afterKey < 0) return afterKey;
+    const key = this.#found as Name;
+    const afterFields = this.#fields(batch, key, skipBlanks(bytes, afterKey));
+    if (afterFields < 0) return afterFields;
+    const timeStart = skipBlanks(bytes, afterFields);
+    const digits = bytes[timeStart] === MINUS ? timeStart + 1 : timeStart;
+    let timeEnd = digits;
+    while (((bytes[timeEnd] as number) - ZERO) >>> 0 < 10) timeEnd++;
+    const lineEnd = skipBlanks(bytes, timeEnd);
+    if (bytes[lineEnd] !== LF || (timeEnd === digits && digits > timeStart))
+      return this.#fail(malformed("bad timestamp: expected an integer after the fields, and nothing after it"));
+    if (lineEnd - from > MAX_LINE_BYTES) return this.#fail(LINE_TOO_LONG);
+    const hasTime = timeEnd > timeStart;
+    const time = hasTime ? this.#times.read(bytes, timeStart, timeEnd) : this.#now;
+    if (time === undefined && hasTime) return this.#fail(timeOutOfRange(this.#options.unit));
+    if (time === undefined) {
+      this.untimedLines++;
+      batch.dropRow();
+    } else if (!this.#endRow(batch, key.text, time)) return BAD;
+    if (hasTime && this.#times.wasTruncated && this.#truncated.count++ === 0)
+      this.#truncated.example = `${key.text}: time ${textOf(bytes, timeStart, timeEnd)} is stored as ${time} ${this.#options.precision}`;
+    return lineEnd + 1;
+  }
+
+  #seriesKey(at: number): number {
+    const cache = this.#cache;
+    cache.trim();
+    const { database } = this.#options;
+    const last = cache.lastKey;
+    const expected = last?.next;
+    const next = this.#name(database, expected?.scope === database ? expected : undefined, at);
+    if (next < 0) return next;
+    if (last !== undefined) last.next = this.#found;
+    cache.lastKey = this.#found;
+    return next;
+  }
+
+  /** Adds the values of a line, and leaves its last field in `#found`. */
+  #fields(batch: RowBatch, key: Name, from: number): number {
+    const bytes = this.#bytes;
+    const values = this.#values;
+    let field: Name | undefined;
+    let at = from;
+    for (let count = 0; count < MAX_FIELDS; at++) {
+      at = this.#name(field, field === undefined ? key.firstField : field.next, at);
+      if (at < 0) return at;
+      if (field === undefined) key.firstField = this.#found;
+      else field.next = this.#found;
+      field = this.#found as Name;
+      at = values.read(batch, bytes, at, this.#end);
+      if (at < 0) return at === BAD ? this.#fail(malformed(`field ${shown(field.text)}: ${values.problem}`)) : at;
+      types[count++] = values.type;
+      if (bytes[at] === COMMA) continue;
+      this.#fieldCount = count;
+      return at;
+    }
+    return this.#fail({ code: "TABLET_SHAPE", message: `the line has more than ${MAX_FIELDS} fields: split it` });
+  }
+
+  /** Reads a series key if `scope` is a database, and otherwise a field key. Returns the position after its delimiter. */
+  #name(scope: Name["scope"], expected: Name | undefined, at: number): number {
+    if (expected === undefined || expected.hasLineBreak || !this.#cache.isAt(expected, this.#view, at, this.#end))
+      return this.#scanName(scope, at);
+    this.#found = expected;
+    return at + expected.length;
+  }
+
+  #scanName(scope: Name["scope"], from: number): number {
+    const bytes = this.#bytes;
+    const isKey = typeof scope === "string";
+    let hash = isKey ? this.#seed : (scope?.hash ?? 0);
+    let to = from;
+    for (let before = 0, isEscaped = false; ; to++) {
+      const byte = bytes[to] as number;
+      if (byte === LF) {
+        if (!isEscaped) break;
+        if (to + 1 === this.#end) return INCOMPLETE;
+        this.#values.sawLineBreak = true;
+      } else if (before !== BACKSLASH && (byte === SPACE || (!isKey && (byte === EQUALS || byte === COMMA)))) break;
+      isEscaped = byte === BACKSLASH && !isEscaped;
+      before = byte;
+      hash = Math.imul(hash ^ byte, 0x01000193);
+    }
+    if (bytes[to] !== (isKey ? SPACE : EQUALS)) return this.#fail(isKey || scope === undefined ? NO_FIELDS : NO_FIELD);
+    if (to === from) return this.#fail(malformed("missing field key"));
+    hash = (hash ^ (hash >>> 15)) & HASH_MASK;
+    const known = this.#cache.candidate(scope, hash);
+    if (known !== undefined && this.#cache.isAt(known, this.#view, from, this.#end)) {
+      this.#found = known;
+      return from + known.length;
+    }
+    if (to - from > MAX_LINE_BYTES) return this.#fail(LINE_TOO_LONG);
+    const text = strictText(bytes, from, to);
+    if (text === undefined) return this.#fail(malformed("a name is not valid UTF-8"));
+    const path = isKey ? deviceOf(scope, text) : measurementOf(text);
+    if (typeof path !== "string") return this.#fail(path);
+    this.#found = this.#cache.add(scope, hash, bytes.subarray(from, to + 1), path);
+    return to + 1;
+  }
+
+  #endRow(batch: RowBatch, device: string, time: number | bigint): boolean {
+    const last = this.#found as Name;
+    const count = this.#fieldCount;
+    let shape = last.shape;
+    for (let i = 0; i < count && shape !== undefined; i++) if (shape.types[i] !== types[i]) shape = undefined;
+    if (shape === undefined) {
+      if (last.shape === undefined) this.#cache.count(256 + 24 * count);
+      shape = shapeOf(namesUpTo(last), types.slice(0, count));
+      last.shape = shape;
+    }
+    if (shape.kept !== undefined && !this.#leaveOut(batch, device, shape.kept)) return false;
+    if (shape.layout === undefined) batch.dropRow();
+    else batch.endRow(device, shape.layout, time, this.#options.origin ?? this.line);
+    return true;
+  }
+
+  /** Removes the values that are not kept, and reports each. Returns false if that makes the line BAD. */
+  #leaveOut(batch: RowBatch, device: string, kept: readonly number[]): boolean {
+    const { origin = this.line, refuse } = this.#options;
+    const names = namesUpTo(this.#found as Name);
+    if (names.every((name) => name === "time")) {
+      this.#fail(malformed('invalid field name: a field cannot be called "time"'));
+      return false;
+    }
+    const isKept = new Set(kept);
+    for (const [i, name] of names.entries()) {
+      if (isKept.has(i)) continue;
+      const path = `${device}.${shown(name)}`;
+      if (types[i] === TOO_LARGE)
+        refuse({ origin, code: "VALUE_OUT_OF_RANGE", message: `${path}: the unsigned integer is too large for INT64` });
+      else if (this.#skipped.count++ === 0)
+        this.#skipped.example = `${path}: ${name === "time" ? "a field cannot have this name" : "a line has this field twice"}`;
+    }
+    batch.keepValues(kept);
+    return true;
+  }
+
+  #fail(reason: Reason): number {
+    this.#reason = reason;
+    return BAD;
+  }
+
+  /** Refuses the line at `from`, and returns the position of the next one or INCOMPLETE. */
+  #refuseLine(from: number, result: number): number {
+    const bytes = this.#bytes;
+    const next = this.#afterBadLine(from);
+    if (next === INCOMPLETE) return next;
+    const { origin = this.line, refuse } = this.#options;
+    const { code, message } =
+      next - from > MAX_LINE_BYTES + 1 ? LINE_TOO_LONG : result === BAD ? this.#reason : UNFINISHED;
+    const isCut = next - 1 - from > SHOWN_BYTES;
+    const text = textOf(bytes, from, isCut ? from + SHOWN_BYTES : next - 1).trim();
+    refuse({ origin, code, message, text: isCut ? `${text}...` : text });
+    this.#values.sawLineBreak = true;
+    return next;
+  }
+
+  /**
+   * Skips whole strings, so that their content is not taken for lines. A string that is not closed properly ends with
+   * its line, so that it does not take the following lines with it.
+   */
+  #afterBadLine(from: number): number {
+    const bytes = this.#bytes;
+    const end = this.#end;
+    let isInFields = false;
+    for (let at = skipBlanks(bytes, from); at < end; at++) {
+      const byte = bytes[at];
+      if (byte === LF) return at + 1;
+      if (byte === BACKSLASH) at++;
+      else if (byte === SPACE) isInFields = true;
+      else if (isInFields && byte === EQUALS && bytes[at + 1] === QUOTE) {
+        const close = closingQuote(bytes, at + 2, end);
+        if (close < 0 && !this.#isLast) return INCOMPLETE;
+        if (close >= 0 && endsValue(bytes, close + 1)) at = close;
+      }
+    }
+    return this.#isLast ? end : INCOMPLETE;
+  }
+}
+
+const NO_FIELDS = malformed("missing fields: expected measurement,tag=value field=value timestamp");
+const NO_FIELD = malformed("invalid field format: expected key=value after a comma");
+const UNFINISHED = malformed("unbalanced quotes, or a backslash at the end");
+const LINE_TOO_LONG: Reason = { code: "TABLET_TOO_LARGE", message: "the line is longer than 1 MiB" };
+
+function timeOutOfRange(unit: TimeUnit): Reason {
+  const message = `time outside range: with precision ${unit}, it is not within the years 1677 to 2262`;
+  return { code: "TIME_OUT_OF_RANGE", message };
+}
+
+function shown(name: string): string {
+  return name.length > SHOWN_BYTES ? `${name.slice(0, SHOWN_BYTES).toWellFormed()}...` : name;
+}
+
+function lineFeedsIn(bytes: Uint8Array, from: number, to: number): number {
+  let count = 0;
+  for (let at = from; at < to; at++) if (bytes[at] === LF) count++;
+  return count;
+}
+
+function namesUpTo(last: Name): readonly string[] {
+  const names: string[] = [];
+  for (let field: Name["scope"] = last; typeof field === "object"; field = field.scope) names.push(field.text);
+  return names.reverse();
+}
+
+/** As in InfluxDB, the last of two fields with one name wins, and a field called `time` is skipped. */
+function shapeOf(names: readonly string[], given: Uint8Array): Shape {
+  const lastPlaces = new Map(names.map((name, i) => [name, i]));
+  const kept = names.flatMap((name, i) =>
+    lastPlaces.get(name) === i && name !== "time" && given[i] !== TOO_LARGE ? i : [],
+  );
+  const measurements = kept.map((i) => names[i] as string);
+  const keptTypes = kept.map((i) => given[i] as FieldType);
+  const layout = kept.length === 0 ? undefined : layoutFor(measurements, keptTypes);
+  return { types: given, layout, kept: kept.length === names.length ? undefined : kept };
+}

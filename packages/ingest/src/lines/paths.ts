@@ -1,0 +1,56 @@
+import { MAX_PATH_LENGTH, plainNode, RingtideError, tagNode } from "@ringtide/common";
+import { pathTooLong } from "../rows/batch-write.ts";
+import type { Reason } from "../rows/device-values.ts";
+
+/* The mapping from InfluxDB's names to paths. Paths are stored, so it must never change. */
+
+/** The retention policies that stand for the database itself. */
+const DEFAULT_POLICIES: readonly string[] = ["", "autogen"];
+/** Leaves room in a path for the other names. */
+const MAX_DATABASE_LENGTH = 512;
+
+/** Returns the storage group for a database and its retention policy, or for a bucket such as `db/rp`. */
+export function databasePath(database: string, policy = ""): string {
+  const name = DEFAULT_POLICIES.includes(policy)
+    ? database.replace(/(?<=.)\/(?:autogen)?$/s, "")
+    : `${database}/${policy}`;
+  const path = `root.${plainNode(name)}`;
+  if (path.length <= MAX_DATABASE_LENGTH) return path;
+  throw new RingtideError("PATH_INVALID", `the database name is longer than ${MAX_DATABASE_LENGTH} characters`);
+}
+
+export function malformed(message: string): Reason {
+  return { code: "REQUEST_INVALID", message };
+}
+
+/** Returns the device for a series key such as `cpu,host=web1`. A backslash escapes only the delimiters. */
+export function deviceOf(database: string, key: string): string | Reason {
+  const [measurement = "", ...pairs] = key.split(/(?<!\\),/);
+  if (measurement === "") return malformed("missing measurement");
+  const tags: (readonly [string, string])[] = [];
+  for (const pair of pairs) {
+    const equals = pair.search(/(?<!\\)=/);
+    if (pair === "" || equals === 0) return malformed("missing tag key");
+    const value = pair.slice(equals + 1);
+    if (equals < 0 || value === "") return malformed("missing tag value");
+    if (/[^\\]=/.test(value)) return malformed("invalid tag format: write = in a tag value as \\=");
+    tags.push([unescapedTag(pair.slice(0, equals)), unescapedTag(value)]);
+  }
+  tags.sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
+  if (tags.some(([name], i) => name === tags[i - 1]?.[0])) return malformed("duplicate tags");
+  if (tags.some(([name]) => name === "time")) return malformed('invalid tag key: a tag cannot be called "time"');
+  const nodes = tags.map(([name, value]) => tagNode(name, value));
+  const device = [database, plainNode(measurement.replaceAll(/\\([, ])/g, "$1")), ...nodes].join(".");
+  return device.length + 2 > MAX_PATH_LENGTH ? pathTooLong(device) : device;
+}
+
+function unescapedTag(text: string): string {
+  return text.includes("\\") ? text.replaceAll(/\\([, =])/g, "$1") : text;
+}
+
+/** Returns the node for a field key. */
+export function measurementOf(key: string): string | Reason {
+  // Log entries would store the name without it.
+  if (key.startsWith("\uFEFF")) return malformed("a field key cannot begin with a byte order mark");
+  return plainNode(key.replaceAll(/\\([, ="])/g, "$1"));
+}

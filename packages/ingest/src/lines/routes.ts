@@ -1,0 +1,134 @@
+import { RingtideError } from "@ringtide/common";
+import type { HttpRequest, HttpResponse, PublicRoute, Route } from "@ringtide/http";
+import type { Caller, DoorHost } from "@ringtide/session";
+import { BatchWriter } from "../rows/batch-writer.ts";
+import { BodyWrite, describe, type LineParts, type Report } from "./body.ts";
+import {
+  type ErrorForm,
+  failure,
+  INFLUX_HEADERS,
+  INFLUX_VERSION,
+  jsonResponse,
+  V1_ERROR,
+  V2_ERROR,
+  V3_ERROR,
+} from "./forms.ts";
+import { NameCache } from "./name-cache.ts";
+import { databasePath } from "./paths.ts";
+import { queryRoute } from "./query.ts";
+import type { TimeUnit } from "./times.ts";
+
+/** One version of InfluxDB's write API. */
+interface Api {
+  readonly path: string;
+  /** The parameter that names the database. */
+  readonly database: string;
+  /** Its own words for `precision`. The first is the default. */
+  readonly precisions: readonly string[];
+  readonly error: ErrorForm;
+  /** The body of the response to bad lines, if it is more than an error. */
+  readonly partial?: (report: Report) => object;
+}
+
+const APIS: readonly Api[] = [
+  { path: "/write", database: "db", precisions: ["n", "u", "ms", "s", "m", "h"], error: V1_ERROR },
+  { path: "/api/v2/write", database: "bucket", precisions: ["ns", "us", "ms", "s"], error: V2_ERROR },
+  {
+    path: "/api/v3/write_lp",
+    database: "db",
+    precisions: ["auto", "nanosecond", "microsecond", "millisecond", "second"],
+    error: V3_ERROR,
+    partial: (report) => ({
+      error: `partial write of line protocol occurred: ${summaryOf(report)}`,
+      data: report.first.map(({ origin, message, text = "" }) => {
+        return { original_line: text, line_number: origin, error_message: message };
+      }),
+    }),
+  },
+];
+
+/** Every version takes the words of all, because clients mix them and none is ambiguous. */
+const UNITS = new Map<string, TimeUnit>([
+  ...(["ns", "us", "ms", "s", "m", "h", "auto"] as const).map((unit) => [unit, unit] as const),
+  ["n", "ns"],
+  ["u", "us"],
+  ["µ", "us"],
+  ["nanosecond", "ns"],
+  ["microsecond", "us"],
+  ["millisecond", "ms"],
+  ["second", "s"],
+]);
+
+/** Returns the routes that write line protocol, and `/query`. */
+export function lineRoutes(host: DoorHost): readonly Route<Caller>[] {
+  const parts: LineParts = { host, cache: new NameCache(), writer: new BatchWriter(host, "line") };
+  const writes = APIS.map(
+    (api): Route<Caller> => ({
+      path: api.path,
+      methods: ["POST"],
+      handle: (request: HttpRequest, caller: Caller) => write(parts, api, request, caller),
+      errorResponse: (error, status) => failure(host, api.error, error, status),
+    }),
+  );
+  return [...writes, queryRoute(host)];
+}
+
+async function write(parts: LineParts, api: Api, request: HttpRequest, caller: Caller): Promise<HttpResponse> {
+  const { query } = request;
+  const database = query.get(api.database) ?? "";
+  if (database === "")
+    throw invalid(`${api.database === "db" ? "database" : "bucket"} is required: add ?${api.database}=NAME to the URL`);
+  const precision = query.get("precision") || (api.precisions[0] as string);
+  const unit = UNITS.get(precision);
+  if (unit === undefined)
+    throw invalid(`invalid precision '${precision.slice(0, 20)}': use ${api.precisions.join(", ")}`);
+  if (query.get("accept_partial")?.toLowerCase() === "false")
+    throw new RingtideError(
+      "UNSUPPORTED",
+      "accept_partial=false is not supported, because groups commit separately: remove it",
+    );
+  const path = databasePath(database, query.get("rp") ?? "");
+  const report = await new BodyWrite(parts, caller, path, unit).run(request.chunks());
+  if (report.badLines === 0) return { status: 204, headers: INFLUX_HEADERS };
+  // Some senders repeat a batch after 403, so it is only for a body of which nothing can be written.
+  const isForbidden = report.points === 0 && report.codes.size === 1 && report.codes.has("NO_PERMISSION");
+  const status = isForbidden ? 403 : 400;
+  const lines = report.first.map(describe).join("\n");
+  const message = `${isForbidden ? "forbidden" : "partial write"}: ${summaryOf(report)}: ${lines} dropped=${report.badLines}`;
+  return jsonResponse(status, api.partial?.(report) ?? api.error(message, status), message);
+}
+
+function summaryOf({ badLines, first, points }: Report): string {
+  const named = badLines > first.length ? `; the first ${first.length}` : "";
+  return `${badLines} ${badLines === 1 ? "line has" : "lines have"} errors, ${points} ${points === 1 ? "point was" : "points were"} written${named}`;
+}
+
+function invalid(message: string): RingtideError {
+  return new RingtideError("REQUEST_INVALID", message);
+}
+
+/** Returns InfluxDB's `/ping` and `/health`. Both fail with 503 while the node does not serve clients. */
+export function influxProbes(host: DoorHost): readonly Route<Caller>[] {
+  const probe = (path: string, respond: (request: HttpRequest) => HttpResponse): PublicRoute => ({
+    path,
+    methods: ["GET"],
+    isPublic: true,
+    handle: (request) => {
+      host.serving();
+      return respond(request);
+    },
+    errorResponse: ({ message }, status) => jsonResponse(status, health("fail", message)),
+  });
+  return [
+    probe("/ping", ({ query }) =>
+      ["", "0", "false"].includes(query.get("verbose") ?? "")
+        ? { status: 204, headers: INFLUX_HEADERS }
+        : jsonResponse(200, { version: INFLUX_VERSION }),
+    ),
+    probe("/health", () => jsonResponse(200, health("pass", "ready for queries and writes"))),
+  ];
+}
+
+function health(status: "pass" | "fail", message: string): object {
+  return { name: "influxdb", message, status, checks: [], version: INFLUX_VERSION };
+}

@@ -1,0 +1,70 @@
+import type { Precision } from "@ringtide/common";
+import { MINUS, textOf, ZERO } from "./bytes.ts";
+
+/** The unit of the timestamps in lines. `auto` guesses it for each one by its size. */
+export type TimeUnit = "ns" | "us" | "ms" | "s" | "m" | "h" | "auto";
+type KnownUnit = Exclude<TimeUnit, "auto">;
+
+const NANOS: Readonly<Record<KnownUnit, number>> = { ns: 1, us: 1e3, ms: 1e6, s: 1e9, m: 6e10, h: 3.6e12 };
+/** The digits of a timestamp that are below a second. */
+const FRACTION_DIGITS: Readonly<Record<KnownUnit, number>> = { ns: 9, us: 6, ms: 3, s: 0, m: 0, h: 0 };
+
+/** InfluxDB's limits, in the years 1677 and 2262. They also catch most timestamps in a finer unit than declared. */
+const MAX_NANOS = 2n ** 63n - 2n;
+/** Up to here, a time in microseconds is a safe integer. */
+const FAST_SECONDS = 9e9;
+const MAX_DIGITS = 64;
+
+/** Converts the timestamps of lines to the cluster's precision. */
+export class TimeReader {
+  /** True if the last timestamp had digits below that precision. */
+  wasTruncated = false;
+  readonly #unit: TimeUnit;
+  readonly #tickNanos: number;
+
+  constructor(unit: TimeUnit, precision: Precision) {
+    this.#unit = unit;
+    this.#tickNanos = NANOS[precision];
+  }
+
+  /** Rounds the cluster's current time down to the unit, as InfluxDB does for lines without a timestamp. */
+  rounded(now: bigint): bigint {
+    const ticks = this.#unit === "auto" ? 1 : NANOS[this.#unit] / this.#tickNanos;
+    return ticks <= 1 ? now : now - (now % BigInt(ticks));
+  }
+
+  /** Takes digits with an optional minus sign. Returns undefined if the time is out of range. */
+  read(bytes: Uint8Array, from: number, to: number): number | bigint | undefined {
+    if (to - from > MAX_DIGITS) return undefined;
+    const isNegative = bytes[from] === MINUS;
+    const unit = this.#unit === "auto" ? guessed(digitsOf(bytes, isNegative ? from + 1 : from, to)) : this.#unit;
+    const unitNanos = NANOS[unit];
+    const point = Math.max(from, to - FRACTION_DIGITS[unit]);
+    const seconds = digitsOf(bytes, from, point) * Math.max(1, unitNanos / 1e9);
+    if (isNegative || seconds >= FAST_SECONDS) return this.#exact(BigInt(textOf(bytes, from, to)) * BigInt(unitNanos));
+    const nanos = digitsOf(bytes, point, to) * unitNanos;
+    const tickNanos = this.#tickNanos;
+    const ticks = Math.floor(nanos / tickNanos);
+    this.wasTruncated = ticks * tickNanos !== nanos;
+    return tickNanos === 1 ? BigInt(seconds) * 1_000_000_000n + BigInt(nanos) : seconds * (1e9 / tickNanos) + ticks;
+  }
+
+  #exact(nanos: bigint): bigint | undefined {
+    if (nanos > MAX_NANOS || nanos < -MAX_NANOS) return undefined;
+    const tickNanos = BigInt(this.#tickNanos);
+    const rest = nanos % tickNanos;
+    this.wasTruncated = rest !== 0n;
+    return nanos / tickNanos - (rest < 0n ? 1n : 0n);
+  }
+}
+
+function digitsOf(bytes: Uint8Array, from: number, to: number): number {
+  let number = 0;
+  for (let at = from; at < to; at++) number = number * 10 + ((bytes[at] as number) - ZERO);
+  return number;
+}
+
+/** Chooses the coarsest unit in which the time is before the year 2128. */
+function guessed(size: number): KnownUnit {
+  return size < 5e9 ? "s" : size < 5e12 ? "ms" : size < 5e15 ? "us" : "ns";
+}
