@@ -63,6 +63,26 @@ function probe(operationId: string, summary: string): Part {
   return { get: { operationId, summary, security: [], responses: { 200: text("Yes."), 503: text("No, and why.") } } };
 }
 
+function lines(operationId: string, version: number, database: string, precisions: readonly string[]): Part {
+  const parameters = [
+    { name: database, in: "query", required: true, description: "The storage group below root.", schema: TEXT },
+    { name: "precision", in: "query", description: `Default: ${precisions[0]}.`, schema: choice(precisions) },
+  ];
+  const error = {
+    description: "An error. After 400 for bad lines, the other lines are written. After 503, send the body again.",
+    content: content("application/json", { type: "object" }),
+  };
+  return {
+    post: {
+      operationId,
+      summary: `Writes line protocol, as InfluxDB ${version} does.`,
+      parameters,
+      requestBody: { description: "Lines in UTF-8, optionally with gzip.", content: content("text/plain") },
+      responses: { 204: { description: "All lines are committed." }, default: error },
+    },
+  };
+}
+
 export const OPENAPI = {
   openapi: "3.1.0",
   info: { title: "Ringtide HTTP API", version: "1", license: { name: "Apache-2.0", identifier: "Apache-2.0" } },
@@ -84,6 +104,9 @@ export const OPENAPI = {
         requestBody: { description: "One statement, in UTF-8.", content: content("text/plain") },
       },
     },
+    "/write": lines("writeV1", 1, "db", ["n", "u", "ms", "s", "m", "h"]),
+    "/api/v2/write": lines("writeV2", 2, "bucket", ["ns", "us", "ms", "s"]),
+    "/api/v3/write_lp": lines("writeV3", 3, "db", ["auto", "nanosecond", "microsecond", "millisecond", "second"]),
     "/health": probe("health", "Tells whether the process responds."),
     "/ready": probe("ready", "Tells whether the node serves clients."),
     "/safe-to-stop": probe("safeToStop", "Tells whether the node can be stopped safely."),

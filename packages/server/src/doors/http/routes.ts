@@ -1,4 +1,5 @@
 import { type PublicRoute, type Route, textResponse } from "@ringtide/http";
+import { influxProbes, lineRoutes } from "@ringtide/ingest";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { Pages } from "../../monitoring/pages.ts";
 import { sqlRoutes } from "../../sql-route/index.ts";
@@ -7,7 +8,7 @@ type Routes = readonly Route<Caller>[];
 
 /** Returns the routes that both HTTP ports serve. */
 export function dataRoutes(host: DoorHost): Routes {
-  return [...sqlRoutes(host)];
+  return [...sqlRoutes(host), ...lineRoutes(host)];
 }
 
 export function httpPortRoutes(host: DoorHost, pages: Pages): Routes {
@@ -16,7 +17,7 @@ export function httpPortRoutes(host: DoorHost, pages: Pages): Routes {
 
 /** InfluxDB's probes replace those of the same path. */
 export function influxPortRoutes(host: DoorHost): Routes {
-  const probes: Routes = [];
+  const probes = influxProbes(host);
   return [...probes, ...dataRoutes(host).filter(({ path }) => !probes.some((probe) => probe.path === path))];
 }
 
