@@ -16,7 +16,7 @@ function seriesOf(path: string): Expression {
   return { kind: "series", path: { text: path, place: PLACE } };
 }
 
-function timeLimit(comparison: Comparison, value: bigint): Expression {
+export function timeLimit(comparison: Comparison, value: bigint): Expression {
   return callOf(comparison, [{ kind: "time" }, { kind: "constant", value: { kind: "ticks", value } }]);
 }
 

@@ -1,0 +1,57 @@
+import { RingtideError } from "@ringtide/common";
+import type { HttpResponse } from "@ringtide/http";
+import { ownPath, type Statement } from "@ringtide/sql";
+import { isQuery } from "../queries.ts";
+import { selectOf, seriesItem } from "../selects.ts";
+import type { Call } from "./call.ts";
+import type { Fields } from "./fields.ts";
+import { insertStatement } from "./inserts.ts";
+import { success } from "./responses.ts";
+import { dataSet, jsonCells } from "./results.ts";
+
+/** The handlers of `query`, `nonQuery` and `fastLastQuery`. */
+
+const DEFAULT_ROW_LIMIT = 10_000;
+
+export async function query(call: Call): Promise<HttpResponse> {
+  const fields = await call.fields();
+  const sql = fields.string("sql");
+  const statement = await call.parse(sql);
+  if (!isQuery(statement, call.session.dialect))
+    throw new RingtideError("SQL_SEMANTIC", "the statement returns no rows: send it to nonQuery");
+  return respond(call, fields, statement, sql);
+}
+
+/** Returns the last point of every series below a path, which is given as a list of its nodes. */
+export async function fastLastQuery(call: Call): Promise<HttpResponse> {
+  const fields = await call.fields();
+  const sent = `${fields.strings("prefix_paths").join(".")}.**`;
+  const path = ownPath(sent, call.caller.node.sessions.quotesKeywords);
+  return respond(call, fields, { ...selectOf([seriesItem(path)], {}), last: true }, `last data of ${sent}`);
+}
+
+function respond(call: Call, fields: Fields, statement: Statement, sql: string): Promise<HttpResponse> {
+  const maxRows = fields.has("row_limit") ? fields.number("row_limit") : DEFAULT_ROW_LIMIT;
+  if (!Number.isInteger(maxRows) || maxRows < 1) throw fields.reader("row_limit").expected("a positive integer");
+  const isSelect = statement.kind === "select" || statement.kind === "selectInto";
+  return call.query({
+    statement,
+    sql,
+    style: { maxRows, ticksPerUnit: 1n, cells: jsonCells },
+    format: (table, { columns, hasTime }) => dataSet({ columns, isSelect, hasTime }, table),
+  });
+}
+
+export async function nonQuery(call: Call): Promise<HttpResponse> {
+  const sql = (await call.fields()).string("sql");
+  const statement = await call.parse(sql);
+  if (statement.kind === "insert") return insertStatement(call, statement, sql);
+  if (statement.kind !== "selectInto" && isQuery(statement, call.session.dialect))
+    throw new RingtideError("SQL_SEMANTIC", "the statement returns rows: send it to query");
+  const { calls } = call.host;
+  const sinceMs = calls.nowMs;
+  const result = await call.perform(statement, sql);
+  if (result.kind === "rows") await result.rows.batches[Symbol.asyncIterator]().return?.();
+  calls.done("write", sinceMs);
+  return success(result.kind === "done" ? result.notes : []);
+}
