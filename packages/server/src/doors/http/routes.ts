@@ -1,5 +1,6 @@
 import { type PublicRoute, type Route, textResponse } from "@ringtide/http";
 import { influxProbes, lineRoutes } from "@ringtide/ingest";
+import { restRoutes } from "@ringtide/iotdb";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { Pages } from "../../monitoring/pages.ts";
 import { sqlRoutes } from "../../sql-route/index.ts";
@@ -8,7 +9,7 @@ type Routes = readonly Route<Caller>[];
 
 /** Returns the routes that both HTTP ports serve. */
 export function dataRoutes(host: DoorHost): Routes {
-  return [...sqlRoutes(host), ...lineRoutes(host)];
+  return [...sqlRoutes(host), ...restRoutes(host), ...lineRoutes(host)];
 }
 
 export function httpPortRoutes(host: DoorHost, pages: Pages): Routes {
