@@ -62,7 +62,15 @@ export interface Caller {
 export type Protocol = "sql" | "rest" | "line" | "mqtt";
 
 /** Why a protocol changed or skipped input that it did not refuse. */
-export type Adjustment = "timeTruncated" | "retainedSkipped" | "systemTopicSkipped" | "valueSkipped" | "expired";
+export type Adjustment =
+  | "timeTruncated"
+  | "retainedSkipped"
+  | "systemTopicSkipped"
+  | "valueSkipped"
+  | "timeGuessed"
+  | "timeShifted"
+  | "messageDropped"
+  | "expired";
 
 /** Counts what each protocol wrote, refused and adjusted. Call it once per batch and reason, never per point. */
 export interface ProtocolCounts {

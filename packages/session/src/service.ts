@@ -120,6 +120,11 @@ export class SessionService {
     return session;
   }
 
+  /** Throws UNAUTHENTICATED if the user was dropped or the password has changed since the login. */
+  requireCurrent(principal: Principal): void {
+    this.#guard.requireCurrent(principal);
+  }
+
   /** Audits a login that opens no session. */
   noteLogIn(principal: Principal): void {
     this.#guard.noteLogIn(principal);

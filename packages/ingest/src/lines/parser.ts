@@ -103,7 +103,7 @@ export class LineParser {
   }
 
   /** Counts what the lines so far have lost without being refused. */
-  countAdjustments(counts: ProtocolCounts, protocol: Protocol): void {
+  countAdjustments(counts: Pick<ProtocolCounts, "adjusted">, protocol: Protocol): void {
     const truncated = this.#truncated;
     const skipped = this.#skipped;
     if (truncated.count > 0) counts.adjusted(protocol, "timeTruncated", truncated.count, truncated.example);

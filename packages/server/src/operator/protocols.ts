@@ -78,6 +78,12 @@ function adjustmentAdvice(reason: string, precision: Facts["precision"]): string
       "A retained message without a timestamp may be old, so it is not stored. To store such messages, put a timestamp into them.",
     systemTopicSkipped: "Topics that begin with $ carry a broker's own state, and are not stored. No action is needed.",
     valueSkipped: "A value that no series can hold was left out, and the rest of its message was written.",
+    timeGuessed:
+      "A JSON message did not state the unit or zone of its time, or its time was unreadable. If the example was read correctly, no action is needed. Otherwise send ISO times with an offset, or set time_zone.",
+    timeShifted:
+      "Messages without a timestamp arrived together on one topic, and got consecutive times so that none overwrites another. For exact times, put a timestamp into each message.",
+    messageDropped:
+      "Messages with QoS 0 could not be written within 30 s, and their senders do not retry. Publish with QoS 1.",
     expired:
       "The data was already older than its TTL, so no query returns it. Check the sender's clock and timestamp unit, and SHOW ALL TTL.",
   } satisfies Record<Adjustment, string>;
