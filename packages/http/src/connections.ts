@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import type { Port } from "@ringtide/rpc";
 
 /** A TCP connection, from before its TLS handshake. */
 export interface Connection {
@@ -20,15 +21,15 @@ export interface Connection {
  */
 export class Connections {
   readonly #limit: number;
-  readonly #onChange: (count: number) => void;
+  readonly #reports: Port["reports"];
   /** By the addresses of both ends, which a TLS socket shares with its TCP socket. */
   readonly #all = new Map<string, Connection>();
   /** In least recently used order. */
   readonly #idle = new Set<Connection>();
 
-  constructor(limit: number, onChange: (count: number) => void) {
+  constructor(limit: number, reports: Port["reports"]) {
     this.#limit = limit;
-    this.#onChange = onChange;
+    this.#reports = reports;
   }
 
   add(socket: Socket): void {
@@ -47,8 +48,11 @@ export class Connections {
     this.#idle.add(connection);
     socket.once("close", () => this.close(connection));
     const [oldest] = this.#idle;
-    if (this.#all.size > this.#limit && oldest !== undefined) this.close(oldest);
-    this.#onChange(this.#all.size);
+    if (this.#all.size > this.#limit && oldest !== undefined) {
+      this.#reports.aboveLimit(oldest.socket.remoteAddress);
+      this.close(oldest);
+    }
+    this.#reports.connections(this.#all.size);
   }
 
   /** Returns undefined if the connection has closed. */
@@ -74,7 +78,7 @@ export class Connections {
     if (isResponding && needsReset && !socket.destroyed) socket.resetAndDestroy();
     else socket.destroy();
     for (const abort of requests) abort();
-    this.#onChange(this.#all.size);
+    this.#reports.connections(this.#all.size);
   }
 
   closeAll(): void {

@@ -6,7 +6,7 @@ import type { HttpResponse } from "./route.ts";
 import { ClientWait } from "./wait.ts";
 
 /** A large body is written in pieces, so that a slow reader can be told from a stalled one. */
-const PIECE_BYTES = 256 * 1024;
+const PIECE_BYTES = 64 * 1024;
 /** InfluxDB's clients use this instead of their own backoff, and drop a batch after five attempts. */
 const RETRY_AFTER_SECONDS = 10;
 

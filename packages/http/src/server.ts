@@ -1,6 +1,14 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { type Address, asRingtideError, type Clock, type Deferred, deferred, RingtideError } from "@ringtide/common";
+import {
+  type Address,
+  asRingtideError,
+  type Clock,
+  type Deferred,
+  deferred,
+  RingtideError,
+  yieldTurn,
+} from "@ringtide/common";
 import type { OpenDoorPort, Port } from "@ringtide/rpc";
 import { Access, type AccessRules } from "./access.ts";
 import type { BodyBudget } from "./body-budget.ts";
@@ -61,8 +69,7 @@ export class HttpServer<Caller> {
     this.#port = port;
     this.#router = new Router(options.routes());
     this.#access = new Access(options.access);
-    const maxConnections = options.limits.maxRequests + RESERVE_CONNECTIONS;
-    this.#connections = new Connections(maxConnections, (count) => port.reports.connections(count));
+    this.#connections = new Connections(options.limits.maxRequests + RESERVE_CONNECTIONS, port.reports);
   }
 
   /** Returns undefined if the port is disabled or cannot be opened. */
@@ -116,7 +123,13 @@ export class HttpServer<Caller> {
   /** Serves the requests of a connection one after the other, so that pipelined writes keep their order. */
   #accept(message: IncomingMessage, response: ServerResponse, invite: (() => void) | undefined): void {
     const connection = this.#connections.of(message.socket);
-    if (connection === undefined || connection.requests.size >= MAX_PIPELINED) return void message.socket.destroy();
+    if (connection === undefined) return void message.socket.destroy();
+    if (connection.requests.size >= MAX_PIPELINED) {
+      const problem = `more than ${MAX_PIPELINED} pipelined requests`;
+      this.#port.reports.garbage(message.socket.remoteAddress, { code: "REQUEST_INVALID", problem });
+      this.#connections.close(connection);
+      return;
+    }
     const { clock, budget } = this.#options;
     const request = new IncomingRequest(message, { clock, budget, invite });
     const abort = () => request.abort();
@@ -134,6 +147,8 @@ export class HttpServer<Caller> {
     this.#connections.setIdle(connection);
     try {
       const answer = await this.#answer(exchange).finally(() => request.release());
+      // A small body may have arrived without being parsed yet. The connection then stays usable.
+      if (request.isIncomplete) await yieldTurn(clock);
       const { isIncomplete } = request;
       const isLast = isIncomplete || this.#drained !== undefined;
       const headers = { ...this.#access.corsHeaders(request), ...(isLast && { connection: "close" }) };
