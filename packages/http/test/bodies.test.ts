@@ -1,0 +1,92 @@
+import { gzipSync } from "node:zlib";
+import { expect, it } from "vitest";
+import { ask, exchange, headOf, MIB, route, serve, until, Wire } from "./support.ts";
+
+const GZIP = { "content-encoding": "gzip" };
+
+it("decodes gzip and UTF-8, and says what is wrong with a body", async () => {
+  const { port, budget } = await serve();
+  const zipped = gzipSync("größe");
+  const cases: readonly (readonly [Record<string, string>, string | Uint8Array, RegExp])[] = [
+    [{}, "\ufeffgröße", /^200 größe$/],
+    [GZIP, Buffer.concat([zipped, zipped]), /^200 größegröße$/],
+    [GZIP, "", /^200$/],
+    [{}, Buffer.from("größe", "latin1"), /^400 .*not valid UTF-8/],
+    [{}, zipped, /^400 .*send the header Content-Encoding: gzip/],
+    [GZIP, "größe", /^400 .*not valid gzip/],
+    [GZIP, zipped.subarray(0, -3), /^400 .*not valid gzip: unexpected end/],
+    [GZIP, Buffer.concat([zipped, Buffer.from("\0more")]), /^400 .*other bytes follow/],
+    [GZIP, gzipSync(Buffer.alloc(MIB + 1)), /^413 .*longer than 1.0 MiB/],
+    [{ "content-encoding": "br" }, "x", /^415 .*must be gzip/],
+  ];
+  for (const [headers, body, expected] of cases) expect(await ask(port, "POST /text", headers, body)).toMatch(expected);
+  expect(budget.usedBytes).toBe(0);
+});
+
+it("refuses deep JSON before it has all arrived, and does not quote a malformed body", async () => {
+  const { port } = await serve();
+  const deep = new Wire(port, headOf("POST /json", { "content-length": 200_000 }), "[".repeat(100));
+  expect(await deep.gets("nested more than 64 levels")).toMatch(/^HTTP\/1.1 400 /);
+  const brackets = JSON.stringify(["\\", `"${"[{".repeat(100)}`]);
+  const chunks = Array.from(brackets, (char) => `1\r\n${char}\r\n`);
+  const split = new Wire(port, headOf("POST /json", { "transfer-encoding": "chunked" }), ...chunks, "0\r\n\r\n");
+  await split.gets(brackets);
+  const malformed = await ask(port, "POST /json", {}, `{"sql": secret}`);
+  expect(malformed).toMatch(/^400 .*not valid JSON: Unexpected token 's'$/);
+});
+
+it("invites a body only when the route reads it", async () => {
+  const { port } = await serve();
+  const waiting = (start: string, bytes: number) =>
+    new Wire(port, headOf(start, { expect: "100-continue", "content-length": bytes }));
+  const invited = waiting("POST /text", 5);
+  await invited.gets("100 Continue");
+  invited.socket.write("hello");
+  await invited.gets("hello");
+  expect(await waiting("POST /text?u=a&p=wrong", 5).gets("wrong password")).toMatch(/^HTTP\/1.1 401 /);
+  expect(await waiting("POST /text", MIB + 1).gets("longer than")).toMatch(/^HTTP\/1.1 413 /);
+});
+
+it("answers 503 when a body stalls for 10 s, and sets no limit while the route works", async () => {
+  const { port, time, held, gate } = await serve();
+  const working = ask(port, "POST /held", {}, "x");
+  await until("the route works", () => held.length === 1);
+  expect(time.delaysMs).toEqual([]);
+  for (const headers of [{}, GZIP]) {
+    const stalled = new Wire(port, headOf("POST /count", { ...headers, "content-length": 9 }));
+    await until("the server waits", () => time.delaysMs.length === 1);
+    expect(time.delaysMs).toEqual([10_000]);
+    time.fire();
+    expect(await stalled.gets("has sent nothing for 10 s")).toMatch(/^HTTP\/1.1 503 .*retry-after: 10/s);
+    await until("the server waits for the rest", () => time.delaysMs.length === 1);
+    time.fire();
+    await stalled.closed;
+  }
+  gate.resolve();
+  expect(await working).toBe("200 released");
+});
+
+it("does not take a body that was cut off for a whole one", async () => {
+  const outcomes: string[] = [];
+  const reading = route("/read", async (request) => {
+    outcomes.push(await request.text(MIB).catch((error: Error) => error.message));
+    return { status: 204 };
+  });
+  const { port } = await serve({ routes: [reading] });
+  // A sensor may send its request and close the connection at once.
+  for (const [i, body] of ["whole", "part"].entries()) {
+    new Wire(port, headOf("POST /read", { "content-length": 5 })).socket.end(body);
+    await until("the route has read", () => outcomes.length > i);
+  }
+  expect(outcomes).toEqual(["whole", "the connection closed before the request was answered"]);
+});
+
+it("answers 503 above the limit of bytes in flight, but serves a larger request that is alone", async () => {
+  const { port, held, gate } = await serve({ budgetBytes: 1000 });
+  const first = ask(port, "POST /held", {}, "x".repeat(2000));
+  await until("the first body is held", () => held.length === 1);
+  expect(await exchange(port, "POST /count", {}, "x")).toMatch(/^HTTP\/1.1 503 .*retry-after.*OVERLOADED/s);
+  gate.resolve();
+  expect(await first).toBe("200 released");
+  expect(await ask(port, "POST /count", {}, "x")).toBe("200 1 bytes");
+});

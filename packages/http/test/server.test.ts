@@ -1,0 +1,111 @@
+import { RingtideError } from "@ringtide/common";
+import { expect, it } from "vitest";
+import { ask, exchange, headOf, route, serve, until, Wire } from "./support.ts";
+
+it("says which paths and methods exist", async () => {
+  const { port } = await serve();
+  expect(await ask(port, "GET /nothing")).toMatch(/^404 no such page; available pages: \/health, \/who, /);
+  expect(await exchange(port, "PUT /who")).toMatch(/^HTTP\/1.1 405 .*allow: GET, HEAD, POST/s);
+  expect(await ask(port, "GET //who/?x=1")).toBe("200 /");
+  expect(await exchange(port, "HEAD /health")).toMatch(/content-length: 6\r\n.*\r\n\r\n$/s);
+  expect(await ask(port, "GET /who", { upgrade: "h2c", connection: "upgrade, close" })).toBe("200 /");
+});
+
+it("logs a bug with its path, but without the query string", async () => {
+  const { port, lines } = await serve({ routes: [route("/bug", () => Promise.reject(new Error("a bug")))] });
+  expect(await ask(port, "GET /bug?u=ann&p=secret")).toBe("500 INTERNAL: a bug");
+  expect(await ask(port, "GET /bug?u=ann&p=secret\x01")).toMatch(/^400 the request is not valid HTTP/);
+  expect(lines.map(({ level }) => level)).toEqual(["error", "warn"]);
+  expect(JSON.stringify(lines)).toContain('"/bug"');
+  expect(JSON.stringify(lines)).not.toContain("secret");
+});
+
+it("serves pipelined requests in order, also after one whose body was not read", async () => {
+  const { port } = await serve();
+  const post = (start: string, body: string) => headOf(start, { "content-length": body.length }) + body;
+  const wire = new Wire(port, post("POST /text", "one") + post("POST /who", "unread") + post("POST /text", "three"));
+  expect(await wire.gets("three")).toMatch(/Keep-Alive: timeout=120.*one\n.*\r\n\/\n.*three/s);
+  const flood = new Wire(port, headOf("GET /held").repeat(100));
+  await flood.closed;
+  expect(flood.received).toBe("");
+});
+
+it("sends trailers after a whole stream, and cuts the connection after a failed one", async () => {
+  const streaming = route("/stream", ({ query }) => ({
+    status: 200,
+    body: (async function* () {
+      yield "first";
+      if (query.has("fail")) throw new RingtideError("NO_LEADER", "no leader");
+    })(),
+    trailers: () => ({ notes: "none" }),
+  }));
+  const { port } = await serve({ routes: [streaming] });
+  expect(await ask(port, "GET /stream")).toBe("200 5\r\nfirst\r\n0\r\nnotes: none");
+  expect(await ask(port, "GET /stream?fail")).toBe("200 5\r\nfirst");
+  expect(await new Wire(port, "GET /stream HTTP/1.0\r\n\r\n").closed).toBe("");
+});
+
+it("resets an HTTP/1.0 connection after a failed stream, because a close would end the body", async () => {
+  const { promise: isRead, resolve: read } = Promise.withResolvers<void>();
+  async function* body() {
+    yield "first";
+    await isRead;
+    throw new RingtideError("NO_LEADER", "no leader");
+  }
+  const { port } = await serve({ routes: [route("/stream", () => ({ status: 200, body: body() }))] });
+  const wire = new Wire(port, "GET /stream HTTP/1.0\r\n\r\n");
+  await wire.gets("first");
+  read();
+  expect(await wire.closed).toBe("ECONNRESET");
+});
+
+it("aborts the signal when the client disconnects", async () => {
+  const { port, held } = await serve();
+  const wire = new Wire(port, headOf("GET /held"));
+  await until("the route works", () => held.length === 1);
+  expect(held[0]?.aborted).toBe(false);
+  wire.socket.destroy();
+  await until("the request is aborted", () => held[0]?.aborted === true);
+});
+
+it("answers probes at the limit, and replaces idle connections but not busy ones", async () => {
+  const { port, held, gate } = await serve({ maxRequests: 2 });
+  const busy = [ask(port, "GET /held"), ask(port, "GET /held")];
+  await until("the port is full", () => held.length === 2);
+  const idle = new Wire(port, headOf("GET /health"));
+  await idle.gets("works");
+  const silent = Array.from({ length: 70 }, () => new Wire(port));
+  await Promise.all([idle.closed, silent[0]?.closed]);
+  expect(await ask(port, "GET /health")).toBe("200 works");
+  const refused = new Wire(port, headOf("GET /who"));
+  await refused.closed;
+  expect(refused.received).toMatch(/^HTTP\/1.1 503 .*retry-after.*max_concurrent_client_num/s);
+  gate.resolve();
+  expect(await Promise.all(busy)).toEqual(["200 released", "200 released"]);
+  expect(await ask(port, "GET /who")).toBe("200 /");
+});
+
+it("lets requests finish while it drains, refuses new ones, and still answers probes", async () => {
+  const { server, port, held, gate } = await serve();
+  const running = ask(port, "GET /held");
+  await until("the route works", () => held.length === 1);
+  let isDrained = false;
+  const drained = server.drain(5000).then(() => {
+    isDrained = true;
+  });
+  expect(await ask(port, "GET /who")).toMatch(/^503 SHUTTING_DOWN/);
+  expect([await ask(port, "GET /health"), isDrained]).toEqual(["200 works", false]);
+  gate.resolve();
+  await drained;
+  expect(await running).toBe("200 released");
+});
+
+it("aborts the requests that outlast the grace period", async () => {
+  const { server, port, held, time } = await serve();
+  const running = exchange(port, "GET /held");
+  await until("the route works", () => held.length === 1);
+  const drained = server.drain(5000);
+  time.fire();
+  await drained;
+  expect([await running, held[0]?.aborted]).toEqual(["", true]);
+});
