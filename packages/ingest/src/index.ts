@@ -1,2 +1,3 @@
+export { INFLUX_HEADERS } from "./lines/forms.ts";
 export { influxProbes, lineRoutes } from "./lines/routes.ts";
 export { mqttDoor } from "./mqtt/door.ts";
