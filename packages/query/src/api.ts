@@ -162,6 +162,7 @@ export type QueryStatement = Extract<
       | "showDevices"
       | "showChildPaths"
       | "showChildNodes"
+      | "showTags"
       | "countTimeseries"
       | "countNodes"
       | "countDevices"

@@ -47,6 +47,16 @@ export interface ExpressionLeaf {
 
 type Quantifier = "every" | "some";
 
+/** How a query uses tags. With it, the nodes `key:value` of a device's path are tags. Requires cluster version 4. */
+export interface PathTags {
+  /** Chooses the series. Its `series` are tag keys, and a missing tag is the empty text. */
+  readonly condition: Predicate | undefined;
+  /** The filter patterns that were written from root. They are read whatever their tags. */
+  readonly fullPatterns: readonly string[];
+  /** With GROUP BY TAGS, the predicate refers to measurements, and each device is filtered by its own rows. */
+  readonly filtersDevices: boolean;
+}
+
 /** An item of the SELECT clause. */
 export interface PlannedItem {
   readonly aggregate: AggregateName | undefined;
@@ -65,7 +75,7 @@ export interface Source {
   readonly items: readonly PlannedItem[];
   /** Full series patterns, without duplicates. */
   readonly patterns: readonly string[];
-  /** Full series patterns that only the filter uses. Empty in ALIGN BY DEVICE. */
+  /** Full series patterns that only the filter uses, or with a tag condition all of its own. Empty in ALIGN BY DEVICE. */
   readonly filterPatterns: readonly string[];
   readonly range: TimeRange;
   /** The part of the WHERE clause that must still be evaluated within the range. */
@@ -89,6 +99,7 @@ export interface Source {
   readonly levels: readonly number[] | undefined;
   /** GROUP BY TAGS. Series are grouped as with GROUP BY LEVEL, but by the values of these tags. */
   readonly tagKeys: readonly string[] | undefined;
+  readonly pathTags: PathTags | undefined;
 }
 
 /** The part of a query that one data group runs. */
@@ -121,6 +132,8 @@ export interface Fragment extends AskedProperties {
   readonly takesPoints?: TakesPoints | undefined;
   /** With `byDevice`, whether the replica sends `DevicesMessage`s. It then names only one device of each kind. */
   readonly streamsDevices?: boolean;
+  /** Requires `hasProperties`. */
+  readonly pathTags?: PathTags | undefined;
   readonly operation: Operation;
 }
 
@@ -149,6 +162,8 @@ export type Operation =
   | { readonly kind: "fill"; readonly time: bigint; readonly rules: readonly FillRule[] }
   | { readonly kind: "listSeries" | "listDevices"; readonly limit: number | undefined }
   | { readonly kind: "listChildren" }
+  /** Lists the values of a tag, or without `key` the keys. */
+  | { readonly kind: "listTags"; readonly key: string | undefined; readonly limit: number | undefined }
   | { readonly kind: "count"; readonly level: number | undefined };
 
 export interface AggregateItem {

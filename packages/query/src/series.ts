@@ -20,6 +20,11 @@ export function columnBytes({ operation, byDevice }: Pick<Fragment, "operation" 
   return byDevice || operation.kind === "last" ? 0 : COLUMN_BYTES;
 }
 
+/** True if the predicate names measurements, and is applied to each device separately. */
+export function filtersEachDevice({ byDevice, pathTags }: Pick<Fragment, "byDevice" | "pathTags">): boolean {
+  return byDevice || pathTags?.filtersDevices === true;
+}
+
 /** True if the path has no wildcards. */
 export function isExact(path: string): boolean {
   return new PathPattern(path).isExact;
@@ -90,10 +95,11 @@ export function findSeries(source: Source, groups: readonly (readonly ResolvedSe
 
 /**
  * Throws PATH_NOT_FOUND if an item or a filter operand has only exact paths and none of them exists. An unmatched
- * wildcard is not an error, and neither is an unmatched item if the answer style lacks `requiresSeries`.
+ * wildcard is not an error, and neither is an unmatched item if the answer style lacks `requiresSeries`. A condition on
+ * tags may leave out any series.
  */
 export function checkFound(source: Source, found: Found): void {
-  if (hasAll(found)) return;
+  if (hasAll(found) || source.pathTags?.condition !== undefined) return;
   const texts = [...source.patterns, ...source.filterPatterns];
   const places = placesOf(texts);
   for (const item of source.answers.requiresSeries ? source.items : []) {
@@ -128,12 +134,14 @@ export function computationIn(path: string): string | undefined {
 }
 
 /** Returns the unmatched patterns among the FROM paths, the items and the filter operands. */
-export function missingNames({ patterns: selected, filterPatterns, items, compared }: Source, found: Found): string[] {
+export function missingNames(source: Source, found: Found): string[] {
   if (hasAll(found)) return [];
+  const { patterns: selected, filterPatterns, items, compared, pathTags } = source;
   const texts = [...selected, ...filterPatterns];
   const places = placesOf(texts);
   const isMissing = (pattern: number | undefined): boolean => (found[pattern ?? -1]?.length ?? 0) === 0;
-  const prefixes = items[0]?.patterns ?? [];
+  // A condition on tags is meant to leave out some FROM paths.
+  const prefixes = pathTags?.condition === undefined ? (items[0]?.patterns ?? []) : [];
   const names = [
     ...prefixes.filter((_, prefix) => items.every(({ patterns }) => isMissing(patterns[prefix]))),
     ...items.flatMap(({ patterns }) => (patterns.every(isMissing) ? patterns.slice(0, 1) : [])),

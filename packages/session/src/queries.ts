@@ -187,11 +187,13 @@ export interface WorkingQuery extends Pick<BegunQuery, "rows" | "options"> {
   readonly askLeaders: <T>(ask: (cluster: QueryCluster) => Promise<T>) => Promise<T>;
 }
 
-/** Names the part of a statement that replicas of earlier releases do not support, if there is one. */
-function newerPartOf(statement: QueryStatement): string | undefined {
+/** Names the part of a statement that replicas of earlier releases do not support, if there is one, and its feature. */
+function newerPartOf(statement: QueryStatement): readonly [string, "pathTags" | "seriesProperties"] | undefined {
   if (statement.kind === "explain") return newerPartOf(statement.select);
-  if (statement.kind === "select") return statement.groupByTags && "GROUP BY TAGS";
-  return "where" in statement ? "WHERE in SHOW and COUNT" : undefined;
+  if (statement.kind === "showTags") return ["SHOW TAG", "pathTags"];
+  if ("tagCondition" in statement) return ["conditions on tags", "pathTags"];
+  if (statement.kind === "select") return statement.groupByTags && ["GROUP BY TAGS", "seriesProperties"];
+  return "where" in statement ? ["WHERE in SHOW and COUNT", "seriesProperties"] : undefined;
 }
 
 /** Executes the statements that return rows. */
@@ -305,8 +307,8 @@ export class Queries {
       if (request.timeoutMs === 0) time.queue();
       place = await this.#gate.enter(session, request.sql, abort.signal);
       time.work();
-      const what = newerPartOf(statement);
-      if (what !== undefined) await requireFeature(this.#options.cluster, "seriesProperties", `${what} can be used`);
+      const [what, feature] = newerPartOf(statement) ?? [];
+      if (feature !== undefined) await requireFeature(this.#options.cluster, feature, `${what} can be used`);
       if (this.#mayMissTtl(asked, consistency)) await this.#catchUpWith(session);
       if (this.#needsMeta(statement)) {
         await this.#options.cluster.coordinator.catchUpMeta(consistency, deadline, abort.signal, onServed);

@@ -204,6 +204,7 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   showDevices: query,
   showChildPaths: query,
   showChildNodes: query,
+  showTags: query,
   countTimeseries: query,
   countNodes: query,
   countDevices: query,

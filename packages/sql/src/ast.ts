@@ -55,6 +55,8 @@ export interface Duration {
 export interface PathText {
   readonly text: string;
   readonly place: Place;
+  /** Set for `TAGS(key)`, whose `text` is the key. It occurs only in a `tagCondition`. */
+  readonly isTag?: true;
 }
 
 export type Expression =
@@ -157,6 +159,8 @@ export interface SelectStatement {
   readonly from: readonly PathText[];
   /** A call with a boolean result. */
   readonly where: Expression | undefined;
+  /** The part of WHERE that chooses series: tests of tags against strings, joined by AND, OR and NOT. */
+  readonly tagCondition?: Expression;
   readonly groupBy: GroupByTime | undefined;
   /** GROUP BY LEVEL = n, m, in ascending order and without duplicates. Requires aggregates. */
   readonly groupByLevels: readonly number[] | undefined;
@@ -336,6 +340,15 @@ export type Statement =
       readonly path: PathText | undefined;
       readonly limit?: number | undefined;
       readonly offset?: number;
+    }
+  | {
+      readonly kind: "showTags";
+      readonly path: PathText | undefined;
+      /** The key of SHOW TAG VALUES. Undefined for SHOW TAG KEYS. */
+      readonly key: string | undefined;
+      readonly tagCondition?: Expression;
+      readonly limit: number | undefined;
+      readonly offset: number;
     }
   | {
       readonly kind: "countTimeseries";

@@ -7,6 +7,7 @@ import { callOf } from "./expressions.ts";
 import { type Comparison, FLIPPED, type FunctionName } from "./functions.ts";
 import { movedTime } from "./moved-time.ts";
 import { fitnessAsSeries, literalOf, type Operand, placeOver, seriesOf, timeAt, timeOf, unquote } from "./operand.ts";
+import { tagValueOf } from "./tag-conditions.ts";
 import { ticksOf } from "./times.ts";
 import { Fault, lengthOf, Plus, Prefix } from "./tokens.ts";
 
@@ -65,8 +66,8 @@ function conditionOf(call: Call, place: Place, inputs: readonly { readonly depth
 function simpleTest(name: FunctionName, subject: Operand, objects: readonly Operand[], options: ParseOptions): Call {
   const isTime = subject.kind === "series" && subject.isTime;
   const inputs: Expression[] = [isTime ? { kind: "time" } : { kind: "series", path: seriesOf(subject) }];
-  for (const object of objects)
-    inputs.push({ kind: "constant", value: isTime ? timeOf(object, options) : comparableOf(object, options) });
+  const constantOf = isTime ? timeOf : subject.kind === "series" && subject.path.isTag ? tagValueOf : comparableOf;
+  for (const object of objects) inputs.push({ kind: "constant", value: constantOf(object, options) });
   return callOf(name, inputs);
 }
 

@@ -156,7 +156,8 @@ function newName(token: IToken): string {
 
 /** Returns the query as IoTDB 0.13 displays it, or undefined if that release cannot express it. */
 function earlierText({ resample, tokens }: WrittenQuery, select: SelectStatement): string | undefined {
-  if (select.groupBy === undefined || select.where !== undefined || resample.range !== undefined) return undefined;
+  const condition = select.where ?? select.tagCondition;
+  if (select.groupBy === undefined || condition !== undefined || resample.range !== undefined) return undefined;
   const at = (type: IToken["tokenType"]) => tokens.findLastIndex(({ tokenType }) => tokenType === type);
   const items = tokens.slice(1, at(K.INTO)).map(({ image }) => image);
   const interval = tokens.slice(at(K.GROUP)).find(({ tokenType }) => tokenType === DurationText)?.image;

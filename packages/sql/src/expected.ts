@@ -161,7 +161,7 @@ const FIRST_TOKEN_WORDS: ReadonlyMap<string, string> = new Map([["property", "a 
 /** The rules that consist of values and operators. */
 const EXPRESSIONS: ReadonlySet<string> = new Set(["expression", "border"]);
 /** Other rules that can replace a value. Messages do not list them. */
-const OTHER_VALUES: ReadonlySet<string> = new Set(["parentheses", "caseExpression", "parameter"]);
+const OTHER_VALUES: ReadonlySet<string> = new Set(["parentheses", "caseExpression", "tagOperand", "parameter"]);
 /** Rules, besides operators, that can follow a value. */
 const OTHER_OPERATORS: ReadonlySet<string> = new Set([
   ...["test", "membership", "between", "pattern", "nullTest"],

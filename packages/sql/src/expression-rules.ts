@@ -4,6 +4,7 @@ import { caseOf } from "./cases.ts";
 import { conditionIn, membershipOf, negated, rangeOf, testOf } from "./conditions.ts";
 import { functionAt, functionCallOf, type WrittenParameter } from "./function-calls.ts";
 import { type Operand, operandAt, placeBetween, placeOf } from "./operand.ts";
+import { type SplitCondition, splitByTags } from "./tag-conditions.ts";
 import { type Judge, LEVELS, Terms } from "./terms.ts";
 import {
   Arithmetic,
@@ -20,6 +21,7 @@ import {
   ParameterKey,
   Prefix,
   RootPath,
+  refuse,
   SingleQuoted,
   SingleValue,
   Star,
@@ -69,6 +71,15 @@ export class ExpressionRules extends ValueRules {
   protected takesFullPaths = true;
   /** True while parsing a condition that filters rows. */
   #isFilter = false;
+  /** Whether the condition may test tags. */
+  #takesTags = false;
+
+  protected readonly conditionWithTags: ParserMethod<[], SplitCondition> = this.RULE("conditionWithTags", () => {
+    this.#takesTags = true;
+    const condition = this.SUBRULE(this.condition);
+    this.#takesTags = false;
+    return this.ACTION(() => splitByTags(condition));
+  });
 
   protected readonly condition: ParserMethod<[], Expression> = this.RULE("condition", () => {
     this.#isFilter = true;
@@ -92,6 +103,7 @@ export class ExpressionRules extends ValueRules {
     const isCall = this.LA(2).tokenType === OpenRound && this.LA(4).tokenType === CloseRound;
     if (
       !isCall ||
+      this.LA(1).tokenType === K.TAGS ||
       !tokenMatcher(this.LA(1), Name) ||
       !ALONE.has(this.LA(3).tokenType) ||
       !BEHIND_ALONE.has(this.LA(5).tokenType)
@@ -123,10 +135,11 @@ export class ExpressionRules extends ValueRules {
           const sign = this.CONSUME(Prefix);
           this.ACTION(() => terms.prefix(sign));
         });
-        this.ACTION(() => this.#tellCase());
+        this.ACTION(() => this.#tellKeyword());
         const value = this.OR([
           { ALT: () => this.SUBRULE(this.parentheses) },
           { IGNORE_AMBIGUITIES: true, ALT: () => this.SUBRULE(this.caseExpression) },
+          { IGNORE_AMBIGUITIES: true, ALT: () => this.SUBRULE(this.tagOperand) },
           { ALT: () => this.#singleValue() },
         ]);
         this.ACTION(() => terms.value(value));
@@ -142,6 +155,19 @@ export class ExpressionRules extends ValueRules {
     const call = this.OPTION(() => this.SUBRULE(this.functionCall, { ARGS: [token] }));
     return call ?? this.ACTION(() => this.#valueAt(token));
   }
+
+  private readonly tagOperand: ParserMethod<[], Operand> = this.RULE("tagOperand", () => {
+    const first = this.CONSUME(K.TAGS);
+    this.CONSUME(OpenRound);
+    const text = this.SUBRULE(this.tagText);
+    const last = this.CONSUME(CloseRound);
+    return this.ACTION((): Operand => {
+      const place = placeBetween(first, last);
+      if (!this.#takesTags)
+        refuse(place, "TAGS(key) can be tested only in the WHERE of SELECT and SHOW TAG; GROUP BY TAGS returns tags");
+      return { kind: "series", path: { text, place, isTag: true }, isTime: false, place };
+    });
+  });
 
   private readonly parentheses: ParserMethod<[], Operand> = this.RULE("parentheses", () => {
     this.#enter(this.CONSUME(OpenRound));
@@ -295,9 +321,10 @@ export class ExpressionRules extends ValueRules {
     });
   }
 
-  /** Decides whether `case` is the keyword or a series name. */
-  #tellCase(): void {
+  /** Decides whether `case` or `tags` is the keyword or a series name. */
+  #tellKeyword(): void {
     const word = this.LA(1);
+    if (word.tokenType === K.TAGS && this.LA(2).tokenType !== OpenRound) retype(word, Identifier);
     if (word.tokenType !== K.CASE) return;
     const next = this.LA(2);
     const isValue = next.tokenType === OpenRound || (tokenMatcher(next, SingleValue) && !tokenMatcher(next, Operator));
@@ -345,5 +372,6 @@ export class ExpressionRules extends ValueRules {
     this.#terms.clear();
     this.takesFullPaths = true;
     this.#isFilter = false;
+    this.#takesTags = false;
   }
 }

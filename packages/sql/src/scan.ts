@@ -40,6 +40,9 @@ export function scan(text: string, options: ScanOptions): IToken[] {
 /** Keywords in a SELECT that are followed by a value, although they are also valid series names. */
 const BEFORE_VALUE: ReadonlySet<TokenType> = new Set([K.BY, K.HAVING, K.CASE, K.WHEN, K.THEN, K.ELSE]);
 
+/** Keywords of SHOW only. Elsewhere they stay names, which released statements may use for properties. */
+const OF_SHOW: ReadonlySet<TokenType> = new Set([K.TAG, K.KEY, K.KEYS]);
+
 const { SELECT, FROM, INTO, LAST, INSERT, VALUES } = K;
 
 const QUOTES_IN_BACK_QUOTES = /^`["'](?:[^`]|``)*`$/;
@@ -155,7 +158,9 @@ class Scanner {
   /** Builds the token for a path. Its image is the path in Ringtide's form. */
   #pathToken(written: string, at: number, { own }: Patterns): IToken {
     const path = own(written, this.#quotesKeywords);
-    const token = tokenOf(path, written.startsWith("`") ? backQuotedType(path) : wordType(path), at, written.length);
+    const type = written.startsWith("`") ? backQuotedType(path) : wordType(path);
+    const isName = OF_SHOW.has(type) && !this.#tokens.slice(0, 2).some(({ tokenType }) => tokenType === K.SHOW);
+    const token = tokenOf(path, isName ? Identifier : type, at, written.length);
     // Quotes inside backquotes are not part of a series name, but they are part of a user or role name.
     if (this.#namesKeepQuotes && QUOTES_IN_BACK_QUOTES.test(written))
       token.payload = written.slice(1, -1).replaceAll("``", "`");

@@ -35,13 +35,15 @@ export class SelectRules extends ResultRules {
     const into = this.OPTION1(() => this.SUBRULE(this.into));
     this.CONSUME(K.FROM);
     const from = this.SUBRULE(this.pathsFromRoot);
-    const where = this.OPTION2(() => {
+    const condition = this.OPTION2(() => {
       this.CONSUME(K.WHERE);
-      return this.SUBRULE(this.condition);
+      return this.SUBRULE(this.conditionWithTags);
     });
     this.MANY(() => clauses.push(this.SUBRULE(this.clause)));
     return this.ACTION(() => {
-      const select = checkNamedPaths(buildSelect({ last: last !== undefined, items, from, where, clauses }));
+      const { where, tagCondition } = condition ?? {};
+      const rows = checkNamedPaths(buildSelect({ last: last !== undefined, items, from, where, clauses }));
+      const select = tagCondition === undefined ? rows : { ...rows, tagCondition };
       return into === undefined ? select : buildSelectInto(select, into, this.syntax);
     });
   });

@@ -177,7 +177,7 @@ function checkLast({ items: all, where, clauses }: SelectParts): void {
   const clause = clauses.find(({ kind }) => !["orderBy", "limit", "offset"].includes(kind));
   if (clause !== undefined) refuse(clause.place, `SELECT LAST cannot have ${CLAUSE_NAMES[clause.kind]}`);
   const [series] = seriesIn(where);
-  if (series !== undefined) refuse(series.place, "SELECT LAST can only filter by time");
+  if (series !== undefined) refuse(series.place, "SELECT LAST can only filter by time and tags");
 }
 
 function checkGrouping({ items, clauses }: SelectParts): void {

@@ -1,7 +1,8 @@
 import type { ParserMethod } from "chevrotain";
 import type { PathText, Statement } from "./ast.ts";
+import { placeBetween } from "./operand.ts";
 import { SearchRules } from "./search-rules.ts";
-import { K } from "./tokens.ts";
+import { Equal, K, refuse } from "./tokens.ts";
 
 /** Grammar rules for SHOW and COUNT. */
 export class ShowRules extends SearchRules {
@@ -11,6 +12,7 @@ export class ShowRules extends SearchRules {
       { ALT: () => this.SUBRULE(this.showStorageGroups) },
       { ALT: () => this.SUBRULE(this.showTimeseries) },
       { ALT: () => this.SUBRULE(this.showDevices) },
+      { ALT: () => this.SUBRULE(this.showTags) },
       { ALT: () => this.SUBRULE(this.showExtensions) },
       {
         ALT: (): Statement => {
@@ -111,6 +113,37 @@ export class ShowRules extends SearchRules {
       ...(where && { where }),
       ...this.SUBRULE(this.part),
     };
+  });
+
+  private readonly showTags: ParserMethod<[], Statement> = this.RULE("showTags", (): Statement => {
+    this.CONSUME(K.TAG);
+    const listed = this.OR([
+      {
+        ALT: () => {
+          this.CONSUME(K.KEYS);
+          return { path: this.SUBRULE(this.optionalPath), key: undefined };
+        },
+      },
+      {
+        ALT: () => {
+          this.CONSUME(K.VALUES);
+          const path = this.SUBRULE1(this.optionalPath);
+          this.CONSUME(K.WITH);
+          this.CONSUME(K.KEY);
+          this.CONSUME(Equal);
+          return { path, key: this.SUBRULE(this.tagText) };
+        },
+      },
+    ]);
+    const tagCondition = this.OPTION(() => {
+      const first = this.CONSUME(K.WHERE);
+      const condition = this.SUBRULE(this.conditionWithTags);
+      return this.ACTION(() => {
+        if (condition.where === undefined) return condition.tagCondition;
+        return refuse(placeBetween(first, this.LA(0)), "SHOW TAG can only filter by tags: write TAGS(key) = value");
+      });
+    });
+    return { kind: "showTags", ...listed, ...(tagCondition && { tagCondition }), ...this.SUBRULE(this.part) };
   });
 
   /** LIMIT and OFFSET of a list. */

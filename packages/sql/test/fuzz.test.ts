@@ -7,7 +7,7 @@ import { MS, runs } from "./helpers.ts";
 
 /** Pieces of statements. They get further into the grammar than random characters do. */
 const PIECE = fc.oneof(
-  fc.constantFrom(...KEYWORDS, "INTO", "SLIMIT", "abs(", "sum(", "'k'='2'"),
+  fc.constantFrom(...KEYWORDS, "INTO", "SLIMIT", "abs(", "sum(", "TAGS(a)", "'k'='2'"),
   fc.constantFrom("root.sg.d1", "root.*", "root", "s1", "d1.s1", "*", "**", '"a.b"', "'x'", "time", "count", "now()"),
   fc.constantFrom(
     "(",
@@ -50,6 +50,8 @@ const STATEMENTS = [
   "INSERT INTO root.sg.d1(time, s1, s2) VALUES (1, 2.5, 'x'), (2020-01-01 10:00:00, NULL, \"y\")",
   "CREATE TIMESERIES root.sg.d1.s1 WITH DATATYPE=DOUBLE, ENCODING=RLE",
   "DELETE FROM root.sg.d1.s1 WHERE time < 5 AND time >= 1",
+  "SELECT s1 FROM root.sg.* WHERE (TAGS(a) IN ('x', 1) OR NOT TAGS('b') LIKE 'y%') AND TAGS(c) IS NULL AND s1 > 5",
+  "SHOW TAG VALUES root.sg WITH KEY = a WHERE TAGS(b) != 'x' LIMIT 5",
   "SHOW TIMESERIES root.sg.* LIMIT 5 OFFSET 1",
   "GRANT USER jo PRIVILEGES READ_TIMESERIES, 'ALL' ON root.sg.**, root.b",
   "ALTER USER jo SET PASSWORD 'secret'",
@@ -84,6 +86,7 @@ const HOSTILE = [
   filled(`${SELECT}s IN (`, "1,", "1)"),
   filled(`${SELECT}s + 1 IN (`, "'',", "1)"),
   filled(`${SELECT}s > `, "1"),
+  filled(`${SELECT}s`, " AND TAGS(a) = 1"),
   filled("SELECT s1 FROM root", ".a"),
   filled("SELECT s", ",s + 1", " FROM root.sg"),
   filled("SELECT abs(s", ",s", ") FROM root.sg"),

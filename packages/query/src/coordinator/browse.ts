@@ -6,6 +6,7 @@ import { devicesBelow } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { noteNothing } from "./notes.ts";
 import { type Asked, type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
+import { tagKeysBelow } from "./tag-lists.ts";
 
 /** The path and filter of a SHOW or COUNT statement. */
 export interface Browsed {
@@ -22,7 +23,7 @@ export async function browse(run: QueryRun, { path, where }: Browsed, operation:
   };
   const replies = run.openAll([...new Set(run.cluster.groupsOf(devicesBelow(text)))], fragment);
   if (where === undefined) await noteNothing(run, text, replies);
-  else if (where.kind === "tag") await checkKey(run, where.key, replies);
+  else if (where.kind === "tag") await checkKey(run, text, where.key, replies);
   return replies;
 }
 
@@ -36,7 +37,7 @@ function conditionOf({ cluster, options }: QueryRun, where: Search | undefined):
 }
 
 /** Checks whether an empty search result is due to a misspelled tag key. Only visible series count. */
-async function checkKey(run: QueryRun, key: string, replies: readonly GroupReply[]): Promise<void> {
+async function checkKey(run: QueryRun, path: string, key: string, replies: readonly GroupReply[]): Promise<void> {
   const { hasNotes, requiresTagKey } = run.answers;
   if ((!hasNotes && !requiresTagKey) || (await hasRows(replies))) return;
   const anyValue: Asked = {
@@ -48,10 +49,15 @@ async function checkKey(run: QueryRun, key: string, replies: readonly GroupReply
   const message = `no series has a tag ${key}`;
   if (requiresTagKey)
     throw new RingtideError("PROPERTY_INVALID", message, { details: { rule: "unknownTag", key } satisfies BrokenRule });
-  run.notes.push(message);
+  const isInPaths = knows(run.cluster, "pathTags") && (await tagKeysBelow(run, path)).has(key);
+  run.notes.push(
+    isInPaths
+      ? `${key} is a tag in paths, and this search finds only stored tags: use SELECT or SHOW TAG VALUES`
+      : message,
+  );
 }
 
 /** Only peeks, so the rows remain available to the caller. */
-async function hasRows(replies: readonly GroupReply[]): Promise<boolean> {
+export async function hasRows(replies: readonly GroupReply[]): Promise<boolean> {
   return (await Promise.all(replies.map((reply) => reply.peekRows()))).some((rows) => rows !== undefined);
 }

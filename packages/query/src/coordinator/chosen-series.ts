@@ -1,4 +1,11 @@
-import { type Expression, isAggregate, type SelectItem, type SelectStatement, selectedSeries } from "@ringtide/sql";
+import {
+  type Expression,
+  isAggregate,
+  type SelectItem,
+  type SelectStatement,
+  selectedSeries,
+  seriesIn,
+} from "@ringtide/sql";
 import { isCollected } from "../functions/collectors.ts";
 import type { ResolvedSeries } from "../model.ts";
 import { checkColumnOffset } from "../operators/choose-columns.ts";
@@ -20,7 +27,9 @@ async function ofChosenSeries(run: QueryRun, statement: SelectStatement): Promis
   const { columnLimit, columnOffset = 0, ...rest } = statement;
   // The boundaries of data-driven windows depend on the rows of all series.
   const isJoined = rest.alignByDevice || rest.groupByLevels !== undefined || rest.groupByRows !== undefined;
-  if (isJoined || !rest.items.every(isOfSeries)) return statement;
+  // With a condition on tags, the selected series decide which devices a filter reads.
+  const decidesFilter = rest.tagCondition !== undefined && seriesIn(rest.where).length > 0;
+  if (isJoined || decidesFilter || !rest.items.every(isOfSeries)) return statement;
   const found = await seriesOfItems(run, statement);
   if (found.length === 0) return rest;
   checkColumnOffset(columnOffset, found.length);
@@ -69,6 +78,7 @@ async function seriesOfItems({ cluster, options, signal }: QueryRun, statement: 
     const names = {
       ...plainFragment(run, source, { kind: "raw", filter: "here", offset: 0, limit: 0 }),
       byDevice: true,
+      pathTags: source.pathTags,
     };
     const replies = await run.openSelect(new Map(source.groups.map((group) => [group, names])));
     const found = findSeries(

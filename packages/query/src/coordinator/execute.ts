@@ -37,7 +37,7 @@ import { LastMerge } from "./merge-last.ts";
 import { mergePaths } from "./merge-paths.ts";
 import { mergeRuns } from "./merge-runs.ts";
 import { mergeTimes } from "./merge-times.ts";
-import { noteMissing } from "./notes.ts";
+import { noteMissing, noteUnchosen } from "./notes.ts";
 import { type Asked, closingBatches, type GroupReply, QueryRun } from "./reply.ts";
 import { show } from "./show.ts";
 import { sourcesOf } from "./sources.ts";
@@ -120,7 +120,8 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
   level: (rows, _, run) => foldLevels(rows, run),
   notes: async (rows, _, { query, source, found }) => {
     const missing = source.answers.hasNotes ? missingNames(source, found) : [];
-    if (missing.length > 0) await noteMissing(query, missing);
+    const condition = source.pathTags?.condition;
+    if (missing.length > 0) await (condition ? noteUnchosen(query, missing, condition) : noteMissing(query, missing));
     return rows;
   },
   tags: rowsOfTags,
@@ -196,6 +197,7 @@ function fragmentFor(query: QueryRun, plan: RowsPlan, group: GroupNumber, last: 
     maxMemoryBytes: query.options.maxMemoryBytes,
     streamsDevices: streamsDevices(query, plan),
     tagKeys: source.tagKeys,
+    pathTags: source.pathTags,
     takesPoints: last?.takesPoints(group),
     ...operationFor(plan, group),
   };

@@ -1,4 +1,4 @@
-import type { ExplainStatement } from "@ringtide/sql";
+import { type ExplainStatement, seriesIn } from "@ringtide/sql";
 import { type ColumnBatch, columnFromValues, DataType, type Value } from "@ringtide/tsfile";
 import type { ResultColumn, ResultSet } from "../api.ts";
 import type { Rows, RowsPlan, Step } from "../model.ts";
@@ -48,7 +48,9 @@ export async function explain(
   const counted = blocks === undefined ? [] : [BigInt(blocks.decoded), BigInt(blocks.inRange - blocks.decoded)];
   const [read, skipped] = counted;
   const scan: Line = ["scan", where, BigInt(series), read, skipped, undefined, BigInt(bytes)];
-  const lines: Line[] = [scan, ...below, ...above];
+  const keys = [...new Set(seriesIn(select.tagCondition).map(({ text }) => text))];
+  const choice: Line[] = keys.length === 0 ? [] : [[`choose series by the tags ${keys.join(", ")}`, where]];
+  const lines: Line[] = [...choice, scan, ...below, ...above];
   return table(
     analyze ? [...PLAN, ...FIGURES] : PLAN,
     lines.filter(([name]) => name !== undefined),

@@ -21,6 +21,7 @@ import type { Rows, RowsMessage, RowsPlan, Step } from "../model.ts";
 import { expectedOrder } from "../operators/last-rows.ts";
 import { comparePaths } from "../series.ts";
 import { digestedNames } from "../wire/message.ts";
+import { choiceKey } from "../wire/properties.ts";
 import { mergePaths } from "./merge-paths.ts";
 import type { GroupReply, QueryRun } from "./reply.ts";
 
@@ -75,7 +76,8 @@ export class LastMerge {
     this.#plan = plan;
     this.#step = step;
     this.#cache = cache;
-    this.#key = JSON.stringify([patterns, query.cluster.visible, step.ordersNames && items.map((one) => one.patterns)]);
+    const order = step.ordersNames && items.map((one) => one.patterns);
+    this.#key = JSON.stringify([patterns, choiceKey(plan.source), query.cluster.visible, order]);
     this.#kept = cache.get(this.#key) as Kept | undefined;
   }
 
@@ -133,7 +135,11 @@ export class LastMerge {
     const groups = new Map(Array.from(parts, ([group, { names }]) => [group, names]));
     const held = joined === undefined ? all : [...all, joined.names];
     const sizeBytes = held.reduce((sum, { batch }) => sum + batchBytes(batch) + PLACE_BYTES * batch.rows, 0);
-    this.#cache.put(this.#key, { groups, joined } satisfies Kept, sizeBytes + held.length * NAMES_BYTES);
+    this.#cache.put(
+      this.#key,
+      { groups, joined } satisfies Kept,
+      2 * this.#key.length + sizeBytes + held.length * NAMES_BYTES,
+    );
     return joined;
   }
 

@@ -1,8 +1,11 @@
 import { editDistance, PathPattern, splitPath } from "@ringtide/common";
 import { valuesIn } from "@ringtide/tsfile";
+import type { Predicate } from "../model.ts";
+import { leafSeries } from "../plan/range.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { computationIn } from "../series.ts";
 import { type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
+import { MAX_NOTED_KEYS, tagKeysBelow } from "./tag-lists.ts";
 
 /** The prefix of every note about an unmatched path. Notes are plain strings, so callers recognize these by it. */
 export const NO_SERIES = "no series";
@@ -20,6 +23,28 @@ export async function noteMissing(run: QueryRun, missing: readonly string[]): Pr
     // An exact path has one group, which has already been queried.
     addNote(run, pattern.isExact ? `${NO_SERIES} ${pattern.text}` : await noteOn(run, pattern));
   }
+}
+
+/** Like `noteMissing`, for a query in which the condition on tags may be the reason. */
+export async function noteUnchosen(run: QueryRun, missing: readonly string[], condition: Predicate): Promise<void> {
+  const { path } = new PathPattern(missing[0] ?? "root");
+  const hint = await hintOnKeys(run, path, leafSeries(condition).flat());
+  addNote(run, `${NO_SERIES} match ${path} and the condition on tags${hint === undefined ? "" : `: ${hint}`}`);
+}
+
+/** Adds a note if SHOW TAG finds nothing because of its path or one of its keys. */
+export async function noteUnknownKey(run: QueryRun, path: string, keys: readonly string[]): Promise<void> {
+  const hint = await hintOnKeys(run, path, keys);
+  if (hint !== undefined) addNote(run, `${NO_SERIES} found below ${path}: ${hint}`);
+}
+
+/** Names the first of the keys that no series at or below the path has, and suggests a correction. */
+async function hintOnKeys(run: QueryRun, path: string, keys: readonly string[]): Promise<string | undefined> {
+  const known = await tagKeysBelow(run, path);
+  if (known.size === 0) return "the path has no series with tags";
+  const unknown = known.size < MAX_NOTED_KEYS ? keys.find((key) => !known.has(key)) : undefined;
+  const meant = closest(unknown, known);
+  return unknown && `none has a tag ${unknown}${meant === undefined ? "" : `, did you mean ${meant}?`}`;
 }
 
 function addNote(run: QueryRun, note: string | undefined): void {

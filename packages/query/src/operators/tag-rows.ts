@@ -11,6 +11,9 @@ import { rowsPerBatch } from "./merge.ts";
 
 type TagsStep = Extract<Step, { kind: "tags" }>;
 
+const JOINT_FILTER =
+  "the condition on values must hold for all its devices at the same time: to filter each device by its own rows, put the devices in FROM and name only measurements";
+
 /** A group of series with the same tag values. */
 interface TagGroup {
   readonly values: TagValues;
@@ -31,6 +34,8 @@ interface TagColumn {
  */
 export async function rowsOfTags(rows: Rows, { keys, aliases }: TagsStep, run: AskedRun): Promise<Rows> {
   const { source, found, pacer } = run;
+  if (source.pathTags !== undefined && source.compared.length > 0 && source.answers.hasNotes)
+    run.notes.push(JOINT_FILTER);
   const seriesOf = new Map(found.flat().map((series) => [seriesKey(series, source.levels), series]));
   const columns = new Map<string, TagColumn>();
   const groups = new Map<string, TagGroup>();

@@ -27,6 +27,14 @@ export function isDoneAbove(
   return !knowsAll && !aggregates.every(isKnownToAll);
 }
 
+/**
+ * True if the coordinator filters the rows of ALIGN BY DEVICE. It then selects the filter's series, which a condition on
+ * tags might leave out. Replicas that support such a condition support every filter, so they apply it instead.
+ */
+export function filtersDevicesAbove({ alignByDevice, tagCondition }: SelectStatement, isAbove: boolean): boolean {
+  return isAbove && alignByDevice && tagCondition === undefined;
+}
+
 function aggregateIn(operand: Expression): readonly AggregateName[] {
   return operand.kind === "call" && isAggregate(operand.function) ? [operand.function] : [];
 }

@@ -19,7 +19,8 @@ import type {
 } from "../model.ts";
 import type { ColumnFill } from "../operators/fill-column.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
-import { isDoneAbove } from "./above.ts";
+import { filtersEachDevice } from "../series.ts";
+import { filtersDevicesAbove, isDoneAbove } from "./above.ts";
 import { clauseSteps, limited, needsAllRows, rowClauses } from "./clauses.ts";
 import { fillRulesAt } from "./fill-rules.ts";
 import { PlannedItems, type Stages } from "./items.ts";
@@ -34,15 +35,9 @@ import { tagPlan } from "./tags.ts";
  *   those at which it has a point.
  * - `later`: on the coordinator, over the aligned rows.
  */
-function filterPlace({
-  filterGroup,
-  compared,
-  groups,
-  isDoneAbove,
-  byDevice,
-  predicate,
-}: Source): "here" | "mark" | "later" {
-  if (isDoneAbove && !byDevice) return "later";
+function filterPlace(source: Source): "here" | "mark" | "later" {
+  const { filterGroup, compared, groups, isDoneAbove, predicate } = source;
+  if (isDoneAbove && !filtersEachDevice(source)) return "later";
   if (compared.length === 0 || groups.length === 1) return "here";
   return filterGroup === undefined || (predicate !== undefined && !needsSeries(predicate)) ? "later" : "mark";
 }
@@ -127,7 +122,8 @@ function stagesOf(
 ): Stages {
   const { where, alignByDevice, groupByRows, having } = statement;
   const { answers = OWN_ANSWERS, now } = options;
-  const filters = alignByDevice && isDoneAbove(statement, cluster, options);
+  const readsRows = alignByDevice && isDoneAbove(statement, cluster, options);
+  const filters = filtersDevicesAbove(statement, readsRows);
   if (filters && where !== undefined) {
     checkRowByRow(where);
     if (options.computesHere !== true) refuseDeepDevices(statement, answers);
@@ -135,7 +131,7 @@ function stagesOf(
   return items.stages({
     now,
     calledAs: (name, typed) => (answers.namesAsTyped ? typed : name),
-    isReadable: () => !filters && groupByRows === undefined,
+    isReadable: () => !readsRows && groupByRows === undefined,
     where: filters ? where : undefined,
     having,
     decider: groupByRows?.decider,
@@ -264,7 +260,8 @@ function functionRows(source: Source, descending: boolean): RowsPlan {
   const below = [...filteredBelow(source), gathered];
   const above: Step[] = byDevice ? [{ kind: "notes" }, columns] : [columns, { kind: "notes" }];
   if (levels !== undefined) above.unshift({ kind: "level" });
-  if (filterPlace(source) === "here") return { source, below, merge: mergeOf(source), descending, above };
+  const isBelow = filterPlace(source) === "here" && (byDevice || !source.isDoneAbove);
+  if (isBelow) return { source, below, merge: mergeOf(source), descending, above };
   const rows = rawRows(source, false, ALL_ROWS);
   return { ...rows, above: [...rows.above, gathered, ...above] };
 }

@@ -11,7 +11,9 @@ import {
 import { type AnswerStyle, OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
 import type { AggregateItem, Source } from "../model.ts";
 import { ALL_TIMES } from "../ranges.ts";
-import { isDoneAbove } from "./above.ts";
+import { filtersEachDevice } from "../series.ts";
+import { filtersDevicesAbove, isDoneAbove } from "./above.ts";
+import { pathTagsOf } from "./path-tags.ts";
 import { leafSeries, predicateOf, type SplitPredicate, splitByTime } from "./range.ts";
 import { windowsOf } from "./windows.ts";
 
@@ -93,13 +95,16 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
     };
   });
   const expand = (series: string) => [...new Set(prefixes.flatMap((prefix) => patternsOf(joinPath(prefix, series))))];
-  const { range, rest } = conditionOf(statement, options.now, expand);
-  const compared = statement.alignByDevice || rest === undefined ? [] : leafSeries(rest);
+  const pathTags = pathTagsOf(statement, cluster);
+  const isPerDevice = filtersEachDevice({ byDevice: statement.alignByDevice, pathTags });
+  const { range, rest } = conditionOf(statement, options.now, isPerDevice ? (series) => [series] : expand);
+  const compared = isPerDevice || rest === undefined ? [] : leafSeries(rest);
   const named = [...new Set(compared.flat())];
   const selected = patterns.all;
   const calendarDays = knows(cluster, "calendarDays");
   const grid = statement.groupBy === undefined ? undefined : windowsOf(statement.groupBy, { ...options, calendarDays });
-  const isSelected = new Set(selected);
+  // With a condition on tags, the same pattern may match more series in the filter than in SELECT.
+  const isSelected = new Set(statement.tagCondition === undefined ? selected : []);
   const filterPatterns = named.filter((path) => !isSelected.has(path));
   return {
     answers,
@@ -108,7 +113,7 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
     filterPatterns,
     range,
     // In this case, the compute step applies the filter.
-    predicate: isAbove && statement.alignByDevice ? undefined : rest,
+    predicate: filtersDevicesAbove(statement, isAbove) ? undefined : rest,
     isDoneAbove: isAbove,
     compared,
     windows: grid?.spec,
@@ -119,17 +124,21 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
     ordersByFrom: statement.alignByDevice && answers.ordersByFrom && statement.from.length > 1,
     levels: statement.groupByLevels,
     tagKeys: statement.groupByTags,
+    pathTags: pathTags && { ...pathTags, fullPatterns: fullPathsIn(statement.where).flatMap(patternsOf) },
   };
 }
 
-/** Compiles the WHERE clause. With ALIGN BY DEVICE, its series remain measurement names. */
+function fullPathsIn(condition: Expression | undefined): string[] {
+  return [...new Set(seriesIn(condition).map(({ text }) => text))].filter(isFull);
+}
+
 function conditionOf(
-  { where, alignByDevice }: SelectStatement,
+  { where }: SelectStatement,
   now: bigint,
   expand: (series: string) => readonly string[],
 ): SplitPredicate {
   if (where === undefined) return { range: ALL_TIMES, rest: undefined };
-  return splitByTime(predicateOf(where, { now, expand: alignByDevice ? (series) => [series] : expand }));
+  return splitByTime(predicateOf(where, { now, expand }));
 }
 
 function functionOf({ expression }: SelectItem, { namesAsTyped }: AnswerStyle) {

@@ -3,10 +3,11 @@ import type { ScannedSeries, Series } from "@ringtide/engine";
 import type { ResolvedSeries } from "../model.ts";
 import { levelOfNodes } from "../operators/aggregate-columns.ts";
 import { leafSeries } from "../plan/range.ts";
-import { comparePaths, seriesBytes } from "../series.ts";
+import { comparePaths, filtersEachDevice, seriesBytes } from "../series.ts";
 import type { NamedSeries } from "./alias-reader.ts";
 import { nodesOf, type SeriesPattern } from "./device-paths.ts";
 import { type ReplicaContext, resolvedAs } from "./resolve.ts";
+import { tagSetOf } from "./series-tags.ts";
 
 /**
  * What a query reads from a device. Devices with the same measurements, types and matching patterns share a kind, so a
@@ -61,31 +62,40 @@ export class DeviceKinds {
   #last: { readonly signature: Signature; readonly kind: DeviceKind | undefined } | undefined;
 
   constructor(context: ReplicaContext) {
-    const { operation, predicate, byDevice, tagKeys } = context.fragment;
+    const { operation, predicate, tagKeys } = context.fragment;
     this.#context = context;
     this.#levels = operation.kind === "aggregate" && tagKeys === undefined ? operation.levels : undefined;
-    this.#filtered = byDevice ? Array.from(new Set(leafSeries(predicate).flat())) : [];
+    this.#filtered = filtersEachDevice(context.fragment) ? Array.from(new Set(leafSeries(predicate).flat())) : [];
   }
 
-  /** Undefined if the patterns select no series of the device. A new kind is charged to the query's budget. */
-  of(device: string, candidates: readonly SeriesPattern[]): DeviceKind | undefined {
+  /**
+   * Undefined if the patterns select no series of the device. If `ids` is given, they select only among those. A new
+   * kind is charged to the query's budget.
+   */
+  of(device: string, candidates: readonly SeriesPattern[], ids?: ReadonlySet<number>): DeviceKind | undefined {
     const nodes = nodesOf(device);
     const patterns = candidates.filter((one) => one.matchesDevice(nodes));
     if (patterns.length === 0) return undefined;
-    const series = this.#candidates(device, patterns);
+    const all = this.#candidates(device, patterns);
+    const series = ids === undefined ? all : all.filter(({ id }) => ids.has(id));
     const count = series.length;
     if (count === 0) return undefined;
     for (const name of this.#filtered) {
       const one = this.#context.reader.schema.find(device, name);
       if (one !== undefined) series.push(one);
     }
-    // A nested device may have the first series of a GROUP BY TAGS column, so it does not share its parent's kind.
-    const depth = this.#context.fragment.tagKeys === undefined ? "" : String(nodes.length);
-    const level = this.#levels === undefined ? depth : levelOfNodes(nodes, this.#levels);
+    const level = this.#levels === undefined ? this.#tagGroup(device, nodes.length) : levelOfNodes(nodes, this.#levels);
     const signature = { patterns, series, candidates: count, level };
     if (this.#last === undefined || !this.#isSame(signature, this.#last.signature))
       this.#last = { signature, kind: this.#kindOf(signature) };
     return this.#last.kind;
+  }
+
+  /** A nested device may have the first series of a GROUP BY TAGS column, so it does not share its parent's kind. */
+  #tagGroup(device: string, depth: number): string {
+    const { tagKeys, pathTags } = this.#context.fragment;
+    if (tagKeys === undefined) return "";
+    return pathTags === undefined ? String(depth) : depth + tagSetOf({ device }, tagKeys);
   }
 
   #candidates(device: string, patterns: readonly SeriesPattern[]): NamedSeries[] {

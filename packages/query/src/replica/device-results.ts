@@ -99,17 +99,25 @@ export function aggregateResults(context: ReplicaContext, operation: AggregateOp
 type AddPassing = (batch: ColumnBatch, mask: Uint8Array, kept: number) => void;
 
 /** Returns a function that applies the fragment's predicate to a visitor. The passing rows go to `add` instead. */
-function filtering({
+export function filtering({
   fragment,
   pacer,
 }: ReplicaContext): (list: DeviceList, visitor: Visitor, add: AddPassing) => Visitor {
   const { predicate } = fragment;
   if (predicate === undefined) return (_, visitor) => visitor;
-  const filterOf = perKind(({ series, selected }) => {
+  const compile = ({ series, selected }: DeviceKind) => {
     const find = findColumns(fragment, series);
     // A row needs a value of a selected series. The scan guarantees that unless the filter reads other series.
     const needed = selected < series.length ? Array.from({ length: selected }, (_, at) => at) : undefined;
     return { judge: judgeOf(predicate, find, pacer), needsBlock: compileBlockTest(predicate, find), needed };
+  };
+  // GROUP BY TAGS has a kind for each tag value, and most of them have the same columns.
+  const byColumns = new Map<string, ReturnType<typeof compile>>();
+  const filterOf = perKind((kind) => {
+    const key = `${kind.selected} ${kind.series.map(({ measurement, type }) => `${measurement} ${type}`).join("\n")}`;
+    const filter = byColumns.get(key) ?? compile(kind);
+    byColumns.set(key, filter);
+    return filter;
   });
   return ({ kinds }, { begin, end }, add) => {
     // Compile in path order, so that a type error always names the same series.

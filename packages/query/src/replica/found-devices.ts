@@ -1,9 +1,11 @@
 import type { ResolvedSeries } from "../model.ts";
 import { leafSeries } from "../plan/range.ts";
-import { comparePaths } from "../series.ts";
+import { comparePaths, filtersEachDevice } from "../series.ts";
+import { choiceKey } from "../wire/properties.ts";
 import { type DeviceKind, DeviceKinds, kindBytes } from "./device-kinds.ts";
 import { DevicePaths } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
+import { type ChosenDevices, TagChoice } from "./tag-choice.ts";
 
 /** Consecutive devices that a query reads, with the kind of each. */
 export interface DeviceList {
@@ -29,8 +31,8 @@ const MEMORY_PARTS = 8;
 const DEVICES_PER_STEP = 64;
 
 /**
- * Finds the kinds of all devices that the fragment's patterns select. With ALIGN BY DEVICE, devices are in path order.
- * Otherwise they are in the order of their series, which decides the order of rows or columns.
+ * Finds the kinds of all devices that the fragment's patterns and tags select. With ALIGN BY DEVICE, devices are in path
+ * order. Otherwise they are in the order of their series, which decides the order of rows or columns.
  */
 export async function findDevices(context: ReplicaContext): Promise<FoundDevices> {
   const { reader, budget, lastSeries: cache } = context;
@@ -53,7 +55,7 @@ export async function findDevices(context: ReplicaContext): Promise<FoundDevices
   budget.reserve(found.first.paths.length * DEVICE_BYTES);
   // The alias reader learns the aliases during the walk, so a later query must walk again.
   if (!hasAliases && version === reader.schema.version)
-    cache.put(key, found, kindsBytes(found) + cachedBytes(found.first));
+    cache.put(key, found, 2 * key.length + kindsBytes(found) + cachedBytes(found.first));
   return found;
 }
 
@@ -69,7 +71,7 @@ function kindsBytes({ kinds }: FoundDevices): number {
 function cacheKey({ reader, fragment }: ReplicaContext): string {
   const { patterns, visible, numbersSeries, tagKeys, operation, predicate, byDevice, maxMemoryBytes } = fragment;
   const levels = operation.kind === "aggregate" ? operation.levels : undefined;
-  const filtered = byDevice ? leafSeries(predicate) : [];
+  const filtered = filtersEachDevice(fragment) ? leafSeries(predicate) : [];
   return JSON.stringify([
     "devices",
     reader.group,
@@ -77,6 +79,7 @@ function cacheKey({ reader, fragment }: ReplicaContext): string {
     visible,
     numbersSeries,
     tagKeys,
+    choiceKey(fragment),
     levels,
     filtered,
     byDevice,
@@ -111,25 +114,33 @@ async function* walk(
   found: DeviceKinds,
   after: string | undefined,
 ): AsyncGenerator<DeviceList> {
-  const { fragment, reader, budget, pacer } = context;
+  const { fragment, budget, pacer } = context;
   const maxDevices = Math.max(1, Math.floor(budget.maxBytes / MEMORY_PARTS / DEVICE_BYTES));
   const candidates = new DevicePaths(fragment.patterns);
   const { byDevice } = fragment;
   let skipsTo = after !== undefined && !byDevice ? `${after}.` : after;
   let [paths, kinds]: [string[], DeviceKind[]] = [[], []];
   let steps = 0;
-  for (const device of byDevice ? candidates.inPathOrder(reader.schema) : candidates.inSeriesOrder(reader.schema)) {
-    if (++steps % DEVICES_PER_STEP === 0 || (kinds.at(-1)?.selected ?? 0) > DEVICES_PER_STEP) await pacer.pace();
-    if (skipsTo !== undefined && (byDevice ? device : `${device}.`) <= skipsTo) continue;
-    skipsTo = undefined;
-    const kind = found.of(device, candidates.patternsOf(device));
-    if (kind === undefined) continue;
-    if (paths.length === maxDevices) {
-      yield { paths, kinds };
-      [paths, kinds] = [[], []];
+  for await (const { devices, partly } of chosenDevices(context, candidates))
+    for (const device of devices) {
+      if (++steps % DEVICES_PER_STEP === 0 || (kinds.at(-1)?.selected ?? 0) > DEVICES_PER_STEP) await pacer.pace();
+      if (skipsTo !== undefined && (byDevice ? device : `${device}.`) <= skipsTo) continue;
+      skipsTo = undefined;
+      const kind = found.of(device, candidates.patternsOf(device), partly?.get(device));
+      if (kind === undefined) continue;
+      if (paths.length === maxDevices) {
+        yield { paths, kinds };
+        [paths, kinds] = [[], []];
+      }
+      paths.push(device);
+      kinds.push(kind);
     }
-    paths.push(device);
-    kinds.push(kind);
-  }
   if (paths.length > 0) yield { paths, kinds };
+}
+
+function chosenDevices(context: ReplicaContext, paths: DevicePaths): AsyncIterable<ChosenDevices> | ChosenDevices[] {
+  const { fragment, reader } = context;
+  const devices = fragment.byDevice ? paths.inPathOrder(reader.schema) : paths.inSeriesOrder(reader.schema);
+  const condition = fragment.pathTags?.condition;
+  return condition === undefined ? [{ devices }] : new TagChoice(context, condition).among(devices);
 }

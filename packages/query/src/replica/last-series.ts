@@ -2,7 +2,9 @@ import type { LastNames } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
 import type { DeviceSeries, ResolvedSeries } from "../model.ts";
 import { runsOfDevices, seriesBytes } from "../series.ts";
-import { type ReplicaContext, resolveSeries } from "./resolve.ts";
+import { choiceKey } from "../wire/properties.ts";
+import { seriesToRead } from "./read-series.ts";
+import type { ReplicaContext } from "./resolve.ts";
 
 /** A replica's series for SELECT LAST, cached for the next query with the same patterns and privileges. */
 export interface LastSeries {
@@ -32,6 +34,7 @@ function keyOf({ fragment, reader }: ReplicaContext): string {
     reader.group,
     patterns,
     filterPatterns,
+    choiceKey(fragment),
     visible,
     numbersSeries,
     hasProperties,
@@ -57,7 +60,7 @@ export async function resolveLastSeries(context: ReplicaContext): Promise<LastSe
 }
 
 async function find(context: ReplicaContext): Promise<Omit<LastSeries, "key" | "version">> {
-  const all = await resolveSeries(context);
+  const all = await seriesToRead(context);
   const devices: LastSeries["devices"][number][] = [];
   const firsts = new Map<string, ResolvedSeries>();
   let [heldBytes, peakBytes, hasAliases] = [0, 0, false];
@@ -79,5 +82,5 @@ export function keep({ reader, lastSeries: cache }: ReplicaContext, found: LastS
   const { key, version, devices, count, hasAliases, peakBytes, shown } = found;
   if (hasAliases || version !== reader.schema.version) return;
   const namesBytes = shown === undefined ? 0 : batchBytes(shown.names.batch);
-  cache.put(key, found, peakBytes + count * SERIES_BYTES + devices.length * DEVICE_BYTES + namesBytes);
+  cache.put(key, found, 2 * key.length + peakBytes + count * SERIES_BYTES + devices.length * DEVICE_BYTES + namesBytes);
 }

@@ -2,6 +2,7 @@ import { assert, RingtideError } from "@ringtide/common";
 import type { AggregateName } from "@ringtide/sql";
 import { type ColumnBatch, columnFromValues } from "@ringtide/tsfile";
 import type { MemoryBudget } from "../budget.ts";
+import { keepRows } from "../columns.ts";
 import { foldingOf, gathersTogether } from "../functions/aggregates.ts";
 import type { Fold } from "../functions/folds.ts";
 import type { AggregateColumn, ResolvedSeries } from "../model.ts";
@@ -10,12 +11,14 @@ import { foldPlan, type LevelColumn } from "../operators/level.ts";
 import type { WindowGrid } from "../operators/window-grid.ts";
 import {
   assembleWindows,
+  gatherRows,
+  statesOf,
   WINDOW_BYTES,
   WindowChunk,
   type WindowState,
   type WindowValues,
 } from "../operators/windows.ts";
-import { runsOfDevices } from "../series.ts";
+import { filtersEachDevice, runsOfDevices } from "../series.ts";
 import {
   type AggregateOperation,
   encodeNamed,
@@ -25,17 +28,20 @@ import {
   keptPoints,
   windowChunks,
 } from "./aggregate.ts";
-import type { DeviceKind } from "./device-kinds.ts";
+import { type DeviceKind, seriesOfDevice } from "./device-kinds.ts";
+import { filtering } from "./device-results.ts";
 import { deviceLists, type FoundDevices } from "./found-devices.ts";
-import { perKind } from "./gather-devices.ts";
+import { gatheringVisitor, perKind, rangeOfChunk, scanList } from "./gather-devices.ts";
 import type { ReplicaContext } from "./resolve.ts";
+import { readPassingRows } from "./source.ts";
 
 export type LevelOperation = AggregateOperation & { readonly levels: readonly number[] };
 
 /**
  * Runs GROUP BY LEVEL: one row, or one per window, with a column for each function and level name. Each device is
  * folded into the columns as soon as it is read, so memory does not grow with the number of series. `named` has at
- * least one series per level name. A value filter aligns all series by time, so `read` must then list them.
+ * least one series per level name. A value filter over all devices aligns their series by time, so `read` must then
+ * list them.
  */
 export async function* runLevels(
   context: ReplicaContext,
@@ -66,11 +72,12 @@ async function* levelBatches(
   const places = new Map(folded.map(({ item, aggregate, key }, at) => [columnKey(item, aggregate, key), at]));
   const inputsOf = (series: readonly ResolvedSeries[]) => foldInputs(operation, series, folded, places);
   const inputsOfKind = perKind(({ series }) => inputsOf(series));
+  const gather = fragment.predicate === undefined ? gatherDevices : passingGatherer(operation);
   for (const chunk of chunksOf(context, grid, columns.length)) {
     const folds = new Folds(folded, chunk.to - chunk.from, budget);
     if ("kinds" in read)
       for await (const list of deviceLists(context, read))
-        await gatherDevices(context, chunk, list, (device, states) => {
+        await gather(context, chunk, list, (device, states) => {
           folds.add(inputsOfKind(list.kinds[device] as DeviceKind), states);
           chunk.points.release();
         });
@@ -91,10 +98,33 @@ async function* levelBatches(
   }
 }
 
-/** With a value filter, all windows are in one chunk. */
+/** Returns a variant of `gatherDevices` that aggregates only the rows of each device that satisfy the predicate. */
+function passingGatherer({ items }: LevelOperation): typeof gatherDevices {
+  return async (context, chunk, list, done) => {
+    const range = rangeOfChunk(context, chunk);
+    const all = gatheringVisitor(chunk, items, list, (device, states) => {
+      done(device, states);
+      return true;
+    });
+    const passing = filtering(context)(list, all, (batch, mask, kept) => void all.rows(keepRows(batch, mask, kept)));
+    const ascending = { ...context, fragment: { ...context.fragment, range, descending: false } };
+    for (const at of await scanList(context, list, range, passing)) {
+      await context.pacer.pace();
+      const kind = list.kinds[at] as DeviceKind;
+      const series = seriesOfDevice(kind, list.paths[at] as string);
+      const states = statesOf(chunk, series.slice(0, kind.selected), items);
+      await gatherRows(readPassingRows(ascending, series, [...states.keys()], false), states);
+      done(at, states);
+    }
+  };
+}
+
+/** With a value filter over all devices, all windows are in one chunk. */
 function chunksOf(context: ReplicaContext, grid: WindowGrid, columns: number): Iterable<WindowChunk> {
   // The series of one device have distinct level names, so there are at most as many as columns.
-  if (context.fragment.predicate === undefined) return windowChunks(context, grid, columns, 2 * columns);
+  const { fragment } = context;
+  if (fragment.predicate === undefined || filtersEachDevice(fragment))
+    return windowChunks(context, grid, columns, 2 * columns);
   context.budget.reserve(grid.count * columns * WINDOW_BYTES);
   return [new WindowChunk(grid, 0, grid.count, keptPoints(context))];
 }

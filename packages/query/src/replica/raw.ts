@@ -4,7 +4,7 @@ import { limitRows } from "../operators/limit.ts";
 import { isSelected } from "../series.ts";
 import { encodeRows } from "../wire/rows.ts";
 import { type ReplicaContext, readTogether } from "./resolve.ts";
-import { readPassingRows, readRows } from "./source.ts";
+import { readPassingDevices, readPassingRows, readRows } from "./source.ts";
 
 export type RawOperation = Extract<Fragment["operation"], { kind: "raw" }>;
 
@@ -32,7 +32,9 @@ export function rowsOf(
   series: readonly ResolvedSeries[],
 ): AsyncGenerator<ColumnBatch> {
   if (operation.filter === "later") return readRows(context, series);
+  const { pathTags, predicate } = context.fragment;
+  if (pathTags?.filtersDevices === true && predicate !== undefined) return readPassingDevices(context, series);
   const selected = series.flatMap((one, at) => (isSelected(one, context.fragment) ? [at] : []));
-  if (context.fragment.predicate === undefined && selected.length === series.length) return readRows(context, series);
+  if (predicate === undefined && selected.length === series.length) return readRows(context, series);
   return readPassingRows(context, series, selected, operation.filter === "mark");
 }

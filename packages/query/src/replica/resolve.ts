@@ -8,6 +8,7 @@ import { leafSeries } from "../plan/range.ts";
 import { byDevice, columnBytes, seriesBytes } from "../series.ts";
 import { encodeSeries } from "../wire/message.ts";
 import type { NamedSeries } from "./alias-reader.ts";
+import { tagSetOf } from "./series-tags.ts";
 
 /** The state of a running fragment. */
 export interface ReplicaContext {
@@ -47,7 +48,7 @@ async function matchesOf(context: ReplicaContext, text: string, at: number): Pro
   return found;
 }
 
-function resolvedBytes(series: ResolvedSeries, fragment: Fragment): number {
+export function resolvedBytes(series: ResolvedSeries, fragment: Fragment): number {
   return seriesBytes(series) + columnBytes(fragment);
 }
 
@@ -67,15 +68,18 @@ async function joinSame({ fragment, budget, pacer }: ReplicaContext, sorted: rea
   return joined;
 }
 
-export function resolvedAs(series: NamedSeries, patterns: number[], { numbersSeries, tagKeys }: Fragment): Matched {
+export function resolvedAs(series: NamedSeries, patterns: number[], fragment: Fragment): Matched {
+  const { numbersSeries, tagKeys, pathTags } = fragment;
   const { id, device, measurement, storedPath, tags } = series;
   const resolved = { path: `${device}.${measurement}`, device, measurement, type: seriesTypeOf(series), patterns };
   if (!numbersSeries && storedPath === undefined && tagKeys === undefined) return resolved;
+  // A coordinator that does not know tags in paths must get the same tags from all replicas.
+  const tagged = pathTags === undefined ? { device: "root", tags } : series;
   return {
     ...resolved,
     ...(numbersSeries && { number: id }),
     ...(storedPath !== undefined && { storedPath }),
-    ...(tagKeys !== undefined && { tags: JSON.stringify(tagKeys.map((key) => tags?.get(key) ?? null)) }),
+    ...(tagKeys !== undefined && { tags: tagSetOf(tagged, tagKeys) }),
   };
 }
 
@@ -113,7 +117,7 @@ export async function* readTogether(
 }
 
 /** Returns the device's selected series, followed by those that only the predicate reads. */
-function withFilterSeries(part: DeviceSeries, fragment: Fragment, reader: EngineReader): ResolvedSeries[] {
+export function withFilterSeries(part: DeviceSeries, fragment: Fragment, reader: EngineReader): ResolvedSeries[] {
   const named = new Set(leafSeries(fragment.predicate).flat());
   for (const { measurement } of part.series) named.delete(measurement);
   const others = [...named].flatMap((name) => reader.schema.find(part.device, name) ?? []);

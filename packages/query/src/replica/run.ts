@@ -3,7 +3,7 @@ import type { BlockCounts, EngineReader } from "@ringtide/engine";
 import { type FragmentMemory, MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
 import type { ResolvedSeries } from "../model.ts";
 import { levelOfDevice } from "../operators/aggregate-columns.ts";
-import { columnBytes, runsOfDevices } from "../series.ts";
+import { columnBytes, filtersEachDevice, runsOfDevices } from "../series.ts";
 import { decodeFragment } from "../wire/fragment.ts";
 import { encodeCounts } from "../wire/message.ts";
 import { runAggregate } from "./aggregate.ts";
@@ -16,8 +16,10 @@ import { runFill } from "./fill.ts";
 import { findDevices, namedSeriesOf } from "./found-devices.ts";
 import { runLast } from "./last.ts";
 import { runLevels } from "./levels.ts";
+import { listTags } from "./list-tags.ts";
 import { runRaw } from "./raw.ts";
-import { type ReplicaContext, resolveSeries, seriesMessages } from "./resolve.ts";
+import { seriesToRead } from "./read-series.ts";
+import { type ReplicaContext, seriesMessages } from "./resolve.ts";
 import { VisibleReader } from "./visible-reader.ts";
 
 /** GROUP BY LEVEL names only the series that determine its columns: the first of each level name, type and patterns. */
@@ -129,6 +131,9 @@ async function* messagesOf(context: ReplicaContext): AsyncGenerator<Uint8Array> 
     case "listChildren":
       yield* listChildren(context);
       return;
+    case "listTags":
+      yield* listTags(context, operation);
+      return;
     case "count":
       yield* countSeries(context, operation.level);
       return;
@@ -151,7 +156,7 @@ function withAliases(context: ReplicaContext): ReplicaContext {
 
 type SelectOperation = Exclude<
   ReplicaContext["fragment"]["operation"],
-  { kind: "listSeries" | "listDevices" | "listChildren" | "count" | "last" }
+  { kind: "listSeries" | "listDevices" | "listChildren" | "listTags" | "count" | "last" }
 >;
 
 async function* selectMessages(context: ReplicaContext, operation: SelectOperation): AsyncGenerator<Uint8Array> {
@@ -163,13 +168,14 @@ async function* selectMessages(context: ReplicaContext, operation: SelectOperati
     return;
   }
   if (operation.kind === "aggregate" && operation.levels !== undefined) {
-    const read = fragment.predicate === undefined ? await findDevices(context) : await resolveSeries(context);
+    const aligns = fragment.predicate !== undefined && !filtersEachDevice(fragment);
+    const read = aligns ? await seriesToRead(context) : await findDevices(context);
     const named = await firstOfEachLevel(context, "kinds" in read ? namedSeriesOf(read) : read, operation.levels);
     yield* seriesMessages(context, named);
     yield* runLevels(context, { ...operation, levels: operation.levels }, read, named);
     return;
   }
-  const series = await resolveSeries(context);
+  const series = await seriesToRead(context);
   yield* seriesMessages(context, series);
   switch (operation.kind) {
     case "raw":

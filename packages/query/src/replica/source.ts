@@ -8,23 +8,41 @@ import { passingRows } from "../operators/filter-rows.ts";
 import { judgeOf } from "../operators/judge.ts";
 import { mergeByTime, type TypedStream } from "../operators/merge.ts";
 import { isEmptyRange } from "../ranges.ts";
-import { byDevice } from "../series.ts";
-import { isThere, type ReplicaContext } from "./resolve.ts";
+import { byDevice, filtersEachDevice } from "../series.ts";
+import { isThere, type ReplicaContext, withFilterSeries } from "./resolve.ts";
 
 /**
  * Reads these series, which must be in path order, as rows aligned by time across devices, with one column per series.
  * Blocks that fail `needsBlock` may be skipped.
  */
-export async function* readRows(
+export function readRows(
   context: ReplicaContext,
   series: readonly ResolvedSeries[],
   needsBlock?: BlockTest,
 ): AsyncGenerator<ColumnBatch> {
-  const parts = await byDevice(context.pacer, series);
   // A row may combine several devices, in which case one device's statistics cannot rule it out.
-  const test = parts.length === 1 ? needsBlock : undefined;
+  return alignDevices(context, series, (part, isOnly) => scanDevice(context, part, isOnly ? needsBlock : undefined));
+}
+
+/** Like `readRows`, but each device contributes only its own rows that satisfy the fragment's predicate. */
+export function readPassingDevices(
+  context: ReplicaContext,
+  series: readonly ResolvedSeries[],
+): AsyncGenerator<ColumnBatch> {
+  const { fragment, reader } = context;
+  return alignDevices(context, series, (part) =>
+    readPassingRows(context, withFilterSeries(part, fragment, reader), [...part.series.keys()], false),
+  );
+}
+
+async function* alignDevices(
+  context: ReplicaContext,
+  series: readonly ResolvedSeries[],
+  read: (part: DeviceSeries, isOnly: boolean) => AsyncGenerator<ColumnBatch>,
+): AsyncGenerator<ColumnBatch> {
+  const parts = await byDevice(context.pacer, series);
   const streams = parts.map((part): TypedStream => {
-    return { types: part.series.map((one) => one.type), batches: scanDevice(context, part, test) };
+    return { types: part.series.map((one) => one.type), batches: read(part, parts.length === 1) };
   });
   const positions = new Map(series.map((one, at) => [one, at]));
   const order = parts.flatMap((part) => part.series.map((one) => positions.get(one) as number));
@@ -106,7 +124,7 @@ export function findColumns(
   series: readonly ResolvedSeries[],
 ): (text: string) => readonly FilterColumn[] {
   const columns = series.map((one, index) => ({ index, type: one.type, name: one.path }));
-  if (fragment.byDevice) {
+  if (filtersEachDevice(fragment)) {
     return (text) => columns.filter((column) => series[column.index]?.measurement === text);
   }
   const patterns = [...fragment.patterns, ...fragment.filterPatterns];

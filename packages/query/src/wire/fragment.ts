@@ -92,7 +92,18 @@ const HAS_PROPERTIES = 16;
 const TAKES_POINTS = 32;
 /** Asks for the rows of many devices per message. Supported from cluster version 4. */
 const STREAMS_DEVICES = 64;
-const KINDS = ["raw", "aggregate", "last", "fill", "listSeries", "listDevices", "listChildren", "count"] as const;
+/** `listTags` requires cluster version 4. */
+const KINDS = [
+  "raw",
+  "aggregate",
+  "last",
+  "fill",
+  "listSeries",
+  "listDevices",
+  "listChildren",
+  "count",
+  "listTags",
+] as const;
 const FILTERS = ["here", "mark", "later"] as const;
 /** `linear` and `untilLast` require cluster version 3. Before that, FILL(linear) is sent as `weighted`. */
 const METHODS = ["previous", "weighted", "linear", "untilLast"] as const satisfies readonly FillRule["method"][];
@@ -224,6 +235,10 @@ function writeOperation(out: ByteWriter, operation: Operation): void {
     case "listDevices":
       writeOptional(out, operation.limit, (limit) => out.u53(limit));
       return;
+    case "listTags":
+      writeOptional(out, operation.key, (key) => out.text(key));
+      writeOptional(out, operation.limit, (limit) => out.u53(limit));
+      return;
     case "count":
       writeOptional(out, operation.level, (level) => out.u32(level));
       return;
@@ -259,6 +274,8 @@ function readOperation(input: ByteReader): Operation {
     case "listSeries":
     case "listDevices":
       return { kind, limit: readOptional(input, () => input.u53()) };
+    case "listTags":
+      return { kind, key: readOptional(input, () => input.text()), limit: readOptional(input, () => input.u53()) };
     case "count":
       return { kind, level: readOptional(input, () => input.u32()) };
     case "last":

@@ -1,27 +1,56 @@
-import type { ByteReader, ByteWriter } from "@ringtide/common";
+import { type ByteReader, ByteWriter } from "@ringtide/common";
 import type { SchemaSearch } from "@ringtide/sql";
 import { seriesTypeNamed, typeName } from "@ringtide/tsfile";
 import type { AskedProperties } from "../asked-properties.ts";
+import type { Fragment, PathTags } from "../model.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
+import { readPredicate, writePredicate } from "./predicate.ts";
 
 const KINDS = ["tag", "path", "type", "template"] as const satisfies readonly SchemaSearch["kind"][];
 
-export function writeProperties(out: ByteWriter, { search, needsPoint, tagKeys }: AskedProperties): void {
+const NEEDS_POINT = 1;
+/** `PathTags` follows the other properties. Requires cluster version 4. */
+const HAS_PATH_TAGS = 2;
+
+type Properties = AskedProperties & Pick<Fragment, "pathTags">;
+
+export function writeProperties(out: ByteWriter, { search, needsPoint, tagKeys, pathTags }: Properties): void {
   writeOptional(out, search, (one) => writeSearch(out, one));
-  out.u8(needsPoint === true ? 1 : 0);
+  out.u8((needsPoint === true ? NEEDS_POINT : 0) + (pathTags === undefined ? 0 : HAS_PATH_TAGS));
   writeList(out, tagKeys ?? [], (key) => out.text(key));
+  if (pathTags === undefined) return;
+  writeOptional(out, pathTags.condition, (condition) => writePredicate(out, condition));
+  writeList(out, pathTags.fullPatterns, (text) => out.text(text));
+  out.u8(pathTags.filtersDevices ? 1 : 0);
 }
 
-export function readProperties(input: ByteReader): AskedProperties {
+export function readProperties(input: ByteReader): Properties {
   const search = readOptional(input, () => readSearch(input));
-  const needsPoint = input.u8() === 1;
+  const flags = input.u8();
   const tagKeys = readList(input, 4, () => input.text());
   return {
     hasProperties: true,
     ...(search && { search }),
-    ...(needsPoint && { needsPoint }),
+    ...((flags & NEEDS_POINT) !== 0 && { needsPoint: true }),
     ...(tagKeys.length > 0 && { tagKeys }),
+    ...((flags & HAS_PATH_TAGS) !== 0 && { pathTags: readPathTags(input) }),
   };
+}
+
+function readPathTags(input: ByteReader): PathTags {
+  return {
+    condition: readOptional(input, () => readPredicate(input)),
+    fullPatterns: readList(input, 4, () => input.text()),
+    filtersDevices: input.u8() === 1,
+  };
+}
+
+/** Identifies the series that a fragment's tags choose, for the key of a cache. */
+export function choiceKey({ pathTags }: Pick<Fragment, "pathTags">): string | undefined {
+  if (pathTags === undefined) return undefined;
+  const out = new ByteWriter();
+  writeOptional(out, pathTags.condition, (condition) => writePredicate(out, condition));
+  return out.view().join();
 }
 
 function writeSearch(out: ByteWriter, search: SchemaSearch): void {

@@ -12,6 +12,7 @@ import { askFixed, randomLast } from "@ringtide/testkit/sql-model/random-last";
 import { randomSearch } from "@ringtide/testkit/sql-model/random-searches";
 import { type RandomData, randomData, STORAGE_GROUPS, smallerData } from "@ringtide/testkit/sql-model/random-series";
 import { randomTagGroups } from "@ringtide/testkit/sql-model/random-tag-groups";
+import { randomTagList, withTagCondition } from "@ringtide/testkit/sql-model/tag-questions";
 import { seriesTypeOf } from "@ringtide/tsfile";
 import { Engines } from "./engines.ts";
 import { TestCluster } from "./test-cluster.ts";
@@ -101,13 +102,15 @@ async function askAbout(
 ): Promise<void> {
   // Where the steps run never changes a result.
   const clusters = [false, true].map((computesHere) => clusterOf({ ...how, computesHere }));
-  const fixed = [randomLast, randomSearch, randomSearch, randomTagGroups].map((make) => make(dice, how.data));
+  const fixed = [randomLast, randomSearch, randomSearch, randomTagGroups, randomTagList].map((make) =>
+    make(dice, how.data),
+  );
   for (const [cluster, one] of clusters.flatMap((cluster) => fixed.map((one) => [cluster, one] as const)))
     await askFixed(one, async (sql) => await answerOf(cluster, sql, how.data.zone)).catch((error: unknown) => {
       throw new Error(`SEED=${seed}: ${String(error)}`, { cause: error });
     });
   for (let number = 0; number < perSeed; number++) {
-    const asked = { question: randomQuestion(dice, how.data), data: how.data };
+    const asked = { question: withTagCondition(dice, randomQuestion(dice, how.data), how.data), data: how.data };
     for (const cluster of clusters) {
       const difference = await differenceIn(asked, cluster);
       if (difference === undefined) outcomes.compared++;

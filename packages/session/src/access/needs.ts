@@ -77,6 +77,7 @@ export const NEEDS: Needs = {
   showDevices: listsPath,
   showChildPaths: listsPath,
   showChildNodes: listsPath,
+  showTags: listsPath,
   countTimeseries: listsPath,
   countNodes: listsPath,
   countDevices: listsPath,

@@ -61,6 +61,8 @@ export class ContinuousQueries {
     const definition = this.#parts.definitions.of(order);
     if (definition instanceof RingtideError) throw definition;
     const { schedule, statement } = definition;
+    if (statement.body.select.tagCondition !== undefined)
+      await requireFeature(cluster, "pathTags", "conditions on tags can be used");
     const twice = fixedTargets(statement.body.into).find((path, at, all) => all.indexOf(path) < at);
     if (twice !== undefined) throw namedTwice(twice);
     if (schedule.rangeOf(schedule.first).start < MIN_TIME || schedule.first > MAX_TIME)

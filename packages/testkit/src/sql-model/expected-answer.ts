@@ -33,11 +33,11 @@ export function expectedAnswer(
     const expression = question.items[at];
     return expression === undefined || texts[at] === "__endTime" ? item : { ...item, expression };
   });
-  const { where, having, clauses } = question;
+  const { where, tagCondition, having, clauses } = question;
   const hidden = hiddenItems(statement, clauses, texts);
   const items = [...shown, ...hidden.map(({ expression }) => ({ expression, alias: undefined }))];
-  const asked = { ...statement, items, where, ...(having !== undefined && { having }) };
-  if (namesNothing(asked, series)) return "PATH_NOT_FOUND";
+  const asked = { ...statement, items, where, ...(tagCondition && { tagCondition }), ...(having && { having }) };
+  if (tagCondition === undefined && namesNothing(asked, series)) return "PATH_NOT_FOUND";
   const { zone } = options;
   const answer = answerTo(asked, series, { zone, nearly, cutsBackwards, side: "inside" });
   // With GROUP BY, FILL also uses windows outside the range.

@@ -6,7 +6,7 @@ export function textOf(expression: Expression): string {
     case "time":
       return "time";
     case "series":
-      return expression.path.text;
+      return expression.path.isTag ? `TAGS(${quoted(expression.path.text)})` : expression.path.text;
     case "call":
       return textOfCall(expression);
     case "constant": {

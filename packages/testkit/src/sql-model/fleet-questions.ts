@@ -8,6 +8,7 @@ import type { RandomData } from "./random-series.ts";
 import { randomTagGroups } from "./random-tag-groups.ts";
 import { matching, seriesTexts } from "./selects.ts";
 import type { Subject } from "./subject.ts";
+import { randomTagList, withTagCondition } from "./tag-questions.ts";
 
 /** Each of these matches a device of every fleet. */
 const WILDCARDS = ["root.**", "root.**", "root.*.*", "root.a.*", "root.a.**", "root.*.d1*", "root.*.*.x", "root.b.*"];
@@ -19,7 +20,8 @@ export function randomFleetQuestion(dice: Dice, data: RandomData): Question {
     const question = selectWith(dice, subject, randomOutline(dice, subject.devices));
     const asked = dice.chance(0.6) ? { ...question, clauses: streamingClauses(dice, question) } : question;
     const isThere = (name: string) => asked.from.some((path) => matching(modelSeries(data), path, name).length > 0);
-    if (!asked.byDevice || !(namesTooLittle(asked, isThere) || filtersNested(asked))) return asked;
+    if (!asked.byDevice || !(namesTooLittle(asked, isThere) || filtersNested(asked)))
+      return withTagCondition(dice, asked, data);
   }
 }
 
@@ -34,7 +36,7 @@ function filtersNested({ items, from, where }: Question): boolean {
 
 /** Draws SELECT LAST, GROUP BY TAGS, SHOW or COUNT over a fleet. */
 export function randomFleetFixed(dice: Dice, data: RandomData): FixedQuestion {
-  if (dice.chance(0.5)) return dice.pick([randomTagGroups, randomTagGroups, randomSearch])(dice, data);
+  if (dice.chance(0.6)) return dice.pick([randomTagGroups, randomTagGroups, randomSearch, randomTagList])(dice, data);
   return randomLast(dice, data, { from: randomFrom(dice, devicesOf(data)), nameShare: dice.pick([0, 0.3]) });
 }
 

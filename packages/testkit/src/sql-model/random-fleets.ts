@@ -28,6 +28,8 @@ const COMPLETE_DEVICE = "root.c.d1";
 const FIRST_DEVICES = ["root.a.d1", "root.a.d1-a", "root.a.d1.x", "root.b.d1", COMPLETE_DEVICE];
 /** The series of a device named `g` sort between those of its parent. */
 const ENDINGS = ["", "", "", "", "", "-a", "-a-b", ".x", ".g", "-a.x"];
+/** Tags in paths. Some series store other values for these keys. */
+const PATH_TAGS = ["", "", "", ".unit:C", ".unit:cm", '."hall 2:c"', ".9:7.unit:c", ".unit:C.unit:7"];
 const ERA_EDGE = 2n ** 52n;
 
 /** Draws many devices of a few kinds, which each send a few single rows. */
@@ -59,7 +61,9 @@ function randomDevices(dice: Dice): readonly Device[] {
   const count = dice.pick([24, 24, 40, 40, 40, 80, 80, 200]);
   const paths = new Set(FIRST_DEVICES);
   while (paths.size < count)
-    paths.add(`root.${dice.pick(["a", "a", "b"])}.d${dice.below(count >> 2)}${dice.pick(ENDINGS)}`);
+    paths.add(
+      `root.${dice.pick(["a", "a", "b"])}.d${dice.below(count >> 2)}${dice.pick(ENDINGS)}${dice.pick(PATH_TAGS)}`,
+    );
   const hasAliases = dice.chance(0.25);
   const kinds = Array.from({ length: 1 + dice.below(4) }, () => {
     const types = dice.shuffled(TYPES).slice(0, 3 + dice.below(7));

@@ -7,6 +7,7 @@ import { valueIn } from "./expressions.ts";
 import { modelSeries } from "./random-answers.ts";
 import type { RandomSeries } from "./random-properties.ts";
 import { DEVICES, type RandomData, typeNameOf, underAllNames } from "./random-series.ts";
+import { isChosen, randomTagCondition, whereWith } from "./random-tags.ts";
 import { matching } from "./selects.ts";
 
 /** A statement with its only valid result. */
@@ -38,7 +39,11 @@ export function randomLast(dice: Dice, data: RandomData, { from, nameShare } = f
   const chosen = namesOf(seriesOf(namesOf(all))).filter(() => dice.chance(nameShare));
   const items = chosen.length === 0 ? ["*"] : chosen;
   const { condition, passes } = randomTimes(dice, data);
+  const drawn = dice.chance(0.3) ? randomTagCondition(dice) : undefined;
+  // Without any series, the result has no columns.
+  const tagCondition = seriesOf(items).some((series) => isChosen(drawn, series)) ? drawn : undefined;
   const rows = seriesOf(items)
+    .filter((series) => isChosen(tagCondition, series))
     .flatMap((series) => lastRow(series, passes))
     .toSorted((a, b) => (String(a.values[0]) < String(b.values[0]) ? -1 : 1));
   const order = dice.pick(["", " ORDER BY timeseries DESC", " ORDER BY time, timeseries"]);
@@ -49,7 +54,7 @@ export function randomLast(dice: Dice, data: RandomData, { from, nameShare } = f
       : rows.toSorted((a, b) => Number((a.time ?? 0n) - (b.time ?? 0n)));
   const limit = dice.chance(0.3) ? 1 + dice.below(5) : undefined;
   return {
-    sql: `SELECT LAST ${items.join(", ")} FROM ${from.join(", ")}${condition}${order}${limit === undefined ? "" : ` LIMIT ${limit}`}`,
+    sql: `SELECT LAST ${items.join(", ")} FROM ${from.join(", ")}${whereWith(condition, tagCondition)}${order}${limit === undefined ? "" : ` LIMIT ${limit}`}`,
     expected: {
       names: ["timeseries", "value", "dataType"],
       types: [DataType.TEXT, DataType.TEXT, DataType.TEXT],

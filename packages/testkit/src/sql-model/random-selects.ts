@@ -15,6 +15,7 @@ export interface Question {
   readonly items: readonly Expression[];
   readonly from: readonly string[];
   readonly where: Expression | undefined;
+  readonly tagCondition?: Expression | undefined;
   readonly grouping: Grouping | undefined;
   readonly having: Expression | undefined;
   readonly byDevice: boolean;
@@ -146,10 +147,11 @@ function timeCondition(dice: Dice, { times, unit }: Subject): Expression {
   return dice.chance(0.2) ? { kind: "call", function: "not", typed: "not", inputs: [test] } : test;
 }
 
-export function sqlOf({ items, from, where, grouping, having, byDevice, clauses }: Question): string {
+export function sqlOf({ items, from, where, tagCondition, grouping, having, byDevice, clauses }: Question): string {
+  const conditions = [tagCondition, where].flatMap((condition) => (condition ? [textOf(condition)] : []));
   return [
     `SELECT ${items.map(textOf).join(", ")} FROM ${from.join(", ")}`,
-    ...(where === undefined ? [] : [`WHERE ${textOf(where)}`]),
+    ...(conditions.length === 0 ? [] : [`WHERE ${conditions.join(" AND ")}`]),
     ...(grouping === undefined ? [] : [grouping.sql]),
     ...(having === undefined ? [] : [`HAVING ${textOf(having)}`]),
     ...(byDevice ? ["ALIGN BY DEVICE"] : []),
@@ -165,6 +167,7 @@ export function* smallerQuestions(question: Question): Generator<Question> {
   for (const smaller of smallerClauses(clauses)) yield { ...question, clauses: smaller };
   if (question.having !== undefined) yield { ...question, having: undefined };
   else if (question.grouping !== undefined) yield { ...question, grouping: undefined };
+  if (question.tagCondition !== undefined) yield { ...question, tagCondition: undefined };
   if (question.byDevice) yield { ...question, byDevice: false };
   if (where !== undefined) {
     yield { ...question, where: undefined };

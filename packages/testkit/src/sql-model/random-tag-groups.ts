@@ -1,11 +1,11 @@
-import { type Call, parse, type SelectStatement } from "@ringtide/sql";
+import { type Call, type Expression, parse, type SelectStatement } from "@ringtide/sql";
 import { type Aggregate, aggregateRows } from "./aggregate-rows.ts";
 import type { ResultRow } from "./clauses.ts";
 import type { Dice } from "./dice.ts";
 import { columnOf } from "./expand.ts";
 import { answerType } from "./expected-answer.ts";
 import { textOf } from "./expression-text.ts";
-import type { Row } from "./expressions.ts";
+import { type Row, valueIn } from "./expressions.ts";
 import { literal } from "./model.ts";
 import { plainAggregate } from "./random-aggregates.ts";
 import { modelSeries, subjectOf } from "./random-answers.ts";
@@ -14,17 +14,45 @@ import { type FixedQuestion, randomTimes } from "./random-last.ts";
 import { TAG_KEYS } from "./random-properties.ts";
 import { randomPart } from "./random-searches.ts";
 import type { RandomData } from "./random-series.ts";
+import { allTags, isChosen, randomTagCondition, whereWith } from "./random-tags.ts";
 import { matching, type Series, seriesTexts } from "./selects.ts";
 import { until } from "./subject.ts";
 
 /** Excluded, because rounding errors of sums become visible in the square root of a variance of 0. */
 const UNSTEADY = /^stddev|^var/;
 
+const FILTERS = ["i1 > 0", "d1 <= 0.2 OR b1", "NOT l1 IN (1, 2) AND f1 < i1", "i1 IS NULL", "t1 LIKE '_' OR time != 2"];
+const FILTER_TYPES = { i1: "INT32", d1: "DOUBLE", b1: "BOOLEAN", l1: "INT64", f1: "FLOAT", t1: "TEXT" } as const;
+
+function conditionIn(text: string): Expression | undefined {
+  return (parse(`SELECT s FROM root WHERE ${text}`, { precision: "ms", zone: "UTC" }) as SelectStatement).where;
+}
+
+/** Keeps the points at whose time their own device satisfies the condition. */
+function withPassingPoints(all: readonly Series[], condition: Expression | undefined): readonly Series[] {
+  if (condition === undefined) return all;
+  const byPath = new Map(all.map((one) => [one.path, one]));
+  return all.map((one) => {
+    const passes = ([time]: readonly [bigint, unknown]) => {
+      const get = (name: string) => ({
+        type: FILTER_TYPES[name as keyof typeof FILTER_TYPES],
+        value: byPath.get(`${one.device}.${name}`)?.points.get(time) ?? null,
+      });
+      return valueIn(condition, { time, series: { get } }).value === true;
+    };
+    return { ...one, points: new Map([...one.points].filter(passes)) };
+  });
+}
+
 /** A SELECT with GROUP BY TAGS, and its answer. */
 export function randomTagGroups(dice: Dice, data: RandomData): FixedQuestion {
   const subject = subjectOf(data);
   const from = dice.pick(["root.**", "root.a.**", ...subject.wildcards]);
-  const seriesOf = (call: Call) => matching(modelSeries(data), from, seriesTexts(call)[0] ?? "");
+  const drawn = dice.chance(0.4) ? randomTagCondition(dice) : undefined;
+  const tagCondition = matching(modelSeries(data), from, "i1").some((one) => isChosen(drawn, one)) ? drawn : undefined;
+  const filter = dice.chance(0.5) ? conditionIn(dice.pick(FILTERS)) : undefined;
+  const chosen = withPassingPoints(modelSeries(data), filter).filter((one) => isChosen(tagCondition, one));
+  const seriesOf = (call: Call) => matching(chosen, from, seriesTexts(call)[0] ?? "");
   const fits = (call: Call) => !UNSTEADY.test(call.function) && seriesOf(call).length > 0;
   const calls = Array.from({ length: 1 + dice.below(3) }, () => until(() => plainAggregate(dice, subject, true), fits));
   const keys = dice.shuffled(TAG_KEYS).slice(0, 1 + dice.below(2));
@@ -33,7 +61,7 @@ export function randomTagGroups(dice: Dice, data: RandomData): FixedQuestion {
   const order = windows !== "" && dice.chance(0.3) ? " ORDER BY TIME DESC" : "";
   const part = randomPart(dice);
   const grouping = `GROUP BY ${windows}TAGS(${keys.map(literal).join(", ")})`;
-  const sql = `SELECT ${calls.map(textOf).join(", ")} FROM ${from}${condition} ${grouping}${order}${part.sql}`;
+  const sql = `SELECT ${calls.map(textOf).join(", ")} FROM ${from}${whereWith(whereWith(condition, tagCondition), filter)} ${grouping}${order}${part.sql}`;
   const statement = parse(sql, { precision: "ms", zone: data.zone }) as SelectStatement;
   const columns = calls.flatMap((call) =>
     Array.from(
@@ -72,7 +100,7 @@ interface Column {
 
 /** Groups the series by their tag values, sorted by value. Series without the tag come last. */
 function groupsOf(columns: readonly Column[], keys: readonly string[]) {
-  const valuesOf = ({ tags }: Series) => keys.map((key) => tags?.get(key) ?? null);
+  const valuesOf = (series: Series) => keys.map((key) => allTags(series).get(key) ?? null);
   const rank = (series: Series) => valuesOf(series).map((value) => (value === null ? "1" : `0${value}`));
   const groups = Map.groupBy(new Set(columns.flatMap(({ series }) => series)), (series) => rank(series).join("\0"));
   return [...groups]

@@ -3,6 +3,7 @@ import { type Call, type Expression, isAggregate, type SelectStatement } from "@
 import { type Aggregate, aggregateRows, type Place } from "./aggregate-rows.ts";
 import { expand, type Operand } from "./expand.ts";
 import { type Cell, type Row, valueIn } from "./expressions.ts";
+import { isChosen } from "./random-tags.ts";
 import { looksAround, withSeriesColumns } from "./series-columns.ts";
 
 /** A series with its points keyed by time. */
@@ -80,11 +81,9 @@ export function answerTo(statement: SelectStatement, all: readonly Series[], pla
  * True if a name without wildcards matches no series below any FROM path, so the query is rejected. With ALIGN BY
  * DEVICE, one matching name is enough.
  */
-export function namesNothing(
-  { from, items, where, having, groupByRows, alignByDevice }: SelectStatement,
-  all: readonly Series[],
-): boolean {
-  const read = [...items.map(({ expression }) => expression), having, groupByRows?.decider].flatMap(textsIn);
+export function namesNothing(statement: SelectStatement, all: readonly Series[]): boolean {
+  const { from, where, alignByDevice } = statement;
+  const read = readTexts(statement);
   const isMissing = (text: string) =>
     [...(isFull(text) ? [] : from.map((path) => path.text)), text].every((name) => !name.includes("*")) &&
     from.every((path) => matching(all, path.text, text).length === 0);
@@ -93,11 +92,21 @@ export function namesNothing(
 
 type Find = (text: string) => readonly Operand[];
 
-function sideBySide({ from, where }: SelectStatement, all: readonly Series[]) {
+function readTexts({ items, having, groupByRows }: SelectStatement): readonly string[] {
+  return [...items.map(({ expression }) => expression), having, groupByRows?.decider].flatMap(textsIn);
+}
+
+function sideBySide(statement: SelectStatement, all: readonly Series[]) {
+  const { from, where, tagCondition } = statement;
+  const chosen = all.filter((one) => isChosen(tagCondition, one));
+  const among = (some: readonly Series[], text: string) => from.flatMap((path) => matching(some, path.text, text));
   const find: Find = once((text) =>
-    from.flatMap(({ text: path }, prefix) => matching(all, path, text).map(({ path: name }) => ({ prefix, name }))),
+    from.flatMap(({ text: path }, prefix) => matching(chosen, path, text).map(({ path: name }) => ({ prefix, name }))),
   );
-  const names = once((text) => [...new Set(find(text).map(({ name }) => name))]);
+  // A condition on values also reads the other series of the chosen devices, and its full paths.
+  const devices = new Set(readTexts(statement).flatMap((text) => among(chosen, text).map(({ device }) => device)));
+  const compared = all.filter((one) => devices.has(one.device) || isChosen(tagCondition, one));
+  const names = once((text) => [...new Set(among(isFull(text) ? all : compared, text).map(({ path }) => path))]);
   const series = new Map(all.map((one) => [one.path, one]));
   const types = new Map(all.map(({ path, type }) => [path, type]));
   const passes = (row: Row) => where === undefined || holds(where, row, names);
@@ -112,27 +121,37 @@ function namesOf({ measurement, isAlias }: Series): readonly string[] {
   return isAlias === true ? [measurement] : [measurement, measurement + NO_ALIAS];
 }
 
-function byDevice({ from, items, where, having, groupByRows }: SelectStatement, all: readonly Series[]) {
+/** Marks a name in WHERE, which reads the device's series whatever its tags. */
+const COMPARED = "\x01";
+
+function byDevice(statement: SelectStatement, all: readonly Series[]) {
+  const { from, where, tagCondition } = statement;
   const ofDevices = Map.groupBy(all, ({ device }) => device);
   const inDeviceOrder = [...ofDevices.keys()].sort().flatMap((device) => ofDevices.get(device) ?? []);
-  const found = once((text) => from.flatMap(({ text: path }) => matching(inDeviceOrder, path, text)));
+  const matched = once((text) => from.flatMap(({ text: path }) => matching(inDeviceOrder, path, text)));
+  const found = once((text) => matched(text).filter((one) => isChosen(tagCondition, one)));
   const find: Find = once((text) => {
     const names = new Set(found(text).map(({ measurement }) => (text === "*" ? measurement + NO_ALIAS : measurement)));
     // A measurement that no device has still gets a column.
     if (names.size === 0 && text !== "*") names.add(text);
     return Array.from(names, (name) => ({ prefix: 0, name }));
   });
-  const read = [...items.map(({ expression }) => expression), having, groupByRows?.decider].flatMap(textsIn);
+  const read = readTexts(statement);
   const selected = read.flatMap((text) => found(text));
   const devices = [...new Set(selected.map(({ device }) => device))].sort();
-  const types = new Map(all.flatMap((one) => namesOf(one).map((name) => [name, one.type] as const)));
-  const passes = (row: Row) => where === undefined || holds(where, row, (text) => [text]);
-  const filters = textsIn(where);
+  const types = new Map(
+    all.flatMap((one) => [...namesOf(one), one.measurement + COMPARED].map((name) => [name, one.type] as const)),
+  );
+  const passes = (row: Row) => where === undefined || holds(where, row, (text) => [text + COMPARED]);
+  const filters = textsIn(where).map((text) => text + COMPARED);
+  const compared = new Set(textsIn(where).flatMap(matched));
   // The item `*` also finds nested devices. Other items do not read those, unless FROM matches them.
-  const named = new Set([...read, ...filters].flatMap((text) => (text === "*" ? [] : found(text))));
+  const named = new Set(read.flatMap((text) => (text === "*" ? [] : found(text))));
   const parts = devices.map((device): Part => {
     const own = ofDevices.get(device) ?? [];
-    const series = new Map(own.flatMap((one) => namesOf(one).map((name) => [name, one] as const)));
+    const chosen = own.filter((one) => isChosen(tagCondition, one));
+    const series = new Map(chosen.flatMap((one) => namesOf(one).map((name) => [name, one] as const)));
+    for (const one of own) if (compared.has(one)) series.set(one.measurement + COMPARED, one);
     for (const one of own) if (!named.has(one)) series.delete(one.measurement);
     return { device, series, types, passes, filters };
   });

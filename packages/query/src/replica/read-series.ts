@@ -1,0 +1,85 @@
+import type { ResolvedSeries } from "../model.ts";
+import { comparePaths } from "../series.ts";
+import { type DeviceKind, DeviceKinds } from "./device-kinds.ts";
+import { DevicePaths } from "./device-paths.ts";
+import { deviceLists, findDevices } from "./found-devices.ts";
+import { type Matched, type ReplicaContext, resolvedAs, resolvedBytes, resolveSeries } from "./resolve.ts";
+
+/**
+ * Lists the series that a fragment reads, in path order. A condition on tags chooses among those of SELECT. A filter on
+ * values reads the series that satisfy it too, the other series of the chosen devices, and its own full paths.
+ */
+export async function seriesToRead(context: ReplicaContext): Promise<readonly ResolvedSeries[]> {
+  const { patterns, filterPatterns, pathTags } = context.fragment;
+  if (pathTags?.condition === undefined) return await resolveSeries(context);
+  const list = new SeriesList(context);
+  await list.addChosen(patterns, 0);
+  if (filterPatterns.length > 0) {
+    await list.addOfListedDevices(filterPatterns, patterns.length);
+    await list.addChosen(filterPatterns, patterns.length);
+    const full = new Set(pathTags.fullPatterns);
+    for (const [at, text] of filterPatterns.entries())
+      if (full.has(text)) await list.addAll(text, patterns.length + at);
+  }
+  return list.sorted();
+}
+
+/** Collects series from the kinds of their devices. `first` is the position of `patterns` in the fragment. */
+class SeriesList {
+  readonly #context: ReplicaContext;
+  readonly #byPath = new Map<string, Matched>();
+
+  constructor(context: ReplicaContext) {
+    this.#context = context;
+  }
+
+  sorted(): readonly ResolvedSeries[] {
+    return Array.from(this.#byPath.values()).sort((a, b) => comparePaths(a.path, b.path));
+  }
+
+  /** Adds the matches that satisfy the condition on tags. */
+  addChosen(patterns: readonly string[], first: number): Promise<void> {
+    return this.#addFound(this.#asking({ patterns }), first);
+  }
+
+  /** Adds all matches, whatever their tags. */
+  addAll(pattern: string, at: number): Promise<void> {
+    return this.#addFound(this.#asking({ patterns: [pattern], pathTags: undefined }), at);
+  }
+
+  /** Adds the matches in the devices that already have a series in the list. */
+  async addOfListedDevices(patterns: readonly string[], first: number): Promise<void> {
+    const paths = new DevicePaths(patterns);
+    const kinds = new DeviceKinds(this.#context);
+    for (const device of new Set(Array.from(this.#byPath.values(), (series) => series.device))) {
+      const kind = kinds.of(device, paths.patternsOf(device));
+      if (kind !== undefined) await this.#add(device, kind, first);
+    }
+  }
+
+  #asking(changes: Partial<ReplicaContext["fragment"]>): ReplicaContext {
+    return { ...this.#context, fragment: { ...this.#context.fragment, ...changes } };
+  }
+
+  async #addFound(context: ReplicaContext, first: number): Promise<void> {
+    for await (const { paths, kinds } of deviceLists(context, await findDevices(context)))
+      for (const [at, device] of paths.entries()) await this.#add(device, kinds[at] as DeviceKind, first);
+  }
+
+  async #add(device: string, { series, selected }: DeviceKind, first: number): Promise<void> {
+    const { fragment, reader, budget, pacer } = this.#context;
+    if (pacer.isDue) await pacer.pace();
+    for (const { measurement, patterns } of series.slice(0, selected)) {
+      const found = reader.schema.find(device, measurement);
+      if (found === undefined) continue;
+      const path = `${device}.${measurement}`;
+      let listed = this.#byPath.get(path);
+      if (listed === undefined) {
+        listed = resolvedAs(found, [], fragment);
+        budget.reserve(resolvedBytes(listed, fragment));
+        this.#byPath.set(path, listed);
+      }
+      for (const at of patterns) if (!listed.patterns.includes(first + at)) listed.patterns.push(first + at);
+    }
+  }
+}
