@@ -13,6 +13,7 @@ export const STATEMENTS: Readonly<Record<Statement["kind"], string>> = {
   showDevices: "SHOW DEVICES root.a",
   showChildPaths: "SHOW CHILD PATHS root.a",
   showChildNodes: "SHOW CHILD NODES root.a",
+  showTags: "SHOW TAG KEYS root.a",
   countTimeseries: "COUNT TIMESERIES root.a",
   countNodes: "COUNT NODES root.a LEVEL=1",
   countDevices: "COUNT DEVICES root.a",
