@@ -301,6 +301,16 @@ export const MIXED_CASES: readonly MixedCase[] = [
     needs: "0.3.0",
   },
   {
+    name: "tags in paths, which GROUP BY TAGS sees in no group until all nodes know them",
+    write: [
+      "INSERT INTO $g.host:a(time, s) VALUES (1, 1), (2, 8)",
+      "INSERT INTO $g.host:b(time, s) VALUES (1, 7), (2, 9)",
+      "INSERT INTO $g.core:0.host:a(time, s) VALUES (2, 6), (3, 6)",
+    ],
+    read: ["SELECT sum(s) FROM $g.** GROUP BY TAGS(host)", "SELECT sum(s) FROM $g.** WHERE s > 5 GROUP BY TAGS(host)"],
+    needs: "0.3.0",
+  },
+  {
     name: "templates with nested series, which all nodes refuse until all know them",
     write: [
       "CREATE TEMPLATE `$g` (speed INT32, GPS (lat FLOAT, lon FLOAT))",

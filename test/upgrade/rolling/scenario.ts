@@ -9,7 +9,7 @@ import { askAsIotdb, comparedFrom, groupsFor, readAsUser, verifiedFrom } from ".
 import { Exporter } from "../support/exporter.ts";
 import { isBefore } from "../support/releases.ts";
 import { SyncPartner } from "../support/sync-partner.ts";
-import { createUntagged, tagsAreFound, tagsAreRefused, tagsWork } from "../support/tags.ts";
+import { createUntagged, tagQueriesAreRefused, tagsAreFound, tagsAreRefused, tagsWork } from "../support/tags.ts";
 import { setTemplate, templatesAreRefused, templateWorks } from "../support/templates.ts";
 import type { UpgradableNode } from "../support/upgradable-node.ts";
 import { becomesReadOnly, refusesNewUpkeep } from "../support/upkeep.ts";
@@ -103,6 +103,7 @@ export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileM
   expect(await askAsIotdb(first, "early")).toBe(whileMixed.wildcard);
   expect(await readAsUser("early", first, second)).toBe(whileMixed.user);
   await createUntagged(first.address);
+  await tagQueriesAreRefused(first.address);
   const partner = await SyncPartner.start(first, ["root.iotdb", "root.load"]);
   cluster.beforeEnd.push(() => partner.end());
   const exporter = await Exporter.start(cluster.home, nodes);

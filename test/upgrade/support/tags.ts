@@ -36,6 +36,20 @@ export function tagsAreRefused(address: string): Promise<void> {
   });
 }
 
+const BY_TAG = `SELECT sum(s) FROM ${DEVICE} WHERE TAGS(hall) = '7'`;
+
+/** `address` must be a current node, and node 2 must run 0.3.0 or an earlier release. */
+export function tagQueriesAreRefused(address: string): Promise<void> {
+  return at(address, async (session) => {
+    const body = `SELECT s INTO root.tagged.copy(s) FROM ${DEVICE} WHERE TAGS(hall) = '7'`;
+    for (const sql of [BY_TAG, "SHOW TAG KEYS", body, `CREATE CQ tagged RESAMPLE EVERY 1h BEGIN ${body} END`])
+      await expect(session.execute(sql)).rejects.toMatchObject({
+        code: "UNSUPPORTED",
+        message: expect.stringMatching(/once all nodes have version/),
+      });
+  });
+}
+
 /** Once all nodes support tags, adds a tag and an alias to the existing series, and uses them through each node. */
 export async function tagsWork(addresses: readonly string[]): Promise<void> {
   for (const address of addresses)
