@@ -4,6 +4,7 @@ import type { DeviceBlock } from "@ringtide/engine";
 import {
   type Column,
   castColumn,
+  DataType,
   type EncoderVersion,
   encodeBlock,
   MAX_PLAIN_ROWS,
@@ -25,6 +26,8 @@ interface ColumnWriteOptions {
   readonly clock: Clock;
   readonly encoderVersion: EncoderVersion;
   readonly castsNumbers: boolean;
+  /** A column is rejected if the cast would round one of its integers. */
+  readonly isExact?: boolean;
   readonly write: (what: Encoded, request: RequestId) => Promise<Written>;
   readonly nextRequest: () => RequestId;
 }
@@ -59,11 +62,12 @@ export interface ColumnsWritten {
  */
 export async function writeColumns(
   rows: readonly SentRows[],
-  { clock, encoderVersion, castsNumbers, write, nextRequest }: ColumnWriteOptions,
+  { clock, encoderVersion, castsNumbers, isExact = false, write, nextRequest }: ColumnWriteOptions,
 ): Promise<ColumnsWritten> {
+  const cast: Cast = castsNumbers ? (isExact ? castExactly : castColumn) : () => undefined;
   const refused: RefusedValues[] = [];
   const without = (all: readonly SentRows[], series: readonly RefusedSeries[]) => {
-    const rejectedColumns = new RejectedColumns(series, castsNumbers);
+    const rejectedColumns = new RejectedColumns(series, cast);
     const left = all.flatMap((one) => rejectedColumns.takeFrom(one));
     if (!rejectedColumns.wereFound) return all;
     refused.push(...rejectedColumns.refused);
@@ -78,16 +82,26 @@ export async function writeColumns(
   return { result, refused };
 }
 
+type Cast = typeof castColumn;
+
+function castExactly(column: Column, want: string | undefined): Column | undefined {
+  const cast = castColumn(column, want);
+  if (cast?.type !== DataType.FLOAT && cast?.type !== DataType.DOUBLE) return cast;
+  if (column.type === DataType.INT32) return cast.values.every((one, i) => one === column.values[i]) ? cast : undefined;
+  if (column.type !== DataType.INT64) return cast;
+  return cast.values.every((one, i) => BigInt(one) === column.values[i]) ? cast : undefined;
+}
+
 /** The columns that one attempt of a write rejected. */
 class RejectedColumns {
   readonly #byPath: ReadonlyMap<string, readonly (RefusedSeries & { readonly parts: Set<number> })[]>;
-  readonly #castsNumbers: boolean;
+  readonly #cast: Cast;
   wereFound = false;
 
-  constructor(series: readonly RefusedSeries[], castsNumbers: boolean) {
+  constructor(series: readonly RefusedSeries[], cast: Cast) {
     const found = series.map((one) => ({ ...one, parts: new Set<number>() }));
     this.#byPath = Map.groupBy(found, ({ path }) => path);
-    this.#castsNumbers = castsNumbers;
+    this.#cast = cast;
   }
 
   get refused(): readonly RefusedValues[] {
@@ -104,7 +118,7 @@ class RejectedColumns {
       if (series === undefined) return column;
       isSame = false;
       this.wereFound = true;
-      const cast = this.#castsNumbers ? castColumn(column, series.want) : undefined;
+      const cast = this.#cast(column, series.want);
       if (cast === undefined) for (const part of parts) series.parts.add(part);
       return cast;
     });

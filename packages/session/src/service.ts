@@ -255,12 +255,14 @@ export class SessionService {
     rows: readonly SentRows[],
     isAligned = false,
     nextRequest = () => session.nextRequest(),
+    { isExact = false } = {},
   ): Promise<ColumnsWritten> {
     const { clock, cluster } = this.#options;
     return writeColumns(rows, {
       clock,
       encoderVersion: cluster.metaState.encoderVersion,
       castsNumbers: session.dialect.writes.castsNumbers,
+      isExact,
       write: (what, request) => this.#insert(session, request, what, isAligned),
       nextRequest,
     });
