@@ -1,5 +1,5 @@
 import { type PublicRoute, type Route, textResponse } from "@ringtide/http";
-import { influxProbes, lineRoutes } from "@ringtide/ingest";
+import { INFLUX_HEADERS, influxProbes, lineRoutes } from "@ringtide/ingest";
 import { restRoutes } from "@ringtide/iotdb";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { Pages } from "../../monitoring/pages.ts";
@@ -13,7 +13,21 @@ export function dataRoutes(host: DoorHost): Routes {
 }
 
 export function httpPortRoutes(host: DoorHost, pages: Pages): Routes {
-  return [...Object.entries(pages).map(([path, page]) => pageRoute(path, page)), ...dataRoutes(host)];
+  return [
+    ...Object.entries(pages).map(([path, page]) => pageRoute(path, page)),
+    ...dataRoutes(host).map((route) => (route.path === "/ping" && route.isPublic ? withInfluxVersion(route) : route)),
+  ];
+}
+
+/** InfluxDB's clients read the server's version from the headers of `/ping`, and most accept IoTDB's body. */
+function withInfluxVersion(ping: PublicRoute): PublicRoute {
+  return {
+    ...ping,
+    async handle(request) {
+      const response = await ping.handle(request);
+      return { ...response, headers: { ...INFLUX_HEADERS, ...response.headers } };
+    },
+  };
 }
 
 /** InfluxDB's probes replace those of the same path. */
