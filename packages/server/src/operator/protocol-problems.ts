@@ -28,13 +28,16 @@ function unopenedPorts({ statuses }: Evidence): readonly Problem[] {
   );
 }
 
-/** Leaves out the errors on which senders retry. Other checks report their causes, such as a full disk. */
+/**
+ * Leaves out the errors on which senders retry, whose causes other checks report, and UNSUPPORTED, which clients get
+ * for queries that carry no data.
+ */
 function rejectedWrites(evidence: Evidence): readonly Problem[] {
   return protocolsReport(evidence).protocols.flatMap(({ protocol, refused }) => {
     const name = UNATTENDED[protocol];
     if (name === undefined) return [];
     return refused
-      .filter((events) => events.agoMs < RECENT_MS && !isRetried(events))
+      .filter((events) => events.agoMs < RECENT_MS && events.reason !== "UNSUPPORTED" && !isRetried(events))
       .map(({ reason, agoMs, node, example, advice }) => ({
         problem: "writes-refused",
         text: `node ${node} rejected ${name} data with ${reason} ${durationText(agoMs)} ago: ${example}`,

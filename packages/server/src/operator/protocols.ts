@@ -59,6 +59,7 @@ const REFUSAL_ADVICE: Readonly<Partial<Record<ErrorCode, string>>> = {
   TYPE_MISMATCH:
     "A series keeps the type that it was created with. Make the sender use that type or another name, or drop the series with DELETE TIMESERIES.",
   TIME_OUT_OF_RANGE: "Check that the sender's timestamps have the unit that it declares, or that the protocol assumes.",
+  REQUEST_INVALID: "Correct the sender: the example says what is wrong with its data or parameters.",
   TABLET_TOO_LARGE: "Make the sender use smaller batches, lines or messages.",
 };
 
