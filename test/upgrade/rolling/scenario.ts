@@ -7,6 +7,7 @@ import { caughtUp } from "../../support/cluster.ts";
 import { CountingQuery } from "../../support/counting-query.ts";
 import { askAsIotdb, comparedFrom, groupsFor, readAsUser, verifiedFrom } from "../support/asking.ts";
 import { Exporter } from "../support/exporter.ts";
+import { linesAreWritten } from "../support/line-protocol.ts";
 import { isBefore } from "../support/releases.ts";
 import { SyncPartner } from "../support/sync-partner.ts";
 import { createUntagged, tagQueriesAreRefused, tagsAreFound, tagsAreRefused, tagsWork } from "../support/tags.ts";
@@ -102,6 +103,8 @@ export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileM
   await cluster.compare("one");
   expect(await askAsIotdb(first, "early")).toBe(whileMixed.wildcard);
   expect(await readAsUser("early", first, second)).toBe(whileMixed.user);
+  await linesAreWritten(first, nodes);
+  cluster.say("line protocol is written through the upgraded node");
   await createUntagged(first.address);
   await tagQueriesAreRefused(first.address);
   const partner = await SyncPartner.start(first, ["root.iotdb", "root.load"]);

@@ -17,6 +17,8 @@ export class UpgradableNode {
   readonly address: string;
   /** The address for IoTDB clients, since 0.2.0. */
   readonly iotdb: string;
+  /** The address of `http_port`, since 0.2.0. */
+  readonly http: string;
   /** The address for sync clients, since 0.3.0. */
   readonly sync: string;
   readonly dataDirectory: string;
@@ -32,6 +34,7 @@ export class UpgradableNode {
     const own = ports[number - 1] as NodePorts;
     this.address = `127.0.0.1:${own.rpc}`;
     this.iotdb = `127.0.0.1:${own.iotdb}`;
+    this.http = `127.0.0.1:${own.rpc + 1}`;
     this.sync = `127.0.0.1:${own.sync}`;
     this.dataDirectory = `${home}/node-${number}/data`;
     this.#programs = programs;

@@ -46,7 +46,7 @@ export function copyOf({ archive }: Pick<ReleasedDirectory, "archive">, ports: r
   unpackDirectory(archive, directory);
   const state = readJson<LocalClusterState>(`${directory}/cluster.json`);
   const nodes = state.nodes.map((node, i) => {
-    const { rpc, meta, data, iotdb, sync } = ports[i] as NodePorts;
+    const { rpc, meta, data, iotdb, sync, influx, mqtt } = ports[i] as NodePorts;
     const home = `${directory}/node-${node.number}`;
     return {
       ...node,
@@ -58,6 +58,9 @@ export function copyOf({ archive }: Pick<ReleasedDirectory, "archive">, ports: r
       data: `127.0.0.1:${data}`,
       ...(node.iotdb !== undefined && { iotdb: `127.0.0.1:${iotdb}` }),
       ...(node.sync !== undefined && { sync: `127.0.0.1:${sync}` }),
+      ...(node.http !== undefined && { http: `127.0.0.1:${rpc + 1}` }),
+      ...(node.influx !== undefined && { influx: `127.0.0.1:${influx}` }),
+      ...(node.mqtt !== undefined && { mqtt: `127.0.0.1:${mqtt}` }),
     };
   });
   writeJson(`${directory}/cluster.json`, { ...state, directory, nodes });
