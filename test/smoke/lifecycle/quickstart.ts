@@ -28,6 +28,15 @@ export function quickstartScenarios(): void {
     const rowCounts = Object.values(DEVICES).map(({ lines }) => String(lines.length));
     expect(tableBelow("Restarting node", out).flat().sort()).toEqual(rowCounts.sort());
 
+    const { http, influx, mqtt } = cluster.node(3);
+    expect(out).toContain(`node 3: HTTP on ${http}, InfluxDB clients on ${influx}, MQTT on ${mqtt}\n`);
+    const answers: string[] = [];
+    for (const [, url = "", body = ""] of out.matchAll(/^ {2}curl '(.+)' -d '(.+)'$/gm)) {
+      const headers = { "content-type": "application/x-www-form-urlencoded" };
+      answers.push(await (await fetch(url, { method: "POST", headers, body })).text());
+    }
+    expect(answers).toEqual(["", expect.stringMatching(/room:kitchen\.temperature\s+\S+,21\.5\s+$/)]);
+
     const pids = cluster.state.nodes.map(({ pid }) => pid);
     expect(pids.map(isAlive)).toEqual([true, true, true]);
     expect(await quickstart("--stop")).toMatchObject({ code: 0, err: "" });
