@@ -29,7 +29,7 @@ export class Writes {
     session: Session,
     rows: readonly WrittenRow[],
     how: HowInserted,
-    nextRequest: () => RequestId,
+    nextRequest = (): RequestId => session.nextRequest(),
   ): Promise<Written> {
     const numbers = session.dialect.writes.newNumbers;
     const { result, refused, error } = await writePartially(
