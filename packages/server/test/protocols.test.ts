@@ -63,9 +63,10 @@ describe("doctor", () => {
     const { one, facts } = twoNodes();
     one.adjusted("line", "timeTruncated", 1000, "line 1");
     one.refused("line", "NO_LEADER", 1, "no leader");
+    one.refused("mqtt", "UNSUPPORTED", 1, "SUBSCRIBE");
     one.refused("sql", "SQL_SYNTAX", 1, "SELEC");
     expect(problemsOf(facts())).toEqual([]);
-    const [line, sql] = protocolsReport(facts()).protocols;
+    const [line, , sql] = protocolsReport(facts()).protocols;
     expect(line?.adjusted[0]?.advice).toContain("finer than the cluster's precision (ms) were truncated");
     expect(line?.refused[0]?.advice).toContain("Senders that retry lose nothing");
     expect(sql?.refused).toMatchObject([{ reason: "SQL_SYNTAX", count: 1 }]);
