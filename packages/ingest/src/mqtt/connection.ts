@@ -1,0 +1,279 @@
+import { asRingtideError, type Clock, durationText, RingtideError } from "@ringtide/common";
+import type { IConnectPacket, Packet } from "mqtt-packet";
+import { CAPABILITIES, type Client, MAX_PACKET_BYTES, reasonText } from "./client.ts";
+import { Frames } from "./frames.ts";
+import { CONNECT_MS, type Sender, STALL_MS } from "./message.ts";
+import {
+  closingReason,
+  Decoder,
+  encode,
+  REASON,
+  type Reason,
+  returnCodeOf,
+  type Version,
+  Violation,
+  versionOf,
+} from "./packets.ts";
+
+/** The size limit of all packets but PUBLISH. */
+const MAX_CONTROL_BYTES = 64 * 1024;
+/** A connection that has to wait still reads this much, so that the node notices when a small sender hangs up. */
+const SMALL_BYTES = 4096;
+/** A paused socket reads one more piece, of up to this size. */
+const PIECE_BYTES = 64 * 1024;
+/** The memory of a connection itself. */
+const CONNECTION_BYTES = 2048;
+
+const CONNECT = 1;
+const PUBLISH = 3;
+
+const DECODERS: Readonly<Record<Version, Decoder>> = { 3: new Decoder(3), 4: new Decoder(4), 5: new Decoder(5) };
+
+/** A client's socket. */
+export interface Link {
+  /** The client's address, as `host:port`. */
+  readonly from: string;
+  readonly isLocal: boolean;
+  /** Returns false if the client reads too slowly. `Connection.drained` is called when it has caught up. */
+  write(bytes: Uint8Array): boolean;
+  pause(): void;
+  resume(): void;
+  /** Closes the socket once the written bytes are sent. */
+  end(): void;
+}
+
+export interface Admission {
+  readonly client: Client;
+  readonly isSessionPresent: boolean;
+  /** The identifier for a client that sent none. */
+  readonly assignedId: string | undefined;
+}
+
+/** What a connection needs from its listener. */
+export interface ConnectionHost {
+  readonly clock: Clock;
+  /** Checks the credentials. The result takes over the client's identifier and session when it is called. */
+  logIn(connection: Connection, packet: IConnectPacket): Promise<() => Admission>;
+  /** Changes the count of buffered bytes, and returns false if that is above the node's limit. */
+  hold(moreBytes: number): boolean;
+  /** `error` is undefined if the client ended the connection. */
+  ended(connection: Connection, error: RingtideError | undefined): void;
+}
+
+/** One client's connection: its login, flow control and time limits. */
+export class Connection implements Sender {
+  readonly link: Link;
+  readonly #host: ConnectionHost;
+  readonly #frames = new Frames();
+  #state: "new" | "loggingIn" | "open" | "stopping" | "ended" = "new";
+  #client: Client | undefined;
+  /** Undefined until the client has sent a CONNECT packet. */
+  #version: Version | undefined;
+  #maxPacketBytes = Number.POSITIVE_INFINITY;
+  #keepAliveMs = 0;
+  #heardMs: number;
+  /** Since when the next packet has been waiting for the node. */
+  #waitsSinceMs: number | undefined;
+  #heldBytes = 0;
+  #isPaused = false;
+  #isCongested = false;
+  /** The socket is closed. The packets that came before that are still handled. */
+  #hasHungUp = false;
+
+  constructor(link: Link, host: ConnectionHost) {
+    this.link = link;
+    this.#host = host;
+    this.#heardMs = host.clock.monotonicMs();
+  }
+
+  get from(): string {
+    return this.link.from;
+  }
+
+  receive(piece: Uint8Array): void {
+    if (this.#state === "ended" || this.#state === "stopping") return;
+    if (this.#state !== "new") this.#heardMs = this.#host.clock.monotonicMs();
+    this.#frames.add(piece);
+    this.proceed();
+  }
+
+  drained(): void {
+    this.#isCongested = false;
+    this.proceed();
+  }
+
+  hungUp(): void {
+    this.#hasHungUp = true;
+    this.drained();
+  }
+
+  proceed(): void {
+    if (this.#state === "ended") return;
+    try {
+      this.#client?.acknowledge();
+      const isStaying = this.#read();
+      // Messages that were rejected or skipped are done at once.
+      this.#client?.acknowledge();
+      this.#flush();
+      if (!isStaying || (this.#hasHungUp && this.#waitsSinceMs === undefined)) this.#end(undefined);
+      else if (this.#state === "stopping" && this.#client?.oldestMs === undefined) this.fail(stopping());
+      else this.#regulate();
+    } catch (error) {
+      this.fail(asRingtideError(error));
+    }
+  }
+
+  /** Handles whole packets until one has to wait. Returns false after DISCONNECT. */
+  #read(): boolean {
+    const nowMs = this.#host.clock.monotonicMs();
+    for (let first = this.#frames.firstByte; first !== undefined; first = this.#frames.firstByte) {
+      const type = first >> 4;
+      if (this.#state === "new" && type !== CONNECT)
+        throw new Violation("protocolError", "the first packet is not an MQTT CONNECT packet");
+      if (this.#mustWait(type)) {
+        this.#waitsSinceMs ??= nowMs;
+        return true;
+      }
+      this.#endWait(nowMs);
+      const size = this.#frames.nextSize(type === PUBLISH ? MAX_PACKET_BYTES : MAX_CONTROL_BYTES);
+      if (size === 0) return true;
+      const bytes = this.#frames.take(size);
+      this.#version ??= versionOf(bytes);
+      const packet = DECODERS[this.#version].decode(bytes);
+      if (this.#client === undefined) this.#connect(packet as IConnectPacket);
+      else if (!this.#client.handle(packet, nowMs)) return false;
+    }
+    this.#endWait(nowMs);
+    return true;
+  }
+
+  #mustWait(type: number): boolean {
+    const client = this.#client;
+    if (client === undefined) return this.#state !== "new";
+    return this.#isCongested || (type === PUBLISH && (client.isAtLimit || !client.queue.hasRoomFor(this)));
+  }
+
+  /** The time in which the node did not read does not count against the keep-alive. */
+  #endWait(nowMs: number): void {
+    if (this.#waitsSinceMs === undefined) return;
+    this.#waitsSinceMs = undefined;
+    this.#heardMs = nowMs;
+  }
+
+  /** Pauses or resumes the socket, and counts the buffered bytes against the node's limit. */
+  #regulate(): void {
+    const { heldBytes, unreadBytes } = this.#frames;
+    const mustPause = this.#waitsSinceMs !== undefined && unreadBytes > SMALL_BYTES;
+    if (mustPause && !this.#isPaused) this.link.pause();
+    if (!mustPause && this.#isPaused) this.link.resume();
+    this.#isPaused = mustPause;
+    const bytes = heldBytes === 0 ? 0 : CONNECTION_BYTES + heldBytes + (mustPause ? PIECE_BYTES : 0);
+    const moreBytes = bytes - this.#heldBytes;
+    this.#heldBytes = bytes;
+    if (this.#host.hold(moreBytes)) return;
+    // The connection limit bounds what small senders hold, as long as they are connected.
+    if (this.#hasHungUp || (moreBytes > 0 && heldBytes > SMALL_BYTES))
+      throw new RingtideError("OVERLOADED", "too many MQTT messages wait on this node: retry later");
+  }
+
+  #connect(packet: IConnectPacket): void {
+    this.#state = "loggingIn";
+    this.#keepAliveMs = 1000 * (packet.keepalive ?? 0);
+    this.#maxPacketBytes = packet.properties?.maximumPacketSize ?? Number.POSITIVE_INFINITY;
+    this.#host
+      .logIn(this, packet)
+      .then((admit) => {
+        if (this.#state === "loggingIn") this.#accept(admit());
+      })
+      .catch((error: unknown) => this.fail(asRingtideError(error)));
+  }
+
+  #accept({ client, isSessionPresent, assignedId }: Admission): void {
+    this.#state = "open";
+    this.#client = client;
+    this.#heardMs = this.#host.clock.monotonicMs();
+    this.#send({
+      cmd: "connack",
+      returnCode: 0,
+      reasonCode: REASON.success,
+      sessionPresent: isSessionPresent && this.#version !== 3,
+      properties: { ...CAPABILITIES, ...(assignedId !== undefined && { assignedClientIdentifier: assignedId }) },
+    });
+    this.proceed();
+  }
+
+  /** Enforces the time limits. */
+  check(nowMs: number): void {
+    const silentMs = nowMs - this.#heardMs;
+    const waitedMs = nowMs - Math.min(this.#waitsSinceMs ?? nowMs, this.#client?.oldestMs ?? nowMs);
+    if (this.#state === "new") {
+      if (silentMs >= CONNECT_MS) this.fail(timeout(`no CONNECT packet came within ${durationText(CONNECT_MS)}`));
+    } else if (waitedMs >= STALL_MS) this.fail(this.#stalled());
+    else if (this.#state !== "open" || this.#waitsSinceMs !== undefined) return;
+    else if (this.#keepAliveMs > 0 && silentMs >= 1.5 * this.#keepAliveMs)
+      this.fail(timeout(`the client was silent beyond its keep-alive of ${durationText(this.#keepAliveMs)}`));
+    else if (this.#frames.unreadBytes > 0 && silentMs >= STALL_MS)
+      this.fail(timeout(`the rest of a packet did not come within ${durationText(STALL_MS)}`));
+  }
+
+  #stalled(): RingtideError {
+    if (this.#isCongested) return timeout(`the client has not read its responses for ${durationText(STALL_MS)}`);
+    const late = `a message was not committed within ${durationText(STALL_MS)}: send it again`;
+    return this.#client?.queue.obstacle ?? new RingtideError("WRITE_TIMEOUT", late);
+  }
+
+  /** Takes no more packets, and closes the connection once those taken are acknowledged. */
+  stop(): void {
+    this.#state = "stopping";
+    this.#frames.clear();
+    this.proceed();
+  }
+
+  fail(error: RingtideError): void {
+    if (this.#state === "ended") return;
+    this.#flush();
+    this.#explain(closingReason(error, this.#client !== undefined), error);
+    this.#end(error);
+  }
+
+  /** Tells the client why the connection ends, if its version has a packet for that. */
+  #explain(reason: Reason, { message }: RingtideError): void {
+    const reasonCode = REASON[reason];
+    const properties = { reasonString: reasonText(message) };
+    const returnCode = returnCodeOf(reason);
+    if (this.#client !== undefined) {
+      if (this.#version === 5) this.#send({ cmd: "disconnect", reasonCode, properties });
+    } else if (this.#version === 5) this.#send({ cmd: "connack", sessionPresent: false, reasonCode, properties });
+    else if (returnCode !== undefined) this.#send({ cmd: "connack", sessionPresent: false, returnCode });
+  }
+
+  #send(packet: Packet): void {
+    if (this.#version !== undefined) this.#write(encode(packet, this.#version, this.#maxPacketBytes));
+  }
+
+  #flush(): void {
+    const bytes = this.#client?.takeOutput();
+    if (bytes !== undefined) this.#write(bytes);
+  }
+
+  #write(bytes: Uint8Array): void {
+    if (!this.#hasHungUp && !this.link.write(bytes)) this.#isCongested = true;
+  }
+
+  #end(error: RingtideError | undefined): void {
+    this.#state = "ended";
+    this.#frames.clear();
+    this.#host.hold(-this.#heldBytes);
+    this.#client?.abandon();
+    if (!this.#hasHungUp) this.link.end();
+    this.#host.ended(this, error);
+  }
+}
+
+function timeout(message: string): Violation {
+  return new Violation("keepAliveTimeout", message, "NET_TIMEOUT");
+}
+
+export function stopping(): RingtideError {
+  return new RingtideError("SHUTTING_DOWN", "this node is stopping: connect to another one");
+}

@@ -1,0 +1,200 @@
+import { asRingtideError, hasCode, type RingtideError, sleep, type Timer } from "@ringtide/common";
+import type { Port } from "@ringtide/rpc";
+import type { Caller, DoorHost } from "@ringtide/session";
+import type { BatchWriter } from "../rows/batch-writer.ts";
+import { Gathering } from "./gathering.ts";
+import { type Message, type Receipt, type Sender, STALL_MS } from "./message.ts";
+import type { Payloads } from "./payloads.ts";
+
+/** A write waits for more messages until this time after the start of the previous one. */
+const GATHER_MS = 10;
+/** The limits of one write. They also bound the time for which reading messages blocks the event loop. */
+const MAX_MESSAGES = 2000;
+const MAX_BYTES = 1024 * 1024;
+/** While all queues together hold more, each one takes only a message at a time. */
+const MAX_NODE_BYTES = 64 * 1024 * 1024;
+const FIRST_PAUSE_MS = 50;
+const LONGEST_PAUSE_MS = 1000;
+
+export type Reports = Pick<Port["reports"], "log" | "garbage">;
+
+/** What all queues of a node share. */
+export interface QueueParts {
+  readonly host: DoorHost;
+  readonly reports: Reports;
+  readonly payloads: Payloads;
+  readonly writer: BatchWriter;
+  readonly total: { bytes: number };
+  /** Aborts when the node stops, which ends the retries. */
+  readonly stopping: AbortSignal;
+  /** Called when a queue has neither connections nor messages. */
+  readonly unused: (queue: WriteQueue) => void;
+}
+
+/**
+ * Writes the messages of all connections of one user. One write is in flight at a time, so messages take effect in the
+ * order of their arrival, and those that arrive meanwhile form the next write.
+ */
+export class WriteQueue {
+  readonly caller: Caller;
+  /** The transient error for which the current write is being retried. */
+  obstacle: RingtideError | undefined;
+  readonly #parts: QueueParts;
+  readonly #senders = new Set<Sender>();
+  /** Senders that wait for room, in the order in which they get it. */
+  readonly #waiting = new Set<Sender>();
+  /** The senders of the previous write that have not sent again. Once all have, waiting longer would gain little. */
+  readonly #awaited = new Set<Sender>();
+  #open = new Gathering();
+  #state: "idle" | "gathering" | "starting" | "writing" = "idle";
+  #timer: Timer | undefined;
+  #startedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(caller: Caller, parts: QueueParts) {
+    this.caller = caller;
+    this.#parts = parts;
+  }
+
+  join(sender: Sender): void {
+    this.#senders.add(sender);
+  }
+
+  leave(sender: Sender): void {
+    this.#senders.delete(sender);
+    this.#waiting.delete(sender);
+    this.#awaited.delete(sender);
+    this.#schedule();
+  }
+
+  /** Closes the connections if the user was dropped or has a new password. A write would notice that too. */
+  checkLogIn(): void {
+    try {
+      this.caller.node.sessions.requireCurrent(this.caller.principal);
+    } catch (error) {
+      for (const sender of this.#senders) sender.fail(asRingtideError(error));
+    }
+  }
+
+  /** If there is no room, the sender is told to proceed when there is. */
+  hasRoomFor(sender: Sender): boolean {
+    if (this.#hasRoom) return true;
+    this.#waiting.add(sender);
+    return false;
+  }
+
+  get #hasRoom(): boolean {
+    if (this.#state === "idle") return true;
+    return this.obstacle === undefined && !this.#isFull && this.#parts.total.bytes < MAX_NODE_BYTES;
+  }
+
+  get #isFull(): boolean {
+    const { receipts, sizeBytes } = this.#open;
+    return receipts.length >= MAX_MESSAGES || sizeBytes >= Math.min(MAX_BYTES, this.#parts.writer.maxBatchBytes);
+  }
+
+  add(message: Message, receipt: Receipt): void {
+    const open = this.#open;
+    const before = open.sizeBytes;
+    open.receipts.push(receipt);
+    open.payloadBytes += message.topic.length + message.payload.length;
+    this.#parts.payloads.read(message, open);
+    this.#parts.total.bytes += open.sizeBytes - before;
+    // Nobody waits for a message with QoS 0, so more of them may follow.
+    if (receipt.qos > 0) this.#awaited.delete(receipt.sender);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    const { host, unused } = this.#parts;
+    if (this.#state === "starting" || this.#state === "writing") return;
+    if (this.#open.receipts.length === 0) {
+      if (this.#senders.size === 0) unused(this);
+      return;
+    }
+    const isReady = this.#awaited.size === 0 || this.#isFull;
+    if (this.#state === "gathering" && !isReady) return;
+    const waitMs = isReady ? 0 : this.#startedMs + GATHER_MS - host.clock.monotonicMs();
+    this.#timer?.cancel();
+    this.#state = waitMs > 0 ? "gathering" : "starting";
+    if (waitMs > 0) this.#timer = host.clock.setTimer(waitMs, () => void this.#writeNext());
+    else host.clock.endOfTurn(() => void this.#writeNext());
+  }
+
+  async #writeNext(): Promise<void> {
+    const { host, total } = this.#parts;
+    const gathering = this.#open;
+    this.#open = new Gathering();
+    this.#state = "writing";
+    this.#startedMs = host.clock.monotonicMs();
+    gathering.report(host.protocols);
+    const writing = this.#write(gathering);
+    this.#wake();
+    const error = await writing;
+    total.bytes -= gathering.sizeBytes;
+    this.obstacle = undefined;
+    this.#awaited.clear();
+    const senders = new Set<Sender>();
+    for (const receipt of gathering.receipts) {
+      receipt.isDone = error === undefined;
+      senders.add(receipt.sender);
+    }
+    for (const sender of senders) if (this.#senders.has(sender)) this.#awaited.add(sender);
+    this.#log(gathering, error);
+    this.#state = "idle";
+    this.#schedule();
+    if (error !== undefined) for (const sender of senders) sender.fail(error);
+    this.#wake();
+    for (const sender of senders) sender.proceed();
+  }
+
+  #wake(): void {
+    // A sender that fills the queue again goes to the end of the line.
+    for (const sender of this.#waiting) {
+      if (!this.#hasRoom) return;
+      this.#waiting.delete(sender);
+      sender.proceed();
+    }
+  }
+
+  /** Retries until the oldest message has waited too long. Returns the error if the messages were not written. */
+  async #write({ batch, receipts }: Gathering): Promise<RingtideError | undefined> {
+    const { host, writer, stopping } = this.#parts;
+    const { arrivedMs, sender } = receipts[0] as Receipt;
+    const caller = { ...this.caller, principal: { ...this.caller.principal, from: sender.from } };
+    for (let pauseMs = FIRST_PAUSE_MS; batch.rows > 0; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+      try {
+        const { refusals } = await writer.write(caller, batch);
+        for (const refusal of refusals) (receipts[refusal.origin] as Receipt).refusal ??= refusal;
+        break;
+      } catch (thrown) {
+        const error = asRingtideError(thrown);
+        host.calls.failed(error);
+        if (this.obstacle === undefined) host.protocols.refused("mqtt", error.code, receipts.length, error.message);
+        this.obstacle = error;
+        const leftMs = arrivedMs + STALL_MS - host.clock.monotonicMs();
+        if (hasCode(error, "UNAUTHENTICATED") || leftMs <= 0 || stopping.aborted) return error;
+        await sleep(host.clock, Math.min(pauseMs, leftMs));
+      }
+    }
+    return undefined;
+  }
+
+  #log({ receipts }: Gathering, error: RingtideError | undefined): void {
+    const { host, reports } = this.#parts;
+    const user = this.caller.principal.name;
+    const refused = receipts.filter(({ refusal }) => refusal !== undefined);
+    const [first] = refused;
+    if (first?.refusal !== undefined) {
+      const { code, message: problem } = first.refusal;
+      reports.log("warn", "rejected MQTT messages", first.sender.from, {
+        user,
+        messages: refused.length,
+        code,
+        problem,
+      });
+    }
+    if (error === undefined) return;
+    const dropped = receipts.filter(({ qos }) => qos === 0).length;
+    host.protocols.adjusted("mqtt", "messageDropped", dropped, error.message);
+  }
+}
