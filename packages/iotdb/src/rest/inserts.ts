@@ -1,5 +1,5 @@
-import type { ExpiredRows } from "@ringtide/cluster";
-import { inTurns } from "@ringtide/common";
+import type { ExpiredRows, Written } from "@ringtide/cluster";
+import { hasCode, inTurns } from "@ringtide/common";
 import type { HttpResponse } from "@ringtide/http";
 import {
   addExpired,
@@ -7,6 +7,7 @@ import {
   expiredIn,
   refusedIn,
   type SentRows,
+  type SessionService,
   type SharedWrite,
   writtenRows,
 } from "@ringtide/session";
@@ -14,7 +15,7 @@ import type { InsertStatement } from "@ringtide/sql";
 import { countBits, typeName } from "@ringtide/tsfile";
 import { type Call, DIALECT } from "./call.ts";
 import { Fields } from "./fields.ts";
-import type { Insert } from "./layouts.ts";
+import type { Insert, Lot } from "./layouts.ts";
 import { RejectedValues } from "./rejected-values.ts";
 import { failure, success } from "./responses.ts";
 
@@ -37,17 +38,42 @@ export async function insert(
   const { clock } = call.host;
   const { sessions } = call.caller.node;
   const body = await call.request.text(MAX_BODY_BYTES);
-  return write(call, body.length, async ({ session, nextRequest }, outcome) => {
+  return write(call, body.length, async (numbered, outcome) => {
     const fields = await inTurns(clock, Fields.of(body));
     const { lots, isAligned, rejected } = await inTurns(clock, read(fields, sessions.quotesKeywords));
     for (const lot of lots) {
-      const { result, refused } = await sessions.insertColumns(session, lot, isAligned, nextRequest);
-      outcome.rows += result?.affected ?? 0;
-      outcome.points += countPoints(lot, refused, rejected);
-      outcome.expired = addExpired(outcome.expired, result?.expired);
+      let written = isAligned ? undefined : await writePlain(sessions, numbered, lot);
+      if (written === undefined) {
+        const rows = lot.columns();
+        const { session, nextRequest } = numbered;
+        const { result, refused } = await sessions.insertColumns(session, rows, isAligned, nextRequest, {
+          isExact: true,
+        });
+        written = { result, points: countPoints(rows, refused, rejected) };
+      }
+      outcome.rows += written.result?.affected ?? 0;
+      outcome.points += written.points;
+      outcome.expired = addExpired(outcome.expired, written.result?.expired);
     }
     return rejected;
   });
+}
+
+/** Returns undefined if the lot must be written as columns, which can be widened or left out one by one. */
+async function writePlain(
+  sessions: SessionService,
+  { session, nextRequest }: SharedWrite,
+  { plain: rows }: Lot,
+): Promise<{ readonly result: Written | undefined; readonly points: number } | undefined> {
+  if (rows === undefined) return undefined;
+  try {
+    const result = await sessions.insertNumbered(session, nextRequest(), { kind: "plain", rows });
+    return { result, points: rows.reduce((sum, { values }) => sum + values.length, 0) };
+  } catch (error) {
+    // Other groups may have written their rows. Writing those again changes nothing.
+    if (hasCode(error, "TYPE_MISMATCH", "VALUE_OUT_OF_RANGE")) return undefined;
+    throw error;
+  }
 }
 
 /** Returns the number of points that were written, and adds the others to `rejected`. */

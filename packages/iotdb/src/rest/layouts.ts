@@ -1,13 +1,20 @@
 import { type ErrorCode, isNode, MAX_PATH_LENGTH, RingtideError, splitPath } from "@ringtide/common";
 import type { SentRows } from "@ringtide/session";
 import { ownPath } from "@ringtide/sql";
-import { SeriesType } from "@ringtide/tsfile";
+import { type PlainRow, SeriesType } from "@ringtide/tsfile";
 import { type RejectedValues, shown } from "./rejected-values.ts";
+
+/** The rows of one write. */
+export interface Lot {
+  /** Set if they can be sent as single rows, which costs far less than a column for each value. */
+  readonly plain?: readonly PlainRow[] | undefined;
+  readonly columns: () => readonly SentRows[];
+}
 
 /** What an insert request asks for. */
 export interface Insert {
-  /** Each lot is one write. They must be written in order, so that a later value of a series and time wins. */
-  readonly lots: readonly (readonly SentRows[])[];
+  /** Lots must be written in order, so that a later value of a series and time wins. */
+  readonly lots: readonly Lot[];
   readonly isAligned: boolean;
   readonly rejected: RejectedValues;
 }

@@ -5,13 +5,16 @@ import {
   columnFromValues,
   MAX_PLAIN_ROWS,
   type Meaning,
+  type PlainRow,
+  plainRow,
+  type SeriesType,
   typedAs,
   typeName,
   type Value,
 } from "@ringtide/tsfile";
 import { type Fields, MAX_NAMES } from "./fields.ts";
 import { type JsonReader, Token, tooMany } from "./json-reader.ts";
-import { deviceOf, type Insert, type Layout, layoutOf, type Problem } from "./layouts.ts";
+import { deviceOf, type Field, type Insert, type Layout, type Lot, layoutOf, type Problem } from "./layouts.ts";
 import { RejectedValues, shown } from "./rejected-values.ts";
 import { int64Of, typedValue } from "./values.ts";
 
@@ -42,18 +45,40 @@ export function* readRecordsRequest(fields: Fields, quotesKeywords: boolean): Ge
     else earlier.push(row);
   }
   const blocks: SentRows[] = [];
-  const lots: SentRows[][] = [];
+  const singles: Row[] = [];
   for (const rows of byDevice.values()) {
-    const isDense = rows.length >= BLOCK_FROM_ROWS;
-    for (let from = 0, to = 1; from < rows.length; from = to++) {
-      while (isDense && rows[to]?.layout === rows[from]?.layout) to++;
-      if (!isDense && (lots.at(-1)?.length ?? MAX_PLAIN_ROWS) === MAX_PLAIN_ROWS) lots.push([]);
-      (isDense ? blocks : lots.at(-1))?.push(columnsOf(rows.slice(from, to)));
-      yield;
-    }
+    if (rows.length < BLOCK_FROM_ROWS) singles.push(...rows);
+    else
+      for (let from = 0, to = 1; from < rows.length; from = to++) {
+        while (rows[to]?.layout === rows[from]?.layout) to++;
+        blocks.push(columnsOf(rows.slice(from, to)));
+        yield;
+      }
   }
-  if (blocks.length > 0) lots.push(blocks);
+  const lots: Lot[] = blocks.length > 0 ? [{ columns: () => blocks }] : [];
+  for (let from = 0; from < singles.length; from += MAX_PLAIN_ROWS) {
+    const rows = singles.slice(from, from + MAX_PLAIN_ROWS);
+    const plain = rows.map(plainRowOf);
+    const columns = () => rows.map((row) => columnsOf([row]));
+    lots.push({ plain: plain.every((row) => row !== undefined) ? plain : undefined, columns });
+    yield;
+  }
   return { lots, isAligned: fields.flag("is_aligned"), rejected: reader.rejected };
+}
+
+/** Returns undefined if the row needs a block. */
+function plainRowOf({ device, time, layout, values }: Row): PlainRow | undefined {
+  const names = { device, measurements: [] as string[], types: [] as SeriesType[] };
+  const present: Value[] = [];
+  for (let i = 0; i < layout.length; i++) {
+    const field = layout[i] as Field;
+    const value = values[i];
+    if (value === undefined) continue;
+    names.measurements.push(field.name);
+    names.types.push(field.type);
+    present.push(value);
+  }
+  return plainRow(names, time, present);
 }
 
 const PARTS = [0];

@@ -25,7 +25,9 @@ export async function query(call: Call): Promise<HttpResponse> {
 /** Returns the last point of every series below a path, which is given as a list of its nodes. */
 export async function fastLastQuery(call: Call): Promise<HttpResponse> {
   const fields = await call.fields();
-  const sent = `${fields.strings("prefix_paths").join(".")}.**`;
+  const sent = [...fields.strings("prefix_paths"), "**"].join(".");
+  if (!sent.startsWith("root."))
+    throw new RingtideError("PATH_INVALID", 'prefix_paths must be the nodes of one path, such as ["root", "plant"]');
   const path = ownPath(sent, call.caller.node.sessions.quotesKeywords);
   return respond(call, fields, { ...selectOf([seriesItem(path)], {}), last: true }, `last data of ${sent}`);
 }

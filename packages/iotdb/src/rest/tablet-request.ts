@@ -58,7 +58,7 @@ export function* readTabletRequest(fields: Fields, quotesKeywords: boolean): Gen
     meanings: kept.map(({ type }) => typedAs(type).meaning),
     columns: kept.map(({ column }) => column),
   };
-  const lots = times.length > 0 && kept.length > 0 ? [[rows]] : [];
+  const lots = times.length > 0 && kept.length > 0 ? [{ columns: () => [rows] }] : [];
   return { lots, isAligned: fields.flag("is_aligned"), rejected };
 }
 
