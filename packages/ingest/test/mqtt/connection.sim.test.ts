@@ -22,7 +22,7 @@ describe("CONNECT", () => {
   it("accepts 3.1, 3.1.1 and 5, and a bridge with a will", async () => {
     const will = { topic: "$SYS/state", payload: "0", qos: 1, retain: true } as const;
     for (const options of [{ protocolId: "MQIsdp", protocolVersion: 3, clientId: "a" }, {}, { bridgeMode: true, will }])
-      expect((await node.connect(options as IConnectPacket)).connack).toMatchObject({ returnCode: 0 });
+      expect((await node.connect(options as Partial<IConnectPacket>)).connack).toMatchObject({ returnCode: 0 });
     expect((await node.connect(V5)).connack).toMatchObject({
       reasonCode: 0,
       sessionPresent: false,
