@@ -7,6 +7,7 @@ import { exportScenarios } from "./features/export.ts";
 import { iotdbScenarios } from "./features/iotdb.ts";
 import { loadScenarios } from "./features/load-tsfile.ts";
 import { monitoringScenarios } from "./features/monitoring.ts";
+import { protocolScenarios } from "./features/protocols.ts";
 import { queryScenarios } from "./features/queries.ts";
 import { schemaScenarios } from "./features/schema.ts";
 import { selectIntoScenarios } from "./features/select-into.ts";
@@ -33,6 +34,7 @@ describe("smoke: three nodes", () => {
   describe("schema", () => schemaScenarios(cluster));
   describe("SELECT INTO", () => selectIntoScenarios(cluster));
   describe("IoTDB protocol", () => iotdbScenarios(cluster));
+  describe("HTTP and MQTT", () => protocolScenarios(cluster));
   describe("shell", () => shellScenarios(cluster));
   describe("CSV", () => csvScenarios(cluster));
   describe("TsFiles", () => loadScenarios(cluster));
