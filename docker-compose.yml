@@ -1,7 +1,7 @@
 # Three nodes, and an optional fourth that joins them. See docs/containers.md.
 x-seeds: &seeds node1:9003:40010:55560,node2:9003:40010:55560,node3:9003:40010:55560
-# A node sees even the host as another machine, which needs a password for HTTP. The ports below are published on
-# 127.0.0.1 only, so these nodes do without. Give root a password before you publish a port on another address.
+# A node sees even the host as another machine, which needs a password for HTTP and MQTT. These nodes do without,
+# because their ports are published on 127.0.0.1 only. Give root a password before you publish one on another address.
 x-needs-password: &needs-password "false"
 x-node: &node
   build: .
