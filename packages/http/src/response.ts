@@ -19,12 +19,14 @@ export class ResponseWriter {
   readonly #response: ServerResponse;
   readonly #request: IncomingRequest;
   readonly #wait: ClientWait;
+  readonly #clock: Clock;
   readonly #unreadMs: number;
 
   constructor(response: ServerResponse, request: IncomingRequest, clock: Clock, unreadMs: number) {
     this.#response = response;
     this.#request = request;
     this.#wait = new ClientWait(clock);
+    this.#clock = clock;
     this.#unreadMs = unreadMs;
     const { signal } = request;
     if (signal.aborted) this.#wait.fail(signal.reason);
@@ -41,7 +43,7 @@ export class ResponseWriter {
       "x-content-type-options": "nosniff",
       ...(isWhole && status !== 204 && { "content-length": String(content.length) }),
       ...(status === 401 && { "www-authenticate": 'Basic realm="ringtide", charset="UTF-8"' }),
-      ...(status === 503 && { "retry-after": String(RETRY_AFTER_SECONDS) }),
+      ...(status === 503 && { "retry-after": this.#retryAfter() }),
       ...headers,
       ...added,
     });
@@ -54,6 +56,13 @@ export class ResponseWriter {
         await this.#write(typeof chunk === "string" ? Buffer.from(chunk) : chunk, this.#unreadMs);
       if (trailers !== undefined) response.addTrailers(trailers());
     }
+  }
+
+  /** InfluxDB's JavaScript client takes the seconds for milliseconds. Given a date, it uses its own backoff. */
+  #retryAfter(): string {
+    if (!this.#response.req.headers["user-agent"]?.startsWith("influxdb-client-js/"))
+      return String(RETRY_AFTER_SECONDS);
+    return new Date(this.#clock.wallMs() + RETRY_AFTER_SECONDS * 1000).toUTCString();
   }
 
   async #drop(body: AsyncIterable<unknown>): Promise<void> {

@@ -86,6 +86,9 @@ it("answers 503 above the limit of bytes in flight, but serves a larger request 
   const first = ask(port, "POST /held", {}, "x".repeat(2000));
   await until("the first body is held", () => held.length === 1);
   expect(await exchange(port, "POST /count", {}, "x")).toMatch(/^HTTP\/1.1 503 .*retry-after.*OVERLOADED/s);
+  // This client would take a number for milliseconds, and use up its retries at once.
+  const influx = { "user-agent": "influxdb-client-js/1.35.0" };
+  expect(await exchange(port, "POST /count", influx, "x")).toMatch(/^retry-after: \w{3}, .* GMT\r$/m);
   gate.resolve();
   expect(await first).toBe("200 released");
   expect(await ask(port, "POST /count", {}, "x")).toBe("200 1 bytes");
