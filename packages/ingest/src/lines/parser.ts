@@ -35,8 +35,6 @@ export interface ParserOptions {
   readonly precision: Precision;
   /** The cluster's time, for lines without a timestamp. If it is undefined, they are skipped and counted. */
   readonly now: bigint | undefined;
-  /** The origin of all rows and refusals. By default, each has the number of its line. */
-  readonly origin?: number;
   readonly refuse: (refusal: LineRefusal) => void;
 }
 
@@ -50,7 +48,8 @@ export class LineParser {
   readonly #seed: number;
   readonly #times: TimeReader;
   readonly #values = new ValueReader();
-  readonly #now: bigint | undefined;
+  #now: bigint | undefined;
+  #origin: number | undefined;
   readonly #truncated = { count: 0, example: "" };
   readonly #skipped = { count: 0, example: "" };
   #bytes = NO_BYTES;
@@ -68,7 +67,15 @@ export class LineParser {
     this.#options = options;
     this.#seed = murmur3(options.database, 0) | 0;
     this.#times = new TimeReader(options.unit, options.precision);
-    this.#now = options.now === undefined ? undefined : this.#times.rounded(options.now);
+    this.restart(options.now, undefined);
+  }
+
+  /** Begins another message. `origin` replaces the line number as the origin of its rows and refusals. */
+  restart(now: bigint | undefined, origin: number | undefined): void {
+    this.line = 1;
+    this.untimedLines = 0;
+    this.#now = now === undefined ? undefined : this.#times.rounded(now);
+    this.#origin = origin;
   }
 
   /** Parses a whole message, or the end of a body. */
@@ -231,13 +238,14 @@ export class LineParser {
     }
     if (shape.kept !== undefined && !this.#leaveOut(batch, device, shape.kept)) return false;
     if (shape.layout === undefined) batch.dropRow();
-    else batch.endRow(device, shape.layout, time, this.#options.origin ?? this.line);
+    else batch.endRow(device, shape.layout, time, this.#origin ?? this.line);
     return true;
   }
 
   /** Removes the values that are not kept, and reports each. Returns false if that makes the line BAD. */
   #leaveOut(batch: RowBatch, device: string, kept: readonly number[]): boolean {
-    const { origin = this.line, refuse } = this.#options;
+    const origin = this.#origin ?? this.line;
+    const { refuse } = this.#options;
     const names = namesUpTo(this.#found as Name);
     if (names.every((name) => name === "time")) {
       this.#fail(malformed('invalid field name: a field cannot be called "time"'));
@@ -266,7 +274,8 @@ export class LineParser {
     const bytes = this.#bytes;
     const next = this.#afterBadLine(from);
     if (next === INCOMPLETE) return next;
-    const { origin = this.line, refuse } = this.#options;
+    const origin = this.#origin ?? this.line;
+    const { refuse } = this.#options;
     const { code, message } =
       next - from > MAX_LINE_BYTES + 1 ? LINE_TOO_LONG : result === BAD ? this.#reason : UNFINISHED;
     const isCut = next - 1 - from > SHOWN_BYTES;
