@@ -4,9 +4,11 @@ import { CAPABILITIES, type Client, MAX_PACKET_BYTES, reasonText } from "./clien
 import { Frames } from "./frames.ts";
 import { CONNECT_MS, type Sender, STALL_MS } from "./message.ts";
 import {
+  CONNECT,
   closingReason,
   Decoder,
   encode,
+  PUBLISH,
   REASON,
   type Reason,
   returnCodeOf,
@@ -23,9 +25,6 @@ const SMALL_BYTES = 4096;
 const PIECE_BYTES = 64 * 1024;
 /** The memory of a connection itself. */
 const CONNECTION_BYTES = 2048;
-
-const CONNECT = 1;
-const PUBLISH = 3;
 
 const DECODERS: Readonly<Record<Version, Decoder>> = { 3: new Decoder(3), 4: new Decoder(4), 5: new Decoder(5) };
 

@@ -30,7 +30,8 @@ export class Frames {
   add(piece: Uint8Array): void {
     const { unreadBytes } = this;
     if (unreadBytes === 0) {
-      this.#hold(piece, piece.length);
+      // Views of a plain array are cheaper than those of a Buffer.
+      this.#hold(new Uint8Array(piece.buffer, piece.byteOffset, piece.length), piece.length);
       return;
     }
     if (this.#end + piece.length > this.#buffer.length) {

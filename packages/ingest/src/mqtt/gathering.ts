@@ -20,6 +20,11 @@ export interface Reading {
   badElements: number;
 }
 
+/** Rejects the message, or a part of it, and names its topic. */
+export function refuse({ topic, into }: Reading, { code, message }: Reason): void {
+  into.refuse({ code, message: `topic ${topic.slice(0, 100)}: ${message}` });
+}
+
 interface Events {
   count: number;
   readonly example: string;

@@ -8,6 +8,10 @@ mqtt.writeToStream.cacheNumbers = false;
 /** The protocol level: 3 is MQTT 3.1, and 4 is MQTT 3.1.1. */
 export type Version = 3 | 4 | 5;
 
+/** Packet types, which are the high four bits of the first byte. */
+export const CONNECT = 1;
+export const PUBLISH = 3;
+
 /** The reason codes of MQTT 5 that a node sends. */
 export const REASON = {
   success: 0x00,
@@ -113,15 +117,32 @@ export class Decoder {
 
   /** Throws a `Violation` for a packet that the specification forbids. */
   decode(bytes: Uint8Array): Packet {
-    const packet = this.#parse(bytes);
+    const packet = (bytes[0] as number) >> 4 === PUBLISH ? this.#publish(bytes) : this.#parse(bytes);
     if ("properties" in packet) checkProperties(packet);
     if (packet.messageId !== undefined && packet.messageId <= 0)
       throw new Violation("protocolError", `an MQTT ${packet.cmd} packet has no packet identifier`);
-    if (packet.cmd === "publish") checkPublish(packet, bytes);
-    else if (packet.cmd === "connect") checkConnect(packet);
+    if (packet.cmd === "connect") checkConnect(packet);
     else if (packet.length !== fixedLength(packet, this.#version))
       throw new Violation("malformed", `an MQTT ${packet.cmd} packet has a wrong length`);
     return packet;
+  }
+
+  /** Only a message with properties goes through mqtt-packet, whose parser takes longer than parsing the payload. */
+  #publish(bytes: Uint8Array): IPublishPacket {
+    const flags = bytes[0] as number;
+    const qos = (flags >> 1) & 3;
+    const dup = (flags & 8) !== 0;
+    const topicAt = bodyAt(bytes) + 2;
+    const idAt = topicAt + uint16At(bytes, topicAt - 2);
+    const propertiesAt = idAt + (qos > 0 ? 2 : 0);
+    const payloadAt = propertiesAt + (this.#version === 5 ? 1 : 0);
+    if (qos === 3 || (dup && qos === 0) || payloadAt > bytes.length)
+      throw new Violation("malformed", "an MQTT publish packet has invalid flags, or is truncated");
+    const topic = topicOf(bytes.subarray(topicAt, idAt));
+    if (this.#version === 5 && bytes[propertiesAt] !== 0) return this.#parse(bytes) as IPublishPacket;
+    const messageId = qos > 0 ? uint16At(bytes, idAt) : undefined;
+    const payload = bytes.subarray(payloadAt);
+    return { cmd: "publish", qos, dup, retain: (flags & 1) !== 0, topic, messageId, payload } as IPublishPacket;
   }
 
   #parse(bytes: Uint8Array): Packet {
@@ -166,27 +187,30 @@ function checkProperties({ cmd, properties = {} }: { readonly cmd: string; reado
   }
 }
 
-const UNUSUAL_IN_TOPIC = /[#+\0\ufffd]/;
-const STRICT_UTF8 = new TextDecoder("utf-8", { fatal: true });
+const STRICT_UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-function checkPublish({ topic, qos, dup }: IPublishPacket, bytes: Uint8Array): void {
-  if (dup && qos === 0) throw new Violation("malformed", "an MQTT message with QoS 0 is marked as a duplicate");
-  if (!UNUSUAL_IN_TOPIC.test(topic)) return;
-  if (/[#+]/.test(topic)) throw new Violation("topicInvalid", "the topic of an MQTT message has a wildcard, # or +");
-  if (topic.includes("\0") || !hasUtf8Topic(bytes))
-    throw new Violation("malformed", "the topic of an MQTT message is not UTF-8, or has a null character");
+/** The position after the fixed header of a whole packet. */
+function bodyAt(packet: Uint8Array): number {
+  let at = 1;
+  while ((packet[at] as number) >= 0x80) at++;
+  return at + 1;
 }
 
-/** The parser replaces invalid bytes with U+FFFD, which a topic may also have in its own right. */
-function hasUtf8Topic(packet: Uint8Array): boolean {
-  const at = packet.findIndex((byte, i) => i > 0 && byte < 0x80) + 1;
-  const length = ((packet[at] as number) << 8) | (packet[at + 1] as number);
+function uint16At(bytes: Uint8Array, at: number): number {
+  return ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0);
+}
+
+/** mqtt-packet would replace invalid UTF-8, and accept wildcards. */
+function topicOf(bytes: Uint8Array): string {
+  let topic: string;
   try {
-    STRICT_UTF8.decode(packet.subarray(at + 2, at + 2 + length));
-    return true;
+    topic = STRICT_UTF8.decode(bytes);
   } catch {
-    return false;
+    throw new Violation("malformed", "the topic of an MQTT message is not UTF-8");
   }
+  if (!/[#+\0]/.test(topic)) return topic;
+  if (topic.includes("\0")) throw new Violation("malformed", "the topic of an MQTT message has a null character");
+  throw new Violation("topicInvalid", "the topic of an MQTT message has a wildcard, # or +");
 }
 
 function checkConnect(packet: IConnectPacket): void {
@@ -203,7 +227,7 @@ function checkConnect(packet: IConnectPacket): void {
 
 /** The version that a CONNECT packet names, even if the rest of it is malformed. An unknown one counts as 3.1.1. */
 export function versionOf(connect: Uint8Array): Version {
-  const nameAt = connect.findIndex((byte, i) => i > 0 && byte < 0x80) + 1;
+  const nameAt = bodyAt(connect);
   // A bridge sets the highest bit.
   const level = (connect[nameAt + 2 + (connect[nameAt + 1] ?? 0)] ?? 0) & 0x7f;
   return level === 3 || level === 5 ? level : 4;
