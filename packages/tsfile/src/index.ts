@@ -69,7 +69,7 @@ export { type LargeText, longestText, writeTooLarge } from "./large-writes.ts";
 export * from "./last-points.ts";
 export { mergeBatches } from "./merging.ts";
 export * from "./plain-rows.ts";
-export type { RowLayout } from "./row-layout.ts";
+export { layoutOf, type RowLayout } from "./row-layout.ts";
 export { concatBatches, filterRows, reverseBatch, sliceBatch, takeRows } from "./rows.ts";
 export * from "./series-types.ts";
 export {

@@ -39,7 +39,11 @@ export function plainBytes(rows: readonly PlainRow[]): number {
   let bytes = 0;
   for (const { device, layout, values } of rows) {
     bytes += FIXED_BYTES + UTF8_BYTES_PER_UNIT * device.length + layout.bytes.length + VALUE_BYTES * values.length;
-    for (const value of values) if (typeof value === "string") bytes += UTF8_BYTES_PER_UNIT * value.length;
+    // An iterator is several times slower here, because the arrays hold different kinds of values.
+    for (let i = 0; i < values.length; i++) {
+      const value = values[i];
+      if (typeof value === "string") bytes += UTF8_BYTES_PER_UNIT * value.length;
+    }
   }
   return bytes;
 }

@@ -200,6 +200,7 @@ export class BatchWrite {
     const { host, caller, learned } = this.#parts;
     const { device } = values;
     const schema = caller.node.cluster.data.localSchemaOf(device);
+    if (schema !== undefined && values.settleIfExact(schema.rowTargets)) return true;
     const entry = learned.get(device);
     const types = entry !== undefined && entry.untilMs > host.clock.monotonicMs() ? entry.types : undefined;
     const typeOf = (name: string): SeriesType | undefined => {

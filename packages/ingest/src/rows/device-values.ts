@@ -1,9 +1,11 @@
 import type { ErrorCode } from "@ringtide/common";
+import type { OwnSchema } from "@ringtide/engine";
 import type { DeviceRows } from "@ringtide/session";
 import {
   type Column,
   columnFromValues,
   DataType,
+  layoutOf,
   MAX_BLOCK_COLUMNS,
   type PlainRow,
   plainRow,
@@ -104,6 +106,16 @@ export class DeviceValues {
 
   get isRefused(): boolean {
     return this.measurements.every((name) => typeof this.#judged?.get(name) === "object");
+  }
+
+  /** The usual case of `settle`, with one lookup: all series exist and have the types of their values. */
+  settleIfExact(targets: OwnSchema["rowTargets"]): boolean {
+    if (this.#judged !== undefined || this.#layouts.length !== 1) return false;
+    const { measurements, types } = this.#layouts[0] as Layout;
+    const layout = layoutOf(measurements, types);
+    if (layout === undefined || targets.find(this.device, layout) === undefined) return false;
+    this.#verdicts = undefined;
+    return true;
   }
 
   /** Chooses the types for the next attempt. Returns true if the hints know all series that it sends. */
