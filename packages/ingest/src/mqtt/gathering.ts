@@ -50,7 +50,8 @@ export class Gathering {
 
   addRow(device: string, layout: Layout, values: readonly Scalar[], time: number | bigint): void {
     const { batch } = this;
-    for (const value of values) {
+    for (let i = 0; i < values.length; i++) {
+      const value = values[i] as Scalar;
       if (typeof value === "number") batch.addDouble(value);
       else if (typeof value === "string") batch.addText(value);
       else if (typeof value === "boolean") batch.addBoolean(value);

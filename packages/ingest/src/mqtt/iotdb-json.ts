@@ -8,7 +8,7 @@ import { isObject, isScalar, type JsonObject, valueOfText } from "./values.ts";
 
 const DEVICE_BYTES = 16 * 1024 * 1024;
 
-export interface IotdbMessage extends JsonObject {
+interface IotdbMessage extends JsonObject {
   readonly device: string;
   readonly measurements: readonly unknown[];
 }
@@ -45,11 +45,15 @@ export class IotdbJson {
   #addRow(device: string, names: readonly string[], given: unknown, time: number | bigint, into: Gathering): void {
     if (!Array.isArray(given) || given.length !== names.length)
       throw misshapen(device, `a row of "values" must be an array with a value for each measurement`);
-    const all = given.map((value, i) =>
-      typeof value === "string" ? this.#ofText(device, names[i] as string, value) : value,
-    );
-    if (all.length > 0 && all.every(isScalar)) {
-      into.addRow(device, this.#layouts.of(names, all), all, time);
+    const all: unknown[] = given;
+    let areScalars = all.length > 0;
+    for (let i = 0; i < all.length; i++) {
+      const value = all[i];
+      if (typeof value === "string") all[i] = this.#ofText(device, names[i] as string, value);
+      areScalars &&= isScalar(all[i]);
+    }
+    if (areScalars) {
+      into.addRow(device, this.#layouts.of(names, all as Scalar[]), all as Scalar[], time);
       return;
     }
     const values = all.filter(isScalar);

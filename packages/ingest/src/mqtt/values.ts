@@ -19,8 +19,8 @@ export function isScalar(value: unknown): value is Scalar {
 
 /** Shorter JSON is parsed quickly however it is nested. */
 const SHORT_JSON_BYTES = 1024;
-/** Matches what may be an integer that a double cannot hold. */
-const LONG_INTEGER = /[^\d.]\d{16,19}[^\d.]/;
+/** Matches what may be an integer that a double cannot hold. Without a quantifier, the search can skip ahead. */
+const LONG_INTEGER = new RegExp(`[^\\d.]${"\\d".repeat(16)}`);
 const INTEGER = /^[+-]?\d+$/;
 const NUMBER = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 
