@@ -7,10 +7,13 @@ import { PROJECT, runScript } from "../../support/scripts.ts";
 import type { Target } from "./kits.ts";
 import { close, encryption, openTunnel } from "./secured.ts";
 
-interface Node {
+export interface Node {
   readonly pid: number;
   readonly rpc: string;
   readonly iotdb: string;
+  readonly http: string;
+  readonly influx: string;
+  readonly mqtt: string;
 }
 
 /** A three-node cluster in a temporary directory. It is removed when this process exits, even on a signal. */
@@ -29,6 +32,10 @@ export class LocalCluster {
     for (const { iotdb } of cluster.#nodes) openTunnel(iotdb, join(certificates, "ca.crt"));
     await close(cluster.#nodes[0]?.rpc ?? "");
     return cluster;
+  }
+
+  get nodes(): readonly Node[] {
+    return this.#nodes;
   }
 
   target(): Target {
