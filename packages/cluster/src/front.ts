@@ -1,5 +1,5 @@
 import type { NodeId, RequestId } from "@ringtide/common";
-import type { SchemaView } from "@ringtide/engine";
+import type { OwnSchema } from "@ringtide/engine";
 import type { FormationRecord } from "./base/members.ts";
 import type { NodeStatus } from "./base/status.ts";
 import type { Coordinator } from "./coordinator/coordinator.ts";
@@ -24,7 +24,7 @@ export interface ClusterData {
   read<T>(how: ReadOptions, ask: (view: ReadView) => Promise<T>): Promise<T>;
   placeOf(device: string): DevicePlace;
   /** Returns the schema of this node's replica of the device's group, which may lag, or undefined if it has none. */
-  localSchemaOf(device: string): SchemaView | undefined;
+  localSchemaOf(device: string): OwnSchema | undefined;
   /** Returns 1. Throws STORAGE_GROUP_EXISTS if a storage group exists at, above or below the path. */
   createStorageGroup(path: string, request: RequestId | undefined, change?: StorageGroupChange): Promise<number>;
   /** Creates the storage group for a device that is in none, as an insert would. */
