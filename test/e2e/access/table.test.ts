@@ -13,6 +13,7 @@ import { asRingtideError, hasCode, markdownTable, PRIVILEGES } from "@ringtide/c
 import { NEEDS } from "@ringtide/session";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { publishAs } from "../../../packages/ingest/test/mqtt/publish.ts";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { compareWithManual } from "../../support/manual-table.ts";
@@ -146,6 +147,13 @@ async function rowsOfRoutes(): Promise<string[][]> {
     });
     rows.push([`http_port: ${name}`, needed, "–"]);
   }
+  const message = JSON.stringify({ device: "root.a.d", timestamp: 4, measurements: ["s"], values: [1] });
+  const needed = await whoMay(async (user) => {
+    const reason = await publishAs(addressOf(node().mqtt ?? ""), user, PASSWORD, message);
+    expect([0, 0x87]).toContain(reason);
+    return reason === 0;
+  });
+  rows.push(["mqtt_port: PUBLISH", needed, "–"]);
   return rows;
 }
 
