@@ -1,16 +1,14 @@
-import { concatBytes, type ErrorCode, RingtideError, yieldTurn } from "@ringtide/common";
+import { type ErrorCode, RingtideError, yieldTurn } from "@ringtide/common";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { BatchWriter } from "../rows/batch-writer.ts";
 import { RowBatch } from "../rows/row-batch.ts";
-import { LF } from "./bytes.ts";
 import type { NameCache } from "./name-cache.ts";
-import { LineParser, type LineRefusal, MAX_LINE_BYTES } from "./parser.ts";
+import { LineParser, type LineRefusal } from "./parser.ts";
+import { LineStream } from "./stream.ts";
 import type { TimeUnit } from "./times.ts";
 
 /** The input that is parsed without yielding to the event loop. */
 const STRETCH_BYTES = 256 * 1024;
-/** A line that is too long is skipped, but only if its end comes within this many bytes. */
-const MAX_OPEN_BYTES = 4 * MAX_LINE_BYTES;
 const NAMED_LINES = 10;
 
 /** What the requests of one port share. */
@@ -50,11 +48,6 @@ export class BodyWrite {
   readonly #report = new Report();
   #batch = new RowBatch();
   #refusals: LineRefusal[] = [];
-  /** The input that has not been parsed, because its line is incomplete. */
-  #open: Uint8Array[] = [];
-  #openBytes = 0;
-  /** An incomplete line is parsed again only when it has doubled, so that the total time stays linear. */
-  #retryBytes = 0;
   #writing: Promise<void> = Promise.resolve();
 
   constructor(parts: LineParts, caller: Caller, database: string, unit: TimeUnit) {
@@ -72,12 +65,13 @@ export class BodyWrite {
   /** Resolves when every line is committed or refused. If it rejects, earlier lines may have been written. */
   async run(chunks: AsyncIterable<Uint8Array>): Promise<Report> {
     const { shared } = this.#caller.node.sessions;
+    const stream = new LineStream(this.#parser);
     let stretchBytes = 0;
     for await (const chunk of chunks)
       for (let at = 0; at < chunk.length; at += STRETCH_BYTES) {
         const piece = chunk.subarray(at, at + STRETCH_BYTES);
-        this.#take(piece);
-        if (this.#openBytes > MAX_OPEN_BYTES) await this.#giveUp();
+        stream.take(this.#batch, piece);
+        if (stream.isStuck) await this.#giveUp();
         if (this.#batch.sizeBytes + REFUSAL_BYTES * this.#refusals.length >= this.#parts.writer.maxBatchBytes) {
           await shared.inTime(this.#writing);
           this.#send();
@@ -87,31 +81,10 @@ export class BodyWrite {
         stretchBytes = 0;
         await yieldTurn(this.#parts.host.clock);
       }
-    this.#parser.parseAll(this.#batch, concatBytes(this.#open));
+    stream.end(this.#batch);
     this.#send();
     await shared.inTime(this.#writing);
     return this.#report;
-  }
-
-  /** Copies only the line that spans two pieces, unless it has a line break in a string. */
-  #take(piece: Uint8Array): void {
-    const cut = this.#openBytes === 0 ? 0 : piece.indexOf(LF) + 1;
-    if (cut > 0) this.#parse(piece.subarray(0, cut));
-    this.#parse(piece.subarray(cut));
-  }
-
-  #parse(bytes: Uint8Array): void {
-    if (bytes.length === 0) return;
-    this.#open.push(bytes);
-    this.#openBytes += bytes.length;
-    const isDue = this.#openBytes >= this.#retryBytes && bytes.includes(LF);
-    // Many small chunks are joined, because each takes far more memory than its bytes.
-    if (!isDue && this.#openBytes <= MAX_OPEN_BYTES && this.#open.length < 1024) return;
-    const all = this.#open.length === 1 ? bytes : concatBytes(this.#open);
-    const rest = all.subarray(this.#parser.parse(this.#batch, all));
-    this.#open = rest.length === 0 ? [] : [rest];
-    this.#openBytes = rest.length;
-    this.#retryBytes = rest.includes(LF) ? 2 * rest.length : 0;
   }
 
   /** Writes the lines before one that does not end, and throws. */

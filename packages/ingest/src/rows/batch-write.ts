@@ -30,7 +30,7 @@ import {
   seriesTypeOf,
   tabletBatches,
 } from "@ringtide/tsfile";
-import { DeviceValues, type Reason, type Refusal } from "./device-values.ts";
+import { DeviceValues, halvesOf, type Reason, type Refusal } from "./device-values.ts";
 import type { RowBatch } from "./row-batch.ts";
 
 /** The types of a device's series that leaders have reported, for groups without a replica on this node. */
@@ -227,25 +227,19 @@ export class BatchWrite {
 
   /** Finds the values that caused an error, and writes the others. */
   async #recover(devices: readonly DeviceValues[], error: RingtideError, round: number): Promise<void> {
-    const { code, message } = error;
+    const { code } = error;
     if ((code === "TYPE_MISMATCH" || code === "VALUE_OUT_OF_RANGE") && round < MAX_TYPE_ROUNDS) {
       this.#trustsReplicas = true;
       // An error that names no series means that one was created concurrently. The next attempt names it.
       if (this.#learn(devices, error) || round === 0) return this.#write(devices, round + 1);
     }
     if (code === "PATH_NOT_FOUND" && this.#refuseMissing(devices)) return this.#write(devices, round);
-    const [values] = devices;
-    if (values === undefined || devices.length > 1) {
-      const middle = devices.length >>> 1;
-      return allEnded([this.#write(devices.slice(0, middle), 0), this.#write(devices.slice(middle), 0)]);
-    }
-    if (code === "TABLET_TOO_LARGE" && values.rows.length > 1) {
-      for (const half of values.halves()) await this.#write([half], 0);
-      return;
-    }
-    const named = values.measurements.find((name) => `${message} `.includes(`${values.device}.${name} `));
-    if (named === undefined || !values.judge(named, error)) values.refuseAll(error);
-    return this.#write(devices, 0);
+    const halves = halvesOf(devices);
+    if (halves !== undefined) return allEnded(halves.map((half) => this.#write(half, 0)));
+    const values = devices[0] as DeviceValues;
+    const pieces = (code === "TABLET_TOO_LARGE" ? values.splitRows() : undefined) ?? values.splitFields();
+    if (pieces === undefined) values.refuseAll(error);
+    for (const piece of pieces ?? [values]) await this.#write([piece], 0);
   }
 
   /** Records the types that an error reports. Returns true if one was new. */

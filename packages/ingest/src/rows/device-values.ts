@@ -50,6 +50,9 @@ export interface Hints {
 /** If a block would have more than this many cells per value, each field gets its own block. */
 const MAX_SPARSENESS = 16;
 
+/** The verdict on a field that another part of a split device sends or reports. */
+const ELSEWHERE: Reason = { code: "INTERNAL", message: "" };
+
 /** The rows of one device in a batch, and the types in which their values are sent. */
 export class DeviceValues {
   readonly device: string;
@@ -75,15 +78,28 @@ export class DeviceValues {
     if (layouts.at(-1) !== layout && !layouts.includes(layout, -8)) layouts.push(layout);
   }
 
-  /** Splits the rows into earlier and later ones. */
-  halves(): readonly DeviceValues[] {
-    const middle = this.rows.length >>> 1;
-    return [this.rows.slice(0, middle), this.rows.slice(middle)].map((rows) => {
-      const half = new DeviceValues(this.#batch, this.device);
-      for (const row of rows) half.add(row);
-      half.#judged = new Map(this.#judged);
-      return half;
+  /** Splits the values by rows into earlier and later ones. Returns undefined for a single row. */
+  splitRows(): readonly DeviceValues[] | undefined {
+    return halvesOf(this.rows)?.map((rows) => this.#copy(rows));
+  }
+
+  /** Splits the values by fields. Returns undefined if only one field is left to send. */
+  splitFields(): readonly DeviceValues[] | undefined {
+    const sent = this.measurements.filter((name) => typeof this.#judged?.get(name) !== "object");
+    return halvesOf(sent)?.map((names, half) => {
+      const copy = this.#copy(this.rows);
+      const own = new Set(names);
+      // The first half also reports the fields that were refused before.
+      for (const name of half === 0 ? sent : this.measurements) if (!own.has(name)) copy.#judged?.set(name, ELSEWHERE);
+      return copy;
     });
+  }
+
+  #copy(rows: readonly number[]): DeviceValues {
+    const copy = new DeviceValues(this.#batch, this.device);
+    for (const row of rows) copy.add(row);
+    copy.#judged = new Map(this.#judged);
+    return copy;
   }
 
   get measurements(): readonly string[] {
@@ -250,6 +266,7 @@ export class DeviceValues {
     let points = 0;
     for (const { name, cells, places } of this.#allFields()) {
       const verdict = this.#verdicts.get(name) as Verdict;
+      if (verdict === ELSEWHERE) continue;
       cells.forEach((cell, i) => {
         if (this.#fits(cell, verdict)) points++;
         else {
@@ -281,4 +298,9 @@ function fitting(layout: Layout, given: readonly Value[], verdicts: ReadonlyMap<
     kept.values.push(value);
   });
   return kept;
+}
+
+export function halvesOf<T>(items: readonly T[]): readonly (readonly T[])[] | undefined {
+  const middle = items.length >>> 1;
+  return middle === 0 ? undefined : [items.slice(0, middle), items.slice(middle)];
 }
