@@ -78,6 +78,11 @@ export class NameCache {
     return input.getInt32(at + last, true) === own.getInt32(offset + last, true);
   }
 
+  /** Like `isAt`, for input that has not been scanned. A line break in a name needs a scan, which counts it. */
+  isExpectedAt(name: Name, input: DataView, at: number, end: number): boolean {
+    return !name.hasLineBreak && this.isAt(name, input, at, end);
+  }
+
   /** Returns the name that probably has this hash. Check it with `isAt`. */
   candidate(scope: Name["scope"], hash: number): Name | undefined {
     const name = this.#byHash.get(hash);

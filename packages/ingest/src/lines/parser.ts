@@ -58,7 +58,7 @@ export class LineParser {
   #isLast = false;
   /** Why the current line is BAD. */
   #reason = malformed("");
-  /** What `#name` or `#fields` has found. */
+  /** What `#scanName` or `#fields` has found. */
   #found: Name | undefined;
   #fieldCount = 0;
 
@@ -89,7 +89,8 @@ export class LineParser {
     // Every scan stops at a line feed, so it needs no other check of its position.
     const end = bytes.lastIndexOf(LF) + 1;
     if (end === 0) return 0;
-    this.#bytes = bytes;
+    // The loops are faster if they never see a subclass, such as Buffer.
+    this.#bytes = new Uint8Array(bytes.buffer, bytes.byteOffset, end);
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, end);
     this.#end = end;
     let at = this.line === 1 && bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0;
@@ -127,7 +128,7 @@ export class LineParser {
     if (bytes[start] === HASH) return bytes.indexOf(LF, start) + 1;
     const afterKey = this.#seriesKey(start);
     if (afterKey < 0) return afterKey;
-    const key = this.#found as Name;
+    const key = this.#cache.lastKey as Name;
     const afterFields = this.#fields(batch, key, skipBlanks(bytes, afterKey));
     if (afterFields < 0) return afterFields;
     const timeStart = skipBlanks(bytes, afterFields);
@@ -150,13 +151,18 @@ export class LineParser {
     return lineEnd + 1;
   }
 
+  /** Leaves the key in the cache's `lastKey`. */
   #seriesKey(at: number): number {
     const cache = this.#cache;
     cache.trim();
     const { database } = this.#options;
     const last = cache.lastKey;
     const expected = last?.next;
-    const next = this.#name(database, expected?.scope === database ? expected : undefined, at);
+    if (expected?.scope === database && cache.isExpectedAt(expected, this.#view, at, this.#end)) {
+      cache.lastKey = expected;
+      return at + expected.length;
+    }
+    const next = this.#scanName(database, at);
     if (next < 0) return next;
     if (last !== undefined) last.next = this.#found;
     cache.lastKey = this.#found;
@@ -166,19 +172,29 @@ export class LineParser {
   /** Adds the values of a line, and leaves its last field in `#found`. */
   #fields(batch: RowBatch, key: Name, from: number): number {
     const bytes = this.#bytes;
+    const view = this.#view;
+    const end = this.#end;
+    const cache = this.#cache;
     const values = this.#values;
     let field: Name | undefined;
     let at = from;
     for (let count = 0; count < MAX_FIELDS; at++) {
-      at = this.#name(field, field === undefined ? key.firstField : field.next, at);
-      if (at < 0) return at;
-      if (field === undefined) key.firstField = this.#found;
-      else field.next = this.#found;
-      field = this.#found as Name;
-      at = values.read(batch, bytes, at, this.#end);
+      const expected: Name | undefined = field === undefined ? key.firstField : field.next;
+      if (expected !== undefined && cache.isExpectedAt(expected, view, at, end)) {
+        at += expected.length;
+        field = expected;
+      } else {
+        at = this.#scanName(field, at);
+        if (at < 0) return at;
+        if (field === undefined) key.firstField = this.#found;
+        else field.next = this.#found;
+        field = this.#found as Name;
+      }
+      at = values.read(batch, bytes, at, end);
       if (at < 0) return at === BAD ? this.#fail(malformed(`field ${shown(field.text)}: ${values.problem}`)) : at;
       types[count++] = values.type;
       if (bytes[at] === COMMA) continue;
+      this.#found = field;
       this.#fieldCount = count;
       return at;
     }
@@ -186,13 +202,6 @@ export class LineParser {
   }
 
   /** Reads a series key if `scope` is a database, and otherwise a field key. Returns the position after its delimiter. */
-  #name(scope: Name["scope"], expected: Name | undefined, at: number): number {
-    if (expected === undefined || expected.hasLineBreak || !this.#cache.isAt(expected, this.#view, at, this.#end))
-      return this.#scanName(scope, at);
-    this.#found = expected;
-    return at + expected.length;
-  }
-
   #scanName(scope: Name["scope"], from: number): number {
     const bytes = this.#bytes;
     const isKey = typeof scope === "string";

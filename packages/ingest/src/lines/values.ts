@@ -15,6 +15,7 @@ const SUFFIX_U = 0x75;
 const POWERS_OF_TEN = Float64Array.from({ length: 23 }, (_, power) => Number(`1e${power}`));
 /** Below this, one more digit still gives a safe integer. */
 const MAX_HEAD = 9e14;
+const INT32_DIGITS = 9;
 const MAX_TAIL_DIGITS = 5;
 /** InfluxDB takes longer numbers only if they are padded with zeros. */
 const MAX_INTEGER_BYTES = 64;
@@ -34,6 +35,24 @@ export class ValueReader {
 
   /** Adds one value. Returns the position after it, BAD, or INCOMPLETE for a string that is still open at `end`. */
   read(batch: RowBatch, bytes: Uint8Array, from: number, end: number): number {
+    // Most values are short unsigned decimals. This part is small enough to be inlined, and stays in 32-bit integers.
+    let at = from;
+    let point = -1;
+    let digits = 0;
+    let byte = bytes[at] as number;
+    for (; ; byte = bytes[++at] as number) {
+      if ((byte - 0x30) >>> 0 < 10) digits = (Math.imul(digits, 10) + byte - 0x30) | 0;
+      else if (byte === 0x2e && point < 0 && at > from) point = at + 1;
+      else break;
+    }
+    if ((byte !== 0x2c && byte !== 0x20) || at === from || at - from > INT32_DIGITS)
+      return this.#number(batch, bytes, from, end);
+    this.type = DataType.DOUBLE;
+    batch.addDouble(point < 0 ? digits : digits / (POWERS_OF_TEN[at - point] as number));
+    return at;
+  }
+
+  #number(batch: RowBatch, bytes: Uint8Array, from: number, end: number): number {
     const isNegative = bytes[from] === MINUS;
     const first = isNegative ? from + 1 : from;
     let at = first;

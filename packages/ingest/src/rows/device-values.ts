@@ -169,18 +169,11 @@ export class DeviceValues {
   }
 
   #allFields(): readonly Field[] {
-    this.#fields ??= this.#layouts.length === 1 ? this.#uniformFields() : this.#mixedFields();
+    this.#fields ??= this.#findFields();
     return this.#fields;
   }
 
-  #uniformFields(): readonly Field[] {
-    const { starts } = this.#batch;
-    const places = this.rows.map((_, place) => place);
-    const firsts = this.rows.map((row) => starts[row] as number);
-    return this.measurements.map((name, i) => ({ name, places, cells: firsts.map((first) => first + i) }));
-  }
-
-  #mixedFields(): readonly Field[] {
+  #findFields(): readonly Field[] {
     const { starts, layouts } = this.#batch;
     const fields = new Map(this.measurements.map((name): [string, Field] => [name, { name, cells: [], places: [] }]));
     this.rows.forEach((row, place) => {
@@ -213,11 +206,22 @@ export class DeviceValues {
 
   /** Returns the values as tablets. A series is in only one of them, so their order does not matter. */
   asTablets(): readonly DeviceRows[] {
+    if (this.#verdicts === undefined && this.#layouts.length === 1 && this.measurements.length <= MAX_BLOCK_COLUMNS)
+      return [this.#uniformTablet()];
     const fields = this.#allFields().flatMap((field) => this.#fittingPart(field));
     const values = fields.reduce((sum, { cells }) => sum + cells.length, 0);
     if (values === 0) return [];
     const isDense = fields.length * this.rows.length <= MAX_SPARSENESS * values && fields.length <= MAX_BLOCK_COLUMNS;
     return isDense ? [this.#tablet(fields)] : fields.map((field) => this.#tablet([field]));
+  }
+
+  /** The usual case needs no list of cells per field. */
+  #uniformTablet(): DeviceRows {
+    const batch = this.#batch;
+    const { measurements, types } = this.#layouts[0] as Layout;
+    const starts = this.rows.map((row) => batch.starts[row] as number);
+    const times = batch.column(DataType.INT64, starts, types.length).values as BigInt64Array;
+    return { device: this.device, measurements, times, columns: types.map((type, i) => batch.column(type, starts, i)) };
   }
 
   #fittingPart(field: Field): readonly Field[] {

@@ -171,11 +171,11 @@ export class RowBatch {
     return utf8.decode(this.#texts.subarray(this.#words[2 * cell], this.#words[2 * cell + 1]));
   }
 
-  /** Gathers cells of one type into a column. A negative cell stands for a row without a value. */
-  column(type: FieldType, cells: readonly number[]): Column {
-    const words = this.#words;
+  /** Gathers the values at `offset` from each cell, which are of one type. -1 stands for a row without a value. */
+  column(type: FieldType, cells: readonly number[], offset = 0): Column {
+    const words = this.#words.subarray(2 * offset);
     const present = presenceOf(cells);
-    if (type === DataType.TEXT) return { type, values: this.#textColumn(cells), present };
+    if (type === DataType.TEXT) return { type, values: this.#textColumn(words, cells), present };
     if (type === DataType.BOOLEAN)
       return {
         type,
@@ -193,9 +193,12 @@ export class RowBatch {
     return { type, values, present } as Column;
   }
 
-  #textColumn(cells: readonly number[]): { readonly offsets: Uint32Array; readonly bytes: Uint8Array } {
-    const startOf = (cell: number): number => (cell < 0 ? 0 : (this.#words[2 * cell] as number));
-    const endOf = (cell: number): number => (cell < 0 ? 0 : (this.#words[2 * cell + 1] as number));
+  #textColumn(
+    words: Int32Array,
+    cells: readonly number[],
+  ): { readonly offsets: Uint32Array; readonly bytes: Uint8Array } {
+    const startOf = (cell: number): number => (cell < 0 ? 0 : (words[2 * cell] as number));
+    const endOf = (cell: number): number => (cell < 0 ? 0 : (words[2 * cell + 1] as number));
     const offsets = new Uint32Array(cells.length + 1);
     cells.forEach((cell, i) => {
       offsets[i + 1] = (offsets[i] as number) + endOf(cell) - startOf(cell);
