@@ -135,6 +135,11 @@ const ORDERS: readonly OperatorCommand[] = [
 const REQUESTS: readonly (readonly [name: string, path: string, body?: string])[] = [
   ["GET /sql: SELECT", `/sql?q=${encodeURIComponent(STATEMENTS.select)}`],
   ["POST /sql: INSERT", "/sql", STATEMENTS.insert],
+  ["POST /write", "/write?db=lines", "m v=1"],
+  ["POST /api/v2/write", "/api/v2/write?bucket=lines", "m v=1"],
+  ["POST /api/v3/write_lp", "/api/v3/write_lp?db=lines", "m v=1"],
+  ["POST /query: CREATE DATABASE", "/query", "q=CREATE+DATABASE+lines"],
+  ["GET /query: SHOW DATABASES", "/query?q=SHOW+DATABASES"],
 ];
 
 async function rowsOfRoutes(): Promise<string[][]> {
