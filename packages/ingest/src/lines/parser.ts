@@ -33,8 +33,8 @@ export interface ParserOptions {
   readonly database: string;
   readonly unit: TimeUnit;
   readonly precision: Precision;
-  /** The cluster's time, for lines without a timestamp. If it is undefined, they are skipped and counted. */
-  readonly now: bigint | undefined;
+  /** The cluster's time, for lines without a timestamp. A function may return undefined to skip a line. */
+  readonly now: bigint | ((device: string) => bigint | undefined);
   readonly refuse: (refusal: LineRefusal) => void;
 }
 
@@ -42,13 +42,12 @@ export interface ParserOptions {
 export class LineParser {
   /** The number of the next line. Line breaks in strings count, as in an editor. */
   line = 1;
-  untimedLines = 0;
   readonly #cache: NameCache;
   readonly #options: ParserOptions;
   readonly #seed: number;
   readonly #times: TimeReader;
   readonly #values = new ValueReader();
-  #now: bigint | undefined;
+  readonly #now: (device: string) => bigint | undefined;
   #origin: number | undefined;
   readonly #truncated = { count: 0, example: "" };
   readonly #skipped = { count: 0, example: "" };
@@ -67,14 +66,13 @@ export class LineParser {
     this.#options = options;
     this.#seed = murmur3(options.database, 0) | 0;
     this.#times = new TimeReader(options.unit, options.precision);
-    this.restart(options.now, undefined);
+    const now = typeof options.now === "bigint" ? this.#times.rounded(options.now) : options.now;
+    this.#now = typeof now === "bigint" ? () => now : now;
   }
 
   /** Begins another message. `origin` replaces the line number as the origin of its rows and refusals. */
-  restart(now: bigint | undefined, origin: number | undefined): void {
+  restart(origin: number): void {
     this.line = 1;
-    this.untimedLines = 0;
-    this.#now = now === undefined ? undefined : this.#times.rounded(now);
     this.#origin = origin;
   }
 
@@ -140,12 +138,10 @@ export class LineParser {
       return this.#fail(malformed("bad timestamp: expected an integer after the fields, and nothing after it"));
     if (lineEnd - from > MAX_LINE_BYTES) return this.#fail(LINE_TOO_LONG);
     const hasTime = timeEnd > timeStart;
-    const time = hasTime ? this.#times.read(bytes, timeStart, timeEnd) : this.#now;
+    const time = hasTime ? this.#times.read(bytes, timeStart, timeEnd) : this.#now(key.text);
     if (time === undefined && hasTime) return this.#fail(timeOutOfRange(this.#options.unit));
-    if (time === undefined) {
-      this.untimedLines++;
-      batch.dropRow();
-    } else if (!this.#endRow(batch, key.text, time)) return BAD;
+    if (time === undefined) batch.dropRow();
+    else if (!this.#endRow(batch, key.text, time)) return BAD;
     if (hasTime && this.#times.wasTruncated && this.#truncated.count++ === 0)
       this.#truncated.example = `${key.text}: time ${textOf(bytes, timeStart, timeEnd)} is stored as ${time} ${this.#options.precision}`;
     return lineEnd + 1;

@@ -1,4 +1,4 @@
-import { ByteCache, type ErrorCode, RingtideError } from "@ringtide/common";
+import { asRingtideError, ByteCache, type ErrorCode, RingtideError } from "@ringtide/common";
 import type { Adjustment, ProtocolCounts } from "@ringtide/session";
 import { DataType } from "@ringtide/tsfile";
 import type { Reason } from "../rows/device-values.ts";
@@ -13,8 +13,6 @@ export interface Reading {
   readonly topic: string;
   readonly isRetained: boolean;
   readonly into: Gathering;
-  /** Returns the cluster's time. */
-  readonly now: () => bigint;
   /** The keys and elements read so far, at all depths. */
   names: number;
   badElements: number;
@@ -23,6 +21,17 @@ export interface Reading {
 /** Rejects the message, or a part of it, and names its topic. */
 export function refuse({ topic, into }: Reading, { code, message }: Reason): void {
   into.refuse({ code, message: `topic ${topic.slice(0, 100)}: ${message}` });
+}
+
+const MAX_BAD_ELEMENTS = 100;
+const REST_UNREAD = "; the rest of the message was not read";
+
+/** Rejects one element, row or line for an error, so that the others are written. Throws if it is one too many. */
+export function refuseElement(reading: Reading, thrown: unknown): void {
+  const { code, message } = asRingtideError(thrown);
+  // An error takes a few microseconds, and one message may have 100,000 elements.
+  if (++reading.badElements <= MAX_BAD_ELEMENTS && code !== "TABLET_TOO_LARGE") refuse(reading, { code, message });
+  else throw message.endsWith(REST_UNREAD) ? thrown : new RingtideError(code, message + REST_UNREAD);
 }
 
 interface Events {
@@ -114,6 +123,9 @@ export class Layouts {
 
   #create(key: string, names: readonly string[], types: readonly FieldType[]): Layout {
     const nodes = names.map((name) => this.#nodeOf(name));
+    // Log entries would store the name without it.
+    if (nodes.some((node) => node.startsWith("\uFEFF")))
+      throw new RingtideError("PATH_INVALID", "the name of a measurement cannot begin with a byte order mark");
     if (new Set(nodes).size < nodes.length) throw new RingtideError("TABLET_SHAPE", "a measurement is listed twice");
     const layout = layoutFor(nodes, types);
     this.#known.put(key, layout, 2 * key.length + 48 * nodes.length);

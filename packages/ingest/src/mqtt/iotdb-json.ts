@@ -2,7 +2,8 @@ import { ByteCache, isNode, MAX_PATH_LENGTH, quotedNode, RingtideError, splitPat
 import type { ServingNode } from "@ringtide/session";
 import { ownPath } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
-import { type Gathering, Layouts, type Reading, type Scalar } from "./gathering.ts";
+import type { Arrivals } from "./arrivals.ts";
+import { type Gathering, Layouts, type Reading, refuseElement, type Scalar } from "./gathering.ts";
 import { MAX_NAMES } from "./message.ts";
 import { isObject, isScalar, type JsonObject, valueOfText } from "./values.ts";
 
@@ -20,14 +21,17 @@ export function isIotdbMessage(json: unknown): json is IotdbMessage {
 /** Reads the JSON of IoTDB's MQTT service, which names its device itself. */
 export class IotdbJson {
   readonly #node: ServingNode;
+  readonly #arrivals: Arrivals;
   readonly #devices = new ByteCache<string>(DEVICE_BYTES);
   readonly #layouts = new Layouts((name) => this.#nodeOf(name));
 
-  constructor(node: ServingNode) {
+  constructor(node: ServingNode, arrivals: Arrivals) {
     this.#node = node;
+    this.#arrivals = arrivals;
   }
 
-  read(json: IotdbMessage, { into, isRetained, now }: Reading): void {
+  read(json: IotdbMessage, reading: Reading): void {
+    const { into } = reading;
     const device = this.#deviceOf(json.device);
     const { measurements, timestamp, timestamps, values } = json;
     if (measurements.length > MAX_NAMES || !measurements.every((name) => typeof name === "string"))
@@ -36,10 +40,15 @@ export class IotdbJson {
       if (!Array.isArray(timestamps) || !Array.isArray(values) || values.length !== timestamps.length)
         throw misshapen(device, `"values" must have an array for each element of "timestamps"`);
       for (const [i, time] of timestamps.entries())
-        this.#addRow(device, measurements, values[i], ticksOf(device, time), into);
-    } else if (timestamp !== undefined) this.#addRow(device, measurements, values, ticksOf(device, timestamp), into);
-    else if (isRetained) into.adjusted("retainedSkipped", 1, device);
-    else this.#addRow(device, measurements, values, now(), into);
+        try {
+          this.#addRow(device, measurements, values[i], ticksOf(device, time), into);
+        } catch (thrown) {
+          refuseElement(reading, thrown);
+        }
+      return;
+    }
+    const time = timestamp === undefined ? this.#arrivals.next(device, reading) : ticksOf(device, timestamp);
+    if (time !== undefined) this.#addRow(device, measurements, values, time, into);
   }
 
   #addRow(device: string, names: readonly string[], given: unknown, time: number | bigint, into: Gathering): void {

@@ -1,7 +1,8 @@
 import type { Precision } from "@ringtide/common";
 import { NameCache } from "../lines/name-cache.ts";
 import { LineParser } from "../lines/parser.ts";
-import { type Reading, refuse } from "./gathering.ts";
+import type { Arrivals } from "./arrivals.ts";
+import { type Reading, refuse, refuseElement } from "./gathering.ts";
 import { DATABASE } from "./message.ts";
 
 /** Matches comments, and then a measurement with its tags and the key of a field. */
@@ -17,27 +18,43 @@ export function isLineProtocol(text: string): boolean {
 /** Reads payloads in line protocol. Most have one line, so they share a parser and a buffer. */
 export class LinePayloads {
   readonly #parser: LineParser;
+  readonly #arrivals: Arrivals;
+  /** The arrival times of the current message, by device. Its lines may be fields of one row. */
+  readonly #times = new Map<string, bigint>();
   #buffer = new Uint8Array(0);
   #reading: Reading | undefined;
 
-  constructor(precision: Precision) {
+  constructor(precision: Precision, arrivals: Arrivals) {
+    this.#arrivals = arrivals;
     this.#parser = new LineParser(new NameCache(), {
       database: DATABASE,
       unit: "auto",
       precision,
-      now: undefined,
+      now: (device) => this.#arrivalOf(device),
       refuse: (reason) => refuse(this.#reading as Reading, reason),
     });
   }
 
   read(payload: Uint8Array, reading: Reading): void {
-    const { topic, isRetained, into, now } = reading;
+    const { into } = reading;
     const parser = this.#parser;
     this.#reading = reading;
-    parser.restart(isRetained ? undefined : now(), into.origin);
+    if (this.#times.size > 0) this.#times.clear();
+    parser.restart(into.origin);
     parser.parseAll(into.batch, this.#withLineFeed(payload));
-    into.adjusted("retainedSkipped", parser.untimedLines, topic);
     parser.countAdjustments({ adjusted: (_, how, count, example) => into.adjusted(how, count, example) }, "mqtt");
+  }
+
+  #arrivalOf(device: string): bigint | undefined {
+    const reading = this.#reading as Reading;
+    try {
+      const time = this.#times.get(device) ?? this.#arrivals.next(device, reading);
+      if (time !== undefined) this.#times.set(device, time);
+      return time;
+    } catch (thrown) {
+      refuseElement(reading, thrown);
+      return undefined;
+    }
   }
 
   /** The parser would allocate a copy for this. */

@@ -1,6 +1,7 @@
 import { asRingtideError, type Config, RingtideError } from "@ringtide/common";
 import type { ServingNode } from "@ringtide/session";
-import { type Gathering, type Reading, refuse } from "./gathering.ts";
+import { Arrivals } from "./arrivals.ts";
+import { type Gathering, type Reading, refuse, refuseElement } from "./gathering.ts";
 import { IotdbJson, isIotdbMessage } from "./iotdb-json.ts";
 import { isLineProtocol, LinePayloads } from "./line-payloads.ts";
 import type { Message } from "./message.ts";
@@ -10,30 +11,29 @@ import { isObject, parseJson, valueOfText } from "./values.ts";
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
 /** What firmware sends for a sensor without a reading. Stored as text, it would fix the type of a new series. */
 const NO_VALUE = /^(?:|null|none|[+-]?(?:nan|inf|infinity)|unknown|unavailable)$/i;
-const MAX_BAD_ELEMENTS = 100;
 
 /** Recognizes the format of each payload, and converts it to rows. */
 export class Payloads {
   readonly #iotdb: IotdbJson;
   readonly #topics: TopicValues;
   readonly #lines: LinePayloads;
-  readonly #now: () => bigint;
 
   constructor(node: ServingNode, config: Config) {
-    this.#now = () => node.cluster.time.nowTicks();
-    this.#lines = new LinePayloads(config.timestampPrecision);
-    this.#iotdb = new IotdbJson(node);
-    this.#topics = new TopicValues(config.timestampPrecision, config.timeZone);
+    const arrivals = new Arrivals(config.timestampPrecision, () => node.cluster.time.nowTicks());
+    this.#lines = new LinePayloads(config.timestampPrecision, arrivals);
+    this.#iotdb = new IotdbJson(node, arrivals);
+    this.#topics = new TopicValues(config.timestampPrecision, config.timeZone, arrivals);
   }
 
   /** Adds the rows of the gathering's latest message, or rejects it there. */
-  read({ topic, payload, isRetained }: Message, into: Gathering): void {
+  read({ topic, payload: sent, isRetained }: Message, into: Gathering): void {
     if (topic.startsWith("$")) {
       into.adjusted("systemTopicSkipped", 1, topic);
       return;
     }
-    const reading: Reading = { topic, isRetained, into, now: this.#now, names: 0, badElements: 0 };
+    const reading: Reading = { topic, isRetained, into, names: 0, badElements: 0 };
     try {
+      const payload = withoutTerminator(sent);
       const text = textOf(payload);
       const first = text[0];
       if (first === "{" || first === "[" || first === '"') this.#readJson(parseJson(text, payload), reading);
@@ -58,13 +58,14 @@ export class Payloads {
     try {
       this.#readJson(element, reading);
     } catch (thrown) {
-      const { code, message } = asRingtideError(thrown);
-      // An error takes a few microseconds, and one message may have 100,000 elements.
-      if (++reading.badElements > MAX_BAD_ELEMENTS || code === "TABLET_TOO_LARGE")
-        throw new RingtideError(code, `${message}; the rest of the array was not read`);
-      refuse(reading, { code, message });
+      refuseElement(reading, thrown);
     }
   }
+}
+
+/** Firmware often sends a C string with its null characters. Stored as text, it would fix the type of a new series. */
+function withoutTerminator(payload: Uint8Array): Uint8Array {
+  return payload.at(-1) === 0 ? payload.subarray(0, payload.findLastIndex((byte) => byte !== 0) + 1) : payload;
 }
 
 function textOf(payload: Uint8Array): string {

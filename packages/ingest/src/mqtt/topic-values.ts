@@ -1,5 +1,6 @@
-import { ByteCache, MAX_PATH_LENGTH, type Precision, plainNode, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { ByteCache, MAX_PATH_LENGTH, type Precision, plainNode, RingtideError } from "@ringtide/common";
 import { pathTooLong } from "../rows/batch-write.ts";
+import type { Arrivals } from "./arrivals.ts";
 import { Layouts, type Reading, type Scalar } from "./gathering.ts";
 import { DATABASE, MAX_NAMES } from "./message.ts";
 import { isObject, isScalar, type JsonObject, TimeReader } from "./values.ts";
@@ -9,17 +10,12 @@ const TIME_KEYS = ["time", "timestamp", "Time", "Timestamp"] as const;
 /** Each element of an array is a series. A longer array is more likely a list than a few channels. */
 const MAX_ELEMENTS = 16;
 const MAX_DEPTH = 8;
-/** How far the times given to a burst of messages may run ahead of the clock. */
-const MAX_AHEAD_MS = 10_000n;
 
 interface Topic {
   readonly path: string;
   /** The path without its last node, and the last level: the device and measurement of a bare value. */
   readonly parent: string;
   readonly names: readonly [string];
-  /** When the latest message without a time arrived, and the time that it was given. */
-  arrived: bigint;
-  given: bigint;
 }
 
 /** Reads the payloads whose series are named by their topic: JSON objects and bare values. */
@@ -27,16 +23,16 @@ export class TopicValues {
   readonly #topics = new ByteCache<Topic>(TOPIC_BYTES);
   readonly #layouts = new Layouts(nodeOf);
   readonly #times: TimeReader;
-  readonly #precision: Precision;
+  readonly #arrivals: Arrivals;
 
-  constructor(precision: Precision, zone: string) {
+  constructor(precision: Precision, zone: string, arrivals: Arrivals) {
     this.#times = new TimeReader(precision, zone);
-    this.#precision = precision;
+    this.#arrivals = arrivals;
   }
 
   readValue(value: unknown, reading: Reading): void {
     const topic = this.#topicOf(reading.topic);
-    const time = this.#arrival(topic, reading);
+    const time = this.#arrivals.next(topic.path, reading);
     if (time === undefined) return;
     if (isScalar(value)) reading.into.addRow(topic.parent, this.#layouts.of(topic.names, [value]), [value], time);
     else this.#addMembers(topic.parent, { [topic.names[0]]: value }, undefined, time, reading, 0);
@@ -46,7 +42,7 @@ export class TopicValues {
     const topic = this.#topicOf(reading.topic);
     const timeKey = TIME_KEYS.find((key) => json[key] !== undefined);
     const own = timeKey === undefined ? undefined : this.#times.read(json[timeKey], topic.path, reading.into);
-    const time = own ?? this.#arrival(topic, reading);
+    const time = own ?? this.#arrivals.next(topic.path, reading);
     if (time === undefined) return;
     if (own === undefined && timeKey !== undefined)
       reading.into.adjusted(
@@ -87,28 +83,6 @@ export class TopicValues {
     if (values.length > 0) into.addRow(device, this.#layouts.of(names, values), values, time);
   }
 
-  /**
-   * Returns the time for a message without one, or undefined to skip it. Messages of one topic get distinct times,
-   * because a burst, such as the backlog of a bridge, would otherwise overwrite itself.
-   */
-  #arrival(topic: Topic, { into, isRetained, now }: Reading): bigint | undefined {
-    if (isRetained) {
-      into.adjusted("retainedSkipped", 1, topic.path);
-      return undefined;
-    }
-    const arrived = now();
-    const isTaken = arrived <= topic.given && arrived >= topic.arrived;
-    if (isTaken && topic.given - arrived >= MAX_AHEAD_MS * TICKS_PER_MS[this.#precision])
-      throw new RingtideError(
-        "TIME_OUT_OF_RANGE",
-        `${topic.path} gets more than one message per ${this.#precision}: put a time into each message`,
-      );
-    if (isTaken) into.adjusted("timeShifted", 1, topic.path);
-    topic.arrived = arrived;
-    topic.given = isTaken ? topic.given + 1n : arrived;
-    return topic.given;
-  }
-
   #topicOf(name: string): Topic {
     const known = this.#topics.get(name);
     if (known !== undefined) return known;
@@ -116,7 +90,7 @@ export class TopicValues {
     const levels = name.split("/");
     const last = levels.pop() as string;
     const parent = [DATABASE, ...levels.map(plainNode)].join(".");
-    const topic: Topic = { path: `${parent}.${plainNode(last)}`, parent, names: [last], arrived: 0n, given: 0n };
+    const topic: Topic = { path: `${parent}.${plainNode(last)}`, parent, names: [last] };
     this.#topics.put(name, topic, 256 + 4 * topic.path.length);
     return topic;
   }

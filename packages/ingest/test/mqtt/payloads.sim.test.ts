@@ -72,7 +72,15 @@ describe("IoTDB's JSON", () => {
     });
   });
 
+  it("writes the rows after a bad one", async () => {
+    const rows = { timestamps: [1, "noon", 3, 4], values: [[1], [2], [], [4]] };
+    expect(await send("any", { device: "root.io.rows", measurements: ["a"], ...rows })).toMatch(/integer/);
+    expect(await node.values("root.io.rows")).toEqual({ a: [1, 4] });
+    expect(counts()).toEqual({ TABLET_SHAPE: 2 });
+  });
+
   it.each([
+    [{ measurements: ["\uFEFFa"] }, /byte order mark/],
     [{ device: "plant.d" }, /not a valid path/],
     [{ device: "root" }, /storage group/],
     [{ measurements: ["a", "a"], values: [1, 2] }, /twice/],
@@ -165,6 +173,12 @@ it("a bare value is a number, a boolean or a text, and a missing reading fixes n
   expect((await node.sql("SELECT top FROM root.mqtt")).rows).toHaveLength(1);
 });
 
+it("a payload may end with the null character of a C string", async () => {
+  for (const payload of ["21.5\0", "22\r\n\0\0"]) await send("c/v", payload);
+  await send("c", '{"w":23}\0');
+  expect(await node.values("root.mqtt.c")).toEqual({ v: [21.5, 22], w: [23] });
+});
+
 it("any topic and key has a path", async () => {
   await send('names//a.b/50%/x:y/🌡/say "hi"', { "a=b\nc": "🙂\n", "": 1, ["__proto__"]: 2 });
   const device = '%."a.b".50%25.x%3Ay."🌡"."say ""hi"""';
@@ -194,6 +208,22 @@ it("a burst without times keeps every message, until it is 10 s ahead of the clo
 });
 
 it.each([
+  ["lines", (v: number) => `backlog,format=lines v=${v}`],
+  ["iotdb", (v: number) => `{"device":"root.mqtt.backlog.format:iotdb","measurements":["v"],"values":[${v}]}`],
+])("a backlog without times keeps every message in the format %s", async (format, payloadOf) => {
+  client.send(...[1, 2, 3].map((v) => publish(`topic${v}`, payloadOf(v), { messageId: v })));
+  await client.take(3);
+  expect(await node.values(`root.mqtt.backlog.format:${format}`)).toEqual({ v: [1, 2, 3] });
+  expect(counts()).toEqual({ timeShifted: 2 });
+});
+
+it("the lines of one message share their arrival time", async () => {
+  await send("any", "together a=1\ntogether b=2");
+  expect((await node.sql("SELECT a, b FROM root.mqtt.together")).rows).toMatchObject([{ values: [1, 2] }]);
+});
+
+it.each([
+  ["a key with a byte order mark", "t", { "\uFEFFx": 1, x: 2 }, /byte order mark/],
   ["binary", "t", Buffer.from([0xff, 0xd8]), /not UTF-8/],
   ["broken JSON", "t", '{"password":"secret",}', /^(?!.*secret).*not valid JSON/],
   ["JSON nested 100,000 deep", "t", "[".repeat(100_000) + "]".repeat(100_000), /nested/],
