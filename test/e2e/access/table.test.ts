@@ -115,6 +115,7 @@ const ORDERS: readonly OperatorCommand[] = [
   { do: "partitions", path: "root.a.d" },
   { do: "logs" },
   { do: "config" },
+  { do: "protocols" },
   { do: "pause", isPaused: false },
   { do: "cancel" },
   { do: "remove", node: 99 },
@@ -131,26 +132,71 @@ const ORDERS: readonly OperatorCommand[] = [
   { do: "stopJob" },
 ];
 
-/** A request to each HTTP route that needs a login: its name in the manual, its path, and its body if it is a POST. */
-const REQUESTS: readonly (readonly [name: string, path: string, body?: string])[] = [
-  ["GET /sql: SELECT", `/sql?q=${encodeURIComponent(STATEMENTS.select)}`],
-  ["POST /sql: INSERT", "/sql", STATEMENTS.insert],
-  ["POST /write", "/write?db=lines", "m v=1"],
-  ["POST /api/v2/write", "/api/v2/write?bucket=lines", "m v=1"],
-  ["POST /api/v3/write_lp", "/api/v3/write_lp?db=lines", "m v=1"],
-  ["POST /query: CREATE DATABASE", "/query", "q=CREATE+DATABASE+lines"],
-  ["GET /query: SHOW DATABASES", "/query?q=SHOW+DATABASES"],
+const LINE = "m v=1";
+const SERIES = { measurements: ["s"], data_types: ["DOUBLE"], timestamps: [5], values: [[1]] };
+const RECORDS = { devices: ["root.a.d"], measurements_list: [["s"]], data_types_list: [["DOUBLE"]] };
+
+/** The bodies for IoTDB's routes, which v1 and v2 share, by the path after the version. */
+const REST_BODIES = {
+  query: { sql: STATEMENTS.select },
+  nonQuery: { sql: STATEMENTS.insert },
+  insertTablet: { device: "root.a.d", ...SERIES },
+  insertRecords: { ...RECORDS, timestamps: [6], values_list: [[1]] },
+};
+const GRAFANA_BODIES = {
+  login: undefined,
+  "query/expression": { expression: ["s"], prefix_path: ["root.a.d"], start_time: 0, end_time: 9 },
+  variable: { sql: "SHOW DEVICES root.a.*" },
+  node: ["root", "a"],
+};
+
+/** A path, the body if it is a POST, and the kind of statement if the privilege depends on it. */
+type Request = readonly [path: string, body?: string | undefined, statement?: string | undefined];
+
+function iotdbRequests(api: string, bodies: Readonly<Record<string, object | undefined>>): Request[] {
+  return ["v1", "v2"].flatMap((version) =>
+    Object.entries(bodies).map(([name, body]): Request => {
+      const statement = body !== undefined && "sql" in body ? String(body.sql).split(" ")[0] : undefined;
+      return [`/${api}/${version}/${name}`, JSON.stringify(body), statement];
+    }),
+  );
+}
+
+/** A request to each HTTP route that needs a login. */
+const REQUESTS: readonly Request[] = [
+  [`/sql?q=${encodeURIComponent(STATEMENTS.select)}`, undefined, "SELECT"],
+  ["/sql", STATEMENTS.insert, "INSERT"],
+  ["/write?db=a", LINE],
+  ["/api/v2/write?bucket=a", LINE],
+  ["/api/v3/write_lp?db=a", LINE],
+  ["/query?q=SHOW+DATABASES", undefined, "SHOW DATABASES"],
+  ["/query", "q=CREATE+DATABASE+lines", "CREATE DATABASE"],
+  ...iotdbRequests("rest", REST_BODIES),
+  ["/rest/v2/fastLastQuery", JSON.stringify({ prefix_paths: ["root", "a"] })],
+  ...iotdbRequests("grafana", GRAFANA_BODIES),
 ];
+const PAGES = ["/metrics", "/health", "/ready", "/safe-to-stop", "/openapi.json", "/ping"];
+
+const routeOf = ([path]: Request) => path.replace(/\?.*/, "");
+
+function whoMaySend(address: string | undefined, [path, body]: Request): Promise<string> {
+  return whoMay(async (user) => {
+    const { status, text } = await send(`http://${address}${path}`, body, basic(user, PASSWORD));
+    expect([200, 204, 403], `${path}: ${text}`).toContain(status);
+    // IoTDB's routes report most errors with status 200.
+    if (status === 200) expect(text, path).not.toMatch(/^\{"code":(?!200,)/);
+    return status !== 403;
+  });
+}
 
 async function rowsOfRoutes(): Promise<string[][]> {
   const rows: string[][] = [];
-  for (const [name, path, body] of REQUESTS) {
-    const needed = await whoMay(async (user) => {
-      const { status, text } = await send(`http://${node().http}${path}`, body, basic(user, PASSWORD));
-      expect([200, 204, 403], text).toContain(status);
-      return status !== 403;
-    });
-    rows.push([`http_port: ${name}`, needed, "–"]);
+  for (const request of REQUESTS) {
+    const [, body, statement] = request;
+    const name = `${body === undefined ? "GET" : "POST"} ${routeOf(request)}${statement ? `: ${statement}` : ""}`;
+    const needed = await whoMaySend(node().http, request);
+    expect(await whoMaySend(node().influx, request), `${name} on influx_port`).toBe(needed);
+    rows.push([`http_port, influx_port: ${name}`, needed, "–"]);
   }
   const message = JSON.stringify({ device: "root.a.d", timestamp: 4, measurements: ["s"], values: [1] });
   const needed = await whoMay(async (user) => {
@@ -162,8 +208,15 @@ async function rowsOfRoutes(): Promise<string[][]> {
   return rows;
 }
 
+it("the table has every HTTP route, except those that only refuse the table model", async () => {
+  const { text } = await send(`http://${node().http}/unknown`);
+  const listed = text.match(/(?<=\s)\/[\w/-]+(?:\.json)?/g) ?? [];
+  const mounted = listed.filter((path) => path !== "/unknown" && !path.startsWith("/rest/table/"));
+  expect(new Set(mounted)).toEqual(new Set([...PAGES, ...REQUESTS.map(routeOf)]));
+});
+
 it("each HTTP route rejects a wrong password, audits it, and delays further guesses", async () => {
-  const guess = async (user: string, [, path, body]: (typeof REQUESTS)[number]) =>
+  const guess = async (user: string, [path, body]: Request) =>
     expect((await send(`http://${node().http}${path}`, body, basic(user, "wrong"))).status, path).toBe(401);
   for (const [at, request] of REQUESTS.entries()) {
     const user = `guesser${at}`;
@@ -171,7 +224,7 @@ it("each HTTP route rejects a wrong password, audits it, and delays further gues
     const isAudited = (line: string) => ["log-in refused", user, "http_port"].every((part) => line.includes(part));
     await eventually("the refusal is audited", () => readFileSync(node().logFile, "utf8").split("\n").some(isAudited));
   }
-  const again = () => guess("guesser0", ["", "/sql", "FLUSH"]);
+  const again = () => guess("guesser0", ["/sql", "FLUSH"]);
   for (let failures = 1; failures < 5; failures++) await again();
   // The sixth failure delays the seventh check by 2 s.
   const sinceMs = performance.now();
@@ -188,6 +241,8 @@ it("each call needs the privilege that the manual names, on every port", async (
     sessions.set(user, await connect({ addresses: [node().rpc], user, password: PASSWORD }));
     clients.set(user, await IotdbClient.connect(node().iotdb ?? "", "V_0_13", { user, password: PASSWORD }));
   }
+  // The routes go first, because later statements may delete the series that they read.
+  const ofRoutes = await rowsOfRoutes();
   const rows: string[][] = [];
   for (const sql of [...Object.values(STATEMENTS), ...ABOUT_ROLES, "a tablet"]) {
     const own = await whoMay((user) =>
@@ -218,7 +273,7 @@ it("each call needs the privilege that the manual names, on every port", async (
     ),
   ];
   for (const [what, call] of calls) rows.push([what, await whoMay((user) => isAllowed(call(user))), "–"]);
-  for (const page of ["/metrics", "/health", "/ready", "/safe-to-stop", "/openapi.json"])
+  for (const page of PAGES)
     rows.push([
       `http_port: ${page}`,
       await whoMay(async (user) => {
@@ -231,6 +286,6 @@ it("each call needs the privilege that the manual names, on every port", async (
       }),
       "–",
     ]);
-  rows.push(...(await rowsOfRoutes()));
+  rows.push(...ofRoutes);
   compareWithManual("users.md", [BEGIN, END], markdownTable(["call", "cluster_rpc_port, http_port", "rpc_port"], rows));
 });
