@@ -40,34 +40,35 @@ describe("the state of a local cluster", () => {
 });
 
 describe("ports", () => {
-  it("are six consecutive ones per node plus four after all nodes, from the base port or any free one", async () => {
+  it("are six consecutive ones per node plus two after all nodes, from the base port or any free one", async () => {
     const any = await choosePorts(3, undefined);
     expect(any.map(({ meta }) => meta - (any[0]?.meta ?? 0))).toEqual([0, 6, 12]);
-    const start = await freePorts(20);
-    expect(await choosePorts(2, start)).toEqual([
-      {
-        meta: start,
-        data: start + 2,
-        rpc: start + 4,
-        iotdb: start + 12,
-        sync: start + 14,
-        influx: start + 16,
-        mqtt: start + 18,
-      },
-      {
-        meta: start + 6,
-        data: start + 8,
-        rpc: start + 10,
-        iotdb: start + 13,
-        sync: start + 15,
-        influx: start + 17,
-        mqtt: start + 19,
-      },
+    const start = await freePorts(16);
+    expect(await choosePorts(2, start)).toMatchObject([
+      { meta: start, data: start + 2, rpc: start + 4, iotdb: start + 12, sync: start + 14 },
+      { meta: start + 6, data: start + 8, rpc: start + 10, iotdb: start + 13, sync: start + 15 },
     ]);
   });
 
+  it("do not overlap for two clusters whose base ports are eight per node apart", async () => {
+    const start = await freePorts(32);
+    const nodes = [...(await choosePorts(2, start)), ...(await choosePorts(2, start + 16))];
+    const all = nodes.flatMap((ports) => [...Object.values(ports), ports.meta + 1, ports.data + 1, ports.rpc + 1]);
+    expect(new Set(all).size).toBe(40);
+  });
+
+  it("for InfluxDB clients and MQTT avoid those that are in use", async () => {
+    const start = await freePorts(8);
+    const [usual] = await choosePorts(1, start);
+    const server = createServer().listen(usual?.influx, "127.0.0.1");
+    onTestFinished(() => void server.close());
+    await new Promise((done) => server.once("listening", done));
+    const [other] = await choosePorts(1, start);
+    expect(new Set([usual?.influx, other?.influx, other?.mqtt]).size).toBe(3);
+  });
+
   it("are refused when they are in use or out of range", async () => {
-    const taken = (await freePorts(10)) + 3;
+    const taken = (await freePorts(8)) + 3;
     const server = createServer().listen(taken, "127.0.0.1");
     onTestFinished(() => void server.close());
     await new Promise((done) => server.once("listening", done));

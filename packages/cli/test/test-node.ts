@@ -6,7 +6,7 @@ import { freePorts } from "@ringtide/testkit/testing";
 import { destroyCluster, startCluster } from "../src/index.ts";
 
 /** The number of ports that a local node uses, starting at the base port. */
-export const PORTS_PER_NODE = 10;
+export const PORTS_PER_NODE = 8;
 
 export function temporaryDirectory(): string {
   return mkdtempSync(join(tmpdir(), "ringtide-cli-"));

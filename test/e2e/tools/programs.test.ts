@@ -193,8 +193,8 @@ describe("local-cluster.sh and nodetool.sh", () => {
         iotdb: `127.0.0.1:${basePort + 3 * 6 + i}`,
         sync: `127.0.0.1:${basePort + 3 * 7 + i}`,
         http: `127.0.0.1:${basePort + i * 6 + 5}`,
-        influx: `127.0.0.1:${basePort + 3 * 8 + i}`,
-        mqtt: `127.0.0.1:${basePort + 3 * 9 + i}`,
+        influx: expect.stringMatching(/^127\.0\.0\.1:32\d{3}$/) as string,
+        mqtt: expect.stringMatching(/^127\.0\.0\.1:32\d{3}$/) as string,
       })),
     });
     expect(pids(launched).every(isAlive)).toBe(true);

@@ -34,7 +34,7 @@ function parse(argv: readonly string[]) {
       y
         .option("nodes", { type: "number", describe: "number of nodes (default: 3)" })
         .option("replicas", { type: "number", describe: "replicas per slot (default: 3, or fewer with fewer nodes)" })
-        .option("base-port", { type: "number", describe: "first port; each node uses 10 (default: any free range)" })
+        .option("base-port", { type: "number", describe: "first port; each node uses 8 (default: any free range)" })
         .option("set", {
           type: "string",
           array: true,

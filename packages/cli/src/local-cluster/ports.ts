@@ -14,11 +14,15 @@ export interface NodePorts {
 
 /** Consecutive ports, starting at `meta`. */
 const PORTS_PER_NODE = 6;
-/** The IoTDB ports of all nodes follow these ranges, then the sync ports, the InfluxDB ports and the MQTT ports. */
-const PORTS_BEHIND = 4;
+/** The IoTDB ports of all nodes follow these ranges, and the sync ports follow those. */
+const PORTS_BEHIND = 2;
+/** The InfluxDB and MQTT ports. Released scripts reserve no room for them after `--base-port`. */
+const EXTRA_PORTS = 2;
 /** Below the system's ephemeral range, so that no outgoing connection takes the port of a node that is down. */
 const FIRST = 20_000;
 const LAST = 32_000;
+/** With `--base-port`, the extra ports start among this many from LAST. Those of 100 nodes still end below 32768. */
+const SPARE_PORTS = 568;
 const ATTEMPTS = 200;
 const MAX_PORT = 65_535;
 
@@ -31,17 +35,36 @@ export async function choosePorts(
   basePort: number | undefined,
   taken: readonly number[] = [],
 ): Promise<NodePorts[]> {
-  const span = count * (PORTS_PER_NODE + PORTS_BEHIND);
+  const fixed = count * (PORTS_PER_NODE + PORTS_BEHIND);
+  const extra = count * EXTRA_PORTS;
   if (basePort !== undefined) {
-    await checkPorts(basePort, span);
-    return portsFrom(basePort, count);
+    await checkPorts(basePort, fixed);
+    return portsFrom(basePort, count, await spareRange(basePort, fixed, extra));
   }
+  const span = fixed + extra;
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     const start = FIRST + Math.floor(Math.random() * (LAST - FIRST - span));
     const isTaken = taken.some((port) => port > start - PORTS_PER_NODE && port < start + span);
-    if (!isTaken && (await allFree(start, span))) return portsFrom(start, count);
+    if (!isTaken && (await allFree(start, span))) return portsFrom(start, count, start + fixed);
   }
   throw new RingtideError("ADDRESS_IN_USE", `found no ${span} consecutive free ports between ${FIRST} and ${LAST}`);
+}
+
+/**
+ * Returns the first of `span` free ports outside the `fixed` ports from `basePort`. The search starts at a place that is
+ * proportional to `basePort`, so that neighboring clusters get different ports even if they start at the same time.
+ */
+async function spareRange(basePort: number, fixed: number, span: number): Promise<number> {
+  const usual = Math.floor((basePort * span) / fixed);
+  for (let step = 0; step < SPARE_PORTS; step++) {
+    const start = LAST + ((usual + step) % SPARE_PORTS);
+    const isOutside = start + span <= basePort || start >= basePort + fixed;
+    if (isOutside && (await allFree(start, span))) return start;
+  }
+  throw new RingtideError(
+    "ADDRESS_IN_USE",
+    `found no ${span} consecutive free ports for InfluxDB clients and MQTT from ${LAST} upward`,
+  );
 }
 
 async function checkPorts(start: number, span: number): Promise<void> {
@@ -59,12 +82,12 @@ async function checkPorts(start: number, span: number): Promise<void> {
   }
 }
 
-function portsFrom(start: number, count: number): NodePorts[] {
+function portsFrom(start: number, count: number, firstExtra: number): NodePorts[] {
   return Array.from({ length: count }, (_, i) => {
     const at = start + i * PORTS_PER_NODE;
     const iotdb = start + count * PORTS_PER_NODE + i;
-    const [sync, influx, mqtt] = [iotdb + count, iotdb + 2 * count, iotdb + 3 * count];
-    return { meta: at, data: at + 2, rpc: at + 4, iotdb, sync, influx, mqtt };
+    const influx = firstExtra + i;
+    return { meta: at, data: at + 2, rpc: at + 4, iotdb, sync: iotdb + count, influx, mqtt: influx + count };
   });
 }
 
