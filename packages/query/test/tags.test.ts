@@ -82,7 +82,11 @@ describe("a condition on tags", () => {
     [`SELECT idle ${CPU} WHERE TAGS(host) = 'z'`, "no series match root.t.cpu.**.idle and the condition on tags"],
     ["SELECT idle FROM root.t.cpu.host:a WHERE TAGS(host) = 'b'", "host:a.idle and the condition on tags"],
     [`SELECT idle ${CPU} WHERE TAGS(hosts) = 'a' ALIGN BY DEVICE`, "none has a tag hosts, did you mean host?"],
-    ["SELECT LAST * FROM root.t.gpu WHERE TAGS(host) = 'a'", "the path has no series with tags"],
+    ["SELECT LAST * FROM root.t.cpu.plain WHERE TAGS(host) = 'a'", "the path has no series with tags"],
+    ["SELECT idle FROM root.t.cpu WHERE TAGS(host) = 'a'", "write FROM root.t.cpu.** for the devices with tags"],
+    // The tags are not the reason if the path matches nothing.
+    ["SELECT LAST * FROM root.t.gpu WHERE TAGS(host) = 'a'", "no series below root.t.gpu, did you mean root.t.cpu?"],
+    [`SELECT idle+heat ${CPU} WHERE TAGS(host) = 'a'`, "idle + heat"],
     ["SHOW TAG VALUES root.t WITH KEY = Host", "none has a tag Host, did you mean host?"],
     ["SHOW TIMESERIES root.t WHERE TAGS(zone) = 'eu'", "zone is a tag in paths"],
   ])("that leaves nothing gives a note: %s", async (sql, note) => {

@@ -27,20 +27,26 @@ export async function noteMissing(run: QueryRun, missing: readonly string[]): Pr
 
 /** Like `noteMissing`, for a query in which the condition on tags may be the reason. */
 export async function noteUnchosen(run: QueryRun, missing: readonly string[], condition: Predicate): Promise<void> {
-  const { path } = new PathPattern(missing[0] ?? "root");
-  const hint = await hintOnKeys(run, path, leafSeries(condition).flat());
-  addNote(run, `${NO_SERIES} match ${path} and the condition on tags${hint === undefined ? "" : `: ${hint}`}`);
+  const { path, nodes } = new PathPattern(missing[0] ?? "root");
+  const note = (hint: string | undefined) =>
+    addNote(run, `${NO_SERIES} match ${path} and the condition on tags${hint === undefined ? "" : `: ${hint}`}`);
+  const known = await tagKeysBelow(run, path);
+  if (known.size > 0) return note(hintOnKeys(known, leafSeries(condition).flat()));
+  const device = nodes.slice(0, -1).join(".");
+  if (nodes.length > 2 && !nodes.includes("**") && (await tagKeysBelow(run, `${device}.**.${nodes.at(-1)}`)).size > 0)
+    return note(`write FROM ${device}.** for the devices with tags`);
+  if ((await someSeries(run, [path], 1)).length > 0) return note(hintOnKeys(known, []));
+  await noteMissing(run, missing.slice(0, 1));
 }
 
 /** Adds a note if SHOW TAG finds nothing because of its path or one of its keys. */
 export async function noteUnknownKey(run: QueryRun, path: string, keys: readonly string[]): Promise<void> {
-  const hint = await hintOnKeys(run, path, keys);
+  const hint = hintOnKeys(await tagKeysBelow(run, path), keys);
   if (hint !== undefined) addNote(run, `${NO_SERIES} found below ${path}: ${hint}`);
 }
 
-/** Names the first of the keys that no series at or below the path has, and suggests a correction. */
-async function hintOnKeys(run: QueryRun, path: string, keys: readonly string[]): Promise<string | undefined> {
-  const known = await tagKeysBelow(run, path);
+/** Names the first of the keys that is not among the path's `known` keys, and suggests a correction. */
+function hintOnKeys(known: ReadonlySet<string>, keys: readonly string[]): string | undefined {
   if (known.size === 0) return "the path has no series with tags";
   const unknown = known.size < MAX_NOTED_KEYS ? keys.find((key) => !known.has(key)) : undefined;
   const meant = closest(unknown, known);
@@ -79,10 +85,14 @@ async function noteOn(run: QueryRun, pattern: PathPattern): Promise<string | und
 }
 
 /** Returns series near the path, split into nodes: from each group, some below the longest prefix that it has. */
-async function seriesAround(run: QueryRun, exact: readonly string[]): Promise<string[][]> {
+function seriesAround(run: QueryRun, exact: readonly string[]): Promise<string[][]> {
   const above = exact.map((_, at) => exact.slice(0, exact.length - at).join("."));
-  const patterns = above.length === 0 ? ["root"] : above;
-  const operation = { kind: "listSeries", limit: SERIES_A_GROUP } as const;
+  return someSeries(run, above.length === 0 ? ["root"] : above, SERIES_A_GROUP);
+}
+
+/** Returns up to `limit` matching series of each group, split into nodes. */
+async function someSeries(run: QueryRun, patterns: readonly string[], limit: number): Promise<string[][]> {
+  const operation = { kind: "listSeries", limit } as const;
   const groups = new Set(run.cluster.groupsOf([new PathPattern("root.**")]));
   const replies = run.openAll([...groups], plainFragment(run, { patterns, range: ALL_TIMES }, operation));
   const paths: string[][] = [];
