@@ -3,7 +3,9 @@ import { connect, type Session } from "@ringtide/client";
 import { hasCode } from "@ringtide/common";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { IotdbClient } from "../../support/iotdb-client.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
+import { basic, send, urlOf } from "../http/support.ts";
 
 /** Tests tags in paths on three nodes, with the statements that need sessions. */
 
@@ -41,6 +43,25 @@ it("groups by tags in paths, and filters each device by its own rows", async () 
     "10.0.0.7 2.5",
     "web1 2",
   ]);
+});
+
+it.each([undefined, "V_0_13", "V_1_0"])("an IoTDB client of version %s chooses series by tag", async (version) => {
+  const client = await IotdbClient.connect(state.nodes[0]?.iotdb ?? "", version);
+  onTestFinished(() => client.close());
+  const { columns } = await client.execute(`SELECT idle FROM ${CPU}.** WHERE TAGS(core) = '0'`);
+  expect(columns?.map((name) => name.replaceAll("`", ""))).toEqual([`${CPU}.core:0.host:web1.idle`]);
+});
+
+it("Grafana lists the values of a tag, and a panel keeps both its tags and its time range", async () => {
+  const ask = async (route: string, body: object): Promise<unknown> =>
+    JSON.parse((await send(`${urlOf(state)}/grafana/v1/${route}`, JSON.stringify(body), basic("root", "root"))).text);
+  expect(await ask("variable", { sql: `SHOW TAG VALUES ${CPU} WITH KEY = host` })).toEqual(["10.0.0.7", "web1"]);
+  const panel = { expression: ["idle"], prefix_path: [`${CPU}.**`], start_time: 0, end_time: 9 };
+  expect(await ask("query/expression", { ...panel, condition: "TAGS(region) = 'eu'" })).toMatchObject({
+    expressions: [`${CPU}.\`host:10.0.0.7\`.\`region:eu\`.idle`],
+    timestamps: [2],
+    values: [[2.5]],
+  });
 });
 
 it("SELECT INTO copies only the chosen series, with the tags in their paths", async () => {
