@@ -1,0 +1,53 @@
+import { connect, type Socket } from "node:net";
+import type { Address } from "@ringtide/common";
+import mqtt, { type Packet } from "mqtt-packet";
+
+export interface PublisherOptions {
+  readonly clientId: string;
+  /** 4 is MQTT 3.1.1. */
+  readonly protocolVersion: 4 | 5;
+  /** Called for each PUBACK. A reason code of 0x80 or more rejects the message. */
+  readonly acknowledged: (messageId: number, reasonCode: number) => void;
+}
+
+/** One connection to a real node that publishes with QoS 1. */
+export class Publisher {
+  /** True if the node accepts the connection, and false if it closes first. */
+  readonly accepted: Promise<boolean>;
+  isClosed = false;
+  readonly #socket: Socket;
+  readonly #version: { readonly protocolVersion: 4 | 5 };
+
+  constructor(address: Address, { clientId, protocolVersion, acknowledged }: PublisherOptions) {
+    this.#version = { protocolVersion };
+    const socket = connect({ ...address, noDelay: true });
+    this.#socket = socket;
+    const parser = mqtt.parser(this.#version);
+    socket.on("data", (piece: Buffer) => parser.parse(piece));
+    // A network error is one way for the connection to end. "close" follows it.
+    socket.on("error", () => socket.destroy());
+    this.accepted = new Promise((resolve) => {
+      socket.on("close", () => {
+        this.isClosed = true;
+        resolve(false);
+      });
+      parser.on("packet", (packet) => {
+        if (packet.cmd === "connack") resolve((packet.reasonCode ?? packet.returnCode) === 0);
+        if (packet.cmd === "puback") acknowledged(packet.messageId ?? 0, packet.reasonCode ?? 0);
+      });
+    });
+    this.#send({ cmd: "connect", clientId, clean: false, keepalive: 0, protocolVersion });
+  }
+
+  publish(topic: string, payload: string, messageId: number, dup = false): void {
+    this.#send({ cmd: "publish", topic, payload, qos: 1, messageId, dup, retain: false });
+  }
+
+  close(): void {
+    this.#socket.destroy();
+  }
+
+  #send(packet: Packet): void {
+    this.#socket.write(mqtt.generate(packet, this.#version));
+  }
+}
