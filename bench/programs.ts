@@ -45,6 +45,10 @@ export const BENCH: Script = {
       file: "bench/cluster/iotdb.ts",
       description: "write rate of IoTDB's Java session, relative to our client library",
     },
+    protocols: {
+      file: "bench/cluster/protocols.ts",
+      description: "cost of writes by line protocol, MQTT, REST and /sql, relative to our client library",
+    },
     secured: { file: "bench/cluster/secured.ts", description: "cost of passwords and TLS" },
     sync: { file: "bench/cluster/sync.ts", description: "sync to another cluster" },
     verify: { file: "bench/cluster/verify.ts", description: "verification and repair of replicas" },
@@ -70,7 +74,8 @@ export const BENCH: Script = {
     peers: { file: "bench/peers/peers.ts", description: "Ringtide compared with other installed databases" },
     fleet: {
       file: "bench/peers/fleet.ts",
-      description: "the queries of TSBS over thousands of hosts, compared with VictoriaMetrics and QuestDB",
+      description:
+        "the queries of TSBS over thousands of hosts, or their load (--load-only), compared with other databases",
     },
     versus: {
       file: "bench/peers/versus.ts",

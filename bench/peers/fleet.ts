@@ -1,6 +1,7 @@
 /**
  * The data and the queries of TSBS cpu-only, on Ringtide, VictoriaMetrics and QuestDB in turns. Measures the CPU time of
- * the servers, and checks the results against the generated data.
+ * the servers, and checks the results against the generated data. `--load-only` instead compares the load by line
+ * protocol, also with InfluxDB.
  */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -9,12 +10,14 @@ import { cpuMsPerCall } from "../support/cpu-per-call.ts";
 import { percentile, printColumns, short } from "../support/figures.ts";
 import { countOf, onlyOf } from "../support/flags.ts";
 import { Fleet, MINUTE_MS, START_MS } from "../support/fleet/data.ts";
+import { compareLineLoad } from "../support/fleet/line-load.ts";
 import { askerOf, type Load, measureLoad, measureQuery, type Outcome } from "../support/fleet/measure.ts";
 import { ownSystem } from "../support/fleet/own-system.ts";
 import { fleetPeers, peerSystem } from "../support/fleet/peer-systems.ts";
 import { type FleetQuery, queriesOf } from "../support/fleet/queries.ts";
 import type { System } from "../support/fleet/system.ts";
 import { printHeader } from "../support/header.ts";
+import { influxdb } from "../support/peers/influxdb.ts";
 import { chosenNames, findInstalled } from "../support/peers/installed.ts";
 import { settle } from "../support/peers/side.ts";
 import { inRunDirectory } from "../support/run-directory.ts";
@@ -31,6 +34,7 @@ const { values: flags } = parseArgs({
     dir: { type: "string", default: ".bench" },
     hosts: { type: "string", default: "4000,40000,100000" },
     keep: { type: "string" },
+    "load-only": { type: "boolean", default: false },
     memory: { type: "boolean", default: false },
     minutes: { type: "string" },
     nodes: { type: "string", default: "1" },
@@ -51,9 +55,11 @@ const sizes = flags.hosts.split(",").map((text) => {
   const minutes = flags.minutes === undefined ? usual : countOf("minutes", flags.minutes);
   return { hosts, minutes, queries: onlyOf(queriesOf(START_MS + minutes * MINUTE_MS), flags.only) };
 });
-const known = fleetPeers(flags.questdb);
+const queried = fleetPeers(flags.questdb);
+const known = flags["load-only"] ? [influxdb, ...queried] : queried;
 const chosen = flags.peers === "none" ? [] : chosenNames(known, flags.peers);
-const peers = findInstalled(known.filter(({ name }) => chosen.includes(name)));
+const installed = findInstalled(known.filter(({ name }) => chosen.includes(name)));
+const peers = installed.map(({ peer }) => peer);
 
 const loadText = ({ cpuNsPerPoint, rssMb }: Load): string =>
   `${short(cpuNsPerPoint)} ns of CPU per point, ${rssMb} MB resident`;
@@ -124,6 +130,8 @@ async function compare(
 async function runSize({ hosts, minutes, queries }: (typeof sizes)[number]): Promise<void> {
   const fleet = new Fleet(hosts, minutes);
   console.log(`\n${hosts} hosts, ${minutes} minutes, ${fleet.points / 1e6} M points, machine load ${loadAverage()}`);
+  if (flags["load-only"])
+    return compareLineLoad(fleet, peers, { dir: flags.dir, nodes, project: flags.project, turns: effort.turns });
   const ends: (() => Promise<void> | void)[] = [];
   const run = async (scratch: string) => {
     const parent = flags.keep === undefined ? scratch : resolve(flags.keep, `${hosts}x${minutes}`);
@@ -134,7 +142,7 @@ async function runSize({ hosts, minutes, queries }: (typeof sizes)[number]): Pro
     const systems: [System, ...System[]] = [
       await open(directory, startOurs, (system) => loadWatched(cluster, system, fleet)),
     ];
-    for (const { peer } of peers) {
+    for (const peer of queried.filter((each) => peers.includes(each))) {
       const processes = new ServerProcesses();
       ends.push(() => processes.end("SIGTERM"));
       const start = async () => {
@@ -153,6 +161,6 @@ async function runSize({ hosts, minutes, queries }: (typeof sizes)[number]): Pro
 
 printHeader();
 const own = `Ringtide${flags.project === undefined ? "" : ` of ${flags.project}`} with ${nodes} node(s)`;
-console.log([own, ...peers.map(({ peer, version }) => `${peer.title} ${version}`)].join(", "));
-console.log(`medians of ${effort.turns} round(s); in parentheses, Ringtide's CPU time divided by the peer's`);
+console.log([own, ...installed.map(({ peer, version }) => `${peer.title} ${version}`)].join(", "));
+console.log(`medians of ${effort.turns} round(s); in parentheses, Ringtide's figure divided by the peer's`);
 for (const size of sizes) await runSize(size);

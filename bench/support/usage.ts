@@ -27,8 +27,13 @@ export function cpuMsOfAll(pids: readonly number[]): number {
 }
 
 /** Resident memory of a process in MB. */
-export function rssMb(pid: number): number {
-  const line = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, "utf8"));
+export const rssMb = (pid: number): number => statusMb(pid, "VmRSS");
+
+/** The most resident memory that a process has had, in MB. */
+export const peakRssMb = (pid: number): number => statusMb(pid, "VmHWM");
+
+function statusMb(pid: number, key: string): number {
+  const line = new RegExp(`${key}:\\s+(\\d+) kB`).exec(readFileSync(`/proc/${pid}/status`, "utf8"));
   return line === null ? 0 : Math.round(Number(line[1]) / 1024);
 }
 

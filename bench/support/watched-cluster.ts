@@ -55,6 +55,10 @@ export class WatchedCluster {
     return this.#started.session;
   }
 
+  get nodes(): Build["nodes"] {
+    return this.#started.nodes;
+  }
+
   get pids(): readonly number[] {
     return this.#started.nodes.map(({ pid }) => pid);
   }

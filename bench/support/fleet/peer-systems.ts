@@ -89,7 +89,7 @@ export function fleetPeers(questdbJar: string | undefined): FleetPeer[] {
   ];
 }
 
-function linesOf(fleet: Fleet, { timeMs, hosts }: Insert): Buffer {
+export function linesOf(fleet: Fleet, { timeMs, hosts }: Insert): Buffer {
   const lines = hosts.map((host) => {
     const values = FIELDS.map((name, field) => `${name}=${fleet.valueAt(timeMs, host, field)}`);
     return `cpu,hostname=${hostName(host)} ${values} ${timeMs}\n`;

@@ -38,7 +38,8 @@ export interface Database {
   untilReadable(): Promise<void>;
   /** Waits until all points are in the data files from which later queries read. */
   untilInFiles(): Promise<void>;
-  countPoints(measurement: string, range: TimeRange): Promise<number>;
+  /** `fields` are all fields of the measurement. They default to those of the ingest workload. */
+  countPoints(measurement: string, range: TimeRange, fields?: readonly string[]): Promise<number>;
   /** Whether the database supports this query. */
   knows(name: CaseName): boolean;
   /**

@@ -72,8 +72,8 @@ async function start(jar: string, directory: string, processes: ServerProcesses)
     write: async (lines) => void (await http.call("POST", "/write?precision=ms", lines)),
     untilReadable: untilApplied,
     untilInFiles: untilApplied,
-    async countPoints(measurement, range) {
-      const counts = SERIES_NAMES.map((name) => `count(${name})`).join();
+    async countPoints(measurement, range, fields = SERIES_NAMES) {
+      const counts = fields.map((name) => `count(${name})`).join();
       const { dataset } = await query(`SELECT ${counts} FROM ${measurement} WHERE ${within(range)}`);
       return dataset.flat().reduce((sum, count) => sum + count, 0);
     },

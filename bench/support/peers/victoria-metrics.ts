@@ -3,6 +3,7 @@ import { choosePorts } from "@ringtide/cli";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { CaseName, Question } from "../query-cases.ts";
 import type { ServerProcesses } from "../server-processes.ts";
+import { SERIES_NAMES } from "../workload.ts";
 import { batchesOf, batchOf } from "./answers.ts";
 import { HttpClient, pathOf } from "./http.ts";
 import { type Database, type DatabasePeer, outputOf, type TimeRange } from "./peer.ts";
@@ -127,8 +128,8 @@ async function start(directory: string, processes: ServerProcesses): Promise<Dat
     write: async (lines) => void (await http.call("POST", "/write?precision=ms", lines)),
     untilReadable: flush,
     untilInFiles: flush,
-    async countPoints(measurement, range) {
-      const query = `sum(count_over_time({__name__=~"${measurement}_s."}${window(range)}))`;
+    async countPoints(measurement, range, fields = SERIES_NAMES) {
+      const query = `sum(count_over_time({__name__=~"${measurement}_(${fields.join("|")})"}${window(range)}))`;
       const answer = await http.call("GET", pathOf("/api/v1/query", { query, time: lastSecond(range) }));
       return seriesOf(answer)[0]?.values[0] ?? 0;
     },
