@@ -187,7 +187,8 @@ function hasZero(
   to: number,
   zero: number,
 ): boolean {
-  for (let i = from; i < to; i++) if (Object.is(values[i], zero) && hasBit(present, i)) return true;
+  // The plain comparison is much faster than Object.is, and excludes most values.
+  for (let i = from; i < to; i++) if (values[i] === 0 && Object.is(values[i], zero) && hasBit(present, i)) return true;
   return false;
 }
 
