@@ -16,6 +16,10 @@ export const ROBUSTNESS: Script = {
       file: "test/robustness/rows.ts",
       description: "single rows through the client library's writer while nodes are killed",
     },
+    protocols: {
+      file: "test/robustness/protocols.ts",
+      description: "line protocol and MQTT while nodes are killed, groups split and disks are full",
+    },
     changing: { file: "test/robustness/changing-cluster.ts", description: "kill -9 while a node joins or leaves" },
     busy: {
       file: "test/robustness/busy-cluster.ts",

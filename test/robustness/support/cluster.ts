@@ -25,13 +25,13 @@ const REVIVALS = 3;
 
 /** A cluster of real processes. `end` stops it and removes everything that it created. */
 export class Cluster {
-  readonly nodes: readonly NodeProcess[];
+  readonly #nodes: NodeProcess[];
   readonly directory: string;
   readonly #network: Network;
   readonly #settled: () => void;
 
   private constructor(nodes: readonly NodeProcess[], directory: string, network: Network) {
-    this.nodes = nodes;
+    this.#nodes = [...nodes];
     this.directory = directory;
     this.#network = network;
     this.#settled = atExit(() => rmSync(directory, { recursive: true, force: true }));
@@ -91,6 +91,33 @@ export class Cluster {
       await cluster.end();
       throw error;
     }
+  }
+
+  get nodes(): readonly NodeProcess[] {
+    return this.#nodes;
+  }
+
+  /** Prepares a further node with the settings of the first, on the direct network. Start it with `joins`. */
+  async add(settings: Readonly<Record<string, string>> = {}): Promise<NodeProcess> {
+    const [ports] = await portsFor(1);
+    if (ports === undefined || this.#network !== directNetwork) throw new Error("no node can be added to this cluster");
+    const { spec } = this.node(1);
+    const number = this.#nodes.length + 1;
+    const directory = `${this.directory}/node-${number}`;
+    const dataDirectory = `${directory}/data`;
+    const flags = {
+      ...spec.flags,
+      home: directory,
+      internal_meta_port: String(ports.meta),
+      internal_data_port: String(ports.data),
+      cluster_rpc_port: String(ports.rpc),
+      ...settings,
+      data_dirs: dataDirectory,
+    };
+    const rpc = `${this.#network.hostOf(number)}:${ports.rpc}`;
+    const node = new NodeProcess({ ...spec, number, directory, dataDirectory, rpc, flags });
+    this.#nodes.push(node);
+    return node;
   }
 
   get addresses(): string[] {
@@ -201,6 +228,8 @@ async function problemOf(node: NodeProcess): Promise<string> {
   for (const { group, leader, replicas } of status.groups) {
     if (leader === 0) return `${group} has no leader`;
     const own = replicas.find((replica) => replica.node === node.number);
+    // With more nodes than replicas, a node is not in every group.
+    if (own === undefined && status.nodes.length > Number(node.spec.flags["default_replica_num"])) continue;
     if (own?.stopped) return `${group} stopped: ${own.stopped}`;
     if (own?.serves !== true) return `${group} has not caught up`;
   }

@@ -42,6 +42,8 @@ interface StartOptions {
   readonly mutation?: string | undefined;
   /** Joins as the replacement of the member that had this data directory, like `add-node.sh --replace`. */
   readonly replaces?: boolean;
+  /** Joins a running cluster, like `add-node.sh`. */
+  readonly joins?: boolean;
 }
 
 /** How a process ended. */
@@ -95,7 +97,7 @@ export class NodeProcess {
     this.startWith({ failpoint });
   }
 
-  startWith({ failpoint, mutation, replaces = false }: StartOptions): void {
+  startWith({ failpoint, mutation, replaces = false, joins = replaces }: StartOptions): void {
     if (this.#child !== undefined) throw new Error(`node ${this.number} runs already`);
     const { directory, program, command, flags, dial } = this.spec;
     mkdirSync(directory, { recursive: true });
@@ -103,7 +105,7 @@ export class NodeProcess {
     replaceFile(this.#controlFile, JSON.stringify({ ...this.#orders, ...(failpoint && { die: failpoint }) }));
     const [first = process.execPath, ...rest] = [...command, process.execPath];
     const settings = Object.entries(flags).flatMap(([key, value]) => [`--${key}`, value]);
-    const args = replaces ? ["add", ...settings, "--replace"] : settings;
+    const args = [...(joins ? ["add"] : []), ...settings, ...(replaces ? ["--replace"] : [])];
     const hook = mutation === undefined ? [] : ["--import", MUTATIONS_HOOK];
     const log = openSync(this.logFile, "a");
     const child = spawn(first, [...rest, "--disable-warning=ExperimentalWarning", ...hook, MAINS[program], ...args], {
