@@ -1,6 +1,6 @@
 import type { ClusterFront } from "@ringtide/cluster";
 import { Deadline, isPrefixPath, RingtideError } from "@ringtide/common";
-import { executeQuery, type QueryStatement } from "@ringtide/query";
+import { executeQuery, findNamedSeries, type QueryStatement } from "@ringtide/query";
 import { type ColumnBatch, valuesIn } from "@ringtide/tsfile";
 import type { SessionServiceOptions } from "../options.ts";
 
@@ -68,6 +68,23 @@ export async function* rowsFound(
       yield batch;
       deadline.goOn();
     }
+  } finally {
+    abort.abort(new RingtideError("QUERY_CANCELLED", "the search has ended"));
+  }
+}
+
+/** Returns those of the exact paths that name a series or an alias. Asks the leaders, ignoring privileges. */
+export async function existingSeries(
+  { cluster, clock, precision, queryMemoryBytes: maxMemoryBytes, queryTimeoutMs }: SearchOptions,
+  paths: readonly string[],
+): Promise<ReadonlySet<string>> {
+  const deadline = new Deadline(clock, queryTimeoutMs);
+  const abort = new AbortController();
+  const { signal } = abort;
+  const how = { consistency: "strong", deadline, signal, onServed: () => undefined, visible: undefined } as const;
+  const options = { now: cluster.time.nowTicks(), maxMemoryBytes, deadline, signal, precision, zone: "UTC" };
+  try {
+    return new Set((await cluster.data.read(how, (view) => findNamedSeries(paths, view, options))).keys());
   } finally {
     abort.abort(new RingtideError("QUERY_CANCELLED", "the search has ended"));
   }
