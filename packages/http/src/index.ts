@@ -1,7 +1,7 @@
 export { isSameMachine } from "./access.ts";
 export { BodyBudget } from "./body-budget.ts";
 export { credentialsOf } from "./credentials.ts";
-export { JsonShape } from "./json.ts";
+export { JsonShape, whyNotJson } from "./json.ts";
 export { textResponse } from "./response.ts";
 export type { HttpRequest, HttpResponse, Method, PublicRoute, Route, UserRoute } from "./route.ts";
 export { HttpServer, type LoggedIn } from "./server.ts";

@@ -39,13 +39,16 @@ export class JsonShape {
   }
 }
 
+/** Returns the message of an error of `JSON.parse` without the input that it quotes, which may contain a password. */
+export function whyNotJson(error: unknown): string {
+  return (error instanceof Error ? error.message : "").replace(/, (?:\.\.\.)?".*$/s, "");
+}
+
 export function parseJson(text: string): unknown {
   if (text.trim() === "") throw new RingtideError("REQUEST_INVALID", "the body is empty, but must be JSON");
   try {
     return JSON.parse(text);
   } catch (error) {
-    // The message may quote the body, which may contain a password.
-    const why = (error instanceof Error ? error.message : "").replace(/, (?:\.\.\.)?".*$/s, "");
-    throw new RingtideError("REQUEST_INVALID", `the body is not valid JSON: ${why}`);
+    throw new RingtideError("REQUEST_INVALID", `the body is not valid JSON: ${whyNotJson(error)}`);
   }
 }

@@ -36,7 +36,7 @@ export class IotdbJson {
     const { measurements, timestamp, timestamps, values } = json;
     if (measurements.length > MAX_NAMES || !measurements.every((name) => typeof name === "string"))
       throw misshapen(device, `"measurements" must be at most ${MAX_NAMES} strings`);
-    if (timestamps !== undefined) {
+    if (timestamps !== undefined && timestamps !== null) {
       if (!Array.isArray(timestamps) || !Array.isArray(values) || values.length !== timestamps.length)
         throw misshapen(device, `"values" must have an array for each element of "timestamps"`);
       for (const [i, time] of timestamps.entries())
@@ -47,7 +47,8 @@ export class IotdbJson {
         }
       return;
     }
-    const time = timestamp === undefined ? this.#arrivals.next(device, reading) : ticksOf(device, timestamp);
+    const hasNoTime = timestamp === undefined || timestamp === null;
+    const time = hasNoTime ? this.#arrivals.next(device, reading) : ticksOf(device, timestamp);
     if (time !== undefined) this.#addRow(device, measurements, values, time, into);
   }
 

@@ -6,11 +6,13 @@ import { IotdbJson, isIotdbMessage } from "./iotdb-json.ts";
 import { isLineProtocol, LinePayloads } from "./line-payloads.ts";
 import type { Message } from "./message.ts";
 import { TopicValues } from "./topic-values.ts";
-import { isObject, parseJson, valueOfText } from "./values.ts";
+import { isObject, parsePayload, valueOfText } from "./values.ts";
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
 /** What firmware sends for a sensor without a reading. Stored as text, it would fix the type of a new series. */
 const NO_VALUE = /^(?:|null|none|[+-]?(?:nan|inf|infinity)|unknown|unavailable)$/i;
+/** Text such as `[OK]` or `[12:00] started`: a word that is no value, or more text after the closing bracket. */
+const LABELED = /^\[(?:(?!(?:true|false|null|none|nan|inf|infinity)\b)\p{L}|[^[\]{"]*\].)/isu;
 
 /** Recognizes the format of each payload, and converts it to rows. */
 export class Payloads {
@@ -35,8 +37,7 @@ export class Payloads {
     try {
       const payload = withoutTerminator(sent);
       const text = textOf(payload);
-      const first = text[0];
-      if (first === "{" || first === "[" || first === '"') this.#readJson(parseJson(text, payload), reading);
+      if (isJson(text)) this.#readJson(parsePayload(text, payload), reading);
       else if (isLineProtocol(text)) this.#lines.read(payload, reading);
       else if (NO_VALUE.test(text)) into.adjusted("valueSkipped", 1, `topic ${topic}: the payload is '${text}'`);
       else this.#topics.readValue(valueOfText(text), reading);
@@ -49,7 +50,7 @@ export class Payloads {
   #readJson(json: unknown, reading: Reading): void {
     if (isIotdbMessage(json)) this.#iotdb.read(json, reading);
     else if (isObject(json)) this.#topics.readObject(json, reading);
-    else if (!Array.isArray(json) || !json.every(isObject)) this.#topics.readValue(json, reading);
+    else if (!Array.isArray(json) || json.length === 0 || !json.every(isObject)) this.#topics.readValue(json, reading);
     else for (const element of json) this.#readElement(element, reading);
   }
 
@@ -61,6 +62,12 @@ export class Payloads {
       refuseElement(reading, thrown);
     }
   }
+}
+
+/** Broken JSON counts as JSON. Stored as text, it would fix the type of a new series. */
+function isJson(text: string): boolean {
+  const first = text[0];
+  return first === "{" || first === '"' || (first === "[" && !LABELED.test(text));
 }
 
 /** Firmware often sends a C string with its null characters. Stored as text, it would fix the type of a new series. */

@@ -3,7 +3,7 @@ import { pathTooLong } from "../rows/batch-write.ts";
 import type { Arrivals } from "./arrivals.ts";
 import { Layouts, type Reading, type Scalar } from "./gathering.ts";
 import { DATABASE, MAX_NAMES } from "./message.ts";
-import { isObject, isScalar, type JsonObject, TimeReader } from "./values.ts";
+import { isObject, isScalar, type JsonObject, JsonTimeReader } from "./values.ts";
 
 const TOPIC_BYTES = 32 * 1024 * 1024;
 const TIME_KEYS = ["time", "timestamp", "Time", "Timestamp"] as const;
@@ -22,11 +22,11 @@ interface Topic {
 export class TopicValues {
   readonly #topics = new ByteCache<Topic>(TOPIC_BYTES);
   readonly #layouts = new Layouts(nodeOf);
-  readonly #times: TimeReader;
+  readonly #times: JsonTimeReader;
   readonly #arrivals: Arrivals;
 
   constructor(precision: Precision, zone: string, arrivals: Arrivals) {
-    this.#times = new TimeReader(precision, zone);
+    this.#times = new JsonTimeReader(precision, zone);
     this.#arrivals = arrivals;
   }
 
@@ -68,6 +68,7 @@ export class TopicValues {
     reading.names += keys.length;
     if (reading.names > MAX_NAMES)
       throw new RingtideError("TABLET_TOO_LARGE", `the JSON has more than ${MAX_NAMES} keys: send several messages`);
+    if (keys.length === (timeKey === undefined ? 0 : 1)) into.adjusted("valueSkipped", 1, `${device} has no values`);
     const names: string[] = [];
     const values: Scalar[] = [];
     for (const key of keys) {

@@ -1,6 +1,6 @@
 /** Reads the values and times in JSON and in plain text. */
 import { hasCode, type Precision, RingtideError, TICKS_PER_MS } from "@ringtide/common";
-import { JsonShape } from "@ringtide/http";
+import { JsonShape, whyNotJson } from "@ringtide/http";
 import { parseInt64, parseTimestamp } from "@ringtide/sql";
 import type { Gathering, Scalar } from "./gathering.ts";
 
@@ -25,14 +25,12 @@ const INTEGER = /^[+-]?\d+$/;
 const NUMBER = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 
 /** Parses JSON, and keeps all digits of 64-bit integers. */
-export function parseJson(text: string, bytes: Uint8Array): unknown {
+export function parsePayload(text: string, bytes: Uint8Array): unknown {
   if (bytes.length > SHORT_JSON_BYTES) new JsonShape().check(bytes);
   try {
     return LONG_INTEGER.test(text) ? JSON.parse(text, keepDigits) : JSON.parse(text);
   } catch (error) {
-    // The message may quote the payload, which may contain a password.
-    const why = (error as Error).message.replace(/, (?:\.\.\.)?".*$/s, "");
-    throw new RingtideError("REQUEST_INVALID", `the payload is not valid JSON: ${why}`);
+    throw new RingtideError("REQUEST_INVALID", `the payload is not valid JSON: ${whyNotJson(error)}`);
   }
 }
 
@@ -62,7 +60,7 @@ const HAS_ZONE = /:\d\d(?:\.\d+)?\s*(?:Z|[+-][\d:]+)\s*$/i;
 const MAX_TIME_LENGTH = 64;
 
 /** Reads the time of flat JSON, whose sender declares neither unit nor zone. */
-export class TimeReader {
+export class JsonTimeReader {
   readonly #precision: Precision;
   readonly #zone: string;
   readonly #nanosPerTick: bigint;

@@ -129,7 +129,7 @@ describe("other JSON", () => {
       id: [2 ** 64],
       count: [9007199254740993n],
     });
-    expect(counts()).toMatchObject({ valueSkipped: 3 });
+    expect(counts()).toMatchObject({ valueSkipped: 4 });
   });
 
   it.each([
@@ -217,6 +217,23 @@ it.each([
   expect(counts()).toEqual({ timeShifted: 2 });
 });
 
+it("IoTDB's JSON with a null timestamp gets the arrival time", async () => {
+  const message = { device: "root.io.untimed", timestamp: null, timestamps: null, measurements: ["a"], values: [1] };
+  expect(await send("any", message)).toBeUndefined();
+  expect(await node.values("root.io.untimed")).toEqual({ a: [1] });
+});
+
+it("bare text may begin with a bracket", async () => {
+  const texts = ["[INFO] started", "[OK]", "[12:00:01] up", "[1] done"];
+  for (const text of texts) expect(await send("log/line", text)).toBeUndefined();
+  expect(await node.values("root.mqtt.log")).toEqual({ line: texts });
+});
+
+it.each(["{}", "[]", "[{}]", `{"time":${T}}`])("%s is counted as skipped", async (payload) => {
+  expect(await send("empty", payload)).toBeUndefined();
+  expect(counts()).toMatchObject({ valueSkipped: 1 });
+});
+
 it("the lines of one message share their arrival time", async () => {
   await send("any", "together a=1\ntogether b=2");
   expect((await node.sql("SELECT a, b FROM root.mqtt.together")).rows).toMatchObject([{ values: [1, 2] }]);
@@ -226,8 +243,10 @@ it.each([
   ["a key with a byte order mark", "t", { "\uFEFFx": 1, x: 2 }, /byte order mark/],
   ["binary", "t", Buffer.from([0xff, 0xd8]), /not UTF-8/],
   ["broken JSON", "t", '{"password":"secret",}', /^(?!.*secret).*not valid JSON/],
+  ["an array that is cut off", "a", "[1, 2", /not valid JSON/],
+  ["an array with NaN", "a", "[NaN, 2]", /not valid JSON/],
   ["JSON nested 100,000 deep", "t", "[".repeat(100_000) + "]".repeat(100_000), /nested/],
-  ["too many keys", "t", Object.fromEntries(Array.from({ length: 10_001 }, (_, i) => [i, 1])), /10000 keys/],
+  ["too many keys", "many", Object.fromEntries(Array.from({ length: 10_001 }, (_, i) => [i, 1])), /10000 keys/],
   ["a long topic", "t".repeat(60_000), "1", /limit is 1024/],
   ["half a surrogate pair", "u", '{"\\ud800":1}', /Unicode/],
 ])("%s is rejected with the reason", async (_, topic, payload, reason) => {

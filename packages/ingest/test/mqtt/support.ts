@@ -13,7 +13,7 @@ export class TestNode {
   readonly counts = new Map<string, number>();
   readonly logged: string[] = [];
   listener!: MqttListener;
-  #host!: DoorHost;
+  host!: DoorHost;
   #client!: Awaited<ReturnType<SimCluster["connect"]>>;
 
   private constructor(nodes: number, flags: Readonly<Record<string, string>>) {
@@ -28,7 +28,7 @@ export class TestNode {
   static async start(nodes = 1, flags: Readonly<Record<string, string>> = {}): Promise<TestNode> {
     const node = new TestNode(nodes, flags);
     await node.cluster.form();
-    node.#host = node.#createHost();
+    node.host = node.#createHost();
     node.#client = await node.run(node.cluster.connect({ user: "root", password: "root" }));
     node.restartListener();
     return node;
@@ -36,7 +36,7 @@ export class TestNode {
 
   restartListener(): void {
     const note = (message: string) => void this.logged.push(message);
-    this.listener = new MqttListener(this.#host, {
+    this.listener = new MqttListener(this.host, {
       log: (_, message) => note(message),
       garbage: () => note("garbage"),
     });
