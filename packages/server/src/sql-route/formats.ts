@@ -13,7 +13,7 @@ export interface ResultStyle extends Pick<SqlRequest, "format" | "timeFormat" | 
 }
 
 /** What is known when a result is complete. */
-export interface Summary {
+interface Summary {
   readonly rows: number;
   /** Only for a statement without a result set. */
   readonly affected: number | undefined;

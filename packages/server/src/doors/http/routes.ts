@@ -8,7 +8,7 @@ import { sqlRoutes } from "../../sql-route/index.ts";
 type Routes = readonly Route<Caller>[];
 
 /** Returns the routes that both HTTP ports serve. */
-export function dataRoutes(host: DoorHost): Routes {
+function dataRoutes(host: DoorHost): Routes {
   return [...sqlRoutes(host), ...restRoutes(host), ...lineRoutes(host)];
 }
 
