@@ -13,12 +13,12 @@ import { asRingtideError, hasCode, markdownTable, PRIVILEGES } from "@ringtide/c
 import { NEEDS } from "@ringtide/session";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { publishAs } from "../../../packages/ingest/test/mqtt/publish.ts";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { compareWithManual } from "../../support/manual-table.ts";
 import { basic, send } from "../http/support.ts";
 import { ABOUT_ROLES, STATEMENTS } from "./examples.ts";
+import { publishAs } from "./publish.ts";
 
 /** Tries every statement and operator command with every privilege on every port, for a table in the manual. */
 
