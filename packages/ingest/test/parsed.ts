@@ -5,7 +5,7 @@ import { LineParser, type LineRefusal, type ParserOptions } from "../src/lines/p
 import { LineStream } from "../src/lines/stream.ts";
 import { RowBatch } from "../src/rows/row-batch.ts";
 
-export type Point = readonly [path: string, time: bigint, value: Value, line: number];
+type Point = readonly [path: string, time: bigint, value: Value, line: number];
 
 interface Parsed {
   readonly batch: RowBatch;

@@ -25,6 +25,7 @@ import { SharedSessions } from "./shared-sessions.ts";
 import { type Executors, execute } from "./statements.ts";
 import { StorageGroupStatements } from "./storage-groups.ts";
 import { TemplateChanges } from "./templates/changes.ts";
+import { existingSeries } from "./templates/search.ts";
 import { Writes } from "./writes.ts";
 
 const SWEEP_MS = 10_000;
@@ -61,7 +62,8 @@ export class SessionService {
     });
     const { clock, random } = options;
     const open = (request: OpenRequest) => this.open(request);
-    this.shared = new SharedSessions({ clock, random, guard: this.#guard, open });
+    const existing = (paths: readonly string[]) => existingSeries(options, paths);
+    this.shared = new SharedSessions({ clock, random, guard: this.#guard, open, existing });
     const gate = new QueryGate({
       clock: options.clock,
       queryMemoryBytes: options.queryMemoryBytes,

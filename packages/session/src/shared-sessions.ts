@@ -21,6 +21,7 @@ interface SharedSessionsParts {
   readonly random: Random;
   readonly guard: { requireCurrent(principal: Principal): void };
   readonly open: (request: OpenRequest) => Session;
+  readonly existing: (paths: readonly string[]) => Promise<ReadonlySet<string>>;
 }
 
 /** The arguments for the inserts of one write. Its request numbers stay valid until the write ends. */
@@ -88,14 +89,22 @@ export class SharedSessions {
     }
   }
 
-  /** Waits for a write, but throws WRITE_TIMEOUT before the client gives up. The write then continues. */
-  inTime<T>(writing: Promise<T>): Promise<T> {
+  /** Returns those of the paths that name a series, according to the leaders. The caller checks privileges. */
+  existingSeries(paths: readonly string[]): Promise<ReadonlySet<string>> {
+    return this.#parts.existing(paths);
+  }
+
+  /**
+   * Waits for a write, but throws WRITE_TIMEOUT before the client gives up. The write then continues. `waitedMs` is how
+   * long the client has waited already.
+   */
+  inTime<T>(writing: Promise<T>, waitedMs = 0): Promise<T> {
     const late = () =>
       new RingtideError(
         "WRITE_TIMEOUT",
         `the write was not committed within ${msText(ANSWER_MS)}, and may still take effect: send it again`,
       );
-    return within(writing, this.#parts.clock, ANSWER_MS, late);
+    return within(writing, this.#parts.clock, Math.max(0, ANSWER_MS - waitedMs), late);
   }
 
   /**

@@ -49,6 +49,8 @@ export class BodyWrite {
   #batch = new RowBatch();
   #refusals: LineRefusal[] = [];
   #writing: Promise<void> = Promise.resolve();
+  /** The latest wait for a batch. The rest of the body may have arrived before it, so it counts against the last wait. */
+  #waitedMs = 0;
 
   constructor(parts: LineParts, caller: Caller, database: string, unit: TimeUnit) {
     this.#parts = parts;
@@ -66,31 +68,49 @@ export class BodyWrite {
   async run(chunks: AsyncIterable<Uint8Array>): Promise<Report> {
     const { shared } = this.#caller.node.sessions;
     const stream = new LineStream(this.#parser);
+    const { clock } = this.#parts.host;
     let stretchBytes = 0;
-    for await (const chunk of chunks)
+    for await (const chunk of this.#timed(chunks))
       for (let at = 0; at < chunk.length; at += STRETCH_BYTES) {
         const piece = chunk.subarray(at, at + STRETCH_BYTES);
         stream.take(this.#batch, piece);
         if (stream.isStuck) await this.#giveUp();
         if (this.#batch.sizeBytes + REFUSAL_BYTES * this.#refusals.length >= this.#parts.writer.maxBatchBytes) {
+          const sinceMs = clock.monotonicMs();
           await shared.inTime(this.#writing);
+          this.#waitedMs = clock.monotonicMs() - sinceMs;
           this.#send();
         }
         stretchBytes += piece.length;
         if (stretchBytes < STRETCH_BYTES) continue;
         stretchBytes = 0;
-        await yieldTurn(this.#parts.host.clock);
+        await yieldTurn(clock);
       }
     stream.end(this.#batch);
     this.#send();
-    await shared.inTime(this.#writing);
+    await shared.inTime(this.#writing, this.#waitedMs);
     return this.#report;
+  }
+
+  /** Deducts the time spent waiting for the sender, which was then not waiting for the response. */
+  async *#timed(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    const { clock } = this.#parts.host;
+    let askedMs = clock.monotonicMs();
+    const deduct = (): void => {
+      this.#waitedMs = Math.max(0, this.#waitedMs - (clock.monotonicMs() - askedMs));
+    };
+    for await (const chunk of chunks) {
+      deduct();
+      yield chunk;
+      askedMs = clock.monotonicMs();
+    }
+    deduct();
   }
 
   /** Writes the lines before one that does not end, and throws. */
   async #giveUp(): Promise<never> {
     this.#send();
-    await this.#caller.node.sessions.shared.inTime(this.#writing);
+    await this.#caller.node.sessions.shared.inTime(this.#writing, this.#waitedMs);
     const { line } = this.#parser;
     const { badLines } = this.#report;
     const written = `The lines before it were written${badLines === 0 ? "" : `, except for ${badLines} bad ones`}`;

@@ -1,7 +1,7 @@
 /** The bytes that line protocol gives a meaning. */
-export const TAB = 0x09;
+const TAB = 0x09;
 export const LF = 0x0a;
-export const CR = 0x0d;
+const CR = 0x0d;
 export const SPACE = 0x20;
 export const QUOTE = 0x22;
 export const HASH = 0x23;

@@ -233,7 +233,8 @@ export class BatchWrite {
       // An error that names no series means that one was created concurrently. The next attempt names it.
       if (this.#learn(devices, error) || round === 0) return this.#write(devices, round + 1);
     }
-    if (code === "PATH_NOT_FOUND" && this.#refuseMissing(devices)) return this.#write(devices, round);
+    const rest = code === "PATH_NOT_FOUND" ? await this.#withoutMissing(devices) : undefined;
+    if (rest !== undefined) return allEnded(rest.map((some) => this.#write(some, round)));
     const halves = halvesOf(devices);
     if (halves !== undefined) return allEnded(halves.map((half) => this.#write(half, 0)));
     const values = devices[0] as DeviceValues;
@@ -263,20 +264,35 @@ export class BatchWrite {
     return isNew;
   }
 
-  /** Without automatic creation, a leader names one missing series per attempt. This node's replicas know all. */
-  #refuseMissing(devices: readonly DeviceValues[]): boolean {
+  /**
+   * Without automatic creation, a leader names one missing series per attempt, and an error has no room for thousands.
+   * So this looks them all up. Returns the parts to write again, or undefined if it found nothing new.
+   */
+  async #withoutMissing(devices: readonly DeviceValues[]): Promise<readonly (readonly DeviceValues[])[] | undefined> {
+    const { cluster, sessions } = this.#parts.caller.node;
+    if (!cluster.metaState.templates.isEmpty) {
+      // An insert adds the series of templates, unless its group refuses it earlier. Each group must report for itself.
+      const groups = Map.groupBy(devices, ({ device }) => cluster.data.placeOf(device).group);
+      if (groups.size > 1) return Array.from(groups.values());
+    }
+    const paths = devices.flatMap((values) => values.unrefused.map((name) => `${values.device}.${name}`));
+    const existing = await sessions.shared.existingSeries(paths).catch((error: unknown) => {
+      if (isTransient(asRingtideError(error))) throw error;
+      // Halving needs no query, so it also works beyond the limits of one.
+      return undefined;
+    });
+    if (existing === undefined) return undefined;
     let isNew = false;
     for (const values of devices) {
-      const { device } = values;
-      const schema = this.#parts.caller.node.cluster.data.localSchemaOf(device);
-      if (schema === undefined || schema.hasAliases) continue;
-      for (const name of values.measurements) {
-        const message = `series ${device}.${name} does not exist, and enable_auto_create_schema is off`;
-        if (schema.find(device, name) === undefined && values.judge(name, { code: "PATH_NOT_FOUND", message }))
-          isNew = true;
+      for (const name of values.unrefused) {
+        const path = `${values.device}.${name}`;
+        if (existing.has(path)) continue;
+        const message = `series ${path} does not exist, and enable_auto_create_schema is off`;
+        isNew = values.judge(name, { code: "PATH_NOT_FOUND", message }) || isNew;
       }
+      if (this.#pacer.isDue) await this.#pacer.pace();
     }
-    return isNew;
+    return isNew ? [devices] : undefined;
   }
 }
 

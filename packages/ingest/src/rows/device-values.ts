@@ -120,6 +120,11 @@ export class DeviceValues {
     for (const name of this.measurements) this.judge(name, reason);
   }
 
+  /** The measurements that may still be written. */
+  get unrefused(): readonly string[] {
+    return this.measurements.filter((name) => typeof this.#judged?.get(name) !== "object");
+  }
+
   get isRefused(): boolean {
     return this.measurements.every((name) => typeof this.#judged?.get(name) === "object");
   }

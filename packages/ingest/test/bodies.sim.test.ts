@@ -1,0 +1,72 @@
+import { sleep } from "@ringtide/common";
+import type { Caller } from "@ringtide/session";
+import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
+import { BodyWrite, type Report } from "../src/lines/body.ts";
+import { NameCache } from "../src/lines/name-cache.ts";
+import { BatchWriter } from "../src/rows/batch-writer.ts";
+import type { RowBatch } from "../src/rows/row-batch.ts";
+import { TestNode } from "./mqtt/support.ts";
+
+/** Three nodes with one replica each, so that the first knows only some devices. */
+
+let node: TestNode;
+let caller: Caller;
+beforeAll(async () => {
+  node = await TestNode.start(3, { default_replica_num: "1", enable_auto_create_schema: "false" });
+  const serving = node.host.serving();
+  const logIn = serving.sessions.logIn({ user: "root", password: "root", from: "client:1", door: "influx" });
+  caller = { node: serving, principal: await node.run(logIn) };
+  await node.sql("CREATE DATABASE root.db");
+  for (let i = 0; i < 6; i++) await node.sql(`CREATE TIMESERIES root.db.m${i}.v WITH DATATYPE=DOUBLE`);
+});
+
+/** Writes a body. A number among its parts is a pause of the sender, in ms. */
+function write(parts: readonly (string | number)[], writer = new BatchWriter(node.host, "line")): Promise<Report> {
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    for (const part of parts)
+      if (typeof part === "number") await sleep(node.host.clock, part);
+      else yield new TextEncoder().encode(part);
+  }
+  return node.run(
+    new BodyWrite({ host: node.host, cache: new NameCache(), writer }, caller, "root.db", "ms").run(chunks()),
+  );
+}
+
+it.each([
+  ["no template", [], 3],
+  ["a template", ["CREATE SCHEMA TEMPLATE t (v DOUBLE)", "SET SCHEMA TEMPLATE t TO root.db.m9"], 7],
+])("refuses thousands of unknown series in a few inserts, with %s", async (_, statements, maxInserts) => {
+  for (const statement of statements) await node.sql(statement);
+  const inserts = vi.spyOn(caller.node.sessions, "insertNumbered");
+  onTestFinished(() => inserts.mockRestore());
+  const value = statements.length;
+  const report = await write([Array.from({ length: 600 }, (_, i) => `m${i} v=${value},a=1,b=1,c=1 1\n`).join("")]);
+  expect(inserts.mock.calls.length).toBeLessThanOrEqual(maxInserts);
+  expect(report).toMatchObject({ points: 6, badLines: 600, codes: new Set(["PATH_NOT_FOUND"]) });
+  expect(report.first[0]?.message).toContain("root.db.m0.a does not exist");
+  expect(Object.values(await node.values("root.db"))).toEqual(Array(6).fill([value]));
+});
+
+/** Every row fills a batch, which takes 3 s to write. */
+class SlowWriter extends BatchWriter {
+  override get maxBatchBytes(): number {
+    return 1;
+  }
+
+  override async write(as: Caller, batch: RowBatch): ReturnType<BatchWriter["write"]> {
+    await sleep(node.host.clock, 3000);
+    return super.write(as, batch);
+  }
+}
+
+it("responds within 4 s of the last byte, although two batches are pending", async () => {
+  const sinceMs = node.nowMs;
+  const writing = write(["m0 v=1 1\n", "m0 v=2 2\n"], new SlowWriter(node.host, "line"));
+  await expect(writing).rejects.toMatchObject({ code: "WRITE_TIMEOUT" });
+  expect(node.nowMs - sinceMs).toBeLessThan(4000);
+});
+
+it("does not count a wait against a sender that was still sending", async () => {
+  const body = ["m0 v=1 1\n", "m0 v=2 2\n", 2900, "m0 v=3 3"];
+  expect(await write(body, new SlowWriter(node.host, "line"))).toMatchObject({ points: 3 });
+});
