@@ -188,6 +188,29 @@ async function ownPoints(state: LocalClusterState): Promise<readonly string[]> {
   });
 }
 
+it.skipIf(!hasInflux)("InfluxDB behaves as the manual's table of differences says", async () => {
+  const influx = await startInflux();
+  const bodies = [
+    ["crlf f=1 1\r\n", 400],
+    ["\uFEFFbom f=1 1", 204],
+    ["unsigned f=1u 1", 400],
+    ["typed,t=a f=1 1", 204],
+    ["typed,t=a f=2i,fother=2 2", 400],
+    ["typed,t=b f=3i 3", 400],
+    ['open s="a 1\nopen f=2 2\nopen s="b" 3\nopen f=4 4', 400],
+    [Buffer.from('bytes s="\xff" 1', "latin1"), 204],
+  ] as const;
+  for (const [body, status] of bodies)
+    expect.soft((await send(`${influx}/write?db=db`, body)).status, String(body)).toBe(status);
+  expect(new Set(await pointsOfInflux(influx))).toEqual(
+    new Set([
+      pointOf("\uFEFFbom", [], "f", 1, 1),
+      pointOf("typed", [["t", "a"]], "f", 1, 1),
+      pointOf("bytes", [], "s", 1, "\uFFFD"),
+    ]),
+  );
+});
+
 it.skipIf(!hasInflux)(`10,000 random lines mean the same as in InfluxDB (seed ${SEED})`, async () => {
   const state = await startTestCluster({ nodes: 1, flags: { timestamp_precision: "ns" } });
   onTestFinished(() => endTestCluster(state));

@@ -231,6 +231,23 @@ describe("bad input", () => {
     expect(await points("root.v.endless")).toBe(1);
   });
 
+  it("that expands like a gzip bomb gets 413", async () => {
+    const bomb = gzipSync(`#${"x".repeat(2 ** 16)}\n`.repeat(1024));
+    const answer = await post("/write?db=v", bomb, { "content-encoding": "gzip" });
+    expect(answer).toMatchObject({ status: 413, text: expect.stringMatching(/gzip|expand/) });
+  });
+
+  it("that stalls gets 503, and does not delay other writes", async () => {
+    const request = httpRequest(`${urlOf(state)}/write?db=v`, { method: "POST" });
+    const responded = once(request, "response");
+    request.write("stalled v=1");
+    await written("v", "beside v=1 1");
+    const [response] = (await responded) as [IncomingMessage];
+    expect([response.statusCode, await textOf(response)]).toEqual([503, expect.stringContaining("has sent nothing")]);
+    request.destroy();
+    expect(await rows("SHOW TIMESERIES root.v.stalled.*")).toEqual([]);
+  });
+
   it.each([
     ["/write", "database is required"],
     ["/api/v2/write?db=x", "bucket is required"],
