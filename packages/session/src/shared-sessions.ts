@@ -5,8 +5,8 @@ import type { DialectName } from "./dialects/dialect.ts";
 import { WriteNumbers } from "./into/write-numbers.ts";
 import type { OpenRequest, Session } from "./session.ts";
 
-/** Leaves time to respond within 4 s. Telegraf gives up after 5 s. */
-const ANSWER_MS = 3800;
+/** Leaves a busy node time to respond within 4 s. Telegraf gives up after 5 s. */
+const ANSWER_MS = 3500;
 /** The limit on the memory of all writes in flight, including those whose clients no longer wait. */
 const MAX_BYTES = 256 * 1024 * 1024;
 /** The memory of a write apart from its rows. */
@@ -102,7 +102,7 @@ export class SharedSessions {
     const late = () =>
       new RingtideError(
         "WRITE_TIMEOUT",
-        `the write was not committed within ${msText(ANSWER_MS)}, and may still take effect: send it again`,
+        `the write was not committed within ${msText(ANSWER_MS)}, and may still take effect: send it again. If this persists, nodetool doctor names the cause`,
       );
     return within(writing, this.#parts.clock, Math.max(0, ANSWER_MS - waitedMs), late);
   }
