@@ -26,6 +26,7 @@ function start(): { readonly sessions: OpenSessions; readonly shared: SharedSess
     random: new SeededRandom(SEED),
     guard: { requireCurrent: () => undefined },
     open: (request) => sessions.open(request),
+    existing: async () => new Set(),
   });
   return { sessions, shared };
 }

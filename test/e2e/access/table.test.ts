@@ -16,9 +16,9 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
 import { compareWithManual } from "../../support/manual-table.ts";
+import { publishAs } from "../../support/mqtt-publisher.ts";
 import { basic, send } from "../http/support.ts";
 import { ABOUT_ROLES, STATEMENTS } from "./examples.ts";
-import { publishAs } from "./publish.ts";
 
 /** Tries every statement and operator command with every privilege on every port, for a table in the manual. */
 

@@ -2,11 +2,11 @@
 import { connect, type Session } from "@ringtide/client";
 import { checksSpeed, eventually, freePort, letTimePass } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
-import { Publisher } from "../../../packages/ingest/test/mqtt/publisher.ts";
 import { send } from "../../e2e/http/support.ts";
 import { httpUrlOf, mqttAddressOf, ProtocolCluster } from "../../robustness/support/protocol-cluster.ts";
 import { NO_TIMEOUTS } from "../../support/cluster.ts";
 import { IotdbClient } from "../../support/iotdb-client.ts";
+import { Publisher } from "../../support/mqtt-publisher.ts";
 
 const TIME = 1_700_000_000_000;
 /** An acknowledgement that is wrongly sent would arrive within this time. */

@@ -1,6 +1,6 @@
 /** Senders that keep, retry and drop data as Telegraf and a mosquitto bridge do. */
 import { EventEmitter } from "node:events";
-import { Publisher } from "../../../packages/ingest/test/mqtt/publisher.ts";
+import { Publisher } from "../../support/mqtt-publisher.ts";
 import { pause } from "./load.ts";
 import type { NodeProcess } from "./node-process.ts";
 import { httpUrlOf, mqttAddressOf, type ProtocolCluster } from "./protocol-cluster.ts";

@@ -6,6 +6,7 @@ export interface PublisherOptions {
   readonly clientId: string;
   /** 4 is MQTT 3.1.1. */
   readonly protocolVersion: 4 | 5;
+  readonly login?: { readonly username: string; readonly password: Buffer };
   /** Called for each PUBACK. A reason code of 0x80 or more rejects the message. */
   readonly acknowledged: (messageId: number, reasonCode: number) => void;
 }
@@ -18,7 +19,7 @@ export class Publisher {
   readonly #socket: Socket;
   readonly #version: { readonly protocolVersion: 4 | 5 };
 
-  constructor(address: Address, { clientId, protocolVersion, acknowledged }: PublisherOptions) {
+  constructor(address: Address, { clientId, protocolVersion, login, acknowledged }: PublisherOptions) {
     this.#version = { protocolVersion };
     const socket = connect({ ...address, noDelay: true });
     this.#socket = socket;
@@ -36,7 +37,7 @@ export class Publisher {
         if (packet.cmd === "puback") acknowledged(packet.messageId ?? 0, packet.reasonCode ?? 0);
       });
     });
-    this.#send({ cmd: "connect", clientId, clean: false, keepalive: 0, protocolVersion });
+    this.#send({ cmd: "connect", clientId, clean: false, keepalive: 0, protocolVersion, ...login });
   }
 
   publish(topic: string, payload: string, messageId: number, dup = false): void {
@@ -49,5 +50,23 @@ export class Publisher {
 
   #send(packet: Packet): void {
     this.#socket.write(mqtt.generate(packet, this.#version));
+  }
+}
+
+/** Publishes one message with MQTT 5, and returns the reason code of its acknowledgement. */
+export async function publishAs(address: Address, user: string, password: string, payload: string): Promise<number> {
+  const { promise: reasonCode, resolve } = Promise.withResolvers<number>();
+  const publisher = new Publisher(address, {
+    clientId: user,
+    protocolVersion: 5,
+    login: { username: user, password: Buffer.from(password) },
+    acknowledged: (_, code) => resolve(code),
+  });
+  try {
+    if (!(await publisher.accepted)) throw new Error(`${user} cannot log in`);
+    publisher.publish("t", payload, 1);
+    return await reasonCode;
+  } finally {
+    publisher.close();
   }
 }
