@@ -84,6 +84,7 @@ describe("a condition on tags", () => {
     [`SELECT idle ${CPU} WHERE TAGS(hosts) = 'a' ALIGN BY DEVICE`, "none has a tag hosts, did you mean host?"],
     ["SELECT LAST * FROM root.t.cpu.plain WHERE TAGS(host) = 'a'", "the path has no series with tags"],
     ["SELECT idle FROM root.t.cpu WHERE TAGS(host) = 'a'", "write FROM root.t.cpu.** for the devices with tags"],
+    [`SELECT idle ${CPU} WHERE host = 'a'`, "host is a tag, so write TAGS(host)"],
     // The tags are not the reason if the path matches nothing.
     ["SELECT LAST * FROM root.t.gpu WHERE TAGS(host) = 'a'", "no series below root.t.gpu, did you mean root.t.cpu?"],
     [`SELECT idle+heat ${CPU} WHERE TAGS(host) = 'a'`, "idle + heat"],

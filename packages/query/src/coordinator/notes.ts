@@ -1,4 +1,4 @@
-import { editDistance, PathPattern, splitPath } from "@ringtide/common";
+import { editDistance, knows, PathPattern, splitPath } from "@ringtide/common";
 import { valuesIn } from "@ringtide/tsfile";
 import type { Predicate } from "../model.ts";
 import { leafSeries } from "../plan/range.ts";
@@ -21,8 +21,17 @@ export async function noteMissing(run: QueryRun, missing: readonly string[]): Pr
   for (const text of missing.slice(0, MAX_NOTES)) {
     const pattern = new PathPattern(text);
     // An exact path has one group, which has already been queried.
-    addNote(run, pattern.isExact ? `${NO_SERIES} ${pattern.text}` : await noteOn(run, pattern));
+    addNote(run, pattern.isExact ? `${NO_SERIES} ${pattern.text}` : await noteOnPattern(run, pattern));
   }
+}
+
+/** Users of other databases write a tag like a column, as in `WHERE host = 'web1'`. */
+async function noteOnPattern(run: QueryRun, pattern: PathPattern): Promise<string | undefined> {
+  const name = pattern.nodes.at(-1) ?? "";
+  const mayBeTag = knows(run.cluster, "pathTags") && pattern.nodes.at(-2) === "**";
+  if (mayBeTag && (await tagKeysBelow(run, pattern.nodes.slice(0, -1).join("."))).has(name))
+    return `${NO_SERIES} match ${pattern.text}: ${name} is a tag, so write TAGS(${name}) in WHERE or GROUP BY`;
+  return noteOn(run, pattern);
 }
 
 /** Like `noteMissing`, for a query in which the condition on tags may be the reason. */
