@@ -14,8 +14,10 @@ import {
 } from "node:fs";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
+import { addressOf } from "@ringtide/cli";
 import { eventually, freePort } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { publishAs } from "../support/mqtt-publisher.ts";
 import { portsFor } from "../support/ports.ts";
 import { PROJECT, temporaryDirectory } from "../support/scripts.ts";
 
@@ -102,7 +104,7 @@ describe("the installed command", () => {
     const [ports] = await portsFor(1);
     const size = ["--nodes", "1", "--base-port", `${ports?.meta}`];
     const report = await ringtide("local", "start", ...size, "--set", "compaction_files=2", "--json");
-    const { rpc, dataDirectory, sync } = JSON.parse(report.trimEnd().split("\n").at(-1) ?? "").nodes[0];
+    const { rpc, dataDirectory, sync, http, mqtt } = JSON.parse(report.trimEnd().split("\n").at(-1) ?? "").nodes[0];
     const sql = (...statements: string[]) =>
       ringtide("sql", "-p", rpc.split(":")[1], "--format", "csv", ...statements.flatMap((text) => ["-e", text]));
     await sql(...[1, 2, 3].flatMap((time) => [`INSERT INTO root.a.d(time, s) VALUES (${time}, ${time})`, "FLUSH"]));
@@ -111,6 +113,10 @@ describe("the installed command", () => {
       return files().filter((name) => name.endsWith(".tsfile")).length < 3;
     });
     expect(await sql("SELECT count(s) FROM root.a.d")).toBe("count(root.a.d.s)\n3\n");
+    // The package loads the MQTT library only when the port opens.
+    expect(await publishAs(addressOf(mqtt), "root", "root", '{"v": 21.5}')).toBe(0);
+    const response = await fetch(`http://${http}/sql`, { method: "POST", body: "SELECT sum(v) FROM root.mqtt.t" });
+    expect(await response.text()).toMatch(/\n21\.5\r?\n$/);
     const toItself = ringtide("sync", "--once", "--data_dirs", dataDirectory, "--server_port", sync.split(":")[1]);
     await expect(toItself).rejects.toThrow("CONFIG_CONFLICT");
   });
