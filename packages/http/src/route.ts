@@ -52,6 +52,8 @@ export interface PublicRoute extends RouteBase {
 /** A route whose handler runs after the login, which gives it the `Caller`. */
 export interface UserRoute<Caller> extends RouteBase {
   readonly isPublic?: false;
+  /** Set if senders give up after a few seconds, so that the login may not wait long either. */
+  readonly hasDeadline?: boolean;
   handle(request: HttpRequest, caller: Caller): HttpResponse | Promise<HttpResponse>;
 }
 

@@ -39,7 +39,7 @@ export interface HttpServerOptions<Caller> {
   readonly openPort: OpenDoorPort;
   /** Called once, if the port opens. */
   readonly routes: () => readonly Route<Caller>[];
-  readonly logIn: (request: HttpRequest) => Promise<LoggedIn<Caller>>;
+  readonly logIn: (request: HttpRequest, hasDeadline: boolean) => Promise<LoggedIn<Caller>>;
   readonly access: AccessRules;
   readonly limits: HttpLimits;
   readonly budget: BodyBudget;
@@ -180,7 +180,7 @@ export class HttpServer<Caller> {
       const refusal = this.#access.foreignPage(request);
       if (refusal !== undefined) throw refusal;
       this.#admit(exchange);
-      const { caller, hasPassword } = await this.#options.logIn(request);
+      const { caller, hasPassword } = await this.#options.logIn(request, route.hasDeadline === true);
       if (!hasPassword) this.#access.requireTrusted(request, socket);
       if (request.encoding === undefined)
         return route.errorResponse(

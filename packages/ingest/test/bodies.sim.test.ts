@@ -21,14 +21,20 @@ beforeAll(async () => {
 });
 
 /** Writes a body. A number among its parts is a pause of the sender, in ms. */
-function write(parts: readonly (string | number)[], writer = new BatchWriter(node.host, "line")): Promise<Report> {
+function write(
+  parts: readonly (string | number)[],
+  writer = new BatchWriter(node.host, "line"),
+  logInMs = 0,
+): Promise<Report> {
   async function* chunks(): AsyncGenerator<Uint8Array> {
     for (const part of parts)
       if (typeof part === "number") await sleep(node.host.clock, part);
       else yield new TextEncoder().encode(part);
   }
   return node.run(
-    new BodyWrite({ host: node.host, cache: new NameCache(), writer }, caller, "root.db", "ms").run(chunks()),
+    new BodyWrite({ host: node.host, cache: new NameCache(), writer }, { ...caller, logInMs }, "root.db", "ms").run(
+      chunks(),
+    ),
   );
 }
 
@@ -64,6 +70,13 @@ it("responds within 4 s of the last byte, although two batches are pending", asy
   const writing = write(["m0 v=1 1\n", "m0 v=2 2\n"], new SlowWriter(node.host, "line"));
   await expect(writing).rejects.toMatchObject({ code: "WRITE_TIMEOUT" });
   expect(node.nowMs - sinceMs).toBeLessThan(4000);
+});
+
+it("responds within 4 s, including a slow login", async () => {
+  const sinceMs = node.nowMs;
+  const writing = write(["m0 v=1 1"], new SlowWriter(node.host, "line"), 2000);
+  await expect(writing).rejects.toMatchObject({ code: "WRITE_TIMEOUT" });
+  expect(node.nowMs - sinceMs).toBeLessThan(2000);
 });
 
 it("does not count a wait against a sender that was still sending", async () => {

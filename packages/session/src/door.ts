@@ -56,6 +56,8 @@ export interface CallCounts {
 export interface Caller {
   readonly node: ServingNode;
   readonly principal: Principal;
+  /** How long the login of this request took, which counts against the time for its response. */
+  readonly logInMs?: number;
 }
 
 /** The protocols that metrics and `doctor` report on. `line` is line protocol over HTTP, `rest` is IoTDB's REST API. */

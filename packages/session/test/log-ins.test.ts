@@ -63,6 +63,21 @@ it("clients with no user name, or an arbitrary one, keep working in a cluster wi
   await expect(as("app", "whatever", true)).rejects.toMatchObject({ code: "UNAUTHENTICATED" });
 });
 
+it("tells only a client with a deadline to retry while the node catches up", async () => {
+  const caughtUp = Promise.withResolvers<void>();
+  const metaFreshness = { pending: () => caughtUp.promise, hearsMajority: true };
+  const clock: Clock = Object.assign(Object.create(systemClock), {
+    setTimer: (_: number, fire: () => void) => systemClock.setTimer(0, fire),
+  });
+  const cluster = { ...clusterWith(new Access()), metaFreshness };
+  const subject = new LogIns({ cluster, clock, passwords: PLAIN, audit: () => undefined, ownerKey: undefined });
+  const request = { user: "", password: "", from: "10.0.0.1:5000", door: "http" } as const;
+  const patient = subject.logIn(request);
+  await expect(subject.logIn({ ...request, hasDeadline: true })).rejects.toMatchObject({ code: "NET_UNREACHABLE" });
+  caughtUp.resolve();
+  expect((await patient).name).toBe("root");
+});
+
 it("user names are checked once a user exists, and all clients once root has a password", async () => {
   const open = logIns({ ann: "pw-a" });
   expect([(await open.as("")).name, (await open.as("ann", "pw-a")).name]).toEqual(["root", "ann"]);

@@ -49,12 +49,16 @@ export class BodyWrite {
   #batch = new RowBatch();
   #refusals: LineRefusal[] = [];
   #writing: Promise<void> = Promise.resolve();
-  /** The latest wait for a batch. The rest of the body may have arrived before it, so it counts against the last wait. */
-  #waitedMs = 0;
+  /**
+   * The latest wait, for the login or a batch. The rest of the body may have arrived before it, so it counts against the
+   * last wait.
+   */
+  #waitedMs: number;
 
   constructor(parts: LineParts, caller: Caller, database: string, unit: TimeUnit) {
     this.#parts = parts;
     this.#caller = caller;
+    this.#waitedMs = caller.logInMs ?? 0;
     this.#parser = new LineParser(parts.cache, {
       database,
       unit,

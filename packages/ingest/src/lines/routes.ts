@@ -66,6 +66,7 @@ export function lineRoutes(host: DoorHost): readonly Route<Caller>[] {
     (api): Route<Caller> => ({
       path: api.path,
       methods: ["POST"],
+      hasDeadline: true,
       handle: (request: HttpRequest, caller: Caller) => write(parts, api, request, caller),
       errorResponse: (error, status) => failure(host, api.error, error, status),
     }),

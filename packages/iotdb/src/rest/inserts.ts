@@ -115,7 +115,7 @@ export function insertStatement(call: Call, statement: InsertStatement, sql: str
 
 /** Runs a write in the user's shared session. It is counted when it ends, even if the client has had a 503 by then. */
 function write(
-  { host: { calls, protocols }, caller: { node, principal } }: Call,
+  { host: { calls, protocols }, caller: { node, principal, logInMs } }: Call,
   textLength: number,
   act: (write: SharedWrite, outcome: Outcome) => Promise<RejectedValues>,
 ): Promise<HttpResponse> {
@@ -133,5 +133,5 @@ function write(
     calls.failed(error);
     return failure(error, 400, notes);
   });
-  return shared.inTime(writing);
+  return shared.inTime(writing, logInMs);
 }

@@ -51,6 +51,7 @@ export function restRoutes(host: DoorHost): readonly Route<Caller>[] {
       ([method, path, handle]): UserRoute<Caller> => ({
         path,
         methods: [method],
+        hasDeadline: /insert|nonQuery/.test(path),
         errorResponse,
         handle: (request, caller) => handle(new Call(host, memory, request, caller)),
       }),

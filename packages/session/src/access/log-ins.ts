@@ -1,5 +1,5 @@
 import { type Access, type ClusterFront, ROOT_USER } from "@ringtide/cluster";
-import { type Clock, DOORS, type DoorName, knows, type Passwords, RingtideError } from "@ringtide/common";
+import { type Clock, DOORS, type DoorName, knows, type Passwords, RingtideError, within } from "@ringtide/common";
 import type { Audit } from "./audit.ts";
 import { LogInQueue } from "./log-in-queue.ts";
 import type { Principal } from "./principal.ts";
@@ -23,6 +23,8 @@ export interface LogInRequest {
   readonly door: DoorName;
   /** The listener that serves the client, if that differs from `door`. */
   readonly servedBy?: DoorName;
+  /** Set if the client would rather be told to retry than wait until this node has caught up. */
+  readonly hasDeadline?: boolean;
 }
 
 /** Root's password in a new cluster, as in IoTDB. */
@@ -30,6 +32,9 @@ const INITIAL_PASSWORD = "root";
 
 /** How long a node tries to ask the meta leader whether an unknown password is new. It covers an election. */
 const CONFIRM_MS = 4000;
+
+/** How long a login with a deadline waits for this node to catch up. */
+const SHORT_WAIT_MS = 2000;
 
 /** The size of the cache of verified passwords. */
 const MAX_KNOWN = 10_000;
@@ -58,7 +63,8 @@ export class LogIns {
   async logIn(given: LogInRequest): Promise<Principal> {
     const request = { ...given, user: given.user.normalize("NFC") };
     const { metaState, metaFreshness, coordinator } = this.#options.cluster;
-    await metaFreshness.pending();
+    const catchUp = metaFreshness.pending();
+    await (catchUp && request.hasDeadline ? within(catchUp, this.#options.clock, SHORT_WAIT_MS, stillBehind) : catchUp);
     const { access } = metaState;
     if (countsAsRoot(request, access)) {
       // A node that was down may not know yet that the cluster requires passwords.
@@ -186,6 +192,10 @@ export class LogIns {
     const [oldest] = this.#known;
     if (this.#known.size > MAX_KNOWN && oldest !== undefined) this.#known.delete(oldest);
   }
+}
+
+function stillBehind(): RingtideError {
+  return new RingtideError("NET_UNREACHABLE", "this node is still catching up with the cluster: retry");
 }
 
 /**

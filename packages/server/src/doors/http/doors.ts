@@ -25,7 +25,7 @@ export function httpDoors(pages: Pages): Readonly<Record<HttpDoorName, Door>> {
         openPort,
         budget,
         routes: () => routes(host),
-        logIn: (request) => logIns.logIn(request),
+        logIn: (request, hasDeadline) => logIns.logIn(request, hasDeadline),
         limits: { maxRequests: config.maxConcurrentClientNum, unreadMs: config.sessionTimeoutMs },
         access: {
           origins: config.httpOrigins,

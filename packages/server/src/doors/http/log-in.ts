@@ -19,14 +19,22 @@ export class HttpLogIns {
     this.#door = door;
   }
 
-  async logIn(request: HttpRequest): Promise<LoggedIn<Caller>> {
+  async logIn(request: HttpRequest, hasDeadline: boolean): Promise<LoggedIn<Caller>> {
+    const { clock } = this.#host;
+    const sinceMs = clock.monotonicMs();
     const node = this.#host.serving();
     const { user, password, isUnreadable } = credentialsOf(request);
     try {
-      const principal = await node.sessions.logIn({ user, password, from: request.from, door: this.#door });
+      const principal = await node.sessions.logIn({
+        user,
+        password,
+        from: request.from,
+        door: this.#door,
+        hasDeadline,
+      });
       const hasPassword = principal.credential !== undefined;
       if (hasPassword && this.#isDueForAudit(principal)) node.sessions.noteLogIn(principal);
-      return { caller: { node, principal }, hasPassword };
+      return { caller: { node, principal, logInMs: clock.monotonicMs() - sinceMs }, hasPassword };
     } catch (error) {
       if (!isUnreadable || !hasCode(error, "UNAUTHENTICATED")) throw error;
       throw new RingtideError(
