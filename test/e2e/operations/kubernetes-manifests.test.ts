@@ -63,7 +63,10 @@ it("ports, probes, memory and the grace period match the node's configuration", 
   ]);
   const { ports } = find(all, "Service", "ringtide").spec;
   expect(ports.map(({ port, targetPort }) => [port, portOf(container, targetPort)])).toEqual(
-    [config.clusterRpcPort, config.rpcPort].map((port) => [port, port]),
+    [config.clusterRpcPort, config.rpcPort, config.httpPort, config.influxPort, config.mqttPort].map((port) => [
+      port,
+      port,
+    ]),
   );
   const [, requestedMib] = /^(\d+)Mi$/.exec(container.resources.requests.memory) ?? [];
   expect(Number(requestedMib)).toBeGreaterThan(config.memoryBudgetBytes / MIB + 200);
