@@ -145,6 +145,9 @@ export class IncomingRequest implements HttpRequest {
     let chunk = await this.#next();
     if (chunk?.[0] === 0x1f && chunk[1] === 0x8b)
       throw new RingtideError("REQUEST_INVALID", "the body is compressed: send the header Content-Encoding: gzip");
+    // Windows PowerShell saves files with this byte order mark by default.
+    if ((chunk?.[0] === 0xff && chunk[1] === 0xfe) || (chunk?.[0] === 0xfe && chunk[1] === 0xff))
+      throw new RingtideError("REQUEST_INVALID", "the body is UTF-16: convert it to UTF-8");
     for (; chunk !== undefined; chunk = await this.#next()) yield chunk;
   }
 

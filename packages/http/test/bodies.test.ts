@@ -12,6 +12,8 @@ it("decodes gzip and UTF-8, and says what is wrong with a body", async () => {
     [GZIP, Buffer.concat([zipped, zipped]), /^200 größegröße$/],
     [GZIP, "", /^200$/],
     [{}, Buffer.from("größe", "latin1"), /^400 .*not valid UTF-8/],
+    [{}, Buffer.from("\ufeffgröße", "utf16le"), /^400 .*is UTF-16/],
+    [{}, Buffer.from("\ufeffgröße", "utf16le").swap16(), /^400 .*is UTF-16/],
     [{}, zipped, /^400 .*send the header Content-Encoding: gzip/],
     [GZIP, "größe", /^400 .*not valid gzip/],
     [GZIP, zipped.subarray(0, -3), /^400 .*not valid gzip: unexpected end/],
