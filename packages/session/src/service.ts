@@ -218,7 +218,7 @@ export class SessionService {
 
   /** True if this node knows that the user may insert at `path`. `require` has the last word on a refusal. */
   mayInsert({ name }: Principal, path: string): boolean {
-    return name === ROOT_USER || this.#options.cluster.metaState.access.may(name, "INSERT_TIMESERIES", path);
+    return this.#guard.rights.may(name, "INSERT_TIMESERIES", path);
   }
 
   #insert(session: Session, request: RequestId | undefined, what: Encoded, isAligned: boolean): Promise<Written> {

@@ -65,10 +65,14 @@ export class Rights {
     return new View([...paths], isPart);
   }
 
+  /** Judges one exact path by this node's state, without catching up. */
+  may(user: string, privilege: PathPrivilege, path: string): boolean {
+    return user === ROOT_USER || this.#options.cluster.metaState.access.may(user, privilege, path);
+  }
+
   /** Aliases work only for a user with the privilege on each whole device, as one can point to any series. */
   aliasesCount(user: string, privilege: PathPrivilege, written: readonly { readonly device: string }[]): boolean {
-    const { access } = this.#options.cluster.metaState;
-    return user === ROOT_USER || written.every(({ device }) => access.may(user, privilege, device));
+    return user === ROOT_USER || written.every(({ device }) => this.may(user, privilege, device));
   }
 
   /** Returns the missing privilege for the first series that the user may not write. */
