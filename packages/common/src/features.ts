@@ -96,6 +96,8 @@ export const FEATURES = {
   streamedDevices: 4,
   /** Replicas read tags from paths, choose series by conditions on tags, and list tag keys and values. */
   pathTags: 4,
+  /** ALIGN BY TAGS, GROUP BY time() outside continuous queries, the functions that came with them, and InfluxQL. */
+  tagSets: 4,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

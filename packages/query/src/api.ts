@@ -67,6 +67,8 @@ export interface QueryOptions {
   readonly listsDevices?: boolean;
   /** Whether the caller accepts batches with the rows of several devices. See `ResultSet.timesOrdered`. */
   readonly mixesDevices?: boolean;
+  /** Whether the caller accepts the rows of ALIGN BY TAGS as `SetBatch`es, without columns for the keys. */
+  readonly takesSets?: boolean;
   /** Makes replicas send raw rows and the coordinator do all other work. Slower, with the same results. */
   readonly computesHere?: boolean;
   /** Paths without wildcards that select all series below them. See `selectsBelow`. */

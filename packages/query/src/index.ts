@@ -24,4 +24,5 @@ export { readPaths } from "./plan/select.ts";
 export { windowsOf } from "./plan/windows.ts";
 export { earlier, later } from "./ranges.ts";
 export { type FragmentHost, runFragment } from "./replica/run.ts";
+export { type SetBatch, type TagSet, valuesOfSet } from "./sets/set-batch.ts";
 export type { WindowSteps } from "./window-spec.ts";

@@ -169,7 +169,7 @@ interface AskedQuery {
   readonly now: bigint;
   readonly watch: QueryWatch;
   /** The forms of the result that the caller needs or accepts. */
-  readonly forms?: Pick<QueryOptions, "takesPoints" | "listsDevices" | "mixesDevices">;
+  readonly forms?: Pick<QueryOptions, "takesPoints" | "listsDevices" | "mixesDevices" | "takesSets">;
 }
 
 interface BegunQuery {
@@ -220,8 +220,8 @@ export class Queries {
     now: bigint,
     watch: QueryWatch,
   ): Promise<StatementResult> {
-    const { takesPoints = false, mixesDevices = false } = request;
-    const forms = { takesPoints, mixesDevices };
+    const { takesPoints = false, mixesDevices = false, takesSets = false } = request;
+    const forms = { takesPoints, mixesDevices, takesSets };
     return this.#begin({ session, statement, request, now, watch, forms }, ({ rows, places, turns }) => {
       const { served, fallback } = places;
       const notes = [...(rows.notes ?? []), ...notesOn(watch.view, session.principal)];

@@ -23,6 +23,8 @@ export interface StatementRequest {
   readonly takesPoints?: boolean;
   /** Whether a batch of ALIGN BY DEVICE may have the rows of several devices. */
   readonly mixesDevices?: boolean;
+  /** See `QueryOptions`. */
+  readonly takesSets?: boolean;
   /** Aborted when the client disconnects, which ends a query. */
   readonly signal: AbortSignal;
 }

@@ -1,11 +1,14 @@
-import type { Precision, Privilege } from "@ringtide/common";
+import type { Precision } from "@ringtide/common";
+import type { AccessStatement } from "./access-statements.ts";
 import type { TypeName } from "./data-types.ts";
 import type { Comparison, FunctionName } from "./functions.ts";
 import type { SchemaSearch } from "./search.ts";
 import type { AlterTimeseriesStatement, CreateTimeseriesStatement } from "./series-statements.ts";
 import type { Syntax } from "./syntax.ts";
+import type { AlignByTags } from "./tag-sets.ts";
 import type { TemplateChange, TemplateListing } from "./template-statements.ts";
 
+export type * from "./access-statements.ts";
 export type { SchemaSearch } from "./search.ts";
 
 export type * from "./series-statements.ts";
@@ -55,7 +58,7 @@ export interface Duration {
 export interface PathText {
   readonly text: string;
   readonly place: Place;
-  /** Set for `TAGS(key)`, whose `text` is the key. It occurs only in a `tagCondition`. */
+  /** Set for `TAGS(key)`, whose `text` is the key. Outside a `tagCondition`, it needs ALIGN BY TAGS. */
   readonly isTag?: true;
 }
 
@@ -101,6 +104,15 @@ export interface GroupByTime {
    * one of them. Otherwise a monthly query that began on the 31st would stay on the 28th after February.
    */
   readonly origin?: bigint;
+}
+
+/** GROUP BY time(interval[, offset]): adjacent windows that follow the local clock, over the range of WHERE. */
+export interface GroupByClock {
+  readonly interval: Duration;
+  /** The ticks from 1970-01-01T00:00 on the local clock to the start of one of the windows. */
+  readonly offset: bigint;
+  /** Defaults to the session's time zone. */
+  readonly zone?: string;
 }
 
 /** Windows whose boundaries depend on the rows. */
@@ -165,12 +177,14 @@ export interface SelectStatement {
   /** GROUP BY LEVEL = n, m, in ascending order and without duplicates. Requires aggregates. */
   readonly groupByLevels: readonly number[] | undefined;
   readonly groupByRows?: GroupByRows;
+  readonly groupByClock?: GroupByClock;
   /** The keys of GROUP BY TAGS. Requires aggregates of series. */
   readonly groupByTags?: readonly string[];
   /** A boolean filter on the aggregated rows. */
   readonly having?: Expression;
   readonly fill: readonly FillItem[];
   readonly alignByDevice: boolean;
+  readonly alignByTags?: AlignByTags<SelectStatement>;
   readonly withoutNull?: WithoutNull;
   readonly orderBy?: readonly OrderItem[];
   /** SLIMIT and SOFFSET, which limit the columns of the result. */
@@ -252,35 +266,6 @@ export interface CreateContinuousQueryStatement {
   /** The query as IoTDB 0.13 displays it. Undefined if that release cannot express it. */
   readonly earlierText: string | undefined;
 }
-
-export type Grantee = "user" | "role";
-
-/** Statements about users, roles and their privileges. */
-export type AccessStatement =
-  | { readonly kind: "createUser" | "setPassword"; readonly user: string; readonly password: string }
-  | { readonly kind: "dropUser"; readonly user: string }
-  | { readonly kind: "createRole" | "dropRole"; readonly role: string }
-  | {
-      readonly kind: "grantPrivileges" | "revokePrivileges";
-      readonly grantee: Grantee;
-      readonly name: string;
-      /** ALL is expanded to the individual privileges. */
-      readonly privileges: readonly Privilege[];
-      /** Each path covers its subtree. Empty means root. */
-      readonly paths: readonly string[];
-    }
-  | { readonly kind: "grantRole" | "revokeRole"; readonly role: string; readonly user: string }
-  /** Lists the users that have `role`, or all users if it is undefined. */
-  | { readonly kind: "listUsers"; readonly role: string | undefined }
-  /** Lists the roles of `user`, or all roles if it is undefined. */
-  | { readonly kind: "listRoles"; readonly user: string | undefined }
-  /** Lists the privileges that affect `paths`, or all privileges if it is empty. */
-  | {
-      readonly kind: "listPrivileges";
-      readonly grantee: Grantee;
-      readonly name: string;
-      readonly paths: readonly string[];
-    };
 
 export type Statement =
   | AccessStatement

@@ -37,6 +37,7 @@ export {
   type TypedInput,
 } from "./result-types.ts";
 export { OWN_SYNTAX, type Syntax } from "./syntax.ts";
+export * from "./tag-sets.ts";
 export { filledNode, filledNodes, fixedTargets, hasPlaceholder, nodesOfTarget, SAME } from "./targets.ts";
 export {
   fixTime,

@@ -1,0 +1,133 @@
+import type { Place } from "@ringtide/sql";
+
+/* The syntax tree of InfluxQL. It has what the text says, with parameters bound; names are resolved later. */
+
+export type Operator =
+  | ("+" | "-" | "*" | "/" | "%")
+  | ("=" | "!=" | "<" | "<=" | ">" | ">=" | "=~" | "!~")
+  | ("and" | "or");
+
+/** The type after `::`. */
+export type Cast = "tag" | "field" | "float" | "integer" | "string" | "boolean";
+
+export interface Name {
+  readonly kind: "name";
+  /** Without quotes. In `a.b`, the dots are part of the name. */
+  readonly name: string;
+  readonly cast?: Cast;
+  readonly place: Place;
+}
+
+export interface Pattern {
+  readonly kind: "pattern";
+  /** In the syntax of RE2. The parser has checked that it compiles within the limits of REGEXP. */
+  readonly source: string;
+  readonly place: Place;
+}
+
+export interface Call {
+  readonly kind: "call";
+  /** In lower case. `DISTINCT a` is a call too. */
+  readonly name: string;
+  readonly inputs: readonly Expression[];
+  readonly place: Place;
+}
+
+/** `-a` is `-1 * a`. */
+export interface Binary {
+  readonly kind: "binary";
+  readonly operator: Operator;
+  readonly left: Expression;
+  readonly right: Expression;
+  readonly place: Place;
+}
+
+export type Literal =
+  | { readonly kind: "integer"; readonly value: bigint; readonly place: Place }
+  | { readonly kind: "number"; readonly value: number; readonly place: Place }
+  | { readonly kind: "string"; readonly value: string; readonly place: Place }
+  | { readonly kind: "boolean"; readonly value: boolean; readonly place: Place }
+  /** In nanoseconds. */
+  | { readonly kind: "duration"; readonly value: bigint; readonly place: Place };
+
+/** Parentheses leave no node. The parser limits the depth of the tree, so it can be walked recursively. */
+export type Expression =
+  | Name
+  | Pattern
+  | Call
+  | Binary
+  | Literal
+  | { readonly kind: "wildcard"; readonly cast?: "tag" | "field"; readonly place: Place };
+
+/** `database.policy.measurement`. A missing part is undefined. */
+export interface MeasurementSource {
+  readonly kind: "measurement";
+  readonly database: string | undefined;
+  readonly policy: string | undefined;
+  readonly name: string | Pattern;
+  readonly place: Place;
+}
+
+export type Source = MeasurementSource | Select;
+
+export interface Field {
+  readonly expression: Expression;
+  readonly alias: string | undefined;
+}
+
+export type Fill = "null" | "none" | "previous" | "linear" | Extract<Literal, { kind: "integer" | "number" }>;
+
+/** 0 means that the clause is absent, as it does in InfluxDB. */
+export interface Limits {
+  readonly limit: number;
+  readonly offset: number;
+  readonly seriesLimit: number;
+  readonly seriesOffset: number;
+}
+
+export interface Select extends Limits {
+  readonly kind: "select";
+  readonly fields: readonly Field[];
+  readonly sources: readonly Source[];
+  readonly where: Expression | undefined;
+  /** The expressions of GROUP BY, unchecked. */
+  readonly dimensions: readonly Expression[];
+  readonly fill: Fill;
+  /** Undefined without ORDER BY. */
+  readonly descending: boolean | undefined;
+  /** The zone of `tz()`, which the parser has checked. */
+  readonly zone: string | undefined;
+  readonly place: Place;
+}
+
+/** `WITH KEY = a` and `WITH KEY IN (a, b)` give names, and `=~` gives a pattern. `!=` and `!~` negate them. */
+export interface KeyChoice {
+  readonly keys: readonly string[] | Pattern;
+  readonly isNegated: boolean;
+}
+
+export interface Show extends Limits {
+  readonly kind: "show";
+  readonly what:
+    | "databases"
+    | "retention policies"
+    | "measurements"
+    | "series"
+    | "tag keys"
+    | "tag values"
+    | "field keys";
+  /** The name after ON. */
+  readonly database: string | undefined;
+  /** FROM, or WITH MEASUREMENT. Empty means all measurements. */
+  readonly sources: readonly MeasurementSource[];
+  readonly withKey: KeyChoice | undefined;
+  readonly where: Expression | undefined;
+  readonly place: Place;
+}
+
+export type Statement =
+  | Select
+  | Show
+  | { readonly kind: "createDatabase"; readonly name: string; readonly place: Place }
+  /** A statement of InfluxQL that Ringtide does not run. The message names it, and says what to use instead. */
+  | { readonly kind: "refused"; readonly message: string; readonly place: Place };

@@ -1,0 +1,60 @@
+import type { Precision } from "@ringtide/common";
+import type { QueryStatement, ResultSet, SetBatch } from "@ringtide/query";
+import type { TypeName } from "@ringtide/sql";
+import type { ColumnBatch } from "@ringtide/tsfile";
+import type { MeasurementSource } from "./ast.ts";
+
+/** What a statement runs in. There is one for each request. */
+export interface Context {
+  /** The parameters `db` and `rp`. Empty if the request has none. */
+  readonly database: string;
+  readonly policy: string;
+  readonly precision: Precision;
+  /** The cluster's time in ticks when the request began. */
+  readonly now: bigint;
+  readonly names: Names;
+  /** Runs a query as the request's user. The result of ALIGN BY TAGS has `SetBatch`es. */
+  query(statement: QueryStatement): Promise<ResultSet>;
+}
+
+export interface FieldSeries {
+  /** The last node of the series' path. */
+  readonly node: string;
+  /** The types that the field has in the devices. Usually there is one. */
+  readonly types: readonly TypeName[];
+}
+
+/** A measurement, as far as the user may see it. */
+export interface Measurement {
+  readonly name: string;
+  /** The patterns of its devices, for FROM. */
+  readonly devices: readonly string[];
+  readonly tags: ReadonlySet<string>;
+  readonly fields: ReadonlyMap<string, FieldSeries>;
+}
+
+export interface Names {
+  /**
+   * Returns the measurements that a source matches, ordered by name. An answer of the last seconds is reused if it has
+   * all of `expected` as tags or fields; without `expected`, the answer is current. Throws if the database or the
+   * policy does not exist.
+   */
+  measurements(source: MeasurementSource, expected?: readonly string[]): Promise<readonly Measurement[]>;
+}
+
+/** Series of a result that have the same name and columns. A series without rows is left out. */
+export interface Table {
+  readonly name: string | undefined;
+  /** Includes the name of the time column, which comes first, if the batches have times. */
+  readonly columns: readonly string[];
+  /** The types of the batches' columns. */
+  readonly types: readonly TypeName[];
+  /** The tags that the `sets` of the batches have values for. If undefined, all rows are one series. */
+  readonly keys?: readonly string[];
+  /** The zone in which times are printed. Default: UTC. */
+  readonly zone?: string | undefined;
+  /** Set for SHOW statements whose series is printed even without rows. */
+  readonly keepsEmpty?: true;
+  /** The caller reads them to the end or calls `return()`, before it asks for the next table. */
+  readonly batches: AsyncIterable<ColumnBatch | SetBatch> | Iterable<ColumnBatch>;
+}

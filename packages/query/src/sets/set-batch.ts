@@ -1,0 +1,46 @@
+import type { ColumnBatch, TimeVector } from "@ringtide/tsfile";
+import type { RowColumn } from "../model.ts";
+
+/**
+ * The values that the devices of a tag set have for the keys of ALIGN BY TAGS, as one string. A missing tag is the empty
+ * text. Comparing two such strings with `<` orders the sets by their first value, then their second, and so on.
+ */
+export type TagSet = string;
+
+/**
+ * Rows of consecutive tag sets, so that a fleet does not need a batch for each. Within a set, rows are in time order,
+ * and a time may repeat. The last set may continue in the next batch.
+ */
+export interface SetBatch extends ColumnBatch {
+  readonly times: TimeVector;
+  readonly sets: readonly TagSet[];
+  /** For each set, the row after its last one. */
+  readonly ends: readonly number[];
+}
+
+export interface SetRows {
+  readonly columns: readonly RowColumn[];
+  readonly batches: AsyncGenerator<SetBatch>;
+}
+
+const SEPARATOR = "\0";
+const ESCAPE = "\u0001";
+
+export function tagSetOf(values: readonly string[]): TagSet {
+  return values.map(escaped).join(SEPARATOR);
+}
+
+/** Returns one value for each key. Without keys, it returns a single empty text. */
+export function valuesOfSet(set: TagSet): string[] {
+  const values = set.split(SEPARATOR);
+  return set.includes(ESCAPE) ? values.map(unescaped) : values;
+}
+
+function escaped(value: string): string {
+  if (!value.includes(SEPARATOR) && !value.includes(ESCAPE)) return value;
+  return value.replaceAll(ESCAPE, `${ESCAPE}2`).replaceAll(SEPARATOR, `${ESCAPE}1`);
+}
+
+function unescaped(value: string): string {
+  return value.replaceAll(`${ESCAPE}1`, SEPARATOR).replaceAll(`${ESCAPE}2`, ESCAPE);
+}
