@@ -111,7 +111,12 @@ export interface GroupByClock {
   readonly interval: Duration;
   /** The ticks from 1970-01-01T00:00 on the local clock to the start of one of the windows. */
   readonly offset: bigint;
-  /** Defaults to the session's time zone. */
+  /** For an interval of months: the months from January 1970 to the start of one of the windows. */
+  readonly offsetMonths?: number;
+  /**
+   * Defaults to the session's time zone. If set, `offset` is elapsed time, as in InfluxDB: on the day of a clock change,
+   * a window with an offset of 6 hours starts at 5:00 or 7:00.
+   */
   readonly zone?: string;
 }
 

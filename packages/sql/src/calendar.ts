@@ -20,7 +20,7 @@ export type AddToCalendar = (time: bigint, months: number, days?: number) => big
  */
 export function monthAdder(options: CalendarOptions): AddToCalendar {
   const perMs = TICKS_PER_MS[options.precision];
-  const offsetAt = keptByWeek(offsetsOf(options.zone));
+  const offsetAt = cachedOffsetsOf(options.zone);
   return (time, months, days = 0) => {
     if (months === 0 && days === 0) return time;
     const ms = time / perMs - (time % perMs < 0n ? 1n : 0n);
@@ -52,21 +52,36 @@ function addWallMonths(wallMs: number, months: number): number {
 const WEEK_MS = 7 * DAY_MS;
 const MAX_KEPT_WEEKS = 10_000;
 
-/** Caches the offset per week. Only weeks with an offset change need a lookup for each time. */
-function keptByWeek(offsetAt: OffsetAt): OffsetAt {
-  const kept = new Map<number, number>();
-  const atStart = (week: number): number => {
-    let offset = kept.get(week);
-    if (offset === undefined) {
-      if (kept.size === MAX_KEPT_WEEKS) kept.clear();
-      offset = offsetAt(week * WEEK_MS);
-      kept.set(week, offset);
+/** Like `offsetsOf`, for many nearby times: it looks up the offset once per week, and searches once for each change. */
+export function cachedOffsetsOf(zone: string): OffsetAt {
+  const offsetAt = offsetsOf(zone);
+  const atStart = cached((week) => offsetAt(week * WEEK_MS));
+  const changeIn = cached((week) => {
+    // Offsets change at whole seconds.
+    let [before, after] = [(week * WEEK_MS) / 1000, ((week + 1) * WEEK_MS) / 1000];
+    while (after - before > 1) {
+      const middle = Math.floor((before + after) / 2);
+      if (offsetAt(middle * 1000) === atStart(week)) before = middle;
+      else after = middle;
     }
-    return offset;
-  };
+    return after * 1000;
+  });
   return (utcMs) => {
     const week = Math.floor(utcMs / WEEK_MS);
-    const offset = atStart(week);
-    return offset === atStart(week + 1) ? offset : offsetAt(utcMs);
+    const [offset, next] = [atStart(week), atStart(week + 1)];
+    return offset === next || utcMs < changeIn(week) ? offset : next;
+  };
+}
+
+function cached(compute: (week: number) => number): (week: number) => number {
+  const kept = new Map<number, number>();
+  return (week) => {
+    let value = kept.get(week);
+    if (value === undefined) {
+      if (kept.size === MAX_KEPT_WEEKS) kept.clear();
+      value = compute(week);
+      kept.set(week, value);
+    }
+    return value;
   };
 }

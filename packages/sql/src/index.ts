@@ -1,6 +1,6 @@
 export * from "./ast.ts";
 export { ownPath, spelledName, spellingsIn, withOwnQuotes } from "./back-quotes.ts";
-export { type AddToCalendar, type CalendarOptions, monthAdder } from "./calendar.ts";
+export { type AddToCalendar, type CalendarOptions, cachedOffsetsOf, monthAdder } from "./calendar.ts";
 export { complete, findStatements, splitStatements } from "./complete.ts";
 export { roughTicks } from "./continuous.ts";
 export type { TypeName } from "./data-types.ts";

@@ -20,12 +20,12 @@ function ticksPerDay({ precision }: Pick<CalendarOptions, "precision">): bigint 
 }
 
 /** Returns the time range that calendar arithmetic supports. */
-function calendarReach({ precision }: Pick<CalendarOptions, "precision">): TimeRange {
+export function calendarReach({ precision }: Pick<CalendarOptions, "precision">): TimeRange {
   const most = TICKS_PER_MS[precision] * 8_000_000_000_000_000n;
   return { from: later(MIN_TIME, -most), to: earlier(MAX_TIME, most) };
 }
 
-class RegularSteps implements WindowSteps {
+export class RegularSteps implements WindowSteps {
   readonly reach = { from: MIN_TIME, to: MAX_TIME };
   readonly #start: bigint;
   readonly #interval: bigint;
@@ -121,9 +121,9 @@ class CalendarSteps implements WindowSteps {
 }
 
 /** A query with more windows fails with QUERY_TOO_LARGE. */
-const MAX_WINDOWS = 10_000_000;
+export const MAX_WINDOWS = 10_000_000;
 /** Calendar windows have a lower limit because they are sent as explicit lists. */
-const MAX_CALENDAR_WINDOWS = 100_000;
+export const MAX_CALENDAR_WINDOWS = 100_000;
 
 export interface WindowOptions extends CalendarOptions {
   readonly now: bigint;

@@ -1,0 +1,179 @@
+import { RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import type { TimeRange } from "@ringtide/engine";
+import { cachedOffsetsOf, formatTimestamp, type GroupByClock, isFixedOffset, localToEpochMs } from "@ringtide/sql";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { firstWhere } from "../operators/window-grid.ts";
+import { earlier, floorDivide, isEmptyRange, later } from "../ranges.ts";
+import type { PlannedWindows, WindowSteps } from "../window-spec.ts";
+import { calendarReach, MAX_CALENDAR_WINDOWS, MAX_WINDOWS, RegularSteps, type WindowOptions } from "./windows.ts";
+
+const WEEK_MS = 604_800_000n;
+/** A longer range is not searched for clock changes, and its windows are listed. */
+const MAX_SEARCHED_WEEKS = 100_000n;
+
+/** The boundaries of adjacent windows. */
+interface Boundaries {
+  /** Returns a boundary at or shortly before the time. */
+  before(time: bigint): bigint;
+  next(boundary: bigint): bigint;
+}
+
+/**
+ * Plans the windows of GROUP BY time() that overlap a finite range. Each is labeled with its start. The first may start
+ * before the range, so the caller must read only the points within the range. An empty range has no windows.
+ */
+export function clockWindows(clock: GroupByClock, range: TimeRange, options: WindowOptions): PlannedWindows {
+  if (isEmptyRange(range)) return listed([0n], range);
+  const zone = clock.zone ?? options.zone;
+  const tooMany = (limit: number, kind: string) => {
+    const [from, to] = [range.from, range.to].map((time) => formatTimestamp(time, options.precision, zone));
+    return new RingtideError(
+      "QUERY_TOO_LARGE",
+      `GROUP BY time() has more than ${limit} ${kind} from ${from} to ${to}: use a longer interval, or narrow the range with WHERE time >= … AND time < …`,
+    );
+  };
+  const { months, ticks: interval } = clock.interval;
+  const local = { ...options, zone };
+  const boundaries = months === 0 ? new ClockBoundaries(clock, local) : monthBoundaries(clock, range, local);
+  let first = boundaries.before(range.from);
+  for (let next = boundaries.next(first); next <= range.from; next = boundaries.next(first)) first = next;
+  if (first < MIN_TIME) throw beyondTimes();
+  if (months === 0 && (range.to - first) / interval >= MAX_WINDOWS) throw tooMany(MAX_WINDOWS, "windows");
+  if (boundaries instanceof ClockBoundaries && boundaries.isRegular(first, range.to))
+    return regular(first, interval, range);
+  const all = [first];
+  for (let boundary = first; boundary <= range.to; all.push(boundary)) {
+    if (all.length > MAX_CALENDAR_WINDOWS) throw tooMany(MAX_CALENDAR_WINDOWS, "windows of varying length");
+    boundary = boundaries.next(boundary);
+  }
+  return listed(all, range);
+}
+
+function beyondTimes(): RingtideError {
+  return new RingtideError(
+    "TIME_OUT_OF_RANGE",
+    "GROUP BY time(): a window extends beyond the supported timestamps: narrow the range in WHERE",
+  );
+}
+
+function regular(first: bigint, interval: bigint, { to: last }: TimeRange): PlannedWindows {
+  const count = (last - first) / interval + 1n;
+  if (first + count * interval - 1n > MAX_TIME) throw beyondTimes();
+  return {
+    spec: { kind: "regular", first, last, interval, step: interval, count: Number(count), label: "first" },
+    steps: new RegularSteps(first, interval, interval),
+    label: "first",
+  };
+}
+
+/** `boundaries` has the start of each window, and then the end of the last. */
+function listed(boundaries: readonly bigint[], range: TimeRange): PlannedWindows {
+  const firsts = boundaries.slice(0, -1);
+  const lasts = boundaries.slice(1).map((next) => earlier(next - 1n, range.to));
+  // Nothing outside the range is read, so the steps need not continue beyond it.
+  const first = (window: bigint) => boundaries[Number(earlier(later(window, 0n), BigInt(firsts.length)))] as bigint;
+  const steps: WindowSteps = {
+    reach: range,
+    first,
+    last: (window) => first(window + 1n) - 1n,
+    at: (time) => BigInt(firstWhere(0, firsts.length, (window) => (firsts[window] as bigint) > time) - 1),
+  };
+  return { spec: { kind: "listed", firsts, lasts, labels: firsts }, steps, label: "first" };
+}
+
+/**
+ * Windows that start whenever the local clock shows a multiple of the interval. A window that contains a clock change
+ * is longer or shorter by that change, unless the change is at least as long as the interval.
+ */
+class ClockBoundaries implements Boundaries {
+  readonly #interval: bigint;
+  /** The offset is applied either on the local clock (`#phase`) or as elapsed time (`#delay`). */
+  readonly #phase: bigint;
+  readonly #delay: bigint;
+  readonly #hasOwnZone: boolean;
+  readonly #isFixed: boolean;
+  readonly #week: bigint;
+  /** Returns local time minus UTC, in ticks. */
+  readonly #zoneAt: (time: bigint) => bigint;
+
+  constructor({ interval, offset, zone }: GroupByClock, options: WindowOptions) {
+    const perMs = TICKS_PER_MS[options.precision];
+    const offsetAt = cachedOffsetsOf(options.zone);
+    const { from, to } = calendarReach(options);
+    this.#interval = interval.ticks;
+    this.#hasOwnZone = zone !== undefined;
+    this.#phase = this.#hasOwnZone ? 0n : offset;
+    this.#delay = this.#hasOwnZone ? offset % interval.ticks : 0n;
+    this.#isFixed = isFixedOffset(options.zone);
+    this.#week = WEEK_MS * perMs;
+    this.#zoneAt = (time) =>
+      BigInt(offsetAt(Number(floorDivide(earlier(later(time, from), to), perMs))) * 1000) * perMs;
+  }
+
+  before(time: bigint): bigint {
+    // A local time that occurs twice starts only one window. Searching from an earlier window finds the first
+    // occurrence, whereas InfluxDB takes the second if the range begins after it.
+    const from = time - this.#delay - (this.#hasOwnZone ? 0n : 2n * this.#interval);
+    const zone = this.#zoneAt(from);
+    const plain = this.#floor(from, zone);
+    const change = zone - this.#zoneAt(plain);
+    const start = (this.#isAbsorbed(change) ? plain + change : plain) + this.#delay;
+    return start <= time ? start : this.before(time - this.#interval);
+  }
+
+  next(boundary: bigint): bigint {
+    const start = boundary - this.#delay;
+    const zone = this.#zoneAt(start);
+    const end = this.#floor(start, zone) + this.#interval;
+    const zoneAtEnd = this.#zoneAt(end);
+    const change = zone - zoneAtEnd;
+    if (change === 0n) return end + this.#delay;
+    // The window extends to the first boundary on the new clock.
+    if (!this.#isAbsorbed(change)) return this.#floor(end - 1n, zoneAtEnd) + this.#interval + this.#delay;
+    const isSkipped = change < 0n && this.#zoneAt(end + change) !== zoneAtEnd;
+    return (isSkipped ? end : end + change) + this.#delay;
+  }
+
+  /** True if all windows from the boundary `first` to the time `last` have the same length. */
+  isRegular(first: bigint, last: bigint): boolean {
+    if (this.#isFixed) return true;
+    const [from, to] = [first - this.#delay, last - this.#delay];
+    const zone = this.#zoneAt(from);
+    if (this.#floor(from, zone) !== from || (to - from) / this.#week > MAX_SEARCHED_WEEKS) return false;
+    const keepsGrid = (time: bigint) => (this.#zoneAt(time) - zone) % this.#interval === 0n;
+    for (let time = from; time < to; time += this.#week) if (!keepsGrid(time)) return false;
+    return keepsGrid(to);
+  }
+
+  #floor(time: bigint, zone: bigint): bigint {
+    const shift = zone - this.#phase;
+    return floorDivide(time + shift, this.#interval) * this.#interval - shift;
+  }
+
+  #isAbsorbed(change: bigint): boolean {
+    return -this.#interval < change && change < this.#interval;
+  }
+}
+
+/** Windows that start on the first day of a month, plus the offset. */
+function monthBoundaries(clock: GroupByClock, range: TimeRange, options: WindowOptions): Boundaries {
+  const { interval, offset, offsetMonths = 0 } = clock;
+  const reach = calendarReach(options);
+  if (earlier(range.from, range.from - offset) < reach.from || later(range.to, range.to - offset) > reach.to)
+    throw beyondTimes();
+  const perMs = TICKS_PER_MS[options.precision];
+  const offsetAt = cachedOffsetsOf(options.zone);
+  const startOf = (window: number) => {
+    const localMs = Date.UTC(1970, window * interval.months + offsetMonths) + Number(offset / perMs);
+    return BigInt(localToEpochMs(localMs, offsetAt)) * perMs + (offset % perMs);
+  };
+  const windowAt = (time: bigint) => {
+    const date = new Date(Number((time - offset) / perMs));
+    const month = (date.getUTCFullYear() - 1970) * 12 + date.getUTCMonth();
+    // The month in UTC differs from the local one near its ends.
+    const window = Math.floor((month - offsetMonths) / interval.months);
+    if (startOf(window) > time) return window - 1;
+    return startOf(window + 1) <= time ? window + 1 : window;
+  };
+  return { before: (time) => startOf(windowAt(time)), next: (boundary) => startOf(windowAt(boundary) + 1) };
+}
