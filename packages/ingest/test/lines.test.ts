@@ -1,8 +1,8 @@
+import { databasePath } from "@ringtide/common";
 import { amount, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { SeriesType } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { NameCache } from "../src/lines/name-cache.ts";
-import { databasePath } from "../src/lines/paths.ts";
 import { converted } from "../src/rows/conversion.ts";
 import { parsed } from "./parsed.ts";
 

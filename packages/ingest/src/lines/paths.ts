@@ -1,23 +1,8 @@
-import { MAX_PATH_LENGTH, plainNode, RingtideError, tagNode } from "@ringtide/common";
+import { MAX_PATH_LENGTH, plainNode, tagNode } from "@ringtide/common";
 import { pathTooLong } from "../rows/batch-write.ts";
 import type { Reason } from "../rows/device-values.ts";
 
 /* The mapping from InfluxDB's names to paths. Paths are stored, so it must never change. */
-
-/** The retention policies that stand for the database itself. */
-const DEFAULT_POLICIES: readonly string[] = ["", "autogen"];
-/** Leaves room in a path for the other names. */
-const MAX_DATABASE_LENGTH = 512;
-
-/** Returns the storage group for a database and its retention policy, or for a bucket such as `db/rp`. */
-export function databasePath(database: string, policy = ""): string {
-  const name = DEFAULT_POLICIES.includes(policy)
-    ? database.replace(/(?<=.)\/(?:autogen)?$/s, "")
-    : `${database}/${policy}`;
-  const path = `root.${plainNode(name)}`;
-  if (path.length <= MAX_DATABASE_LENGTH) return path;
-  throw new RingtideError("PATH_INVALID", `the database name is longer than ${MAX_DATABASE_LENGTH} characters`);
-}
 
 export function malformed(message: string): Reason {
   return { code: "REQUEST_INVALID", message };

@@ -1,9 +1,8 @@
-import { hasCode, nameOfPlainNode, RingtideError, splitPath } from "@ringtide/common";
+import { databasePath, hasCode, nameOfPlainNode, RingtideError, splitPath } from "@ringtide/common";
 import type { HttpRequest, HttpResponse, Route } from "@ringtide/http";
 import type { Caller, DoorHost } from "@ringtide/session";
 import { valuesIn } from "@ringtide/tsfile";
 import { failure, jsonResponse, V1_ERROR } from "./forms.ts";
-import { databasePath } from "./paths.ts";
 
 const MAX_FORM_BYTES = 64 * 1024;
 const SHOW_DATABASES = /^show\s+databases$/i;

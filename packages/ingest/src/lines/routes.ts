@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { databasePath, RingtideError } from "@ringtide/common";
 import type { HttpRequest, HttpResponse, PublicRoute, Route } from "@ringtide/http";
 import type { Caller, DoorHost } from "@ringtide/session";
 import { BatchWriter } from "../rows/batch-writer.ts";
@@ -14,7 +14,6 @@ import {
   V3_ERROR,
 } from "./forms.ts";
 import { NameCache } from "./name-cache.ts";
-import { databasePath } from "./paths.ts";
 import { queryRoute } from "./query.ts";
 import type { TimeUnit } from "./times.ts";
 
