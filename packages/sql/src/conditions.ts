@@ -180,7 +180,7 @@ function withComparisons(expression: Expression): Expression {
  * True for a name that is also a duration, such as `5m`. It was probably meant as a value, so an error about the value
  * is more helpful.
  */
-function isSpan(operand: Operand): boolean {
+export function isSpan(operand: Operand): boolean {
   return operand.kind === "series" && /^(?:\d+(?:m[os]|[un]s|[ywdhms]))+$/i.test(operand.path.text);
 }
 
