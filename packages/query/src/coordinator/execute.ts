@@ -30,6 +30,7 @@ import { intersectRanges } from "../ranges.ts";
 import { checkFound, type Found, findSeries, missingNames } from "../series.ts";
 import { operationFor } from "../wire/fragment.ts";
 import { withChosenSeries } from "./chosen-series.ts";
+import { withFirstPoint } from "./clock.ts";
 import { explain } from "./explain.ts";
 import { fillResult } from "./fill.ts";
 import { foundBy, mergeDevices } from "./merge-devices.ts";
@@ -83,7 +84,7 @@ async function start(
   const { cluster, options } = run;
   if (statement.kind === "explain") return await explain(run, statement, steps, runPlan);
   if (statement.kind !== "select") return await show(run, statement);
-  const chosen = await withChosenSeries(run, statement);
+  const chosen = await withFirstPoint(run, await withChosenSeries(run, statement), runPlan);
   const plan = planOf(chosen, cluster, options);
   const watch = options.traces === true ? (rows: Rows, step?: Step) => steps.watch(plan, rows, step) : undefined;
   const planned = await runPlan(run, plan, watch);

@@ -5,6 +5,7 @@ import type { Rows, RowsPlan, Step } from "../model.ts";
 import { describeStep } from "../plan/describe.ts";
 import { planOf } from "../plan/plan.ts";
 import { withChosenSeries } from "./chosen-series.ts";
+import { withFirstPoint } from "./clock.ts";
 import { type QueryRun, showResult } from "./reply.ts";
 import type { WatchedSteps } from "./watched-steps.ts";
 
@@ -35,7 +36,9 @@ export async function explain(
   steps: WatchedSteps,
   runRows: RunRows,
 ): Promise<ResultSet> {
-  const plan = planOf(await withChosenSeries(run, select), run.cluster, run.options);
+  const chosen = await withChosenSeries(run, select);
+  const asked = await withFirstPoint(run, chosen, (first, plan) => runRows(first, plan, (rows) => rows));
+  const plan = planOf(asked, run.cluster, run.options);
   const { batches } = await runRows(run, plan, (rows, step) => steps.watch(plan, rows, step));
   if (analyze) for await (const _ of batches) await run.pacer.pace();
   const { groups, series, bytes, blocks } = run.received;

@@ -10,8 +10,9 @@ function isWindowEnd({ expression }: SelectItem): boolean {
 
 /** Removes `__endTime` before planning, because the end of a time window is known without reading rows. */
 export function withoutWindowEnds(statement: SelectStatement): SelectStatement {
-  const { groupBy, items } = statement;
-  return groupBy === undefined ? statement : { ...statement, items: items.filter((item) => !isWindowEnd(item)) };
+  const { groupBy, groupByClock, items } = statement;
+  if (groupBy === undefined && groupByClock === undefined) return statement;
+  return { ...statement, items: items.filter((item) => !isWindowEnd(item)) };
 }
 
 /** Adds the last timestamp of each time window wherever SELECT has `__endTime`. */
