@@ -188,9 +188,13 @@ export interface WorkingQuery extends Pick<BegunQuery, "rows" | "options"> {
 }
 
 /** Names the part of a statement that replicas of earlier releases do not support, if there is one, and its feature. */
-function newerPartOf(statement: QueryStatement): readonly [string, "pathTags" | "seriesProperties"] | undefined {
+function newerPartOf(
+  statement: QueryStatement,
+): readonly [string, "pathTags" | "seriesProperties" | "tagSets"] | undefined {
   if (statement.kind === "explain") return newerPartOf(statement.select);
   if (statement.kind === "showTags") return ["SHOW TAG", "pathTags"];
+  if ("alignByTags" in statement) return ["ALIGN BY TAGS", "tagSets"];
+  if ("groupByClock" in statement) return ["GROUP BY time()", "tagSets"];
   if ("tagCondition" in statement) return ["conditions on tags", "pathTags"];
   if (statement.kind === "select") return statement.groupByTags && ["GROUP BY TAGS", "seriesProperties"];
   return "where" in statement ? ["WHERE in SHOW and COUNT", "seriesProperties"] : undefined;
