@@ -118,6 +118,8 @@ export interface GroupByClock {
    * a window with an offset of 6 hours starts at 5:00 or 7:00.
    */
   readonly zone?: string;
+  /** The time of the first point. The coordinator sets it if WHERE has no lower bound. */
+  readonly firstPoint?: bigint;
 }
 
 /** Windows whose boundaries depend on the rows. */

@@ -64,7 +64,7 @@ export function complete(text: string): Completion {
   let path = false;
   for (const { type, rules } of candidates) {
     const rule = rules.at(-1) ?? "";
-    if (rule === "tagOperand" && !rules.includes("conditionWithTags")) continue;
+    if (rule === "tagOperand" && !rules.some((one) => one === "conditionWithTags" || one === "selectItem")) continue;
     // A user may be named root, which is not a path in that position.
     if (PATH_RULES.has(rule) || (type.name === "RootPath" && rule !== "accessName")) path = true;
     if (type === SingleValue && rule !== "parameter") {

@@ -111,6 +111,7 @@ function wordOf(name: "and" | "or" | "not", operands: readonly Operand[], option
 }
 
 function conditionExpression({ expression, type, place }: Input): Expression {
+  if (expression.kind === "series") return expression;
   if (expression.kind !== "constant" && (type === undefined || type === "BOOLEAN")) return expression;
   throw new Fault("SQL_SEMANTIC", place, "a condition was expected, such as s1 > 5");
 }

@@ -4,7 +4,6 @@ import { caseOf } from "./cases.ts";
 import { conditionIn, membershipOf, negated, rangeOf, testOf } from "./conditions.ts";
 import { functionAt, functionCallOf, type WrittenParameter } from "./function-calls.ts";
 import { type Operand, operandAt, placeBetween, placeOf } from "./operand.ts";
-import { type SplitCondition, splitByTags } from "./tag-conditions.ts";
 import { type Judge, LEVELS, Terms } from "./terms.ts";
 import {
   Arithmetic,
@@ -71,14 +70,14 @@ export class ExpressionRules extends ValueRules {
   protected takesFullPaths = true;
   /** True while parsing a condition that filters rows. */
   #isFilter = false;
-  /** Whether the condition may test tags. */
-  #takesTags = false;
+  /** Whether `TAGS(key)` may be an operand. */
+  protected takesTags = false;
 
-  protected readonly conditionWithTags: ParserMethod<[], SplitCondition> = this.RULE("conditionWithTags", () => {
-    this.#takesTags = true;
+  protected readonly conditionWithTags: ParserMethod<[], Expression> = this.RULE("conditionWithTags", () => {
+    this.takesTags = true;
     const condition = this.SUBRULE(this.condition);
-    this.#takesTags = false;
-    return this.ACTION(() => splitByTags(condition));
+    this.takesTags = false;
+    return condition;
   });
 
   protected readonly condition: ParserMethod<[], Expression> = this.RULE("condition", () => {
@@ -163,8 +162,11 @@ export class ExpressionRules extends ValueRules {
     const last = this.CONSUME(CloseRound);
     return this.ACTION((): Operand => {
       const place = placeBetween(first, last);
-      if (!this.#takesTags)
-        refuse(place, "TAGS(key) can be tested only in the WHERE of SELECT and SHOW TAG; GROUP BY TAGS returns tags");
+      if (!this.takesTags)
+        refuse(
+          place,
+          "TAGS(key) is allowed only in the WHERE of SELECT and SHOW TAG, and in the items of ALIGN BY TAGS",
+        );
       return { kind: "series", path: { text, place, isTag: true }, isTime: false, place };
     });
   });
@@ -372,6 +374,6 @@ export class ExpressionRules extends ValueRules {
     this.#terms.clear();
     this.takesFullPaths = true;
     this.#isFilter = false;
-    this.#takesTags = false;
+    this.takesTags = false;
   }
 }

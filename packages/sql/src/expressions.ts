@@ -24,6 +24,7 @@ export function withMeasurements(expression: Expression, device: string): Expres
     return { ...expression, inputs: expression.inputs.map((input) => withMeasurements(input, device)) };
   if (expression.kind !== "series" || !expression.path.text.startsWith(`${device}.`)) return expression;
   const { path } = expression;
+  if (path.isTag) return expression;
   return { kind: "series", path: { ...path, text: path.text.slice(device.length + 1) } };
 }
 

@@ -1,11 +1,12 @@
 import type { ParserMethod } from "chevrotain";
+import { clockOf } from "./clock.ts";
 import { RANGE_OF_RUN } from "./continuous.ts";
 import { FillRules } from "./fill-rules.ts";
 import { type Operand, placeBetween, placeOf } from "./operand.ts";
 import { rowWindowsOf } from "./row-windows.ts";
 import type { Clause, ClauseBody } from "./select.ts";
 import { checkTagKeys } from "./tag-groups.ts";
-import { CloseRound, CloseSquare, Comma, Equal, Fault, K, OpenRound, OpenSquare } from "./tokens.ts";
+import { CloseRound, CloseSquare, Comma, Equal, Fault, K, OpenRound, OpenSquare, refuse } from "./tokens.ts";
 
 /** The highest level in a list of several, because nodes send such a list as a bit mask. */
 const MAX_OF_SEVERAL = 30;
@@ -54,7 +55,7 @@ export class GroupingRules extends FillRules {
     this.AT_LEAST_ONE_SEP({ SEP: Comma, DEF: () => keys.push(this.SUBRULE(this.tagText)) });
     const last = this.CONSUME(CloseRound);
     return this.ACTION(
-      (): ClauseBody => ({ kind: "groupByTags", keys: checkTagKeys(keys, placeBetween(first, last)) }),
+      (): ClauseBody => ({ kind: "groupByTags", keys: checkTagKeys("GROUP BY TAGS", keys, placeBetween(first, last)) }),
     );
   });
 
@@ -88,13 +89,15 @@ export class GroupingRules extends FillRules {
   });
 
   private readonly groupByTime: ParserMethod<[], ClauseBody> = this.RULE("groupByTime", () => {
-    this.OPTION3(() => this.CONSUME(K.TIME));
+    const time = this.OPTION3(() => this.CONSUME(K.TIME));
     const open = this.CONSUME(OpenRound);
     const range = this.OPTION4(() => this.SUBRULE(this.timeRange));
     const interval = this.SUBRULE(this.duration);
-    const step = this.OPTION(() => {
+    // The second duration is the offset of GROUP BY time(), and otherwise the step.
+    const isClock = range === undefined && !this.isContinuous;
+    const second = this.OPTION(() => {
       this.CONSUME2(Comma);
-      return this.SUBRULE1(this.duration);
+      return this.SUBRULE1(this.duration, { ARGS: [isClock] });
     });
     // Some IoTDB releases allow FILL here.
     const fill = this.OPTION2(() => {
@@ -102,7 +105,7 @@ export class GroupingRules extends FillRules {
       const body = this.SUBRULE(this.fill);
       return this.ACTION((): Clause => ({ ...body, place: placeBetween(first, this.LA(0)) }));
     });
-    this.CONSUME2(CloseRound);
+    const close = this.CONSUME2(CloseRound);
     const levels = this.OPTION1(() => {
       this.CONSUME3(Comma);
       return this.SUBRULE(this.levels);
@@ -113,10 +116,18 @@ export class GroupingRules extends FillRules {
       return this.ACTION((): Clause => ({ ...body, place: placeBetween(comma, this.LA(0)) }));
     });
     return this.ACTION((): ClauseBody => {
-      if (range === undefined && !this.isContinuous)
-        throw new Fault("SQL_SEMANTIC", placeOf(open), "GROUP BY needs a time range here: ([start, end), 1h)");
-      const groupBy = { ...(range ?? RANGE_OF_RUN), interval, step: step ?? interval };
-      return { kind: "groupByTime", groupBy, levels, others: [fill, tags].filter((one) => one !== undefined) };
+      const clause = { kind: "groupByTime", levels, others: [fill, tags].filter((one) => one !== undefined) } as const;
+      if (!isClock) return { ...clause, groupBy: { ...(range ?? RANGE_OF_RUN), interval, step: second ?? interval } };
+      const place = placeBetween(open, close);
+      if (time === undefined && second !== undefined)
+        refuse(
+          place,
+          "GROUP BY needs a time range for a step: ([start, end), 1h, 15m). For an offset, write time(1h, 15m)",
+        );
+      // IoTDB rejects this form outside continuous queries.
+      if (time === undefined && this.syntax.schedules !== "own")
+        refuse(placeOf(open), "GROUP BY needs a time range here: ([start, end), 1h)");
+      return { ...clause, clock: clockOf(interval, second, place, this.options) };
     });
   });
 

@@ -4,6 +4,7 @@ import { GroupingRules } from "./grouping-rules.ts";
 import { selectedOf } from "./items.ts";
 import { placeBetween } from "./operand.ts";
 import type { ClauseBody, CountClause } from "./select.ts";
+import { checkTagKeys } from "./tag-groups.ts";
 import { CloseRound, Comma, Fault, K, OpenRound } from "./tokens.ts";
 
 type NamedColumn = WithoutNull["columns"][number];
@@ -74,8 +75,26 @@ export class ResultRules extends GroupingRules {
   protected readonly alignBy: ParserMethod<[], ClauseBody> = this.RULE("alignBy", (): ClauseBody => {
     this.CONSUME(K.ALIGN);
     this.CONSUME(K.BY);
-    const by = this.OR([{ ALT: () => this.CONSUME(K.DEVICE) }, { ALT: () => this.CONSUME(K.TIME) }]);
-    return { kind: by.tokenType === K.DEVICE ? "alignByDevice" : "alignByTime" };
+    return this.OR([
+      {
+        ALT: (): ClauseBody => {
+          const by = this.OR1([{ ALT: () => this.CONSUME(K.DEVICE) }, { ALT: () => this.CONSUME(K.TIME) }]);
+          return { kind: by.tokenType === K.DEVICE ? "alignByDevice" : "alignByTime" };
+        },
+      },
+      { ALT: () => this.SUBRULE(this.alignByTags) },
+    ]);
+  });
+
+  private readonly alignByTags: ParserMethod<[], ClauseBody> = this.RULE("alignByTags", () => {
+    const keys: string[] = [];
+    const first = this.CONSUME(K.TAGS);
+    this.CONSUME(OpenRound);
+    this.MANY_SEP({ SEP: Comma, DEF: () => keys.push(this.SUBRULE(this.tagText)) });
+    const last = this.CONSUME(CloseRound);
+    return this.ACTION(
+      (): ClauseBody => ({ kind: "alignByTags", keys: checkTagKeys("ALIGN BY TAGS", keys, placeBetween(first, last)) }),
+    );
   });
 
   protected readonly disableAlign: ParserMethod<[], ClauseBody> = this.RULE("disableAlign", (): ClauseBody => {

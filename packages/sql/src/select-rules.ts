@@ -6,6 +6,7 @@ import { checkNamedPaths } from "./named-paths.ts";
 import { placeBetween, placeOf, unquote } from "./operand.ts";
 import { ResultRules } from "./result-rules.ts";
 import { buildSelect, type Clause } from "./select.ts";
+import { splitByTags } from "./tag-conditions.ts";
 import {
   CloseRound,
   Comma,
@@ -24,6 +25,9 @@ import {
 /** Tokens, besides operators, that can follow a series in the select list. */
 const BEHIND_SERIES: ReadonlySet<TokenType> = new Set([Comma, K.FROM, K.AS, K.INTO]);
 
+const MIXED =
+  "conditions on tags choose series, so only AND can join them to conditions on values or time: add parentheses, or use ALIGN BY TAGS, which allows OR";
+
 /** Grammar rules for SELECT. */
 export class SelectRules extends ResultRules {
   readonly select: ParserMethod<[], SelectStatement | SelectIntoStatement> = this.RULE("select", () => {
@@ -41,7 +45,9 @@ export class SelectRules extends ResultRules {
     });
     this.MANY(() => clauses.push(this.SUBRULE(this.clause)));
     return this.ACTION(() => {
-      const { where, tagCondition } = condition ?? {};
+      const isByTags = clauses.some(({ kind }) => kind === "alignByTags");
+      const { where, tagCondition } =
+        condition === undefined ? {} : splitByTags(condition, isByTags ? undefined : MIXED);
       const rows = checkNamedPaths(buildSelect({ last: last !== undefined, items, from, where, clauses }));
       const select = tagCondition === undefined ? rows : { ...rows, tagCondition };
       return into === undefined ? select : buildSelectInto(select, into, this.syntax);
@@ -73,8 +79,10 @@ export class SelectRules extends ResultRules {
 
   private readonly selectItem: ParserMethod<[], SelectItem> = this.RULE("selectItem", () => {
     this.takesFullPaths = false;
+    this.takesTags = true;
     const operand = this.SUBRULE(this.expression);
     this.takesFullPaths = true;
+    this.takesTags = false;
     const alias = this.OPTION(() => {
       this.CONSUME(K.AS);
       return this.SUBRULE(this.alias);

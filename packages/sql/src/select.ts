@@ -2,6 +2,7 @@ import type {
   Duration,
   Expression,
   FillItem,
+  GroupByClock,
   GroupByRows,
   GroupByTime,
   OrderItem,
@@ -14,6 +15,7 @@ import type {
 import { isDevice, selectedSeries, seriesIn, withMeasurements } from "./expressions.ts";
 import { checkItems, checkRows, isAggregated } from "./items.ts";
 import { isSingleNode } from "./operand.ts";
+import { checkSetItems, checkSetRows, refuseTags } from "./set-checks.ts";
 import { checkTagItems } from "./tag-groups.ts";
 import { ticksOf } from "./times.ts";
 import { Fault, quote, refuse } from "./tokens.ts";
@@ -27,7 +29,9 @@ export interface CountClause<Kind> {
 export type ClauseBody =
   | {
       readonly kind: "groupByTime";
-      readonly groupBy: GroupByTime;
+      /** Exactly one of `groupBy` and `clock` is set. */
+      readonly groupBy?: GroupByTime;
+      readonly clock?: GroupByClock;
       readonly levels: readonly number[] | undefined;
       /** A FILL inside its parentheses, and a TAGS after them. */
       readonly others: readonly Clause[];
@@ -44,6 +48,7 @@ export type ClauseBody =
   | CountClause<"columnLimit">
   | CountClause<"columnOffset">
   | { readonly kind: "alignByDevice" }
+  | { readonly kind: "alignByTags"; readonly keys: readonly string[] }
   | { readonly kind: "alignByTime" }
   | { readonly kind: "disableAlign" };
 
@@ -64,6 +69,7 @@ const CLAUSE_NAMES: Readonly<Record<Clause["kind"], string>> = {
   columnLimit: "SLIMIT",
   columnOffset: "SOFFSET",
   alignByDevice: "ALIGN BY DEVICE",
+  alignByTags: "ALIGN BY TAGS",
   alignByTime: "ALIGN BY TIME",
   disableAlign: "DISABLE ALIGN",
 };
@@ -85,13 +91,16 @@ export function buildSelect(written: SelectParts): SelectStatement {
   checkOnce(clauses);
   const hasWindows = clause("groupByRows") !== undefined || clause("groupByTime") !== undefined;
   const alignByDevice = clause("alignByDevice") !== undefined;
-  const where = alignByDevice ? whereOfDevices(written) : written.where;
+  const sets = clause("alignByTags");
+  const where = alignByDevice || sets !== undefined ? whereOfDevices(written) : written.where;
   const items = hasWindows ? withWindowEnds(written.items) : written.items;
   const parts = { ...written, where, items, clauses };
+  if (sets === undefined) refuseTags(items);
+  else if (!last) checkAlignByTags(parts, sets, clause);
   checkItems(items);
   if (last) checkLast(parts);
   const windows = clause("groupByTime");
-  if (windows !== undefined) checkWindow(windows.groupBy, windows.place);
+  if (windows?.groupBy !== undefined) checkWindow(windows.groupBy, windows.place);
   checkGrouping(parts);
   const tags = clause("groupByTags");
   if (tags !== undefined) checkTags(parts, tags);
@@ -123,7 +132,9 @@ type ClauseOf = <Kind extends Clause["kind"]>(kind: Kind) => Extract<Clause, { r
 /** Returns the optional properties, omitting those whose clause is absent. */
 function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatement> {
   const groupByRows = clause("groupByRows")?.groupBy;
+  const groupByClock = clause("groupByTime")?.clock;
   const groupByTags = clause("groupByTags")?.keys;
+  const keys = clause("alignByTags")?.keys;
   const having = clause("having");
   const withoutNull = clause("withoutNull");
   const orderBy = clause("orderBy")?.items;
@@ -131,7 +142,9 @@ function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatemen
   const columnOffset = clause("columnOffset")?.count;
   return {
     ...(groupByRows !== undefined && { groupByRows }),
+    ...(groupByClock !== undefined && { groupByClock }),
     ...(groupByTags !== undefined && { groupByTags }),
+    ...(keys !== undefined && { alignByTags: { keys } }),
     ...(having !== undefined && { having: checkedHaving(parts, having) }),
     ...(withoutNull !== undefined && {
       withoutNull: { quantifier: withoutNull.quantifier, columns: withoutNull.columns },
@@ -278,18 +291,51 @@ function checkedFill(items: readonly { readonly item: FillItem; readonly place: 
   return items.map(({ item }) => item);
 }
 
-function checkAlignByDevice({ items, where, clauses }: SelectParts): void {
+function checkAlignByDevice(parts: SelectParts): void {
+  const { clauses } = parts;
   const level = clauses.find(
     (clause) => clause.kind === "groupByLevel" || (clause.kind === "groupByTime" && clause.levels !== undefined),
   );
   if (level !== undefined)
     refuse(level.place, "GROUP BY LEVEL aggregates across devices, so it cannot be combined with ALIGN BY DEVICE");
+  checkMeasurements(parts, CLAUSE_NAMES.alignByDevice);
+}
+
+/** What to write instead of the clauses that ALIGN BY TAGS does not take. */
+const NOT_WITH_SETS: Readonly<Partial<Record<Clause["kind"], string>>> = {
+  groupByLevel: "it groups by its keys, so remove LEVEL",
+  groupByTags: "it groups by its own keys, so remove GROUP BY TAGS",
+  groupByRows: "use time windows, or ALIGN BY DEVICE",
+  withoutNull: "use IS NOT NULL in WHERE or HAVING",
+  alignByDevice: "choose one of them",
+  alignByTime: "choose one of them",
+  disableAlign: "choose one of them",
+};
+
+function checkAlignByTags(parts: SelectParts, sets: Extract<Clause, { kind: "alignByTags" }>, clause: ClauseOf): void {
+  const { items, where, clauses } = parts;
+  for (const each of clauses) {
+    const kind = each.kind === "groupByTime" && each.levels !== undefined ? "groupByLevel" : each.kind;
+    const advice = NOT_WITH_SETS[kind];
+    if (advice !== undefined)
+      refuse(each.place, `ALIGN BY TAGS cannot be combined with ${CLAUSE_NAMES[kind]}: ${advice}`);
+  }
+  const order = clause("orderBy")?.items.find(({ expression }) => expression.kind !== "time");
+  if (order !== undefined)
+    refuse(order.place, "ALIGN BY TAGS takes only ORDER BY TIME: the tag sets are ordered by the values of their keys");
+  checkSetItems(items, sets.keys, sets.place);
+  checkSetRows(items, where, clause("having")?.condition, clause("fill")?.place);
+  checkMeasurements(parts, CLAUSE_NAMES.alignByTags);
+}
+
+/** Throws unless all series are named by their measurements. */
+function checkMeasurements({ items, where, clauses }: SelectParts, alignment: string): void {
   const conditions = clauses.map((clause) =>
     clause.kind === "having" ? clause.condition : clause.kind === "groupByRows" ? clause.groupBy.decider : undefined,
   );
   const paths = [...items.map(({ expression }) => expression), where, ...conditions].flatMap(seriesIn);
-  const deep = paths.find((path) => path.text.startsWith("root.") || !isSingleNode(path.text));
+  const deep = paths.find(({ text, isTag }) => !isTag && (text.startsWith("root.") || !isSingleNode(text)));
   if (deep !== undefined) {
-    refuse(deep.place, `ALIGN BY DEVICE takes measurement names or *, not ${quote(deep.text)}: put devices in FROM`);
+    refuse(deep.place, `${alignment} takes measurement names or *, not ${quote(deep.text)}: put devices in FROM`);
   }
 }

@@ -2,6 +2,7 @@ import type { ParserMethod } from "chevrotain";
 import type { PathText, Statement } from "./ast.ts";
 import { placeBetween } from "./operand.ts";
 import { SearchRules } from "./search-rules.ts";
+import { splitByTags } from "./tag-conditions.ts";
 import { Equal, K, refuse } from "./tokens.ts";
 
 /** Grammar rules for SHOW and COUNT. */
@@ -137,8 +138,9 @@ export class ShowRules extends SearchRules {
     ]);
     const tagCondition = this.OPTION(() => {
       const first = this.CONSUME(K.WHERE);
-      const condition = this.SUBRULE(this.conditionWithTags);
+      const written = this.SUBRULE(this.conditionWithTags);
       return this.ACTION(() => {
+        const condition = splitByTags(written, "SHOW TAG can only filter by tags: write TAGS(key) = value");
         if (condition.where === undefined) return condition.tagCondition;
         return refuse(placeBetween(first, this.LA(0)), "SHOW TAG can only filter by tags: write TAGS(key) = value");
       });

@@ -10,7 +10,7 @@ import { K, refuse } from "./tokens.ts";
  */
 
 /** The two parts of a WHERE. Both must hold. */
-export interface SplitCondition {
+interface SplitCondition {
   readonly where: Expression | undefined;
   readonly tagCondition?: Expression;
 }
@@ -26,12 +26,25 @@ export function tagValueOf(operand: Operand): Literal {
   return refuse(operand.place, "a tag is compared with a string in quotes; a missing tag equals the empty string");
 }
 
-/** Separates the conditions on tags from the rest, to which only AND may join them. */
-export function splitByTags(condition: Expression): SplitCondition {
+/**
+ * Separates the conditions on tags from the rest. A part of the outermost AND that tests both tags and rows is rejected
+ * with the message `ifMixed`. Without a message, it stays in `where`.
+ */
+export function splitByTags(condition: Expression, ifMixed: string | undefined): SplitCondition {
   if (firstTag(condition) === undefined) return { where: condition };
-  const { tags = [], rows = [] } = Object.groupBy(conjuncts(condition), (part) => (firstTag(part) ? "tags" : "rows"));
-  const checked = tags.map((part) => checkedCondition(part, firstTag(part) as PathText));
-  return { where: rows.length === 0 ? undefined : allOf(rows), tagCondition: allOf(checked) };
+  const [tags, rows]: [Expression[], Expression[]] = [[], []];
+  for (const part of conjuncts(condition)) {
+    const tag = firstTag(part);
+    const isPure = testsOnlyTags(part);
+    if (tag !== undefined && !isPure && ifMixed !== undefined) refuse(tag.place, ifMixed);
+    (isPure ? tags : rows).push(checkedCondition(part));
+  }
+  return { where: rows.length === 0 ? undefined : allOf(rows), ...(tags.length > 0 && { tagCondition: allOf(tags) }) };
+}
+
+function testsOnlyTags(condition: Expression): boolean {
+  if (condition.kind === "call" && LOGIC.has(condition.function)) return condition.inputs.every(testsOnlyTags);
+  return firstTag(condition) !== undefined;
 }
 
 function firstTag(expression: Expression): PathText | undefined {
@@ -46,16 +59,12 @@ function allOf(conditions: readonly Expression[]): Expression {
   return conditions.length === 1 ? (conditions[0] as Expression) : callOf("and", conditions);
 }
 
-/** Throws unless the condition tests only tags. `first` is the tag to point at if a part has none. */
-function checkedCondition(condition: Expression, first: PathText): Expression {
+/** Throws unless each test of a tag compares it with strings. */
+function checkedCondition(condition: Expression): Expression {
   if (condition.kind === "call" && LOGIC.has(condition.function))
-    return { ...condition, inputs: condition.inputs.map((input) => checkedCondition(input, first)) };
+    return { ...condition, inputs: condition.inputs.map(checkedCondition) };
   const tag = firstTag(condition);
-  if (tag === undefined)
-    refuse(
-      first.place,
-      "conditions on tags choose series, so only AND can join them to conditions on values or time: add parentheses, or use several queries",
-    );
+  if (tag === undefined) return condition;
   const [subject, ...values] = condition.kind === "call" ? condition.inputs : [];
   if (condition.kind === "call" && subject?.kind === "series") {
     if (condition.function === "is null")

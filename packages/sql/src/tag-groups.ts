@@ -2,12 +2,12 @@ import type { Place, SelectItem } from "./ast.ts";
 import { isAggregate } from "./functions.ts";
 import { excerpt, quote, refuse } from "./tokens.ts";
 
-/** Rejects duplicate keys in GROUP BY TAGS. */
-export function checkTagKeys(keys: readonly string[], place: Place): readonly string[] {
+/** Rejects duplicate keys in GROUP BY TAGS or ALIGN BY TAGS. */
+export function checkTagKeys(clause: string, keys: readonly string[], place: Place): readonly string[] {
   const seen = new Set<string>();
   for (const key of keys) {
     if (seen.has(key))
-      refuse(place, `GROUP BY TAGS names the key ${quote(key)} twice`, {
+      refuse(place, `${clause} names the key ${quote(key)} twice`, {
         rule: "tagsDuplicateKey",
         quoted: excerpt(key),
       });

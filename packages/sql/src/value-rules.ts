@@ -59,14 +59,15 @@ export class ValueRules extends EmbeddedActionsParser {
     return paths;
   });
 
-  readonly duration: ParserMethod<[], Duration> = this.RULE("duration", () => {
+  readonly duration: ParserMethod<[boolean?], Duration> = this.RULE("duration", (mayBeNegative?: boolean) => {
     const minus = this.OPTION(() => this.CONSUME(Minus));
     const text = this.CONSUME(DurationText);
     return this.ACTION(() => {
-      if (minus !== undefined) {
+      if (minus !== undefined && mayBeNegative !== true) {
         throw new Fault("SQL_SEMANTIC", placeBetween(minus, text), "a duration here cannot be negative");
       }
-      return locate(placeOf(text), () => parseDuration(text.image, this.options));
+      const duration = locate(placeOf(text), () => parseDuration(text.image, this.options));
+      return minus === undefined ? duration : { months: 0 - duration.months, ticks: -duration.ticks };
     });
   });
 

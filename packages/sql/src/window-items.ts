@@ -8,7 +8,7 @@ const END = "__endTime";
 export function withWindowEnds(items: readonly SelectItem[]): readonly SelectItem[] {
   return items.map((item) => {
     const { expression, alias } = item;
-    if (expression.kind !== "series" || expression.path.text !== END) return item;
+    if (expression.kind !== "series" || expression.path.text !== END || expression.path.isTag) return item;
     return { expression: callOf("max_time", [{ kind: "time" }], END), alias: alias ?? END };
   });
 }

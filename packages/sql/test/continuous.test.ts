@@ -72,7 +72,7 @@ describe("continuous queries", () => {
       "cannot filter by time",
     ],
     ["CREATE CQ q BEGIN SELECT avg(s) INTO t FROM root.a.d GROUP BY (0s) END", "is zero"],
-    ["SELECT avg(s) FROM root.a.d GROUP BY (1h)", "needs a time range"],
+    ["SELECT avg(s) FROM root.a.d GROUP BY (1h, 5m)", "needs a time range"],
   ])("refuse %s", (sql, words) => {
     expect(() => read(sql)).toThrow(words);
   });

@@ -66,7 +66,7 @@ describe("conditions on tags", () => {
     [`${SELECT} TAGS(a) > 5`, "takes =, !=, IN, LIKE or REGEXP"],
     [`${SELECT} TAGS(a)`, "takes =, !=, IN, LIKE or REGEXP"],
     [`${SELECT} upper(TAGS(a)) = 'X'`, "takes =, !=, IN, LIKE or REGEXP"],
-    ["SELECT TAGS(a), s FROM root.a", "GROUP BY TAGS returns tags"],
+    ["SELECT TAGS(a), s FROM root.a", "needs ALIGN BY TAGS"],
     ["SELECT avg(s) FROM root.a WHERE TAGS(a) = 'x' HAVING TAGS(a) = 'x'", "only in the WHERE of SELECT"],
     ["DELETE FROM root.a.** WHERE TAGS(a) = 'x'", "only in the WHERE of SELECT"],
     ["SHOW DEVICES WHERE TAGS(a) = 'x'", "only in the WHERE of SELECT"],
@@ -93,7 +93,7 @@ it.each(["tag", "key", "keys"])("%s remains a name", (name) => {
 });
 
 it("completion offers TAGS only where it is allowed", () => {
-  const starts = [`${SELECT} TA`, "SHOW TAG KEYS WHERE TAG", "SELECT TAG", "SHOW TAG ", "SHOW TAG VALUES WITH "];
+  const starts = [`${SELECT} TA`, "SHOW TAG KEYS WHERE TAG", "SELECT s FROM root.a ORDER BY TAG", "SHOW TAG ", "SHOW TAG VALUES WITH "];
   expect(starts.map((start) => complete(start).keywords)).toEqual([
     ["TAGS", "tan(", "tanh("],
     ["TAGS"],

@@ -3,7 +3,7 @@ import type { TimeRange } from "@ringtide/engine";
 import { cachedOffsetsOf, formatTimestamp, type GroupByClock, isFixedOffset, localToEpochMs } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { firstWhere } from "../operators/window-grid.ts";
-import { earlier, floorDivide, isEmptyRange, later } from "../ranges.ts";
+import { earlier, floorDivide, intersectRanges, isEmptyRange, later } from "../ranges.ts";
 import type { PlannedWindows, WindowSteps } from "../window-spec.ts";
 import { calendarReach, MAX_CALENDAR_WINDOWS, MAX_WINDOWS, RegularSteps, type WindowOptions } from "./windows.ts";
 
@@ -16,6 +16,11 @@ interface Boundaries {
   /** Returns a boundary at or shortly before the time. */
   before(time: bigint): bigint;
   next(boundary: bigint): bigint;
+}
+
+/** Returns the range of GROUP BY time(), given that of WHERE. Without an upper bound, it ends at now(). */
+export function clockRange(range: TimeRange, now: bigint): TimeRange {
+  return range.to === MAX_TIME ? intersectRanges(range, { from: MIN_TIME, to: now }) : range;
 }
 
 /**

@@ -1,4 +1,5 @@
 import { assert, type BrokenRule, type GroupNumber, knows, PathPattern, RingtideError } from "@ringtide/common";
+import type { TimeRange } from "@ringtide/engine";
 import {
   type Expression,
   isAggregate,
@@ -8,14 +9,16 @@ import {
   selectedSeries,
   seriesIn,
 } from "@ringtide/sql";
+import { MIN_TIME } from "@ringtide/tsfile";
 import { type AnswerStyle, OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
 import type { AggregateItem, Source } from "../model.ts";
-import { ALL_TIMES } from "../ranges.ts";
+import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
 import { filtersEachDevice } from "../series.ts";
 import { filtersDevicesAbove, isDoneAbove } from "./above.ts";
+import { clockRange, clockWindows } from "./clock.ts";
 import { pathTagsOf } from "./path-tags.ts";
 import { leafSeries, predicateOf, type SplitPredicate, splitByTime } from "./range.ts";
-import { windowsOf } from "./windows.ts";
+import { type WindowOptions, windowsOf } from "./windows.ts";
 
 /**
  * Returns the prefix of the path that is one node longer than the pattern, where each `*` matches one node. Returns
@@ -40,6 +43,8 @@ function isFull(path: string): boolean {
 /** Returns the series patterns that a SELECT reads in any of its clauses. */
 export function readPaths(statement: SelectStatement): readonly string[] {
   const { items, from, where, groupByRows, having, withoutNull, orderBy = [] } = statement;
+  if (statement.alignByTags?.sources !== undefined)
+    return [...new Set(statement.alignByTags.sources.flatMap(readPaths))];
   const isAlias = (expression: Expression) =>
     expression.kind === "series" && items.some(({ alias }) => alias === expression.path.text);
   const named = [...(withoutNull?.columns ?? []), ...orderBy].map(({ expression }) => expression);
@@ -50,7 +55,8 @@ export function readPaths(statement: SelectStatement): readonly string[] {
   const read = [...items.map(({ expression }) => expression), where, groupByRows?.decider, having, ...others].flatMap(
     seriesIn,
   );
-  return [...new Set(from.flatMap(({ text }) => read.map((path) => joinPath(text, path.text))))];
+  const series = read.filter(({ isTag }) => isTag !== true);
+  return [...new Set(from.flatMap(({ text }) => series.map((path) => joinPath(text, path.text))))];
 }
 
 /** Returns patterns for the devices that may have matching series. A trailing wildcard matches any depth. */
@@ -101,8 +107,6 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
   const compared = isPerDevice || rest === undefined ? [] : leafSeries(rest);
   const named = [...new Set(compared.flat())];
   const selected = patterns.all;
-  const calendarDays = knows(cluster, "calendarDays");
-  const grid = statement.groupBy === undefined ? undefined : windowsOf(statement.groupBy, { ...options, calendarDays });
   // With a condition on tags, the same pattern may match more series in the filter than in SELECT.
   const isSelected = new Set(statement.tagCondition === undefined ? selected : []);
   const filterPatterns = named.filter((path) => !isSelected.has(path));
@@ -111,13 +115,11 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
     items,
     patterns: selected,
     filterPatterns,
-    range,
+    ...timesOf(statement, range, { ...options, calendarDays: knows(cluster, "calendarDays") }),
     // In this case, the compute step applies the filter.
     predicate: filtersDevicesAbove(statement, isAbove) ? undefined : rest,
     isDoneAbove: isAbove,
     compared,
-    windows: grid?.spec,
-    grid,
     groups: groupsOf(cluster, [...selected, ...filterPatterns]),
     filterGroup: oneGroup(cluster, named),
     byDevice: statement.alignByDevice,
@@ -128,12 +130,36 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
   };
 }
 
+/** Plans the range to read and its windows. `where` is the range of WHERE. */
+function timesOf(
+  { groupBy, groupByClock: clock }: SelectStatement,
+  where: TimeRange,
+  options: WindowOptions,
+): Pick<Source, "range" | "windows" | "grid"> {
+  if (clock === undefined) {
+    const grid = groupBy && windowsOf(groupBy, options);
+    return { range: where, windows: grid?.spec, grid };
+  }
+  const { now } = options;
+  const range = clockRange(where, now);
+  const from = range.from === MIN_TIME ? clock.firstPoint : range.from;
+  // A plan needs a window even if there are no rows. `withFirstPoint` has then set the limit to 0.
+  const covered = from === undefined || isEmptyRange(range) ? { from: now, to: now } : { from, to: range.to };
+  // Without a grid, FILL does not look outside the range.
+  return { range, windows: clockWindows(clock, covered, options).spec, grid: undefined };
+}
+
+/** Returns the range outside which a WHERE is false. */
+export function timeRangeOf(where: Expression | undefined, now: bigint): TimeRange {
+  return conditionOf({ where }, now, (series) => [series]).range;
+}
+
 function fullPathsIn(condition: Expression | undefined): string[] {
   return [...new Set(seriesIn(condition).map(({ text }) => text))].filter(isFull);
 }
 
 function conditionOf(
-  { where }: SelectStatement,
+  { where }: Pick<SelectStatement, "where">,
   now: bigint,
   expand: (series: string) => readonly string[],
 ): SplitPredicate {
