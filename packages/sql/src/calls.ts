@@ -33,7 +33,7 @@ export function inputOf(operand: Operand, options: ParseOptions, isNumber = fals
   if (operand.kind === "call") return { ...operand, expression: operand.call };
   if (operand.kind === "series") {
     if (operand.isTime) return { ...leaf, expression: { kind: "time" }, type: "INT64" };
-    return { ...leaf, expression: { kind: "series", path: operand.path }, type: undefined };
+    return { ...leaf, expression: { kind: "series", path: operand.path }, type: operand.path.isTag && "TEXT" };
   }
   if (isNumber && operand.kind === "string" && operand.token.tokenType === DoubleQuoted)
     return { ...leaf, expression: { kind: "series", path: seriesOf(operand) }, type: undefined };
