@@ -53,13 +53,14 @@ export function callWith(
   name: FunctionName,
   inputs: readonly Input[],
   place: Place,
-  { typed = name, parameters }: Pick<Partial<Call>, "typed" | "parameters"> = {},
+  { typed = name, parameters, shownParameters }: Pick<Partial<Call>, "typed" | "parameters" | "shownParameters"> = {},
 ): Operand {
   const type = typeOf(name, inputs, place, parameters);
   const expressions = inputs.map(({ expression }) => expression);
   const call: Call = {
     ...({ kind: "call", function: name, typed, inputs: expressions, place } as const),
     ...(parameters !== undefined && { parameters }),
+    ...(shownParameters !== undefined && { shownParameters }),
   };
   return operandOf(call, place, type, inputs);
 }

@@ -1,14 +1,15 @@
-import { editDistance } from "@ringtide/common";
+import { editDistance, TICKS_PER_MS } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import type { ParseOptions, Place } from "./ast.ts";
 import { callWith, type Input, inputOf } from "./calls.ts";
 import type { FunctionEntry, ParameterEntry } from "./catalogue/entry.ts";
+import { isSpan } from "./conditions.ts";
 import { DATA_TYPES } from "./data-types.ts";
 import { CALLED, entryOf, type FunctionName, functionCalled, isAggregate } from "./functions.ts";
 import { type Operand, pathOf, placeBetween, placeOf, unquote } from "./operand.ts";
 import { keepIn } from "./row-windows.ts";
-import { parseInt64 } from "./times.ts";
-import { DoubleQuoted, excerpt, Fault, quote, SingleQuoted } from "./tokens.ts";
+import { parseDuration, parseInt64 } from "./times.ts";
+import { DoubleQuoted, excerpt, Fault, locate, quote, SingleQuoted } from "./tokens.ts";
 
 /** `'k'='2'` in a call. */
 export interface WrittenParameter {
@@ -66,6 +67,9 @@ export function functionCallOf(
   const place = placeBetween(word, close);
   checkCount(word, entry, inputs.length);
   const written = new Map<string, string>();
+  const positional = entry.positional === undefined ? undefined : inputs[entry.takes.length];
+  const argument = positional && positionalOf(name, positional, options);
+  if (argument !== undefined) addParameter(written, name, entry, argument);
   if (type !== undefined) addParameter(written, name, entry, { place: placeOf(type), key: "type", value: type.image });
   for (const { key, value } of parameters)
     addParameter(written, name, entry, {
@@ -81,12 +85,54 @@ export function functionCallOf(
   const [, kept] = name === "count_if" ? inputs : [];
   if (kept !== undefined) written.set("keep", keepOf(kept));
   else if (written.has("keep")) written.set("keep", keepOfText(written.get("keep") ?? "", place));
-  const computed = kept === undefined ? inputs : inputs.slice(0, 1);
-  const takesTime = name === "max_by" || name === "min_by";
-  const all = computed.map((input, at) =>
-    argumentOf(input, (at === 0 || isAggregate(name)) && !(takesTime && isTime(input)), options),
-  );
-  return callWith(name, all, place, { typed: word.image, ...(written.size > 0 && { parameters: written }) });
+  const computed = (kept ?? positional) === undefined ? inputs : inputs.slice(0, 1);
+  const all = computed.map((input, at) => argumentOf(input, namesSeries(name, input, at), options));
+  const shown = Array.from(written, ([key, value]) => (key === argument?.key ? argument.text : `"${key}"="${value}"`));
+  // The default depends on the precision, which the functions do not know.
+  if (name === "integral" && !written.has("unit")) written.set("unit", String(1000n * TICKS_PER_MS[options.precision]));
+  return callWith(name, all, place, {
+    typed: word.image,
+    ...(written.size > 0 && { parameters: written }),
+    ...(written.size > 0 && entry.positional !== undefined && { shownParameters: shown }),
+  });
+}
+
+/** True if an argument that looks like a number or a date is the name of a series, as in `abs(5)`. */
+function namesSeries(name: FunctionName, input: Operand, at: number): boolean {
+  if (name === "max_by" || name === "min_by") return !isTime(input);
+  if (name === "pow" || name === "atan2") return input.kind === "string";
+  return at === 0 || isAggregate(name);
+}
+
+/** The value of a parameter, and its position. */
+interface Parameter {
+  readonly key: string;
+  readonly value: string;
+  readonly place: Place;
+}
+
+/** Converts the `95` of `percentile(s, 95)` or the `1h` of `integral(s, 1h)` to a parameter. */
+function positionalOf(
+  name: FunctionName,
+  operand: Operand,
+  options: ParseOptions,
+): Parameter & { readonly text: string } {
+  const { positional: key = "", parameters } = entryOf(name);
+  const { place } = operand;
+  if (operand.kind === "integer" || operand.kind === "decimal")
+    return { key, place, value: operand.text, text: operand.text };
+  const isDuration = parameters?.[key]?.isDuration === true;
+  if (!isDuration || operand.kind !== "series" || !isSpan(operand)) {
+    const wanted = isDuration ? "a duration" : "a number";
+    throw new Fault("SQL_SEMANTIC", place, `the second argument of ${name} must be ${wanted}: ${exampleOf(name)}`);
+  }
+  const { text } = operand.path;
+  // A unit may be shorter than a tick.
+  const { months, ticks: nanos } = locate(place, () => parseDuration(text, { ...options, precision: "ns" }));
+  if (months > 0 || nanos === 0n)
+    throw new Fault("SQL_SEMANTIC", place, `the unit of ${name} must have a fixed length above 0, such as 1s or 30d`);
+  const nanosPerTick = TICKS_PER_MS.ns / TICKS_PER_MS[options.precision];
+  return { key, place, text, value: String(Number(nanos) / Number(nanosPerTick)) };
 }
 
 /** `3`, or `KEEP > 3`. */
@@ -117,10 +163,12 @@ function exampleOf(name: FunctionName): string {
   return entryOf(name).example ?? name;
 }
 
-function checkCount(word: IToken, { takes, optional = 0, more, example }: FunctionEntry, count: number): void {
+function checkCount(word: IToken, entry: FunctionEntry, count: number): void {
+  const { takes, optional = 0, more, positional, example } = entry;
   const least = takes.length - optional;
-  if (count >= least && (count <= takes.length || more !== undefined)) return;
-  const limit = more !== undefined ? `at least ${least}` : optional > 0 ? `${least} to ${takes.length}` : `${least}`;
+  const most = takes.length + (positional === undefined ? 0 : 1);
+  if (count >= least && (count <= most || more !== undefined)) return;
+  const limit = more !== undefined ? `at least ${least}` : most > least ? `${least} to ${most}` : `${least}`;
   const values = limit === "1" ? "argument" : "arguments";
   throw new Fault("SQL_SEMANTIC", placeOf(word), `${word.image} takes ${limit} ${values}, not ${count}: ${example}`);
 }
@@ -136,7 +184,7 @@ function addParameter(
   written: Map<string, string>,
   name: FunctionName,
   { parameters = {} }: FunctionEntry,
-  { key, value, place }: { readonly key: string; readonly value: string; readonly place: Place },
+  { key, value, place }: Parameter,
 ): void {
   const known = Object.keys(parameters);
   const repeated = known.find((each) => parameters[each]?.repeats === true && key.startsWith(each));
@@ -173,7 +221,8 @@ function fits({ kind, least = -Infinity, most = Infinity, oneOf }: ParameterEntr
 }
 
 /** Describes the allowed values of a parameter. */
-function wantedOf({ kind, least, most, oneOf }: ParameterEntry): string {
+function wantedOf({ kind, least, most, oneOf, isDuration }: ParameterEntry): string {
+  if (isDuration === true) return "a positive number of timestamp units";
   if (oneOf !== undefined) return `one of ${oneOf.join(", ")}`;
   if (kind === "boolean") return "true or false";
   if (kind === "data type") return `one of ${DATA_TYPES.join(", ")}`;

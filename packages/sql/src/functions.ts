@@ -61,7 +61,22 @@ export const OF_ROWS: readonly FunctionName[] = NAMES.filter((name) => !isAggreg
 /** The functions that are called by name, which excludes operators. */
 export const CALLED: readonly FunctionName[] = NAMES.filter((name) => entryOf(name).example !== undefined);
 
-const CALLED_NAMES: ReadonlyMap<string, FunctionName> = new Map(CALLED.map((name) => [name, name]));
+const SYNONYMS: ReadonlyMap<string, FunctionName> = new Map([
+  ["min", "min_value"],
+  ["max", "max_value"],
+  ["mean", "avg"],
+]);
+
+const CALLED_NAMES: ReadonlyMap<string, FunctionName> = new Map([
+  ...CALLED.map((name) => [name, name] as const),
+  ...SYNONYMS,
+]);
+
+/** Returns the lower-case name by which a function was called: its own, or a synonym such as `max`. */
+export function calledName(name: FunctionName, typed: string): string {
+  const lowerCase = typed.toLowerCase();
+  return SYNONYMS.get(lowerCase) === name ? lowerCase : name;
+}
 
 /** Looks up a function by its case-insensitive name. */
 export function functionCalled(name: string): FunctionName | undefined {

@@ -6,7 +6,8 @@ it("keeps the numbers that identify functions in messages between nodes", () => 
   expect(COMPARISONS.join(" ")).toBe("< <= > >= = !=");
   const byNumber =
     "count sum avg min_value max_value min_time max_time first_value last_value extreme stddev stddev_pop " +
-    "stddev_samp variance var_pop var_samp time_duration mode count_if count_time max_by min_by";
+    "stddev_samp variance var_pop var_samp time_duration mode count_if count_time max_by min_by " +
+    "median percentile count_distinct integral spread time_of_min time_of_max";
   expect(AGGREGATES.join(" ")).toBe(byNumber);
 });
 

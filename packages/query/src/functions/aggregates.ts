@@ -1,7 +1,10 @@
 import type { AggregateName } from "@ringtide/sql";
 import { type ColumnStatistics, greater, lesser, type Value } from "@ringtide/tsfile";
 import { type CollectedName, isCollected } from "./collectors.ts";
-import { type Fold, outermost, pairwise, spreadFold, summed } from "./folds.ts";
+import type { DistinctValues } from "./distinct-values.ts";
+import type { ExtremePoint } from "./extreme-points.ts";
+import { type Fold, outermost, pairwise, spreadFold, summed, timeOfExtreme } from "./folds.ts";
+import type { RankedValues } from "./ranked-values.ts";
 import type { Spread } from "./spread.ts";
 import { extremeOf, greaterText, lesserText, type TextExtremes } from "./text-extremes.ts";
 import type { ValueCounts } from "./value-counts.ts";
@@ -15,10 +18,14 @@ export interface Gathered {
   readonly spread?: Spread;
   readonly counts?: ValueCounts;
   readonly texts?: TextExtremes;
+  readonly ranked?: RankedValues;
+  readonly distinct?: DistinctValues;
+  readonly least?: ExtremePoint | undefined;
+  readonly greatest?: ExtremePoint | undefined;
 }
 
 /** A summary that must be computed point by point, because statistics do not provide it. */
-export type PointsPart = "spread" | "counts" | "texts";
+export type PointsPart = "spread" | "counts" | "texts" | "ranked" | "distinct" | "least" | "greatest";
 
 /** The definition of an aggregate, used on both replicas and the coordinator. */
 export interface Aggregate {
@@ -72,6 +79,12 @@ function farther<T extends number | bigint>(a: T | undefined, b: T | undefined):
   if (a === undefined || b === undefined) return a ?? b;
   const [low, high]: readonly [T, T] = a < b ? [a, b] : [b, a];
   return -low > high ? low : high;
+}
+
+/** Subtracts INT64 values before converting them, so that close values lose no precision. */
+function distance(min: Value | undefined, max: Value | undefined): number | undefined {
+  if (min === undefined || max === undefined) return undefined;
+  return typeof min === "bigint" && typeof max === "bigint" ? Number(max - min) : Number(max) - Number(min);
 }
 
 /** Defines a variance-based aggregate that needs at least `least` points. */
@@ -159,6 +172,31 @@ const AGGREGATES: Readonly<Record<Exclude<AggregateName, CollectedName>, Aggrega
     value: ({ counts }) => counts?.mostFrequent(),
     madeFrom: "counts",
     byLevel: JOINED,
+  },
+  median: {
+    value: ({ ranked }) => ranked?.median(),
+    madeFrom: "ranked",
+    byLevel: JOINED,
+  },
+  count_distinct: {
+    value: ({ distinct }) => distinct?.count,
+    madeFrom: "distinct",
+    withoutPoints: 0,
+    byLevel: JOINED,
+  },
+  spread: {
+    value: ({ statistics }) => distance(statistics.min, statistics.max),
+    byLevel: { parts: ["min_value", "max_value"], compose: ([min, max]) => distance(min, max) },
+  },
+  time_of_min: {
+    value: ({ least }) => least?.time,
+    madeFrom: "least",
+    byLevel: { fold: timeOfExtreme("least"), using: ["min_value"] },
+  },
+  time_of_max: {
+    value: ({ greatest }) => greatest?.time,
+    madeFrom: "greatest",
+    byLevel: { fold: timeOfExtreme("greatest"), using: ["max_value"] },
   },
 };
 

@@ -1,23 +1,12 @@
 import type { AggregateName, Comparison } from "@ringtide/sql";
-import { type Column, DataType, isPresent, type TimeVector, type Value, valueAt } from "@ringtide/tsfile";
+import { type Column, DataType, isPresent, type Value, valueAt } from "@ringtide/tsfile";
+import { Area } from "./area.ts";
+import type { Collector, RunOfRows } from "./collector.ts";
 import { type Key, keysOf } from "./keys.ts";
 import { comesBefore } from "./order.ts";
+import { RankedValues } from "./ranked-values.ts";
 
-/** The rows [from, to) of a batch. */
-export interface RunOfRows {
-  readonly times: TimeVector;
-  readonly from: number;
-  readonly to: number;
-}
-
-/** Accumulates one window's rows for an aggregate that needs more than the points of a single series. */
-export interface Collector {
-  /** `inputs` are whole columns. The rows of a window may arrive in either time order. */
-  add(inputs: readonly Column[], run: RunOfRows): void;
-  /** Merges a collector of the same kind for other series. If omitted, all series must be added together. */
-  join?(other: Collector): void;
-  value(): Value | undefined;
-}
+export type { Collector, RunOfRows };
 
 /** The parameters of the call. */
 type CollectorOptions = ReadonlyMap<string, string>;
@@ -148,12 +137,48 @@ class FilledRows implements Collector {
   }
 }
 
+/** The account to which a collector charges the values that it holds, such as a `KeptPoints`. */
+interface CollectorMemory {
+  readonly hold: (bytes: number) => void;
+}
+
+class Percentile implements Collector {
+  readonly #percent: number;
+  readonly #hold: (bytes: number) => void;
+  #values: RankedValues | undefined;
+
+  constructor(parameters: CollectorOptions, memory: CollectorMemory | undefined) {
+    this.#percent = Number(parameters.get("percent"));
+    this.#hold = memory?.hold ?? (() => undefined);
+  }
+
+  add([column]: readonly Column[], { from, to }: RunOfRows): void {
+    if (column === undefined) throw new TypeError("percentile needs a column");
+    this.#values ??= new RankedValues(this.#hold, column.type === DataType.INT64);
+    this.#values.add(column, from, to);
+  }
+
+  join(other: Collector): void {
+    if (!(other instanceof Percentile) || other.#values === undefined) return;
+    if (this.#values === undefined) this.#values = other.#values;
+    else this.#values.join(other.#values);
+  }
+
+  value(): Value | undefined {
+    return this.#values?.percentile(this.#percent);
+  }
+}
+
+type CollectorMaker = (parameters: CollectorOptions, memory: CollectorMemory | undefined) => Collector;
+
 const COLLECTORS = {
   count_time: () => new FilledRows(),
   count_if: (parameters) => new TrueRuns(parameters),
   max_by: () => new ValueAtExtreme(true),
   min_by: () => new ValueAtExtreme(false),
-} as const satisfies Partial<Record<AggregateName, (parameters: CollectorOptions) => Collector>>;
+  percentile: (parameters, memory) => new Percentile(parameters, memory),
+  integral: (parameters) => new Area(parameters),
+} as const satisfies Partial<Record<AggregateName, CollectorMaker>>;
 
 /** The aggregates that only the coordinator computes, from rows. */
 export type CollectedName = keyof typeof COLLECTORS;
@@ -170,7 +195,8 @@ export interface CollectedCall {
   readonly parameters: ReadonlyMap<string, string>;
 }
 
-export function collectorOf({ name, parameters }: CollectedCall): Collector {
+/** `memory` may be omitted only if the collector gets no rows. */
+export function collectorOf({ name, parameters }: CollectedCall, memory?: CollectorMemory): Collector {
   if (!isCollected(name)) throw new TypeError(`${name} is a single-series aggregate and has no collector`);
-  return COLLECTORS[name](parameters);
+  return COLLECTORS[name](parameters, memory);
 }

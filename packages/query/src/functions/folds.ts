@@ -93,6 +93,29 @@ class Outermost implements Fold {
   }
 }
 
+/** Folds the times of extremes, using the extreme value of each series. Among equal values, the earliest time wins. */
+export function timeOfExtreme(side: "least" | "greatest"): (rows: number) => Fold {
+  return (rows) => {
+    const values = noValues(rows);
+    const extremes = noValues(rows);
+    return {
+      values,
+      textLength: 0,
+      add: (row, time, extreme) => {
+        if (time === null || time === undefined || extreme === null || extreme === undefined) return;
+        const best = extremes[row];
+        const at = values[row];
+        if (best !== undefined && at !== undefined) {
+          const [isLess, isGreater] = [extreme < best, extreme > best];
+          if (isLess || isGreater ? isLess !== (side === "least") : time >= at) return;
+        }
+        extremes[row] = extreme;
+        values[row] = time;
+      },
+    };
+  };
+}
+
 function lengthOf(value: Value | undefined): number {
   return typeof value === "string" ? value.length : 0;
 }

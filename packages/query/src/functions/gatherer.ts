@@ -1,14 +1,20 @@
 import { aggregateRange, type Column, type ColumnStatistics, type DataType, joinStatistics } from "@ringtide/tsfile";
 import type { MemoryBudget } from "../budget.ts";
 import type { Gathered, PointsPart } from "./aggregates.ts";
-import type { RunOfRows } from "./collectors.ts";
+import type { RunOfRows } from "./collector.ts";
+import { DistinctValues } from "./distinct-values.ts";
+import { withExtreme } from "./extreme-points.ts";
 import { toDoubles } from "./numbers.ts";
+import { RankedValues } from "./ranked-values.ts";
 import { joinSpreads, spreadOf } from "./spread.ts";
 import { type TextExtremes, withTextsOf } from "./text-extremes.ts";
 import { ValueCounts } from "./value-counts.ts";
 
 /** The maximum memory per code unit of a JavaScript string. */
 const BYTES_PER_UNIT = 2;
+
+const HOLDS_VALUES =
+  "median, percentile and count_distinct hold the values that they read: narrow the paths or the time range";
 
 /** Accounts for the memory of point values that aggregates retain. */
 export class KeptPoints {
@@ -40,6 +46,12 @@ export class KeptPoints {
     this.heldBytes += bytes;
     this.#budget.reserve(bytes);
   }
+
+  /** Like `reserve`, for aggregates whose memory grows with the points of their windows. */
+  readonly hold = (bytes: number): void => {
+    this.heldBytes += bytes;
+    this.#budget.reserve(bytes, HOLDS_VALUES);
+  };
 
   release(bytes = this.heldBytes): void {
     this.heldBytes -= bytes;
@@ -85,11 +97,42 @@ export class Gatherer {
         ...gathered,
         ...(this.#parts.has("spread") && { spread: this.#spread(spread, column, [at, end], span) }),
         ...(this.#parts.has("texts") && { texts: this.#texts(texts, column, at, end) }),
-        ...(this.#parts.has("counts") && { counts: counts ?? this.newCounts(column.type) }),
+        ...(this.#parts.has("counts") && { counts: counts ?? this.#newCounts(column.type) }),
       };
       gathered.counts?.add(column, times, at, end);
+      gathered = this.#withValues(gathered, column, { times, from: at, to: end }, span);
     }
     return gathered;
+  }
+
+  #withValues(before: Gathered, column: Column, run: RunOfRows, { min, max }: ColumnStatistics): Gathered {
+    const parts = this.#parts;
+    let gathered = before;
+    if (parts.has("least")) gathered = { ...gathered, least: withExtreme("least", before.least, min, column, run) };
+    if (parts.has("greatest"))
+      gathered = { ...gathered, greatest: withExtreme("greatest", before.greatest, max, column, run) };
+    if (parts.has("ranked") && before.ranked === undefined)
+      gathered = { ...gathered, ranked: new RankedValues(this.#points.hold) };
+    if (parts.has("distinct") && before.distinct === undefined)
+      gathered = { ...gathered, distinct: new DistinctValues(this.#points.hold) };
+    gathered.ranked?.add(column, run.from, run.to);
+    gathered.distinct?.add(column, run.from, run.to);
+    return gathered;
+  }
+
+  /** Merges one summary of another series' window into `before`, which is undefined or a result of this method. */
+  withSeries(before: Gathered | undefined, other: Gathered, part: PointsPart | undefined): Gathered {
+    const { firstBase, lastBase, statistics, counts, ranked, distinct } = other;
+    const joined: Gathered = before ?? {
+      ...{ firstBase, lastBase, statistics },
+      ...(part === "counts" && counts !== undefined && { counts: this.#newCounts(counts.type) }),
+      ...(part === "ranked" && { ranked: new RankedValues(this.#points.hold) }),
+      ...(part === "distinct" && { distinct: new DistinctValues(this.#points.hold) }),
+    };
+    if (counts !== undefined) joined.counts?.join(counts);
+    if (ranked !== undefined) joined.ranked?.join(ranked);
+    if (distinct !== undefined) joined.distinct?.join(distinct);
+    return joined;
   }
 
   withSpan(before: Gathered | undefined, base: bigint, span: ColumnStatistics): Gathered | undefined {
@@ -102,7 +145,7 @@ export class Gatherer {
     return { ...before, lastBase: base, statistics: joined };
   }
 
-  newCounts(type: DataType): ValueCounts {
+  #newCounts(type: DataType): ValueCounts {
     return new ValueCounts(type, (bytes) => this.#points.reserve(bytes));
   }
 

@@ -3,22 +3,29 @@ import { atOnce } from "../work.ts";
 import { changesOf } from "./neighbours/changes.ts";
 import { differencesOf, doubleChangesOf } from "./neighbours/differences.ts";
 import { type Alongside, type NeighbourMaker, ofValues, ofValuesAndTimes } from "./neighbours/neighbours.ts";
+import { cumulativeSum, movingAverage } from "./neighbours/running-sums.ts";
 import { doublesOf } from "./numbers.ts";
 import { inBoth } from "./presence.ts";
 import { abs } from "./rows/arithmetic.ts";
 
-/** The functions that depend on each point and its predecessor. */
+/** The functions that depend on each point and those before it. */
 export const NEIGHBOUR_FUNCTIONS = {
   difference: ofValues(differencesOf),
-  non_negative_difference: ofValues((values) => absolute(differencesOf(values))),
+  non_negative_difference: (parameters) =>
+    ofValues((values) => nonNegative(differencesOf(values), values, parameters))(parameters),
   time_difference: ofValuesAndTimes((_, times) => differencesOf(times)),
-  derivative: ofValuesAndTimes(derivative),
-  non_negative_derivative: ofValuesAndTimes((values, times) => absolute(derivative(values, times))),
+  derivative: (parameters) => ofValuesAndTimes((values, times) => derivative(values, times, parameters))(parameters),
+  non_negative_derivative: (parameters) =>
+    ofValuesAndTimes((values, times) => nonNegative(derivative(values, times, parameters), values, parameters))(
+      parameters,
+    ),
   diff: (parameters) => {
     const differences = ofValues(doubleDifferences)(parameters);
     return parameters.get("ignoreNull")?.toLowerCase() === "false" ? onlyNextTo(differences) : differences;
   },
   change_points: ofValues(changesOf),
+  moving_average: movingAverage,
+  cumulative_sum: cumulativeSum,
 } satisfies Record<string, NeighbourMaker>;
 
 export type NeighbourFunctionName = keyof typeof NEIGHBOUR_FUNCTIONS;
@@ -30,16 +37,29 @@ function absolute(column: Column): Column {
   return atOnce(makeAbsolute([column], batch, (rows) => new Float64Array(rows)));
 }
 
+/** Makes the changes of `values` absolute. With `ignoreDecreases`, a decrease becomes null instead. */
+function nonNegative(changed: Column, values: Column, parameters: ReadonlyMap<string, string>): Column {
+  const result = absolute(changed);
+  if (parameters.get("ignoreDecreases")?.toLowerCase() !== "true") return result;
+  // The sign of an integer difference is not reliable, because it wraps around.
+  const { changes } = doubleChangesOf(values);
+  const present = new Uint8Array((changes.length + 7) >>> 3);
+  for (let row = 1; row < changes.length; row++)
+    if (!((changes[row] as number) < 0)) present[row >>> 3] = (present[row >>> 3] as number) | (1 << (row & 7));
+  return { ...result, present };
+}
+
 function doubleDifferences(values: Column): Column {
   return differencesOf({ type: DataType.DOUBLE, values: doublesOf(values), present: undefined });
 }
 
-/** Computes the change per tick. */
-function derivative(values: Column, times: Column): Column {
+/** Computes the change per `unit` ticks. */
+function derivative(values: Column, times: Column, parameters: ReadonlyMap<string, string>): Column {
+  const unit = Number(parameters.get("unit") ?? 1);
   const { changes, present } = doubleChangesOf(values);
   const { changes: ticks } = doubleChangesOf(times);
   const rates = new Float64Array(changes.length);
-  for (let i = 0; i < rates.length; i++) rates[i] = (changes[i] as number) / (ticks[i] as number);
+  for (let i = 0; i < rates.length; i++) rates[i] = (changes[i] as number) / ((ticks[i] as number) / unit);
   return { type: DataType.DOUBLE, values: rates, present };
 }
 

@@ -56,7 +56,7 @@ export async function* addChoices(
     });
     made =
       stage % 2 === 0 && !descending
-        ? addNeighbours(made, { columns, kept, calls: now }, options.pacer)
+        ? addNeighbours(made, { columns, kept, calls: now }, options)
         : addStage(
             made,
             { columns, kept, keepsRows: keepsRows || kept.length > 0, calls: now },
@@ -87,8 +87,12 @@ interface StageOptions extends Pick<ChoiceOptions, "budget" | "pacer"> {
 async function* addNeighbours(
   rows: AsyncIterable<ColumnBatch>,
   { columns, kept, calls }: Omit<Stage, "keepsRows">,
-  pacer: QueryPacer,
+  { budget, pacer }: Pick<ChoiceOptions, "budget" | "pacer">,
 ): AsyncGenerator<ColumnBatch> {
+  // A moving average holds its last values.
+  const heldPoints = calls.reduce((sum, { parameters }) => sum + Number(parameters.get("points") ?? 0), 0);
+  const heldBytes = heldPoints * Float64Array.BYTES_PER_ELEMENT;
+  budget.reserve(heldBytes, "average fewer points, or fewer series");
   const running = calls.map(({ function: name, parameters, input }): ProgramRun => {
     const run = input.begin();
     const compute = NEIGHBOUR_FUNCTIONS[name as NeighbourFunctionName](parameters);
@@ -103,6 +107,7 @@ async function* addNeighbours(
     const made = [...kept.map((at) => columnAt(batch, at)), ...computed];
     yield { rows: batch.rows, times: batch.times, columns: arranged(columns.length, batch.rows, made, places) };
   }
+  budget.release(heldBytes);
 }
 
 /** Returns `count` columns, with the given ones at `places` and all-null placeholders elsewhere. */

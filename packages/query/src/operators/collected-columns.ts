@@ -30,7 +30,7 @@ export function collectedColumns(
 
 /** Throws SQL_SEMANTIC if the aggregate does not support the types of the columns. */
 function collectedColumn(
-  { name, parameters, text }: AggregateOfComputed,
+  { name, parameters, shownParameters = written(parameters), text }: AggregateOfComputed,
   item: number,
   { operands: columns, prefix }: Combination,
 ): RowColumn {
@@ -40,7 +40,7 @@ function collectedColumn(
       columns.map(({ type, key }) => ({ type: typeName(type), name: key })),
       parameters,
     );
-  const key = text ?? [...columns.map((column) => column.key), ...written(parameters)].join(", ");
+  const key = text ?? [...columns.map((column) => column.key), ...shownParameters].join(", ");
   return {
     ...{ name: key, key, aggregate: undefined, item, type: columns[0]?.type ?? DataType.TEXT },
     operands: columns.flatMap(({ operands = [] }) => operands),

@@ -1,5 +1,6 @@
 import { type Column, type ColumnBatch, columnAt, columnFromValues } from "@ringtide/tsfile";
 import { type CollectedCall, type Collector, collectorOf } from "../functions/collectors.ts";
+import type { WindowGrid } from "./window-grid.ts";
 import type { WindowChunk, WindowValues } from "./windows.ts";
 
 /** Computes a multi-column aggregate in the windows of a chunk. */
@@ -8,8 +9,13 @@ export class CollectedWindows implements WindowValues {
   readonly #call: CollectedCall;
   /** One collector per window, or undefined for an empty window. */
   readonly #collectors: (Collector | undefined)[] = [];
+  /** The collector that was created last. */
+  #newest: Collector | undefined;
+  #areAdjacent: boolean | undefined;
 
-  constructor(chunk: WindowChunk, call: CollectedCall) {
+  /** `hasWindows` is false if the chunk's one window is the whole range of a query without GROUP BY time. */
+  constructor(chunk: WindowChunk, call: CollectedCall, hasWindows: boolean) {
+    if (!hasWindows) this.#areAdjacent = false;
     this.#chunk = chunk;
     this.#call = call;
   }
@@ -19,10 +25,22 @@ export class CollectedWindows implements WindowValues {
     if (times === undefined) return;
     const inputs = this.#call.inputs.map((at) => columnAt(batch, at));
     this.#chunk.cut(times, (window, from, to) => {
-      const collector = this.#collectors[window] ?? collectorOf(this.#call);
-      this.#collectors[window] = collector;
+      const collector = this.#collectors[window] ?? this.#begin(window);
       collector.add(inputs, { times, from, to });
     });
+  }
+
+  #begin(window: number): Collector {
+    const { grid, from, points } = this.#chunk;
+    const collector = collectorOf(this.#call, points);
+    if (collector.link !== undefined) {
+      this.#areAdjacent ??= areAdjacent(grid);
+      const span = { first: grid.first(from + window), last: grid.last(from + window) };
+      if (this.#areAdjacent) collector.link(span, this.#newest);
+    }
+    this.#collectors[window] = collector;
+    this.#newest = collector;
+    return collector;
   }
 
   /** Merges the windows of other series into this one. */
@@ -45,4 +63,11 @@ export class CollectedWindows implements WindowValues {
     });
     return columnFromValues(type, values, allocate);
   }
+}
+
+/** True if the windows neither overlap nor leave gaps. */
+function areAdjacent(grid: WindowGrid): boolean {
+  for (let window = 1; window < grid.count; window++)
+    if (grid.first(window) !== grid.last(window - 1) + 1n) return false;
+  return true;
 }

@@ -7,6 +7,7 @@ import {
   DataType,
   eraOf,
   SeriesType,
+  storedType,
   timeAt,
   timesFromBigints,
   typeName,
@@ -90,9 +91,12 @@ async function* windowBatches(
   const points = new KeptPoints(budget, returnPoints(functions));
   const open = new OpenWindow(functions, points);
   const ended = new EndedWindows(functions, points);
+  const keepsTexts = functions.some(({ type }) => storedType(type) === DataType.TEXT || type === DataType.BLOB);
   const end = () => {
     if (open.rows > 0 && boundary.takes(open.rows)) ended.add(open);
     open.clear();
+    // Numeric results retain nothing of their window.
+    if (!keepsTexts) points.release();
     ended.endedBytes = points.heldBytes;
   };
   for await (const batch of batches) {
@@ -121,6 +125,7 @@ class OpenWindow {
   readonly #gatherers: ReadonlyMap<number, Gatherer>;
   readonly #gathered = new Map<number, Gathered | undefined>();
   readonly #calls: readonly CollectedCall[];
+  readonly #points: KeptPoints;
   readonly #collected = new Map<CollectedCall, Collector>();
   rows = 0;
   /** The times of the first and last row, in arrival order. */
@@ -128,6 +133,7 @@ class OpenWindow {
   #end = 0n;
 
   constructor(functions: readonly WindowFunction[], points: KeptPoints) {
+    this.#points = points;
     this.#calls = functions.flatMap(({ collected }) => collected ?? []);
     const ofInputs = Map.groupBy(
       functions.filter(({ collected }) => collected === undefined),
@@ -167,7 +173,7 @@ class OpenWindow {
       this.#gathered.set(input, gatherer.withRows(this.#gathered.get(input), column, { times, from, to }));
     }
     for (const call of this.#calls) {
-      const collector = this.#collected.get(call) ?? collectorOf(call);
+      const collector = this.#collected.get(call) ?? collectorOf(call, this.#points);
       this.#collected.set(call, collector);
       collector.add(
         call.inputs.map((input) => columnAt(batch, input)),

@@ -1,4 +1,6 @@
-import type { ColumnBatch } from "@ringtide/tsfile";
+import { RingtideError } from "@ringtide/common";
+import type { AggregateName } from "@ringtide/sql";
+import { type ColumnBatch, typeName } from "@ringtide/tsfile";
 import type { MemoryBudget } from "../budget.ts";
 import { gathersTogether, returnPoints } from "../functions/aggregates.ts";
 import { KeptPoints } from "../functions/gatherer.ts";
@@ -46,17 +48,29 @@ function gatheredColumns(
   const groups = Map.groupBy(columns, ({ name, item, series: at }) =>
     columnKey(item, name, gathersTogether(name) ? keyOf(series[at] as ResolvedSeries) : at),
   );
-  return Array.from(groups.values(), (group) => ({
-    ...(group[0] as AggregateColumn),
-    sources: group.map((column) => column.series),
-  }));
+  return Array.from(groups.values(), (group) => {
+    const first = group[0] as AggregateColumn;
+    const other = first.name === "percentile" ? group.find(({ type }) => type !== first.type) : undefined;
+    if (other === undefined) return { ...first, sources: group.map((column) => column.series) };
+    const name = `${first.name}(${keyOf(series[first.series] as ResolvedSeries)})`;
+    throw new RingtideError(
+      "SQL_SEMANTIC",
+      `${name} would mix ${typeName(first.type)} and ${typeName(other.type)} series`,
+    );
+  });
 }
 
-function joined(states: readonly (WindowState | CollectedWindows)[]): WindowState | CollectedWindows | undefined {
+function joined(
+  name: AggregateName,
+  states: readonly (WindowState | CollectedWindows)[],
+): WindowState | CollectedWindows | undefined {
   const [first, ...others] = states;
   if (others.length === 0) return first;
   if (first instanceof CollectedWindows) return first.join(others.filter((state) => state instanceof CollectedWindows));
-  return WindowState.joined(states.filter((state) => state instanceof WindowState));
+  return WindowState.joined(
+    states.filter((state) => state instanceof WindowState),
+    name,
+  );
 }
 
 async function* windowBatches(
@@ -74,10 +88,17 @@ async function* windowBatches(
     step.items,
   );
   const states = sources.map(({ collected }, at) =>
-    collected === undefined ? (ofSeries[at] as WindowState) : new CollectedWindows(chunk, collected),
+    collected === undefined
+      ? (ofSeries[at] as WindowState)
+      : new CollectedWindows(chunk, collected, step.windows !== undefined),
   );
   await gatherRows(rows.batches, states);
-  const ofColumns = columns.map((column) => joined(column.sources.flatMap((at) => states[at] ?? [])));
+  const ofColumns = columns.map((column) =>
+    joined(
+      column.name,
+      column.sources.flatMap((at) => states[at] ?? []),
+    ),
+  );
   const numbered = columns.map((column, at) => ({ ...column, series: at }));
   yield* assembleWindows(grid, 0, grid.count, numbered, (at) => ofColumns[at], step.descending);
   // Release the memory now, because with ALIGN BY DEVICE the next device's windows follow.

@@ -158,22 +158,18 @@ export class WindowState {
     this.#gathered = new Array(chunk.to - chunk.from).fill(undefined);
   }
 
-  /** Merges the value counts of several series. The merged state supports only functions that use those counts. */
-  static joined(states: readonly WindowState[]): WindowState {
+  /** Merges the states of several series for an aggregate that cannot be folded. The result supports no other. */
+  static joined(states: readonly WindowState[], name: AggregateName): WindowState {
     const [first] = states;
     assert(first !== undefined, "there is at least one state to merge");
     if (states.length === 1) return first;
     const joined = new WindowState(first.#chunk);
+    const part = aggregateOf(name).madeFrom;
     for (const state of states)
-      for (const [at, window] of state.#gathered.entries()) if (window !== undefined) joined.#join(at, window);
+      for (const [at, window] of state.#gathered.entries())
+        if (window !== undefined)
+          joined.#gathered[at] = joined.#gatherer.withSeries(joined.#gathered[at], window, part);
     return joined;
-  }
-
-  #join(at: number, { counts, ...window }: Gathered): void {
-    assert(counts !== undefined, "merged states have value counts");
-    const joined = this.#gathered[at]?.counts ?? this.#gatherer.newCounts(counts.type);
-    joined.join(counts);
-    this.#gathered[at] = { ...window, counts: joined };
   }
 
   /** True when statistics are enough for all functions. */

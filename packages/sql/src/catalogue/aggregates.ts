@@ -1,5 +1,5 @@
 import { ANYTHING, CONDITIONS, NUMBERS, RANKED } from "../data-types.ts";
-import type { FunctionEntries } from "./entry.ts";
+import { type FunctionEntries, UNIT } from "./entry.ts";
 
 /** Functions that reduce all points, or those of a window, to one value. */
 export const AGGREGATE_FUNCTIONS = {
@@ -166,5 +166,72 @@ export const AGGREGATE_FUNCTIONS = {
     result: "input",
     about: "value of the first series at the minimum of the second",
     example: "min_by(t, s)",
+  },
+  median: {
+    kind: "aggregate",
+    number: 22,
+    isNewer: true,
+    takes: [NUMBERS],
+    result: "DOUBLE",
+    about: "middle value, or the mean of the two middle values",
+    example: "median(s)",
+  },
+  percentile: {
+    kind: "aggregate",
+    number: 23,
+    isNewer: true,
+    takes: [NUMBERS],
+    parameters: { percent: { kind: "number", least: 0, most: 100 } },
+    positional: "percent",
+    result: "input",
+    about: "value at the nearest rank to `percent`",
+    example: "percentile(s, 95)",
+  },
+  count_distinct: {
+    kind: "aggregate",
+    number: 24,
+    isNewer: true,
+    takes: [ANYTHING],
+    result: "INT64",
+    about: "number of distinct values",
+    example: "count_distinct(s)",
+  },
+  integral: {
+    kind: "aggregate",
+    number: 25,
+    isNewer: true,
+    takes: [NUMBERS],
+    parameters: { unit: { ...UNIT, default: "1s" } },
+    positional: "unit",
+    result: "DOUBLE",
+    about: "area under the line through the points, with time measured in `unit`",
+    example: "integral(s, 1h)",
+  },
+  spread: {
+    kind: "aggregate",
+    number: 26,
+    isNewer: true,
+    takes: [NUMBERS],
+    result: "DOUBLE",
+    about: "maximum minus minimum",
+    example: "spread(s)",
+  },
+  time_of_min: {
+    kind: "aggregate",
+    number: 27,
+    isNewer: true,
+    takes: [NUMBERS],
+    result: "INT64",
+    about: "time of the earliest point with the minimum value",
+    example: "time_of_min(s)",
+  },
+  time_of_max: {
+    kind: "aggregate",
+    number: 28,
+    isNewer: true,
+    takes: [NUMBERS],
+    result: "INT64",
+    about: "time of the earliest point with the maximum value",
+    example: "time_of_max(s)",
   },
 } as const satisfies FunctionEntries;

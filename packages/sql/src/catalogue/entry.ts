@@ -11,7 +11,14 @@ export interface ParameterEntry {
   readonly oneOf?: readonly string[];
   /** The parameter may be repeated with suffixes: `target1`, `target2`. */
   readonly repeats?: true;
+  /** The value is a number of ticks, which may be fractional. As a positional argument, it may be a duration. */
+  readonly isDuration?: true;
+  /** Nodes without the feature `tagSets` do not know the parameter. */
+  readonly isNewer?: true;
 }
+
+/** The unit of time of a rate or an area. The minimum is a nanosecond at the coarsest precision. */
+export const UNIT = { kind: "number", isDuration: true, least: 0.000001, most: 1e19 } as const;
 
 /** The signature of a function. Its implementation is in the `query` package. */
 export interface FunctionEntry {
@@ -30,6 +37,10 @@ export interface FunctionEntry {
   /** The inputs are compared with each other, so their types must be comparable (see `sortOf`). */
   readonly compares?: true;
   readonly parameters?: Readonly<Record<string, ParameterEntry>>;
+  /** The parameter that may also be written as the last argument, without its name: `percentile(s, 95)`. */
+  readonly positional?: string;
+  /** Nodes without the feature `tagSets` do not know the function. */
+  readonly isNewer?: true;
   /** `input`: the type of the first input. */
   readonly result: TypeName | "input" | ResultRule;
   /** A short description for docs/functions.md. Operators have none. */

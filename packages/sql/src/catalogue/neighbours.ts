@@ -1,7 +1,10 @@
 import { ANYTHING, NUMBERS } from "../data-types.ts";
-import type { FunctionEntries } from "./entry.ts";
+import { type FunctionEntries, UNIT } from "./entry.ts";
 
-/** Functions that also use the previous point. They skip rows in which their input is null. */
+const unit = { ...UNIT, default: "1", isNewer: true } as const;
+const ignoreDecreases = { kind: "boolean", default: "false", isNewer: true } as const;
+
+/** Functions that also use preceding points. They skip rows in which their input is null. */
 export const NEIGHBOUR_FUNCTIONS = {
   difference: {
     kind: "neighbours",
@@ -15,8 +18,9 @@ export const NEIGHBOUR_FUNCTIONS = {
     kind: "neighbours",
     number: 1,
     takes: [NUMBERS],
+    parameters: { ignoreDecreases },
     result: "input",
-    about: "absolute difference from the previous value",
+    about: "absolute difference from the previous value; with `ignoreDecreases`, null for a decrease",
     example: "non_negative_difference(s)",
   },
   time_difference: {
@@ -31,17 +35,21 @@ export const NEIGHBOUR_FUNCTIONS = {
     kind: "neighbours",
     number: 3,
     takes: [NUMBERS],
+    parameters: { unit },
+    positional: "unit",
     result: "DOUBLE",
-    about: "change of the value per timestamp unit",
-    example: "derivative(s)",
+    about: "change of the value per `unit` of time",
+    example: "derivative(s, 1s)",
   },
   non_negative_derivative: {
     kind: "neighbours",
     number: 4,
     takes: [NUMBERS],
+    parameters: { unit, ignoreDecreases },
+    positional: "unit",
     result: "DOUBLE",
-    about: "absolute change of the value per timestamp unit",
-    example: "non_negative_derivative(s)",
+    about: "absolute change of the value per `unit` of time; with `ignoreDecreases`, null for a decrease",
+    example: "non_negative_derivative(s, 1s, 'ignoreDecreases'='true')",
   },
   diff: {
     kind: "neighbours",
@@ -59,5 +67,25 @@ export const NEIGHBOUR_FUNCTIONS = {
     result: "input",
     about: "values that differ from the previous value",
     example: "change_points(s)",
+  },
+  moving_average: {
+    kind: "neighbours",
+    number: 7,
+    isNewer: true,
+    takes: [NUMBERS],
+    parameters: { points: { kind: "whole number", least: 1, most: 100_000 } },
+    positional: "points",
+    result: "DOUBLE",
+    about: "mean of the last `points` values; null until there are that many",
+    example: "moving_average(s, 4)",
+  },
+  cumulative_sum: {
+    kind: "neighbours",
+    number: 8,
+    isNewer: true,
+    takes: [NUMBERS],
+    result: "DOUBLE",
+    about: "sum of the values so far",
+    example: "cumulative_sum(s)",
   },
 } as const satisfies FunctionEntries;

@@ -2,6 +2,7 @@ import { NUMBERS, WHOLE_NUMBERS } from "../data-types.ts";
 import type { FunctionEntries } from "./entry.ts";
 
 const ofNumber = { kind: "row", takes: [NUMBERS], result: "DOUBLE" } as const;
+const ofTwo = { ...ofNumber, takes: [NUMBERS, NUMBERS], isNewer: true } as const;
 
 export const NUMBER_FUNCTIONS = {
   abs: { ...ofNumber, number: 6, result: "input", about: "absolute value", example: "abs(s)" },
@@ -31,4 +32,12 @@ export const NUMBER_FUNCTIONS = {
   tanh: { ...ofNumber, number: 23, about: "hyperbolic tangent", example: "tanh(s)" },
   degrees: { ...ofNumber, number: 24, about: "converts radians to degrees", example: "degrees(s)" },
   radians: { ...ofNumber, number: 25, about: "converts degrees to radians", example: "radians(s)" },
+  pow: { ...ofTwo, number: 45, about: "the first number raised to the power of the second", example: "pow(s, 2)" },
+  atan2: {
+    ...ofTwo,
+    number: 46,
+    about: "angle of the point (x, y) in radians, with y as the first argument",
+    example: "atan2(s, 2)",
+  },
+  log2: { ...ofNumber, number: 47, isNewer: true, about: "base-2 logarithm", example: "log2(s)" },
 } as const satisfies FunctionEntries;

@@ -20,6 +20,12 @@ export const ln = ofNumber((out, x) => {
 export const log10 = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.log10(x[i] as number);
 });
+export const log2 = ofNumber((out, x) => {
+  for (let i = 0; i < out.length; i++) out[i] = Math.log2(x[i] as number);
+});
+export const pow = ofTwoNumbers((out, x, y) => {
+  for (let i = 0; i < out.length; i++) out[i] = (x[i] as number) ** (y[i] as number);
+});
 export const sqrt = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.sqrt(x[i] as number);
 });
@@ -40,6 +46,9 @@ export const acos = ofNumber((out, x) => {
 });
 export const atan = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.atan(x[i] as number);
+});
+export const atan2 = ofTwoNumbers((out, y, x) => {
+  for (let i = 0; i < out.length; i++) out[i] = Math.atan2(y[i] as number, x[i] as number);
 });
 export const sinh = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.sinh(x[i] as number);
