@@ -259,6 +259,8 @@ export interface AggregateOfComputed {
   /** Items of the preceding compute step. */
   readonly inputs: readonly number[];
   readonly parameters: ReadonlyMap<string, string>;
+  /** The parameters as column names show them, if that differs from `"name"="value"`. */
+  readonly shownParameters?: readonly string[] | undefined;
   /** The argument as written, for a function that takes all series of a path together (`count_time`). */
   readonly text: string | undefined;
 }

@@ -9,6 +9,7 @@ import {
   type QueryResult,
   type QueryStatement,
 } from "@ringtide/query";
+import { newerFunctionOf } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { QueryWatch } from "./access/guard.ts";
 import { notesOn } from "./access/view.ts";
@@ -195,6 +196,8 @@ function newerPartOf(
   if (statement.kind === "showTags") return ["SHOW TAG", "pathTags"];
   if ("alignByTags" in statement) return ["ALIGN BY TAGS", "tagSets"];
   if ("groupByClock" in statement) return ["GROUP BY time()", "tagSets"];
+  const newerFunction = statement.kind === "select" ? newerFunctionOf(statement) : undefined;
+  if (newerFunction !== undefined) return [newerFunction, "tagSets"];
   if ("tagCondition" in statement) return ["conditions on tags", "pathTags"];
   if (statement.kind === "select") return statement.groupByTags && ["GROUP BY TAGS", "seriesProperties"];
   return "where" in statement ? ["WHERE in SHOW and COUNT", "seriesProperties"] : undefined;

@@ -81,6 +81,8 @@ export interface Call {
   readonly inputs: readonly Expression[];
   /** The parameters that were written, without defaults: `top_k(s, 'k'='2')`. */
   readonly parameters?: ReadonlyMap<string, string>;
+  /** The parameters as column names show them, if the function has a positional one: `1h` in `integral(s, 1h)`. */
+  readonly shownParameters?: readonly string[];
   /** The position of the call, for error messages. Absent for simple comparisons and logical operators. */
   readonly place?: Place;
 }

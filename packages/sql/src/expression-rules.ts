@@ -189,6 +189,7 @@ export class ExpressionRules extends ValueRules {
       // Report an unknown function before any error in its arguments.
       if (word.tokenType !== K.NOW) functionAt(word);
     });
+    const called = this.ACTION(() => this.#withDistinct(word));
     this.MANY_SEP({
       SEP: Comma,
       DEF: () => {
@@ -221,7 +222,7 @@ export class ExpressionRules extends ValueRules {
     return this.ACTION((): Operand => {
       const isNow = word.tokenType === K.NOW && this.LA(-1) === open;
       if (isNow) return { kind: "time", time: { kind: "now", offset: 0n }, place: placeBetween(word, close) };
-      return functionCallOf(word, { inputs, parameters, type }, close, this.options);
+      return functionCallOf(called, { inputs, parameters, type }, close, this.options);
     });
   });
 
@@ -308,6 +309,16 @@ export class ExpressionRules extends ValueRules {
       },
     };
   });
+
+  /** Reads `count(DISTINCT s)` as `count_distinct(s)`. Unless a value follows it, `distinct` is a series name. */
+  #withDistinct(word: IToken): IToken {
+    if (word.tokenType !== K.COUNT || this.LA(1).image.toLowerCase() !== "distinct") return word;
+    const next = this.LA(2);
+    const isValue = tokenMatcher(next, SingleValue) && (next.tokenType !== Star || this.LA(3).tokenType === CloseRound);
+    if (!isValue && next.tokenType !== OpenRound) return word;
+    this.CONSUME1(SingleValue);
+    return { ...word, image: "count_distinct", endOffset: word.startOffset + word.image.length - 1 };
+  }
 
   #valueAt(token: IToken): Operand {
     if (token.tokenType !== RootPath || this.takesFullPaths) return operandAt(token);

@@ -14,6 +14,7 @@ export {
   type ChoiceFunctionName,
   COMPARISONS,
   type Comparison,
+  calledName,
   entryOf,
   FLIPPED,
   type FunctionName,
@@ -23,6 +24,7 @@ export {
   OF_ROWS,
   type RowFunctionName,
 } from "./functions.ts";
+export { newerFunctionIn, newerFunctionOf } from "./functions-newer.ts";
 export { PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.ts";
 export { oneLine } from "./one-line.ts";
 export { textLiteral } from "./operand.ts";

@@ -94,7 +94,7 @@ function callName(call: Call, naming: Naming): string {
     case "case of":
       return caseName(`CASE ${first}`, others);
     default: {
-      const options = Array.from(parameters, ([key, value]) => `"${key}"="${value}"`);
+      const options = call.shownParameters ?? Array.from(parameters, ([key, value]) => `"${key}"="${value}"`);
       return `${namesAsTyped ? typed : name}(${[...names, ...options].join(", ")})`;
     }
   }

@@ -51,9 +51,15 @@ function looksAtGaps({ parameters }: Call): boolean {
   return parameters?.get("ignoreNull")?.toLowerCase() === "false";
 }
 
+/** The preceding-row functions that need more than one preceding point. */
+const RUNNING: readonly string[] = ["moving_average", "cumulative_sum"];
+
 /** True if a function in the expression needs rows in ascending time order. */
 export function looksAround(expression: Expression): boolean {
-  return hasCall(expression, (call) => entryOf(call.function).kind === "choice" || looksAtGaps(call));
+  return hasCall(
+    expression,
+    (call) => entryOf(call.function).kind === "choice" || looksAtGaps(call) || RUNNING.includes(call.function),
+  );
 }
 
 /** True if a function in the expression depends on more than one row. */

@@ -127,6 +127,7 @@ function aggregateOf(operand: Expression, inputs: Distinct, calledAs: StageOptio
     called: calledAs(name, typed),
     inputs: operand.inputs.map((one) => inputs.numberOf(one)),
     parameters,
+    shownParameters: operand.shownParameters,
     text: name === "count_time" && input?.kind === "series" ? input.path.text : undefined,
   };
 }

@@ -1,5 +1,5 @@
 import { knows, RingtideError } from "@ringtide/common";
-import { type SelectStatement, seriesIn, singleTime } from "@ringtide/sql";
+import { calledName, type SelectStatement, seriesIn, singleTime } from "@ringtide/sql";
 import { MAX_TIME } from "@ringtide/tsfile";
 import { type AnswerStyle, OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
 import { needsSeries } from "../expressions/nulls.ts";
@@ -67,9 +67,7 @@ function plainPlan(statement: SelectStatement, cluster: QueryCluster, options: Q
   const ofWindows =
     ofRows === undefined ? computed : [ofRows.compute, gathered(ofRows, statement, source), ...computed];
   // Functions over several rows would restart outside the range, and give different values.
-  const isRepeatable = !ofWindows.some(
-    (step) => step.kind === "compute" && step.items.some(({ expression }) => joinsRows(expression)),
-  );
+  const isRepeatable = !ofWindows.some(joinsWindows);
   const result = { source, hasTime, isPlain: !aggregates, ofWindows: isRepeatable ? ofWindows : undefined };
   // LIMIT cannot be pushed down if input rows may be dropped or reordered.
   const isLimitedAbove = compute !== undefined || needsAllRows(statement, clauses, result);
@@ -99,6 +97,12 @@ function plainPlan(statement: SelectStatement, cluster: QueryCluster, options: Q
 }
 
 type OfRows = NonNullable<Stages["ofRows"]>;
+
+/** True if a value that the step computes for a window may depend on other windows. */
+function joinsWindows(step: Step): boolean {
+  if (step.kind === "aggregate") return step.items.some(({ name }) => name === "integral");
+  return step.kind === "compute" && step.items.some(({ expression }) => joinsRows(expression));
+}
 
 /** True if a function in the step depends on preceding or following rows. */
 function needsAscending({ items }: ComputeStep): boolean {
@@ -130,7 +134,7 @@ function stagesOf(
   }
   return items.stages({
     now,
-    calledAs: (name, typed) => (answers.namesAsTyped ? typed : name),
+    calledAs: (name, typed) => (answers.namesAsTyped ? typed : calledName(name, typed)),
     isReadable: () => !readsRows && groupByRows === undefined,
     where: filters ? where : undefined,
     having,

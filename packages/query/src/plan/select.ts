@@ -1,6 +1,7 @@
 import { assert, type BrokenRule, type GroupNumber, knows, PathPattern, RingtideError } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
+  calledName,
   type Expression,
   isAggregate,
   isDevice,
@@ -171,7 +172,7 @@ function functionOf({ expression }: SelectItem, { namesAsTyped }: AnswerStyle) {
   if (expression.kind !== "call") return { aggregate: undefined, called: "" };
   const { function: name, typed } = expression;
   assert(isAggregate(name), "functions in SELECT are aggregates");
-  return { aggregate: name, called: namesAsTyped ? typed : name };
+  return { aggregate: name, called: namesAsTyped ? typed : calledName(name, typed) };
 }
 
 /** Maps the same series to the cluster's current groups, which may have split. */

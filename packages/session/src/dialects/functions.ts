@@ -1,3 +1,5 @@
+import { CALLED, entryOf } from "@ringtide/sql";
+
 export const FUNCTIONS_0_12: ReadonlySet<string> = new Set([
   ...["count", "sum", "avg", "extreme", "min_value", "max_value", "first_value", "last_value", "min_time", "max_time"],
   ...["abs", "sign", "ceil", "floor", "round", "exp", "ln", "log10", "sqrt"],
@@ -11,3 +13,6 @@ export const FUNCTIONS_0_13: ReadonlySet<string> = new Set([
   ...["cast", "const", "e", "pi", "sinh", "cosh", "tanh", "in_range", "on_off"],
   ...["zero_count", "non_zero_count", "zero_duration", "non_zero_duration"],
 ]);
+
+/** IoTDB 1 has none of the newer functions built in. */
+export const FUNCTIONS_1: ReadonlySet<string> = new Set(CALLED.filter((name) => entryOf(name).isNewer !== true));

@@ -1,5 +1,6 @@
 import { DataType } from "@ringtide/tsfile";
 import type { Dialect } from "./dialect.ts";
+import { FUNCTIONS_1 } from "./functions.ts";
 import { IOTDB_ANSWERS, IOTDB_LISTS, IOTDB_SYNTAX, IOTDB_WRITES } from "./iotdb.ts";
 import { inOrderOfNames, inOrderOfTags } from "./name-order.ts";
 import { showAs, TTL } from "./shows.ts";
@@ -62,5 +63,5 @@ export const IOTDB_1: Dialect = {
       countByLevel: { names: ["Column", "count(timeseries)"], counts: INT64 },
     }),
   },
-  lists: { ...IOTDB_LISTS, isLater: true, version: "Version", ttl: "TTL(ms)" },
+  lists: { ...IOTDB_LISTS, functions: FUNCTIONS_1, isLater: true, version: "Version", ttl: "TTL(ms)" },
 };
