@@ -2,6 +2,7 @@ import { sleep } from "@ringtide/common";
 import type { Caller } from "@ringtide/session";
 import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { BodyWrite, type Report } from "../src/lines/body.ts";
+import { ExportFile } from "../src/lines/export-file.ts";
 import { NameCache } from "../src/lines/name-cache.ts";
 import { BatchWriter } from "../src/rows/batch-writer.ts";
 import type { RowBatch } from "../src/rows/row-batch.ts";
@@ -32,9 +33,12 @@ function write(
       else yield new TextEncoder().encode(part);
   }
   return node.run(
-    new BodyWrite({ host: node.host, cache: new NameCache(), writer }, { ...caller, logInMs }, "root.db", "ms").run(
-      chunks(),
-    ),
+    new BodyWrite(
+      { host: node.host, cache: new NameCache(), writer },
+      { ...caller, logInMs },
+      new ExportFile("db", ""),
+      "ms",
+    ).run(chunks()),
   );
 }
 

@@ -2,6 +2,7 @@ import { type ErrorCode, RingtideError, yieldTurn } from "@ringtide/common";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { BatchWriter } from "../rows/batch-writer.ts";
 import { RowBatch } from "../rows/row-batch.ts";
+import type { ExportFile } from "./export-file.ts";
 import type { NameCache } from "./name-cache.ts";
 import { LineParser, type LineRefusal } from "./parser.ts";
 import { LineStream } from "./stream.ts";
@@ -55,12 +56,13 @@ export class BodyWrite {
    */
   #waitedMs: number;
 
-  constructor(parts: LineParts, caller: Caller, database: string, unit: TimeUnit) {
+  constructor(parts: LineParts, caller: Caller, file: ExportFile, unit: TimeUnit) {
     this.#parts = parts;
     this.#caller = caller;
     this.#waitedMs = caller.logInMs ?? 0;
     this.#parser = new LineParser(parts.cache, {
-      database,
+      database: file.path,
+      file,
       unit,
       precision: parts.host.config.timestampPrecision,
       now: caller.node.cluster.time.nowTicks(),

@@ -4,6 +4,7 @@ import { MAX_BLOCK_COLUMNS } from "@ringtide/tsfile";
 import type { Reason, Refusal } from "../rows/device-values.ts";
 import { type FieldType, layoutFor, type RowBatch } from "../rows/row-batch.ts";
 import * as syntax from "./bytes.ts";
+import type { ExportFile } from "./export-file.ts";
 import type { Name, NameCache, Shape } from "./name-cache.ts";
 import { deviceOf, malformed, measurementOf } from "./paths.ts";
 import { TimeReader, type TimeUnit } from "./times.ts";
@@ -16,6 +17,8 @@ export const MAX_LINE_BYTES = 1024 * 1024;
 const MAX_FIELDS = MAX_BLOCK_COLUMNS;
 /** The part of a bad line that its refusal quotes. */
 const SHOWN_BYTES = 120;
+/** Longer than any line that names a valid database. */
+const MAX_HEADER_BYTES = 8192;
 const HASH_MASK = 0x3fffffff;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const NO_VIEW: DataView = new DataView(NO_BYTES.buffer);
@@ -31,6 +34,8 @@ export interface LineRefusal extends Refusal {
 export interface ParserOptions {
   /** The path of the database, such as `root.telegraf`. */
   readonly database: string;
+  /** If set, the comments of an exported file can change the database. */
+  readonly file?: ExportFile;
   readonly unit: TimeUnit;
   readonly precision: Precision;
   /** The cluster's time, for lines without a timestamp. A function may return undefined to skip a line. */
@@ -44,7 +49,8 @@ export class LineParser {
   line = 1;
   readonly #cache: NameCache;
   readonly #options: ParserOptions;
-  readonly #seed: number;
+  #database: string;
+  #seed: number;
   readonly #times: TimeReader;
   readonly #values = new ValueReader();
   readonly #now: (device: string) => bigint | undefined;
@@ -64,6 +70,7 @@ export class LineParser {
   constructor(cache: NameCache, options: ParserOptions) {
     this.#cache = cache;
     this.#options = options;
+    this.#database = options.database;
     this.#seed = murmur3(options.database, 0) | 0;
     this.#times = new TimeReader(options.unit, options.precision);
     const now = typeof options.now === "bigint" ? this.#times.rounded(options.now) : options.now;
@@ -123,7 +130,10 @@ export class LineParser {
     const bytes = this.#bytes;
     const start = skipBlanks(bytes, from);
     if (bytes[start] === LF) return start + 1;
-    if (bytes[start] === HASH) return bytes.indexOf(LF, start) + 1;
+    if (bytes[start] === HASH || this.#options.file?.isInHeader === true) {
+      const end = bytes.indexOf(LF, start);
+      if (this.#hasNoPoints(start, end)) return end + 1;
+    }
     const afterKey = this.#seriesKey(start);
     if (afterKey < 0) return afterKey;
     const key = this.#cache.lastKey as Name;
@@ -147,11 +157,23 @@ export class LineParser {
     return lineEnd + 1;
   }
 
+  /** True for a comment, and for a statement in the header of an exported file. */
+  #hasNoPoints(from: number, to: number): boolean {
+    const { file } = this.#options;
+    if (file === undefined || to - from > MAX_HEADER_BYTES) return this.#bytes[from] === HASH;
+    const isTaken = file.takes(textOf(this.#bytes, from, to).trimEnd(), this.line);
+    if (file.path !== this.#database) {
+      this.#database = file.path;
+      this.#seed = murmur3(file.path, 0) | 0;
+    }
+    return isTaken;
+  }
+
   /** Leaves the key in the cache's `lastKey`. */
   #seriesKey(at: number): number {
     const cache = this.#cache;
     cache.trim();
-    const { database } = this.#options;
+    const database = this.#database;
     const last = cache.lastKey;
     const expected = last?.next;
     if (expected?.scope === database && cache.isExpectedAt(expected, this.#view, at, this.#end)) {

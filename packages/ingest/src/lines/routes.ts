@@ -1,8 +1,9 @@
-import { databasePath, RingtideError } from "@ringtide/common";
+import { RingtideError } from "@ringtide/common";
 import type { HttpRequest, HttpResponse, PublicRoute, Route } from "@ringtide/http";
 import type { Caller, DoorHost } from "@ringtide/session";
 import { BatchWriter } from "../rows/batch-writer.ts";
 import { BodyWrite, describe, type LineParts, type Report } from "./body.ts";
+import { ExportFile } from "./export-file.ts";
 import {
   type ErrorForm,
   failure,
@@ -87,8 +88,8 @@ async function write(parts: LineParts, api: Api, request: HttpRequest, caller: C
       "UNSUPPORTED",
       "accept_partial=false is not supported, because groups commit separately: remove it",
     );
-  const path = databasePath(database, query.get("rp") ?? "");
-  const report = await new BodyWrite(parts, caller, path, unit).run(request.chunks());
+  const file = new ExportFile(database, query.get("rp") ?? "");
+  const report = await new BodyWrite(parts, caller, file, unit).run(request.chunks());
   if (report.badLines === 0) return { status: 204, headers: INFLUX_HEADERS };
   // Some senders repeat a batch after 403, so it is only for a body of which nothing can be written.
   const isForbidden = report.points === 0 && report.codes.size === 1 && report.codes.has("NO_PERMISSION");
