@@ -1,0 +1,103 @@
+import type { Expression, GroupByClock, SelectStatement } from "@ringtide/sql";
+import { valueIn } from "../expressions.ts";
+import { type Window, wallOf } from "../windows.ts";
+import { Unspecified } from "./unspecified.ts";
+
+/** The value of now() in the tests of the query package. */
+const NOW = 1000n;
+const HOUR = 3_600_000n;
+/** In zones other than UTC, all intervals, offsets and clock changes are multiples of this. */
+const QUARTER = HOUR / 4n;
+const MOST_WINDOWS = 150;
+
+/** Both ends are inclusive, and undefined if open. */
+interface Range {
+  readonly from: bigint | undefined;
+  readonly to: bigint | undefined;
+}
+
+/**
+ * Returns the windows of GROUP BY time(), truncated to the range of WHERE. Without a start, the range begins at the
+ * first point. Without an end, it ends at now().
+ */
+export function clockWindows(statement: SelectStatement, zone: string, firstPoint: bigint | undefined): Window[] {
+  const range = rangeOf(statement.where);
+  const { from = firstPoint, to = NOW } = range ?? {};
+  if (range === undefined || from === undefined || from > to || statement.groupByClock === undefined) return [];
+  const windows: Window[] = [];
+  let label: bigint | undefined;
+  for (const boundary of boundariesFrom(from, statement.groupByClock, zone)) {
+    if (label !== undefined && boundary > from)
+      windows.push({ label, start: label < from ? from : label, stop: boundary > to ? to + 1n : boundary });
+    if (boundary > to) break;
+    if (windows.length > MOST_WINDOWS) throw new Unspecified("the model would be too slow");
+    label = boundary;
+  }
+  return windows;
+}
+
+/** Yields the starts of windows without end, beginning at or before the time. */
+function* boundariesFrom(time: bigint, { interval, offset }: GroupByClock, zone: string): Generator<bigint> {
+  const { months, ticks } = interval;
+  if (zone === "UTC" && months === 0)
+    for (let start = floored(time - offset, ticks) + offset; ; start += ticks) yield start;
+  const localOf = (at: bigint) => BigInt(wallOf(Number(at), zone)) - offset;
+  const numberOf = (at: bigint) => {
+    if (months === 0) return floored(localOf(at), ticks);
+    const date = new Date(Number(localOf(at)));
+    return floored(BigInt((date.getUTCFullYear() - 1970) * 12 + date.getUTCMonth()), BigInt(months));
+  };
+  const begin = floored(time - ticks - BigInt(months * 31 * 24 + 3) * HOUR, QUARTER);
+  let reached = numberOf(begin);
+  for (let at = begin; ; at += QUARTER) {
+    // When the clock goes back by an hour, short windows occur twice, and a longer window lasts an hour more.
+    if (months === 0 && ticks <= HOUR ? localOf(at) % ticks === 0n : numberOf(at) > reached) {
+      reached = numberOf(at);
+      yield at;
+    }
+  }
+}
+
+function floored(value: bigint, step: bigint): bigint {
+  return value - (((value % step) + step) % step);
+}
+
+/** Returns the shortest range that contains all times at which the condition can hold, or undefined if there are none. */
+export function rangeOf(where: Expression | undefined): Range | undefined {
+  const far = 2n ** 64n;
+  const near = (where === undefined ? [] : boundsIn(where)).flatMap((time) => [time - 1n, time, time + 1n]);
+  const times = [-far, ...near, far].filter((time) => where === undefined || canBe(true, where, time));
+  times.sort((a, b) => (a < b ? -1 : 1));
+  const [from, to] = [times[0], times.at(-1)];
+  return times.length === 0 ? undefined : { from: from === -far ? undefined : from, to: to === far ? undefined : to };
+}
+
+const LOGICAL: readonly string[] = ["and", "or", "not"];
+
+function boundsIn(part: Expression): readonly bigint[] {
+  if (part.kind !== "call" || !hasTime(part)) return [];
+  if (LOGICAL.includes(part.function)) return part.inputs.flatMap(boundsIn);
+  const [first, ...others] = part.inputs;
+  return others.length === 0 || first?.kind !== "time" ? computed() : others.map(boundOf);
+}
+
+function boundOf(part: Expression): bigint {
+  const isBound = part.kind === "constant" && (part.value.kind === "integer" || part.value.kind === "ticks");
+  return isBound && part.value.value < 2n ** 60n && part.value.value > -(2n ** 60n) ? part.value.value : computed();
+}
+
+function computed(): never {
+  throw new Unspecified("a computation with the time may or may not limit the range");
+}
+
+function hasTime(part: Expression): boolean {
+  return part.kind === "time" || (part.kind === "call" && part.inputs.some(hasTime));
+}
+
+/** A test of values can have either outcome. */
+function canBe(outcome: boolean, part: Expression, time: bigint): boolean {
+  if (part.kind !== "call" || !hasTime(part)) return true;
+  if (!LOGICAL.includes(part.function)) return valueIn(part, { time, series: new Map() }).value === outcome;
+  const test = (input: Expression) => canBe(part.function === "not" ? !outcome : outcome, input, time);
+  return (part.function === "and") === outcome ? part.inputs.every(test) : part.inputs.some(test);
+}
