@@ -4,7 +4,7 @@ import type { Operand } from "./expand.ts";
 import { type Cell, type Row, valueIn } from "./expressions.ts";
 import { cutRows } from "./row-windows.ts";
 import { withSeriesColumns } from "./series-columns.ts";
-import { windowsOf } from "./windows.ts";
+import { type Window, windowsOf } from "./windows.ts";
 
 export interface Aggregate extends Operand {
   readonly call: Call;
@@ -21,6 +21,8 @@ export interface Place {
   readonly nearly: (sum: number, size: number) => number;
   /** With ORDER BY TIME DESC, counts row-based windows from the last row, as IoTDB does. */
   readonly cutsBackwards: boolean;
+  /** The windows of GROUP BY time(). Rows after the last one are not read. */
+  readonly clock?: readonly Window[] | undefined;
 }
 
 /** Describes the series that the rows come from. */
@@ -42,7 +44,11 @@ export function aggregateRows(
     ...aggregates.flatMap(({ inputs }) => inputs.flat()),
     ...(statement.decider ? [statement.decider] : []),
   ];
-  const { rows, expressions } = withSeriesColumns(written, read);
+  const end = place.clock?.at(-1)?.stop;
+  const { rows, expressions } = withSeriesColumns(
+    written,
+    end === undefined ? read : read.filter(({ time }) => time < end),
+  );
   const computed = (one: Expression) => expressions[written.indexOf(one)] as Expression;
   // A row of nulls is enough to determine the types.
   const [sample] = withSeriesColumns(written, [{ time: 0n, series: empty }]).rows as [Row];
@@ -82,7 +88,7 @@ interface WindowRows {
 function windowsIn(
   rows: readonly Row[],
   { groupBy, groupByRows, decider, descending }: SelectStatement & { readonly decider: Expression | undefined },
-  { zone, side, cutsBackwards }: Place,
+  { zone, side, cutsBackwards, clock }: Place,
 ): readonly WindowRows[] {
   if (groupByRows !== undefined) {
     const decided = rows.map((row) => ({
@@ -98,11 +104,12 @@ function windowsIn(
     });
     return isBackwards ? inOrder.toReversed() : inOrder;
   }
-  if (groupBy === undefined) return [{ time: 0n, rows }];
+  if (groupBy === undefined && clock === undefined) return [{ time: 0n, rows }];
   // Windows outside the range extend to the first and the last row.
   const around = side === "inside" ? [] : rows;
   const [oldest = 2n ** 62n, newest = -(2n ** 62n)] = [around[0]?.time, around.at(-1)?.time];
-  return windowsOf(groupBy, zone, [oldest, newest])[side].map(({ label, start, stop }) => ({
+  const windows = groupBy === undefined ? (clock ?? []) : windowsOf(groupBy, zone, [oldest, newest])[side];
+  return windows.map(({ label, start, stop }) => ({
     time: label,
     rows: rows.filter(({ time }) => time >= start && time < stop),
   }));

@@ -3,10 +3,12 @@ import { type Expression, type ParseOptions, parse, type SelectStatement, type T
 import { SeriesType, type Value } from "@ringtide/tsfile";
 import type { Place } from "./aggregate-rows.ts";
 import { type Answer, type Clauses, type ResultRow, type Shape, withClauses } from "./clauses.ts";
+import { columnOf } from "./expand.ts";
 import { textOf } from "./expression-text.ts";
 import { type Question, sqlOf } from "./random-selects.ts";
-import { answerTo, namesNothing, type Series } from "./selects.ts";
+import { answerTo, namesNothing, type Series, seriesTexts } from "./selects.ts";
 import { looksAround } from "./series-columns.ts";
+import { clockWindows } from "./sets/clock-windows.ts";
 
 /** The errors that depend on which series exist. */
 type Refusal = Extract<ErrorCode, "PATH_NOT_FOUND" | "SQL_SEMANTIC">;
@@ -39,7 +41,10 @@ export function expectedAnswer(
   const asked = { ...statement, items, where, ...(tagCondition && { tagCondition }), ...(having && { having }) };
   if (tagCondition === undefined && namesNothing(asked, series)) return "PATH_NOT_FOUND";
   const { zone } = options;
-  const answer = answerTo(asked, series, { zone, nearly, cutsBackwards, side: "inside" });
+  const inside = { zone, nearly, cutsBackwards, side: "inside" } as const;
+  const clock =
+    statement.groupByClock && clockWindows(asked, zone, firstPoint({ ...asked, items: shown }, series, inside));
+  const answer = answerTo(asked, series, { ...inside, clock });
   // With GROUP BY, FILL also uses windows outside the range.
   const joinsRows = [...items.map(({ expression }) => expression), ...(having ? [having] : [])].some(looksAround);
   const looksOutside = statement.groupBy !== undefined && clauses.fill.length > 0 && !joinsRows;
@@ -65,6 +70,18 @@ export function expectedAnswer(
     isPlain: !question.isAggregated,
   };
   return withClauses(all, clauses, shape);
+}
+
+/** Returns the time of the first point of the selected series that passes WHERE. */
+function firstPoint(
+  { having, ...statement }: SelectStatement,
+  series: readonly Series[],
+  place: Place,
+): bigint | undefined {
+  const names = new Set(statement.items.flatMap(({ expression }) => seriesTexts(expression)));
+  const items = Array.from(names, (name) => ({ expression: columnOf(name), alias: undefined }));
+  const times = answerTo({ ...statement, items }, series, place).rows.flatMap(({ time }) => time ?? []);
+  return times.sort((a, b) => (a < b ? -1 : 1))[0];
 }
 
 export function answerType(name: TypeName): SeriesType {

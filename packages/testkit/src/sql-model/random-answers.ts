@@ -7,6 +7,8 @@ import { aliasOf } from "./random-properties.ts";
 import { type Question, randomSelect, smallerQuestions, sqlOf } from "./random-selects.ts";
 import { DEVICES, MEASUREMENTS, type RandomData, typeNameOf, underAllNames } from "./random-series.ts";
 import { type Series, seriesTexts } from "./selects.ts";
+import { closestTo } from "./sets/equal-times.ts";
+import { expectedSets } from "./sets/expected-sets.ts";
 import type { Subject } from "./subject.ts";
 
 /** A query and the data that it runs on. */
@@ -72,7 +74,7 @@ export async function differenceOf(asked: Asked, ask: (sql: string) => Promise<A
   try {
     const actual = await ask(sqlOf(question));
     if (typeof expected === "string") return `an answer, not ${expected}`;
-    const difference = differenceBetween(actual, expected);
+    const difference = differenceBetween(actual, closestTo(actual, expected));
     return difference !== undefined && hangsOnDigits(expected, asked) ? UNDECIDED : difference;
   } catch (error) {
     const isExpected = typeof expected === "string" ? hasCode(error, expected) : TOO_MANY.test(String(error));
@@ -80,7 +82,7 @@ export async function differenceOf(asked: Asked, ask: (sql: string) => Promise<A
   }
 }
 
-type Expected = ReturnType<typeof expectedAnswer>;
+type Expected = ReturnType<typeof expectedAnswer | typeof expectedSets>;
 
 const answers = new WeakMap<Asked, { readonly answer: Expected }>();
 
@@ -91,13 +93,12 @@ export function expectedOf(asked: Asked): Expected {
   return known.answer;
 }
 
-function answerWith({ question, data, shaped, rules }: Asked, nearly?: Nearly): Expected {
-  const answer = expectedAnswer(question, modelSeries(data), {
-    precision: "ms",
-    zone: data.zone,
-    ...rules,
-    ...(nearly && { nearly }),
-  });
+function answerWith({ question, data, shaped, rules }: Asked, nearly: Nearly = (sum) => sum): Expected {
+  const options = { precision: "ms", zone: data.zone, nearly, ...rules } as const;
+  const answer =
+    question.tagKeys === undefined
+      ? expectedAnswer(question, modelSeries(data), options)
+      : expectedSets(question, modelSeries(data), options);
   return typeof answer === "string" || shaped === undefined ? answer : shaped(answer);
 }
 

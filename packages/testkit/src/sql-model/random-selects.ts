@@ -3,6 +3,7 @@ import { type Clauses, clausesText, randomClauses, smallerClauses } from "./clau
 import type { Dice } from "./dice.ts";
 import { columnOf } from "./expand.ts";
 import { textOf } from "./expression-text.ts";
+import { literal } from "./model.ts";
 import { aggregateOf, plainAggregate } from "./random-aggregates.ts";
 import { randomExpression, TYPES } from "./random-expressions.ts";
 import { type Grouping, randomGrouping } from "./random-groupings.ts";
@@ -19,6 +20,8 @@ export interface Question {
   readonly grouping: Grouping | undefined;
   readonly having: Expression | undefined;
   readonly byDevice: boolean;
+  /** The keys of ALIGN BY TAGS. */
+  readonly tagKeys?: readonly string[];
   readonly isAggregated: boolean;
   readonly clauses: Clauses;
 }
@@ -147,7 +150,8 @@ function timeCondition(dice: Dice, { times, unit }: Subject): Expression {
   return dice.chance(0.2) ? { kind: "call", function: "not", typed: "not", inputs: [test] } : test;
 }
 
-export function sqlOf({ items, from, where, tagCondition, grouping, having, byDevice, clauses }: Question): string {
+export function sqlOf(question: Question): string {
+  const { items, from, where, tagCondition, grouping, having, byDevice, tagKeys, clauses } = question;
   const conditions = [tagCondition, where].flatMap((condition) => (condition ? [textOf(condition)] : []));
   return [
     `SELECT ${items.map(textOf).join(", ")} FROM ${from.join(", ")}`,
@@ -156,12 +160,13 @@ export function sqlOf({ items, from, where, tagCondition, grouping, having, byDe
     ...(having === undefined ? [] : [`HAVING ${textOf(having)}`]),
     ...(byDevice ? ["ALIGN BY DEVICE"] : []),
     clausesText(clauses),
+    ...(tagKeys === undefined ? [] : [`ALIGN BY TAGS(${tagKeys.map(literal).join(", ")})`]),
   ].join(" ");
 }
 
 /** Yields every variant of the query with one part removed. */
 export function* smallerQuestions(question: Question): Generator<Question> {
-  const { items, from, where, clauses } = question;
+  const { items, from, where, clauses, tagKeys = [] } = question;
   if (items.length > 1) for (const at of items.keys()) yield { ...question, items: items.toSpliced(at, 1) };
   if (from.length > 1) for (const at of from.keys()) yield { ...question, from: from.toSpliced(at, 1) };
   for (const smaller of smallerClauses(clauses)) yield { ...question, clauses: smaller };
@@ -169,6 +174,7 @@ export function* smallerQuestions(question: Question): Generator<Question> {
   else if (question.grouping !== undefined) yield { ...question, grouping: undefined };
   if (question.tagCondition !== undefined) yield { ...question, tagCondition: undefined };
   if (question.byDevice) yield { ...question, byDevice: false };
+  for (const at of tagKeys.keys()) yield { ...question, tagKeys: tagKeys.toSpliced(at, 1) };
   if (where !== undefined) {
     yield { ...question, where: undefined };
     for (const smaller of smallerExpressions(where)) if (isCondition(smaller)) yield { ...question, where: smaller };

@@ -1,5 +1,5 @@
 import { type Call, type Expression, parse, type SelectStatement } from "@ringtide/sql";
-import { type Aggregate, aggregateRows } from "./aggregate-rows.ts";
+import { type Aggregate, aggregateRows, type Place } from "./aggregate-rows.ts";
 import type { ResultRow } from "./clauses.ts";
 import type { Dice } from "./dice.ts";
 import { columnOf } from "./expand.ts";
@@ -16,7 +16,9 @@ import { randomPart } from "./random-searches.ts";
 import type { RandomData } from "./random-series.ts";
 import { allTags, isChosen, randomTagCondition, whereWith } from "./random-tags.ts";
 import { matching, type Series, seriesTexts } from "./selects.ts";
-import { until } from "./subject.ts";
+import { clockWindows } from "./sets/clock-windows.ts";
+import { randomBounds, randomClock } from "./sets/random-clock.ts";
+import { type Subject, until } from "./subject.ts";
 
 /** Excluded, because rounding errors of sums become visible in the square root of a variance of 0. */
 const UNSTEADY = /^stddev|^var/;
@@ -56,8 +58,7 @@ export function randomTagGroups(dice: Dice, data: RandomData): FixedQuestion {
   const fits = (call: Call) => !UNSTEADY.test(call.function) && seriesOf(call).length > 0;
   const calls = Array.from({ length: 1 + dice.below(3) }, () => until(() => plainAggregate(dice, subject, true), fits));
   const keys = dice.shuffled(TAG_KEYS).slice(0, 1 + dice.below(2));
-  const { condition, passes } = randomTimes(dice, data);
-  const windows = dice.chance(0.5) ? `${timeWindows(dice, subject)}, ` : "";
+  const { condition, passes, windows } = randomWindows(dice, data, subject);
   const order = windows !== "" && dice.chance(0.3) ? " ORDER BY TIME DESC" : "";
   const part = randomPart(dice);
   const grouping = `GROUP BY ${windows}TAGS(${keys.map(literal).join(", ")})`;
@@ -69,8 +70,9 @@ export function randomTagGroups(dice: Dice, data: RandomData): FixedQuestion {
       ([measurement, series]): Column => ({ call, name: `${call.function}(${measurement})`, series }),
     ),
   );
+  const clock = statement.groupByClock && clockWindows(statement, data.zone, undefined);
   const groups = groupsOf(columns, keys).map(({ values, members }) => {
-    return { values, rows: rowsOfGroup(columns, members, { statement, passes, zone: data.zone }) };
+    return { values, rows: rowsOfGroup(columns, members, { statement, passes, zone: data.zone, clock }) };
   });
   const [first] = groups;
   const places = [...(first?.rows.keys() ?? [])];
@@ -92,6 +94,17 @@ export function randomTagGroups(dice: Dice, data: RandomData): FixedQuestion {
   };
 }
 
+/** Draws the start of WHERE and the start of GROUP BY. The windows of GROUP BY time() already keep to the range. */
+function randomWindows(dice: Dice, data: RandomData, subject: Subject) {
+  if (dice.chance(0.8))
+    return { ...randomTimes(dice, data), windows: dice.chance(0.4) ? `${timeWindows(dice, subject)}, ` : "" };
+  const bounds = until(
+    () => randomBounds(dice, subject, { knowsNow: false }),
+    ({ length }) => length === 2,
+  );
+  return { condition: bounds.reduce(whereWith, ""), passes: () => true, windows: `${randomClock(dice, subject)}, ` };
+}
+
 interface Column {
   readonly call: Call;
   readonly name: string;
@@ -108,7 +121,7 @@ function groupsOf(columns: readonly Column[], keys: readonly string[]) {
     .map(([, members]) => ({ values: valuesOf(members[0] as Series), members }));
 }
 
-interface Asked {
+interface Asked extends Pick<Place, "clock"> {
   readonly statement: SelectStatement;
   readonly passes: (time: bigint) => boolean;
   readonly zone: string;
@@ -116,7 +129,7 @@ interface Asked {
 
 /** Returns a row for each window. Its cells are keyed by column index. */
 function rowsOfGroup(columns: readonly Column[], members: readonly Series[], asked: Asked): readonly Row[] {
-  const { statement, passes, zone } = asked;
+  const { statement, passes, zone, clock } = asked;
   const all = columns.flatMap(({ series }) => series);
   const times = [...new Set(members.flatMap(({ points }) => [...points.keys()]))].filter(passes);
   const rows = times
@@ -135,7 +148,7 @@ function rowsOfGroup(columns: readonly Column[], members: readonly Series[], ask
     return aggregate;
   });
   const types = new Map(all.map(({ path, type }) => [path, type]));
-  const place = { zone, cutsBackwards: false, side: "inside", nearly: (sum: number) => sum, types } as const;
+  const place = { zone, clock, cutsBackwards: false, side: "inside", nearly: (sum: number) => sum, types } as const;
   return aggregateRows(
     rows,
     aggregates,

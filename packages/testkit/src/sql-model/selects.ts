@@ -270,7 +270,7 @@ function rowsOf(
   const expressions = both.slice(0, columns.length);
   const made = computed.filter(passes(both.slice(columns.length)));
   const device: readonly Cell[] = part.device === undefined ? [] : [{ type: "TEXT", value: part.device }];
-  const hasTime = !isAggregated || groupBy !== undefined || groupByRows !== undefined;
+  const hasTime = !isAggregated || (groupBy ?? groupByRows ?? place.clock) !== undefined;
   return made.flatMap((row) => {
     const cells = expressions.map((expression) => valueIn(expression, row));
     const isEmpty = cells.every(({ value }, at) => value === null || isConstant((columns[at] as Column).expression));

@@ -88,7 +88,7 @@ const formats = new Map<string, Intl.DateTimeFormat>();
 const walls = new Map<string, number>();
 
 /** The local time of the zone, counted as if it were UTC. */
-function wallOf(time: number, zone: string): number {
+export function wallOf(time: number, zone: string): number {
   const key = `${zone} ${time}`;
   const known = walls.get(key);
   if (known !== undefined) return known;
