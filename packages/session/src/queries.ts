@@ -189,7 +189,7 @@ export interface WorkingQuery extends Pick<BegunQuery, "rows" | "options"> {
 }
 
 /** Names the part of a statement that replicas of earlier releases do not support, if there is one, and its feature. */
-function newerPartOf(
+export function newerPartOf(
   statement: QueryStatement,
 ): readonly [string, "pathTags" | "seriesProperties" | "tagSets"] | undefined {
   if (statement.kind === "explain") return newerPartOf(statement.select);
@@ -259,7 +259,11 @@ export class Queries {
    */
   use<T>(asked: AskedQuery, act: (query: WorkingQuery) => Promise<T>): Promise<T> {
     return this.#begin(
-      { ...asked, request: { ...asked.request, consistency: "strong" }, forms: { listsDevices: true } },
+      {
+        ...asked,
+        request: { ...asked.request, consistency: "strong" },
+        forms: { listsDevices: true, takesSets: true },
+      },
       async ({ rows, options, turns }) => {
         const { deadline, signal } = options;
         const how = { consistency: "strong", deadline, signal, onServed: () => {}, visible: undefined } as const;

@@ -25,6 +25,7 @@ export {
   type RowFunctionName,
 } from "./functions.ts";
 export { newerFunctionIn, newerFunctionOf } from "./functions-newer.ts";
+export { type SetInto, setIntoOf } from "./into-sets.ts";
 export { PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.ts";
 export { oneLine } from "./one-line.ts";
 export { textLiteral } from "./operand.ts";

@@ -1,6 +1,7 @@
 import { PathPattern, type QueryRule, splitPath } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import type { Into, IntoDevice, Place, SelectIntoStatement, SelectStatement } from "./ast.ts";
+import { SET_FORM, setsToWrite } from "./into-sets.ts";
 import { isAggregated } from "./items.ts";
 import { placeOf } from "./operand.ts";
 import type { Syntax } from "./syntax.ts";
@@ -28,14 +29,21 @@ export function buildSelectInto(select: SelectStatement, written: WrittenInto, s
   const other = targets.find(({ measurements }) => measurements.length > 0 !== hasLists);
   if (other !== undefined)
     throw new Fault("SQL_SYNTAX", placeOf(other.path), "INTO takes series, or devices with (measurements), not both");
+  if (select.alignByTags !== undefined && !hasLists) refuse(place, SET_FORM);
   const into = hasLists ? intoDevices(select, written, syntax) : intoSeries(select, written, syntax);
   const clause = refusedClause(select, into, syntax);
   if (clause !== undefined) {
     const broken: QueryRule =
       clause === AGGREGATES ? { rule: "intoWithAggregates" } : { rule: "intoWithClause", clause };
-    refuse(place, `this form of INTO cannot be combined with ${clause}`, broken);
+    refuse(place, `this form of INTO cannot be combined with ${clause}${adviceFor(select, clause)}`, broken);
   }
-  return { kind: "selectInto", select, into };
+  return { kind: "selectInto", select: select.alignByTags ? setsToWrite(select, into, place) : select, into };
+}
+
+function adviceFor({ groupByTags }: SelectStatement, clause: string): string {
+  if (groupByTags === undefined || clause !== "GROUP BY TAGS") return "";
+  const keys = groupByTags.map((key) => (/^\w+$/.test(key) ? key : quote(key))).join(", ");
+  return `: end the query with ALIGN BY TAGS(${keys}) instead, and name one target, such as INTO root.hourly.cpu(idle)`;
 }
 
 /** Returns the clause that this form of INTO does not allow. Do not reword the keywords: they go into `details`. */

@@ -1,7 +1,7 @@
 import { databasePath, RingtideError } from "@ringtide/common";
 
 const NAME = String.raw`(\w+|"(?:[^"\\]|\\.)*")`;
-const CREATE = new RegExp(String.raw`^CREATE DATABASE ${NAME}(?: WITH NAME ${NAME})?$`);
+const CREATE = new RegExp(`^CREATE DATABASE ${NAME}(?: WITH NAME ${NAME})?$`);
 const CONTEXT = /^# CONTEXT-(DATABASE|RETENTION-POLICY):(.*)$/;
 
 /**

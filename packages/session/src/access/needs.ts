@@ -6,6 +6,7 @@ import {
   type SelectIntoStatement,
   type SelectStatement,
   type Statement,
+  setIntoOf,
 } from "@ringtide/sql";
 
 /** A privilege that a call needs. If `path` has wildcards, everything that it matches must be allowed. */
@@ -64,7 +65,8 @@ const reads = (statement: SelectStatement) =>
 
 const copies = ({ select, into }: SelectIntoStatement) => [
   ...reads(select),
-  ...on("INSERT_TIMESERIES", fixedTargets(into)),
+  // The data decides the targets of tag sets, so the user must be allowed to write any of them.
+  ...on("INSERT_TIMESERIES", select.alignByTags ? [setIntoOf({ select, into }).parent.join(".")] : fixedTargets(into)),
 ];
 
 export const NEEDS: Needs = {
