@@ -2,10 +2,10 @@ import type { ContinuousQuery } from "@ringtide/cluster";
 import { Pacer, RingtideError } from "@ringtide/common";
 import { earlier, later } from "@ringtide/query";
 import { type Duration, roughTicks } from "@ringtide/sql";
+import type { Pattern } from "../into/paths.ts";
+import { PatternIndex } from "../into/pattern-index.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Definition, Definitions } from "./definition.ts";
-import type { Pattern } from "./paths.ts";
-import { PatternIndex } from "./pattern-index.ts";
 import type { RunRange } from "./schedule.ts";
 import { ageWhenDue } from "./waiting.ts";
 

@@ -1,10 +1,11 @@
 import { type ContinuousQuery, MAX_CONTINUOUS_SQL_LENGTH, type NodeStatus, requireFeature } from "@ringtide/cluster";
 import { listed, Pacer, type RequestId, RingtideError, saltOf } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
-import { fixedTargets } from "@ringtide/sql";
+import { fixedTargets, type SelectStatement } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { namedTwice } from "../into/targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
+import { newerPartOf } from "../queries.ts";
 import type { StatementRequest } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { MAX_LISTED } from "../ttl/scope.ts";
@@ -23,6 +24,14 @@ const MAX_TTL_NOTES = 5;
 /** Replaces the full notes, which reveal a query's paths, TTLs and intervals. */
 const HIDDEN_TTL_NOTE =
   "the TTL change was applied, but a continuous query of another user may now lose rows, or its results may expire with their source: ask an administrator to check it in SHOW CONTINUOUS QUERIES";
+
+const STEP_NOTE =
+  "in a continuous query, the second duration of GROUP BY time() is the step between windows, not an offset: to shift the windows, use RESAMPLE BOUNDARY";
+
+/** Outside continuous queries, and in InfluxQL, the same text means an offset. */
+function hasTimeWithStep({ groupBy }: SelectStatement, sql: string): boolean {
+  return groupBy !== undefined && groupBy.step.ticks !== groupBy.interval.ticks && /\bby\s+time\s*\(/i.test(sql);
+}
 
 /** Creates, drops and lists continuous queries, and runs those assigned to this node. */
 export class ContinuousQueries {
@@ -61,8 +70,9 @@ export class ContinuousQueries {
     const definition = this.#parts.definitions.of(order);
     if (definition instanceof RingtideError) throw definition;
     const { schedule, statement } = definition;
-    if (statement.body.select.tagCondition !== undefined)
-      await requireFeature(cluster, "pathTags", "conditions on tags can be used");
+    // Every node parses the stored text, and any of them may run it.
+    const [what, feature] = newerPartOf(statement.body.select) ?? [];
+    if (feature !== undefined) await requireFeature(cluster, feature, `${what} can be used`);
     const twice = fixedTargets(statement.body.into).find((path, at, all) => all.indexOf(path) < at);
     if (twice !== undefined) throw namedTwice(twice);
     if (schedule.rangeOf(schedule.first).start < MIN_TIME || schedule.first > MAX_TIME)
@@ -84,6 +94,7 @@ export class ContinuousQueries {
     const notes = [
       ...(await tryQuery(this.#options, this.#parts, { session, request, definition })),
       ...(inexactness === undefined ? [] : [`continuous query ${name} ${inexactness}`]),
+      ...(hasTimeWithStep(statement.body.select, sql) ? [STEP_NOTE] : []),
       ...chainNotes,
       ...ttlNotesOf(`continuous query ${name}`, definition, chains, cluster),
     ];

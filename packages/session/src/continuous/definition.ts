@@ -3,9 +3,9 @@ import { asRingtideError, assert, type RingtideError } from "@ringtide/common";
 import { type CreateContinuousQueryStatement, type ParseOptions, parse } from "@ringtide/sql";
 import type { Dialect } from "../dialects/dialect.ts";
 import { DIALECTS } from "../dialects/index.ts";
+import { pathsOf, type QueryPaths } from "../into/paths.ts";
 import { type Dependence, dependencesOf } from "./dependences.ts";
 import { inexactnessOf } from "./inexactness.ts";
-import { pathsOf, type QueryPaths } from "./paths.ts";
 import { RowGrid } from "./row-grid.ts";
 import { Schedule } from "./schedule.ts";
 

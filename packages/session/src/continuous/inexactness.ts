@@ -47,6 +47,8 @@ function inexactSelect(select: SelectStatement): string | undefined {
     .find((call) => entryOf(call.function).kind === "choice");
   if (whole !== undefined)
     return `has ${whole.function}, which needs the whole series, but each run sees only its range: aggregate by windows, or apply it when reading`;
+  if (select.alignByTags !== undefined && fill.length > 0)
+    return "has FILL with ALIGN BY TAGS, but a run sees only the tag sets that have points in its range: fill when reading";
   const method = fill.find((item) => item.method === "linear" || item.method === "untilLast")?.method;
   if (method === undefined) return undefined;
   return `has FILL(${method === "linear" ? method : "previousUntilLast"}), which needs rows after the range of a run: use FILL(previous), or fill when reading`;

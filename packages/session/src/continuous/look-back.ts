@@ -1,8 +1,9 @@
-import { hasCode } from "@ringtide/common";
+import { hasCode, Pacer } from "@ringtide/common";
 import { earlier, later, type QueryResult, type ResultSources, type SourcedColumn } from "@ringtide/query";
 import { callOf, roughTicks, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type ColumnBatch, columnAt, isPresent, MIN_TIME, timeAt, valueAt } from "@ringtide/tsfile";
 import { rowsWithin } from "../into/blocks.ts";
+import { rowsBySet } from "../into/set-blocks.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Definition } from "./definition.ts";
 import { callsIn, type Dependence, selecting } from "./dependences.ts";
@@ -30,7 +31,7 @@ export interface Beginning {
   readonly rightFrom: ReadonlyMap<string, bigint>;
 }
 
-/** What a scan has found for one column (and one device, with ALIGN BY DEVICE). */
+/** What a scan has found for one column (and one device or tag set, with ALIGN BY). */
 interface Seen {
   readonly series: string;
   readonly scope: string;
@@ -67,7 +68,7 @@ export class LookBack {
 
   constructor(parts: LookBackParts) {
     this.#parts = parts;
-    this.#expiry = new SourceExpiry(parts.definition.statement.body.select, parts.options);
+    this.#expiry = new SourceExpiry(parts.definition, parts.options);
     this.earliest = parts.rows.start;
   }
 
@@ -151,7 +152,7 @@ export class LookBack {
           rowsWithin(batch, { start: from, end: isWindowed ? edge : from }),
         ];
         parts.set(scope, [whole, partial]);
-        const place = at + (device === undefined ? 0 : 1);
+        const place = at + Number(select.alignByDevice);
         column.first ??= firstValueTime(whole, place);
         column.isPartial ||= firstValueTime(partial, place) !== undefined;
         column.isNeeded ||= fill === undefined ? firstValueTime(needing, place) !== undefined : needing.rows > 0;
@@ -178,7 +179,7 @@ export class LookBack {
     const lasts = new Map<string, bigint>();
     await this.#read(lastTimes, (batch, device, sources) => {
       for (const [at, column] of sources.columns.entries()) {
-        const last = valueAt(columnAt(batch, at + (device === undefined ? 0 : 1)), 0);
+        const last = valueAt(columnAt(batch, at + Number(select.alignByDevice)), 0);
         if (typeof last === "bigint") lasts.set(pathOf(device, column), last);
       }
     });
@@ -199,15 +200,28 @@ export class LookBack {
     try {
       await this.#parts.ask(select, async (result) => {
         const sources = result.sources?.();
-        for await (const batch of result.batches)
-          if (batch.rows > 0 && sources !== undefined)
-            see(batch, select.alignByDevice ? String(valueAt(columnAt(batch, 0), 0)) : undefined, sources);
+        const pacer = new Pacer(this.#parts.options.clock);
+        for await (const batch of result.batches) {
+          if (batch.rows === 0 || sources === undefined) continue;
+          for (const [device, rows] of rowsBySource(batch, select)) {
+            see(rows, device, sources);
+            if (pacer.isDue) await pacer.pace();
+          }
+        }
       });
     } catch (error) {
       // This reads only some of the run's series. The run itself reports a missing one if that matters.
       if (!hasCode(error, "PATH_NOT_FOUND")) throw error;
     }
   }
+}
+
+function rowsBySource(
+  batch: ColumnBatch,
+  select: SelectStatement,
+): Iterable<readonly [string | undefined, ColumnBatch]> {
+  if (select.alignByTags !== undefined) return rowsBySet(batch);
+  return [[select.alignByDevice ? String(valueAt(columnAt(batch, 0), 0)) : undefined, batch]];
 }
 
 function pathOf(device: string | undefined, { series }: SourcedColumn): string {

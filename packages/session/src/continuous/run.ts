@@ -57,7 +57,11 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
   const beganMs = options.clock.monotonicMs();
   try {
     const beginning = await lookBack.find();
-    const limited = limitTargets(options, definition, { rows, newFrom, beginning, beganMs });
+    let skipsNewRows = false;
+    const onSkip = () => {
+      skipsNewRows = true;
+    };
+    const limited = limitTargets(options, definition, { rows, newFrom, beginning, beganMs, onSkip });
     const body = statementOver(definition, { start: beginning.from, end: rows.readEnd });
     const { targets, expired } = await into.run(session, body, request, border, assignment.numbers, limited);
     if (!lookBack.hasGivenUp) assignment.lookBackLimit = undefined;
@@ -74,8 +78,7 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     ].filter((warning) => warning !== false);
     return {
       ...(knows(options.cluster.metaState, "continuousOutput") && { output }),
-      isIncomplete:
-        last !== undefined && newFrom < rows.end && targets.some((one) => (one.range?.start ?? newFrom) > newFrom),
+      isIncomplete: last !== undefined && newFrom < rows.end && skipsNewRows,
       ...(warnings.length > 0 && { warning: warnings.join("; ") }),
     };
   } catch (error) {
@@ -93,29 +96,43 @@ export function statementOver({ statement: { body }, grid, dependences }: Defini
   return { ...body, select: grid.selectOver(body.select, range, isCutOff) };
 }
 
+interface RunPlan {
+  readonly rows: RunRows;
+  readonly newFrom: bigint;
+  readonly beginning: Beginning;
+  readonly beganMs: number;
+  /** Called if a target does not get all rows from `newFrom` on. */
+  readonly onSkip: () => void;
+}
+
 /** Limits each target to the run's rows, except those that would be computed from partly expired data. */
-function limitTargets(
-  options: SessionServiceOptions,
-  { statement: { body }, dependences }: Definition,
-  plan: { readonly rows: RunRows; readonly newFrom: bigint; readonly beginning: Beginning; readonly beganMs: number },
-): OnTargets | undefined {
-  if (hasNoTime(body.select)) return undefined;
-  const { rows, newFrom, beginning, beganMs } = plan;
-  return (targets, sources) => {
+function limitTargets(options: SessionServiceOptions, definition: Definition, plan: RunPlan): OnTargets | undefined {
+  const { select } = definition.statement.body;
+  if (hasNoTime(select)) return undefined;
+  const { rows, newFrom, beginning, beganMs, onSkip } = plan;
+  return (_, sources) => {
     // The read has already started, so it sees everything that has not expired by now.
-    const expiry = new SourceExpiry(body.select, options);
-    const wasSlow = dependences.length > 0 && options.clock.monotonicMs() - beganMs > EXPIRY_MARGIN_MS;
-    const ranges = new Map<string, RunRange>();
-    const rangeOf = (scope: string): RunRange => {
-      const edge = expiry.edgeOf(scope, sources) ?? beginning.from;
+    const expiry = new SourceExpiry(definition, options);
+    const wasSlow = definition.dependences.length > 0 && options.clock.monotonicMs() - beganMs > EXPIRY_MARGIN_MS;
+    const rangeOf = (scope: string, edge = beginning.from): RunRange => {
       // What the look-back found may have expired since.
       const safe = wasSlow && edge > beginning.from ? newFrom : rows.start;
-      return { start: later(later(safe, edge), beginning.rightFrom.get(scope) ?? safe), end: rows.end };
+      const start = later(later(safe, edge), beginning.rightFrom.get(scope) ?? safe);
+      if (start > newFrom) onSkip();
+      return { start, end: rows.end };
     };
-    for (const target of targets) {
-      const scope = expiry.scopeOf(target.sourceDevice, target.column);
-      target.range = ranges.get(scope) ?? rangeOf(scope);
-      ranges.set(scope, target.range);
+    if (select.alignByTags !== undefined) {
+      const edge = expiry.edgeOf("", sources);
+      // If all rows of the run have expired, there is no tag set to report it.
+      if (edge !== undefined && edge > newFrom) onSkip();
+      return ({ sourceDevice: set = "" }) => rangeOf(set, edge);
     }
+    const ranges = new Map<string, RunRange>();
+    return ({ sourceDevice, column }) => {
+      const scope = expiry.scopeOf(sourceDevice, column);
+      const range = ranges.get(scope) ?? rangeOf(scope, expiry.edgeOf(scope, sources));
+      ranges.set(scope, range);
+      return range;
+    };
   };
 }

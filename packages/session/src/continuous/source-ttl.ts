@@ -10,11 +10,12 @@ import {
   ttlTopOf,
 } from "@ringtide/common";
 import type { ResultSources, SourcedColumn } from "@ringtide/query";
-import { type Call, nodesOfTarget, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { type Call, nodesOfTarget, seriesIn } from "@ringtide/sql";
+import type { Pattern } from "../into/paths.ts";
+import { mayMatch } from "../into/pattern-index.ts";
 import type { SessionServiceOptions } from "../options.ts";
+import type { Definition } from "./definition.ts";
 import { callsIn } from "./dependences.ts";
-import type { Pattern } from "./paths.ts";
-import { mayMatch } from "./pattern-index.ts";
 
 type Cluster = Pick<ClusterFront, "metaState" | "expiry">;
 
@@ -90,11 +91,14 @@ export function expiredBefore(
 export class SourceExpiry {
   /** True if each column depends on only one device. Otherwise the shortest TTL of all sources applies to all. */
   readonly #isPerDevice: boolean;
+  /** A result does not list the devices of its tag sets, so all sets have the shortest TTL that FROM may match. */
+  readonly #ofSets: { readonly ttlMs: number | undefined } | undefined;
   readonly #ttlMsOf: (device: string) => number | undefined;
   readonly #options: SessionServiceOptions;
   readonly #shortestMs = new WeakMap<ResultSources, number | undefined>();
 
-  constructor({ alignByDevice, groupByLevels, where, having, items }: SelectStatement, options: SessionServiceOptions) {
+  constructor({ statement, reads }: Definition, options: SessionServiceOptions) {
+    const { alignByDevice, alignByTags, groupByLevels, where, having, items } = statement.body.select;
     // These two functions depend on the rows of all columns.
     const seesOtherRows = ({ function: name, parameters }: Call) =>
       name === "count_time" || (name === "diff" && parameters?.has("ignoreNull") === true);
@@ -104,16 +108,19 @@ export class SourceExpiry {
     );
     const joinsNone = groupByLevels === undefined && where === undefined && having === undefined;
     this.#isPerDevice = alignByDevice || (isOfOneSeries && joinsNone);
+    this.#ofSets = alignByTags && { ttlMs: shortestTtl(reads, options.cluster)?.ttlMs };
     this.#ttlMsOf = ttlFinder(options.cluster.metaState.ttls);
     this.#options = options;
   }
 
-  /** Columns with the same scope expire together. `device` is the rows' device, with ALIGN BY DEVICE. */
+  /** Columns with the same scope expire together. `device` is the rows' device or tag set, with ALIGN BY. */
   scopeOf(device: string | undefined, { series }: SourcedColumn): string {
+    if (this.#ofSets !== undefined) return device ?? "";
     return this.#isPerDevice ? (device ?? splitSeries(series).device) : "";
   }
 
   edgeOf(scope: string, sources: ResultSources, aheadMs = 0): bigint | undefined {
+    if (this.#ofSets !== undefined) return expiredBefore(this.#ofSets.ttlMs, this.#options, aheadMs);
     return expiredBefore(scope === "" ? this.#shortestOf(sources) : this.#ttlMsOf(scope), this.#options, aheadMs);
   }
 

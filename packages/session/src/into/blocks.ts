@@ -33,18 +33,18 @@ export interface TargetBlock {
   readonly points: readonly number[];
 }
 
-type Order = Pick<ResultSet, "timesOrdered" | "descending">;
+export interface BlockStyle extends Pick<ResultSet, "timesOrdered" | "descending"> {
+  readonly encoderVersion: EncoderVersion;
+}
 
 /** Converts result batches to blocks for their targets. A target without values appears in no block. */
 export class TargetBlocks {
   /** For each source device, the sets of targets that share a block. */
   readonly #together = new Map<string | undefined, readonly (readonly Target[])[]>();
-  readonly #order: Order;
-  readonly #encoderVersion: EncoderVersion;
+  readonly #style: BlockStyle;
 
-  constructor(targets: readonly Target[], order: Order, encoderVersion: EncoderVersion) {
-    this.#order = order;
-    this.#encoderVersion = encoderVersion;
+  constructor(targets: readonly Target[], style: BlockStyle) {
+    this.#style = style;
     for (const [source, ofSource] of Map.groupBy(targets, ({ sourceDevice }) => sourceDevice))
       this.#together.set(source, [...Map.groupBy(ofSource, blockKeyOf).values()].flatMap(inBlockWidths));
   }
@@ -52,47 +52,55 @@ export class TargetBlocks {
   *of(batch: ColumnBatch): Generator<TargetBlock> {
     if (batch.rows === 0) return;
     for (const [source, rows] of this.#bySource(batch))
-      for (const targets of this.#together.get(source) ?? []) {
-        const columns = targets.map(({ place }) => columnAt(rows, place));
-        // Aggregates without windows have no timestamp, and are written at time 0.
-        const times = rows.times ?? { base: 0n, offsets: new Float64Array(rows.rows) };
-        const ascending = this.#ascending(rowsWithValues({ rows: rows.rows, times, columns }));
-        for (const part of inBlockSizes(rowsWithin(ascending, targets[0]?.range))) yield this.#encode(part, targets);
-      }
+      for (const targets of this.#together.get(source) ?? []) yield* blocksOfDevice(rows, targets, this.#style);
   }
 
   #bySource(batch: ColumnBatch): Iterable<readonly [string | undefined, ColumnBatch]> {
     if (this.#together.has(undefined)) return [[undefined, batch]];
     const devices = columnAt(batch, 0);
-    if (this.#order.timesOrdered) return [[String(valueAt(devices, 0)), batch]];
+    if (this.#style.timesOrdered) return [[String(valueAt(devices, 0)), batch]];
     // ORDER BY has interleaved the devices.
     const rows = Map.groupBy(new Uint32Array(batch.rows).keys(), (row) => String(valueAt(devices, row)));
     return Array.from(rows, ([device, some]) => [device, takeRows(batch, Uint32Array.from(some))]);
   }
+}
 
-  #ascending(batch: ColumnBatch): ColumnBatch {
-    if (batch.rows < 2) return batch;
-    return sortBatchByTime(this.#order.descending ? reverseBatch(batch) : batch);
-  }
+/** Returns the blocks for targets of one device and one range. */
+export function* blocksOfDevice(
+  rows: ColumnBatch,
+  targets: readonly Target[],
+  { descending, encoderVersion }: BlockStyle,
+): Generator<TargetBlock> {
+  const columns = targets.map(({ place }) => columnAt(rows, place));
+  // Aggregates without windows have no timestamp, and are written at time 0.
+  const times = rows.times ?? { base: 0n, offsets: new Float64Array(rows.rows) };
+  const batch = rowsWithValues({ rows: rows.rows, times, columns });
+  const ascending = batch.rows < 2 ? batch : sortBatchByTime(descending ? reverseBatch(batch) : batch);
+  for (const part of inBlockSizes(rowsWithin(ascending, targets[0]?.range)))
+    yield encode(part, targets, encoderVersion);
+}
 
-  #encode({ rows, times, columns: all }: ColumnBatch, ofColumns: readonly Target[]): TargetBlock {
-    const targets: Target[] = [];
-    const columns: Column[] = [];
-    const points: number[] = [];
-    for (const [at, column] of all.entries()) {
-      const count = column.present === undefined ? rows : countBits(column.present, 0, rows);
-      if (count === 0) continue;
-      const target = ofColumns[at] as Target;
-      targets.push(target);
-      columns.push(castColumn(column, typeName(target.type)) ?? column);
-      points.push(count);
-    }
-    const { device } = ofColumns[0] as Target;
-    const measurements = targets.map(({ measurement }) => measurement);
-    const block = encodeBlock({ rows, times, columns }, this.#encoderVersion);
-    const meanings = targets.map(({ column }) => column.meaning);
-    return { block: { device, measurements, block, meanings }, targets, points };
+function encode(
+  { rows, times, columns: all }: ColumnBatch,
+  ofColumns: readonly Target[],
+  encoderVersion: EncoderVersion,
+): TargetBlock {
+  const targets: Target[] = [];
+  const columns: Column[] = [];
+  const points: number[] = [];
+  for (const [at, column] of all.entries()) {
+    const count = column.present === undefined ? rows : countBits(column.present, 0, rows);
+    if (count === 0) continue;
+    const target = ofColumns[at] as Target;
+    targets.push(target);
+    columns.push(castColumn(column, typeName(target.type)) ?? column);
+    points.push(count);
   }
+  const { device } = ofColumns[0] as Target;
+  const measurements = targets.map(({ measurement }) => measurement);
+  const block = encodeBlock({ rows, times, columns }, encoderVersion);
+  const meanings = targets.map(({ column }) => column.meaning);
+  return { block: { device, measurements, block, meanings }, targets, points };
 }
 
 function blockKeyOf({ device, range }: Target): string {
@@ -108,7 +116,7 @@ export function rowsWithin(batch: ColumnBatch, range: Target["range"]): ColumnBa
   return sliceBatch(batch, from, Math.max(from, rowAt(range.end)));
 }
 
-function inBlockWidths(targets: readonly Target[]): (readonly Target[])[] {
+export function inBlockWidths(targets: readonly Target[]): (readonly Target[])[] {
   return Array.from({ length: Math.ceil(targets.length / BLOCK_COLUMNS) }, (_, at) =>
     targets.slice(at * BLOCK_COLUMNS, (at + 1) * BLOCK_COLUMNS),
   );

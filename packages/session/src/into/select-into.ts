@@ -11,7 +11,7 @@ import {
 } from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
 import { findNamedSeries, type ResultSources, readPaths } from "@ringtide/query";
-import { type SelectIntoStatement, seriesIn } from "@ringtide/sql";
+import { formatTimestamp, type SelectIntoStatement, seriesIn, setIntoOf } from "@ringtide/sql";
 import { canWiden, seriesTypeOf, type Typed, typedAs, typeName } from "@ringtide/tsfile";
 import type { Guard } from "../access/guard.ts";
 import { expiredNote } from "../expired-rows.ts";
@@ -19,16 +19,28 @@ import type { SessionServiceOptions } from "../options.ts";
 import type { Queries, WorkingQuery } from "../queries.ts";
 import type { StatementRequest, StatementResult } from "../requests.ts";
 import type { Session } from "../session.ts";
-import { type TargetBlock, TargetBlocks } from "./blocks.ts";
+import { type BlockStyle, type TargetBlock, TargetBlocks } from "./blocks.ts";
+import { pathsOf } from "./paths.ts";
+import { PatternIndex } from "./pattern-index.ts";
 import { showWritten } from "./report.ts";
+import { SetBlocks } from "./set-blocks.ts";
+import { SetTargets } from "./set-targets.ts";
 import { bytesOf, TargetWriter } from "./target-writer.ts";
-import { TARGET_BYTES, type Target, targetsOf } from "./targets.ts";
+import { type RangeOf, TARGET_BYTES, type Target, targetsOf } from "./targets.ts";
 import { WriteNumbers } from "./write-numbers.ts";
 
 type Templates = ClusterFront["metaState"]["templates"];
 
-/** Called when the targets are known, before the first write. It may set their `range`. */
-export type OnTargets = (targets: readonly Target[], sources: ResultSources, notes: readonly string[]) => void;
+/** Called when the targets are known, before the first write. With ALIGN BY TAGS, it gets one entry per column. */
+export type OnTargets = (targets: readonly Target[], sources: ResultSources, notes: readonly string[]) => RangeOf;
+
+/** What a statement is about to write. */
+interface Output {
+  readonly targets: readonly Target[];
+  readonly blocks: AsyncIterable<TargetBlock>;
+  /** True if the query may read what it writes. */
+  readonly isRead: boolean;
+}
 
 /** One execution of a statement. */
 interface Run {
@@ -75,7 +87,7 @@ export class SelectInto {
           expired,
           notes,
         };
-      const rows = { ...showWritten(targets, statement.select.alignByDevice, lists), notes };
+      const rows = { ...showWritten(targets, statement.select, lists), notes };
       return { kind: "rows", rows, served: () => "", expired };
     } finally {
       this.#unusedNumbers.push(numbers);
@@ -118,18 +130,15 @@ export class SelectInto {
   }
 
   async #write(run: Run): Promise<readonly Target[]> {
-    const { session, statement, request, writer, query, pacer } = run;
+    const { statement, request, writer, query } = run;
     const sources = query.rows.sources?.();
     assert(sources !== undefined, "a SELECT knows its sources");
     const targetBytes = sources.columns.length * (sources.devices?.length ?? 1) * TARGET_BYTES;
     requireMemory(query, targetBytes, "INTO has too many targets");
-    const targets = await targetsOf(statement, sources, pacer);
-    const named = targets.map(({ device, measurement }) => ({ device, measurements: [measurement] }));
-    await this.#requireRights(session, named, request.sql);
-    const existing = await fitToSeries(targets, run, this.#guard, this.#options.cluster.metaState.templates);
-    run.onTargets?.(targets, sources, query.rows.notes ?? []);
-    const blocks = this.#blocksOf(targets, run);
-    const isRead = await readsAny(existing, sources, run);
+    const { targets, blocks, isRead } =
+      statement.select.alignByTags === undefined
+        ? await this.#outputOf(run, sources)
+        : this.#outputOfSets(run, sources);
     if (isRead) requireFirstAttempt(request);
     for await (const block of isRead ? await complete(blocks, query, targetBytes) : blocks) {
       query.check();
@@ -140,10 +149,44 @@ export class SelectInto {
     return targets;
   }
 
-  async *#blocksOf(targets: readonly Target[], { query: { rows }, pacer }: Run): AsyncGenerator<TargetBlock> {
+  async #outputOf(run: Run, sources: ResultSources): Promise<Output> {
+    const { session, statement, request, query, pacer } = run;
+    const targets = await targetsOf(statement, sources, pacer);
+    const named = targets.map(({ device, measurement }) => ({ device, measurements: [measurement] }));
+    await this.#requireRights(session, named, request.sql);
+    const existing = await this.#fit(targets, run);
+    const rangeOf = run.onTargets?.(targets, sources, query.rows.notes ?? []);
+    for (const target of targets) target.range = rangeOf?.(target);
+    return { targets, blocks: this.#blocksOf(targets, run), isRead: await readsAny(existing, sources, run) };
+  }
+
+  /** The statement has required the privilege on the parent of all targets, so their names need no check here. */
+  #outputOfSets(run: Run, sources: ResultSources): Output {
+    const { session, statement, query, pacer } = run;
+    const targets = new SetTargets(setIntoOf(statement), sources.columns);
+    const blocks = new SetBlocks({
+      targets,
+      pacer,
+      style: this.#styleOf(query),
+      rangeOf: run.onTargets?.(targets.totals, sources, query.rows.notes ?? []),
+      fit: (some) => this.#fit(some, run),
+      timeText: (ticks) => formatTimestamp(ticks, this.#options.precision, session.zone),
+    });
+    return { targets: targets.totals, blocks: blocks.of(query.rows), isRead: mayReadTargetDevices(run) };
+  }
+
+  #fit(targets: readonly Target[], run: Run): Promise<ReadonlySet<string>> {
+    return fitToSeries(targets, run, this.#guard, this.#options.cluster.metaState.templates);
+  }
+
+  #styleOf({ rows: { timesOrdered, descending } }: WorkingQuery): BlockStyle {
+    return { timesOrdered, descending, encoderVersion: this.#options.cluster.metaState.encoderVersion };
+  }
+
+  async *#blocksOf(targets: readonly Target[], { query, pacer }: Run): AsyncGenerator<TargetBlock> {
     if (targets.length === 0) return;
-    const blocks = new TargetBlocks(targets, rows, this.#options.cluster.metaState.encoderVersion);
-    for await (const batch of rows.batches)
+    const blocks = new TargetBlocks(targets, this.#styleOf(query));
+    for await (const batch of query.rows.batches)
       for (const block of blocks.of(batch)) {
         yield block;
         if (pacer.isDue) await pacer.pace();
@@ -157,13 +200,15 @@ export class SelectInto {
  */
 async function fitToSeries(
   targets: readonly Target[],
-  { session, query }: Run,
+  { session, statement, query }: Run,
   { rights }: Guard,
   templates: Templates,
 ): Promise<ReadonlySet<string>> {
   const paths = targets.map(({ path }) => path);
   const existing = await query.askLeaders((cluster) => findNamedSeries(paths, cluster, query.options));
   const written = new Set<string>();
+  // With ALIGN BY TAGS, a column's type depends on which devices exist, so it may become narrower between two runs.
+  const castsNumbers = session.dialect.writes.castsNumbers || statement.select.alignByTags !== undefined;
   for (const target of targets) {
     const { path, column } = target;
     const series = existing.get(path) ?? { ...target, ...newTypeOf(target, templates) };
@@ -179,7 +224,7 @@ async function fitToSeries(
     written.add(series.path);
     if (column.isMissing) continue;
     const [have, want] = [typeName(seriesTypeOf(column)), typeName(seriesTypeOf(series))];
-    if (!takes(series, column, session.dialect.writes.castsNumbers))
+    if (!takes(series, column, castsNumbers))
       throw new RingtideError(
         "TYPE_MISMATCH",
         `INTO: ${path} is ${want}, but its column ${column.name} is ${have}: use CAST, or another target`,
@@ -224,6 +269,14 @@ async function readsAny(
   return false;
 }
 
+/** Compares devices rather than series, because the aliases of targets are not known in advance. */
+function mayReadTargetDevices({ statement, session }: Run): boolean {
+  const { reads, writes } = pathsOf(statement, session.dialect);
+  const targets = new PatternIndex<true>();
+  for (const pattern of writes) targets.add(pattern.with(-1, "*"), true);
+  return targets.overlapping(reads).size > 0;
+}
+
 /** Rejects a possible retry, because an earlier attempt may have changed what this one would read. */
 function requireFirstAttempt({ numbering }: StatementRequest): void {
   if (numbering?.retry === true)
@@ -248,7 +301,8 @@ async function complete(
   let bytes = heldBytes;
   for await (const block of blocks) {
     all.push(block);
-    bytes += bytesOf(block);
+    // Targets of tag sets were not counted in advance.
+    bytes += bytesOf(block) + (block.targets[0]?.total === undefined ? 0 : block.targets.length * TARGET_BYTES);
     requireMemory(query, bytes, "INTO writes to series that it reads, so it must buffer its whole result");
   }
   return all;

@@ -18,7 +18,10 @@ type Write = (blocks: readonly DeviceBlock[], isAligned: boolean) => Promise<Wri
 export class TargetWriter {
   readonly #write: Write;
   readonly #underWay = new Set<Promise<void>>();
-  readonly #written = new Set<Target>();
+  /** The first targets that were written. */
+  readonly #named: Target[] = [];
+  #writtenSeries = 0;
+  #writtenPoints = 0;
   #gathered: TargetBlock[] = [];
   #gatheredBytes = 0;
   #failure: RingtideError | undefined;
@@ -75,22 +78,29 @@ export class TargetWriter {
       return;
     }
     for (const { targets, points } of blocks)
-      for (const [at, target] of targets.entries()) {
-        target.written += points[at] ?? 0;
-        this.#written.add(target);
-      }
+      for (const [at, target] of targets.entries()) this.#count(target, points[at] ?? 0);
+  }
+
+  #count(target: Target, points: number): void {
+    const isNew = target.written === 0;
+    target.written += points;
+    this.#writtenPoints += points;
+    if (isNew && this.#writtenSeries++ < NAMED_TARGETS) this.#named.push(target);
+    const { total } = target;
+    if (total === undefined) return;
+    total.written += points;
+    total.series = (total.series ?? 0) + Number(isNew);
   }
 
   /** Waits for the writes in flight, and extends an error with what was written. */
   async explain(cause: unknown): Promise<unknown> {
     await Promise.all(this.#underWay);
-    const doubtfulPoints = this.#doubtfulPoints;
-    if (this.#written.size === 0 && doubtfulPoints === 0) return cause;
+    const [writtenPoints, doubtfulPoints] = [this.#writtenPoints, this.#doubtfulPoints];
+    if (writtenPoints === 0 && doubtfulPoints === 0) return cause;
     const { code, message, details, spec } = asRingtideError(cause);
-    const targets = [...this.#written];
-    const writtenPoints = sumOf(targets.map(({ written }) => written));
-    const named = targets.slice(0, NAMED_TARGETS).map(({ path, written }) => `${written} to ${path}`);
-    if (targets.length > NAMED_TARGETS) named.push(`the others to ${targets.length - NAMED_TARGETS} more series`);
+    const named = this.#named.map(({ path, written }) => `${written} to ${path}`);
+    const others = this.#writtenSeries - NAMED_TARGETS;
+    if (others > 0) named.push(`the others to ${others} more series`);
     const where = named.length === 0 ? "" : ` (${named.join(", ")})`;
     const perhaps = doubtfulPoints === 0 ? "" : `, and possibly ${doubtfulPoints} more`;
     // Clients assume that a retryable error had no effect, so it must become OUTCOME_UNKNOWN.

@@ -11,8 +11,9 @@ import {
   type SelectIntoStatement,
 } from "@ringtide/sql";
 
-/** A series that receives the values of one column (of one device, with ALIGN BY DEVICE). */
+/** A series that receives the values of one column (of one device or tag set, with ALIGN BY). */
 export interface Target {
+  /** The device or the tag set. */
   readonly sourceDevice: string | undefined;
   readonly column: SourcedColumn;
   /** The index of the column in the batches. */
@@ -28,8 +29,14 @@ export interface Target {
   /** Points whose writes were acknowledged. */
   written: number;
   /** Restricts the target to the rows in [start, end). Default: all rows. */
-  range?: { readonly start: bigint; readonly end: bigint };
+  range?: { readonly start: bigint; readonly end: bigint } | undefined;
+  /** With ALIGN BY TAGS, the entry that sums up all targets of the column. */
+  readonly total?: Target;
+  /** In such an entry, the number of series that were written. */
+  series?: number;
 }
+
+export type RangeOf = (target: Target) => Target["range"];
 
 /** The memory charged per target, for its names and its row in the result. */
 export const TARGET_BYTES = 512;
@@ -132,7 +139,7 @@ function* byDevice(
   }
 }
 
-function requireCount(named: number, columns: number): void {
+export function requireCount(named: number, columns: number): void {
   if (named !== columns)
     throw semantic(`INTO names ${named} measurements for ${columns} columns`, { rule: "intoMeasurementCount" });
 }

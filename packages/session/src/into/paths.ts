@@ -8,6 +8,7 @@ import {
   type SelectIntoStatement,
   type SelectStatement,
   seriesIn,
+  setIntoOf,
 } from "@ringtide/sql";
 import type { Dialect } from "../dialects/dialect.ts";
 
@@ -33,6 +34,14 @@ export function pathsOf({ select, into }: SelectIntoStatement, { answers }: Dial
       const hasDeepTail = nodes.at(-1) === "**" || (nodes.at(-1) === "*" && !answers.fixesDepth);
       return hasDeepTail ? [nodes.with(-1, "*"), [...nodes.slice(0, -1), "**", "*"]] : [nodes];
     });
+  if (select.alignByTags !== undefined) {
+    const { parent, tags, measurements } = setIntoOf({ select, into });
+    const names = measurements[0] === SAME ? patternsOf(select).map((nodes) => nodes.at(-1) ?? "*") : measurements;
+    // Any of the tags may be missing.
+    const devices = tags.length === 0 ? [parent] : [parent, [...parent, "**"]];
+    const writes = [...new Set(names)].flatMap((name) => devices.map((device) => [...device, name]));
+    return { reads: patternsOf(select), writes };
+  }
   // Placeholders take their names from the first series of a column.
   const { having: _, groupByRows: __, withoutNull: ___, orderBy: ____, ...bare } = select;
   const sources = select.items.map(({ expression }) => {
