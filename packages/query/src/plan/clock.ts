@@ -13,8 +13,8 @@ const MAX_SEARCHED_WEEKS = 100_000n;
 
 /** The boundaries of adjacent windows. */
 interface Boundaries {
-  /** Returns a boundary at or shortly before the time. */
-  before(time: bigint): bigint;
+  /** Returns the start of the window that contains the time, and the start of the next. */
+  around(time: bigint): readonly [bigint, bigint];
   next(boundary: bigint): bigint;
 }
 
@@ -40,14 +40,13 @@ export function clockWindows(clock: GroupByClock, range: TimeRange, options: Win
   const { months, ticks: interval } = clock.interval;
   const local = { ...options, zone };
   const boundaries = months === 0 ? new ClockBoundaries(clock, local) : monthBoundaries(clock, range, local);
-  let first = boundaries.before(range.from);
-  for (let next = boundaries.next(first); next <= range.from; next = boundaries.next(first)) first = next;
+  const [first, second] = boundaries.around(range.from);
   if (first < MIN_TIME) throw beyondTimes();
   if (months === 0 && (range.to - first) / interval >= MAX_WINDOWS) throw tooMany(MAX_WINDOWS, "windows");
   if (boundaries instanceof ClockBoundaries && boundaries.isRegular(first, range.to))
     return regular(first, interval, range);
-  const all = [first];
-  for (let boundary = first; boundary <= range.to; all.push(boundary)) {
+  const all = [first, second];
+  for (let boundary = second; boundary <= range.to; all.push(boundary)) {
     if (all.length > MAX_CALENDAR_WINDOWS) throw tooMany(MAX_CALENDAR_WINDOWS, "windows of varying length");
     boundary = boundaries.next(boundary);
   }
@@ -115,15 +114,13 @@ class ClockBoundaries implements Boundaries {
       BigInt(offsetAt(Number(floorDivide(earlier(later(time, from), to), perMs))) * 1000) * perMs;
   }
 
-  before(time: bigint): bigint {
-    // A local time that occurs twice starts only one window. Searching from an earlier window finds the first
-    // occurrence, whereas InfluxDB takes the second if the range begins after it.
-    const from = time - this.#delay - (this.#hasOwnZone ? 0n : 2n * this.#interval);
-    const zone = this.#zoneAt(from);
-    const plain = this.#floor(from, zone);
-    const change = zone - this.#zoneAt(plain);
-    const start = (this.#isAbsorbed(change) ? plain + change : plain) + this.#delay;
-    return start <= time ? start : this.before(time - this.#interval);
+  around(time: bigint): readonly [bigint, bigint] {
+    // InfluxDB derives the first window from the start of the range alone, even just after a clock change.
+    if (this.#hasOwnZone && this.#startOf(time) <= time) return [this.#startOf(time), this.next(time)];
+    // Stepping from an earlier window gives the same boundaries wherever the range starts.
+    let start = this.#startOf(time - 2n * this.#interval);
+    for (let next = this.next(start); next <= time; next = this.next(start)) start = next;
+    return [start, this.next(start)];
   }
 
   next(boundary: bigint): bigint {
@@ -148,6 +145,13 @@ class ClockBoundaries implements Boundaries {
     const keepsGrid = (time: bigint) => (this.#zoneAt(time) - zone) % this.#interval === 0n;
     for (let time = from; time < to; time += this.#week) if (!keepsGrid(time)) return false;
     return keepsGrid(to);
+  }
+
+  #startOf(time: bigint): bigint {
+    const zone = this.#zoneAt(time - this.#delay);
+    const start = this.#floor(time - this.#delay, zone);
+    const change = zone - this.#zoneAt(start);
+    return (this.#isAbsorbed(change) ? start + change : start) + this.#delay;
   }
 
   #floor(time: bigint, zone: bigint): bigint {
@@ -180,5 +184,6 @@ function monthBoundaries(clock: GroupByClock, range: TimeRange, options: WindowO
     if (startOf(window) > time) return window - 1;
     return startOf(window + 1) <= time ? window + 1 : window;
   };
-  return { before: (time) => startOf(windowAt(time)), next: (boundary) => startOf(windowAt(boundary) + 1) };
+  const next = (time: bigint) => startOf(windowAt(time) + 1);
+  return { around: (time) => [startOf(windowAt(time)), next(time)], next };
 }
