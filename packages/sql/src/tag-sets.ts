@@ -3,10 +3,45 @@
  * the other. LIMIT and OFFSET apply to the rows of each set, and SLIMIT and SOFFSET to the sets. SQL has syntax only for
  * `keys`; the rest is for front ends that build the tree themselves.
  */
-export interface AlignByTags<Select> {
+export interface AlignByTags<Select, Expression> {
   readonly keys: readonly string[];
-  /** Queries with ALIGN BY TAGS, whose rows are read in place of the series of FROM. */
-  readonly sources?: readonly Select[];
+  readonly subqueries?: Subqueries<Select, Expression>;
+  readonly pick?: RowPick;
+  /** Without windows, an aggregate or a constant that becomes the time of each set's row. */
+  readonly rowTime?: Expression;
+  /** Which windows without points have a row. By default, all have. */
+  readonly emptyWindows?: "none" | "after the first point";
+  /** A plain row is kept even if all its computed values are null. */
+  readonly keepsNullRows?: true;
+  /** With descending rows, FILL and functions of preceding rows use the row before in the result, not in time. */
+  readonly followsRowOrder?: true;
+  readonly reversesSets?: true;
+  /** SLIMIT and SOFFSET also count the sets that have series but no rows. */
+  readonly countsEmptySets?: true;
+}
+
+/** Queries whose rows are read in place of the series of FROM. WHERE then only sets the range of the windows. */
+export interface Subqueries<Select, Expression> {
+  /** They have ALIGN BY TAGS, with keys that begin with those of the outer query. Their aliases name their columns. */
+  readonly selects: readonly Select[];
+  /** If true, rows of the same set and time become one row. Otherwise all rows are interleaved. */
+  readonly joins: boolean;
+  /** A condition on their columns and tags. */
+  readonly filter?: Expression;
+}
+
+/** Keeps only some of the plain rows in each window, or without windows in each set. */
+export interface RowPick {
+  /** The item that decides. Rows in which it is null are never kept. */
+  readonly item: number;
+  /** `distinct` keeps the first row with each value. Ties go to the earlier row, or else to the greater value. */
+  readonly by: "least" | "greatest" | "earliest" | "latest" | "percentile" | "distinct";
+  /** The number of rows to keep, or the percentile. */
+  readonly amount: number;
+  /** Only the best row of each combination of these items' values takes part. */
+  readonly per: readonly number[];
+  /** The kept rows get the time of their window, or without windows this time. Otherwise they keep their own. */
+  readonly time?: bigint;
 }
 
 /** A key that stands for the tag `device`. Without that tag, a device of the tree has its path as the value. */

@@ -28,6 +28,7 @@ import { rowsWithoutNull } from "../operators/without-null.ts";
 import { planOf } from "../plan/plan.ts";
 import { intersectRanges } from "../ranges.ts";
 import { checkFound, type Found, findSeries, missingNames } from "../series.ts";
+import { executeSets } from "../sets/execute.ts";
 import { operationFor } from "../wire/fragment.ts";
 import { withChosenSeries } from "./chosen-series.ts";
 import { withFirstPoint } from "./clock.ts";
@@ -84,6 +85,8 @@ async function start(
   const { cluster, options } = run;
   if (statement.kind === "explain") return await explain(run, statement, steps, runPlan);
   if (statement.kind !== "select") return await show(run, statement);
+  if (statement.alignByTags !== undefined)
+    return await executeSets(run, statement, options.traces === true ? steps : undefined);
   const chosen = await withFirstPoint(run, await withChosenSeries(run, statement), runPlan);
   const plan = planOf(chosen, cluster, options);
   const watch = options.traces === true ? (rows: Rows, step?: Step) => steps.watch(plan, rows, step) : undefined;

@@ -1,9 +1,11 @@
-import { type ExplainStatement, seriesIn } from "@ringtide/sql";
+import { type ExplainStatement, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type ColumnBatch, columnFromValues, DataType, type Value } from "@ringtide/tsfile";
 import type { ResultColumn, ResultSet } from "../api.ts";
 import type { Rows, RowsPlan, Step } from "../model.ts";
+import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { describeStep } from "../plan/describe.ts";
 import { planOf } from "../plan/plan.ts";
+import { selectSets } from "../sets/select-sets.ts";
 import { withChosenSeries } from "./chosen-series.ts";
 import { withFirstPoint } from "./clock.ts";
 import { type QueryRun, showResult } from "./reply.ts";
@@ -36,15 +38,12 @@ export async function explain(
   steps: WatchedSteps,
   runRows: RunRows,
 ): Promise<ResultSet> {
-  const chosen = await withChosenSeries(run, select);
-  const asked = await withFirstPoint(run, chosen, (first, plan) => runRows(first, plan, (rows) => rows));
-  const plan = planOf(asked, run.cluster, run.options);
-  const { batches } = await runRows(run, plan, (rows, step) => steps.watch(plan, rows, step));
+  const { batches, below: stepsBelow } = await watchedRows(run, select, steps, runRows);
   if (analyze) for await (const _ of batches) await run.pacer.pace();
   const { groups, series, bytes, blocks } = run.received;
   await run.close();
   const where = groups === 1 ? "a replica of 1 group" : `replicas of ${groups} groups`;
-  const below = plan.below.map((step): Line => [describeStep(step), where]);
+  const below = stepsBelow.map((step): Line => [describeStep(step), where]);
   const above = steps.figures.map(
     ({ name, rows, ms }): Line => [name, "this node", undefined, undefined, undefined, BigInt(rows), undefined, ms],
   );
@@ -58,6 +57,20 @@ export async function explain(
     analyze ? [...PLAN, ...FIGURES] : PLAN,
     lines.filter(([name]) => name !== undefined),
   );
+}
+
+async function watchedRows(
+  run: QueryRun,
+  select: SelectStatement,
+  steps: WatchedSteps,
+  runRows: RunRows,
+): Promise<Pick<RowsPlan, "below"> & Pick<Rows, "batches">> {
+  if (select.alignByTags !== undefined) return await selectSets(run, withoutWindowEnds(select), steps);
+  const chosen = await withChosenSeries(run, select);
+  const asked = await withFirstPoint(run, chosen, (first, plan) => runRows(first, plan, (rows) => rows));
+  const plan = planOf(asked, run.cluster, run.options);
+  const { batches } = await runRows(run, plan, (rows, step) => steps.watch(plan, rows, step));
+  return { batches, below: plan.below };
 }
 
 function table(columns: readonly ResultColumn[], lines: readonly Line[]): ResultSet {

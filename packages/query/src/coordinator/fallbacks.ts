@@ -18,7 +18,8 @@ export function executeWithFallbacks(
   cluster: QueryCluster,
   options: QueryOptions,
 ): Promise<QueryResult> {
-  if (statement.kind !== "select") return executeQuery(statement, cluster, options);
+  if (statement.kind !== "select" || statement.alignByTags !== undefined)
+    return executeQuery(statement, cluster, options);
   const selectsBelow = options.answers?.selectsBelow === true && !statement.alignByDevice;
   return selectsBelow ? withParentPaths(statement, cluster, options) : withAnyType(statement, cluster, options);
 }

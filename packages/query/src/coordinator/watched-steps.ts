@@ -16,10 +16,14 @@ export class WatchedSteps {
   /** Wraps the output of a step, or of the merge if `step` is undefined. Programs read the name `merge by …`. */
   watch({ merge }: RowsPlan, rows: Rows, step: Step | undefined): Rows {
     const merges = rows.devices === undefined ? `merge by ${merge}` : undefined;
-    const name = step === undefined ? merges : describeStep(step);
+    return { ...rows, batches: this.count(step === undefined ? merges : describeStep(step), rows.batches) };
+  }
+
+  /** Wraps the output of a step. One without a name is measured but not listed. */
+  count<Batch extends ColumnBatch>(name: string | undefined, batches: AsyncGenerator<Batch>): AsyncGenerator<Batch> {
     const one = new WatchedStep(name, this.#clock, this.#steps.at(-1));
     this.#steps.push(one);
-    return { ...rows, batches: one.count(rows.batches) };
+    return one.count(batches);
   }
 
   /** The statistics of all steps, except those that only arrange columns. */
@@ -47,7 +51,7 @@ class WatchedStep {
     return Math.round(Math.max(0, this.totalMs - (this.#before?.totalMs ?? 0)) * 1000) / 1000;
   }
 
-  async *count(batches: AsyncGenerator<ColumnBatch>): AsyncGenerator<ColumnBatch> {
+  async *count<Batch extends ColumnBatch>(batches: AsyncGenerator<Batch>): AsyncGenerator<Batch> {
     try {
       for (;;) {
         const beganMs = this.#clock.monotonicMs();

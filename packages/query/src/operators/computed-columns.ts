@@ -7,7 +7,7 @@ import { type ChoiceCall, columnsIn, withoutChoices } from "../expressions/choic
 import { combinationsOf, countCombinations } from "../expressions/combinations.ts";
 import { type NameStyle, nameOf } from "../expressions/name.ts";
 import { programOf } from "../expressions/program.ts";
-import type { ComputedItem, RowColumn } from "../model.ts";
+import type { ComputedItem, RowColumn, Source } from "../model.ts";
 import { COLUMN_BYTES } from "../series.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { checkAlias } from "./columns.ts";
@@ -29,7 +29,7 @@ export interface ComputedColumns {
 export async function columnsOfItems(
   columns: readonly RowColumn[],
   items: readonly ComputedItem[],
-  { budget, pacer, source }: AskedRun,
+  { budget, pacer, source }: Pick<AskedRun, "budget" | "pacer"> & { readonly source: Pick<Source, "answers"> },
 ): Promise<ComputedColumns> {
   const read = columns.map((column, at): ReadColumn => ({ ...column, at }));
   const ofItems = Map.groupBy(read, ({ item }) => item);

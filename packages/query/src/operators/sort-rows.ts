@@ -57,6 +57,7 @@ export async function* sortRows(
     if (end !== undefined) near.endAt(end);
   }
   yield* firstRows(held, keys, Math.min(rows, mostRows), pacer);
+  budget.release(bytes);
 }
 
 /** Prefilters the rows that may be within the limit. Most batches have few or none. */

@@ -16,7 +16,7 @@ export function withoutWindowEnds(statement: SelectStatement): SelectStatement {
 }
 
 /** Adds the last timestamp of each time window wherever SELECT has `__endTime`. */
-export function addWindowEnds(rows: Rows, { items }: SelectStatement, { windows }: Source): Rows {
+export function addWindowEnds(rows: Rows, { items }: SelectStatement, { windows }: Pick<Source, "windows">): Rows {
   if (windows === undefined || rows.foundNothing === true || !items.some(isWindowEnd)) return rows;
   const places = [...rows.columns.keys()];
   const placesOf = (item: number) => places.filter((at) => rows.columns[at]?.item === item);
@@ -40,7 +40,7 @@ async function* withEnds(
   for await (const batch of batches) {
     const ends = endsOf(batch, grid);
     const columns = order.map((one) => (typeof one === "number" ? (batch.columns[one] as Column) : ends));
-    yield { rows: batch.rows, times: batch.times, columns };
+    yield { ...batch, columns };
   }
 }
 

@@ -159,3 +159,10 @@ export function firstWhere(from: number, to: number, test: (window: number) => b
   }
   return low;
 }
+
+/** True if the windows neither overlap nor leave gaps. */
+export function areAdjacent(grid: WindowGrid): boolean {
+  for (let window = 1; window < grid.count; window++)
+    if (grid.first(window) !== grid.last(window - 1) + 1n) return false;
+  return true;
+}

@@ -1,0 +1,167 @@
+import { RingtideError } from "@ringtide/common";
+import { type Column, columnAt, concatBatches, isPresent, setBit, sliceBatch } from "@ringtide/tsfile";
+import type { AnswerStyle } from "../api.ts";
+import type { QueryPacer } from "../budget.ts";
+import type { Program } from "../expressions/bound.ts";
+import type { ChoiceCall } from "../expressions/choice-calls.ts";
+import { joinsRows } from "../expressions/operands.ts";
+import { runAll } from "../expressions/run.ts";
+import { NEIGHBOUR_FUNCTIONS, type NeighbourFunctionName } from "../functions/neighbour-functions.ts";
+import type { Alongside } from "../functions/neighbours/neighbours.ts";
+import { timeColumn } from "../functions/times.ts";
+import type { ComputeStep } from "../model.ts";
+import { columnsOfItems } from "../operators/computed-columns.ts";
+import { checkCondition, conditionsMask } from "../operators/expression-filter.ts";
+import { rowsWithValues } from "../operators/filter.ts";
+import { rowsPerBatch } from "../operators/merge.ts";
+import { Parts } from "../operators/parts.ts";
+import { keepSetRows, SetList, type SetRun, startOf } from "./each-set.ts";
+import type { SetBatch, SetRows, TagSet } from "./set-batch.ts";
+
+export interface ComputeOptions extends SetRun {
+  readonly answers: AnswerStyle;
+  /** The items of the input that are tags. A value computed only from them does not keep a row. */
+  readonly tagItems: ReadonlySet<number>;
+  /** True if the rows descend in time. */
+  readonly descending: boolean;
+}
+
+/** Like `computeColumns`, for batches with many sets. Functions of preceding rows start anew in each set. */
+export async function computeSets(rows: SetRows, step: ComputeStep, options: ComputeOptions): Promise<SetRows> {
+  const { budget, pacer, answers, tagItems } = options;
+  const { computed, calls } = await columnsOfItems(rows.columns, step.items, { budget, pacer, source: { answers } });
+  const { results = [], conditions = [] } = Object.groupBy(computed, ({ column }) =>
+    column.item === step.condition ? "conditions" : "results",
+  );
+  for (const { column } of conditions) checkCondition(column, step.isWhere === true ? "WHERE" : "HAVING");
+  const tests = conditions.map(({ program }) => program);
+  const judgesLast = step.items.some(({ expression }, item) => item === step.condition && joinsRows(expression));
+  let batches = inParts(rows.batches, rowsPerBatch(rows.columns.length + computed.length + calls.length));
+  if (tests.length > 0 && !judgesLast) batches = rowsWhere(batches, tests, pacer);
+  for (const call of calls) batches = withCall(batches, call, options);
+  if (judgesLast) batches = rowsWhere(batches, tests, pacer);
+  const valued = results.flatMap(({ column: { isHidden, operands = [] } }, at) =>
+    isHidden === true || operands.every(({ item }) => tagItems.has(item)) ? [] : [at],
+  );
+  const programs = results.map(({ program }) => program);
+  return {
+    columns: results.map(({ column }) => column),
+    batches: computedRows(batches, programs, step.needsValue ? valued : undefined, pacer),
+  };
+}
+
+/** Splits batches, because a statement may compute many more columns than it reads. */
+async function* inParts(batches: AsyncIterable<SetBatch>, mostRows: number): AsyncGenerator<SetBatch> {
+  for await (const batch of batches) {
+    for (let from = 0, at = 0; from < batch.rows; from += mostRows) {
+      const to = Math.min(batch.rows, from + mostRows);
+      const list = new SetList();
+      for (; (batch.ends[at] as number) < to; at++)
+        list.add(batch.sets[at] as TagSet, (batch.ends[at] as number) - from);
+      list.add(batch.sets[at] as TagSet, to - from);
+      yield list.of(sliceBatch(batch, from, to));
+    }
+  }
+}
+
+async function* rowsWhere(
+  batches: AsyncIterable<SetBatch>,
+  conditions: readonly Program[],
+  pacer: QueryPacer,
+): AsyncGenerator<SetBatch> {
+  const judge = conditionsMask("and", conditions);
+  const parts = new Parts(pacer);
+  for await (const batch of batches) {
+    const kept = keepSetRows(batch, await parts.mask(batch, judge));
+    if (kept.rows > 0) yield kept;
+  }
+}
+
+/** With `valued`, keeps only the rows in which one of these columns has a value. */
+async function* computedRows(
+  batches: AsyncIterable<SetBatch>,
+  programs: readonly Program[],
+  valued: readonly number[] | undefined,
+  pacer: QueryPacer,
+): AsyncGenerator<SetBatch> {
+  const runs = programs.map((program) => program.begin());
+  const parts = new Parts(pacer);
+  for await (const batch of batches) {
+    const all = { ...batch, columns: await parts.columns(batch, (part) => runAll(runs, part)) };
+    const kept = valued === undefined ? all : keepSetRows(all, rowsWithValues(all, valued));
+    if (kept.rows > 0) yield kept;
+  }
+}
+
+/** These would divide by zero, or subtract the values of different devices, if a time repeated. */
+const ONE_ROW_PER_TIME: ReadonlySet<string> = new Set([
+  "derivative",
+  "non_negative_derivative",
+  "difference",
+  "non_negative_difference",
+  "diff",
+]);
+
+/** Appends the column of a function of preceding rows. */
+function withCall(
+  batches: AsyncIterable<SetBatch>,
+  { function: name, parameters, input }: ChoiceCall,
+  { pacer, descending }: ComputeOptions,
+): AsyncGenerator<SetBatch> {
+  if (!(name in NEIGHBOUR_FUNCTIONS))
+    throw new RingtideError("UNSUPPORTED", `ALIGN BY TAGS does not support ${name}: use ALIGN BY DEVICE`);
+  const runs = [input.begin()];
+  const parts = new Parts(pacer);
+  const firsts = ONE_ROW_PER_TIME.has(name) ? new FirstOfEachTime() : undefined;
+  let current: { readonly set: TagSet; readonly compute: Alongside } | undefined;
+  async function* appended(): AsyncGenerator<SetBatch> {
+    for await (const batch of batches) {
+      const [values] = (await parts.columns(batch, (part) => runAll(runs, part))) as [Column];
+      const inputs = {
+        rows: batch.rows,
+        times: undefined,
+        columns: [firsts?.of(batch, values) ?? values, timesInRowOrder(batch, descending)],
+      };
+      const made = [];
+      for (const [at, set] of batch.sets.entries()) {
+        if (pacer.isDue) await pacer.pace();
+        if (current?.set !== set)
+          current = { set, compute: NEIGHBOUR_FUNCTIONS[name as NeighbourFunctionName](parameters) };
+        const own = sliceBatch(inputs, startOf(batch, at), batch.ends[at] as number);
+        made.push({ ...own, columns: [current.compute(columnAt(own, 0), () => columnAt(own, 1))] });
+      }
+      yield { ...batch, columns: [...batch.columns, columnAt(concatBatches(made), 0)] };
+    }
+  }
+  return appended();
+}
+
+/** The functions expect ascending times, so descending ones are mirrored. */
+function timesInRowOrder(batch: SetBatch, descending: boolean): Column {
+  const times = timeColumn(batch);
+  if (descending) (times.values as BigInt64Array).set((times.values as BigInt64Array).map((time) => ~time));
+  return times;
+}
+
+/** Sets a value to null if an earlier one of its set has the same time. */
+class FirstOfEachTime {
+  #set: TagSet | undefined;
+  #base: bigint | undefined;
+  #offset = Number.NaN;
+
+  of({ rows, times, sets, ends }: SetBatch, column: Column): Column {
+    const present = new Uint8Array((rows + 7) >>> 3);
+    let repeats = false;
+    if (times.base !== this.#base) [this.#base, this.#offset] = [times.base, Number.NaN];
+    for (let at = 0, row = 0; at < sets.length; at++) {
+      if (sets[at] !== this.#set) [this.#set, this.#offset] = [sets[at], Number.NaN];
+      for (const end = ends[at] as number; row < end; row++) {
+        if (!isPresent(column, row)) continue;
+        if (times.offsets[row] === this.#offset) repeats = true;
+        else setBit(present, row);
+        this.#offset = times.offsets[row] as number;
+      }
+    }
+    return repeats ? { ...column, present } : column;
+  }
+}

@@ -1,0 +1,62 @@
+import type { SelectStatement } from "@ringtide/sql";
+import { type ColumnBatch, DataType, typedAs } from "@ringtide/tsfile";
+import type { QueryResult, ResultSet } from "../api.ts";
+import { projectColumns } from "../columns.ts";
+import { closingBatches, type QueryRun } from "../coordinator/reply.ts";
+import type { WatchedSteps } from "../coordinator/watched-steps.ts";
+import type { RowColumn } from "../model.ts";
+import { addWindowEnds, withoutWindowEnds } from "../operators/window-ends.ts";
+import { selectSets } from "./select-sets.ts";
+import type { SetRows } from "./set-batch.ts";
+import { tagColumn } from "./subqueries.ts";
+
+/** Runs a SELECT with ALIGN BY TAGS. With `watched`, its steps are measured. */
+export async function executeSets(
+  run: QueryRun,
+  statement: SelectStatement,
+  watched: WatchedSteps | undefined,
+): Promise<ResultSet & Pick<QueryResult, "sources">> {
+  const { isAggregated, windows, ...selected } = await selectSets(run, withoutWindowEnds(statement), watched);
+  const rows = addWindowEnds(selected, statement, { windows }) as SetRows;
+  const { takesSets = false } = run.options;
+  const keys = takesSets ? [] : (statement.alignByTags?.keys ?? []);
+  const places = rows.columns.flatMap(({ isHidden }, at) => (isHidden === true ? [] : [at]));
+  const shown = places.map((at) => rows.columns[at] as RowColumn);
+  const hasTime = !isAggregated || windows !== undefined || statement.alignByTags?.rowTime !== undefined;
+  async function* batches(): AsyncGenerator<ColumnBatch> {
+    for await (const batch of rows.batches) {
+      const { columns } = projectColumns(batch, places);
+      if (takesSets) yield { ...batch, columns };
+      else {
+        const tags = keys.map((_, key) => tagColumn(batch, key));
+        yield { rows: batch.rows, times: hasTime ? batch.times : undefined, columns: [...tags, ...columns] };
+      }
+    }
+  }
+  const columns = shown.map((column) => ({ name: column.name, ...typedAs(column.type) }));
+  const sourced = shown.map((column) => ({
+    ...{ name: column.name, ...typedAs(column.type) },
+    series: measurementOf(column),
+    isMissing: column.isMissing === true,
+  }));
+  return {
+    columns: [...keys.map((name) => ({ name, ...typedAs(DataType.TEXT) })), ...columns],
+    hasTime,
+    descending: statement.descending,
+    timesOrdered: false,
+    operation: operationOf(isAggregated, windows !== undefined, statement.fill.length > 0),
+    batches: closingBatches(run, batches()),
+    sources: () => ({ columns: sourced, devices: undefined, series: [] }),
+  };
+}
+
+/** Returns the first measurement that a column is computed from. */
+function measurementOf(column: Pick<RowColumn, "key" | "operands">): string {
+  const [first] = column.operands ?? [];
+  return first === undefined ? column.key : measurementOf(first);
+}
+
+function operationOf(isAggregated: boolean, hasWindows: boolean, isFilled: boolean): ResultSet["operation"] {
+  if (hasWindows) return isFilled ? "GROUP_BY_FILL" : "GROUPBYTIME";
+  return isAggregated ? "AGGREGATION" : isFilled ? "FILL" : "QUERY";
+}

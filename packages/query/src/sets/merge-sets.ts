@@ -1,0 +1,129 @@
+import {
+  type Column,
+  columnAt,
+  concatBatches,
+  emptyColumn,
+  type SeriesType,
+  sliceBatch,
+  takeRows,
+} from "@ringtide/tsfile";
+import { spreadColumn } from "../columns.ts";
+import { rowsPerBatch } from "../operators/merge.ts";
+import { SetList, type SetRun } from "./each-set.ts";
+import type { SetBatch, TagSet } from "./set-batch.ts";
+
+export interface MergedSource {
+  readonly batches: AsyncGenerator<SetBatch>;
+  /** For each column of the result, the source's column, or undefined if it has none. */
+  readonly places: readonly (number | undefined)[];
+}
+
+export interface MergeOptions {
+  readonly types: readonly SeriesType[];
+  /** If true, rows of different sources with the same set and time become one, and each column has one source. */
+  readonly joins: boolean;
+  readonly descending: boolean;
+  readonly reversesSets: boolean;
+}
+
+/** A source with its next row, and the places in the result of the rows before that. */
+interface Cursor extends MergedSource {
+  batch: SetBatch;
+  row: number;
+  at: number;
+  targets: number[];
+}
+
+/** Merges sources whose rows are all in the same order of sets and times. */
+export async function* mergeSets(
+  sources: readonly MergedSource[],
+  options: MergeOptions,
+  { pacer }: SetRun,
+): AsyncGenerator<SetBatch> {
+  const refilled = async (source: MergedSource): Promise<Cursor[]> => {
+    const next = await source.batches.next();
+    return next.done === true ? [] : [{ ...source, batch: next.value, row: 0, at: 0, targets: [] }];
+  };
+  try {
+    let cursors: Cursor[] = [];
+    for (const source of sources) cursors.push(...(await refilled(source)));
+    while (cursors.length > 0) {
+      if (pacer.isDue) await pacer.pace();
+      yield nextBatch(cursors, options);
+      const all = cursors;
+      cursors = [];
+      for (const cursor of all) cursors.push(...(cursor.row < cursor.batch.rows ? [cursor] : await refilled(cursor)));
+    }
+  } finally {
+    for (const { batches } of sources) await batches.return(undefined);
+  }
+}
+
+function compare(a: Cursor, b: Cursor, { descending, reversesSets }: MergeOptions): number {
+  const [setA, setB] = [a.batch.sets[a.at] as TagSet, b.batch.sets[b.at] as TagSet];
+  if (setA !== setB) return setA < setB === reversesSets ? 1 : -1;
+  const [timesA, timesB] = [a.batch.times, b.batch.times];
+  const order =
+    timesA.base === timesB.base
+      ? (timesA.offsets[a.row] as number) - (timesB.offsets[b.row] as number)
+      : Number(timesA.base - timesB.base);
+  return descending ? -order : order;
+}
+
+/** Takes rows until the batch of one source ends, or the era changes. */
+function nextBatch(cursors: readonly Cursor[], options: MergeOptions): SetBatch {
+  const list = new SetList();
+  const offsets: number[] = [];
+  const most = rowsPerBatch(Math.max(options.types.length, cursors.length));
+  let base: bigint | undefined;
+  for (let isOver = false; !isOver && offsets.length < most; ) {
+    let first = cursors[0] as Cursor;
+    for (const cursor of cursors) if (compare(cursor, first, options) < 0) first = cursor;
+    const { batch, row, at } = first;
+    if (batch.times.base !== (base ?? batch.times.base)) break;
+    base = batch.times.base;
+    for (const cursor of options.joins ? cursors.filter((one) => compare(one, first, options) === 0) : [first]) {
+      cursor.targets.push(offsets.length);
+      if (++cursor.row === cursor.batch.ends[cursor.at]) cursor.at++;
+      isOver ||= cursor.row === cursor.batch.rows;
+    }
+    list.add(batch.sets[at] as TagSet, offsets.push(batch.times.offsets[row] as number));
+  }
+  const parts = cursors.map(({ batch, row, targets, places }) => ({
+    taken: sliceBatch(batch, row - targets.length, row),
+    targets: Int32Array.from(targets.splice(0)),
+    places,
+  }));
+  const rows = offsets.length;
+  const columns = options.joins ? joined(parts, options.types, rows) : interleaved(parts, options.types, rows);
+  return list.of({ rows, times: { base: base ?? 0n, offsets: Float64Array.from(offsets) }, columns });
+}
+
+/** The rows that a source gives to a batch. */
+interface Part extends Pick<MergedSource, "places"> {
+  readonly taken: ReturnType<typeof sliceBatch>;
+  readonly targets: Int32Array;
+}
+
+function joined(parts: readonly Part[], types: readonly SeriesType[], rows: number): readonly Column[] {
+  return types.map((type, at) => {
+    const part = parts.find(({ places }) => places[at] !== undefined);
+    if (part === undefined) return emptyColumn(type, rows);
+    return spreadColumn(columnAt(part.taken, part.places[at] as number), part.targets, rows);
+  });
+}
+
+function interleaved(parts: readonly Part[], types: readonly SeriesType[], rows: number): readonly Column[] {
+  const order = new Uint32Array(rows);
+  let next = 0;
+  for (const { targets } of parts) for (const target of targets) order[target] = next++;
+  const alike = parts.map(({ taken, places }) => ({
+    rows: taken.rows,
+    times: undefined,
+    columns: types.map((type, at) => {
+      const place = places[at];
+      return place === undefined ? emptyColumn(type, taken.rows) : columnAt(taken, place);
+    }),
+  }));
+  return takeRows(concatBatches(alike), order).columns;
+}
