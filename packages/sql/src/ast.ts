@@ -193,7 +193,7 @@ export interface SelectStatement {
   readonly having?: Expression;
   readonly fill: readonly FillItem[];
   readonly alignByDevice: boolean;
-  readonly alignByTags?: AlignByTags<SelectStatement>;
+  readonly alignByTags?: AlignByTags<SelectStatement, Expression>;
   readonly withoutNull?: WithoutNull;
   readonly orderBy?: readonly OrderItem[];
   /** SLIMIT and SOFFSET, which limit the columns of the result. */

@@ -1,6 +1,6 @@
 import { type Column, type ColumnBatch, columnAt, columnFromValues } from "@ringtide/tsfile";
 import { type CollectedCall, type Collector, collectorOf } from "../functions/collectors.ts";
-import type { WindowGrid } from "./window-grid.ts";
+import { areAdjacent } from "./window-grid.ts";
 import type { WindowChunk, WindowValues } from "./windows.ts";
 
 /** Computes a multi-column aggregate in the windows of a chunk. */
@@ -63,11 +63,4 @@ export class CollectedWindows implements WindowValues {
     });
     return columnFromValues(type, values, allocate);
   }
-}
-
-/** True if the windows neither overlap nor leave gaps. */
-function areAdjacent(grid: WindowGrid): boolean {
-  for (let window = 1; window < grid.count; window++)
-    if (grid.first(window) !== grid.last(window - 1) + 1n) return false;
-  return true;
 }

@@ -44,8 +44,8 @@ function isFull(path: string): boolean {
 /** Returns the series patterns that a SELECT reads in any of its clauses. */
 export function readPaths(statement: SelectStatement): readonly string[] {
   const { items, from, where, groupByRows, having, withoutNull, orderBy = [] } = statement;
-  if (statement.alignByTags?.sources !== undefined)
-    return [...new Set(statement.alignByTags.sources.flatMap(readPaths))];
+  const subqueries = statement.alignByTags?.subqueries?.selects;
+  if (subqueries !== undefined) return [...new Set(subqueries.flatMap(readPaths))];
   const isAlias = (expression: Expression) =>
     expression.kind === "series" && items.some(({ alias }) => alias === expression.path.text);
   const named = [...(withoutNull?.columns ?? []), ...orderBy].map(({ expression }) => expression);
