@@ -19,6 +19,7 @@ export { batchBytes, constantText } from "./columns.ts";
 export { executeWithFallbacks as executeQuery } from "./coordinator/fallbacks.ts";
 export { findNamedSeries } from "./coordinator/named-series.ts";
 export { NO_SERIES } from "./coordinator/notes.ts";
+export { compileRegexp } from "./functions/rows/regexp.ts";
 export { valuesOfListed } from "./operators/listed-rows.ts";
 export { readPaths } from "./plan/select.ts";
 export { windowsOf } from "./plan/windows.ts";

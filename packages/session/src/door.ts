@@ -61,7 +61,7 @@ export interface Caller {
 }
 
 /** The protocols that metrics and `doctor` report on. `line` is line protocol over HTTP, `rest` is IoTDB's REST API. */
-export type Protocol = "sql" | "rest" | "line" | "mqtt";
+export type Protocol = "sql" | "rest" | "line" | "mqtt" | "influxql";
 
 /** Why a protocol changed or skipped input that it did not refuse. */
 export type Adjustment =

@@ -27,4 +27,5 @@ export type { StatementResult, Told } from "./requests.ts";
 export { SessionService } from "./service.ts";
 export type { OpenRequest, Session } from "./session.ts";
 export type { SharedWrite } from "./shared-sessions.ts";
+export type { ListedStatement } from "./upkeep/running-queries.ts";
 export { writtenRows } from "./writes.ts";

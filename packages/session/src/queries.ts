@@ -297,7 +297,8 @@ export class Queries {
     const { deadline } = time;
     const onGone = () => abort.abort(new RingtideError("QUERY_CANCELLED", "the client disconnected"));
     request.signal.addEventListener("abort", onGone, { once: true });
-    const end = this.running.begin(now, request.sql, abort, () => rows?.heldBytes() ?? 0);
+    const heldBytes = () => rows?.heldBytes() ?? 0;
+    const end = request.partOf?.addQuery(heldBytes) ?? this.running.begin(now, request.sql, abort, heldBytes);
     let place: QueryPlace | undefined;
     let rows: QueryResult | undefined;
     const places = new ReadPlaces();

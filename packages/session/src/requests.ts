@@ -2,6 +2,7 @@ import type { Consistency, ExpiredRows, Served } from "@ringtide/cluster";
 import type { NodeId } from "@ringtide/common";
 import type { QueryResult, ResultSet } from "@ringtide/query";
 import type { Fallback } from "./read-places.ts";
+import type { ListedStatement } from "./upkeep/running-queries.ts";
 
 /** A request's number in its session, so that a retry takes effect only once. Callers that never retry omit it. */
 export interface Numbering {
@@ -25,6 +26,8 @@ export interface StatementRequest {
   readonly mixesDevices?: boolean;
   /** See `QueryOptions`. */
   readonly takesSets?: boolean;
+  /** Set if the query is listed as part of this statement. */
+  readonly partOf?: ListedStatement;
   /** Aborted when the client disconnects, which ends a query. */
   readonly signal: AbortSignal;
 }

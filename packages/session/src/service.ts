@@ -26,6 +26,7 @@ import { type Executors, execute } from "./statements.ts";
 import { StorageGroupStatements } from "./storage-groups.ts";
 import { TemplateChanges } from "./templates/changes.ts";
 import { existingSeries } from "./templates/search.ts";
+import type { ListedStatement } from "./upkeep/running-queries.ts";
 import { Writes } from "./writes.ts";
 
 const SWEEP_MS = 10_000;
@@ -205,6 +206,11 @@ export class SessionService {
     // Yield if necessary: checking the many paths of a long statement takes time.
     await pacer.pace();
     return execute(statement, { ...this.#executors, session, request, now });
+  }
+
+  /** Lists a statement that runs as several queries in SHOW QUERIES. KILL QUERY aborts `abort`. */
+  list(sql: string, abort: AbortController): ListedStatement {
+    return this.#executors.queries.running.beginStatement(this.#options.cluster.time.nowTicks(), sql, abort);
   }
 
   insert(session: Session, numbering: Numbering | undefined, rows: Encoded, isAligned = false) {

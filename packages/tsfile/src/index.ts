@@ -91,4 +91,4 @@ export {
   MAX_BLOCK_ROWS,
   MAX_INSERT_DECODED_BYTES,
 } from "./types.ts";
-export { valueNumber, valueText, valueTexts } from "./value-texts.ts";
+export { valueNumber, valueText, valueTexts, writeDigits, writeNumber } from "./value-texts.ts";

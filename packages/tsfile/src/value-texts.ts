@@ -63,7 +63,7 @@ const [MINUS, POINT, ZERO] = [0x2d, 0x2e, 0x30];
  * Formats a number into `bytes` and returns the end offset. Most measurements have few digits and are written without
  * creating a string: at most one decimal of up to 15 digits maps to a given DOUBLE, so that is its shortest text.
  */
-function writeNumber(bytes: Uint8Array, start: number, type: SeriesType, number: number): number {
+export function writeNumber(bytes: Uint8Array, start: number, type: SeriesType, number: number): number {
   const isWhole = type === DataType.INT32 || type === DataType.INT64 || type === SeriesType.TIMESTAMP;
   const size = type === DataType.FLOAT ? shortFloat(Math.abs(number)) : Math.abs(number);
   const millionths = Math.round(size * MILLION);
@@ -94,7 +94,8 @@ function shortFloat(size: number): number {
   return size < MILLION && Math.fround(decimal) === size ? decimal : Number.NaN;
 }
 
-function writeDigits(bytes: Uint8Array, start: number, number: number, digits: number): number {
+/** Writes a number below 2^31 with exactly this many digits, and returns the end offset. */
+export function writeDigits(bytes: Uint8Array, start: number, number: number, digits: number): number {
   for (let at = start + digits - 1, left = number; at >= start; at--) {
     const rest = (left / 10) | 0;
     bytes[at] = ZERO + left - rest * 10;

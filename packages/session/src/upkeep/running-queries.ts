@@ -14,6 +14,13 @@ interface RunningQuery {
   readonly heldBytes: () => number;
 }
 
+/** A statement that a listener runs as several queries. It is listed once, so that one KILL QUERY ends all of it. */
+export interface ListedStatement {
+  /** Counts the memory of one of its queries. Returns the function that ends this. */
+  addQuery(heldBytes: () => number): () => void;
+  end(): void;
+}
+
 /** Statements, which may have 1 MiB, are truncated to this length for other nodes. */
 const MAX_TOLD_LENGTH = 4096;
 
@@ -35,6 +42,17 @@ export class RunningQueries {
     this.#queries.set(id, { id, since, sql, abort, heldBytes });
     return () => {
       this.#queries.delete(id);
+    };
+  }
+
+  beginStatement(since: bigint, sql: string, abort: AbortController): ListedStatement {
+    const queries = new Set<() => number>();
+    return {
+      addQuery: (heldBytes) => {
+        queries.add(heldBytes);
+        return () => void queries.delete(heldBytes);
+      },
+      end: this.begin(since, sql, abort, () => queries.values().reduce((sum, heldBytes) => sum + heldBytes(), 0)),
     };
   }
 

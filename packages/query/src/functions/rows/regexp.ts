@@ -18,7 +18,7 @@ export const stringMatches: Preparation = (_, parameters) => matching(parameters
 const STRETCH_STEPS = 1 << 15;
 
 function matching(text: string, wanted: "part" | "all"): Computation {
-  const pattern = compile(text);
+  const pattern = compileRegexp(text);
   const word = utf8Bytes(wordIn(pattern.re2().prefilter));
   const stretch = Math.ceil(STRETCH_STEPS / pattern.programSize());
   return withPauses(function* ([column]) {
@@ -44,7 +44,8 @@ function matching(text: string, wanted: "part" | "all"): Computation {
 /** Bounds the matching time, because each character may take one step per instruction. */
 const MAX_INSTRUCTIONS = 1_000;
 
-function compile(text: string): RE2JS {
+/** Throws SQL_SEMANTIC if the pattern is invalid or exceeds a limit. */
+export function compileRegexp(text: string): RE2JS {
   if (text.length > MAX_PATTERN_CHARACTERS) throw refusal(text, `has more than ${MAX_PATTERN_CHARACTERS} characters`);
   let pattern: RE2JS;
   try {
