@@ -1,6 +1,7 @@
 export { isSameMachine } from "./access.ts";
 export { BodyBudget } from "./body-budget.ts";
 export { credentialsOf } from "./credentials.ts";
+export { INFLUX_HEADERS, INFLUX_VERSION, influxResponse } from "./influx.ts";
 export { JsonShape, whyNotJson } from "./json.ts";
 export { textResponse } from "./response.ts";
 export type { HttpRequest, HttpResponse, Method, PublicRoute, Route, UserRoute } from "./route.ts";

@@ -125,9 +125,17 @@ export interface Show extends Limits {
   readonly place: Place;
 }
 
+export interface CreateDatabase {
+  readonly kind: "createDatabase";
+  readonly name: string;
+  /** The name after WITH NAME, or empty. */
+  readonly policy: string;
+  readonly place: Place;
+}
+
 export type Statement =
   | Select
   | Show
-  | { readonly kind: "createDatabase"; readonly name: string; readonly place: Place }
+  | CreateDatabase
   /** A statement of InfluxQL that Ringtide does not run. The message names it, and says what to use instead. */
   | { readonly kind: "refused"; readonly message: string; readonly place: Place };

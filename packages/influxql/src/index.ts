@@ -1,1 +1,1 @@
-export type { Statement } from "./ast.ts";
+export { influxqlRoutes } from "./http/routes.ts";

@@ -1,21 +1,19 @@
 import { RingtideError } from "@ringtide/common";
-import type { HttpRequest, HttpResponse, PublicRoute, Route } from "@ringtide/http";
+import {
+  type HttpRequest,
+  type HttpResponse,
+  INFLUX_HEADERS,
+  INFLUX_VERSION,
+  influxResponse,
+  type PublicRoute,
+  type Route,
+} from "@ringtide/http";
 import type { Caller, DoorHost } from "@ringtide/session";
 import { BatchWriter } from "../rows/batch-writer.ts";
 import { BodyWrite, describe, type LineParts, type Report } from "./body.ts";
 import { ExportFile } from "./export-file.ts";
-import {
-  type ErrorForm,
-  failure,
-  INFLUX_HEADERS,
-  INFLUX_VERSION,
-  jsonResponse,
-  V1_ERROR,
-  V2_ERROR,
-  V3_ERROR,
-} from "./forms.ts";
+import { type ErrorForm, failure, V1_ERROR, V2_ERROR, V3_ERROR } from "./forms.ts";
 import { NameCache } from "./name-cache.ts";
-import { queryRoute } from "./query.ts";
 import type { TimeUnit } from "./times.ts";
 
 /** One version of InfluxDB's write API. */
@@ -59,10 +57,10 @@ const UNITS = new Map<string, TimeUnit>([
   ["second", "s"],
 ]);
 
-/** Returns the routes that write line protocol, and `/query`. */
+/** Returns the routes that write line protocol. */
 export function lineRoutes(host: DoorHost): readonly Route<Caller>[] {
   const parts: LineParts = { host, cache: new NameCache(), writer: new BatchWriter(host, "line") };
-  const writes = APIS.map(
+  return APIS.map(
     (api): Route<Caller> => ({
       path: api.path,
       methods: ["POST"],
@@ -71,7 +69,6 @@ export function lineRoutes(host: DoorHost): readonly Route<Caller>[] {
       errorResponse: (error, status) => failure(host, api.error, error, status),
     }),
   );
-  return [...writes, queryRoute(host)];
 }
 
 async function write(parts: LineParts, api: Api, request: HttpRequest, caller: Caller): Promise<HttpResponse> {
@@ -96,7 +93,7 @@ async function write(parts: LineParts, api: Api, request: HttpRequest, caller: C
   const status = isForbidden ? 403 : 400;
   const lines = report.first.map(describe).join("\n");
   const message = `${isForbidden ? "forbidden" : "partial write"}: ${summaryOf(report)}: ${lines} dropped=${report.badLines}`;
-  return jsonResponse(status, api.partial?.(report) ?? api.error(message, status), message);
+  return influxResponse(status, api.partial?.(report) ?? api.error(message, status), message);
 }
 
 function summaryOf({ badLines, first, points }: Report): string {
@@ -118,15 +115,15 @@ export function influxProbes(host: DoorHost): readonly Route<Caller>[] {
       host.serving();
       return respond(request);
     },
-    errorResponse: ({ message }, status) => jsonResponse(status, health("fail", message)),
+    errorResponse: ({ message }, status) => influxResponse(status, health("fail", message)),
   });
   return [
     probe("/ping", ({ query }) =>
       ["", "0", "false"].includes(query.get("verbose") ?? "")
         ? { status: 204, headers: INFLUX_HEADERS }
-        : jsonResponse(200, { version: INFLUX_VERSION }),
+        : influxResponse(200, { version: INFLUX_VERSION }),
     ),
-    probe("/health", () => jsonResponse(200, health("pass", "ready for queries and writes"))),
+    probe("/health", () => influxResponse(200, health("pass", "ready for queries and writes"))),
   ];
 }
 

@@ -1,5 +1,6 @@
-import { type PublicRoute, type Route, textResponse } from "@ringtide/http";
-import { INFLUX_HEADERS, influxProbes, lineRoutes } from "@ringtide/ingest";
+import { INFLUX_HEADERS, type PublicRoute, type Route, textResponse } from "@ringtide/http";
+import { influxqlRoutes } from "@ringtide/influxql";
+import { influxProbes, lineRoutes } from "@ringtide/ingest";
 import { restRoutes } from "@ringtide/iotdb";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { Pages } from "../../monitoring/pages.ts";
@@ -9,7 +10,7 @@ type Routes = readonly Route<Caller>[];
 
 /** Returns the routes that both HTTP ports serve. */
 function dataRoutes(host: DoorHost): Routes {
-  return [...sqlRoutes(host), ...restRoutes(host), ...lineRoutes(host)];
+  return [...sqlRoutes(host), ...restRoutes(host), ...lineRoutes(host), ...influxqlRoutes(host)];
 }
 
 export function httpPortRoutes(host: DoorHost, pages: Pages): Routes {

@@ -1,0 +1,148 @@
+import { requireFeature } from "@ringtide/cluster";
+import { asRingtideError, Pacer, RingtideError } from "@ringtide/common";
+import { statusOf } from "@ringtide/http";
+import type { Caller, DoorHost } from "@ringtide/session";
+import type { Select, Show, Statement } from "../ast.ts";
+import type { Context } from "../context.ts";
+import type { NamesCache } from "../names/index.ts";
+import { runSelect } from "../select/run.ts";
+import { runShow } from "../show/run.ts";
+import { withPosition } from "../syntax/errors.ts";
+import { createDatabase } from "./create-database.ts";
+import type { QueryRequest } from "./request.ts";
+import { ResultWriter } from "./results.ts";
+import { StatementRun } from "./statement-run.ts";
+
+interface ExecutionParts {
+  readonly host: DoorHost;
+  readonly names: NamesCache;
+  readonly caller: Caller;
+  readonly asked: QueryRequest;
+  readonly signal: AbortSignal;
+}
+
+/** Counts a failed request or statement. */
+export function countFailure({ calls, protocols }: DoorHost, error: RingtideError): void {
+  calls.failed(error);
+  if (error.code !== "QUERY_CANCELLED") protocols.refused("influxql", error.code, 1, error.message);
+}
+
+/** Runs the statements of one request in order, until one fails. */
+export class Execution {
+  readonly #parts: ExecutionParts;
+  readonly #writer: ResultWriter;
+  readonly #pacer: Pacer;
+  readonly #now: bigint;
+  /** True once the status has been sent. */
+  #hasBegun = false;
+
+  constructor(parts: ExecutionParts) {
+    const { cluster } = parts.caller.node;
+    this.#parts = parts;
+    this.#writer = new ResultWriter(cluster.record.precision, parts.asked);
+    this.#pacer = new Pacer(parts.host.clock);
+    this.#now = cluster.time.nowTicks();
+  }
+
+  /**
+   * Yields the full pieces of the body, and returns the rest. Throws an error that has no place in the body: before the
+   * first piece one with a status of its own, and later one in the middle of a result.
+   */
+  async *pieces(statements: readonly Statement[]): AsyncGenerator<Uint8Array, Uint8Array> {
+    const writer = this.#writer;
+    for (const [at, statement] of statements.entries()) {
+      if (writer.isFull) yield this.#piece();
+      await this.#pacer.pace();
+      writer.beginStatement();
+      try {
+        writer.endStatement(yield* this.#run(statement));
+      } catch (error) {
+        this.#fail(asRingtideError(error), at < statements.length - 1);
+        break;
+      }
+    }
+    writer.end();
+    return writer.take();
+  }
+
+  #piece(): Uint8Array {
+    this.#hasBegun = true;
+    return this.#writer.take();
+  }
+
+  /** As in InfluxDB 1.6, the statements after a failed one have no results. */
+  #fail(error: RingtideError, skipsOthers: boolean): void {
+    const { host, asked } = this.#parts;
+    if (!this.#hasBegun && statusOf(error) !== 400) throw error;
+    countFailure(host, error);
+    if (!this.#writer.canFail) throw error;
+    if (error.code === "INTERNAL") host.logger.error("failed to run an InfluxQL statement", { reason: error.message });
+    const skipped = skipsOthers ? "; the later statements were not executed" : "";
+    this.#writer.failStatement(`${withPosition(error, asked.text)}${skipped} (${error.code})`);
+  }
+
+  /** Returns the warnings of the statement. */
+  async *#run(statement: Statement): AsyncGenerator<Uint8Array, readonly string[]> {
+    const { host, caller, signal } = this.#parts;
+    const sinceMs = host.calls.nowMs;
+    signal.throwIfAborted();
+    if (statement.kind === "refused")
+      throw new RingtideError("UNSUPPORTED", statement.message, { details: { offset: statement.place.offset } });
+    const isWrite = statement.kind === "createDatabase";
+    const warnings = isWrite ? await createDatabase(statement, host, caller, signal) : yield* this.#read(statement);
+    host.calls.done(isWrite ? "write" : "query", sinceMs);
+    return warnings;
+  }
+
+  async *#read(statement: Select | Show): AsyncGenerator<Uint8Array, readonly string[]> {
+    const { host, caller, asked, signal } = this.#parts;
+    const { sessions, cluster } = caller.node;
+    if (statement.kind === "select" || statement.what !== "databases") {
+      const name = statement.kind === "select" ? "SELECT" : `SHOW ${statement.what.toUpperCase()}`;
+      await requireFeature(cluster, "tagSets", `${name} in InfluxQL can be used`);
+    }
+    const { offset, length } = statement.place;
+    const session = sessions.requestSession({ session: 0, principal: caller.principal, zone: "UTC" });
+    const text = asked.text.slice(offset, offset + length);
+    const run = new StatementRun(text, { clock: host.clock, sessions, session, signal });
+    try {
+      yield* this.#print(statement, run);
+      return run.notes;
+    } catch (error) {
+      throw run.reason ?? error;
+    } finally {
+      run.end();
+    }
+  }
+
+  async *#print(statement: Select | Show, run: StatementRun): AsyncGenerator<Uint8Array> {
+    const writer = this.#writer;
+    const context = this.#contextFor(run);
+    const tables = statement.kind === "select" ? runSelect(statement, context) : runShow(statement, context);
+    for await (const table of tables) {
+      writer.beginTable(table);
+      for await (const batch of table.batches)
+        for (const _ of writer.write(batch)) {
+          run.rest();
+          yield this.#piece();
+          run.work();
+          await this.#pacer.pace();
+          run.check();
+        }
+      writer.endTable(table);
+      await this.#pacer.pace();
+      run.check();
+    }
+    run.check();
+  }
+
+  #contextFor(run: StatementRun): Context {
+    const { names, caller, asked } = this.#parts;
+    const { metaState, record } = caller.node.cluster;
+    const query: Context["query"] = (statement) => run.query(statement);
+    const scope = { database: asked.database, policy: asked.policy, query };
+    const accessChanges = () => metaState.access.changes;
+    const visible = names.namesFor({ ...scope, user: caller.principal.name, accessChanges });
+    return { ...scope, precision: record.precision, now: this.#now, names: visible };
+  }
+}

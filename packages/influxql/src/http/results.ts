@@ -1,0 +1,183 @@
+/* InfluxDB's JSON form of results: one object, or with `chunked` a line for each chunk of a series. */
+
+import type { Precision } from "@ringtide/common";
+import { type SetBatch, type TagSet, valuesOfSet } from "@ringtide/query";
+import type { TypeName } from "@ringtide/sql";
+import { blobText, bytesAt, type Column, type ColumnBatch, DataType, dateText, hasBit } from "@ringtide/tsfile";
+import type { Table } from "../context.ts";
+import { JsonBytes } from "./json-bytes.ts";
+import type { QueryRequest } from "./request.ts";
+import { TimeWriter } from "./times.ts";
+
+/** The size of a piece of the body. The status waits for the first piece, so a short result never fails after it. */
+const PIECE_BYTES = 64 * 1024;
+const [OPEN, CLOSE, COMMA] = [0x5b, 0x5d, 0x2c];
+
+/** Writes a response. A series is closed only when the next row is known, because `partial` depends on it. */
+export class ResultWriter {
+  readonly #json = new JsonBytes();
+  readonly #times: TimeWriter;
+  /** For TIMESTAMP values, each of which is its own base. */
+  readonly #timeValues: TimeWriter;
+  readonly #chunkRows: number | undefined;
+  #statement = -1;
+  /** Where the series of the statement begin in the buffer, or undefined if some of them have been taken. */
+  #start: number | undefined;
+  /** The end of the open series, or undefined if the statement has none yet. */
+  #seriesEnd: "]}" | "}" | undefined;
+  #table: TableText | undefined;
+  /** The tag set of the open series, or undefined if that series is of another table. */
+  #set: TagSet | undefined;
+  #seriesRows = 0;
+
+  constructor(precision: Precision, { epochNs, chunkRows }: Pick<QueryRequest, "epochNs" | "chunkRows">) {
+    this.#times = new TimeWriter(this.#json, precision, epochNs);
+    this.#timeValues = new TimeWriter(this.#json, precision, epochNs);
+    this.#chunkRows = chunkRows;
+  }
+
+  get isFull(): boolean {
+    return this.#json.length >= PIECE_BYTES;
+  }
+
+  /** False if the response has rows of the statement and no place for an error after them. */
+  get canFail(): boolean {
+    return this.#start !== undefined || this.#chunkRows !== undefined;
+  }
+
+  take(): Uint8Array {
+    this.#start = undefined;
+    return this.#json.take();
+  }
+
+  beginStatement(): void {
+    const isNext = ++this.#statement > 0 && this.#chunkRows === undefined;
+    this.#json.ascii(`${isNext ? "," : '{"results":['}{"statement_id":${this.#statement}`);
+    this.#start = this.#json.length;
+    this.#seriesEnd = undefined;
+  }
+
+  endStatement(warnings: Iterable<string>): void {
+    if (this.#seriesEnd !== undefined) this.#json.ascii(`${this.#seriesEnd}]`);
+    const messages = Array.from(warnings, (text) => ({ level: "warning", text }));
+    this.#closeResult(messages.length === 0 ? "" : `,"messages":${JSON.stringify(messages)}`);
+  }
+
+  /** Ends the statement with an error in place of its rows, or after the chunks that were taken. Needs `canFail`. */
+  failStatement(message: string): void {
+    if (this.#start === undefined) this.#nextChunk(true);
+    else this.#json.length = this.#start;
+    this.#closeResult(`,"error":${JSON.stringify(message.toWellFormed())}`);
+  }
+
+  end(): void {
+    if (this.#chunkRows === undefined) this.#json.ascii(this.#statement < 0 ? "{}\n" : "]}\n");
+  }
+
+  beginTable(table: Table): void {
+    this.#table = textOf(table);
+    this.#set = undefined;
+    this.#times.setZone(table.zone);
+    this.#timeValues.setZone(table.zone);
+  }
+
+  endTable({ keepsEmpty }: Table): void {
+    if (this.#set !== undefined || keepsEmpty !== true) return;
+    this.#beginSeries("");
+    this.#seriesEnd = "}";
+  }
+
+  /** Writes a batch of the current table. Yields whenever the buffer is full. */
+  *write(batch: ColumnBatch | SetBatch): Generator<void> {
+    const json = this.#json;
+    const { types, keys } = this.#table as TableText;
+    const { sets, ends } = "sets" in batch && keys.length > 0 ? batch : { sets: [""], ends: [batch.rows] };
+    if (batch.times !== undefined) this.#times.setBase(batch.times.base);
+    let row = 0;
+    for (let at = 0; at < sets.length; at++) {
+      const set = sets[at] as TagSet;
+      for (const end = ends[at] as number; row < end; row++) {
+        if (set === this.#set && this.#seriesRows !== this.#chunkRows) json.byte(COMMA);
+        else {
+          this.#beginSeries(set);
+          json.ascii(',"values":[');
+        }
+        this.#seriesRows++;
+        this.#writeRow(batch, row, types);
+        if (json.length >= PIECE_BYTES) yield;
+      }
+    }
+  }
+
+  #beginSeries(set: TagSet): void {
+    const { before, keys, after } = this.#table as TableText;
+    const isAppended = this.#seriesEnd !== undefined && this.#chunkRows === undefined;
+    if (this.#seriesEnd !== undefined && !isAppended) this.#nextChunk(set === this.#set);
+    let head = (isAppended ? `${this.#seriesEnd},` : ',"series":[') + before;
+    const values = keys.length > 1 || set.includes("\u0001") ? valuesOfSet(set) : [set];
+    for (let at = 0; at < keys.length; at++) head += keys[at] + JSON.stringify(values[at] ?? "");
+    this.#json.text(head + after);
+    this.#seriesEnd = "]}";
+    this.#set = set;
+    this.#seriesRows = 0;
+  }
+
+  #nextChunk(continuesSeries: boolean): void {
+    const seriesEnd = continuesSeries && this.#seriesEnd === "]}" ? '],"partial":true}' : this.#seriesEnd;
+    this.#json.ascii(`${seriesEnd}],"partial":true}]}\n{"results":[{"statement_id":${this.#statement}`);
+  }
+
+  #closeResult(members: string): void {
+    this.#json.text(members + (this.#chunkRows === undefined ? "}" : "}]}\n"));
+  }
+
+  #writeRow({ times, columns }: ColumnBatch, row: number, types: readonly TypeName[]): void {
+    const json = this.#json;
+    json.byte(OPEN);
+    if (times !== undefined) this.#times.write(times.offsets[row] as number);
+    for (let at = 0; at < columns.length; at++) {
+      const column = columns[at] as Column;
+      if (at > 0 || times !== undefined) json.byte(COMMA);
+      if (hasBit(column.present, row)) this.#writeValue(column, row, types[at]);
+      else json.ascii("null");
+    }
+    json.byte(CLOSE);
+  }
+
+  #writeValue({ type, values }: Column, row: number, typeName: TypeName | undefined): void {
+    const json = this.#json;
+    if (type === DataType.DOUBLE || type === DataType.FLOAT) json.number(type, values[row] as number);
+    else if (type === DataType.INT64) this.#writeInt64(values[row] as bigint, typeName);
+    else if (type === DataType.TEXT)
+      json.quoted(values.bytes, values.offsets[row] as number, values.offsets[row + 1] as number);
+    else if (type === DataType.BOOLEAN) json.ascii(values[row] === 1 ? "true" : "false");
+    else if (type === DataType.BLOB) json.ascii(`"${blobText(bytesAt(values, row))}"`);
+    else if (typeName === "DATE") json.ascii(`"${dateText(values[row] as number)}"`);
+    else json.number(type, values[row] as number);
+  }
+
+  #writeInt64(value: bigint, typeName: TypeName | undefined): void {
+    const number = Number(value);
+    if (typeName === "TIMESTAMP") {
+      this.#timeValues.setBase(value);
+      this.#timeValues.write(0);
+    } else if (Number.isSafeInteger(number)) this.#json.integer(number);
+    else this.#json.ascii(String(value));
+  }
+}
+
+/** What the series of a table have in common. A series is `before`, each key with its value, and `after`. */
+interface TableText extends Pick<Table, "types"> {
+  readonly before: string;
+  readonly keys: readonly string[];
+  readonly after: string;
+}
+
+function textOf({ name, keys = [], columns, types }: Table): TableText {
+  return {
+    types,
+    before: name === undefined || name === "" ? "{" : `{"name":${JSON.stringify(name)},`,
+    keys: keys.map((key, at) => `${at === 0 ? '"tags":{' : ","}${JSON.stringify(key)}:`),
+    after: `${keys.length > 0 ? "}," : ""}"columns":${JSON.stringify(columns)}`,
+  };
+}

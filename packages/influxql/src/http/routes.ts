@@ -1,0 +1,56 @@
+import { inTurns, RingtideError } from "@ringtide/common";
+import { type HttpRequest, type HttpResponse, INFLUX_HEADERS, influxResponse, type Route } from "@ringtide/http";
+import type { Caller, DoorHost } from "@ringtide/session";
+import { NamesCache } from "../names/index.ts";
+import { parseQuery } from "../syntax/parse.ts";
+import { NO_FLUX } from "../syntax/refusals.ts";
+import { mayCreate } from "./create-database.ts";
+import { countFailure, Execution } from "./execution.ts";
+import { indenter } from "./json-bytes.ts";
+import { readRequest } from "./request.ts";
+
+const HEADERS = { ...INFLUX_HEADERS, "content-type": "application/json" } as const;
+
+/** Returns InfluxDB's `/query`, and the route that refuses Flux. */
+export function influxqlRoutes(host: DoorHost): readonly Route<Caller>[] {
+  const names = new NamesCache(host.clock);
+  const failure = (form: (text: string) => object) => (error: RingtideError, status: number) => {
+    countFailure(host, error);
+    const response = influxResponse(status, form(`${error.message} (${error.code})`), error.message);
+    return { ...response, headers: { ...response.headers, ...HEADERS } };
+  };
+  return [
+    {
+      path: "/query",
+      methods: ["GET", "POST"],
+      handle: (request: HttpRequest, caller: Caller) => answer(host, names, request, caller),
+      errorResponse: failure((error) => ({ error })),
+    },
+    {
+      path: "/api/v2/query",
+      methods: ["POST"],
+      handle: () => Promise.reject(new RingtideError("UNSUPPORTED", NO_FLUX)),
+      // Clients of version 2 show `message`, and those of version 1.8 show `error`.
+      errorResponse: failure((message) => ({ code: "invalid", message, error: message })),
+    },
+  ];
+}
+
+async function answer(host: DoorHost, names: NamesCache, request: HttpRequest, caller: Caller): Promise<HttpResponse> {
+  const asked = await readRequest(request);
+  const statements = await inTurns(host.clock, parseQuery(asked.text, asked.parameters));
+  if (!mayCreate(request) && statements.some(({ kind }) => kind === "createDatabase"))
+    throw new RingtideError("REQUEST_INVALID", "CREATE DATABASE needs a POST request");
+  const pieces = new Execution({ host, names, caller, asked, signal: request.signal }).pieces(statements);
+  const format = asked.isPretty ? indenter() : (piece: Uint8Array) => piece;
+  const first = await pieces.next();
+  if (first.done === true) return { status: 200, headers: HEADERS, body: format(first.value) };
+  // A body that is dropped unread, as for HEAD, aborts the request's signal, which ends the statement.
+  async function* body(): AsyncGenerator<Uint8Array> {
+    for (let step: IteratorResult<Uint8Array, Uint8Array> = first; ; step = await pieces.next()) {
+      yield format(step.value);
+      if (step.done === true) return;
+    }
+  }
+  return { status: 200, headers: HEADERS, body: body() };
+}

@@ -1,0 +1,103 @@
+import { type Clock, Deadline, msText, RingtideError, type Timer } from "@ringtide/common";
+import { NO_SERIES, type QueryStatement, type ResultSet } from "@ringtide/query";
+import type { ListedStatement, Session, SessionService } from "@ringtide/session";
+
+const FALLBACK_NOTE = "served by a replica that may be behind the leader";
+const MAX_NOTES = 10;
+const ENDED = new RingtideError("QUERY_CANCELLED", "the statement has ended");
+
+interface StatementParts {
+  readonly clock: Clock;
+  readonly sessions: SessionService;
+  readonly session: Session;
+  /** Aborted when the client disconnects. */
+  readonly signal: AbortSignal;
+}
+
+/** One running statement. Its queries share an entry in SHOW QUERIES and a timeout, and they end with it. */
+export class StatementRun {
+  readonly #text: string;
+  readonly #parts: StatementParts;
+  readonly #abort = new AbortController();
+  readonly #listed: ListedStatement;
+  readonly #deadline: Deadline;
+  readonly #notes = new Set<string>();
+  /** A query knows only at its end which replicas served it. */
+  readonly #served: (() => string)[] = [];
+  #queries = 0;
+  #timer: Timer | undefined;
+
+  constructor(text: string, parts: StatementParts) {
+    const { clock, sessions, signal } = parts;
+    this.#text = text;
+    this.#parts = parts;
+    this.#listed = sessions.list(text, this.#abort);
+    this.#deadline = new Deadline(clock, sessions.queryTimeoutMs);
+    const onGone = () => this.#abort.abort(new RingtideError("QUERY_CANCELLED", "the client disconnected"));
+    signal.addEventListener("abort", onGone);
+    // A client that is not reading does not fetch the error either, so the abort itself releases everything.
+    this.#abort.signal.addEventListener("abort", () => {
+      signal.removeEventListener("abort", onGone);
+      this.#timer?.cancel();
+      this.#listed.end();
+    });
+    this.work();
+    if (signal.aborted) onGone();
+  }
+
+  /** Why the result may lack rows. */
+  get notes(): readonly string[] {
+    const isFallback = this.#served.some((served) => served() === "local" || served() === "replica");
+    return [...(isFallback ? [FALLBACK_NOTE] : []), ...this.#notes];
+  }
+
+  /** Why the statement was ended early, if it was. Its queries report only that their caller has gone. */
+  get reason(): unknown {
+    return this.#abort.signal.reason;
+  }
+
+  /** Throws if the statement was killed, has timed out or has lost its client. */
+  check(): void {
+    this.#abort.signal.throwIfAborted();
+  }
+
+  async query(statement: QueryStatement): Promise<ResultSet> {
+    const { sessions, session } = this.#parts;
+    const { signal } = this.#abort;
+    this.check();
+    const how = { numbering: undefined, timeoutMs: 0, consistency: undefined, takesSets: true, partOf: this.#listed };
+    const request = { ...how, sql: this.#text, statementId: ++this.#queries, signal };
+    const result = await sessions.perform(session, statement, request);
+    if (result.kind !== "rows") throw new RingtideError("INTERNAL", `a ${statement.kind} statement returned no rows`);
+    const { rows, served } = result;
+    // The query misses an abort that came before it began.
+    if (signal.aborted) await rows.batches[Symbol.asyncIterator]().return?.();
+    this.check();
+    this.#served.push(served);
+    // InfluxQL says nothing about names without series, and these hints are in terms of SQL.
+    for (const note of rows.notes ?? [])
+      if (!note.startsWith(NO_SERIES) && this.#notes.size < MAX_NOTES) this.#notes.add(note);
+    return rows;
+  }
+
+  /** Starts or resumes the timeout. */
+  work(): void {
+    if (this.#abort.signal.aborted) return;
+    this.#deadline.goOn();
+    const { leftMs, timeoutMs } = this.#deadline;
+    this.#timer = this.#parts.clock.setTimer(leftMs, () =>
+      this.#abort.abort(new RingtideError("QUERY_TIMEOUT", `the query took longer than ${msText(timeoutMs)}`)),
+    );
+  }
+
+  /** Pauses the timeout while the client reads. The HTTP server limits that wait. */
+  rest(): void {
+    this.#timer?.cancel();
+    this.#deadline.rest();
+  }
+
+  /** Also ends the queries that were not read to their end. */
+  end(): void {
+    this.#abort.abort(ENDED);
+  }
+}
