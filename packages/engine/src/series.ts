@@ -53,6 +53,11 @@ export interface TagFilter {
 export interface SchemaView {
   /** Changes whenever a series or its properties change. No two schemas share a version. */
   readonly version: symbol;
+  /**
+   * The devices that got new series since an earlier version, possibly with repeats. Undefined if a series was altered or
+   * removed since then, or if that was more than some thousand devices ago.
+   */
+  grownSince(version: symbol): readonly string[] | undefined;
   readonly seriesCount: number;
   readonly deviceCount: number;
   /** False when no series has an alias. */

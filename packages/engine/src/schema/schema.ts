@@ -7,6 +7,7 @@ import { SharedPairs } from "./pairs.ts";
 import { NO_LAYOUT, NO_SERIES, RowTargets } from "./row-targets.ts";
 import { NO_IDS, withNextId } from "./series-ids.ts";
 import { hasTag, TagIndex } from "./tag-index.ts";
+import { SchemaVersions } from "./versions.ts";
 
 export type { Device };
 
@@ -45,16 +46,18 @@ export class Schema implements OwnSchema {
   #nextDeviceId = 1;
   #nextSeriesId = 1;
   #seriesCount = 0;
-  /** Created lazily, and reset by every change. */
-  #version: symbol | undefined;
+  readonly #versions = new SchemaVersions();
 
   constructor(strategy: SlotStrategy) {
     this.#strategy = strategy;
   }
 
   get version(): symbol {
-    this.#version ??= Symbol();
-    return this.#version;
+    return this.#versions.current;
+  }
+
+  grownSince(version: symbol): readonly string[] | undefined {
+    return this.#versions.grownSince(version);
   }
 
   get seriesCount(): number {
@@ -180,7 +183,7 @@ export class Schema implements OwnSchema {
     device.byName.set(series.measurement, series);
     device.series = undefined;
     device.mayHaveExtras ||= (series.tags ?? series.alias ?? series.template) !== undefined;
-    this.#version = undefined;
+    this.#versions.grew(device.path);
     this.#seriesCount++;
     if (series.alias !== undefined) {
       device.byAlias = (device.byAlias ?? new Map<string, Series>()).set(series.alias, series);
@@ -228,7 +231,7 @@ export class Schema implements OwnSchema {
     device.series = undefined;
     device.rowSeries = NO_SERIES;
     device.rowLayout = NO_LAYOUT;
-    this.#version = undefined;
+    this.#versions.changed();
     this.#seriesCount -= count;
   }
 
