@@ -1,5 +1,5 @@
 import { findPrefix, knows, PathPattern, splitPath } from "@ringtide/common";
-import { seriesIn } from "@ringtide/sql";
+import { type SummaryStatement, seriesIn } from "@ringtide/sql";
 import { type ColumnBatch, concatBatches, DataType, takeRows, type Value } from "@ringtide/tsfile";
 import type { QueryStatement, ResultSet, SeriesOrder } from "../api.ts";
 import { limitRows } from "../operators/limit.ts";
@@ -12,9 +12,10 @@ import { latestFirst } from "./latest.ts";
 import { mergePaths } from "./merge-paths.ts";
 import { noteUnknownKey } from "./notes.ts";
 import { closingBatches, type GroupReply, type QueryRun, showResult } from "./reply.ts";
+import { summary } from "./summary.ts";
 import { openTagLists } from "./tag-lists.ts";
 
-export type ShowStatement = Exclude<QueryStatement, { kind: "select" | "explain" }>;
+export type ShowStatement = Exclude<QueryStatement, { kind: "select" | "explain" | "summary" }>;
 
 const { TEXT, INT32 } = DataType;
 type Row = readonly (Value | null)[];
@@ -23,7 +24,8 @@ type Batches = AsyncIterable<ColumnBatch>;
 type KeyedRows = AsyncIterable<readonly KeyedRow[]>;
 
 /** Runs SHOW or COUNT. A path also covers its subtree, unless the answer style has `fixesDepth`. */
-export async function show(run: QueryRun, statement: ShowStatement): Promise<ResultSet> {
+export async function show(run: QueryRun, statement: ShowStatement | SummaryStatement): Promise<ResultSet> {
+  if (statement.kind === "summary") return summary(run, statement);
   const { fixesDepth, show: dressed } = run.answers;
   // Nodes of 0.1.0 do not understand the exact-depth marker `!`, and have no paths below a series.
   const isMarked = fixesDepth && (knows(run.cluster, "exactDepth") || !isExact(statement.path?.text ?? "root"));

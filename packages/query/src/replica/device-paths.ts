@@ -1,4 +1,4 @@
-import { findPrefix, isWildcard, PathPattern, splitPath } from "@ringtide/common";
+import { findPrefix, isWildcard, PathPattern } from "@ringtide/common";
 import type { SchemaView } from "@ringtide/engine";
 import { comparePaths } from "../series.ts";
 
@@ -36,11 +36,30 @@ export class SeriesPattern {
 
 /** Like `splitPath`, but faster, for a path that is known to be valid. */
 export function nodesOf(device: string): string[] {
-  return device.includes('"') ? splitPath(device) : device.split(".");
+  if (!device.includes('"')) return device.split(".");
+  const nodes: string[] = [];
+  for (let start = 0, end = 0; start < device.length; start = end + 1) {
+    end = endOfNode(device, start);
+    nodes.push(device.slice(start, end));
+  }
+  return nodes;
+}
+
+/** Returns the position after the node that begins at `start` in a valid path. */
+export function endOfNode(path: string, start: number): number {
+  const end = path.charCodeAt(start) === QUOTE ? endOfQuotes(path, start) : path.indexOf(".", start);
+  return end < 0 ? path.length : end;
+}
+
+function endOfQuotes(path: string, start: number): number {
+  let quote = path.indexOf('"', start + 1);
+  while (quote >= 0 && path.charCodeAt(quote + 1) === QUOTE) quote = path.indexOf('"', quote + 2);
+  return quote < 0 ? quote : quote + 1;
 }
 
 const NONE: readonly SeriesPattern[] = [];
 const DOT = 46;
+export const QUOTE = 34;
 
 /** Finds the devices that the patterns of a fragment may match. A fragment can have thousands of patterns. */
 export class DevicePaths {
@@ -62,6 +81,16 @@ export class DevicePaths {
       if (known === undefined) map.set(key, [one]);
       else known.push(one);
     }
+  }
+
+  /** The devices that patterns name exactly. */
+  get named(): readonly string[] {
+    return Array.from(this.#byDevice.keys());
+  }
+
+  /** All other candidates are at or below these paths. */
+  get prefixes(): readonly string[] {
+    return Array.from(this.#byPrefix.keys());
   }
 
   /** The patterns that may match series of this device, in fragment order. */
@@ -109,6 +138,6 @@ function namesDevice({ nodes, exactPrefix, takesAllBelow, isExact }: PathPattern
   return isExact || (exactPrefix.length === nodes.length - 1 && !takesAllBelow);
 }
 
-function sortedWithDot(paths: Iterable<string>): string[] {
+export function sortedWithDot(paths: Iterable<string>): string[] {
   return Array.from(paths).sort((a, b) => comparePaths(`${a}.`, `${b}.`));
 }

@@ -5,7 +5,7 @@ import { choiceKey } from "../wire/properties.ts";
 import { type DeviceKind, DeviceKinds, kindBytes } from "./device-kinds.ts";
 import { DevicePaths } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
-import { type ChosenDevices, TagChoice } from "./tag-choice.ts";
+import { chosenDevices } from "./tag-choice.ts";
 
 /** Consecutive devices that a query reads, with the kind of each. */
 export interface DeviceList {
@@ -136,11 +136,4 @@ async function* walk(
       kinds.push(kind);
     }
   if (paths.length > 0) yield { paths, kinds };
-}
-
-function chosenDevices(context: ReplicaContext, paths: DevicePaths): AsyncIterable<ChosenDevices> | ChosenDevices[] {
-  const { fragment, reader } = context;
-  const devices = fragment.byDevice ? paths.inPathOrder(reader.schema) : paths.inSeriesOrder(reader.schema);
-  const condition = fragment.pathTags?.condition;
-  return condition === undefined ? [{ devices }] : new TagChoice(context, condition).among(devices);
 }

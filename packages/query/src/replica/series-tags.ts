@@ -1,6 +1,7 @@
-import { tagOfNode } from "@ringtide/common";
+import { nameOfNode, tagOfNode } from "@ringtide/common";
 import type { Series } from "@ringtide/engine";
-import { nodesOf } from "./device-paths.ts";
+import { DEVICE_TAG } from "@ringtide/sql";
+import { endOfNode, nodesOf, QUOTE } from "./device-paths.ts";
 
 /*
  * The tags of a series are those that it stores, and the nodes `key:value` of its device's path. A stored tag hides one
@@ -10,19 +11,37 @@ import { nodesOf } from "./device-paths.ts";
 /** A series, or with `tags` undefined a device. */
 export type Tagged = Pick<Series, "device" | "tags">;
 
-/** Keys that are spelled the same in a path, and cannot be mistaken for part of another node. */
-const PLAIN_KEY = /^[^.:%]+$/;
+/** Keys that are spelled the same in a path. */
+const PLAIN_KEY = /^[^:%"\\\n]+$/;
+const COLON = 58;
 
-/** The value of one tag. It does not split the path unless that has quotes, so it suits a walk over a fleet. */
-export function tagOf({ device, tags }: Tagged, key: string): string | undefined {
+/** The value of one tag. It does not split the path, so it suits a walk over a fleet. */
+export function tagOf(tagged: Tagged, key: string): string | undefined {
+  const { device, tags } = tagged;
+  if (key === DEVICE_TAG) return tagOf(tagged, "device") ?? (isInTree(device) ? device : undefined);
   const stored = tags?.get(key);
   if (stored !== undefined || !device.includes(":")) return stored;
-  if (device.includes('"') || !PLAIN_KEY.test(key)) return tagsOf({ device }).get(key);
-  const at = device.lastIndexOf(`.${key}:`);
-  if (at < 0) return undefined;
-  const start = at + key.length + 2;
-  const end = device.indexOf(".", start);
-  return device.slice(start, end < 0 ? device.length : end);
+  if (!PLAIN_KEY.test(key)) return tagsOf({ device }).get(key);
+  let value: string | undefined;
+  for (let start = 0, end = 0; start < device.length; start = end + 1) {
+    end = endOfNode(device, start);
+    const isQuoted = device.charCodeAt(start) === QUOTE;
+    const colon = start + (isQuoted ? 1 : 0) + key.length;
+    if (colon >= end || device.charCodeAt(colon) !== COLON || !device.startsWith(key, colon - key.length)) continue;
+    value = isQuoted ? nameOfNode(device.slice(start, end)).slice(key.length + 1) : device.slice(colon + 1, end);
+  }
+  return value;
+}
+
+/** True unless the path is a database and a measurement followed only by tags, as line protocol writes it. */
+function isInTree(device: string): boolean {
+  const nodes = nodesOf(device);
+  return nodes.length < 3 || nodes.some((node, at) => at >= 3 && tagOfNode(node) === undefined);
+}
+
+/** The value that a series stores for a key of `tagOf`. */
+export function storedTagOf({ tags }: Pick<Series, "tags">, key: string): string | undefined {
+  return tags?.get(key === DEVICE_TAG ? "device" : key);
 }
 
 export function tagsOf({ device, tags }: Tagged): ReadonlyMap<string, string> {
