@@ -1,6 +1,10 @@
-import { type Clock, RingtideError } from "@ringtide/common";
+import { ByteCache, type Clock, Pacer } from "@ringtide/common";
 import { DEVICE_TAG } from "@ringtide/sql";
-import type { Context, Names } from "../context.ts";
+import type { MeasurementSource, Pattern } from "../ast.ts";
+import type { Context, Measurement, Names } from "../context.ts";
+import { matcherOf } from "../syntax/patterns.ts";
+import { pathsOf, policyName } from "./databases.ts";
+import { byMeasurement, MeasurementReader, summaryRows } from "./summary.ts";
 
 /** Returns the key that stands for an InfluxQL tag in a query. */
 export function tagKeyOf(name: string): string {
@@ -13,15 +17,98 @@ export interface NamesRequest extends Pick<Context, "database" | "policy" | "que
   readonly accessChanges: () => number;
 }
 
+const KEEP_MS = 10_000;
+const CACHE_BYTES = 8 << 20;
+/** The memory of a tag or field, excluding its characters. */
+const NAME_BYTES = 128;
+
+interface Kept {
+  readonly askedAtMs: number;
+  /** The paths of the policy. */
+  readonly paths: readonly string[];
+  readonly measurement?: Measurement;
+}
+
 /** The names that users have recently asked for. A node has one. */
 export class NamesCache {
-  readonly clock: Clock;
+  readonly #clock: Clock;
+  readonly #kept = new ByteCache<Kept>(CACHE_BYTES);
 
   constructor(clock: Clock) {
-    this.clock = clock;
+    this.#clock = clock;
   }
 
-  namesFor(_request: NamesRequest): Names {
-    return { measurements: () => Promise.reject(new RingtideError("UNSUPPORTED", "SELECT is not supported")) };
+  namesFor(request: NamesRequest): Names {
+    return new RequestNames(request, this.#clock, this.#kept);
   }
+}
+
+class RequestNames implements Names {
+  readonly #request: NamesRequest;
+  readonly #clock: Clock;
+  readonly #kept: ByteCache<Kept>;
+  readonly #pacer: Pacer;
+  /** Compiling takes longer than matching, and a list of names is matched in chunks. */
+  readonly #matchers = new Map<Pattern, (name: string) => boolean>();
+
+  constructor(request: NamesRequest, clock: Clock, kept: ByteCache<Kept>) {
+    this.#request = request;
+    this.#clock = clock;
+    this.#kept = kept;
+    this.#pacer = new Pacer(clock);
+  }
+
+  async measurements(source: MeasurementSource, expected?: readonly string[]): Promise<readonly Measurement[]> {
+    const { user, accessChanges, query, database, policy } = this.#request;
+    const name = policyName(source.database || database, source.policy || policy);
+    const policyKey = JSON.stringify([user, accessChanges(), name]);
+    const key = typeof source.name === "string" ? policyKey + JSON.stringify(source.name) : undefined;
+    const askedAtMs = this.#clock.monotonicMs();
+    const recent = (key: string) => [this.#kept.get(key)].find((kept) => kept && askedAtMs - kept.askedAtMs < KEEP_MS);
+
+    const known = key === undefined ? undefined : recent(key)?.measurement;
+    if (known && expected?.every((one) => known.tags.has(one) || known.fields.has(one))) return [known];
+    // Listing the databases takes a round trip to the meta leader, so it is repeated only to explain an empty answer.
+    let paths = recent(policyKey)?.paths ?? [];
+    let found = await this.#read(paths, source.name);
+    if (found.length === 0) {
+      const before = paths;
+      paths = await pathsOf(query, name);
+      this.#kept.put(policyKey, { askedAtMs, paths }, 2 * paths.join().length);
+      if (paths.join() !== before.join()) found = await this.#read(paths, source.name);
+    }
+    const [measurement] = found;
+    if (key !== undefined && measurement === undefined) this.#kept.delete(key);
+    else if (key !== undefined && measurement !== undefined)
+      this.#kept.put(key, { askedAtMs, paths, measurement }, bytesOf(measurement));
+    return found;
+  }
+
+  async #read(databases: readonly string[], name: string | Pattern): Promise<readonly Measurement[]> {
+    const measurements = typeof name === "string" ? [name] : undefined;
+    const reader = new MeasurementReader();
+    const found: Measurement[] = [];
+    for await (const some of byMeasurement(
+      summaryRows(this.#request.query, { of: "names", databases, measurements }),
+    )) {
+      const matches = typeof name === "string" ? undefined : await this.matching(name, new Map(some).keys());
+      for (const [own, rows] of some) if (matches?.has(own) ?? true) found.push(reader.read(own, rows));
+    }
+    return found;
+  }
+
+  async matching(pattern: Pattern, names: Iterable<string>): Promise<ReadonlySet<string>> {
+    const matches = this.#matchers.get(pattern) ?? matcherOf(pattern);
+    this.#matchers.set(pattern, matches);
+    const found = new Set<string>();
+    for (const name of names) {
+      if (matches(name)) found.add(name);
+      if (this.#pacer.isDue) await this.#pacer.pace();
+    }
+    return found;
+  }
+}
+
+function bytesOf({ tags, fields }: Measurement): number {
+  return [...tags, ...fields.keys()].reduce((bytes, name) => bytes + NAME_BYTES + 4 * name.length, 0);
 }
