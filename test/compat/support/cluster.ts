@@ -16,18 +16,18 @@ export interface Node {
   readonly mqtt: string;
 }
 
-/** A three-node cluster in a temporary directory. It is removed when this process exits, even on a signal. */
+/** A cluster in a temporary directory. It is removed when this process exits, even on a signal. */
 export class LocalCluster {
   readonly #directory = mkdtempSync(join(tmpdir(), "ringtide-compat-"));
   readonly #removed = atExit(() => this.#remove());
   #nodes: readonly Node[] = [];
 
   /** `isSecured` enables passwords and TLS. */
-  static async start({ isSecured = false } = {}): Promise<LocalCluster> {
+  static async start({ isSecured = false, nodes = 3 } = {}): Promise<LocalCluster> {
     const cluster = new LocalCluster();
     const certificates = join(cluster.#directory, "certs");
     const settings = isSecured ? await encryption(certificates) : [];
-    await cluster.#script("start", "--nodes", "3", ...settings);
+    await cluster.#script("start", "--nodes", String(nodes), ...settings);
     if (!isSecured) return cluster;
     for (const { iotdb } of cluster.#nodes) openTunnel(iotdb, join(certificates, "ca.crt"));
     await close(cluster.#nodes[0]?.rpc ?? "");

@@ -1,0 +1,40 @@
+import { type Answer, type Cell, firstDifference, isClose, isNumber, type SameCell, sameCell } from "./answers.ts";
+
+/** The kinds of difference that docs/influxql.md names. Keep each rule narrow: what it matches is not checked further. */
+
+export interface Difference {
+  readonly text: string;
+  readonly theirs: Answer;
+  readonly ours: Answer;
+}
+
+/** Whether the answers are equal if the cells that `excuses` accepts count as equal too. */
+function onlyIn({ theirs, ours }: Difference, excuses: SameCell): boolean {
+  return firstDifference(theirs, ours, (...cells) => sameCell(...cells) || excuses(...cells)) === undefined;
+}
+
+const refuses = ({ text, ours }: Difference, statement: RegExp, message: RegExp): boolean =>
+  statement.test(text) && message.test(ours.error ?? "");
+
+/** For times in RFC 3339, and for those in microseconds or nanoseconds. */
+function sameMillisecond(theirs: Cell, ours: Cell): boolean {
+  if (typeof theirs === "string") return Date.parse(theirs) === Date.parse(String(ours));
+  return String(theirs).length > 13 && String(theirs).slice(0, 13) === String(ours).slice(0, 13);
+}
+
+export const KNOWN: Readonly<Record<string, (difference: Difference) => boolean>> = {
+  "sample and holt_winters are refused": (each) => refuses(each, /\b(sample|holt_winters)\(/, /sample|holt_winters/i),
+  "bit operators are refused": (each) => refuses(each, /\w [&|^] \w/, /bit/i),
+  "time under OR is refused": (each) => refuses(each, /\bOR time\b/i, /\bOR\b/),
+  "digits of a time below the cluster's precision are lost": (each) =>
+    onlyIn(each, (theirs, ours, column) => column === "time" && sameMillisecond(theirs, ours)),
+  "sums and arithmetic of integers are exact only to 2^53": (each) =>
+    / [-+*] |-\w|\b(sum|cumulative_sum|abs)\(/i.test(each.text.replace(/ FROM [^(].*/, "")) &&
+    onlyIn(
+      each,
+      (theirs, ours, column) =>
+        column !== "time" && typeof theirs === "bigint" && isNumber(ours) && isClose(theirs, ours),
+    ),
+  "infinity is null, where InfluxDB fails": ({ theirs, ours }) =>
+    /unsupported value: [+-]Inf/.test(theirs.error ?? "") && ours.error === undefined,
+};
