@@ -2,7 +2,7 @@ import type { Precision } from "@ringtide/common";
 import type { QueryStatement, ResultSet, SetBatch } from "@ringtide/query";
 import type { TypeName } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
-import type { MeasurementSource } from "./ast.ts";
+import type { MeasurementSource, Pattern } from "./ast.ts";
 
 /** What a statement runs in. There is one for each request. */
 export interface Context {
@@ -40,6 +40,8 @@ export interface Names {
    * policy does not exist.
    */
   measurements(source: MeasurementSource, expected?: readonly string[]): Promise<readonly Measurement[]>;
+  /** Returns the names that a pattern matches. It yields to the event loop, because a pattern may be slow. */
+  matching(pattern: Pattern, names: Iterable<string>): Promise<ReadonlySet<string>>;
 }
 
 /** Series of a result that have the same name and columns. A series without rows is left out. */

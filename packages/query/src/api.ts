@@ -165,6 +165,7 @@ export type QueryStatement = Extract<
       | "showChildPaths"
       | "showChildNodes"
       | "showTags"
+      | "summary"
       | "countTimeseries"
       | "countNodes"
       | "countDevices"

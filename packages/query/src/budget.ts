@@ -46,10 +46,13 @@ export class FragmentMemory {
   /** The idle fragments, longest idle first. */
   readonly resting = new Set<RestingFragment>();
   readonly lastSeries: ByteCache<unknown>;
+  /** Tag indexes and summaries of names. */
+  readonly derived: ByteCache<unknown>;
 
   constructor(maxBytes: number) {
     this.maxBytes = maxBytes;
     this.lastSeries = lastNamesCache(maxBytes);
+    this.derived = new ByteCache(maxBytes / 8);
   }
 
   /**

@@ -164,6 +164,13 @@ export type Operation =
   | { readonly kind: "listChildren" }
   /** Lists the values of a tag, or without `key` the keys. */
   | { readonly kind: "listTags"; readonly key: string | undefined; readonly limit: number | undefined }
+  /** See `SummaryStatement`. */
+  | {
+      readonly kind: "summary";
+      readonly of: "names" | "tag values" | "series";
+      readonly keys: readonly string[];
+      readonly limit: number | undefined;
+    }
   | { readonly kind: "count"; readonly level: number | undefined };
 
 export interface AggregateItem {

@@ -193,6 +193,7 @@ export function newerPartOf(
   statement: QueryStatement,
 ): readonly [string, "pathTags" | "seriesProperties" | "tagSets"] | undefined {
   if (statement.kind === "explain") return newerPartOf(statement.select);
+  if (statement.kind === "summary") return statement.of === "databases" ? undefined : ["InfluxQL", "tagSets"];
   if (statement.kind === "showTags") return ["SHOW TAG", "pathTags"];
   if ("alignByTags" in statement) return ["ALIGN BY TAGS", "tagSets"];
   if ("groupByClock" in statement) return ["GROUP BY time()", "tagSets"];
@@ -361,6 +362,7 @@ export class Queries {
    * removed TTL must no longer hide rows.
    */
   #needsMeta(statement: QueryStatement): boolean {
+    if (statement.kind === "summary") return statement.of === "databases";
     const hasTtls = this.#options.cluster.metaState.ttls.length > 0;
     return READS_STORAGE_GROUPS.has(statement.kind) || (readsRows(statement) && hasTtls);
   }

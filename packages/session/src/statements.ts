@@ -205,6 +205,7 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   showChildPaths: query,
   showChildNodes: query,
   showTags: query,
+  summary: query,
   countTimeseries: query,
   countNodes: query,
   countDevices: query,

@@ -4,6 +4,7 @@ import type { TypeName } from "./data-types.ts";
 import type { Comparison, FunctionName } from "./functions.ts";
 import type { SchemaSearch } from "./search.ts";
 import type { AlterTimeseriesStatement, CreateTimeseriesStatement } from "./series-statements.ts";
+import type { Summary } from "./summary.ts";
 import type { Syntax } from "./syntax.ts";
 import type { AlignByTags } from "./tag-sets.ts";
 import type { TemplateChange, TemplateListing } from "./template-statements.ts";
@@ -276,8 +277,11 @@ export interface CreateContinuousQueryStatement {
   readonly earlierText: string | undefined;
 }
 
+export type SummaryStatement = Summary<Expression>;
+
 export type Statement =
   | AccessStatement
+  | SummaryStatement
   | SelectStatement
   | SelectIntoStatement
   | ExplainStatement

@@ -2,9 +2,9 @@ import type { Statement } from "@ringtide/sql";
 
 /**
  * An example of each kind of statement. A new kind does not compile until it has an example here and an entry in
- * `NEEDS`, the table of required privileges.
+ * `NEEDS`, the table of required privileges. `summary` has no syntax, and is tested with InfluxQL.
  */
-export const STATEMENTS: Readonly<Record<Statement["kind"], string>> = {
+export const STATEMENTS: Readonly<Record<Exclude<Statement["kind"], "summary">, string>> = {
   select: "SELECT s FROM root.a.d WHERE s > 0",
   selectInto: "SELECT s INTO root.a.d(copy) FROM root.a.d",
   explain: "EXPLAIN SELECT s FROM root.a.d WHERE s > 0",

@@ -47,6 +47,10 @@ class AliasSchema implements SchemaView {
     return this.#schema.version;
   }
 
+  grownSince(version: symbol): readonly string[] | undefined {
+    return this.#schema.grownSince(version);
+  }
+
   get seriesCount(): number {
     return this.#schema.seriesCount;
   }

@@ -7,7 +7,7 @@ import { comparePaths, filtersEachDevice, seriesBytes } from "../series.ts";
 import type { NamedSeries } from "./alias-reader.ts";
 import { nodesOf, type SeriesPattern } from "./device-paths.ts";
 import { type ReplicaContext, resolvedAs } from "./resolve.ts";
-import { tagSetOf } from "./series-tags.ts";
+import { storedTagOf, tagSetOf } from "./series-tags.ts";
 
 /**
  * What a query reads from a device. Devices with the same measurements, types and matching patterns share a kind, so a
@@ -125,9 +125,9 @@ export class DeviceKinds {
     return true;
   }
 
-  #haveSameTags({ tags }: Series, other: Series): boolean {
+  #haveSameTags(one: Series, other: Series): boolean {
     const { tagKeys = [] } = this.#context.fragment;
-    return tags === other.tags || tagKeys.every((key) => tags?.get(key) === other.tags?.get(key));
+    return one.tags === other.tags || tagKeys.every((key) => storedTagOf(one, key) === storedTagOf(other, key));
   }
 
   #kindOf({ patterns, series: found, candidates, level }: Signature): DeviceKind | undefined {

@@ -19,6 +19,8 @@ export interface ReplicaContext {
   readonly pacer: QueryPacer;
   /** The cache of `lastSeries`, shared by all fragments on the node. */
   readonly lastSeries: ByteCache<unknown>;
+  /** The cache of `derivedFrom`, also shared. */
+  readonly derived: ByteCache<unknown>;
 }
 
 export type Matched = ResolvedSeries & { readonly patterns: number[] };

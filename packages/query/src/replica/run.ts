@@ -20,6 +20,7 @@ import { listTags } from "./list-tags.ts";
 import { runRaw } from "./raw.ts";
 import { seriesToRead } from "./read-series.ts";
 import { type ReplicaContext, seriesMessages } from "./resolve.ts";
+import { summarize } from "./summary.ts";
 import { VisibleReader } from "./visible-reader.ts";
 
 /** GROUP BY LEVEL names only the series that determine its columns: the first of each level name, type and patterns. */
@@ -73,7 +74,8 @@ export async function* runFragment(
   const budget = new MemoryBudget(decoded.maxMemoryBytes, memory);
   const blocks = decoded.countsBlocks ? { inRange: 0, decoded: 0, rows: 0, files: new Set<object>() } : undefined;
   const read = blocks === undefined ? seen : new CountingReader(seen, blocks);
-  const context = { fragment: decoded, reader: read, budget, signal, pacer, lastSeries: memory.lastSeries };
+  const { lastSeries, derived } = memory;
+  const context = { fragment: decoded, reader: read, budget, signal, pacer, lastSeries, derived };
   const release = reader.hold();
   const messages = blocks === undefined ? messagesOf(context) : withCounts(messagesOf(context), blocks);
   let isGivenUp = false;
@@ -134,6 +136,9 @@ async function* messagesOf(context: ReplicaContext): AsyncGenerator<Uint8Array> 
     case "listTags":
       yield* listTags(context, operation);
       return;
+    case "summary":
+      yield* summarize(context, operation);
+      return;
     case "count":
       yield* countSeries(context, operation.level);
       return;
@@ -156,7 +161,7 @@ function withAliases(context: ReplicaContext): ReplicaContext {
 
 type SelectOperation = Exclude<
   ReplicaContext["fragment"]["operation"],
-  { kind: "listSeries" | "listDevices" | "listChildren" | "listTags" | "count" | "last" }
+  { kind: "listSeries" | "listDevices" | "listChildren" | "listTags" | "summary" | "count" | "last" }
 >;
 
 async function* selectMessages(context: ReplicaContext, operation: SelectOperation): AsyncGenerator<Uint8Array> {

@@ -26,6 +26,10 @@ export class VisibleSchema implements SchemaView {
     return this.#schema.version;
   }
 
+  grownSince(version: symbol): readonly string[] | undefined {
+    return this.#schema.grownSince(version)?.filter((device) => this.ofDevice(device).length > 0);
+  }
+
   get seriesCount(): number {
     return Array.from(this.match(ALL, { prefix: true })).length;
   }

@@ -92,7 +92,7 @@ const HAS_PROPERTIES = 16;
 const TAKES_POINTS = 32;
 /** Asks for the rows of many devices per message. Supported from cluster version 4. */
 const STREAMS_DEVICES = 64;
-/** `listTags` requires cluster version 4. */
+/** `listTags` and the kinds after it require cluster version 4. */
 const KINDS = [
   "raw",
   "aggregate",
@@ -103,7 +103,9 @@ const KINDS = [
   "listChildren",
   "count",
   "listTags",
+  "summary",
 ] as const;
+const SUMMARIES = ["names", "tag values", "series"] as const;
 const FILTERS = ["here", "mark", "later"] as const;
 /** `linear` and `untilLast` require cluster version 3. Before that, FILL(linear) is sent as `weighted`. */
 const METHODS = ["previous", "weighted", "linear", "untilLast"] as const satisfies readonly FillRule["method"][];
@@ -239,6 +241,11 @@ function writeOperation(out: ByteWriter, operation: Operation): void {
       writeOptional(out, operation.key, (key) => out.text(key));
       writeOptional(out, operation.limit, (limit) => out.u53(limit));
       return;
+    case "summary":
+      writeChoice(out, SUMMARIES, operation.of);
+      writeList(out, operation.keys, (key) => out.text(key));
+      writeOptional(out, operation.limit, (limit) => out.u53(limit));
+      return;
     case "count":
       writeOptional(out, operation.level, (level) => out.u32(level));
       return;
@@ -276,6 +283,13 @@ function readOperation(input: ByteReader): Operation {
       return { kind, limit: readOptional(input, () => input.u53()) };
     case "listTags":
       return { kind, key: readOptional(input, () => input.text()), limit: readOptional(input, () => input.u53()) };
+    case "summary":
+      return {
+        kind,
+        of: choiceFrom(input, SUMMARIES),
+        keys: readList(input, 4, () => input.text()),
+        limit: readOptional(input, () => input.u53()),
+      };
     case "count":
       return { kind, level: readOptional(input, () => input.u32()) };
     case "last":

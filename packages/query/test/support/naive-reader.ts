@@ -71,6 +71,7 @@ export class NaiveReader implements EngineReader {
     const all = this.#series;
     this.schema = {
       version: Symbol(),
+      grownSince: () => undefined,
       seriesCount: all.length,
       deviceCount: new Set(all.map((one) => one.device)).size,
       find: (device, measurement) => all.find((one) => one.device === device && one.measurement === measurement),

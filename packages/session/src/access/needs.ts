@@ -80,6 +80,7 @@ export const NEEDS: Needs = {
   showChildPaths: listsPath,
   showChildNodes: listsPath,
   showTags: listsPath,
+  summary: ({ databases }) => lists(databases),
   countTimeseries: listsPath,
   countNodes: listsPath,
   countDevices: listsPath,
