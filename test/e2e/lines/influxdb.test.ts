@@ -1,14 +1,11 @@
-import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
-import { mkdtempSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { spawnSync } from "node:child_process";
 import type { LocalClusterState } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { nameOfPlainNode, splitPath, tagOfNode } from "@ringtide/common";
-import { eventually, freePort, SEED, SeededRandom } from "@ringtide/testkit/testing";
+import { SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { startInflux } from "../../support/influxdb.ts";
 import { send, urlOf } from "../http/support.ts";
 
 /** Sends the same random lines to InfluxDB 1.6 and to Ringtide, and reads both back. */
@@ -17,33 +14,8 @@ const hasInflux = spawnSync("influxd", ["version"]).status === 0;
 if (!hasInflux && process.env["INFLUXDB"] === "required") throw new Error("cannot compare: influxd is not on the PATH");
 if (!hasInflux) console.warn("SKIPPED: the comparison with InfluxDB; it needs influxd 1.6 on the PATH");
 
-async function startInflux(): Promise<string> {
-  const directory = mkdtempSync(join(tmpdir(), "influxdb-"));
-  const [http, backup] = [await freePort(), await freePort()];
-  const settings = `reporting-disabled = true
-bind-address = "127.0.0.1:${backup}"
-[meta]
-dir = "${directory}/meta"
-[data]
-dir = "${directory}/data"
-wal-dir = "${directory}/wal"
-[monitor]
-store-enabled = false
-[http]
-bind-address = "127.0.0.1:${http}"
-`;
-  writeFileSync(join(directory, "conf"), settings);
-  const server: ChildProcess = spawn("influxd", ["run", "-config", join(directory, "conf")], { stdio: "ignore" });
-  const exited = once(server, "exit");
-  onTestFinished(async () => {
-    server.kill("SIGKILL");
-    await exited;
-  });
-  const url = `http://127.0.0.1:${http}`;
-  await eventually("InfluxDB listens", () => {
-    expect(server.exitCode).toBeNull();
-    return send(`${url}/ping`).then(Boolean, () => false);
-  });
+async function startWithOneShard(): Promise<string> {
+  const url = await startInflux();
   // One shard, however far apart the times are.
   await send(`${url}/query?q=${encodeURIComponent("CREATE DATABASE db WITH SHARD DURATION 15000w")}`, "");
   return url;
@@ -189,7 +161,7 @@ async function ownPoints(state: LocalClusterState): Promise<readonly string[]> {
 }
 
 it.skipIf(!hasInflux)("InfluxDB behaves as the manual's table of differences says", async () => {
-  const influx = await startInflux();
+  const influx = await startWithOneShard();
   const bodies = [
     ["crlf f=1 1\r\n", 400],
     ["\uFEFFbom f=1 1", 204],
@@ -214,7 +186,7 @@ it.skipIf(!hasInflux)("InfluxDB behaves as the manual's table of differences say
 it.skipIf(!hasInflux)(`10,000 random lines mean the same as in InfluxDB (seed ${SEED})`, async () => {
   const state = await startTestCluster({ nodes: 1, flags: { timestamp_precision: "ns" } });
   onTestFinished(() => endTestCluster(state));
-  const influx = await startInflux();
+  const influx = await startWithOneShard();
   const random = new SeededRandom(SEED);
   const line = lineMaker(random);
   for (let sent = 0, count = 0; sent < 10_000; sent += count) {
