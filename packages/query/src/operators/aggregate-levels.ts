@@ -1,7 +1,7 @@
 import { RingtideError, splitPath } from "@ringtide/common";
 import { type NameStyle, nameOf } from "../expressions/name.ts";
 import type { AggregateLevelsStep, AggregateStep, RowColumn, Rows } from "../model.ts";
-import { levelKey } from "./aggregate-columns.ts";
+import { levelKey, seriesKey } from "./aggregate-columns.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { collectedColumns, inputOf } from "./collected-columns.ts";
 import { projected } from "./columns.ts";
@@ -19,7 +19,13 @@ export function aggregateLevels(rows: Rows, step: AggregateLevelsStep, run: Aske
   if (ofAll !== undefined)
     throw new RingtideError("UNSUPPORTED", `${ofAll.called} counts the rows of all series together, not by level`);
   const { answers } = run.source;
-  const read = rows.columns.map((column) => ({ ...column, key: nameOfColumn(column, step, answers) }));
+  const found = run.source.tagKeys === undefined ? [] : run.found.flat();
+  const tagged = new Map(found.map((series) => [series.path, series]));
+  const taggedOf = ({ operands }: RowColumn) => tagged.get(operands?.[0]?.key ?? "");
+  const read = rows.columns.map((column) => {
+    const series = taggedOf(column);
+    return { ...column, key: series === undefined ? nameOfColumn(column, step, answers) : seriesKey(series, levels) };
+  });
   const inputs = [...read, ...collectedColumns(items, read)].map((column): RowColumn => {
     const { key, type, item } = column;
     return { ...column, series: { path: key, device: "", measurement: key, type, patterns: [item] } };
@@ -44,9 +50,17 @@ export function aggregateLevels(rows: Rows, step: AggregateLevelsStep, run: Aske
     items.map(({ name }) => name),
     answers,
   );
+  const seriesOf = new Map(inputs.map((column) => [column.key, taggedOf(column)]));
+  const withName = (column: RowColumn): RowColumn => {
+    const called = items[column.item]?.called;
+    const series = seriesOf.get(column.key);
+    if (series?.tags === undefined) return { ...column, name: `${called}(${column.key})` };
+    // GROUP BY TAGS names a column by its measurement, and takes the tag values from one of its series.
+    return { ...column, series, name: `${called}(${column.key.slice(series.tags.length + 1)})` };
+  };
   return {
     ...rows,
-    columns: columns.map((column) => ({ ...column, name: `${items[column.item]?.called}(${column.key})` })),
+    columns: columns.map(withName),
     batches: projected(batches, [...columns.keys()], windows !== undefined),
   };
 }

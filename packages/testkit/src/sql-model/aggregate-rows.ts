@@ -1,5 +1,5 @@
 import type { Call, Expression, SelectStatement } from "@ringtide/sql";
-import { aggregated, aggregateType } from "./aggregates.ts";
+import { type AggregatedRow, aggregated, aggregateType, integralsIn, sumOf } from "./aggregates.ts";
 import type { Operand } from "./expand.ts";
 import { type Cell, type Row, valueIn } from "./expressions.ts";
 import { cutRows } from "./row-windows.ts";
@@ -52,6 +52,8 @@ export function aggregateRows(
   const computed = (one: Expression) => expressions[written.indexOf(one)] as Expression;
   // A row of nulls is enough to determine the types.
   const [sample] = withSeriesColumns(written, [{ time: 0n, series: empty }]).rows as [Row];
+  const decider = statement.decider && computed(statement.decider);
+  const windows = windowsIn(rows, { ...statement, decider }, place);
   const columns = aggregates.map((aggregate) => {
     const { call, name } = aggregate;
     const inputs = aggregate.inputs.map((list) => list.map(computed));
@@ -63,24 +65,60 @@ export function aggregateRows(
         inputs.map((list) => ({ time: row.time, inputs: list.map((one) => valueIn(one, row)) })),
       ]),
     );
-    const valueAmong = (inside: readonly Row[]): Cell["value"] => {
-      const found = inside.flatMap((row) => cells.get(row) ?? []);
-      if (call.function !== "count_if") return aggregated(call, found, place.nearly);
-      // Each series of a level has its own runs.
-      const runs = inputs.map((_, at) => found.filter((_row, number) => number % inputs.length === at));
-      return runs.reduce((sum, own) => sum + BigInt(aggregated(call, own, place.nearly) ?? 0), 0n);
+    const valuesOf = (picked: (ofSeries: readonly AggregatedRow[]) => readonly AggregatedRow[]) =>
+      windowValues(
+        call,
+        windows.map(({ span, rows: inside }) => ({
+          span,
+          rows: inside.flatMap((row) => picked(cells.get(row) ?? [])),
+        })),
+        place,
+      );
+    if (!isThere(aggregate)) return { name, type, values: [] };
+    if (call.function !== "count_if" && call.function !== "integral")
+      return { name, type, values: valuesOf((all) => all) };
+    // Each series of a level has its own runs, or its own line.
+    const ofSeries = inputs.map((_, at) => valuesOf((all) => all.slice(at, at + 1)));
+    return {
+      name,
+      type,
+      values: windows.map((_, at) =>
+        total(
+          ofSeries.flatMap((own) => own[at] ?? []),
+          place,
+        ),
+      ),
     };
-    return { name, type, valueAmong: isThere(aggregate) ? valueAmong : () => null };
   });
-  const decider = statement.decider && computed(statement.decider);
-  return windowsIn(rows, { ...statement, decider }, place).map(({ time, rows: inside }) => {
-    const cells = columns.map(({ name, type, valueAmong }) => [name, { type, value: valueAmong(inside) }] as const);
+  return windows.map(({ time }, at) => {
+    const cells = columns.map(({ name, type, values }) => [name, { type, value: values[at] ?? null }] as const);
     return { time, series: new Map(cells) };
   });
 }
 
+function windowValues(
+  call: Call,
+  windows: readonly { readonly span: Span | undefined; readonly rows: readonly AggregatedRow[] }[],
+  { nearly }: Place,
+): readonly Cell["value"][] {
+  const timed = windows.flatMap(({ span, rows }) => (span === undefined ? [] : [{ ...span, rows }]));
+  const areAdjacent = timed.length > 0 && timed.every(({ start }, at) => start === (timed[at - 1]?.stop ?? start));
+  if (call.function === "integral" && areAdjacent) return integralsIn(call, timed, nearly);
+  return windows.map(({ rows }) => aggregated(call, rows, nearly));
+}
+
+function total(values: readonly NonNullable<Cell["value"]>[], { nearly }: Place): Cell["value"] {
+  if (values.length === 0) return null;
+  if (typeof values[0] === "bigint") return values.reduce<bigint>((sum, value) => sum + BigInt(value), 0n);
+  return sumOf(values.map(Number), nearly);
+}
+
+type Span = Pick<Window, "start" | "stop">;
+
 interface WindowRows {
   readonly time: bigint;
+  /** Set for time windows. */
+  readonly span?: Span;
   readonly rows: readonly Row[];
 }
 
@@ -111,6 +149,7 @@ function windowsIn(
   const windows = groupBy === undefined ? (clock ?? []) : windowsOf(groupBy, zone, [oldest, newest])[side];
   return windows.map(({ label, start, stop }) => ({
     time: label,
+    span: { start, stop },
     rows: rows.filter(({ time }) => time >= start && time < stop),
   }));
 }

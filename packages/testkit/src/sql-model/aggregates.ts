@@ -15,7 +15,7 @@ export function aggregateType({ function: name }: Call, input: TypeName): TypeNa
 }
 
 /** The inputs of an aggregate in one row. */
-interface AggregatedRow {
+export interface AggregatedRow {
   readonly time: bigint;
   readonly inputs: readonly Cell[];
 }
@@ -28,18 +28,62 @@ export function aggregated(call: Call, rows: readonly AggregatedRow[], nearly: N
   const { function: name, parameters = new Map<string, string>() } = call;
   const ofRows = OF_ROWS[name];
   if (ofRows !== undefined) return ofRows(rows, parameters);
-  const points = rows
+  const points = pointsIn(rows);
+  if (name === "count") return BigInt(points.length);
+  if (name === "count_distinct") return BigInt(new Set(points.map(({ value }) => value)).size);
+  const rule = RULES[name];
+  if (rule === undefined) throw new Error(`the model does not know ${name}`);
+  return points.length === 0 ? null : rule(points, nearly, parameters);
+}
+
+function pointsIn(rows: readonly AggregatedRow[]): readonly Point[] {
+  return rows
     .flatMap(({ time, inputs: [cell] }) =>
       cell === undefined || cell.value === null ? [] : [{ time, value: cell.value }],
     )
     .sort((a, b) => (a.time < b.time ? -1 : a.time > b.time ? 1 : 0));
-  if (name === "count") return BigInt(points.length);
-  const rule = RULES[name];
-  if (rule === undefined) throw new Error(`the model does not know ${name}`);
-  return points.length === 0 ? null : rule(points, nearly);
 }
 
-type Rule = (points: readonly Point[], nearly: Nearly) => Value | null;
+/** The rows of a time window from `start` to `stop`, excluding `stop`. */
+interface TimeWindow {
+  readonly start: bigint;
+  readonly stop: bigint;
+  readonly rows: readonly AggregatedRow[];
+}
+
+/**
+ * Computes integral in windows without gaps or overlaps. The line from a window's last point to the next point is cut
+ * at the end of that window, and the rest belongs to the window of the next point.
+ */
+export function integralsIn(call: Call, windows: readonly TimeWindow[], nearly: Nearly): readonly (number | null)[] {
+  const filled = windows.map((window) => ({ ...window, points: pointsIn(window.rows) }));
+  const some = filled.filter(({ points }) => points.length > 0);
+  const cuts = some.slice(1).map(({ points: [next] }, at): Point => {
+    const { stop, points } = some[at] as (typeof some)[number];
+    const [from, to] = [points.at(-1), next] as [Point, Point];
+    const slope = (Number(to.value) - Number(from.value)) / Number(to.time - from.time);
+    return to.time === stop ? to : { time: stop, value: Number(from.value) + slope * Number(stop - from.time) };
+  });
+  return filled.map((window) => {
+    const at = some.indexOf(window);
+    if (at < 0 || (at === some.length - 1 && window.points.at(-1)?.time === window.start)) return null;
+    const line = [cuts[at - 1] ?? [], window.points, cuts[at] ?? []].flat();
+    return areaUnder(line, nearly, call.parameters);
+  });
+}
+
+/** The model's ticks are milliseconds. */
+function areaUnder(line: readonly Point[], nearly: Nearly, parameters?: ReadonlyMap<string, string>): number {
+  const unit = Number(parameters?.get("unit") ?? 1000);
+  const trapezoids = line.slice(1).map(({ time, value }, at) => {
+    const before = line[at] as Point;
+    const height = (Number(before.value) + Number(value)) / 2;
+    return time === before.time ? 0 : height * (Number(time - before.time) / unit);
+  });
+  return sumOf(trapezoids, nearly);
+}
+
+type Rule = (points: readonly Point[], nearly: Nearly, parameters: ReadonlyMap<string, string>) => Value | null;
 
 function ofNumbers(make: (values: readonly number[], nearly: Nearly) => number | null): Rule {
   return (points, nearly) =>
@@ -100,6 +144,26 @@ function greatestAt(points: readonly Point[], time: bigint | undefined): Value |
   return values.find(Number.isNaN) ?? values.sort((a, b) => (a > b ? -1 : 1))[0] ?? null;
 }
 
+/** Sorts the values, without NaN and without the sign of 0. */
+function ranked(points: readonly Point[]): readonly (number | bigint)[] {
+  const values = points.map(({ value }) => (value === 0 ? 0 : (value as number | bigint)));
+  return values.filter((value) => !Number.isNaN(value)).sort((a, b) => (a < b ? -1 : a > b ? 1 : 0));
+}
+
+function median(points: readonly Point[]): number | null {
+  const values = ranked(points).map(Number);
+  const [low, high] = [values[(values.length - 1) >> 1], values[values.length >> 1]];
+  if (low === undefined || high === undefined) return null;
+  return Number.isFinite(high - low) ? low + (high - low) / 2 : low / 2 + high / 2;
+}
+
+function timeOfRank(rank: 0 | -1): Rule {
+  return (points) => {
+    const extreme = ranked(points).at(rank);
+    return points.find(({ value }) => value === extreme)?.time ?? null;
+  };
+}
+
 const RULES: Readonly<Record<string, Rule>> = {
   sum: ofNumbers(sumOf),
   avg: ofNumbers((values, nearly) => sumOf(values, nearly) / values.length),
@@ -112,6 +176,18 @@ const RULES: Readonly<Record<string, Rule>> = {
   last_value: (points) => greatestAt(points, points.at(-1)?.time),
   extreme: best((a, b) => size(a) > size(b) || (size(a) === size(b) && a > b)),
   mode: mostFrequent,
+  median,
+  percentile: (points, _, parameters) => {
+    const values = ranked(points);
+    return values[Math.floor((values.length * Number(parameters.get("percent"))) / 100 + 0.5) - 1] ?? null;
+  },
+  integral: areaUnder,
+  spread: (points) => {
+    const values = ranked(points);
+    return values.length === 0 ? null : Number((values.at(-1) as number) - (values[0] as number));
+  },
+  time_of_min: timeOfRank(0),
+  time_of_max: timeOfRank(-1),
   variance: ofNumbers((values, nearly) => variance(values, 1, nearly)),
   var_samp: ofNumbers((values, nearly) => variance(values, 1, nearly)),
   var_pop: ofNumbers((values, nearly) => variance(values, 0, nearly)),
@@ -120,7 +196,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   stddev_pop: ofNumbers((values, nearly) => rootOf(variance(values, 0, nearly))),
 };
 
-function sumOf(values: readonly number[], nearly: Nearly): number {
+export function sumOf(values: readonly number[], nearly: Nearly): number {
   const size = values.reduce((a, b) => a + Math.abs(b), 0);
   return nearly(
     values.reduce((a, b) => a + b, 0),

@@ -46,7 +46,7 @@ export function expectedAnswer(
     statement.groupByClock && clockWindows(asked, zone, firstPoint({ ...asked, items: shown }, series, inside));
   const answer = answerTo(asked, series, { ...inside, clock });
   // With GROUP BY, FILL also uses windows outside the range.
-  const joinsRows = [...items.map(({ expression }) => expression), ...(having ? [having] : [])].some(looksAround);
+  const joinsRows = [...items.map(({ expression }) => expression), ...(having ? [having] : [])].some(joinsWindows);
   const looksOutside = statement.groupBy !== undefined && clauses.fill.length > 0 && !joinsRows;
   const outside = (side: "before" | "after") =>
     looksOutside ? resultRows(answerTo(asked, series, { zone, nearly, cutsBackwards, side })) : [];
@@ -82,6 +82,11 @@ function firstPoint(
   const items = Array.from(names, (name) => ({ expression: columnOf(name), alias: undefined }));
   const times = answerTo({ ...statement, items }, series, place).rows.flatMap(({ time }) => time ?? []);
   return times.sort((a, b) => (a < b ? -1 : 1))[0];
+}
+
+function joinsWindows(expression: Expression): boolean {
+  if (expression.kind !== "call") return false;
+  return expression.function === "integral" || looksAround(expression) || expression.inputs.some(joinsWindows);
 }
 
 export function answerType(name: TypeName): SeriesType {

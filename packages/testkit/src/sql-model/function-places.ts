@@ -54,6 +54,10 @@ const CALLS: Partial<Readonly<Record<FunctionName, string>>> = {
   case: "CASE WHEN @ IS NULL THEN # ELSE @ END",
   "case of": "CASE # WHEN @ THEN 1 ELSE 0 END",
   count_if: "count_if(#, 1, 'ignoreNull'='FALSE')",
+  integral: "integral(#, 2ms)",
+  moving_average: "moving_average(#, 2)",
+  pow: "pow(#, @)",
+  atan2: "atan2(1, #)",
   max_by: "max_by(#, l2)",
   min_by: "min_by(#, l2)",
   equal_size_bucket_random_sample: "equal_size_bucket_random_sample(#, 'proportion'='1')",
@@ -261,7 +265,10 @@ function isAllowed({ items, where, groupBy = "" }: Pieces, value: Expression, pl
     return !isFilter && (takesAggregates || !names.some(isAggregate));
   }
   if (groupBy.includes(BY_TAGS))
-    return items.every((item) => /^(?!count_if|count_time|m.._by)\w+\(\w+\)$/.test(item)) && names.some(isAggregate);
+    return (
+      items.every((item) => /^(?!count_if|count_time|m.._by)\w+\(\w+(?:, \w+)?\)$/.test(item)) &&
+      names.some(isAggregate)
+    );
   return names.some(isAggregate) && !(groupBy.includes("LEVEL") && names.includes("count_time"));
 }
 

@@ -51,6 +51,12 @@ export function aggregateOf(dice: Dice, subject: Subject, type: TypeName, joinsL
 function called(dice: Dice, name: FunctionName, [first]: [Expression], second: () => Expression): Call {
   const call = { kind: "call", function: name, typed: name } as const;
   if (name === "max_by" || name === "min_by") return { ...call, inputs: [first, second()] };
+  if (name === "percentile") {
+    const percent = dice.pick(["0", "10", "50", "62.5", "95", "100"]);
+    return { ...call, inputs: [first], parameters: new Map([["percent", percent]]) };
+  }
+  if (name === "integral" && dice.chance(0.7))
+    return { ...call, inputs: [first], parameters: new Map([["unit", dice.pick(["0.5", "3", "3600000"])]]) };
   if (name !== "count_if" || dice.chance(0.3)) return { ...call, inputs: [first] };
   const keep = `${dice.pick(["<", "<=", ">", ">=", "=", "!="])}${1 + dice.below(3)}`;
   const parameters = new Map([

@@ -21,7 +21,14 @@ export function ofRows(dice: Dice, subject: Subject, depth: number): Expression 
 
 const SERIES_FUNCTIONS = Object.keys(SERIES_RULES) as FunctionName[];
 /** Functions that are insensitive to small input changes, because aggregates may differ in their last digits. */
-export const STEADY: readonly FunctionName[] = ["difference", "derivative", "diff", "time_difference"];
+export const STEADY: readonly FunctionName[] = [
+  "difference",
+  "derivative",
+  "diff",
+  "time_difference",
+  "moving_average",
+  "cumulative_sum",
+];
 
 /** Draws a multi-point function, sometimes within another expression. */
 export function ofSeries(

@@ -67,7 +67,10 @@ export function randomTagGroups(dice: Dice, data: RandomData): FixedQuestion {
   const columns = calls.flatMap((call) =>
     Array.from(
       Map.groupBy(seriesOf(call), ({ measurement }) => measurement),
-      ([measurement, series]): Column => ({ call, name: `${call.function}(${measurement})`, series }),
+      ([measurement, series]): Column => {
+        const parameters = Array.from(call.parameters ?? [], ([key, value]) => `, "${key}"="${value}"`);
+        return { call, name: `${call.function}(${measurement}${parameters.join("")})`, series };
+      },
     ),
   );
   const clock = statement.groupByClock && clockWindows(statement, data.zone, undefined);

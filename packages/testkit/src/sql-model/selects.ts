@@ -221,7 +221,7 @@ function aggregatesOf(call: Call, find: Find, levels: readonly number[] | undefi
   return Array.from(joined, ([path, same]) => ({
     call,
     prefix: 0,
-    name: `${call.function}(${path})${mark}`,
+    name: isPlain ? `${call.function}(${path})${mark}` : `#${path}${JSON.stringify(call, plainJson)}`,
     inputs: [...new Map(same.map(({ inputs: [own = []] }) => [own.flatMap(seriesTexts).join(), own])).values()],
   }));
 }

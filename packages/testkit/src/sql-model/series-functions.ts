@@ -23,16 +23,36 @@ function absolute(type: TypeName, value: Value): Value {
 }
 
 /** A value for each point but the first. */
-function ofPairs(join: (point: Point, before: Point, type: TypeName) => Value): Rule {
-  return (points, _, type) =>
-    points.slice(1).map((point, at): Point => [point[0], join(point, points[at] as Point, type)]);
+function ofPairs(join: (point: Point, before: Point, type: TypeName, unit: number) => Value): Rule {
+  return (points, { unit = "1", ignoreDecreases }, type) =>
+    points.slice(1).flatMap((point, at): Point[] => {
+      const before = points[at] as Point;
+      if (ignoreDecreases?.toLowerCase() === "true" && point[1] < before[1]) return [];
+      return [[point[0], join(point, before, type, Number(unit))]];
+    });
 }
 
+function total(points: readonly Point[]): number {
+  return points.reduce((sum, [, value]) => sum + Number(value), 0);
+}
+
+/**
+ * The order of the additions is that of the real function, so that results are equal even where huge values cancel:
+ * from the last multiple of `points` outward.
+ */
+const movingAverage: Rule = (all, { points }) => {
+  const count = Number(points);
+  return all.slice(count - 1).map(([time], first): Point => {
+    const middle = Math.ceil(first / count) * count;
+    return [time, (total(all.slice(first, middle).toReversed()) + total(all.slice(middle, first + count))) / count];
+  });
+};
+
 /** A rate is a DOUBLE, so the difference of two integers need not fit their type. */
-function rate(point: Point, before: Point, type: TypeName): number {
+function rate(point: Point, before: Point, type: TypeName, unit: number): number {
   const [value, earlier] = [point[1], before[1]];
   const change = typeof value === "bigint" ? value - BigInt(earlier) : Number(value) - Number(earlier);
-  return Number(type === "FLOAT" ? Math.fround(Number(change)) : change) / Number(point[0] - before[0]);
+  return Number(type === "FLOAT" ? Math.fround(Number(change)) : change) / (Number(point[0] - before[0]) / unit);
 }
 
 /** Strings compare by their UTF-8 bytes. */
@@ -201,9 +221,17 @@ export const SERIES_RULES: Readonly<Record<string, Rule>> = {
   non_negative_difference: ofPairs((point, before, type) => absolute(type, minus(type, point, before))),
   time_difference: ofPairs((point, before) => point[0] - before[0]),
   derivative: ofPairs(rate),
-  non_negative_derivative: ofPairs((point, before, type) => Math.abs(rate(point, before, type))),
+  non_negative_derivative: ofPairs((...pair) => Math.abs(rate(...pair))),
   diff: ofPairs(([, value], [, before]) => Number(value) - Number(before)),
   change_points: (points) => points.filter(([, value], at) => value !== points[at - 1]?.[1]),
+  moving_average: movingAverage,
+  cumulative_sum: (points) => {
+    let sum = 0;
+    return points.map(([time, value]): Point => {
+      sum += Number(value);
+      return [time, sum];
+    });
+  },
   top_k: best(1),
   bottom_k: best(-1),
   zero_count: runs(true, count),

@@ -5,8 +5,14 @@ const small = (dice: Dice) => String(1 + dice.below(4));
 const proportion = (dice: Dice) => dice.pick(["1", "0.5", "0.3", "0.1", "0.01"]);
 const limits = (dice: Dice) => (dice.chance(0.5) ? {} : { min: small(dice), max: String(3 + dice.below(9)) });
 const bestPoints = (dice: Dice) => ({ k: dice.pick(["1", "2", "5", "1000"]) });
+const unit = (dice: Dice) => (dice.chance(0.5) ? {} : { unit: dice.pick(["0.5", "3", "10"]) });
+const decreases = (dice: Dice) => (dice.chance(0.3) ? {} : { ignoreDecreases: dice.pick(["true", "TRUE", "false"]) });
 
 const PARAMETERS: Readonly<Record<string, (dice: Dice) => Parameters>> = {
+  derivative: unit,
+  non_negative_derivative: (dice) => ({ ...unit(dice), ...decreases(dice) }),
+  non_negative_difference: decreases,
+  moving_average: (dice) => ({ points: dice.pick(["1", "2", "3", "7"]) }),
   top_k: bestPoints,
   bottom_k: bestPoints,
   zero_count: limits,
