@@ -1,7 +1,8 @@
 import type { GroupNumber } from "@ringtide/common";
 import type { AggregateName } from "@ringtide/sql";
-import type { ColumnBatch, SeriesType } from "@ringtide/tsfile";
+import type { ColumnBatch, SeriesType, TimeVector } from "@ringtide/tsfile";
 import type { SentNames } from "./last-points.ts";
+import type { WindowSpec } from "./window-spec.ts";
 
 /* What replicas send to the coordinator. `wire` has the encoding. */
 
@@ -81,4 +82,41 @@ export interface DevicesMessage {
 export interface MergedRun extends Omit<DeviceRun, "part"> {
   readonly group: GroupNumber;
   readonly part: DevicePart;
+}
+
+/** A replica's work for ALIGN BY TAGS. Requires the feature `tagSets`. */
+export interface SetsOperation {
+  readonly kind: "sets";
+  readonly keys: readonly string[];
+  /** Either all items have an aggregate, or none has. */
+  readonly items: readonly SetItem[];
+  /** The keys of the tags that are sent as columns, after those of `items`. */
+  readonly tags: readonly string[];
+  readonly windows: WindowSpec | undefined;
+  /** Only this many first rows of each set are sent. */
+  readonly mostRows: number | undefined;
+  readonly reversesSets: boolean;
+  readonly keepsEmptySets: boolean;
+}
+
+/** One pattern of an item of the SELECT clause. */
+export interface SetItem {
+  readonly name: AggregateName | undefined;
+  readonly pattern: number;
+  readonly item: number;
+}
+
+/**
+ * The rows of consecutive tag sets: points, or one row of partial aggregates per window. They are ordered by set, time
+ * and device, and no two rows of a group agree in all three. A set may span messages.
+ */
+export interface SetsMessage {
+  readonly kind: "sets";
+  readonly sets: readonly string[];
+  /** For each set, the row after its last one. */
+  readonly ends: readonly number[];
+  readonly devices: readonly string[];
+  /** Each row's position in `devices`. Both are empty for aggregates. */
+  readonly deviceOfRow: Uint32Array;
+  readonly batch: ColumnBatch & { readonly times: TimeVector };
 }

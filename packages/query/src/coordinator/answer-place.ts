@@ -52,6 +52,8 @@ export class AnswerPlace {
   /** Returns the part of the message that was not delivered yet, if any. */
   newIn(message: Part): Part | undefined {
     if (message.kind === "series") return this.#newSeries(message);
+    // The merge of tag sets knows the order of their rows, and skips the repeated ones itself.
+    if (message.kind === "sets") return message;
     if (message.kind === "devices") return this.#newDevices(message);
     if (this.#operation === "count") return this.#newCounts(message);
     const rows = this.#repeats === undefined ? message : this.#newRows(message, this.#repeats);

@@ -19,7 +19,7 @@ import {
   type ResultSet,
 } from "../api.ts";
 import { MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
-import type { DevicesMessage, Fragment, Operation, ResolvedSeries, RowsMessage } from "../model.ts";
+import type { DevicesMessage, Fragment, Operation, ResolvedSeries, RowsMessage, SetsMessage } from "../model.ts";
 import { columnBytes, seriesBytes } from "../series.ts";
 import { encodeFragment } from "../wire/fragment.ts";
 import { decodeMessage, type Message } from "../wire/message.ts";
@@ -290,6 +290,12 @@ export class GroupReply {
     if (this.#namesColumns && message.parts.some(({ columns }) => columns === undefined))
       throw new RingtideError("FRAME_MALFORMED", `group ${this.group} responded to a query without naming its columns`);
     return message;
+  }
+
+  async nextSets(): Promise<SetsMessage | undefined> {
+    const message = await this.#next();
+    if (message === undefined || message.kind === "sets") return message;
+    throw new RingtideError("FRAME_MALFORMED", `group ${this.group} sent ${message.kind} instead of tag sets`);
   }
 
   async *batches(): AsyncGenerator<ColumnBatch> {

@@ -1,4 +1,4 @@
-import type { EngineReader } from "@ringtide/engine";
+import type { EngineReader, TimeRange } from "@ringtide/engine";
 import { type ColumnBatch, columnAt, eraOf } from "@ringtide/tsfile";
 import { throwIfAborted } from "../budget.ts";
 import { returnPoints } from "../functions/aggregates.ts";
@@ -60,27 +60,31 @@ function itemsOf({ operation }: Fragment): readonly AggregateItem[] {
   return operation.kind === "aggregate" ? operation.items : [];
 }
 
+type SeriesState = Pick<WindowState, "takesStatistics" | "addStatistics" | "addRows">;
+
+/** The windows into which a device is aggregated, and the part of the time range that they cover. */
+interface GatheredWindows extends Pick<WindowChunk, "grid" | "canTakeWhole"> {
+  readonly range: TimeRange;
+}
+
 /**
- * Aggregates one device's series into the windows, from statistics where possible and from pieces otherwise. Series
+ * Aggregates one device's series into their states, from statistics where possible and from pieces otherwise. Series
  * that were dropped after the query resolved them have no points.
  */
-async function gatherDevice(
-  context: ReplicaContext,
-  chunk: WindowChunk,
+export async function gatherDevice(
+  { reader, signal }: ReplicaContext,
+  { grid, range, canTakeWhole }: GatheredWindows,
   { device, series }: DeviceSeries,
-): Promise<readonly WindowState[]> {
-  const { fragment, reader, signal } = context;
-  const { grid } = chunk;
+  states: readonly SeriesState[],
+): Promise<void> {
   throwIfAborted(signal);
-  const states = statesOf(chunk, series, itemsOf(fragment));
-  const range = rangeOfChunk(context, chunk);
-  if (isEmptyRange(range)) return states;
+  if (isEmptyRange(range)) return;
   const useStatistics = (first: bigint, last: bigint) => {
     const base = eraOf(first);
-    return chunk.canTakeWhole(base, Number(first - base), Number(last - base));
+    return canTakeWhole(base, Number(first - base), Number(last - base));
   };
-  const there = series.flatMap((one, at) => (isThere(reader, one) ? [{ one, state: states[at] as WindowState }] : []));
-  if (there.length === 0) return states;
+  const there = series.flatMap((one, at) => (isThere(reader, one) ? [{ one, state: states[at] as SeriesState }] : []));
+  if (there.length === 0) return;
   const summable = there.filter(({ state }) => state.takesStatistics);
   const measurements = summable.map(({ one }) => one.measurement);
   // A single window covers the whole range, so it can use all statistics.
@@ -99,7 +103,6 @@ async function gatherDevice(
         signal,
       );
   }
-  return states;
 }
 
 /** Aggregates the devices of a list in any order. `done` gets a state for each series of a device. */
@@ -113,19 +116,21 @@ export async function gatherDevices(
     done(device, states);
     return true;
   });
-  for (const at of await scanList(context, list, rangeOfChunk(context, chunk), visitor)) {
+  const range = rangeOfChunk(context, chunk);
+  const windows = { grid: chunk.grid, range, canTakeWhole: chunk.canTakeWhole.bind(chunk) };
+  for (const at of await scanList(context, list, range, visitor)) {
     await context.pacer.pace();
     const device = list.paths[at] as string;
-    done(
-      at,
-      await gatherDevice(context, chunk, { device, series: seriesOfDevice(list.kinds[at] as DeviceKind, device) }),
-    );
+    const series = seriesOfDevice(list.kinds[at] as DeviceKind, device);
+    const states = statesOf(chunk, series, itemsOf(context.fragment));
+    await gatherDevice(context, windows, { device, series }, states);
+    done(at, states);
   }
 }
 
 async function addPieces(
   pieces: ReturnType<EngineReader["pieces"]>,
-  state: WindowState,
+  state: SeriesState,
   signal: AbortSignal,
 ): Promise<void> {
   for await (const piece of pieces) {

@@ -20,6 +20,7 @@ import { listTags } from "./list-tags.ts";
 import { runRaw } from "./raw.ts";
 import { seriesToRead } from "./read-series.ts";
 import { type ReplicaContext, seriesMessages } from "./resolve.ts";
+import { runSets } from "./sets/run-sets.ts";
 import { summarize } from "./summary.ts";
 import { VisibleReader } from "./visible-reader.ts";
 
@@ -145,6 +146,9 @@ async function* messagesOf(context: ReplicaContext): AsyncGenerator<Uint8Array> 
     case "last":
       yield* runLast(withAliases(context));
       return;
+    case "sets":
+      yield* runSets(withAliases(context), operation);
+      return;
     case "raw":
     case "aggregate":
     case "fill":
@@ -159,10 +163,7 @@ function withAliases(context: ReplicaContext): ReplicaContext {
   return count ? { ...context, reader: new AliasReader(reader) } : context;
 }
 
-type SelectOperation = Exclude<
-  ReplicaContext["fragment"]["operation"],
-  { kind: "listSeries" | "listDevices" | "listChildren" | "listTags" | "summary" | "count" | "last" }
->;
+type SelectOperation = Extract<ReplicaContext["fragment"]["operation"], { kind: "raw" | "aggregate" | "fill" }>;
 
 async function* selectMessages(context: ReplicaContext, operation: SelectOperation): AsyncGenerator<Uint8Array> {
   const { fragment } = context;

@@ -4,42 +4,11 @@ import { commonEncoderVersion, type EncoderVersion } from "@ringtide/tsfile";
 import { seriesTypeFrom } from "../columns.ts";
 import type { FillRule } from "../fill-rule.ts";
 import type { Fragment, Operation, RowsPlan, StepBelow } from "../model.ts";
-import type { WindowSpec } from "../window-spec.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
 import { readPredicate, writePredicate } from "./predicate.ts";
 import { readProperties, writeProperties } from "./properties.ts";
-
-const WINDOW_KINDS = ["regular", "listed"] as const;
-const LABELS = ["first", "last"] as const;
-
-function writeWindows(out: ByteWriter, windows: WindowSpec): void {
-  writeChoice(out, WINDOW_KINDS, windows.kind);
-  if (windows.kind === "regular") {
-    out.i64(windows.first).i64(windows.last).i64(windows.interval).i64(windows.step).u53(windows.count);
-    writeChoice(out, LABELS, windows.label);
-    return;
-  }
-  for (const times of [windows.firsts, windows.lasts, windows.labels]) writeList(out, times, (time) => out.i64(time));
-}
-
-function readWindows(input: ByteReader): WindowSpec {
-  const kind = choiceFrom(input, WINDOW_KINDS);
-  if (kind === "regular") {
-    const first = input.i64();
-    const last = input.i64();
-    const interval = input.i64();
-    const step = input.i64();
-    const count = input.u53();
-    if (interval <= 0n || step <= 0n) input.fail("window interval or step is not positive");
-    return { kind, first, last, interval, step, count, label: choiceFrom(input, LABELS) };
-  }
-  const times = (): bigint[] => readList(input, 8, () => input.i64());
-  const firsts = times();
-  const lasts = times();
-  const labels = times();
-  if (lasts.length !== firsts.length || labels.length !== firsts.length) input.fail("window lists differ in length");
-  return { kind, firsts, lasts, labels };
-}
+import { readSetsOperation, writeSetsOperation } from "./sets.ts";
+import { readWindows, writeWindows } from "./windows.ts";
 
 type Condition = Pick<Fragment, "filterPatterns" | "predicate">;
 
@@ -104,6 +73,7 @@ const KINDS = [
   "count",
   "listTags",
   "summary",
+  "sets",
 ] as const;
 const SUMMARIES = ["names", "tag values", "series"] as const;
 const FILTERS = ["here", "mark", "later"] as const;
@@ -188,7 +158,7 @@ export function decodeFragment(bytes: Uint8Array): Fragment {
   };
   input.end();
   const { operation } = fragment;
-  if (operation.kind === "aggregate" && operation.items.some((item) => item.pattern >= fragment.patterns.length)) {
+  if ("items" in operation && operation.items.some((item) => item.pattern >= fragment.patterns.length)) {
     input.fail("aggregate refers to an unknown pattern");
   }
   return fragment;
@@ -223,6 +193,9 @@ function writeOperation(out: ByteWriter, operation: Operation): void {
       });
       writeOptional(out, operation.windows, (windows) => writeWindows(out, windows));
       writeOptional(out, operation.levels, (levels) => writeLevels(out, levels));
+      return;
+    case "sets":
+      writeSetsOperation(out, operation);
       return;
     case "fill":
       out.i64(operation.time);
@@ -276,6 +249,8 @@ function readOperation(input: ByteReader): Operation {
         windows: readOptional(input, () => readWindows(input)),
         levels: readOptional(input, () => readLevels(input)),
       };
+    case "sets":
+      return readSetsOperation(input);
     case "fill":
       return { kind, time: input.i64(), rules: readList(input, 4, () => readRule(input)) };
     case "listSeries":

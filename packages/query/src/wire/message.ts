@@ -4,11 +4,12 @@ import { type Column, type ColumnBatch, digestOf, type LastNames, lastNamesOf, r
 import type { ReadBlocks } from "../api.ts";
 import { batchBytes, seriesTypeFrom } from "../columns.ts";
 import type { SentNames } from "../last-points.ts";
-import type { DevicesMessage, ResolvedSeries, RowsMessage } from "../model.ts";
+import type { DevicesMessage, ResolvedSeries, RowsMessage, SetsMessage } from "../model.ts";
 import { readBatch, writeBatch } from "./batch.ts";
 import { DEVICES, readDevices } from "./devices.ts";
 import { readList, readOptional, writeList, writeOptional } from "./lists.ts";
 import { MESSAGE_VERSION, ROW_READERS } from "./rows.ts";
+import { readSetsMessage, SETS } from "./sets.ts";
 
 export type Message =
   /** The group's series in path order. They may span several messages; `last` marks the final one. */
@@ -22,9 +23,10 @@ export type Message =
   /** The group's block counts so far. */
   | { readonly kind: "blocks"; readonly blocks: ReadBlocks }
   | RowsMessage
-  | DevicesMessage;
+  | DevicesMessage
+  | SetsMessage;
 
-/** The second byte of a message. Rows have the kinds 2 to 5, and devices the kind 8. */
+/** The second byte of a message. Rows have the kinds 2 to 5, devices the kind 8, and tag sets the kind 9. */
 const SERIES = 1;
 const COUNTS = 6;
 /** All last points of a group, with their names unless the coordinator has them cached. */
@@ -145,6 +147,7 @@ const READERS: Readonly<Record<number, (input: ByteReader) => Message>> = {
   ...ROW_READERS,
   [SERIES]: readSeries,
   [DEVICES]: readDevices,
+  [SETS]: readSetsMessage,
   [COUNTS]: (input) => ({
     kind: "blocks",
     blocks: { inRange: input.u53(), decoded: input.u53(), rows: input.u53(), files: input.u53() },

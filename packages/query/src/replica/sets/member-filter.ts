@@ -1,0 +1,56 @@
+import { type ColumnBatch, DataType } from "@ringtide/tsfile";
+import { constantText } from "../../columns.ts";
+import type { Predicate } from "../../model.ts";
+import { type BlockTest, compileBlockTest } from "../../operators/block-filter.ts";
+import { rowsWithValues } from "../../operators/filter.ts";
+import { judgeOf } from "../../operators/judge.ts";
+import { mergeMask } from "../../operators/row-mask.ts";
+import { leafSeries } from "../../plan/range.ts";
+import type { DeviceKind } from "../device-kinds.ts";
+import type { ReplicaContext } from "../resolve.ts";
+import { findColumns } from "../source.ts";
+
+/** The name of a tag among the series of a predicate. No measurement is spelled like this. */
+export function tagOperand(key: string): string {
+  return `TAGS(${key})`;
+}
+
+/** The keys of the tags that a predicate reads. */
+export function filteredTags(predicate: Predicate | undefined): string[] {
+  return [...new Set(leafSeries(predicate).flat())].flatMap((name) => /^TAGS\((.*)\)$/s.exec(name)?.[1] ?? []);
+}
+
+/** The WHERE clause for the devices of one kind. */
+export interface MemberFilter {
+  readonly needsBlock: BlockTest;
+  /** Marks the rows that pass and have a value of a selected series. `tagOf` returns the device's tags. */
+  judge(batch: ColumnBatch, tagOf: (key: string) => string | undefined): Uint8Array | Promise<Uint8Array>;
+}
+
+/** Tags become constant columns after those of the series. Throws TYPE_MISMATCH if the condition does not suit the kind. */
+export function memberFilter(
+  { fragment, pacer }: ReplicaContext,
+  predicate: Predicate,
+  { series, selected }: DeviceKind,
+): MemberFilter {
+  const keys = filteredTags(predicate);
+  const tags = keys.map((key, at) => ({ index: series.length + at, type: DataType.TEXT, name: tagOperand(key) }));
+  const findSeries = findColumns(fragment, series);
+  const find = (text: string) => [...findSeries(text), ...tags.filter(({ name }) => name === text)];
+  const [judge, blockTest] = [judgeOf(predicate, find, pacer), compileBlockTest(predicate, find)];
+  const needed = Array.from({ length: selected }, (_, at) => at);
+  const withValues = (batch: ColumnBatch, mask: Uint8Array) => {
+    // A scan returns no row without a value, so only the series of the filter can add such rows.
+    if (selected < series.length) mergeMask("and", mask, rowsWithValues(batch, needed));
+    return mask;
+  };
+  return {
+    needsBlock: (statisticsOf) => blockTest((at) => (at < series.length ? statisticsOf(at) : undefined)),
+    judge: (batch, tagOf) => {
+      const { rows, times } = batch;
+      const constants = keys.map((key) => constantText(tagOf(key) ?? "", rows));
+      const mask = judge(keys.length === 0 ? batch : { rows, times, columns: [...batch.columns, ...constants] });
+      return mask instanceof Uint8Array ? withValues(batch, mask) : mask.then((made) => withValues(batch, made));
+    },
+  };
+}

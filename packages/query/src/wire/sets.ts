@@ -1,0 +1,83 @@
+import { type ByteReader, ByteWriter } from "@ringtide/common";
+import { AGGREGATES } from "@ringtide/sql";
+import { bytesOf } from "@ringtide/tsfile";
+import { batchBytes } from "../columns.ts";
+import type { SetsMessage, SetsOperation } from "../model.ts";
+import { readBatch, writeBatch } from "./batch.ts";
+import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
+import { MESSAGE_VERSION } from "./rows.ts";
+import { readWindows, writeWindows } from "./windows.ts";
+
+/* The operation and the message of ALIGN BY TAGS. Both require the feature `tagSets`. */
+
+export const SETS = 9;
+
+export function writeSetsOperation(out: ByteWriter, operation: SetsOperation): void {
+  writeList(out, operation.keys, (key) => out.text(key));
+  writeList(out, operation.items, ({ name, pattern, item }) => {
+    writeOptional(out, name, (aggregate) => writeChoice(out, AGGREGATES, aggregate));
+    out.u32(pattern).u32(item);
+  });
+  writeList(out, operation.tags, (key) => out.text(key));
+  writeOptional(out, operation.windows, (windows) => writeWindows(out, windows));
+  writeOptional(out, operation.mostRows, (rows) => out.u53(rows));
+  out.u8(operation.reversesSets ? 1 : 0).u8(operation.keepsEmptySets ? 1 : 0);
+}
+
+export function readSetsOperation(input: ByteReader): SetsOperation {
+  const keys = readList(input, 4, () => input.text());
+  const items = readList(input, 9, () => ({
+    name: readOptional(input, () => choiceFrom(input, AGGREGATES)),
+    pattern: input.u32(),
+    item: input.u32(),
+  }));
+  if (new Set(items.map(({ name }) => name === undefined)).size > 1) input.fail("items mix points and aggregates");
+  return {
+    kind: "sets",
+    keys,
+    items,
+    tags: readList(input, 4, () => input.text()),
+    windows: readOptional(input, () => readWindows(input)),
+    mostRows: readOptional(input, () => input.u53()),
+    reversesSets: input.u8() === 1,
+    keepsEmptySets: input.u8() === 1,
+  };
+}
+
+export function encodeSets({ sets, ends, devices, deviceOfRow, batch }: Omit<SetsMessage, "kind">): Uint8Array {
+  const out = new ByteWriter(batchBytes(batch) + deviceOfRow.byteLength + 32 * sets.length + 256 * devices.length);
+  writeBatch(out.u8(MESSAGE_VERSION).u8(SETS), batch);
+  writeTexts(out, sets);
+  for (const end of ends) out.u32(end);
+  writeTexts(out, devices);
+  return out.raw(bytesOf(deviceOfRow)).view();
+}
+
+export function readSetsMessage(input: ByteReader): SetsMessage {
+  const { rows, times, columns } = readBatch(input);
+  const sets = readTexts(input);
+  const ends = sets.map(() => input.u32());
+  if (times === undefined || ends.at(-1) !== rows || ends.some((end, at) => end < (ends[at - 1] ?? 0)))
+    input.fail("rows of tag sets lack their times or their sets");
+  const devices = readTexts(input);
+  const deviceOfRow = new Uint32Array(new Uint8Array(input.raw(devices.length === 0 ? 0 : 4 * rows)).buffer);
+  if (deviceOfRow.some((at) => at >= devices.length)) input.fail("row of an unknown device");
+  return { kind: "sets", sets, ends, devices, deviceOfRow, batch: { rows, times, columns } };
+}
+
+/** The texts are encoded as one, which is several times faster for thousands of short ones. */
+function writeTexts(out: ByteWriter, texts: readonly string[]): void {
+  writeList(out.text(texts.join("")), texts, ({ length }) => out.u32(length));
+}
+
+function readTexts(input: ByteReader): string[] {
+  const joined = input.text();
+  let end = 0;
+  const texts = readList(input, 4, () => {
+    const start = end;
+    end += input.u32();
+    return joined.slice(start, end);
+  });
+  if (end !== joined.length) input.fail("the lengths of texts do not add up");
+  return texts;
+}
