@@ -6,7 +6,7 @@ import type { AnswerStyle, ResultSet } from "./api.ts";
 import type { AskedProperties } from "./asked-properties.ts";
 import type { FillRule } from "./fill-rule.ts";
 import type { TakesPoints } from "./last-points.ts";
-import type { DeviceSeries, MergedRun, ResolvedSeries, RowsMessage } from "./messages.ts";
+import type { DeviceSeries, MergedRun, ResolvedSeries, RowsMessage, SetsOperation } from "./messages.ts";
 import type { PlannedWindows, WindowSpec } from "./window-spec.ts";
 
 export * from "./messages.ts";
@@ -158,6 +158,7 @@ export type Operation =
       readonly windows: WindowSpec | undefined;
       readonly levels: readonly number[] | undefined;
     }
+  | SetsOperation
   | { readonly kind: "last" }
   | { readonly kind: "fill"; readonly time: bigint; readonly rules: readonly FillRule[] }
   | { readonly kind: "listSeries" | "listDevices"; readonly limit: number | undefined }
