@@ -415,7 +415,7 @@ export interface RowColumn extends KeyedColumn {
   /** The index of the FROM path, or combination of FROM paths, that the column belongs to. Defaults to 0. */
   readonly prefix?: number;
   /** The columns that this one is computed from. */
-  readonly operands?: readonly Pick<KeyedColumn, "item" | "key">[];
+  readonly operands?: readonly Pick<RowColumn, "item" | "key" | "series">[];
   /** With ALIGN BY DEVICE, true if no device has this series. The column is then all null, of undetermined type. */
   readonly isMissing?: boolean;
   /** True if the column serves later steps and does not appear in the result. */

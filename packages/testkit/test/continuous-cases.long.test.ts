@@ -140,6 +140,7 @@ describe("CREATE CONTINUOUS QUERY", () => {
   const INEXACT = [
     ["SELECT v INTO root.t.a(v) FROM root.raw.d LIMIT 1", "", "LIMIT"],
     ["SELECT top_k(v, 'k'='1') INTO root.t.b(v) FROM root.raw.d", "", "top_k"],
+    ["SELECT cumulative_sum(v) INTO root.t.b(v) FROM root.raw.d", "", "cumulative_sum"],
     ["SELECT sum(v) INTO root.t.c(v) FROM root.raw.d", "", "without windows"],
     ["SELECT sum(v) INTO root.t.d(v) FROM root.raw.d GROUP BY SESSION(1s)", "", "GROUP BY SESSION"],
     ["SELECT sum(v) INTO root.t.e(v) FROM root.raw.d GROUP BY (1s) FILL(linear)", "", "rows after the range"],

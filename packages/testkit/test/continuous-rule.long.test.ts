@@ -19,12 +19,14 @@ const OF_WINDOWS = [
   "derivative(max_value(v))",
   "change_points(max_value(v))",
   "sum(difference(v))",
+  "moving_average(sum(v), 4)",
   "difference(sum(difference(v)))",
 ];
 const OF_ROWS = [
   "v * 2",
   "difference(v)",
   "difference(difference(v))",
+  "difference(moving_average(v, 4))",
   "change_points(v)",
   "time_difference(change_points(v)) * 1",
   "diff(v, 'ignoreNull'='false')",

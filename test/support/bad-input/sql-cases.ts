@@ -24,7 +24,7 @@ const ROWS: readonly Row[] = [
   ["a NUL character", "SQL_SYNTAX", /^line 1:8: /, "select \0 from root.ok.d"],
   ["a row too short", "SQL_SEMANTIC", /^line 1:\d+: row 1/, "insert into root.ok.d(timestamp,s) values(1)"],
   ["a duplicate column", "SQL_SEMANTIC", /'s' is given twice/, "insert into root.ok.d(timestamp,s,s) values(1,2,3)"],
-  ["an unknown function", "SQL_SEMANTIC", /^line 1:8: .*'median'/, "select median(s) from root.ok.d"],
+  ["an unknown function", "SQL_SEMANTIC", /^line 1:8: .*'kurtosis'/, "select kurtosis(s) from root.ok.d"],
   ["a zero interval", "SQL_SEMANTIC", /zero/, "select count(s) from root.ok.d group by ([0,10),0ms)"],
   ["too many windows", "QUERY_TOO_LARGE", /./, "select count(s) from root.ok.d group by ([0,9223372036854775807),1ms)"],
   ["an unknown data type", "SQL_SEMANTIC", /'NOPE'/, "create timeseries root.ok.d.x with datatype=NOPE"],

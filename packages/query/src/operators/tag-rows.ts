@@ -41,8 +41,10 @@ export async function rowsOfTags(rows: Rows, { keys, aliases }: TagsStep, run: A
   const groups = new Map<string, TagGroup>();
   for (const [place, read] of rows.columns.entries()) {
     if (pacer.isDue) await pacer.pace();
-    const { measurement = "", tags = "[]" } = seriesOf.get(read.key) ?? {};
-    const name = `${source.items[read.item]?.called}(${measurement})`;
+    // An aggregate that the coordinator computed from rows already has its name.
+    const computedFrom = read.operands?.[0]?.series;
+    const { measurement = "", tags = "[]" } = computedFrom ?? seriesOf.get(read.key) ?? {};
+    const name = computedFrom === undefined ? `${source.items[read.item]?.called}(${measurement})` : read.name;
     const id = `${read.item} ${measurement}`;
     const column = { ...read, name: aliases[read.item] ?? name, key: measurement };
     const known = columns.get(id) ?? { column, first: place, at: columns.size };

@@ -1,10 +1,12 @@
 import { knows, RingtideError } from "@ringtide/common";
-import { isAggregate, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { type FunctionName, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
-import { isCollected } from "../functions/collectors.ts";
 import type { Plan } from "../model.ts";
 import { limited } from "./clauses.ts";
 import { semantic } from "./select.ts";
+
+/** The aggregates of conditions or of several columns. */
+const UNGROUPED: readonly FunctionName[] = ["count_if", "count_time", "max_by", "min_by"];
 
 /**
  * Plans GROUP BY TAGS as a GROUP BY LEVEL (made by `planOf`) in which replicas name series by their tag values. A final
@@ -21,7 +23,7 @@ export function tagPlan(
   if (!knows(cluster, "seriesProperties"))
     throw new RingtideError("UNSUPPORTED", "GROUP BY TAGS is not supported until all nodes have this version");
   for (const { expression } of items)
-    if (expression.kind === "call" && isAggregate(expression.function) && isCollected(expression.function))
+    if (expression.kind === "call" && UNGROUPED.includes(expression.function))
       throw new RingtideError(
         "UNSUPPORTED",
         `GROUP BY TAGS does not support ${expression.function} across several series`,

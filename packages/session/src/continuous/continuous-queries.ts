@@ -11,7 +11,7 @@ import type { Session } from "../session.ts";
 import { MAX_LISTED } from "../ttl/scope.ts";
 import { Chains } from "./chains.ts";
 import { type Definition, Definitions } from "./definition.ts";
-import { FEEDS_ITSELF } from "./inexactness.ts";
+import { FEEDS_ITSELF, notesOnIntegral } from "./inexactness.ts";
 import type { RunParts } from "./run.ts";
 import { Runner, type RunnerParts } from "./runner.ts";
 import { showContinuous } from "./show.ts";
@@ -95,6 +95,7 @@ export class ContinuousQueries {
       ...(await tryQuery(this.#options, this.#parts, { session, request, definition })),
       ...(inexactness === undefined ? [] : [`continuous query ${name} ${inexactness}`]),
       ...(hasTimeWithStep(statement.body.select, sql) ? [STEP_NOTE] : []),
+      ...notesOnIntegral(statement.body.select),
       ...chainNotes,
       ...ttlNotesOf(`continuous query ${name}`, definition, chains, cluster),
     ];

@@ -6,6 +6,8 @@ import type { Dialect } from "../dialects/dialect.ts";
 export interface Dependence {
   /** The query that computes these columns, without a time range. */
   readonly select: SelectStatement;
+  /** How many earlier values of each column are needed. Only moving_average needs more than one. */
+  readonly values: number;
   /** Set only for FILL(previous), which needs the value even if the column has none in the run's rows. */
   readonly fill?: {
     /** How many ticks earlier the value may be. Undefined means unlimited. */
@@ -29,7 +31,13 @@ export function dependencesOf(query: SelectStatement, dialect: Dialect): readonl
   const judged = { ...plain, ...(having !== undefined && { having }) };
   const ofRows = { ...plain, groupBy: undefined, groupByLevels: undefined };
   const levels = (select: SelectStatement, expressions: readonly Expression[]) =>
-    inputsByDepth(expressions).map((inputs) => ({ select: selecting(select, inputs) }));
+    callsByDepth(expressions).map((level) => ({
+      select: selecting(
+        select,
+        level.flatMap(({ inputs }) => inputs),
+      ),
+      values: level.reduce((most, { parameters }) => Math.max(most, Number(parameters?.get("points") ?? 0) - 1), 1),
+    }));
   const aggregates = calls.filter((call) => isAggregate(call.function));
   const conditions = having === undefined ? [] : [having];
   // A HAVING that refers to earlier rows filters last. Any other HAVING filters before the items are computed.
@@ -46,7 +54,7 @@ export function dependencesOf(query: SelectStatement, dialect: Dialect): readonl
   const reach = reaches.every((one) => one !== undefined) ? reaches.reduce(later) : undefined;
   const looksOutside = query.groupBy !== undefined && dialect.answers.fillsFromOutside === "always";
   const fill = { reach, isBuiltIn: looksOutside && neighbours.length === 0 };
-  return [{ select: selecting(judged, items), fill }, ...neighbours];
+  return [{ select: selecting(judged, items), values: 1, fill }, ...neighbours];
 }
 
 /** True for aggregates without windows, whose single row has timestamp 0. */
@@ -68,12 +76,12 @@ function looksBack(call: Call): boolean {
   return entryOf(call.function).kind === "neighbours";
 }
 
-/** Returns the inputs of the outermost look-back functions, then those of the ones nested in them, and so on. */
-function inputsByDepth(expressions: readonly Expression[]): readonly (readonly Expression[])[] {
-  const inputsIn = (expression: Expression): readonly Expression[] => {
+/** Returns the outermost calls of look-back functions, then the ones nested in them, and so on. */
+function callsByDepth(expressions: readonly Expression[]): readonly (readonly Call[])[] {
+  const outermostIn = (expression: Expression): readonly Call[] => {
     if (expression.kind !== "call" || isAggregate(expression.function)) return [];
-    return looksBack(expression) ? expression.inputs : expression.inputs.flatMap(inputsIn);
+    return looksBack(expression) ? [expression] : expression.inputs.flatMap(outermostIn);
   };
-  const inputs = expressions.flatMap(inputsIn).filter((input) => seriesIn(input).length > 0);
-  return inputs.length === 0 ? [] : [inputs, ...inputsByDepth(inputs)];
+  const calls = expressions.flatMap(outermostIn).filter((call) => seriesIn(call).length > 0);
+  return calls.length === 0 ? [] : [calls, ...callsByDepth(calls.flatMap(({ inputs }) => inputs))];
 }

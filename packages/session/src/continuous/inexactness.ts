@@ -33,6 +33,15 @@ export function inexactnessOf(
   return inexactSelect(select) ?? (leavesGaps && !hasAllWindows ? LEAVES_GAPS : undefined);
 }
 
+/** A run cannot wait for the next point, which may come at any time. The error is small, so it gets only a note. */
+export function notesOnIntegral({ items, having }: SelectStatement): readonly string[] {
+  const expressions = [...items.map(({ expression }) => expression), ...(having === undefined ? [] : [having])];
+  if (!expressions.flatMap(callsIn).some((call) => call.function === "integral")) return [];
+  return [
+    "integral sees only the points in the range of a run, so it misses the area between the last of them and the next point",
+  ];
+}
+
 function inexactSelect(select: SelectStatement): string | undefined {
   const { items, having, groupByRows, fill, limit, offset } = select;
   const useWindows = "use GROUP BY with an interval, such as GROUP BY (1h)";
@@ -44,7 +53,7 @@ function inexactSelect(select: SelectStatement): string | undefined {
     return `has ${limit === undefined ? "OFFSET" : "LIMIT"}, which each run would count from the start of its range: omit it`;
   const whole = [...items.map(({ expression }) => expression), ...(having === undefined ? [] : [having])]
     .flatMap(callsIn)
-    .find((call) => entryOf(call.function).kind === "choice");
+    .find((call) => entryOf(call.function).kind === "choice" || call.function === "cumulative_sum");
   if (whole !== undefined)
     return `has ${whole.function}, which needs the whole series, but each run sees only its range: aggregate by windows, or apply it when reading`;
   if (select.alignByTags !== undefined && fill.length > 0)

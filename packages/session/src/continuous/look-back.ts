@@ -36,7 +36,9 @@ interface Seen {
   readonly series: string;
   readonly scope: string;
   readonly edge: bigint | undefined;
-  /** The time of its first value that is known to be correct. */
+  /** How many values that are known to be correct it has, up to the number that is needed. */
+  count: number;
+  /** The time of the last of these, once there are enough. */
   first: bigint | undefined;
   /** True if the run's rows need its earlier value. */
   isNeeded: boolean;
@@ -128,7 +130,7 @@ export class LookBack {
 
   /** Reads the columns of a dependence. Their values are correct from `from` on, and needed from `start` on. */
   async #scan(
-    { select, fill }: Dependence,
+    { select, values, fill }: Dependence,
     beginning: Beginning,
     from: bigint,
     start: bigint,
@@ -153,7 +155,7 @@ export class LookBack {
         ];
         parts.set(scope, [whole, partial]);
         const place = at + Number(select.alignByDevice);
-        column.first ??= firstValueTime(whole, place);
+        countValues(column, whole, place, values);
         column.isPartial ||= firstValueTime(partial, place) !== undefined;
         column.isNeeded ||= fill === undefined ? firstValueTime(needing, place) !== undefined : needing.rows > 0;
       }
@@ -164,7 +166,15 @@ export class LookBack {
   #unseen(device: string | undefined, column: SourcedColumn, sources: ResultSources): Seen {
     const scope = this.#expiry.scopeOf(device, column);
     const edge = this.#expiry.edgeOf(scope, sources, EXPIRY_MARGIN_MS);
-    return { series: pathOf(device, column), scope, edge, first: undefined, isNeeded: false, isPartial: false };
+    return {
+      series: pathOf(device, column),
+      scope,
+      edge,
+      count: 0,
+      first: undefined,
+      isNeeded: false,
+      isPartial: false,
+    };
   }
 
   /** Returns how far back to read to include each column's last point before `time`. Uses only statistics. */
@@ -226,6 +236,12 @@ function rowsBySource(
 
 function pathOf(device: string | undefined, { series }: SourcedColumn): string {
   return device === undefined ? series : `${device}.${series}`;
+}
+
+function countValues(seen: Seen, batch: ColumnBatch, place: number, needed: number): void {
+  const column = columnAt(batch, place);
+  for (let row = 0; row < batch.rows && seen.count < needed; row++)
+    if (isPresent(column, row) && ++seen.count === needed) seen.first = batch.times && timeAt(batch.times, row);
 }
 
 function firstValueTime(batch: ColumnBatch, place: number): bigint | undefined {
