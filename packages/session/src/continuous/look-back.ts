@@ -180,7 +180,8 @@ export class LookBack {
   /** Returns how far back to read to include each column's last point before `time`. Uses only statistics. */
   async #lastTimeBefore(select: SelectStatement, columns: readonly Seen[], time: bigint): Promise<bigint | undefined> {
     const expressions = select.items.map(({ expression }) => expression);
-    const paths = new Map(expressions.flatMap(seriesIn).map((path) => [path.text, path]));
+    const measured = expressions.flatMap(seriesIn).filter(({ isTag }) => isTag !== true);
+    const paths = new Map(measured.map((path) => [path.text, path]));
     const { having: _, ...rest } = select;
     const lastTimes = selecting(
       { ...rest, where: timeIs("<", time), groupBy: undefined, groupByLevels: undefined },

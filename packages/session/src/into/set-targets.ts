@@ -1,4 +1,4 @@
-import { MAX_PATH_LENGTH, RingtideError, tagNode } from "@ringtide/common";
+import { MAX_PATH_LENGTH, plainNode, RingtideError, tagNode } from "@ringtide/common";
 import { type SourcedColumn, type TagSet, valuesOfSet } from "@ringtide/query";
 import { SAME, type SetInto } from "@ringtide/sql";
 import { namedTwice, requireCount, type Target } from "./targets.ts";
@@ -14,10 +14,11 @@ export class SetTargets {
 
   constructor(into: SetInto, columns: readonly SourcedColumn[]) {
     this.#into = into;
-    const { measurements, isAligned, tags } = into;
+    const { parent, tags, measurements, isAligned } = into;
     const copiesNames = measurements[0] === SAME;
     if (!copiesNames && columns.length > 0) requireCount(measurements.length, columns.length);
-    const device = this.#deviceOf(tags.map(() => "*"));
+    const nodes = tags.map((tag) => ("value" in tag ? tagNode(tag.key, tag.value) : `${plainNode(tag.key)}:*`));
+    const device = [...parent, ...nodes].join(".");
     const paths = new Set<string>();
     this.totals = columns.map((column, place) => {
       const measurement = copiesNames ? column.series : (measurements[place] as string);
