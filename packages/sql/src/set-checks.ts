@@ -1,6 +1,6 @@
 import type { Call, Expression, PathText, Place, SelectItem } from "./ast.ts";
 import { seriesIn, singleTime } from "./expressions.ts";
-import { isChoice } from "./functions.ts";
+import { entryOf } from "./functions.ts";
 import { isAggregated } from "./items.ts";
 import { quote, refuse } from "./tokens.ts";
 import { seriesOutside } from "./window-items.ts";
@@ -63,7 +63,7 @@ export function checkSetRows(
 
 function choiceIn(expression: Expression | undefined): Call | undefined {
   if (expression?.kind !== "call") return undefined;
-  if (isChoice(expression.function)) return expression;
+  if (entryOf(expression.function).kind === "choice") return expression;
   return expression.inputs
     .values()
     .map(choiceIn)
