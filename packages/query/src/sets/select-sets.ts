@@ -122,10 +122,10 @@ class SetSelect {
       this.#add("pick rows", pickRows(this.#rows, pick, this.#grid, this.#hasWindows, this.#run));
       this.#completeWindows();
     }
+    if (limitsSets && countsEmptySets !== true) chooseSets();
     this.#fill();
     this.#order();
     this.#limit();
-    if (limitsSets && countsEmptySets !== true) chooseSets();
     this.#setRowTimes();
     return { ...this.#rows, isAggregated: this.#isAggregated, windows: this.#windows.windows, below: this.#below };
   }
