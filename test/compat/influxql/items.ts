@@ -124,8 +124,9 @@ function fieldPattern({ random, shape }: Scope): string {
 function extraColumn(scope: Scope): Item {
   const { random, shape } = scope;
   const keys = Object.keys(shape.tags);
-  if (keys.length > 0 && random.chance(0.6)) return { text: tagName(random, shape, random.pick(keys)) };
-  return { text: fieldName(scope, random.pick(shape.fields)) };
+  if (keys.length === 0 || random.chance(0.4)) return { text: fieldName(scope, random.pick(shape.fields)) };
+  const key = random.pick(keys);
+  return { text: tagName(random, shape, key), result: { type: "string", samples: shape.tags[key] ?? [] } };
 }
 
 function selectorWithColumns(scope: Scope, field: Field): Items {
@@ -166,6 +167,7 @@ export function aggregateItems(scope: Scope): Items {
     [55, () => rows(...several(scope, shape.fields, plain))],
     [hasWindows ? (number.isCounter ? 50 : 12) : 0, () => rows(...several(scope, numbers(scope), changes))],
     [hasWindows ? 3 : 0, () => rows(plain(field), changes(number))],
+    [hasWindows ? 2 : 0, () => rows({ text: `${changes(number).text} * count(${fieldName(scope, number)})` })],
     [5, () => rows({ text: ofAll() })],
     [
       hasWindows ? 1 : 0,

@@ -19,6 +19,8 @@ const ZONES = [
   "America/Chicago",
 ];
 
+const DESCENDING = ["time DESC", "time DESC", "time DESC", "time desc", '"time" DESC', "DESC"];
+
 const lengthMsOf = (interval: string): number => Number.parseInt(interval, 10) * (UNITS_MS[interval.slice(-1)] ?? 0);
 
 export function sourceName(random: SeededRandom, { name, policy }: Measurement): string {
@@ -80,7 +82,7 @@ function clausesFor(random: SeededRandom, { hasWindows, repeatsTimes, hasTags, i
     "2.5",
   ]);
   add(hasWindows ? 0.7 : 0.02, `fill(${fill})`);
-  if (!isInner) add(0.14, `ORDER BY time${random.pick([" DESC", " DESC", " desc", " DESC", " ASC", ""])}`);
+  if (!isInner) add(0.14, `ORDER BY ${random.pick([...DESCENDING, "time ASC", "time", "asc"])}`);
   if (!repeatsTimes && add(hasWindows || isInner ? 0.08 : 0.2, `LIMIT ${random.pick([1, 1, 4, 5, 10, 100])}`))
     add(0.3, `OFFSET ${random.pick([1, 2, 7])}`);
   if (add(hasTags ? 0.07 : 0.005, `SLIMIT ${1 + random.below(3)}`)) add(0.5, `SOFFSET ${1 + random.below(2)}`);
@@ -105,6 +107,12 @@ interface Placement {
 function named(random: SeededRandom, { items }: Items, isInner: boolean): { texts: string[]; fields: Field[] } {
   const fields: Field[] = [];
   const texts = items.map(({ text, result }, index) => {
+    const ownName = /^([a-z_]+)\("?\w+"?\)$|^"?(\w+)"?$/.exec(text)?.slice(1).join("");
+    const isFree = ownName !== undefined && !fields.some(({ name }) => name === ownName);
+    if (isInner && result !== undefined && isFree && random.chance(0.4)) {
+      fields.push({ ...result, name: ownName });
+      return text;
+    }
     const name = isInner ? `v${index}` : random.pick(["value", "a", "in use", "mean"]);
     if (text === "time" || /^[*/]/.test(text) || !random.chance(isInner ? Number(result !== undefined) : 0.2))
       return text;
