@@ -10,8 +10,8 @@ import { OPENAPI } from "../src/sql-route/openapi.ts";
 
 const FILE = join(import.meta.dirname, "../../../docs/openapi.json");
 
-/** The routes of IoTDB's REST API and of InfluxDB's queries, which those projects describe. */
-const DESCRIBED_ELSEWHERE = /^\/(?:rest\/|grafana\/|ping$|query$)/;
+/** The routes of IoTDB's REST API, which that project describes, and the route that only refuses Flux. */
+const DESCRIBED_ELSEWHERE = /^\/(?:rest\/|grafana\/|ping$|api\/v2\/query$)/;
 
 it("describes exactly the mounted routes and their methods", () => {
   // The routes are only listed, so they need no node.

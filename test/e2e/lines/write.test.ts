@@ -254,8 +254,6 @@ describe("bad input", () => {
     ["/write?db=x&precision=d", "invalid precision"],
     [`/write?db=${"x".repeat(600)}`, "database name is longer"],
     ["/api/v3/write_lp?db=x&accept_partial=false", "commit separately"],
-    ["/query?q=select+*+from+m", "SELECT is not supported"],
-    ["/query?q=create+database+x+with+duration+1d", "this form of CREATE DATABASE"],
   ])("in request %# gets 400", async (path, problem) => {
     expect(await post(path, "")).toMatchObject({ status: 400, text: expect.stringContaining(problem) });
   });

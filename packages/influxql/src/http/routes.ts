@@ -1,4 +1,4 @@
-import { inTurns, RingtideError } from "@ringtide/common";
+import { Exclusive, inTurns, RingtideError } from "@ringtide/common";
 import { type HttpRequest, type HttpResponse, INFLUX_HEADERS, influxResponse, type Route } from "@ringtide/http";
 import type { Caller, DoorHost } from "@ringtide/session";
 import { NamesCache } from "../names/index.ts";
@@ -10,10 +10,18 @@ import { indenter } from "./json-bytes.ts";
 import { readRequest } from "./request.ts";
 
 const HEADERS = { ...INFLUX_HEADERS, "content-type": "application/json" } as const;
+/** The tree of a query is up to a hundred times as large as its text, so longer ones are parsed one at a time. */
+const LONG_QUERY = 16_384;
+
+interface Shared {
+  readonly host: DoorHost;
+  readonly names: NamesCache;
+  readonly longQueries: Exclusive;
+}
 
 /** Returns InfluxDB's `/query`, and the route that refuses Flux. */
 export function influxqlRoutes(host: DoorHost): readonly Route<Caller>[] {
-  const names = new NamesCache(host.clock);
+  const shared = { host, names: new NamesCache(host.clock), longQueries: new Exclusive() };
   const failure = (form: (text: string) => object) => (error: RingtideError, status: number) => {
     countFailure(host, error);
     const response = influxResponse(status, form(`${error.message} (${error.code})`), error.message);
@@ -23,7 +31,7 @@ export function influxqlRoutes(host: DoorHost): readonly Route<Caller>[] {
     {
       path: "/query",
       methods: ["GET", "POST"],
-      handle: (request: HttpRequest, caller: Caller) => answer(host, names, request, caller),
+      handle: (request: HttpRequest, caller: Caller) => answer(shared, request, caller),
       errorResponse: failure((error) => ({ error })),
     },
     {
@@ -36,9 +44,14 @@ export function influxqlRoutes(host: DoorHost): readonly Route<Caller>[] {
   ];
 }
 
-async function answer(host: DoorHost, names: NamesCache, request: HttpRequest, caller: Caller): Promise<HttpResponse> {
+async function answer(
+  { host, names, longQueries }: Shared,
+  request: HttpRequest,
+  caller: Caller,
+): Promise<HttpResponse> {
   const asked = await readRequest(request);
-  const statements = await inTurns(host.clock, parseQuery(asked.text, asked.parameters));
+  const parse = () => inTurns(host.clock, parseQuery(asked.text, asked.parameters));
+  const statements = await (asked.text.length > LONG_QUERY ? longQueries.run(parse) : parse());
   if (!mayCreate(request) && statements.some(({ kind }) => kind === "createDatabase"))
     throw new RingtideError("REQUEST_INVALID", "CREATE DATABASE needs a POST request");
   const pieces = new Execution({ host, names, caller, asked, signal: request.signal }).pieces(statements);

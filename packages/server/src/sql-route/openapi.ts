@@ -83,6 +83,34 @@ function lines(operationId: string, version: number, database: string, precision
   };
 }
 
+const INFLUXQL_PARAMETERS: Readonly<Record<string, readonly [description: string, schema: Part]>> = {
+  q: ["The statements, separated by semicolons.", TEXT],
+  db: ["The database of statements that name none.", TEXT],
+  rp: ["The retention policy of statements that name none. Default: autogen.", TEXT],
+  epoch: ["Times as numbers in this unit since 1970. Default: RFC 3339.", choice(["ns", "u", "ms", "s", "m", "h"])],
+  params: ["A JSON object with the values of the names after $.", TEXT],
+  chunked: ["A line of JSON for each chunk of a series.", { type: "boolean" }],
+  chunk_size: ["The most rows in a chunk. Default: 10000.", { type: "integer", minimum: 1 }],
+  pretty: ["Indents the JSON.", { type: "boolean" }],
+};
+
+function influxql(operationId: string, summary: string): Part {
+  const parameters = Object.entries(INFLUXQL_PARAMETERS).map(([name, [description, schema]]) => {
+    return { name, in: "query", description, schema };
+  });
+  const json = (description: string): Part => ({
+    description,
+    content: content("application/json", { type: "object" }),
+  });
+  const responses = {
+    200: json(
+      "The results, in the form of InfluxDB 1.x. The last may have an error. A later failure breaks the connection.",
+    ),
+    default: json("An error of the whole request. 503 has Retry-After."),
+  };
+  return { operationId, summary, parameters, responses };
+}
+
 export const OPENAPI = {
   openapi: "3.1.0",
   info: { title: "Ringtide HTTP API", version: "1", license: { name: "Apache-2.0", identifier: "Apache-2.0" } },
@@ -102,6 +130,16 @@ export const OPENAPI = {
       post: {
         ...sql("execute", "Runs any statement.", false),
         requestBody: { description: "One statement, in UTF-8.", content: content("text/plain") },
+      },
+    },
+    "/query": {
+      get: influxql("influxqlQuery", "Runs SELECT and SHOW in InfluxQL."),
+      post: {
+        ...influxql("influxqlExecute", "Runs SELECT, SHOW and CREATE DATABASE in InfluxQL."),
+        requestBody: {
+          description: "Any of the parameters, as a form.",
+          content: content("application/x-www-form-urlencoded", { type: "object" }),
+        },
       },
     },
     "/write": lines("writeV1", 1, "db", ["n", "u", "ms", "s", "m", "h"]),
