@@ -75,7 +75,7 @@ export const BENCH: Script = {
     fleet: {
       file: "bench/peers/fleet.ts",
       description:
-        "the queries of TSBS over thousands of hosts, or their load (--load-only), compared with other databases",
+        "the queries of TSBS over thousands of hosts, in InfluxQL (--influxql) or their load (--load-only), compared with other databases",
     },
     versus: {
       file: "bench/peers/versus.ts",

@@ -1,7 +1,7 @@
 /**
  * The data and the queries of TSBS cpu-only, on Ringtide, VictoriaMetrics and QuestDB in turns. Measures the CPU time of
  * the servers, and checks the results against the generated data. `--load-only` instead compares the load by line
- * protocol, also with InfluxDB.
+ * protocol, also with InfluxDB. `--influxql` compares InfluxQL with Ringtide's SQL and with InfluxDB.
  */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -10,6 +10,7 @@ import { cpuMsPerCall } from "../support/cpu-per-call.ts";
 import { percentile, printColumns, short } from "../support/figures.ts";
 import { countOf, onlyOf } from "../support/flags.ts";
 import { Fleet, MINUTE_MS, START_MS } from "../support/fleet/data.ts";
+import { influxPeer, measureHostLists, ownInfluxSystems } from "../support/fleet/influxql.ts";
 import { compareLineLoad } from "../support/fleet/line-load.ts";
 import { askerOf, type Load, measureLoad, measureQuery, type Outcome } from "../support/fleet/measure.ts";
 import { ownSystem } from "../support/fleet/own-system.ts";
@@ -20,6 +21,7 @@ import { printHeader } from "../support/header.ts";
 import { influxdb } from "../support/peers/influxdb.ts";
 import { chosenNames, findInstalled } from "../support/peers/installed.ts";
 import { settle } from "../support/peers/side.ts";
+import { startWithHttp } from "../support/ready-node.ts";
 import { inRunDirectory } from "../support/run-directory.ts";
 import { ServerProcesses } from "../support/server-processes.ts";
 import { loadAverage } from "../support/usage.ts";
@@ -33,6 +35,7 @@ const { values: flags } = parseArgs({
     "cpu-ms": { type: "string", default: "500" },
     dir: { type: "string", default: ".bench" },
     hosts: { type: "string", default: "4000,40000,100000" },
+    influxql: { type: "boolean", default: false },
     keep: { type: "string" },
     "load-only": { type: "boolean", default: false },
     memory: { type: "boolean", default: false },
@@ -55,7 +58,8 @@ const sizes = flags.hosts.split(",").map((text) => {
   const minutes = flags.minutes === undefined ? usual : countOf("minutes", flags.minutes);
   return { hosts, minutes, queries: onlyOf(queriesOf(START_MS + minutes * MINUTE_MS), flags.only) };
 });
-const queried = fleetPeers(flags.questdb);
+if (flags.influxql && flags["load-only"]) throw new Error("--influxql and --load-only exclude each other");
+const queried = flags.influxql ? [influxPeer] : fleetPeers(flags.questdb);
 const known = flags["load-only"] ? [influxdb, ...queried] : queried;
 const chosen = flags.peers === "none" ? [] : chosenNames(known, flags.peers);
 const installed = findInstalled(known.filter(({ name }) => chosen.includes(name)));
@@ -135,12 +139,21 @@ async function runSize({ hosts, minutes, queries }: (typeof sizes)[number]): Pro
   const ends: (() => Promise<void> | void)[] = [];
   const run = async (scratch: string) => {
     const parent = flags.keep === undefined ? scratch : resolve(flags.keep, `${hosts}x${minutes}`);
-    const directory = join(parent, `ringtide-${nodes}`);
+    const directory = join(parent, `ringtide-${flags.influxql ? "lines-" : ""}${nodes}`);
     const cluster = new WatchedCluster({ directory, scratch, nodes, project: flags.project });
     ends.push(() => cluster.stop());
-    const startOurs = () => cluster.start().then(() => ownSystem(cluster, fleet));
+    const inSql: System[] = [];
+    const startOurs = async () => {
+      if (!flags.influxql) return cluster.start().then(() => ownSystem(cluster, fleet));
+      const http = await startWithHttp(cluster);
+      ends.push(() => http.close());
+      const [first, ...others] = ownInfluxSystems(cluster, http, fleet);
+      inSql.push(...others);
+      return first;
+    };
     const systems: [System, ...System[]] = [
       await open(directory, startOurs, (system) => loadWatched(cluster, system, fleet)),
+      ...inSql,
     ];
     for (const peer of queried.filter((each) => peers.includes(each))) {
       const processes = new ServerProcesses();
@@ -152,6 +165,7 @@ async function runSize({ hosts, minutes, queries }: (typeof sizes)[number]): Pro
       };
       systems.push(await open(join(parent, peer.name), start, (system) => measureLoad(system, fleet).then(loadText)));
     }
+    await measureHostLists(systems, fleet);
     await compare(cluster, systems, fleet, queries);
   };
   await inRunDirectory(flags.dir, run, async () => {

@@ -6,10 +6,12 @@ import { Digest, NO_HOST } from "./digest.ts";
 import { HIGH, type Question } from "./queries.ts";
 import type { System } from "./system.ts";
 
-const deviceOf = (host: number): string => `root.cpu.${hostName(host)}`;
+const PARENT = "root.cpu";
 
-function sqlOf({ kind, fields, hosts, fromMs, toMs, windowMs, limit }: Question): string {
-  const from = `FROM ${hosts?.map(deviceOf).join(", ") ?? "root.cpu.*"}`;
+/** The devices are below `parent`, and their names are `prefix` followed by the name of the host. */
+export function sqlOf(question: Question, parent = PARENT, prefix = ""): string {
+  const { kind, fields, hosts, fromMs, toMs, windowMs, limit } = question;
+  const from = `FROM ${hosts?.map((host) => `${parent}.${prefix}${hostName(host)}`).join(", ") ?? `${parent}.*`}`;
   const select = (call: string) => `SELECT ${fields.map((field) => `${call}(${field})`).join(", ")} ${from}`;
   const windows = `GROUP BY ([${fromMs}, ${toMs}), ${windowMs}ms)`;
   switch (kind) {
@@ -48,7 +50,7 @@ export function ownSystem(cluster: WatchedCluster, fleet: Fleet): System {
   const { session, pids } = cluster;
   const rowOf = (timeMs: number, host: number) =>
     tabletFromArrays({
-      device: deviceOf(host),
+      device: `${PARENT}.${hostName(host)}`,
       times: [timeMs],
       columns: FIELDS.map((name, field) => ({ name, type: "DOUBLE", values: [fleet.valueAt(timeMs, host, field)] })),
     });

@@ -13,4 +13,6 @@ export interface System {
   knows(query: FleetQuery): boolean;
   /** Resolves when the whole result has arrived. The returned function computes its digest. */
   ask(question: Question): Promise<() => Digest>;
+  /** Runs SHOW TAG VALUES. The returned function extracts the names of the hosts. */
+  readonly listHosts?: () => Promise<() => readonly string[]>;
 }

@@ -1,0 +1,167 @@
+import { short } from "../figures.ts";
+import { type HttpClient, pathOf } from "../peers/http.ts";
+import { influxdb } from "../peers/influxdb.ts";
+import type { Database } from "../peers/peer.ts";
+import { cpuSecondsOfAll } from "../usage.ts";
+import type { WatchedCluster } from "../watched-cluster.ts";
+import { FIELDS, type Fleet, hostName, hostOf } from "./data.ts";
+import { Digest, NO_HOST } from "./digest.ts";
+import { sqlOf } from "./own-system.ts";
+import { type FleetPeer, linesOf } from "./peer-systems.ts";
+import { HIGH, type Question } from "./queries.ts";
+import type { System } from "./system.ts";
+
+/* The systems of `fleet --influxql`. All get the same lines, and answer in JSON over HTTP. */
+
+const MEASUREMENT = "root.bench.cpu";
+
+type Cell = string | number | null;
+
+interface InfluxSeries {
+  readonly tags?: { readonly hostname: string };
+  readonly columns: readonly string[];
+  readonly values: readonly (readonly Cell[])[];
+}
+
+/** The statements of TSBS. Its groupby-orderby-limit and lastpoint have no lower bound. */
+function influxQlOf({ kind, fields, hosts, fromMs, toMs, windowMs, limit }: Question): string {
+  const ofHosts =
+    hosts === undefined ? "" : `(${hosts.map((host) => `hostname = '${hostName(host)}'`).join(" OR ")}) AND `;
+  const [from, to] = [fromMs, toMs].map((ms) => `'${new Date(ms).toISOString()}'`);
+  const where = `${ofHosts}${limit === undefined ? `time >= ${from} AND ` : ""}time < ${to}`;
+  const windows = (call: string) =>
+    `SELECT ${fields.map((field) => `${call}(${field})`).join(", ")} FROM cpu WHERE ${where} GROUP BY time(${windowMs}ms)`;
+  switch (kind) {
+    case "max":
+      return `${windows("max")}${limit === undefined ? "" : ` ORDER BY time DESC LIMIT ${limit}`}`;
+    case "avg":
+      return `${windows("mean")}, hostname`;
+    case "high":
+      return `SELECT * FROM cpu WHERE ${fields[0]} > ${HIGH}.0 AND ${where}`;
+    case "last":
+      return `SELECT * FROM cpu GROUP BY "hostname" ORDER BY time DESC LIMIT 1`;
+  }
+}
+
+/** The same statements in Ringtide's SQL. */
+function sqlByTagsOf({ kind, fields, hosts, fromMs, toMs, windowMs, limit }: Question): string {
+  const ofHosts = hosts === undefined ? "" : `TAGS(hostname) IN (${hosts.map((host) => `'${hostName(host)}'`)}) AND `;
+  const from = `FROM ${MEASUREMENT}.**`;
+  const where = `${ofHosts}${limit === undefined ? `time >= ${fromMs} AND ` : ""}time < ${toMs}`;
+  const windows = (call: string) =>
+    `SELECT ${fields.map((field) => `${call}(${field})`).join(", ")} ${from} WHERE ${where} GROUP BY time(${windowMs}ms)`;
+  switch (kind) {
+    case "max":
+      return `${windows("max")}${limit === undefined ? "" : ` ORDER BY TIME DESC LIMIT ${limit}`} ALIGN BY TAGS()`;
+    case "avg":
+      return `${windows("avg")} ALIGN BY TAGS(hostname)`;
+    case "high":
+      return `SELECT TAGS(hostname), ${fields} ${from} WHERE ${fields[0]} > ${HIGH} AND ${where} ALIGN BY TAGS()`;
+    case "last":
+      return `SELECT ${fields} ${from} ORDER BY TIME DESC LIMIT 1 ALIGN BY TAGS(hostname)`;
+  }
+}
+
+function seriesIn(text: string): readonly InfluxSeries[] {
+  const [{ error, series = [] }] = JSON.parse(text).results;
+  if (error !== undefined) throw new Error(error);
+  return series;
+}
+
+function influxDialect({ get }: Pick<Database, "get">): Pick<System, "knows" | "ask" | "listHosts"> {
+  const execute = (q: string) => get(pathOf("/query", { db: "bench", epoch: "ms", q }));
+  return {
+    knows: () => true,
+    async ask(question) {
+      const text = await execute(influxQlOf(question));
+      return () => {
+        const digest = new Digest();
+        for (const { tags, columns, values } of seriesIn(text)) {
+          const hostAt = columns.indexOf("hostname");
+          const isRaw = question.kind === "high" || question.kind === "last";
+          const places = question.fields.map((field, at) => (isRaw ? columns.indexOf(field) : at + 1));
+          for (const row of values)
+            addRow(
+              digest,
+              tags?.hostname ?? row[hostAt],
+              row[0],
+              places.map((at) => row[at]),
+            );
+        }
+        return digest;
+      };
+    },
+    async listHosts() {
+      const text = await execute('SHOW TAG VALUES FROM cpu WITH KEY = "hostname"');
+      return () => seriesIn(text).flatMap(({ values }) => values.map(([, value]) => String(value)));
+    },
+  };
+}
+
+function addRow(
+  digest: Digest,
+  host: Cell | undefined,
+  timeMs: Cell | undefined,
+  values: readonly (Cell | undefined)[],
+): void {
+  const number = host === undefined ? NO_HOST : hostOf(String(host));
+  for (const [field, value] of values.entries())
+    if (value !== null) digest.add(number, Number(timeMs), field, Number(value));
+}
+
+function sqlDialect(http: HttpClient, statementOf: (question: Question) => string): Pick<System, "knows" | "ask"> {
+  return {
+    knows: () => true,
+    async ask(question) {
+      const q = statementOf(question);
+      const text = await http.call("GET", pathOf("/sql", { q, format: "json", time_format: "ms" }));
+      return () => {
+        const digest = new Digest();
+        for (const line of text.split("\n").filter((one) => one.startsWith("["))) {
+          const [timeMs, ...cells] = JSON.parse(line) as Cell[];
+          const name = question.kind === "max" ? undefined : String(cells.shift());
+          const [, host, field] = /^(.*)\.(usage_\w+)$/.exec(name ?? "") ?? [];
+          // SELECT LAST has a row for each series.
+          if (host === undefined) addRow(digest, name, timeMs, cells);
+          else digest.add(hostOf(host), Number(timeMs), FIELDS.indexOf(field ?? ""), Number(cells[0]));
+        }
+        return digest;
+      };
+    },
+  };
+}
+
+export const influxPeer: FleetPeer = { ...influxdb, dialect: influxDialect };
+
+/** One cluster, asked in InfluxQL, with ALIGN BY TAGS, and in the SQL of the other fleet benchmarks. */
+export function ownInfluxSystems(cluster: WatchedCluster, http: HttpClient, fleet: Fleet): [System, System, System] {
+  const shared: Pick<System, "pids" | "write" | "untilInFiles"> = {
+    pids: cluster.pids,
+    write: (insert) => http.call("POST", "/write?db=bench&precision=ms", linesOf(fleet, insert)),
+    untilInFiles: () => cluster.untilInFiles(),
+  };
+  const byPath = (question: Question) => sqlOf(question, MEASUREMENT, "hostname:");
+  return [
+    { title: "Ringtide, InfluxQL", ...shared, ...influxDialect({ get: (path) => http.call("GET", path) }) },
+    { title: "ALIGN BY TAGS", ...shared, ...sqlDialect(http, sqlByTagsOf) },
+    { title: "SQL by path", ...shared, ...sqlDialect(http, byPath) },
+  ];
+}
+
+/** Prints the time of SHOW TAG VALUES, for the first request after the start or the load, and for the two after it. */
+export async function measureHostLists(systems: readonly System[], fleet: Fleet): Promise<void> {
+  for (const { title, pids, listHosts } of systems) {
+    if (listHosts === undefined) continue;
+    const figures: string[] = [];
+    for (let call = 0; call < 3; call++) {
+      const [startedMs, cpuBefore] = [performance.now(), cpuSecondsOfAll(pids)];
+      const hostsOf = await listHosts();
+      figures.push(
+        `${short(performance.now() - startedMs)} ms (CPU ${short(1000 * (cpuSecondsOfAll(pids) - cpuBefore))} ms)`,
+      );
+      const hosts = new Set(hostsOf().map(hostOf));
+      if (hosts.size !== fleet.hosts) throw new Error(`${title} lists ${hosts.size} of ${fleet.hosts} hosts`);
+    }
+    console.log(`${title}, SHOW TAG VALUES: ${figures.join(", ")}`);
+  }
+}
