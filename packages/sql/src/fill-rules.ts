@@ -56,7 +56,12 @@ export class FillRules extends ExpressionRules {
     const operand = this.SUBRULE(this.value);
     return this.ACTION((): FillMethod => {
       const value = literalOf(operand, this.options);
-      if (value.kind === "null") throw new Fault("SQL_SEMANTIC", operand.place, "FILL needs a value, not NULL");
+      if (value.kind === "null")
+        throw new Fault(
+          "SQL_SEMANTIC",
+          operand.place,
+          "FILL needs a value, not NULL: without FILL, missing values stay null",
+        );
       // A TEXT column is filled with the number as it was typed.
       const typed = operand.kind === "integer" || operand.kind === "decimal" ? { text: operand.text } : {};
       return { method: "value", before: undefined, after: undefined, value: { ...value, ...typed } };

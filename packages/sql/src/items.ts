@@ -64,9 +64,10 @@ export function checkRows(items: readonly Pick<SelectItem, "expression">[]): voi
     first ??= source;
     if (isCall(first) === isCall(source)) return;
     const [aggregate, series] = isCall(source) ? [source, first] : [first, source];
+    const advice = nameOf(series).toLowerCase() === "time" ? "; remove it, since windows have a Time column" : "";
     refuse(
       placeOf(source),
-      `series and aggregates cannot be selected together: ${nameOf(series)} returns a row per point, but ${nameOf(aggregate)} combines many rows`,
+      `series and aggregates cannot be selected together: ${nameOf(series)} returns a row per point, but ${nameOf(aggregate)} combines many rows${advice}`,
       { rule: "seriesWithAggregates" },
     );
   };

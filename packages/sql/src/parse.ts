@@ -7,7 +7,7 @@ import { withoutPasswordsIn } from "./passwords.ts";
 import { refusalOf } from "./refused.ts";
 import { scan } from "./scan.ts";
 import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
-import { explain, Fault, lengthOf, quote, Semicolon, Word } from "./tokens.ts";
+import { explain, Fault, K, lengthOf, quote, Semicolon, shorten, Word } from "./tokens.ts";
 
 /** The maximum length of a statement, in UTF-16 code units. */
 const MAX_LENGTH = 1_048_576;
@@ -105,12 +105,22 @@ function syntaxFault(tokens: readonly IToken[], index: number): Fault {
   const wanted = expected.length === 0 ? `unexpected ${shown}` : `expected ${listed(expected)} but found ${shown}`;
   const isWord = found !== undefined && tokenMatcher(found, Word);
   const nearest = isWord ? nearestKeyword(found.image, candidates) : undefined;
-  return new Fault(
-    "SQL_SYNTAX",
-    place,
-    nearest === undefined ? wanted : `${wanted}; did you mean ${nearest}?`,
-    expected,
-  );
+  const habit = isWord ? adviceOnHabit(found.image, candidates, nearest) : undefined;
+  const advice = habit ?? (nearest && `did you mean ${nearest}?`);
+  return new Fault("SQL_SYNTAX", place, advice === undefined ? wanted : `${wanted}; ${advice}`, expected);
+}
+
+/** Returns advice for a word that InfluxQL allows in this position. */
+function adviceOnHabit(
+  word: string,
+  candidates: ReturnType<typeof candidatesAfter>,
+  nearest: string | undefined,
+): string | undefined {
+  const isIn = (rule: string) => candidates.some(({ rules }) => rules.includes(rule));
+  if (word.toLowerCase() === "none" && isIn("fillValue")) return "to leave out empty windows, use HAVING count(s1) > 0";
+  const mayBeKey = nearest === undefined && candidates.some(({ type }) => type === K.TAGS);
+  if (!mayBeKey || !(isIn("groupByTags") || isIn("alignByTags"))) return undefined;
+  return `to group by a tag, end the query with ALIGN BY TAGS(${shorten(word)})`;
 }
 
 function endOf(token: IToken | undefined): number {

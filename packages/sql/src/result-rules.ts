@@ -2,10 +2,10 @@ import type { ParserMethod } from "chevrotain";
 import type { Expression, OrderItem, WithoutNull } from "./ast.ts";
 import { GroupingRules } from "./grouping-rules.ts";
 import { selectedOf } from "./items.ts";
-import { placeBetween } from "./operand.ts";
+import { placeBetween, placeOf } from "./operand.ts";
 import type { ClauseBody, CountClause } from "./select.ts";
 import { checkTagKeys } from "./tag-groups.ts";
-import { CloseRound, Comma, Fault, K, OpenRound } from "./tokens.ts";
+import { CloseRound, Comma, Fault, K, OpenRound, refuse } from "./tokens.ts";
 
 type NamedColumn = WithoutNull["columns"][number];
 
@@ -90,7 +90,16 @@ export class ResultRules extends GroupingRules {
     const keys: string[] = [];
     const first = this.CONSUME(K.TAGS);
     this.CONSUME(OpenRound);
-    this.MANY_SEP({ SEP: Comma, DEF: () => keys.push(this.SUBRULE(this.tagText)) });
+    this.MANY_SEP({
+      SEP: Comma,
+      DEF: () => {
+        keys.push(this.SUBRULE(this.tagText));
+        this.ACTION(() => {
+          if (this.LA(0).image === "*")
+            refuse(placeOf(this.LA(0)), "ALIGN BY TAGS takes keys, not *: list them, or use ALIGN BY DEVICE");
+        });
+      },
+    });
     const last = this.CONSUME(CloseRound);
     return this.ACTION(
       (): ClauseBody => ({ kind: "alignByTags", keys: checkTagKeys("ALIGN BY TAGS", keys, placeBetween(first, last)) }),

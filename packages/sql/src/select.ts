@@ -206,8 +206,9 @@ function checkGrouping({ items, clauses }: SelectParts): void {
         : undefined;
     if (other !== undefined)
       refuse(other.place, `${CLAUSE_NAMES[kind]} cannot be combined with ${CLAUSE_NAMES[other.kind]}`);
+    const name = clause.kind === "groupByTime" && clause.clock !== undefined ? "GROUP BY time()" : CLAUSE_NAMES[kind];
     if (!items.some((item) => isAggregated(item) && seriesIn(item.expression).length > 0))
-      refuse(place, `${CLAUSE_NAMES[kind]} needs aggregates such as avg(s1) in SELECT`);
+      refuse(place, `${name} needs aggregates such as avg(s1) in SELECT`);
     const level = kind === "groupByTime" && clauses.find((each) => each.kind === "groupByLevel");
     if (level !== false && level !== undefined) {
       refuse(

@@ -23,7 +23,9 @@ export function checkSetItems(items: readonly SelectItem[], keys: readonly strin
   if (paths.every(isTag))
     refuse(paths[0]?.place ?? place, "ALIGN BY TAGS needs a measurement in SELECT; SHOW TAG VALUES lists tags alone");
   const tag = items.some(isAggregated)
-    ? items.flatMap(({ expression }) => seriesOutside(expression)).find(isTag)
+    ? items
+        .flatMap(({ expression }) => seriesOutside(expression))
+        .find((path) => isTag(path) || keys.includes(path.text))
     : undefined;
   if (tag !== undefined) {
     const advice = keys.includes(tag.text)
