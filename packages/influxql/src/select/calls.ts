@@ -1,0 +1,175 @@
+/* The functions of InfluxQL other than math: their arguments, their types, and which of them may be combined. */
+
+import type { Call, Expression, Name, Select } from "../ast.ts";
+import { isLiteral } from "./constants.ts";
+import { invalid, unsupported } from "./errors.ts";
+import { checkCount, MATH, type ValueType } from "./values.ts";
+
+type Argument = "duration" | "number" | "integer";
+
+interface Signature {
+  /** A selector returns one of the points. A transformation turns a sequence of points or windows into another. */
+  readonly kind: "aggregate" | "selector" | "transformation";
+  readonly takes: readonly ValueType[];
+  /** Default: the type of the field. */
+  readonly result?: ValueType;
+  /** The argument after the field. Only a duration is optional. */
+  readonly last?: Argument;
+}
+
+const NUMBERS = ["float", "integer"] as const;
+const ANY = [...NUMBERS, "string", "boolean"] as const;
+
+const FUNCTIONS: ReadonlyMap<string, Signature> = new Map<string, Signature>([
+  ["count", { kind: "aggregate", takes: ANY, result: "integer" }],
+  ["distinct", { kind: "aggregate", takes: ANY }],
+  ["integral", { kind: "aggregate", takes: NUMBERS, result: "float", last: "duration" }],
+  ["mean", { kind: "aggregate", takes: NUMBERS, result: "float" }],
+  ["median", { kind: "aggregate", takes: NUMBERS, result: "float" }],
+  ["mode", { kind: "aggregate", takes: ANY }],
+  ["spread", { kind: "aggregate", takes: NUMBERS }],
+  ["stddev", { kind: "aggregate", takes: NUMBERS, result: "float" }],
+  ["sum", { kind: "aggregate", takes: NUMBERS }],
+  ["bottom", { kind: "selector", takes: NUMBERS, last: "integer" }],
+  ["first", { kind: "selector", takes: ANY }],
+  ["last", { kind: "selector", takes: ANY }],
+  ["max", { kind: "selector", takes: [...NUMBERS, "boolean"] }],
+  ["min", { kind: "selector", takes: [...NUMBERS, "boolean"] }],
+  ["percentile", { kind: "selector", takes: NUMBERS, last: "number" }],
+  ["top", { kind: "selector", takes: NUMBERS, last: "integer" }],
+  ["cumulative_sum", { kind: "transformation", takes: NUMBERS }],
+  ["derivative", { kind: "transformation", takes: NUMBERS, result: "float", last: "duration" }],
+  ["difference", { kind: "transformation", takes: NUMBERS }],
+  ["elapsed", { kind: "transformation", takes: ANY, result: "integer", last: "duration" }],
+  ["moving_average", { kind: "transformation", takes: NUMBERS, result: "float", last: "integer" }],
+  ["non_negative_derivative", { kind: "transformation", takes: NUMBERS, result: "float", last: "duration" }],
+  ["non_negative_difference", { kind: "transformation", takes: NUMBERS }],
+]);
+
+const LEFT_OUT =
+  /^(?:sample|holt_winters(?:_with_fit)?|(?:double_|triple_)?exponential_moving_average|triple_exponential_derivative|relative_strength_index|kaufmans_(?:efficiency_ratio|adaptive_moving_average)|chande_momentum_oscillator)$/;
+
+/** The limit of SQL's `moving_average`. */
+const MAX_AVERAGED = 100_000n;
+
+export function signatureOf(call: Call): Signature {
+  const { name } = call;
+  if (LEFT_OUT.test(name)) {
+    const instead =
+      name === "sample" ? "equal_size_bucket_random_sample in SQL" : "moving_average(), or compute it in the client";
+    unsupported(call, `${name}() is not supported: use ${instead}`);
+  }
+  return FUNCTIONS.get(name) ?? invalid(call, `undefined function ${name}()`);
+}
+
+export function isTopOrBottom({ name }: Call): boolean {
+  return name === "top" || name === "bottom";
+}
+
+/** Returns the names between the field and the count of `top` or `bottom`. */
+export function namesOfTop(expression: Expression): readonly Name[] {
+  return expression.kind === "call" && isTopOrBottom(expression) ? (expression.inputs.slice(1, -1) as Name[]) : [];
+}
+
+/** Returns the type of a call whose innermost argument has this type. Throws if the function does not take it. */
+export function typeOfCall(call: Call, ofField: ValueType): ValueType {
+  const [input] = call.inputs;
+  const type = input?.kind === "call" ? typeOfCall(input, ofField) : ofField;
+  const { takes, result = type } = signatureOf(call);
+  if (type !== "unknown" && type !== "tag" && !takes.includes(type))
+    invalid(call, `${call.name}() does not support fields of type ${type}`);
+  return result;
+}
+
+/** Returns the call inside all others, whose first argument is a field. */
+export function innermost(call: Call): Call {
+  const [input] = call.inputs;
+  return input?.kind === "call" ? innermost(input) : call;
+}
+
+/** The names, and the calls other than math, that an expression is computed from. */
+export function operandsOf(expression: Expression): readonly Expression[] {
+  if (expression.kind === "binary") return [...operandsOf(expression.left), ...operandsOf(expression.right)];
+  if (expression.kind === "call" && MATH.has(expression.name)) return expression.inputs.flatMap(operandsOf);
+  return isLiteral(expression) ? [] : [expression];
+}
+
+/** Whether a statement has windows, and whether it has them from an outer statement. */
+export type Windowing = "none" | "own" | "inherited";
+
+/** Throws unless the selected expressions are valid, each by itself and together. It needs no names. */
+export function checkFields(select: Select, expressions: readonly Expression[], windowing: Windowing): void {
+  if (expressions.length === 0) invalid(select, "at least 1 non-time field must be queried");
+  const operands = expressions.flatMap((expression) => {
+    const found = operandsOf(expression);
+    if (found.length === 0) invalid(expression, "field must contain at least one variable");
+    checkMath(expression, false);
+    return found;
+  });
+  const calls = operands.filter((operand) => operand.kind === "call");
+  for (const call of calls) checkCall(call, select, windowing);
+  const [field] = operands.filter(({ kind }) => kind !== "call");
+  const [first, second] = calls;
+  if (first === undefined) {
+    if (select.fill === "none" || select.fill === "linear")
+      invalid(select, `fill(${select.fill}) must be used with a function`);
+    if (windowing === "own") invalid(select, "GROUP BY requires at least one aggregate function");
+    return;
+  }
+  const top = calls.find(isTopOrBottom);
+  if (top !== undefined && second !== undefined)
+    invalid(top, `selector function ${top.name}() cannot be combined with other functions`);
+  const distinct = calls.find(({ name }) => name === "distinct");
+  if (distinct !== undefined && operands.length > 1)
+    invalid(distinct, "aggregate function distinct() cannot be combined with other functions or fields");
+  if (field === undefined) return;
+  if (calls.some((call) => signatureOf(call).kind !== "selector" || call.inputs[0]?.kind !== "name"))
+    invalid(field, "mixing aggregate and non-aggregate queries is not supported");
+  if (second !== undefined) invalid(field, "mixing multiple selector functions with tags or fields is not supported");
+}
+
+function checkMath(expression: Expression, isInArithmetic: boolean): void {
+  if (expression.kind === "binary") for (const side of [expression.left, expression.right]) checkMath(side, true);
+  else if (expression.kind === "call") {
+    const count = MATH.get(expression.name);
+    if (count !== undefined) checkCount(expression, count);
+    for (const input of expression.inputs) checkMath(input, isInArithmetic);
+  } else if (isInArithmetic && (expression.kind === "wildcard" || expression.kind === "pattern"))
+    invalid(expression, `a ${expression.kind} cannot be used in arithmetic: name the field`);
+}
+
+function checkCall(call: Call, select: Select, windowing: Windowing): void {
+  const { name, inputs } = call;
+  const { kind, last } = signatureOf(call);
+  const most = isTopOrBottom(call) ? Number.POSITIVE_INFINITY : last === undefined ? 1 : 2;
+  checkCount(call, last === undefined || last === "duration" ? 1 : 2, most);
+  if (last !== undefined && inputs.length > 1) checkArgument(call, last, select);
+  const [input] = inputs as [Expression];
+  if (input.kind === "call" && (kind === "transformation" || (name === "count" && input.name === "distinct"))) {
+    if (kind === "transformation" && windowing === "none")
+      invalid(call, `${name} aggregate requires a GROUP BY interval`);
+    if (MATH.has(input.name) || isTopOrBottom(input))
+      unsupported(input, `${input.name}() cannot be used inside ${name}(): use a subquery`);
+    checkCall(input, select, windowing);
+    return;
+  }
+  if (kind === "transformation" && windowing === "own")
+    invalid(call, `aggregate function required inside the call to ${name}`);
+  const takesMany = name !== "distinct" && !isTopOrBottom(call);
+  for (const field of [input, ...namesOfTop(call)] as Expression[])
+    if (field.kind !== "name" && !(takesMany && (field.kind === "wildcard" || field.kind === "pattern")))
+      invalid(field, `expected field argument in ${name}()`);
+}
+
+function checkArgument(call: Call, wanted: Argument, { limit }: Select): void {
+  const { name } = call;
+  const last = call.inputs.at(-1) as Expression;
+  if (last.kind !== wanted && !(wanted === "number" && last.kind === "integer"))
+    invalid(last, `the last argument of ${name}() must be ${wanted === "integer" ? "an" : "a"} ${wanted}`);
+  if (wanted === "number" || (last.kind !== "integer" && last.kind !== "duration")) return;
+  if (last.value <= 0n) invalid(last, `the last argument of ${name}() must be positive`);
+  if (name === "moving_average" && (last.value < 2n || last.value > MAX_AVERAGED))
+    invalid(last, `moving_average() takes 2 to ${MAX_AVERAGED} points, got ${last.value}`);
+  if (isTopOrBottom(call) && limit > 0 && last.value > limit)
+    invalid(last, `limit (${last.value}) in ${name} function can not be larger than the LIMIT (${limit})`);
+}

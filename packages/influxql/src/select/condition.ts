@@ -1,0 +1,116 @@
+import { callOf, FLIPPED, type Expression as Sql, seriesIn } from "@ringtide/sql";
+import type { Binary, Expression, Name, Pattern } from "../ast.ts";
+import { type Clock, isComparison, isLiteral } from "./constants.ts";
+import { invalid, unsupported } from "./errors.ts";
+import { splitWhere } from "./time-range.ts";
+import { isNumeric, type Scope, sqlCall, type Typed, tag, text, typedOf } from "./values.ts";
+
+/** A condition, or its outcome if that is the same for all rows. */
+export type Condition = Sql | boolean;
+
+/** Translates a WHERE without its conditions on time. A comparison of unlike types is false. */
+export function conditionOf(where: Expression | undefined, operand: (name: Name) => Typed): Condition {
+  const scope: Scope = {
+    operand: (one) =>
+      one.kind === "name" ? operand(one) : invalid(one, `invalid function call in condition: ${one.name}()`),
+    dividesIntegers: true,
+  };
+  return where === undefined ? true : translated(where, scope);
+}
+
+/** Translates the WHERE of a SHOW statement, in which every name is a tag and conditions on time are ignored. */
+export function tagConditionOf(where: Expression | undefined, clock: Clock): Condition {
+  return conditionOf(splitWhere(where, clock).rest, (name) => {
+    if ((name.cast ?? "tag") !== "tag") unsupported(name, "SHOW takes only conditions on tags and time");
+    return { sql: tag(name.name), type: "tag" };
+  });
+}
+
+function translated(condition: Expression, scope: Scope): Condition {
+  if (condition.kind === "boolean") return condition.value;
+  if (condition.kind !== "binary") return invalid(condition, "invalid condition: expected a comparison");
+  const { operator, left, right } = condition;
+  if (operator === "and" || operator === "or")
+    return joined(
+      operator,
+      chainOf(condition, operator, []).map((part) => translated(part, scope)),
+    );
+  if (right.kind === "pattern") return matching(condition, right, typedOf(left, scope));
+  if (!isComparison(operator) || left.kind === "duration" || right.kind === "duration") return false;
+  const flips = isLiteral(left);
+  const comparison = flips ? FLIPPED[operator] : operator;
+  const [a, b] = (flips ? [right, left] : [left, right]).map((side) => typedOf(side, scope)) as [Typed, Typed];
+  const isEquality = operator === "=" || operator === "!=";
+  const areAlike = (isText(a) && isText(b)) || (a.type === "boolean" && b.type === "boolean");
+  return (isNumeric(a.type) && isNumeric(b.type)) || (isEquality && areAlike)
+    ? callOf(comparison, [a.sql, b.sql])
+    : false;
+}
+
+function isText({ type }: Typed): boolean {
+  return type === "string" || type === "tag";
+}
+
+function chainOf(condition: Expression, operator: "and" | "or", parts: Expression[]): Expression[] {
+  if (condition.kind !== "binary" || condition.operator !== operator) parts.push(condition);
+  else chainOf(condition.right, operator, chainOf(condition.left, operator, parts));
+  return parts;
+}
+
+function matching({ operator }: Binary, pattern: Pattern, subject: Typed): Condition {
+  const { sql } = subject;
+  if (!isText(subject) || (operator !== "=~" && operator !== "!~")) return false;
+  // Replicas look a list up in their index of tags, but must test a pattern against each value.
+  const texts = textsOf(pattern);
+  if (texts !== undefined) return callOf(operator === "=~" ? "in" : "not in", [sql, ...texts.map(text)]);
+  const matches = sqlCall("regexp", sql, { pattern: pattern.source });
+  return operator === "=~" ? matches : callOf("not", [matches]);
+}
+
+/** Plain text, in which only punctuation is escaped. */
+const PLAIN = /^(?:[^\\.+*?()|[\]{}^$]|\\[ -/:-@[-`{-~])*$/;
+
+/** Returns all texts that a pattern such as `^a$` or `^(a|b)$` matches, or undefined for any other pattern. */
+function textsOf({ source }: Pattern): readonly string[] | undefined {
+  const [, list, single] = /^\^(?:\((?:\?:)?(.*)\)|([^|]*))\$$/s.exec(source) ?? [];
+  const words = (list ?? single)?.split("|");
+  return words?.every((word) => PLAIN.test(word)) ? words.map((word) => word.replaceAll(/\\(.)/g, "$1")) : undefined;
+}
+
+export function joined(operator: "and" | "or", conditions: readonly Condition[]): Condition {
+  const decisive = operator === "or";
+  if (conditions.includes(decisive)) return decisive;
+  const open = withLists(
+    operator,
+    conditions.filter((condition) => typeof condition !== "boolean"),
+  );
+  return open.length > 1 ? callOf(operator, open) : (open[0] ?? !decisive);
+}
+
+/** Turns `a = 'x' OR a = 'y'` into IN, and `a != 'x' AND a != 'y'` into NOT IN. */
+function withLists(operator: "and" | "or", conditions: readonly Sql[]): readonly Sql[] {
+  const [test, list] = operator === "or" ? (["=", "in"] as const) : (["!=", "not in"] as const);
+  const groups = Map.groupBy(conditions, (one) => {
+    const [subject, value] = one.kind === "call" && (one.function === test || one.function === list) ? one.inputs : [];
+    const isListed = subject?.kind === "series" && value?.kind === "constant" && value.value.kind === "text";
+    return isListed ? `${subject.path.isTag} ${subject.path.text}` : one;
+  });
+  return Array.from(groups.values(), (group) => {
+    const inputs = group.flatMap((one, at) => (one.kind === "call" ? one.inputs.slice(Math.min(at, 1)) : []));
+    return group.length === 1 ? (group[0] as Sql) : callOf(list, inputs);
+  });
+}
+
+/** Separates the parts of a condition that only test tags against constants. These choose the series. */
+export function splitByTags(condition: Sql): { readonly tags: readonly Sql[]; readonly rows: readonly Sql[] } {
+  const parts = condition.kind === "call" && condition.function === "and" ? condition.inputs : [condition];
+  const { tags = [], rows = [] } = Object.groupBy(parts, (part) => (testsTags(part) ? "tags" : "rows"));
+  return { tags, rows };
+}
+
+function testsTags(condition: Sql): boolean {
+  if (condition.kind !== "call") return false;
+  if (["and", "or", "not"].includes(condition.function)) return condition.inputs.every(testsTags);
+  const series = seriesIn(condition);
+  return series.length === 1 && series[0]?.isTag === true;
+}

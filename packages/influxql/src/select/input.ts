@@ -1,0 +1,109 @@
+/* What a statement reads: the devices of a measurement, or the rows of subqueries. */
+
+import { callOf, type SelectStatement, type Expression as Sql, seriesIn } from "@ringtide/sql";
+import type { Name } from "../ast.ts";
+import type { Measurement } from "../context.ts";
+import { type Condition, conditionOf, joined, splitByTags } from "./condition.ts";
+import type { Clock } from "./constants.ts";
+import { nameOf } from "./fields.ts";
+import type { Query } from "./query.ts";
+import { type Range, timeConditions } from "./time-range.ts";
+import { type Order, type Parts, treeOf } from "./trees.ts";
+import { asType, column, NULL, seriesOf, type Typed, tag, text } from "./values.ts";
+
+export interface Input {
+  /** Translates a name. */
+  operand(name: Name): Typed;
+  /** True if rows can be read for this translated name alone. A tag of a measurement has no points. */
+  hasPoints(operand: Typed): boolean;
+  /**
+   * Returns a SELECT of the rows in a range that satisfy WHERE, or undefined if there can be none. With `driving`, only
+   * rows in which one of these has a value are needed.
+   */
+  read(range: Range, parts: Parts, driving?: readonly Sql[]): SelectStatement | undefined;
+}
+
+function seriesLimits({ select: { seriesLimit, seriesOffset } }: Query): Partial<Parts> {
+  return {
+    ...(seriesLimit > 0 && { columnLimit: seriesLimit }),
+    ...(seriesOffset > 0 && { columnOffset: seriesOffset }),
+  };
+}
+
+function allOf(conditions: readonly Condition[]): Sql | undefined {
+  const all = joined("and", conditions);
+  return typeof all === "boolean" ? undefined : all;
+}
+
+export function measurementInput(query: Query, found: readonly Measurement[], order: Order, clock: Clock): Input {
+  const measurement = { ...(found[0] as Measurement), fields: new Map(found.flatMap(({ fields }) => [...fields])) };
+  const from = [...new Set(found.flatMap(({ devices }) => devices))].map((text) => ({
+    text,
+    place: query.select.place,
+  }));
+  const operand = (name: Name): Typed => {
+    const type = query.typeOf(name);
+    return { sql: type === "unknown" ? NULL : seriesOf(measurement, name.name, type), type };
+  };
+  const condition = conditionOf(query.where, (name) => {
+    const own = operand(name);
+    // A name that is not a field of this measurement is a tag, which all its series may lack.
+    const isTag = name.cast === undefined && own.type === "unknown";
+    if (isTag) return { sql: tag(name.name), type: "tag" };
+    return seriesIn(own.sql).length === 0 ? { sql: NULL, type: "unknown" } : own;
+  });
+  const { tags, rows } = typeof condition === "boolean" ? { tags: [], rows: [] } : splitByTags(condition);
+  const tagCondition = allOf(tags);
+  return {
+    operand,
+    hasPoints: ({ sql, type }) => type !== "tag" && seriesIn(sql).length > 0,
+    read: (range, parts) =>
+      condition === false
+        ? undefined
+        : treeOf(order, {
+            ...{ ...parts, ...seriesLimits(query), ...(tagCondition && { tagCondition }), from },
+            where: allOf([...timeConditions(range, clock), ...rows]),
+            byTags: { ...parts.byTags, countsEmptySets: true },
+          }),
+  };
+}
+
+/** `treesIn` translates the subqueries for a range. Their columns have the names of their fields. */
+export function subqueryInput(
+  query: Query,
+  treesIn: (range: Range) => readonly SelectStatement[],
+  order: Order,
+  clock: Clock,
+): Input {
+  const columns = new Set(query.subqueries.flatMap(({ fields }) => fields.map(nameOf)));
+  const tagOrEmpty = (name: string): Typed => ({
+    sql: callOf("case", [callOf("is null", [tag(name)]), text(""), tag(name)]),
+    type: "tag",
+  });
+  const operand = (name: Name): Typed => {
+    const type = query.typeOf(name);
+    if (type === "unknown") return { sql: NULL, type };
+    if (!columns.has(name.name))
+      return type === "tag" ? tagOrEmpty(name.name) : { sql: asType({ sql: NULL, type: "unknown" }, type), type };
+    const own = { sql: column(name.name), type: query.typeOf({ kind: "name", name: name.name, place: name.place }) };
+    return { sql: asType(own, type), type };
+  };
+  const condition = conditionOf(query.where, (name) =>
+    columns.has(name.name) ? operand(name) : tagOrEmpty(name.name),
+  );
+  return {
+    operand,
+    hasPoints: ({ sql }) => seriesIn(sql).length > 0,
+    read: (range, parts, driving) => {
+      const selects = condition === false ? [] : treesIn(range);
+      if (selects.length === 0) return undefined;
+      const hasValue = driving?.map((one) => callOf("not", [callOf("is null", [one])])) ?? [true];
+      const filter = allOf([condition, joined("or", hasValue)]);
+      return treeOf(order, {
+        ...{ ...parts, ...seriesLimits(query) },
+        where: allOf(timeConditions(range, clock)),
+        byTags: { ...parts.byTags, subqueries: { selects, joins: false, ...(filter && { filter }) } },
+      });
+    },
+  };
+}

@@ -1,0 +1,76 @@
+import { earlier, later } from "@ringtide/query";
+import { callOf, FLIPPED, type Expression as Sql } from "@ringtide/sql";
+import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import type { Binary, Expression } from "../ast.ts";
+import { type Clock, folded, isComparison, tickAt, timeOf } from "./constants.ts";
+import { invalid, unsupported } from "./errors.ts";
+
+/** Inclusive bounds in nanoseconds. Undefined means unbounded. */
+export interface Range {
+  readonly from: bigint | undefined;
+  readonly to: bigint | undefined;
+}
+
+const ALL: Range = { from: undefined, to: undefined };
+
+export function inBoth(a: Range, b: Range): Range {
+  return {
+    from: a.from === undefined ? b.from : later(a.from, b.from ?? a.from),
+    to: a.to === undefined ? b.to : earlier(a.to, b.to ?? a.to),
+  };
+}
+
+export interface SplitWhere {
+  readonly range: Range;
+  /** The other conditions, with constants folded. */
+  readonly rest: Expression | undefined;
+}
+
+export function splitWhere(where: Expression | undefined, clock: Clock): SplitWhere {
+  return where === undefined ? { range: ALL, rest: undefined } : split(folded(where, clock), clock);
+}
+
+/** As in InfluxDB, the range of `host = 'a' OR host = 'b' AND time > x` holds for both hosts. Dashboards rely on it. */
+function split(condition: Expression, clock: Clock): SplitWhere {
+  if (condition.kind === "boolean") return { range: ALL, rest: condition };
+  if (condition.kind !== "binary") return invalid(condition, "invalid condition: expected a comparison");
+  const { operator, left, right } = condition;
+  if (operator !== "and" && operator !== "or")
+    return isTime(left) || isTime(right)
+      ? { range: rangeOf(condition, clock), rest: undefined }
+      : { range: ALL, rest: condition };
+  const [a, b] = [split(left, clock), split(right, clock)];
+  if (operator === "or" && a.range !== ALL && b.range !== ALL)
+    unsupported(condition, "OR cannot join conditions on time: send one statement for each range");
+  const range = a.range === ALL ? b.range : b.range === ALL ? a.range : inBoth(a.range, b.range);
+  return { range, rest: a.rest && b.rest ? { ...condition, left: a.rest, right: b.rest } : (a.rest ?? b.rest) };
+}
+
+function isTime(expression: Expression): boolean {
+  return expression.kind === "name" && expression.name.toLowerCase() === "time";
+}
+
+function rangeOf(condition: Binary, clock: Clock): Range {
+  const { operator, left, right } = condition;
+  if (!isComparison(operator) || operator === "!=")
+    return invalid(condition, `invalid time comparison operator: ${operator}`);
+  const [comparison, other] = isTime(left) ? [operator, right] : [FLIPPED[operator], left];
+  const time = timeOf(other, clock);
+  if (time === undefined)
+    invalid(other, "time is compared with a date such as '2020-01-31T10:00:00Z', with now() - 1h, or with 1580464800s");
+  if (comparison === "=") return { from: time, to: time };
+  if (comparison === ">" || comparison === ">=") return { ...ALL, from: comparison === ">" ? time + 1n : time };
+  return { ...ALL, to: comparison === "<" ? time - 1n : time };
+}
+
+/** Returns the conditions on time that select the ticks in the range. */
+export function timeConditions({ from, to }: Range, clock: Clock): readonly Sql[] {
+  const bound = (comparison: ">=" | "<=", ticks: bigint) => {
+    const value = later(MIN_TIME, earlier(MAX_TIME, ticks));
+    return callOf(comparison, [{ kind: "time" }, { kind: "constant", value: { kind: "ticks", value } }]);
+  };
+  return [
+    ...(from === undefined ? [] : [bound(">=", tickAt(from - 1n, clock) + 1n)]),
+    ...(to === undefined ? [] : [bound("<=", tickAt(to, clock))]),
+  ];
+}

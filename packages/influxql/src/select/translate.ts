@@ -1,0 +1,131 @@
+import { RingtideError } from "@ringtide/common";
+import type { SelectItem, SelectStatement } from "@ringtide/sql";
+import type { Call, Expression, Name } from "../ast.ts";
+import { type Branch, branchesOf, type Level, type Operand } from "./branches.ts";
+import { innermost, namesOfTop, operandsOf, typeOfCall } from "./calls.ts";
+import { type Clock, nanosPerTick } from "./constants.ts";
+import type { Interval } from "./dimensions.ts";
+import { nameOf } from "./fields.ts";
+import { type Input, measurementInput, subqueryInput } from "./input.ts";
+import type { Query } from "./query.ts";
+import { inBoth, type Range } from "./time-range.ts";
+import { fillItems, item, type Order, treeOver } from "./trees.ts";
+import { asType, cast, column, isNumeric, NULL, type Typed, typedOf } from "./values.ts";
+
+/** What a subquery inherits. */
+interface Outer {
+  readonly query: Query;
+  readonly order: Order;
+  readonly range: Range;
+  readonly interval: Interval | undefined;
+}
+
+/** Each branch of a statement reads its subqueries again, so nesting multiplies the reads. */
+const MAX_BRANCHES = 256;
+
+/** Translates a statement for the measurements of one name. Returns undefined if it cannot have rows. */
+export function translate(query: Query, measurement: string, clock: Clock): SelectStatement | undefined {
+  return new Translation(measurement, clock).of(query, undefined);
+}
+
+class Translation {
+  readonly #measurement: string;
+  readonly #clock: Clock;
+  #branches = 0;
+
+  constructor(measurement: string, { now, precision }: Clock) {
+    this.#measurement = measurement;
+    this.#clock = { now, precision };
+  }
+
+  of(query: Query, outer: Outer | undefined): SelectStatement | undefined {
+    const level = this.#levelOf(query, outer);
+    if (level === undefined) return undefined;
+    const operands = new Map<string, Operand>();
+    const operandOf = (of: Call | Name): Operand => {
+      const key = keyOf(of);
+      const operand = operands.get(key) ?? { id: `#${operands.size}`, of };
+      operands.set(key, operand);
+      return operand;
+    };
+    for (const { expression } of query.fields)
+      for (const one of operandsOf(expression) as (Call | Name)[])
+        for (const of of [one, ...namesOfTop(one)]) operandOf(of);
+    const branches = branchesOf([...operands.values()], level).filter(({ select }) => select !== undefined);
+    if (branches.length === 0) return undefined;
+    const values = new Map(branches.flatMap((branch) => [...branch.values]));
+    const operand = (of: Call | Name): Typed => {
+      const ofField = query.typeOf(of.kind === "name" ? of : (innermost(of).inputs[0] as Name));
+      const type = of.kind === "name" ? ofField : typeOfCall(of, ofField);
+      return { sql: values.get(operandOf(of).id) ?? cast(NULL, type), type };
+    };
+    const typed = query.fields.map(({ expression }) => typedOf(expression, { operand, dividesIntegers: false }));
+    const items =
+      outer === undefined ? typed.map(({ sql }, at) => item(sql, `#${at}`)) : itemsFor(outer.query, query, typed);
+    return treeOver(filled(branches, level), level.order, { items, byTags: { keepsNullRows: true } });
+  }
+
+  #levelOf(query: Query, outer: Outer | undefined): Level | undefined {
+    const { select } = query;
+    const clock = { ...this.#clock, zone: select.zone };
+    const order = {
+      // The series of a subquery are consecutive within those of the outer statement.
+      keys: [...new Set([...(outer?.order.keys ?? []), ...query.keys])],
+      descending: outer?.order.descending ?? select.descending === true,
+    };
+    const interval = query.interval ?? outer?.interval;
+    const { from, to } = outer === undefined ? query.range : inBoth(query.range, outer.range);
+    const range = { from, to: to ?? (interval && clock.now * nanosPerTick(clock)) };
+    const input = this.#inputOf(query, { order, interval }, clock);
+    const limits = { limit: select.limit > 0 ? select.limit : undefined, offset: select.offset };
+    const fill = outer !== undefined && select.fill === "null" ? "none" : select.fill;
+    return input && { input: this.#counted(input), order, clock, range, interval, fill, limits };
+  }
+
+  #inputOf(query: Query, passed: Pick<Outer, "order" | "interval">, clock: Clock): Input | undefined {
+    const found = query.measurements.get(this.#measurement);
+    if (query.subqueries.length === 0) return found && measurementInput(query, found, passed.order, clock);
+    const treesIn = (range: Range) =>
+      query.subqueries.flatMap((one) => this.of(one, { ...passed, query, range }) ?? []);
+    return subqueryInput(query, treesIn, passed.order, clock);
+  }
+
+  #counted(input: Input): Input {
+    const read: Input["read"] = (...asked) => {
+      if (++this.#branches <= MAX_BRANCHES) return input.read(...asked);
+      throw new RingtideError(
+        "QUERY_TOO_LARGE",
+        `the statement needs more than ${MAX_BRANCHES} separate reads: select fewer functions, or use fewer subqueries`,
+      );
+    };
+    return { ...input, read };
+  }
+}
+
+/** Returns a key that is equal for the same call or name, wherever it stands. */
+function keyOf(expression: Expression): string {
+  return JSON.stringify(expression, (name, value: unknown) =>
+    name === "place" ? undefined : typeof value === "bigint" ? String(value) : value,
+  );
+}
+
+/** A number or `previous` also fills the places where one call has a row and another has none. */
+function filled(branches: readonly Branch[], { fill, order }: Level): readonly SelectStatement[] {
+  const selects = branches.flatMap(({ select }) => select ?? []);
+  const isComplete = branches.length === 1 && branches[0]?.isFilled === true;
+  if (isComplete || (typeof fill === "string" && fill !== "previous")) return selects;
+  const items = branches.flatMap(({ values }) => Array.from(values.keys(), (id) => item(column(id), id)));
+  return [treeOver(selects, order, { items, fill: fillItems(fill, false) })];
+}
+
+/** Names the columns of a subquery, and gives them the types that they have in the outer statement. */
+function itemsFor(outer: Query, { fields, select }: Query, typed: readonly Typed[]): readonly SelectItem[] {
+  const firsts = Map.groupBy(fields.keys(), (at) => nameOf(fields[at] as Query["fields"][number]));
+  return Array.from(firsts, ([name, [at = 0]]) => {
+    const own = typed[at] as Typed;
+    const type = outer.typeOf({ kind: "name", name, place: select.place });
+    // Arithmetic gives DOUBLE, and the series of different subqueries may have different widths.
+    const needsCast = isNumeric(type) && own.type === type && (own.sql.kind === "call" || outer.subqueries.length > 1);
+    return item(needsCast ? cast(own.sql, type) : asType(own, type), name);
+  });
+}

@@ -1,0 +1,54 @@
+import type { FillItem, Literal, SelectItem, SelectStatement, Expression as Sql } from "@ringtide/sql";
+import type { Fill } from "../ast.ts";
+import { tagKeyOf } from "../names/index.ts";
+
+type ByTags = NonNullable<SelectStatement["alignByTags"]>;
+
+/** The order of a result, which all its parts share. */
+export interface Order {
+  /** The tags whose values form the series. */
+  readonly keys: readonly string[];
+  readonly descending: boolean;
+}
+
+/** What distinguishes one SELECT of a translation from the others. */
+export interface Parts extends Partial<Omit<SelectStatement, "alignByTags">> {
+  readonly items: readonly SelectItem[];
+  readonly byTags?: Omit<ByTags, "keys">;
+}
+
+export function treeOf({ keys, descending }: Order, { byTags, ...parts }: Parts): SelectStatement {
+  const turned = descending && ({ followsRowOrder: true, reversesSets: true } as const);
+  return {
+    ...{ kind: "select", last: false, from: [], where: undefined, groupBy: undefined, groupByLevels: undefined },
+    ...{ fill: [], alignByDevice: false, descending, limit: undefined, offset: 0 },
+    ...parts,
+    alignByTags: { keys: keys.map(tagKeyOf), ...turned, ...byTags },
+  };
+}
+
+/** Returns a SELECT that reads the joined rows of others. */
+export function treeOver(selects: readonly SelectStatement[], order: Order, parts: Parts): SelectStatement {
+  return treeOf(order, { ...parts, byTags: { ...parts.byTags, subqueries: { selects, joins: true } } });
+}
+
+export function item(expression: Sql, alias: string): SelectItem {
+  return { expression, alias };
+}
+
+/** An integer gets a number without its fraction. With `isWindow`, strings get "" and booleans false. */
+export function fillItems(fill: Fill, isWindow: boolean): readonly FillItem[] {
+  const anywhere = { before: undefined, after: undefined };
+  if (fill === "null" || fill === "none") return [];
+  if (typeof fill === "string") return [{ type: "ALL", method: fill, ...anywhere }];
+  const of = (types: readonly FillItem["type"][], value: Literal) =>
+    types.map((type): FillItem => ({ type, method: "value", value, ...anywhere }));
+  const whole = fill.kind === "integer" ? fill.value : BigInt(Number.isFinite(fill.value) ? Math.trunc(fill.value) : 0);
+  return [
+    ...of(["DOUBLE", "FLOAT"], { kind: "decimal", value: Number(fill.value) }),
+    ...of(["INT64", "INT32"], { kind: "integer", value: BigInt.asIntN(64, whole) }),
+    ...(isWindow
+      ? [...of(["TEXT"], { kind: "text", value: "" }), ...of(["BOOLEAN"], { kind: "boolean", value: false })]
+      : []),
+  ];
+}
