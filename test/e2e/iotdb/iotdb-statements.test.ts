@@ -93,6 +93,7 @@ describe("an IoTDB client", () => {
       const functions = await shown(client, "SHOW FUNCTIONS");
       expect(functions.columns).toEqual(["FunctionName", "FunctionType", "ClassName(UDF)", "State"]);
       expect(functions.texts?.[0]).toEqual(expect.arrayContaining(["ABS", "AVG", "COUNT", "VAR_POP"]));
+      expect(functions.texts?.[0]).not.toContain("MEDIAN");
       const triggers = ["TriggerName", "Event", "Type", "State", "PathPattern", "ClassName", "NodeID"];
       expect(await shown(client, "SHOW TRIGGERS")).toEqual(empty(triggers));
       expect(await shown(client, "SHOW CQS")).toEqual(empty(["CQId", "Query", "State"]));
