@@ -98,3 +98,34 @@ it.each([
 ])("there is no note where all names are known: %s", async (sql) => {
   expect(await notesOf(sql)).toEqual([]);
 });
+
+describe("ALIGN BY TAGS", () => {
+  const fleet = TestCluster.naive(
+    [series("root.t.cpu.host:a", "idle"), series("root.t.cpu.plain", "idle")],
+    ["root.t"],
+  );
+
+  it.each([
+    ["idle FROM root.t.cpu.**", "host", []],
+    ["idle FROM root.t.cpu.** WHERE time > 5", "host", []],
+    ["avg(idle) FROM root.t.cpu.**", "hots", ["series of root.t.cpu.**: none has a tag hots, did you mean host?"]],
+    ["idle FROM root.t.cpu.** WHERE TAGS(dc) = 'x'", "host", ["series of root.t.cpu.**: none has a tag dc"]],
+    ["idle, busy FROM root.t.cpu.**", "host", ["no series match root.t.cpu.**.busy"]],
+    ["* FROM root.t.cpu WHERE time > 5", "host", []],
+    ["* FROM root.t.cpo", "host", ["no series below root.t.cpo, did you mean root.t.cpu?"]],
+    [
+      "idle FROM root.t.cpu",
+      "host",
+      ["no series match root.t.cpu.idle: write FROM root.t.cpu.** for the devices below it"],
+    ],
+    [
+      "idle FROM root.t.cpu.** WHERE host = 'a'",
+      "host",
+      ["no series match root.t.cpu.**.host: host is a tag, so write TAGS(host) in WHERE or GROUP BY"],
+    ],
+  ])("notes the unknown names in SELECT %s with the key %s", async (select, key, notes) => {
+    const { result } = await fleet.rows(`SELECT ${select} ALIGN BY TAGS(${key})`);
+    expect(result.notes).toEqual(notes);
+    expect(fleet.openStreams).toBe(0);
+  });
+});

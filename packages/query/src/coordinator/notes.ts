@@ -11,6 +11,8 @@ import { MAX_NOTED_KEYS, tagKeysBelow } from "./tag-lists.ts";
 export const NO_SERIES = "no series";
 
 const MAX_NOTES = 3;
+/** The maximum number of names to check with one request each. */
+const MAX_NAMES = 8;
 /** How many series each group lists as candidates for a name that was not found. */
 const SERIES_A_GROUP = 512;
 /** The maximum number of path nodes to examine. */
@@ -46,6 +48,32 @@ export async function noteUnchosen(run: QueryRun, missing: readonly string[], co
     return note(`write FROM ${device}.** for the devices with tags`);
   if ((await someSeries(run, [path], 1)).length > 0) return note(hintOnKeys(known, []));
   await noteMissing(run, missing.slice(0, 1));
+}
+
+/** Adds notes about the measurements of ALIGN BY TAGS that no device of FROM has. */
+export async function noteMeasurements(
+  run: QueryRun,
+  from: readonly string[],
+  names: readonly string[],
+): Promise<void> {
+  const [device = "root"] = from;
+  const exists = async (patterns: readonly string[]) => (await someSeries(run, patterns, 1)).length > 0;
+  for (const name of names.slice(0, MAX_NAMES)) {
+    if (run.notes.length >= MAX_NOTES) return;
+    if (await exists(from.map((path) => `${path}.${name}`))) continue;
+    if (!device.includes("**") && (await exists([`${device}.**.${name}`])))
+      return addNote(run, `${NO_SERIES} match ${device}.${name}: write FROM ${device}.** for the devices below it`);
+    await noteMissing(run, [`${device}.${name}`]);
+  }
+}
+
+/** Adds a note if no series of FROM has one of the tag keys. */
+export async function noteUnknownKeys(run: QueryRun, from: readonly string[], keys: readonly string[]): Promise<void> {
+  if (from.length > MAX_NAMES) return;
+  const known = new Set<string>();
+  for (const path of from) for (const key of await tagKeysBelow(run, path)) known.add(key);
+  const hint = hintOnKeys(known, keys);
+  if (hint !== undefined) addNote(run, `series of ${from.join(", ")}: ${hint}`);
 }
 
 /** Adds a note if SHOW TAG finds nothing because of its path or one of its keys. */

@@ -6,6 +6,7 @@ import { closingBatches, type QueryRun } from "../coordinator/reply.ts";
 import type { WatchedSteps } from "../coordinator/watched-steps.ts";
 import type { RowColumn } from "../model.ts";
 import { addWindowEnds, withoutWindowEnds } from "../operators/window-ends.ts";
+import { notedBatches } from "./notes.ts";
 import { selectSets } from "./select-sets.ts";
 import type { SetRows } from "./set-batch.ts";
 import { tagColumn } from "./subqueries.ts";
@@ -23,8 +24,9 @@ export async function executeSets(
   const places = rows.columns.flatMap(({ isHidden }, at) => (isHidden === true ? [] : [at]));
   const shown = places.map((at) => rows.columns[at] as RowColumn);
   const hasTime = !isAggregated || windows !== undefined || statement.alignByTags?.rowTime !== undefined;
+  const read = run.answers.hasNotes && !takesSets ? await notedBatches(run, statement, rows) : rows.batches;
   async function* batches(): AsyncGenerator<ColumnBatch> {
-    for await (const batch of rows.batches) {
+    for await (const batch of read) {
       const { columns } = projectColumns(batch, places);
       if (takesSets) yield { ...batch, columns };
       else {

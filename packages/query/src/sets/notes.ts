@@ -1,0 +1,35 @@
+import { type PathText, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { noteMeasurements, noteUnknownKeys } from "../coordinator/notes.ts";
+import type { QueryRun } from "../coordinator/reply.ts";
+import { type SetBatch, type SetRows, valuesOfSet } from "./set-batch.ts";
+
+/**
+ * Adds notes about names that no device has, which would otherwise only show as nulls or as an empty result. It reads
+ * the first batch, and asks the groups only if that batch gives a reason to. Returns all batches.
+ */
+export async function notedBatches(
+  run: QueryRun,
+  { from, items, where, tagCondition, alignByTags }: SelectStatement,
+  { columns, batches }: SetRows,
+): Promise<AsyncGenerator<SetBatch>> {
+  const first = await batches.next();
+  const set = first.done === true ? undefined : first.value.sets[0];
+  const paths = from.map(({ text }) => text);
+  const named = [...items.map(({ expression }) => expression), where, tagCondition].flatMap(seriesIn);
+  const textsOf = (some: readonly PathText[]) => [...new Set(some.map(({ text }) => text))];
+  const isSuspect = set === undefined || columns.some(({ isMissing }) => isMissing === true);
+  if (isSuspect) await noteMeasurements(run, paths, textsOf(named.filter(({ isTag }) => isTag !== true)));
+  // A missing tag sorts first, so the first set lacks every key that no device has.
+  const values = set === undefined ? undefined : valuesOfSet(set);
+  const keys = alignByTags?.keys.filter((_, at) => values === undefined || values[at] === "") ?? [];
+  if (set === undefined) keys.push(...textsOf(named.filter(({ isTag }) => isTag === true)));
+  if (keys.length > 0 && (set !== undefined || run.notes.length === 0)) await noteUnknownKeys(run, paths, keys);
+  return (async function* () {
+    try {
+      if (first.done !== true) yield first.value;
+      yield* batches;
+    } finally {
+      await batches.return(undefined);
+    }
+  })();
+}
