@@ -1,10 +1,9 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { mkdirSync, writeFileSync } from "node:fs";
 import { createConnection } from "node:net";
-import { join } from "node:path";
 import { freePort } from "@ringtide/testkit/testing";
 import { NODE_KIT, PYTHON, TELEGRAF } from "./kits.ts";
+import { deployFlow } from "./node-red.ts";
 import { blockOf, Program, type Site, statementsOf, until } from "./site.ts";
 
 /** Each sender runs an example of the manual, which writes a temperature of 21.5 and a humidity of 40. */
@@ -36,7 +35,7 @@ const lineDevice = (name: string): string => `root.plant.weather.station:${name}
 const mqttDevice = (name: string): string => `root.mqtt.weather.${name}`;
 
 /** For each language, the tool that it needs and the command that runs a script. */
-const LANGUAGES = {
+export const LANGUAGES = {
   curl: (code: string) => ["bash", "-c", code],
   mosquitto_pub: (code: string) => ["bash", "-c", code],
   python3: (code: string) => [PYTHON, "-c", code],
@@ -103,35 +102,8 @@ function telegraf(output: string): Sender {
       };
 }
 
-/** Deploys a flow of the guide as the editor does, and presses the button of its inject node. */
 function nodeRed(name: string, heading: string, traits: Pick<Sender, "device" | "inOutage" | "onBadValue">): Sender {
-  const start = async (site: Site): Promise<Started> => {
-    const port = await freePort();
-    const home = join(site.directory, name);
-    mkdirSync(home);
-    const settings = {
-      uiHost: "127.0.0.1",
-      uiPort: port,
-      telemetry: { enabled: false, updateNotification: false },
-      externalModules: { autoInstall: false, palette: { allowInstall: false, allowUpdate: false } },
-      credentialSecret: false,
-    };
-    writeFileSync(join(home, "settings.js"), `module.exports = ${JSON.stringify(settings)}`);
-    const main = join(NODE_KIT, "node_modules/node-red/red.js");
-    const service = new Program([process.execPath, main, "--no-telemetry", "--userDir", home], home);
-    await service.says(/Started flows[\s\S]*Server now running|Server now running[\s\S]*Started flows/);
-    const post = async (path: string, body = "{}") => {
-      const headers = { "content-type": "application/json" };
-      const response = await fetch(`http://127.0.0.1:${port}${path}`, { method: "POST", headers, body });
-      assert(response.ok, `${path}: ${response.status} ${await response.text()}`);
-      return service;
-    };
-    service.output = "";
-    await post("/flows", site.adapt(blockOf("node-red.md", heading), name));
-    await service.says(heading === "MQTT" ? /Connected to broker/ : /Started flows/);
-    return { send: () => post("/inject/reading"), service };
-  };
-  return { name, needs: ["npm", "unshare"], start, ...traits };
+  return { name, needs: ["npm", "unshare"], start: (site) => deployFlow(site, name, heading), ...traits };
 }
 
 /** A broker with the guide's bridge, to which a sensor publishes. */

@@ -10,7 +10,7 @@ import { PROJECT } from "../../support/scripts.ts";
 import { LocalCluster, type Node } from "../support/cluster.ts";
 
 /** Differs from the manual's, and has the characters that URLs, tokens and basic authentication treat specially. */
-const PASSWORD = "s3:cr&t +%41";
+export const PASSWORD = "s3:cr&t +%41";
 const ROOT_PASSWORD = "not root";
 /** The ports that the manual uses. */
 const PORTS = { 8086: "influx", 1883: "mqtt", 18080: "http", 6667: "iotdb" } as const;
@@ -55,7 +55,9 @@ export class Program {
   }
 
   async says(pattern: RegExp): Promise<void> {
-    await until(`the program prints ${pattern}`, () => this.hasEnded || pattern.test(this.output));
+    await until(`the program prints ${pattern}`, () => this.hasEnded || pattern.test(this.output)).catch((cause) => {
+      throw new Error(`the program did not print ${pattern}, but:\n${this.output.slice(-2000)}`, { cause });
+    });
     assert.match(this.output, pattern);
   }
 
