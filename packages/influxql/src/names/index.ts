@@ -1,4 +1,4 @@
-import { ByteCache, type Clock, Pacer } from "@ringtide/common";
+import { ByteCache, type Clock, Pacer, RingtideError } from "@ringtide/common";
 import { DEVICE_TAG } from "@ringtide/sql";
 import type { MeasurementSource, Pattern } from "../ast.ts";
 import type { Context, Measurement, Names } from "../context.ts";
@@ -21,6 +21,8 @@ const KEEP_MS = 10_000;
 const CACHE_BYTES = 8 << 20;
 /** The memory of a tag or field, excluding its characters. */
 const NAME_BYTES = 128;
+/** A statement keeps the names of all its sources, and each pattern in FROM may match all measurements again. */
+const MAX_STATEMENT_BYTES = 128 << 20;
 
 interface Kept {
   readonly askedAtMs: number;
@@ -50,6 +52,7 @@ class RequestNames implements Names {
   readonly #pacer: Pacer;
   /** Compiling takes longer than matching, and a list of names is matched in chunks. */
   readonly #matchers = new Map<Pattern, (name: string) => boolean>();
+  #bytes = 0;
 
   constructor(request: NamesRequest, clock: Clock, kept: ByteCache<Kept>) {
     this.#request = request;
@@ -94,7 +97,9 @@ class RequestNames implements Names {
       const matches = typeof name === "string" ? undefined : await this.matching(name, new Map(some).keys());
       for (const [own, rows] of some) if (matches?.has(own) ?? true) found.push(reader.read(own, rows));
     }
-    return found;
+    for (const measurement of found) this.#bytes += 4 * NAME_BYTES + bytesOf(measurement);
+    if (this.#bytes <= MAX_STATEMENT_BYTES) return found;
+    throw new RingtideError("QUERY_TOO_LARGE", "FROM matches too many measurements: use fewer or narrower patterns");
   }
 
   async matching(pattern: Pattern, names: Iterable<string>): Promise<ReadonlySet<string>> {

@@ -102,18 +102,34 @@ export const MATH: ReadonlyMap<string, number> = new Map([
 
 /** Some translations repeat their operands, so nesting could multiply the size of an expression. */
 const MAX_NODES = 10_000;
+/** Translations also add levels, and SQL evaluates no deeper tree than this. */
+const MAX_DEPTH = 1_000;
 
 export function typedOf(expression: Expression, scope: Scope): Typed {
   const typed = translated(expression, scope);
-  if (sizeOf(typed.sql) > MAX_NODES) invalid(expression, "the expression has too many nested divisions and roundings");
+  const { nodes, depth } = sizeOf(typed.sql);
+  if (nodes > MAX_NODES || depth > MAX_DEPTH)
+    invalid(expression, "the expression has too many nested operators and functions: simplify it");
   return typed;
 }
 
-const SIZES = new WeakMap<Sql, number>();
+interface Size {
+  readonly nodes: number;
+  readonly depth: number;
+}
 
-function sizeOf(sql: Sql): number {
-  if (sql.kind !== "call") return 1;
-  const size = SIZES.get(sql) ?? sql.inputs.reduce((sum, input) => sum + sizeOf(input), 1);
+const SIZES = new WeakMap<Sql, Size>();
+
+function sizeOf(sql: Sql): Size {
+  if (sql.kind !== "call") return { nodes: 1, depth: 0 };
+  const known = SIZES.get(sql);
+  if (known !== undefined) return known;
+  const size = { nodes: 1, depth: 1 };
+  for (const input of sql.inputs) {
+    const { nodes, depth } = sizeOf(input);
+    size.nodes += nodes;
+    size.depth = Math.max(size.depth, depth + 1);
+  }
   SIZES.set(sql, size);
   return size;
 }
