@@ -37,6 +37,9 @@ const anyNumber = (scope: Scope): Field => scope.random.pick(numbers(scope));
 /** Small values only: the rounding error of a large argument would decide the result of `sin` or `exp`. */
 const isSmall = ({ type, isDistinct }: Field): boolean => type === "float" && isDistinct === true;
 
+/** Without windows, InfluxDB takes whichever point of the first or last time it reads first. */
+const ends = ({ hasWindows, isOrdered }: Scope): string[] => (hasWindows || isOrdered ? ["last", "last", "first"] : []);
+
 function aggregate(scope: Scope, field: Field): Item {
   const { random, hasWindows } = scope;
   const name = fieldName(scope, field);
@@ -52,7 +55,7 @@ function aggregate(scope: Scope, field: Field): Item {
   return weighted<Item>(
     random,
     [30 * numeric, () => call(["mean", "mean", "mean", "MEAN"], COMPUTED)],
-    [16, () => call(["last", "last", "first"], same)],
+    [6 * ends(scope).length, () => call(ends(scope), same)],
     [14 * numeric, () => call(["max", "min"], same)],
     [8 * numeric, () => call(["sum"], same)],
     [8, () => call(["count"], count)],
@@ -132,7 +135,7 @@ function extraColumn(scope: Scope): Item {
 function selectorWithColumns(scope: Scope, field: Field): Items {
   const { random, hasWindows, isOrdered } = scope;
   const name = fieldName(scope, field);
-  const selector = random.pick(["max", "min", "first", "last", "last", ...(field.isDistinct ? ["percentile"] : [])]);
+  const selector = random.pick(["max", "min", ...ends(scope), ...(field.isDistinct ? ["percentile"] : [])]);
   const text = `${selector}(${name}${selector === "percentile" ? ", 75" : ""})`;
   const columns = random.chance(0.1) ? [{ text: "*" }] : [extraColumn(scope), extraColumn(scope)];
   const items = [{ text }, ...columns.slice(random.below(columns.length))];
@@ -160,7 +163,7 @@ export function aggregateItems(scope: Scope): Items {
     result: COMPUTED,
   });
   const ofAll = (): string =>
-    `${random.pick(["mean", "mean", "last", "count", "max", "sum", "first", "median"])}(${fieldPattern(scope)})`;
+    `${random.pick(["mean", "mean", "count", "max", "sum", "median", ...ends(scope)])}(${fieldPattern(scope)})`;
   const distinct = random.pick([`distinct(${fieldName(scope, field)})`, `DISTINCT ${identifier(random, field.name)}`]);
   return weighted<Items>(
     random,
