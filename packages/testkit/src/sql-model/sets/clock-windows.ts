@@ -22,6 +22,11 @@ interface Range {
  */
 export function clockWindows(statement: SelectStatement, zone: string, firstPoint: bigint | undefined): Window[] {
   const range = rangeOf(statement.where);
+  const ofParts = conjunctsOf(statement.where).map(rangeOf);
+  // `time IN (1, 9) AND time > 3` may begin at 4 or at 9.
+  const isStated = (end: keyof Range) => range?.[end] === undefined || ofParts.some((one) => one?.[end] === range[end]);
+  if (!isStated("from") || !isStated("to") || (range === undefined && overlap(ofParts)))
+    throw new Unspecified("the range depends on how tests of time are combined");
   const { from = firstPoint, to = NOW } = range ?? {};
   if (range === undefined || from === undefined || from > to || statement.groupByClock === undefined) return [];
   const windows: Window[] = [];
@@ -41,19 +46,27 @@ function* boundariesFrom(time: bigint, { interval, offset }: GroupByClock, zone:
   const { months, ticks } = interval;
   if (zone === "UTC" && months === 0)
     for (let start = floored(time - offset, ticks) + offset; ; start += ticks) yield start;
-  const localOf = (at: bigint) => BigInt(wallOf(Number(at), zone)) - offset;
-  const numberOf = (at: bigint) => {
-    if (months === 0) return floored(localOf(at), ticks);
-    const date = new Date(Number(localOf(at)));
+  // Clocks change at whole hours.
+  const localOf = (at: bigint) => BigInt(wallOf(Number(floored(at, HOUR)), zone)) + at - floored(at, HOUR) - offset;
+  const numberOf = (local: bigint) => {
+    if (months === 0) return floored(local, ticks);
+    const date = new Date(Number(local));
     return floored(BigInt((date.getUTCFullYear() - 1970) * 12 + date.getUTCMonth()), BigInt(months));
   };
   const begin = floored(time - ticks - BigInt(months * 31 * 24 + 3) * HOUR, QUARTER);
-  let reached = numberOf(begin);
+  let reached = numberOf(localOf(begin));
   for (let at = begin; ; at += QUARTER) {
+    const local = localOf(at);
     // When the clock goes back by an hour, short windows occur twice, and a longer window lasts an hour more.
-    if (months === 0 && ticks <= HOUR ? localOf(at) % ticks === 0n : numberOf(at) > reached) {
-      reached = numberOf(at);
-      yield at;
+    if (months === 0 && ticks <= HOUR) {
+      if (local % ticks === 0n) yield at;
+    } else if (numberOf(local) > reached) {
+      // A start that the clock skips is moved by the length of the gap.
+      const wasSkipped = numberOf(local - 1n) > reached;
+      let start = at;
+      while (wasSkipped && numberOf(local - HOUR + start - at) <= reached) start += QUARTER;
+      reached = numberOf(local);
+      yield start;
     }
   }
 }
@@ -70,6 +83,17 @@ export function rangeOf(where: Expression | undefined): Range | undefined {
   times.sort((a, b) => (a < b ? -1 : 1));
   const [from, to] = [times[0], times.at(-1)];
   return times.length === 0 ? undefined : { from: from === -far ? undefined : from, to: to === far ? undefined : to };
+}
+
+function overlap(ranges: readonly (Range | undefined)[]): boolean {
+  return ranges.every((a) =>
+    ranges.every((b) => a && b && (a.from === undefined || b.to === undefined || a.from <= b.to)),
+  );
+}
+
+function conjunctsOf(where: Expression | undefined): readonly Expression[] {
+  if (where === undefined) return [];
+  return where.kind === "call" && where.function === "and" ? where.inputs.flatMap(conjunctsOf) : [where];
 }
 
 const LOGICAL: readonly string[] = ["and", "or", "not"];

@@ -1,6 +1,6 @@
 import { type Call, type Expression, isAggregate, type ParseOptions, parse, type SelectStatement } from "@ringtide/sql";
 import type { Place } from "../aggregate-rows.ts";
-import { aggregated, aggregateType } from "../aggregates.ts";
+import { type AggregatedRow, aggregated, aggregateType, integralsIn } from "../aggregates.ts";
 import { type Clauses, type ResultRow, withClauses } from "../clauses.ts";
 import { columnOf, expand, type Operand } from "../expand.ts";
 import { answerType } from "../expected-answer.ts";
@@ -12,7 +12,7 @@ import { looksAround } from "../series-columns.ts";
 import { type Window, windowsOf } from "../windows.ts";
 import { clockWindows } from "./clock-windows.ts";
 import { requireInterchangeable, type TiedAnswer, withPrecedingRows } from "./equal-times.ts";
-import { measurementsIn, type Read, readSets, withTagColumns } from "./set-rows.ts";
+import { measurementsIn, type Read, readSets, type TagSet, withTagColumns } from "./set-rows.ts";
 import { Unspecified } from "./unspecified.ts";
 
 type Options = Pick<Place, "zone" | "nearly">;
@@ -29,6 +29,7 @@ interface Resolved extends Options {
   readonly columns: readonly Column[];
   readonly having: readonly Expression[];
   readonly aggregates: ReadonlyMap<string, readonly Call[]>;
+  readonly windows: readonly Window[];
   readonly clauses: Clauses;
 }
 
@@ -42,14 +43,16 @@ export function expectedSets(
   question: Question,
   series: readonly Series[],
   options: Options & ParseOptions,
-): TiedAnswer | "TYPE_MISMATCH" {
+): TiedAnswer | "SQL_SEMANTIC" {
   const { items, where, tagCondition, having, clauses, tagKeys: keys = [] } = question;
   const parsed = parse(sqlOf(question), options) as SelectStatement;
   // These trees are the ones that the text was generated from, so that parser bugs show up.
   const statement = { ...parsed, where, ...(tagCondition && { tagCondition }), alignByTags: { keys } };
   const read = readSets(statement, [...items, ...(having ? [having] : [])].map(withTagColumns), series);
-  if ([...read.types.values()].includes(undefined)) return "TYPE_MISMATCH";
-  const query = { ...resolved(question, read), statement, clauses, ...options };
+  if ([...read.types.values()].includes(undefined)) return "SQL_SEMANTIC";
+  const selected = () => readSets(statement, items.map(withTagColumns), series).sets();
+  const windows = windowsOfQuery(statement, options.zone, selected);
+  const query = { ...resolved(question, read), statement, windows, clauses, ...options };
   const sets = read
     .sets()
     .map(({ values, rows }) => ({ values, rows: rowsOfSet(rows, query) }))
@@ -60,7 +63,9 @@ export function expectedSets(
   const tied = sets.slice(offset, offset + limit).flatMap(({ values, rows }) => {
     const { fill, orderBy, offset: skipped = 0, limit: most = rows.length } = ofRows;
     const all = withClauses({ names: shape.items, types, rows }, { fill, orderBy }, shape).rows.map((row) => {
-      return { time: row.time, values: [...values.map((value) => value || null), ...row.values] };
+      // A missing tag has been the empty string so far, because FILL leaves it null.
+      const cells = row.values.map((value, at) => (shape.items[at]?.startsWith("TAGS(") ? tagCell(value) : value));
+      return { time: row.time, values: [...values.map(tagCell), ...cells] };
     });
     const ofTimes = Map.groupBy(all, (row) => (question.isAggregated ? row : row.time));
     return all.slice(skipped, skipped + most).map((row) => ({ row, ties: ofTimes.get(row.time) ?? [row] }));
@@ -71,6 +76,10 @@ export function expectedSets(
     rows: tied.map(({ row }) => row),
     ties: tied.map(({ ties }) => ties),
   };
+}
+
+function tagCell(value: ResultRow["values"][number]): ResultRow["values"][number] {
+  return value === "" ? null : value;
 }
 
 /** Only measurements and their aggregates have names in the model. */
@@ -118,7 +127,8 @@ function rowsOfSet(read: readonly Row[], query: Resolved): readonly Computed[] {
   return rows.filter(passes(expressions.slice(items.length))).flatMap((row) => {
     const cells = expressions.slice(0, items.length).map((expression) => valueIn(expression, row));
     if (isPlain && !cells.some(({ value }, at) => value !== null && isMeasured[at])) return [];
-    return [{ time: hasTime ? row.time : undefined, values: cells.map(({ value }) => value), cells }];
+    const values = cells.map(({ value }, at) => (columns[at]?.text.startsWith("TAGS(") ? (value ?? "") : value));
+    return [{ time: hasTime ? row.time : undefined, values, cells }];
   });
 }
 
@@ -131,45 +141,56 @@ const ORDERED: readonly string[] = ["count_if", "max_by", "min_by", "integral"];
 
 /** Returns a row for each window, or no rows if the set has no point in the range. */
 function aggregateSet(read: readonly Row[], query: Resolved): readonly Row[] {
-  const { aggregates, nearly } = query;
-  const windows = windowsOfSet(read, query);
+  const { aggregates, windows, nearly } = query;
+  if (!hasPointInRange(read, query)) return [];
   const written = [...aggregates.values()].flat().flatMap(({ inputs }) => inputs);
   if (written.some(looksAround)) requireInterchangeable(read, operandsIn(written));
   const { rows, expressions } = withPrecedingRows(written, read);
-  const inputsOf = (calls: readonly Call[]) =>
-    calls.flatMap(({ inputs }) => inputs.map((input) => expressions[written.indexOf(input)] as Expression));
-  return windows.map(({ label, start, stop }) => {
-    const inside = rows.filter(({ time }) => time >= start && time < stop);
-    const cells = Array.from(aggregates, ([name, calls]): [string, Cell] => {
-      const [call, inputs] = [calls[0] as Call, inputsOf(calls)];
-      if (ORDERED.includes(call.function)) requireInterchangeable(inside, inputs);
-      const all = inside.map((row) => ({ time: row.time, inputs: inputs.map((input) => valueIn(input, row)) }));
-      // `count_time` counts a time once, however many devices have it.
-      const joined = Array.from(
-        Map.groupBy(all, ({ time }) => time),
-        ([time, same]) => ({ time, inputs: same.flatMap((row) => row.inputs) }),
-      );
-      const type = aggregateType(call, valueIn(inputs[0] as Expression, rows[0] as Row).type);
-      return [name, { type, value: aggregated(call, call.function === "count_time" ? joined : all, nearly) }];
+  const columns = Array.from(aggregates, ([name, calls]) => {
+    const call = calls[0] as Call;
+    const inputs = calls.flatMap((one) => one.inputs.map((input) => expressions[written.indexOf(input)] as Expression));
+    const filled = windows.map((window) => {
+      const inside = rows.filter(({ time }) => time >= window.start && time < window.stop);
+      return { ...window, rows: inputRows(call, inputs, inside) };
     });
+    const areAdjacent = windows.every(({ start }, at) => start === (windows[at - 1]?.stop ?? start));
+    const values =
+      call.function === "integral" && areAdjacent
+        ? integralsIn(call, filled, nearly)
+        : filled.map((window) => aggregated(call, window.rows, nearly));
+    return { name, type: aggregateType(call, valueIn(inputs[0] as Expression, rows[0] as Row).type), values };
+  });
+  return windows.map(({ label }, at) => {
+    const cells = columns.map(({ name, type, values }) => [name, { type, value: values[at] ?? null }] as const);
     return { time: label, series: new Map(cells) };
   });
 }
 
+function inputRows({ function: name }: Call, inputs: readonly Expression[], rows: readonly Row[]): AggregatedRow[] {
+  const counts = (row: Row) => name === "count_if" || valueIn(inputs.at(-1) as Expression, row).value !== null;
+  if (ORDERED.includes(name)) requireInterchangeable(rows.filter(counts), inputs);
+  return rows.map((row) => ({ time: row.time, inputs: inputs.map((input) => valueIn(input, row)) }));
+}
+
 const ALL_TIME: Window = { label: 0n, start: -(2n ** 63n), stop: 2n ** 63n };
 
-function windowsOfSet(rows: readonly Row[], { statement, zone }: Resolved): readonly Window[] {
+/** All sets have the same windows. Without a lower bound, GROUP BY time() starts at the first point of any set. */
+function windowsOfQuery(
+  statement: SelectStatement,
+  zone: string,
+  selected: () => readonly TagSet[],
+): readonly Window[] {
   const { groupBy, groupByClock } = statement;
-  const [first] = rows;
-  if (first === undefined) return [];
-  if (groupBy === undefined && groupByClock === undefined) return [ALL_TIME];
-  const windows =
-    groupBy === undefined
-      ? clockWindows(statement, zone, first.time)
-      : windowsOf(groupBy, zone, [ALL_TIME.stop, ALL_TIME.start]).inside;
+  if (groupBy !== undefined) return windowsOf(groupBy, zone, [ALL_TIME.stop, ALL_TIME.start]).inside;
+  if (groupByClock === undefined) return [ALL_TIME];
+  const firsts = selected().flatMap(({ rows }) => rows[0]?.time ?? []);
+  return clockWindows(statement, zone, firsts.sort((a, b) => (a < b ? -1 : 1))[0]);
+}
+
+function hasPointInRange(rows: readonly Row[], { statement: { groupBy }, windows }: Resolved): boolean {
   const hasPoint = ({ start, stop }: Omit<Window, "label">) => rows.some(({ time }) => time >= start && time < stop);
-  if (windows.some(hasPoint)) return windows;
+  if (windows.some(hasPoint)) return true;
   const end = groupBy?.end.kind === "ticks" ? groupBy.end.value + BigInt(groupBy.bounds === "(]") : ALL_TIME.start;
   if (hasPoint({ start: windows[0]?.start ?? end, stop: end })) throw new Unspecified("all points are between windows");
-  return [];
+  return false;
 }

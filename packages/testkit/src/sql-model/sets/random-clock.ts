@@ -12,9 +12,11 @@ export interface ClockOptions {
   readonly knowsNow: boolean;
 }
 
+const MOST_TRIES = 2000;
+
 /** Draws queries until the manual determines the result of one. */
 export function specified(data: RandomData, draw: () => Question | undefined): Asked {
-  for (;;) {
+  for (let tried = 0; tried < MOST_TRIES; tried++) {
     try {
       const question = draw();
       if (question === undefined) continue;
@@ -25,6 +27,7 @@ export function specified(data: RandomData, draw: () => Question | undefined): A
       if (!(error instanceof Unspecified)) throw error;
     }
   }
+  throw new Error("the data allows no query");
 }
 
 /** Draws a SELECT with GROUP BY time(): side by side, with LEVEL, or with ALIGN BY DEVICE. */

@@ -6,13 +6,16 @@ import { type RandomSeries, TAG_KEYS, TAG_VALUES } from "../random-properties.ts
 import { type RandomData, randomValue } from "../random-series.ts";
 import type { Subject } from "../subject.ts";
 
+/** In some data, most devices have this alias for `d1`. */
+const ALIAS = "dx";
+
 /** The measurements that expressions can use, by their type in a query over all devices. */
 export const SET_MEASUREMENTS: Subject["measurements"] = {
   BOOLEAN: ["b1"],
   INT32: ["i1"],
   INT64: ["l1", "w1"],
   FLOAT: ["f1"],
-  DOUBLE: ["d1", "n1", "r1"],
+  DOUBLE: ["d1", "n1", "r1", ALIAS],
   TEXT: ["t1"],
   STRING: ["s1"],
   DATE: ["y1"],
@@ -30,7 +33,7 @@ const MIXED: Readonly<Record<string, readonly TypeName[]>> = {
 export const CONFLICTING = "x1";
 
 const COLUMNS = Object.entries(SET_MEASUREMENTS).flatMap(([type, names]) =>
-  names.map((name) => [name, MIXED[name] ?? [type as TypeName]] as const),
+  names.filter((name) => name !== ALIAS).map((name) => [name, MIXED[name] ?? [type as TypeName]] as const),
 );
 
 /** Includes prefixes of each other, the separator of tag sets, and characters that need quotes in a path. */
@@ -62,6 +65,7 @@ export function randomSetData(dice: Dice): RandomData {
   const senders = times.map(() => dice.pick(devices));
   const columns = dice.chance(0.1) ? [...COLUMNS, [CONFLICTING, ["INT32", "TEXT", "BOOLEAN"]] as const] : COLUMNS;
   const cellOf = randomCells(dice, timing);
+  const aliasShare = dice.pick([0, 0, 0.8]);
   const lackShare = dice.pick([0, 0.1, 0.4]);
   const series = devices.flatMap((device) => {
     const density = dice.pick([0, 0.2, 0.7, 0.7, 1, 1, 1]);
@@ -74,7 +78,8 @@ export function randomSetData(dice: Dice): RandomData {
           const value = cellOf(measurement, type, time);
           return value === undefined ? [] : [{ time, value }];
         });
-        return { ...device, measurement, ...typedAs(SeriesType[type]), points };
+        const alias = measurement === "d1" && dice.chance(aliasShare) ? ALIAS : undefined;
+        return { ...device, measurement, alias, ...typedAs(SeriesType[type]), points };
       });
   });
   const expired = ["root.a", "root.b"]

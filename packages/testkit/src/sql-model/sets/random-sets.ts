@@ -104,7 +104,7 @@ function isAllowed(question: Question, data: RandomData): boolean {
   if (missing.some((name) => hasConstant || (name !== "nothing" && name !== CONFLICTING))) return false;
   const range = isAggregated || clauses.fill.length === 0 ? undefined : rangeOf(where);
   const isOneTime = range?.from !== undefined && range.from === range.to;
-  // The item `*` also finds devices below those of FROM. Whether a condition reads their series is unspecified.
+  // The item `*` also finds devices below those of FROM. Whether other names read their series is unspecified.
   const findsNested = items.flatMap(seriesTexts).includes("*") && !from.every((path) => path.endsWith("**"));
-  return !isOneTime && !(findsNested && namesIn(tests).length > 0);
+  return !isOneTime && !(findsNested && namesIn([...parts, ...tests]).some((name) => name !== "*"));
 }

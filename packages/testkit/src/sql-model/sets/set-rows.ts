@@ -36,19 +36,19 @@ export function measurementsIn(expression: Expression): readonly string[] {
 
 export function readSets(statement: SelectStatement, expressions: readonly Expression[], all: readonly Series[]): Read {
   const { from, tagCondition, alignByTags } = statement;
-  const inDeviceOrder = all.toSorted((a, b) => (a.device === b.device ? 0 : a.device < b.device ? -1 : 1));
-  const chosen = inDeviceOrder.filter((one) => isChosen(tagCondition, one));
-  const found = (text: string) => from.flatMap((path) => matching(chosen, path.text, text));
-  const selected = [...new Set(expressions.flatMap(measurementsIn).flatMap(found))];
+  const chosen = all.filter((one) => isChosen(tagCondition, one));
+  const texts = new Set(expressions.flatMap(measurementsIn));
+  const found = new Map(Array.from(texts, (text) => [text, from.flatMap((path) => matching(chosen, path.text, text))]));
+  const selected = [...new Set([...found.values()].flat())];
   const ofNames = Map.groupBy(selected, ({ measurement }) => measurement);
   const types = new Map(Array.from(ofNames, ([name, series]) => [name, commonType(series)]));
   const find = (text: string) => {
-    const names = new Set(text.startsWith(TAG) ? [] : found(text).map(({ measurement }) => measurement));
+    const names = new Set(found.get(text)?.map(({ measurement }) => measurement));
     // A measurement that no device has still gets a column.
-    return Array.from(names.size === 0 && text !== "*" ? [text] : names, (name) => ({ prefix: 0, name }));
+    return Array.from(names.size === 0 && text !== "*" ? [text] : [...names].sort(), (name) => ({ prefix: 0, name }));
   };
   const sets = () => {
-    const valuesOf = (series: Series) => (alignByTags?.keys ?? []).map((key) => allTags(series).get(key) ?? "");
+    const valuesOf = (series: Series) => (alignByTags?.keys ?? []).map((key) => tagsOf(series).get(key) ?? "");
     const ofSets = Map.groupBy(selected, (series) => JSON.stringify(valuesOf(series)));
     const byPath = new Map(all.map((one) => [one.path, one]));
     const where = statement.where && withTagColumns(statement.where);
@@ -59,6 +59,15 @@ export function readSets(statement: SelectStatement, expressions: readonly Expre
     }).sort(bySetValues);
   };
   return { find, types, sets };
+}
+
+const knownTags = new WeakMap<Series, ReadonlyMap<string, string>>();
+
+/** Cached, because many queries share the series. */
+function tagsOf(series: Series): ReadonlyMap<string, string> {
+  const tags = knownTags.get(series) ?? allTags(series);
+  knownTags.set(series, tags);
+  return tags;
 }
 
 function bySetValues(a: TagSet, b: TagSet): number {
@@ -81,7 +90,7 @@ interface Source extends Pick<Read, "types"> {
 /** The rows that some series of one device contribute to their set. The condition can read all series of the device. */
 function rowsOfDevice(own: readonly Series[], { where, byPath, types }: Source): readonly Row[] {
   const { device } = own[0] as Series;
-  const tags = [...new Set(own.map((series) => series.tags))].map((stored) => allTags({ device, tags: stored }));
+  const tags = own.map(tagsOf);
   const tagOf = (name: string): string => {
     const [value = "", ...others] = new Set(tags.map((one) => one.get(name.slice(TAG.length)) ?? ""));
     if (others.length > 0) throw new Unspecified("the series of a row differ in a tag that is an operand");
