@@ -93,7 +93,9 @@ export class NaiveReader implements EngineReader {
           return prefix ? pattern.matchesPrefixOf(nodes) : pattern.matches(nodes);
         }),
       matchDevices: (pattern: PathPattern) =>
-        new Set(all.map((one) => one.device).filter((device) => pattern.matchesPrefixOf(splitPath(device)))),
+        [...new Set(all.map((one) => one.device))]
+          .filter((device) => pattern.matchesPrefixOf(splitPath(device)))
+          .sort((a, b) => (`${a}.` < `${b}.` ? -1 : 1)),
     };
   }
 
