@@ -111,8 +111,13 @@ const TRIES = 30;
 /** True if slightly different sums change an order, a selection or a string in the result. */
 function hangsOnDigits(expected: Answer, asked: Asked): boolean {
   const dice = new Dice(1);
-  const nearly: Nearly = (sum, size) => sum + size * ALLOWED_ERROR * (2 * dice.next() - 1);
-  return Array.from({ length: TRIES }).some(() => {
+  let hasSums = false;
+  const nearly: Nearly = (sum, size) => {
+    hasSums = true;
+    return sum + size * ALLOWED_ERROR * (2 * dice.next() - 1);
+  };
+  return Array.from({ length: TRIES }).some((_, tried) => {
+    if (tried > 0 && !hasSums) return false;
     const other = answerWith(asked, nearly);
     return typeof other !== "string" && differenceBetween(other, expected) !== undefined;
   });

@@ -81,6 +81,8 @@ function add(time: bigint, { months, ticks, days = 0 }: Duration, times: number,
   // Search for the first hour at which the local time is reached. That is later when a clock change skips it.
   let at = wanted - 14 * HOUR;
   while (wallOf(at, zone) < wanted) at += HOUR;
+  // The offset of some zones is not a whole number of hours.
+  while (wallOf(at - HOUR / 4, zone) >= wanted) at -= HOUR / 4;
   return BigInt(at) + rest;
 }
 
