@@ -5,7 +5,18 @@ import { TYPES } from "@ringtide/testkit/sql-model/random-expressions";
 
 /* Generates syntactically valid SELECTs, whether or not they make sense. They read the series of `placesData`. */
 
-const ODD_INPUTS = "time * ** nothing no* a1 device __endTime root.b.d1.i1 d1.i1 1 -0.5 'a' true X'61' now() NULL";
+const ODD_INPUTS =
+  "time * ** nothing no* a1 device __endTime root.b.d1.i1 d1.i1 1 -0.5 'a' true X'61' now() NULL TAGS(site) TAGS(none)";
+const WINDOWS = ["([0, 12), 3ms)", "((2, 9], 4ms, 1ms)", "([4, 6), 1ms, 1mo)", "([50, 60), 5ms)"];
+const CLOCKS = ["time(30ms)", "time(70ms, -3ms)", "time(1d, 25h)", "time(1mo)", "time(1y, 1mo)", "time(0ms)"];
+const RANGES = [
+  "time = 3",
+  "time >= 2 AND time < 9",
+  "time > 5 AND time < 5",
+  "time < 4 OR time > 9223372036854775806",
+];
+const TAG_TESTS = ["TAGS(site) = 'a'", "TAGS(none) IS NULL", "TAGS(site) != t1", "length(TAGS(site)) > 0"];
+const ALIGNMENTS = ["DEVICE", "DEVICE", "DEVICE", "TAGS(site)", "TAGS(site)", "TAGS()", "TAGS(none, site)"];
 const ODD_VALUES = ["", "0", "1", "-1", "0.5", "1e400", "9223372036854775807", "-9223372036854775808", "x1", "FALSE"];
 const ODD_PARAMETERS = [...ODD_VALUES, "DATE", "BLOB", "timestamp", "SUM", ">=2", "<>1", "("];
 const AGGREGATES = FUNCTIONS.filter(isAggregate);
@@ -37,7 +48,14 @@ export function wildSelect(dice: Dice): string {
   const value = (aggregated = isAggregated) => expression(dice, aggregated, dice.below(3));
   const test = (aggregated: boolean) => `${value(aggregated)}${dice.pick(["", " > 0", " IS NULL", " IS NOT NULL"])}`;
   const maybe = (share: number, text: () => string) => (dice.chance(share) ? text() : "");
-  const windows = () => dice.pick(["([0, 12), 3ms)", "((2, 9], 4ms, 1ms)", "([4, 6), 1ms, 1mo)", "([50, 60), 5ms)"]);
+  const windows = () => dice.pick(dice.chance(0.6) ? WINDOWS : CLOCKS);
+  const condition = () =>
+    dice.pick([
+      () => test(false),
+      () => test(false).replaceAll(/\b[a-z][12]\b/g, "(time + 0)"),
+      () => dice.pick(RANGES),
+      () => `${dice.pick(TAG_TESTS)} ${dice.pick(["AND", "OR"])} ${test(false)}`,
+    ])();
   const grouping = () =>
     dice.pick([
       windows,
@@ -57,10 +75,7 @@ export function wildSelect(dice: Dice): string {
     maybe(0.05, () => dice.pick(["EXPLAIN", "EXPLAIN ANALYZE"])),
     `SELECT ${isLast ? "LAST i1" : items.filter((item) => item !== "").join(", ")}`,
     `FROM ${dice.pick(["root.a.d1", "root.a.d1", "root.a.d1", "root.*.d1", "root.a.d1, root.b.d1", "root.none.*"])}`,
-    maybe(
-      0.3,
-      () => `WHERE ${dice.pick([test(false), test(false).replaceAll(/\b[a-z][12]\b/g, "(time + 0)"), "time = 3"])}`,
-    ),
+    maybe(0.35, () => `WHERE ${condition()}`),
     maybe(isAggregated ? 0.8 : 0, () => `GROUP BY ${grouping()}`),
     maybe(isAggregated ? 0.3 : 0, () => `HAVING ${test(true)}`),
     maybe(0.2, () => `FILL(${dice.pick(["previous", "linear", "previousUntilLast", "1", "'a'", "previous, 2ms"])})`),
@@ -68,6 +83,6 @@ export function wildSelect(dice: Dice): string {
     maybe(0.3, () => `ORDER BY ${key()}${maybe(0.3, () => `, ${key()}`)}`),
     maybe(0.1, () => "LIMIT 2 OFFSET 1"),
     maybe(0.1, () => `SLIMIT 1 SOFFSET ${dice.below(2)}`),
-    maybe(0.3, () => dice.pick(["ALIGN BY DEVICE", "ALIGN BY DEVICE", "ALIGN BY DEVICE", "DISABLE ALIGN"])),
+    maybe(0.5, () => (dice.chance(0.15) ? "DISABLE ALIGN" : `ALIGN BY ${dice.pick(ALIGNMENTS)}`)),
   ].join(" ");
 }
