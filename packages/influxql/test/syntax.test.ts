@@ -195,6 +195,9 @@ it("has the limits of SQL on nesting and size", () => {
   expect(() => parse("SELECT a FROM (".repeat(202))).toThrow("nested deeper than 200 levels");
   expect(depthOf(where(`a${" + a".repeat(1000)}`))).toBe(1000);
   expect(() => where(`a${" + a".repeat(1001)}`)).toThrow("nested deeper than 1000 levels");
+  const names = Array.from({ length: 1001 }, (_, at) => `t${at}`);
+  expect(() => where(names.join(" = 1 OR "))).toThrow("more than 1000 different tags and fields");
+  expect(() => parse(`SELECT a FROM m GROUP BY ${names}`)).toThrow("more than 1000 items");
   expect(() => parse(" ".repeat(2 ** 20 + 1))).toThrow("the limit is 1048576");
   const params = JSON.stringify({ a: "a".repeat(100_000) });
   expect(() => where(`f(${"$a, ".repeat(11)}1)`, params)).toThrow("with its parameters");

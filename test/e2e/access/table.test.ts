@@ -170,6 +170,8 @@ const REQUESTS: readonly Request[] = [
   ["/api/v2/write?bucket=a", LINE],
   ["/api/v3/write_lp?db=a", LINE],
   ["/query?q=SHOW+DATABASES", undefined, "SHOW DATABASES"],
+  ["/query?db=a&q=SHOW+TAG+KEYS", undefined, "SHOW TAG KEYS"],
+  ["/query?db=a&q=SELECT+s+FROM+d", undefined, "SELECT"],
   ["/query", "q=CREATE+DATABASE+lines", "CREATE DATABASE"],
   ...iotdbRequests("rest", REST_BODIES),
   ["/rest/v2/fastLastQuery", JSON.stringify({ prefix_paths: ["root", "a"] })],
@@ -208,10 +210,10 @@ async function rowsOfRoutes(): Promise<string[][]> {
   return rows;
 }
 
-it("the table has every HTTP route, except those that only refuse the table model", async () => {
+it("the table has every HTTP route, except those that only refuse the table model or Flux", async () => {
   const { text } = await send(`http://${node().http}/unknown`);
   const listed = text.match(/(?<=\s)\/[\w/-]+(?:\.json)?/g) ?? [];
-  const mounted = listed.filter((path) => path !== "/unknown" && !path.startsWith("/rest/table/"));
+  const mounted = listed.filter((path) => !/^\/(?:unknown|rest\/table\/|api\/v2\/query)/.test(path));
   expect(new Set(mounted)).toEqual(new Set([...PAGES, ...REQUESTS.map(routeOf)]));
 });
 

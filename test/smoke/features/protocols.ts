@@ -54,4 +54,43 @@ export function protocolScenarios(cluster: Cluster): void {
     const metrics = await (await fetch(`http://${two.http}/metrics`)).text();
     expect(metrics).toContain('ringtide_protocol_written_points_total{protocol="mqtt"} 1\n');
   });
+
+  it("answers a dashboard's InfluxQL on another node than the one that took the lines", async () => {
+    const lines = "cpu,host=a idle=1 60\ncpu,host=a idle=3 70\ncpu,host=b idle=5 130\n";
+    expect(await post(cluster.node(1).influx, "/write?db=panel&precision=s", lines)).toEqual([204, ""]);
+    const q = `SHOW TAG VALUES WITH KEY = "host";
+      SELECT mean("idle") FROM "cpu" WHERE time >= 60s AND time < 180s GROUP BY time(1m), "host" fill(null)`;
+    const [status, json] = await post(cluster.node(2).influx, "/query?db=panel&epoch=s", `q=${encodeURIComponent(q)}`);
+    expect([status, ...JSON.parse(json).results]).toMatchObject([
+      200,
+      {
+        series: [
+          {
+            values: [
+              ["host", "a"],
+              ["host", "b"],
+            ],
+          },
+        ],
+      },
+      {
+        series: [
+          {
+            tags: { host: "a" },
+            values: [
+              [60, 2],
+              [120, null],
+            ],
+          },
+          {
+            tags: { host: "b" },
+            values: [
+              [60, null],
+              [120, 5],
+            ],
+          },
+        ],
+      },
+    ]);
+  });
 }

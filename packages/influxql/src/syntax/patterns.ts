@@ -40,8 +40,12 @@ export function* alternativesOf(token: Token): Parsing<readonly (Pattern | Liter
   const words = list === undefined ? undefined : yield* wordsIn(list);
   if (words === undefined) return [yield* patternOf(token.text, token)];
   const place = { offset: token.offset, length: token.length };
-  if (before === "^" && after === "$")
-    return words.map((word) => ({ kind: "string", value: word.replaceAll(/\\(.)/g, "$1"), place }));
+  if (before === "^" && after === "$") {
+    const strings: Literal[] = [];
+    for (const word of words)
+      if (strings.push({ kind: "string", value: word.replaceAll(/\\(.)/g, "$1"), place }) % 1024 === 0) yield;
+    return strings;
+  }
   const patterns: Pattern[] = [];
   let part: string[] = [];
   let length = before.length + after.length;

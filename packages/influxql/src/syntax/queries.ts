@@ -10,6 +10,10 @@ import type { Parsing, Token, Tokens } from "./tokens.ts";
 
 /** The largest LIMIT of Ringtide's SQL. Some clients write a larger one for "all". */
 const MAX_COUNT = 2 ** 31 - 1;
+/** Planning cannot pause, so the lists of SELECT and FROM are bounded. */
+const MAX_ITEMS = 10_000;
+/** The most different names in WHERE, and in GROUP BY. Each is a column that every row carries. */
+const MAX_NAMES = 1_000;
 
 export function* select(tokens: Tokens): Parsing<Select> {
   const first = tokens.expect("SELECT");
@@ -18,7 +22,7 @@ export function* select(tokens: Tokens): Parsing<Select> {
   tokens.expect("FROM");
   const sources = yield* list(tokens, source);
   const where = yield* condition(tokens);
-  const dimensions = tokens.accept("GROUP") && tokens.expect("BY") ? yield* list(tokens, dimension) : [];
+  const dimensions = tokens.accept("GROUP") && tokens.expect("BY") ? yield* list(tokens, dimension, MAX_NAMES) : [];
   const fill = fillOf(yield* option(tokens, "fill"));
   const descending = order(tokens);
   const [limit, offset] = [count(tokens, "LIMIT"), count(tokens, "OFFSET")];
@@ -113,9 +117,14 @@ function* keyChoice(tokens: Tokens): Parsing<KeyChoice> {
   return { keys, isNegated };
 }
 
-function* list<Item>(tokens: Tokens, item: (tokens: Tokens) => Parsing<Item>): Parsing<readonly Item[]> {
+function* list<Item>(
+  tokens: Tokens,
+  item: (tokens: Tokens) => Parsing<Item>,
+  most = MAX_ITEMS,
+): Parsing<readonly Item[]> {
   const items: Item[] = [];
   do {
+    if (items.length === most) throw errorAt(tokens.next, `the list has more than ${most} items`, "SQL_SEMANTIC");
     items.push(yield* item(tokens));
     if (tokens.isPauseDue()) yield;
   } while (tokens.accept(","));
@@ -150,7 +159,18 @@ function* measurement(tokens: Tokens): Parsing<MeasurementSource> {
 }
 
 function* condition(tokens: Tokens): Parsing<Expression | undefined> {
-  return tokens.accept("WHERE") ? yield* expression(tokens) : undefined;
+  if (!tokens.accept("WHERE")) return undefined;
+  const where = yield* expression(tokens);
+  const names = new Set<string>();
+  const open = [where];
+  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+    if (next.kind === "binary") open.push(next.right, next.left);
+    else if (next.kind === "call") for (const input of next.inputs) open.push(input);
+    else if (next.kind === "name" && names.add(next.name).size > MAX_NAMES)
+      throw errorAt(next.place, `WHERE names more than ${MAX_NAMES} different tags and fields`, "SQL_SEMANTIC");
+    if (tokens.isPauseDue()) yield;
+  }
+  return where;
 }
 
 /** Returns the argument of `fill(…)` or `tz(…)`, whose names are not keywords. */
