@@ -16,7 +16,7 @@ export interface AlignByTags<Select, Expression> {
   /** With descending rows, FILL and functions of preceding rows use the row before in the result, not in time. */
   readonly followsRowOrder?: true;
   readonly reversesSets?: true;
-  /** SLIMIT and SOFFSET also count the sets that have series but no rows. */
+  /** SLIMIT and SOFFSET count in ascending order, and also count the sets that have series but no rows. */
   readonly countsEmptySets?: true;
 }
 

@@ -8,10 +8,11 @@ import type { Call, Expression, Fill, Name } from "../ast.ts";
 import { innermost, isTopOrBottom, namesOfTop, signatureOf, typeOfCall } from "./calls.ts";
 import { type Clock, nanosPerTick, tickAt } from "./constants.ts";
 import type { Interval } from "./dimensions.ts";
+import { fillItems, orNumber } from "./fill.ts";
 import { aggregateOf, argumentOf, PICKED_BY, TIME_OF, transformationOf } from "./functions.ts";
 import type { Input } from "./input.ts";
 import type { Range } from "./time-range.ts";
-import { fillItems, item, type Order, type Parts, treeOver } from "./trees.ts";
+import { item, type Order, type Parts, treeOver } from "./trees.ts";
 import { cast, column, type Typed } from "./values.ts";
 
 /** A statement for one measurement, with all that it inherits from outer statements. */
@@ -35,7 +36,7 @@ export interface Branch {
   readonly select: SelectStatement | undefined;
   /** How to read each operand from the branch's columns, by its id. */
   readonly values: ReadonlyMap<string, Sql>;
-  /** True if `fill` has been applied to all its columns. */
+  /** True if `fill(previous)` has been applied to all its columns. */
   readonly isFilled: boolean;
 }
 
@@ -146,15 +147,16 @@ function baseBranch(
   const picks = isPicked(first) || names.length > 0 || (hasOwnTime && base.name === "percentile");
   const hasEmptyWindows = !isTopOrBottom(base) && base.name !== "distinct" && base.name !== "integral";
   const fill = hasEmptyWindows ? level.fill : "none";
-  const start = range.from === undefined || base.name === "integral" ? 0n : tickAt(range.from, clock);
-  const { values, items } = withLinearIntegers(
-    chains.map(({ id, base: call, field }) => ({
-      id,
-      sql: picks ? field.sql : aggregateOf(call as Call, field, interval === undefined ? "none" : fill, clock),
-      type: typeOfCall(call as Call, field.type),
-    })),
-    fill,
-  );
+  const startsAtZero = range.from === undefined || (base.name === "integral" && first.field.type === "float");
+  const start = startsAtZero ? 0n : tickAt(range.from ?? 0n, clock);
+  const columns = chains.map(({ id, base: call, field }) => ({
+    id,
+    sql: picks ? field.sql : aggregateOf(call as Call, field, interval === undefined ? "none" : fill, clock),
+    type: typeOfCall(call as Call, field.type),
+  }));
+  const { values, items } = filledColumns(columns, interval === undefined ? "none" : fill);
+  // The last window has no integral if its only point is at its start.
+  const having = base.name === "integral" && callOf("not", [callOf("is null", [(columns[0] as Typed).sql])]);
   const rowTime: Sql = hasOwnTime
     ? callOf(TIME_OF[base.name] ?? "min_time", [first.field.sql])
     : { kind: "constant", value: { kind: "ticks", value: start } };
@@ -162,26 +164,28 @@ function baseBranch(
   const windows = interval && windowsOf(interval, fill, level);
   const parts: Parts = {
     items: [...items, ...names.map(({ id, of }) => item(input.operand(of).sql, id))],
-    ...{ ...limits, ...windows, fill: fillItems(fill, interval !== undefined) },
+    ...{ ...limits, ...windows, ...(having && { having }), fill: fillItems(fill) },
     byTags: { ...windows?.byTags, ...(pick ? { pick, keepsNullRows: true } : interval === undefined && { rowTime }) },
   };
   const driving = chains.map(({ field }) => field.sql);
   return {
     select: input.read(range, parts, driving),
     values: new Map([...values, ...columnsOf(names)]),
-    isFilled: hasEmptyWindows,
+    isFilled: hasEmptyWindows && names.length === 0,
   };
 }
 
 /** `fill(linear)` cuts the fraction off the interpolated value, so integers are interpolated as floats. */
-function withLinearIntegers(
+function filledColumns(
   columns: readonly (Typed & { readonly id: string })[],
   fill: Fill,
 ): Pick<Branch, "values"> & Pick<Parts, "items"> {
   const isCut = ({ type }: Typed) => fill === "linear" && type === "integer";
+  const valueOfColumn = (one: (typeof columns)[number]) =>
+    isCut(one) ? cast(column(one.id), "integer") : orNumber({ ...one, sql: column(one.id) }, fill, "window");
   return {
     items: columns.map((one) => item(isCut(one) ? cast(one.sql, "float") : one.sql, one.id)),
-    values: new Map(columns.map((one) => [one.id, isCut(one) ? cast(column(one.id), "integer") : column(one.id)])),
+    values: new Map(columns.map((one) => [one.id, valueOfColumn(one)])),
   };
 }
 

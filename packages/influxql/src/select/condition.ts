@@ -41,6 +41,9 @@ function translated(condition: Expression, scope: Scope): Condition {
   const comparison = flips ? FLIPPED[operator] : operator;
   const [a, b] = (flips ? [right, left] : [left, right]).map((side) => typedOf(side, scope)) as [Typed, Typed];
   const isEquality = operator === "=" || operator === "!=";
+  // Two tags are equal only if both exist. `host = "web1"` compares with a tag called web1, and so matches nothing.
+  if (operator === "=" && a.type === "tag" && b.type === "tag")
+    return callOf("and", [callOf("=", [a.sql, b.sql]), callOf("!=", [a.sql, text("")])]);
   const areAlike = (isText(a) && isText(b)) || (a.type === "boolean" && b.type === "boolean");
   return (isNumeric(a.type) && isNumeric(b.type)) || (isEquality && areAlike)
     ? callOf(comparison, [a.sql, b.sql])

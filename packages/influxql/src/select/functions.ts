@@ -3,7 +3,7 @@
 import { type AggregateName, callOf, type FunctionName, type RowPick, type Expression as Sql } from "@ringtide/sql";
 import type { Call, Fill } from "../ast.ts";
 import { type Clock, nanosPerTick } from "./constants.ts";
-import { cast, decimal, sqlCall, type Typed } from "./values.ts";
+import { cast, decimal, isNumeric, sqlCall, type Typed } from "./values.ts";
 
 const SECOND = 1_000_000_000n;
 
@@ -54,6 +54,8 @@ export function aggregateOf(call: Call, { sql, type }: Typed, fill: Fill, clock:
     case "stddev":
       // A window with one point has no deviation, but is not filled. NaN is printed as null.
       return callOf("case", [ifCount("=", 1), decimal(Number.NaN), callOf("stddev", [sql])]);
+    case "mode":
+      return modeOf({ sql, type });
     case "sum":
     case "spread":
       return type === "integer" ? cast(callOf(name, [sql]), type) : callOf(name, [sql]);
@@ -64,6 +66,15 @@ export function aggregateOf(call: Call, { sql, type }: Typed, fill: Fill, clock:
     default:
       return callOf(RENAMED[name] ?? (name as AggregateName), [sql]);
   }
+}
+
+/** If no number repeats, the least is the mode. If both booleans are equally frequent, it is true. */
+function modeOf({ sql, type }: Typed): Sql {
+  const mode = callOf("mode", [sql]);
+  if (type === "boolean") return callOf(">=", [callOf("avg", [cast(sql, "integer")]), decimal(0.5)]);
+  if (!isNumeric(type)) return mode;
+  const allDiffer = callOf("=", [callOf("count_distinct", [sql]), callOf("count", [sql])]);
+  return callOf("case", [allDiffer, callOf("min_value", [sql]), mode]);
 }
 
 export interface TransformationOptions extends Clock {

@@ -6,10 +6,11 @@ import { innermost, namesOfTop, operandsOf, typeOfCall } from "./calls.ts";
 import { type Clock, nanosPerTick } from "./constants.ts";
 import type { Interval } from "./dimensions.ts";
 import { nameOf } from "./fields.ts";
+import { fillItems, orNumber } from "./fill.ts";
 import { type Input, measurementInput, subqueryInput } from "./input.ts";
 import type { Query } from "./query.ts";
 import { inBoth, type Range } from "./time-range.ts";
-import { fillItems, item, type Order, treeOver } from "./trees.ts";
+import { item, type Order, treeOver } from "./trees.ts";
 import { asType, cast, column, isNumeric, NULL, type Typed, typedOf } from "./values.ts";
 
 /** What a subquery inherits. */
@@ -57,7 +58,8 @@ class Translation {
     const operand = (of: Call | Name): Typed => {
       const ofField = query.typeOf(of.kind === "name" ? of : (innermost(of).inputs[0] as Name));
       const type = of.kind === "name" ? ofField : typeOfCall(of, ofField);
-      return { sql: values.get(operandOf(of).id) ?? cast(NULL, type), type };
+      const sql = values.get(operandOf(of).id) ?? cast(NULL, type);
+      return { sql: orNumber({ sql, type }, level.fill, "row"), type };
     };
     const typed = query.fields.map(({ expression }) => typedOf(expression, { operand, dividesIntegers: false }));
     const items =
@@ -109,13 +111,13 @@ function keyOf(expression: Expression): string {
   );
 }
 
-/** A number or `previous` also fills the places where one call has a row and another has none. */
+/** `previous` also fills the places where one call has a row and another has none. */
 function filled(branches: readonly Branch[], { fill, order }: Level): readonly SelectStatement[] {
   const selects = branches.flatMap(({ select }) => select ?? []);
   const isComplete = branches.length === 1 && branches[0]?.isFilled === true;
-  if (isComplete || (typeof fill === "string" && fill !== "previous")) return selects;
+  if (isComplete || fill !== "previous") return selects;
   const items = branches.flatMap(({ values }) => Array.from(values.keys(), (id) => item(column(id), id)));
-  return [treeOver(selects, order, { items, fill: fillItems(fill, false) })];
+  return [treeOver(selects, order, { items, fill: fillItems(fill) })];
 }
 
 /** Names the columns of a subquery, and gives them the types that they have in the outer statement. */

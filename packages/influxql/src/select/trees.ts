@@ -1,5 +1,4 @@
-import type { FillItem, Literal, SelectItem, SelectStatement, Expression as Sql } from "@ringtide/sql";
-import type { Fill } from "../ast.ts";
+import type { SelectItem, SelectStatement, Expression as Sql } from "@ringtide/sql";
 import { tagKeyOf } from "../names/index.ts";
 
 type ByTags = NonNullable<SelectStatement["alignByTags"]>;
@@ -34,21 +33,4 @@ export function treeOver(selects: readonly SelectStatement[], order: Order, part
 
 export function item(expression: Sql, alias: string): SelectItem {
   return { expression, alias };
-}
-
-/** An integer gets a number without its fraction. With `isWindow`, strings get "" and booleans false. */
-export function fillItems(fill: Fill, isWindow: boolean): readonly FillItem[] {
-  const anywhere = { before: undefined, after: undefined };
-  if (fill === "null" || fill === "none") return [];
-  if (typeof fill === "string") return [{ type: "ALL", method: fill, ...anywhere }];
-  const of = (types: readonly FillItem["type"][], value: Literal) =>
-    types.map((type): FillItem => ({ type, method: "value", value, ...anywhere }));
-  const whole = fill.kind === "integer" ? fill.value : BigInt(Number.isFinite(fill.value) ? Math.trunc(fill.value) : 0);
-  return [
-    ...of(["DOUBLE", "FLOAT"], { kind: "decimal", value: Number(fill.value) }),
-    ...of(["INT64", "INT32"], { kind: "integer", value: BigInt.asIntN(64, whole) }),
-    ...(isWindow
-      ? [...of(["TEXT"], { kind: "text", value: "" }), ...of(["BOOLEAN"], { kind: "boolean", value: false })]
-      : []),
-  ];
 }

@@ -26,7 +26,7 @@ export interface ComputeOptions extends SetRun {
   readonly descending: boolean;
 }
 
-/** Like `computeColumns`, for batches with many sets. Functions of preceding rows start anew in each set. */
+/** Like `computeColumns`, for batches with many sets. Functions of preceding rows restart in each set. */
 export async function computeSets(rows: SetRows, step: ComputeStep, options: ComputeOptions): Promise<SetRows> {
   const { budget, pacer, answers, tagItems } = options;
   const { computed, calls } = await columnsOfItems(rows.columns, step.items, { budget, pacer, source: { answers } });

@@ -16,14 +16,14 @@ import { ALL_TIMES, intersectRanges, NO_TIMES } from "../ranges.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import { aggregateSets } from "./aggregates.ts";
 import { computeSets } from "./compute.ts";
-import { sortEachSet } from "./each-set.ts";
+import { reverseSets, sortEachSet } from "./each-set.ts";
 import { addEmptyWindows } from "./empty-windows.ts";
 import { fillSets } from "./fill.ts";
 import { limitEachSet, limitSets } from "./limits.ts";
 import { pickRows } from "./picks.ts";
 import { withRowTimes } from "./row-times.ts";
 import type { SetBatch, SetRows } from "./set-batch.ts";
-import { readSets } from "./source/read-sets.ts";
+import { readSets, type SetRead } from "./source/read-sets.ts";
 import { readSubqueries, type SubqueryRows } from "./subqueries.ts";
 import { type SetWindows, windowsOfSets, withinRange } from "./windows.ts";
 
@@ -103,13 +103,14 @@ class SetSelect {
 
   async rows(): Promise<SelectedSets> {
     const { columnLimit, columnOffset = 0, descending } = this.#statement;
-    const { pick, countsEmptySets } = this.#byTags;
+    const { pick, countsEmptySets, reversesSets = false } = this.#byTags;
     const { ofRows, compute } = this.#stages;
     const limitsSets = columnLimit !== undefined || columnOffset > 0;
     const chooseSets = () =>
       this.#add("choose tag sets", limitSets(this.#rows.batches, { offset: columnOffset, limit: columnLimit }));
-    await this.#read(limitsSets && countsEmptySets === true);
-    if (limitsSets && countsEmptySets === true) chooseSets();
+    const limitsFirst = limitsSets && countsEmptySets === true;
+    await this.#read({ keepsEmptySets: limitsFirst, reversesSets: reversesSets && !limitsFirst });
+    if (limitsFirst) chooseSets();
     if (ofRows !== undefined) {
       await this.#compute(ofRows.compute);
       const step = { kind: "aggregate", items: ofRows.aggregates, decider: undefined, descending } as const;
@@ -122,10 +123,11 @@ class SetSelect {
       this.#add("pick rows", pickRows(this.#rows, pick, this.#grid, this.#hasWindows, this.#run));
       this.#completeWindows();
     }
-    if (limitsSets && countsEmptySets !== true) chooseSets();
+    if (limitsSets && !limitsFirst) chooseSets();
     this.#fill();
     this.#order();
     this.#limit();
+    if (limitsFirst && reversesSets) this.#add(undefined, reverseSets(this.#rows.batches, this.#run));
     this.#setRowTimes();
     return { ...this.#rows, isAggregated: this.#isAggregated, windows: this.#windows.windows, below: this.#below };
   }
@@ -180,12 +182,12 @@ class SetSelect {
     this.#rows = { columns, batches: this.#watched?.count(name, batches) ?? batches };
   }
 
-  async #read(keepsEmptySets: boolean): Promise<void> {
+  async #read({ keepsEmptySets, reversesSets }: Pick<SetRead, "keepsEmptySets" | "reversesSets">): Promise<void> {
     const { keys, subqueries, pick } = this.#byTags;
     const { read: items, ofRows } = this.#stages;
     const reduces = ofRows !== undefined || pick !== undefined;
     const descending = !reduces && this.#worksDescending;
-    const read = { items, keys, descending, reversesSets: this.#byTags.reversesSets === true };
+    const read = { items, keys, descending, reversesSets };
     this.#descending = descending;
     if (subqueries !== undefined) {
       const all: SubqueryRows[] = [];
