@@ -62,6 +62,8 @@ export interface SchemaView {
   readonly deviceCount: number;
   /** False when no series has an alias. */
   readonly hasAliases: boolean;
+  /** False when no series stores a tag. */
+  readonly hasStoredTags: boolean;
   /** Does not resolve aliases; neither do patterns. */
   find(device: string, measurement: string): Series | undefined;
   findByAlias(device: string, alias: string): Series | undefined;

@@ -72,6 +72,10 @@ export class Schema implements OwnSchema {
     return this.#aliasCount > 0;
   }
 
+  get hasStoredTags(): boolean {
+    return !this.#tags.isEmpty;
+  }
+
   get nextIds(): { readonly device: number; readonly series: number } {
     return { device: this.#nextDeviceId, series: this.#nextSeriesId };
   }

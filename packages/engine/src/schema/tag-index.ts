@@ -24,6 +24,10 @@ export class TagIndex {
     this.#isCurrent = isCurrent;
   }
 
+  get isEmpty(): boolean {
+    return this.#sets.size === 0;
+  }
+
   /** Adds the series that `make` builds from the interned tags. */
   add(given: Pairs | undefined, make: (tags: Pairs | undefined) => Series): Series {
     const tags = sorted(given);

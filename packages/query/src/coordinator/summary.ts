@@ -3,10 +3,11 @@ import type { SummaryStatement } from "@ringtide/sql";
 import { type ColumnBatch, DataType } from "@ringtide/tsfile";
 import type { ResultSet } from "../api.ts";
 import { textColumn } from "../columns.ts";
+import { mergeSorted } from "../operators/merge.ts";
 import { choiceByTags } from "../plan/path-tags.ts";
 import { ALL_TIMES } from "../ranges.ts";
-import { listedName, nodesListedAs } from "../summary-rows.ts";
-import { type KeyedRow, limitKeys, mergeByKey } from "./keyed-rows.ts";
+import { listedName, nodesListedAs, packed } from "../summary-rows.ts";
+import { type KeyedRow, mergeByKey } from "./keyed-rows.ts";
 import { closingBatches, plainFragment, type QueryRun, showResult } from "./reply.ts";
 
 type Rows = AsyncIterable<readonly KeyedRow[]>;
@@ -33,7 +34,42 @@ function summaryRows(run: QueryRun, statement: SummaryStatement): Rows {
   const fragment = plainFragment(run, { patterns, range: ALL_TIMES }, { kind: "summary", of, keys, limit });
   const groups = run.cluster.groupsOf([new PathPattern("root.**")]);
   const rows = mergeByKey(run.openAll(groups, { ...fragment, pathTags: choiceByTags(tagCondition, run.cluster) }));
-  return of === "names" ? rows : limitKeys(rows, { offset: 0, limit });
+  return of === "names" ? rows : withMergedLists(run, rows, limit);
+}
+
+/** The memory of a listed text, excluding its characters. */
+const TEXT_BYTES = 32;
+
+/** Merges the lists of each key, so that they ascend over its rows without duplicates. */
+async function* withMergedLists({ budget, pacer }: QueryRun, rows: Rows, limit: number | undefined): Rows {
+  let open = { key: "", lists: [] as (readonly string[])[], bytes: 0 };
+  const close = async (): Promise<KeyedRow[]> => {
+    const { key, lists, bytes } = open;
+    const merged = await mergeSorted(lists, (text) => text, pacer);
+    budget.release(bytes);
+    const distinct = merged.filter((text, at) => at === 0 || text !== merged[at - 1]);
+    return Array.from(packed(distinct.slice(0, limit)), (details) => [key, details]);
+  };
+  for await (const some of rows) {
+    const complete: KeyedRow[] = [];
+    for (const [key, details] of some) {
+      if (key !== open.key) {
+        // Only the last row of a list is short enough to share a batch.
+        for (const [at, row] of (await close()).entries()) {
+          if (at > 0) yield complete.splice(0);
+          complete.push(row);
+        }
+        open = { key, lists: [], bytes: 0 };
+      }
+      const list = JSON.parse(String(details)) as readonly string[];
+      const bytes = TEXT_BYTES * list.length + String(details).length;
+      budget.reserve(bytes, "add a condition on tags, or use LIMIT");
+      open.bytes += bytes;
+      open.lists.push(list);
+    }
+    yield complete;
+  }
+  for (const row of await close()) yield [row];
 }
 
 function patternsOf({ databases, measurements }: SummaryStatement): readonly string[] {

@@ -58,7 +58,7 @@ function endOfQuotes(path: string, start: number): number {
 }
 
 const NONE: readonly SeriesPattern[] = [];
-const DOT = 46;
+export const DOT = 46;
 export const QUOTE = 34;
 
 /** Finds the devices that the patterns of a fragment may match. A fragment can have thousands of patterns. */

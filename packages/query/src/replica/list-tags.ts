@@ -1,4 +1,3 @@
-import type { Series } from "@ringtide/engine";
 import { textColumn } from "../columns.ts";
 import type { Operation } from "../model.ts";
 import { mergeSorted } from "../operators/merge.ts";
@@ -6,7 +5,7 @@ import { encodeRows } from "../wire/rows.ts";
 import type { DeviceKind } from "./device-kinds.ts";
 import { deviceLists, findDevices } from "./found-devices.ts";
 import type { ReplicaContext } from "./resolve.ts";
-import { differentlyTagged, tagOf, tagsOf } from "./series-tags.ts";
+import { differentlyTagged, type Tagged, taggedIn, tagOf, tagsOf } from "./series-tags.ts";
 
 /** The memory of a text in a set, excluding its characters. */
 const TEXT_BYTES = 64;
@@ -37,8 +36,8 @@ export async function* listTags(
 }
 
 /** Series that have all the tags of the device's matching series, and no others. */
-function taggedSeries({ reader: { schema } }: ReplicaContext, device: string, kind: DeviceKind): readonly Series[] {
-  const all = differentlyTagged(schema.ofDevice(device));
+function taggedSeries({ reader: { schema } }: ReplicaContext, device: string, kind: DeviceKind): readonly Tagged[] {
+  const all = taggedIn(schema, device);
   if (all.length <= 1) return all;
   return differentlyTagged(kind.series.flatMap(({ measurement }) => schema.find(device, measurement) ?? []));
 }

@@ -1,7 +1,7 @@
 import { nameOfNode, tagOfNode } from "@ringtide/common";
-import type { Series } from "@ringtide/engine";
+import type { SchemaView, Series } from "@ringtide/engine";
 import { DEVICE_TAG } from "@ringtide/sql";
-import { endOfNode, nodesOf, QUOTE } from "./device-paths.ts";
+import { DOT, endOfNode, nodesOf, QUOTE } from "./device-paths.ts";
 
 /*
  * The tags of a series are those that it stores, and the nodes `key:value` of its device's path. A stored tag hides one
@@ -23,14 +23,23 @@ export function tagOf(tagged: Tagged, key: string): string | undefined {
   if (stored !== undefined || !device.includes(":")) return stored;
   if (!PLAIN_KEY.test(key)) return tagsOf({ device }).get(key);
   let value: string | undefined;
-  for (let start = 0, end = 0; start < device.length; start = end + 1) {
-    end = endOfNode(device, start);
-    const isQuoted = device.charCodeAt(start) === QUOTE;
-    const colon = start + (isQuoted ? 1 : 0) + key.length;
-    if (colon >= end || device.charCodeAt(colon) !== COLON || !device.startsWith(key, colon - key.length)) continue;
-    value = isQuoted ? nameOfNode(device.slice(start, end)).slice(key.length + 1) : device.slice(colon + 1, end);
+  for (let at = device.indexOf(key); at >= 0; at = device.indexOf(key, at + 1)) {
+    const colon = at + key.length;
+    const start = device.charCodeAt(at - 1) === QUOTE ? at - 1 : at;
+    if (device.charCodeAt(colon) !== COLON || !beginsNode(device, start)) continue;
+    const end = endOfNode(device, start);
+    if (colon > end) continue;
+    value = start < at ? nameOfNode(device.slice(start, end)).slice(key.length + 1) : device.slice(colon + 1, end);
   }
   return value;
+}
+
+/** A dot ends a node unless it is in quotes. Quotes within a name are doubled, so an even number must precede it. */
+function beginsNode(path: string, start: number): boolean {
+  if (path.charCodeAt(start - 1) !== DOT) return false;
+  let quotes = 0;
+  for (let at = path.indexOf('"'); at >= 0 && at < start; at = path.indexOf('"', at + 1)) quotes++;
+  return quotes % 2 === 0;
 }
 
 /** True unless the path is a database and a measurement followed only by tags, as line protocol writes it. */
@@ -44,7 +53,7 @@ export function storedTagOf({ tags }: Pick<Series, "tags">, key: string): string
   return tags?.get(key === DEVICE_TAG ? "device" : key);
 }
 
-export function tagsOf({ device, tags }: Tagged): ReadonlyMap<string, string> {
+export function tagsOf({ device, tags }: Tagged): Map<string, string> {
   const all = new Map<string, string>();
   for (const node of nodesOf(device)) {
     const tag = tagOfNode(node);
@@ -63,4 +72,9 @@ export function tagSetOf(tagged: Tagged, keys: readonly string[]): string {
 export function differentlyTagged(series: readonly Series[]): readonly Series[] {
   if (series.every(({ tags }) => tags === series[0]?.tags)) return series.slice(0, 1);
   return Array.from(new Map(series.map((one) => [one.tags, one])).values());
+}
+
+/** Like `differentlyTagged` for a device that exists. Over a fleet, looking up the series would take most of the time. */
+export function taggedIn(schema: Pick<SchemaView, "hasStoredTags" | "ofDevice">, device: string): readonly Tagged[] {
+  return schema.hasStoredTags ? differentlyTagged(schema.ofDevice(device)) : [{ device }];
 }

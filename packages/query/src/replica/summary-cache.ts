@@ -1,13 +1,15 @@
 import { isPrefixPath, PathPattern } from "@ringtide/common";
-import type { Series } from "@ringtide/engine";
+import type { SchemaView } from "@ringtide/engine";
 import type { ReplicaContext } from "./resolve.ts";
+
+export type DeviceSource = Pick<SchemaView, "hasStoredTags" | "ofDevice">;
 
 /** Something that is derived from the series of many devices, such as an index. */
 export interface Derived {
   /** The estimated memory. */
   readonly bytes: number;
-  /** Adds a device with all its series. A device is added again when it has more series. */
-  add(device: string, series: readonly Series[]): void;
+  /** Adds a device. It is added again when it has more series. */
+  add(device: string, schema: DeviceSource): void;
 }
 
 interface Entry<T> {
@@ -18,7 +20,7 @@ interface Entry<T> {
   readonly pending: Iterator<string>[];
 }
 
-const DEVICES_PER_STEP = 64;
+const DEVICES_PER_STEP = 16;
 
 /**
  * Returns what `create` derives from the visible devices at and below `path`. It is cached under `name`, and extended
@@ -50,9 +52,8 @@ export async function derivedFrom<T extends Derived>(
     for (let steps = 1; pending[0] !== undefined && derived.bytes <= budget.maxBytes; steps++) {
       const { done, value: device } = pending[0].next();
       if (done === true) pending.shift();
-      const series = done === true ? [] : schema.ofDevice(device);
-      if (series.length > 0) derived.add(device, series);
-      if ((steps % DEVICES_PER_STEP === 0 || series.length > DEVICES_PER_STEP) && pacer.isDue) await pacer.pace();
+      else derived.add(device, schema);
+      if (steps % DEVICES_PER_STEP === 0 && pacer.isDue) await pacer.pace();
     }
   } finally {
     if (derived.bytes > budget.maxBytes) cache.delete(key);

@@ -1,12 +1,11 @@
-import type { Series } from "@ringtide/engine";
 import { DataType } from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
 import type { Predicate } from "../model.ts";
 import { judgeOf } from "../operators/judge.ts";
 import { leafSeries } from "../plan/range.ts";
 import type { ReplicaContext } from "./resolve.ts";
-import { differentlyTagged, tagOf } from "./series-tags.ts";
-import { type Derived, derivedFrom } from "./summary-cache.ts";
+import { taggedIn, tagOf } from "./series-tags.ts";
+import { type Derived, type DeviceSource, derivedFrom } from "./summary-cache.ts";
 
 /** The devices with one value of a tag. Many values have only one, and an array would double their memory. */
 type Posting = string | string[];
@@ -25,8 +24,8 @@ class TagIndex implements Derived {
     this.#key = key;
   }
 
-  add(device: string, series: readonly Series[]): void {
-    for (const one of differentlyTagged(series)) {
+  add(device: string, schema: DeviceSource): void {
+    for (const one of taggedIn(schema, device)) {
       const value = tagOf(one, this.#key);
       if (value === undefined) continue;
       const known = this.byValue.get(value);
@@ -122,10 +121,12 @@ class Lookup {
     const index = (await maskOf([""]))[0] === 1 ? undefined : await this.#index(key);
     if (index === undefined) return undefined;
     const postings: Posting[] = [];
+    // Searching for a text is much faster than running a pattern.
+    const words = wordsOf(test)?.texts;
     const values = Array.from(index.byValue.keys());
     for (let from = 0, to = 0; from < values.length; from = to) {
       for (let size = 0; to < values.length && size < BATCH_SIZE; to++) size += 1 + (values[to] as string).length;
-      const some = values.slice(from, to);
+      const some = values.slice(from, to).filter((value) => words?.some((word) => value.includes(word)) ?? true);
       const mask = await maskOf(some);
       for (const [at, value] of some.entries()) if (mask[at] === 1) postings.push(index.byValue.get(value) as Posting);
       await pacer.pace();
@@ -145,11 +146,8 @@ class Lookup {
 
 /** Returns the only values that satisfy a test, if it lists them. */
 function listedValues(test: Predicate): readonly string[] | undefined {
-  if (test.kind === "expression") {
-    const { expression: call } = test;
-    const isPattern = call.kind === "call" && call.function === "regexp" && call.inputs[0]?.kind === "series";
-    return isPattern ? alternativesIn(call.parameters?.get("pattern") ?? "") : undefined;
-  }
+  const words = wordsOf(test);
+  if (words !== undefined) return words.areWhole ? words.texts : undefined;
   const isEquality = test.kind === "value" && test.comparison === "=";
   const literals = isEquality ? [test.literal] : test.kind === "valueIn" && !test.negated ? test.literals : undefined;
   const texts = literals?.flatMap((literal) => (literal.kind === "text" ? [literal.value] : []));
@@ -158,12 +156,18 @@ function listedValues(test: Predicate): readonly string[] | undefined {
 
 /** A character of a regular expression that stands for itself. */
 const LITERAL = String.raw`(?:[^\\.+*?()|[\]{}^$]|\\[ -/:-@[-\x60{-~])`;
-const LISTING = new RegExp(String.raw`^\^(?:(${LITERAL}*)|\((?:\?:)?((?:${LITERAL}|\|)*)\))\$$`);
+const LISTING = new RegExp(String.raw`^(\^?)(?:(${LITERAL}*)|\((?:\?:)?((?:${LITERAL}|\|)*)\))(\$?)$`);
 const ALTERNATIVE = new RegExp(String.raw`(${LITERAL}*)\|`, "g");
 
-/** Returns the texts of a pattern such as `^(a|b\.c)$`, which is how dashboards write the values of a variable. */
-function alternativesIn(pattern: string): readonly string[] | undefined {
-  const match = LISTING.exec(pattern);
-  if (match === null) return undefined;
-  return Array.from(`${match[1] ?? match[2]}|`.matchAll(ALTERNATIVE), ([, text = ""]) => text.replace(/\\(.)/g, "$1"));
+/**
+ * Returns the texts of a pattern such as `^(a|b\.c)$`, which is how dashboards write the values of a variable. A match
+ * contains one of them, and with both anchors equals it.
+ */
+function wordsOf(test: Predicate): { readonly texts: readonly string[]; readonly areWhole: boolean } | undefined {
+  const call = test.kind === "expression" && test.expression.kind === "call" ? test.expression : undefined;
+  if (call?.function !== "regexp" || call.inputs[0]?.kind !== "series") return undefined;
+  const [match, start, one, several, end] = LISTING.exec(call.parameters?.get("pattern") ?? "") ?? [];
+  if (match === undefined) return undefined;
+  const texts = Array.from(`${one ?? several}|`.matchAll(ALTERNATIVE), ([, text = ""]) => text.replace(/\\(.)/g, "$1"));
+  return { texts, areWhole: start !== "" && end !== "" };
 }
