@@ -41,7 +41,7 @@ export async function* byMeasurement(
   if (open !== undefined) yield [open];
 }
 
-type Shape = Pick<Measurement, "tags" | "fields">;
+export type Shape = Pick<Measurement, "tags" | "fields">;
 
 /** The most characters of descriptions whose shapes are remembered. */
 const MAX_KNOWN_CHARACTERS = 1 << 20;

@@ -1,12 +1,14 @@
+import { hasCode } from "@ringtide/common";
+import { constantText, partsOfKey, textOfKey } from "@ringtide/query";
 import type { TypeName } from "@ringtide/sql";
+import { type ColumnBatch, columnFromValues, DataType } from "@ringtide/tsfile";
 import type { KeyChoice, Show } from "../ast.ts";
 import type { Context, Table } from "../context.ts";
-import { pathsOf, policyName } from "../names/databases.ts";
-import { MeasurementReader } from "../names/summary.ts";
-import { showCondition } from "./condition.ts";
+import { MeasurementReader, type Shape, type SummaryRow } from "../names/summary.ts";
+import { measurementsWhere, showCondition } from "./condition.ts";
 import { showDatabases, showPolicies } from "./policies.ts";
 import { databaseOf, Scope } from "./scope.ts";
-import { limited, streamedTable, textTable } from "./tables.ts";
+import { RowLimit, streamedTable, type TextRow, textTable } from "./tables.ts";
 
 /** Runs a SHOW statement. It reads the schema only, so it also lists series without points. */
 export async function* runShow(show: Show, context: Context): AsyncIterable<Table> {
@@ -16,31 +18,49 @@ export async function* runShow(show: Show, context: Context): AsyncIterable<Tabl
     case "retention policies":
       return yield await showPolicies(databaseOf(show, context), context);
     case "measurements":
-      return yield streamedTable("measurements", "name", measurementNames(show, await Scope.of(show, context)), show);
+      return yield streamedTable("measurements", "name", measurementNames(show, context), show);
     case "series":
-      return yield streamedTable(undefined, "key", seriesKeys(show, await Scope.of(show, context)), show);
+      return yield streamedTable(undefined, "key", seriesKeys(show, context), show);
     case "tag keys":
-      return yield* tagKeys(show, await Scope.of(show, context));
+      return yield* shapeTables(show, context, ["tagKey"], tagRows);
     case "tag values":
-      return yield* tagValues(show, await Scope.of(show, context), context);
+      return yield* tagValues(show, context);
     case "field keys":
-      return yield* fieldKeys(show, context);
+      return yield* shapeTables(show, context, ["fieldKey", "fieldType"], fieldRows);
   }
 }
 
-async function* measurementNames(show: Show, scope: Scope): AsyncGenerator<readonly string[]> {
-  for await (const some of scope.measurements({ of: "names", tagCondition: showCondition(show.where) }))
-    yield some.map(([name]) => name);
+async function* measurementNames(show: Show, context: Context): AsyncGenerator<readonly string[]> {
+  // InfluxDB reports no missing database here, and Grafana tests a new data source with this statement.
+  const scope = await Scope.of(show, context).catch((error: unknown) => {
+    if (!hasCode(error, "STORAGE_GROUP_NOT_FOUND")) throw error;
+  });
+  if (scope === undefined) return;
+  const where = showCondition(show.where, context);
+  if (where === false) return;
+  const chosen = where === true ? undefined : await measurementsWhere(where, (condition) => scope.having(condition));
+  for await (const some of scope.measurements({ of: "names" }))
+    yield some.map(([name]) => name).filter((name) => chosen?.has(name) ?? true);
 }
 
 function mostRows({ offset, limit }: Show): number | undefined {
   return limit === 0 ? undefined : Math.min(offset + limit, Number.MAX_SAFE_INTEGER);
 }
 
-async function* seriesKeys(show: Show, scope: Scope): AsyncGenerator<readonly string[]> {
-  const limit = scope.isExact ? mostRows(show) : undefined;
-  for await (const rows of scope.rows({ of: "series", tagCondition: showCondition(show.where), limit }))
-    yield rows.map(({ parts }) => parts.map(partOfSeriesKey).join(""));
+function keysIn({ details = "[]" }: SummaryRow): readonly string[] {
+  return JSON.parse(details) as readonly string[];
+}
+
+async function* seriesKeys(show: Show, context: Context): AsyncGenerator<readonly string[]> {
+  const scope = await Scope.of(show, context);
+  for await (const rows of scope.rows({
+    of: "series",
+    where: showCondition(show.where, context),
+    limit: mostRows(show),
+  }))
+    yield rows.flatMap((row) =>
+      keysIn(row).map((tags) => [...row.parts, ...(tags === "" ? [] : partsOfKey(tags))].map(partOfSeriesKey).join("")),
+    );
 }
 
 /** Writes the measurement, a tag or its value as in line protocol. */
@@ -49,29 +69,43 @@ function partOfSeriesKey(text: string, at: number): string {
   return (at % 2 === 1 ? "," : "=") + text.replace(/[, =]/g, "\\$&");
 }
 
-/** LIMIT and OFFSET apply to each measurement, here and in the following statements. */
-async function* tagKeys(show: Show, scope: Scope): AsyncGenerator<Table> {
+/** Yields a table for each measurement. LIMIT and OFFSET apply to each, as they do in SHOW TAG VALUES. */
+async function* shapeTables(
+  show: Show,
+  context: Context,
+  columns: readonly string[],
+  rowsOf: (shape: Shape) => readonly TextRow[],
+): AsyncGenerator<Table> {
+  const scope = await Scope.of(show, context);
   const reader = new MeasurementReader();
-  for await (const some of scope.measurements({ of: "names", tagCondition: showCondition(show.where) }))
+  // The measurements of a flat fleet have the same shape.
+  let last: { readonly shape: Shape; readonly table: Table; readonly batches: readonly ColumnBatch[] } | undefined;
+  for await (const some of scope.measurements({ of: "names", where: showCondition(show.where, context) }))
     for (const [name, rows] of some) {
-      const keys = Array.from(reader.shapeOf(rows).tags, (key) => [key]);
-      if (keys.length > show.offset) yield textTable(name, ["tagKey"], limited(keys, show));
+      const shape = reader.shapeOf(rows);
+      if (last?.shape !== shape) {
+        const table = textTable(name, columns, new RowLimit(show).take(rowsOf(shape)));
+        last = { shape, table, batches: Array.from(table.batches) };
+      }
+      if (last.batches.length > 0) yield { ...last.table, name, batches: last.batches };
     }
 }
 
-async function* tagValues(show: Show, scope: Scope, context: Context): AsyncGenerator<Table> {
+async function* tagValues(show: Show, context: Context): AsyncGenerator<Table> {
+  const scope = await Scope.of(show, context);
   const keys = await chosenKeys(show.withKey, scope, context);
-  const limit = scope.isOneMeasurement ? mostRows(show) : undefined;
-  for await (const some of scope.measurements({
-    of: "tag values",
-    keys,
-    tagCondition: showCondition(show.where),
-    limit,
-  }))
-    for (const [name, rows] of some) {
-      const pairs = limited(rows, show).map(({ parts }) => parts.slice(1));
-      yield textTable(name, ["key", "value"], pairs);
-    }
+  const asked = { of: "tag values", keys, where: showCondition(show.where, context), limit: mostRows(show) } as const;
+  for await (const some of scope.measurements(asked))
+    for (const [name, rows] of some)
+      yield { ...textTable(name, ["key", "value"], []), batches: valueBatches(rows, new RowLimit(show)) };
+}
+
+function* valueBatches(rows: readonly SummaryRow[], limit: RowLimit): Generator<ColumnBatch> {
+  for (const row of rows) {
+    const values = limit.take(keysIn(row)).map(textOfKey);
+    const columns = [constantText(row.parts[1] as string, values.length), columnFromValues(DataType.TEXT, values)];
+    if (values.length > 0) yield { rows: values.length, times: undefined, columns };
+  }
 }
 
 async function chosenKeys(choice: KeyChoice | undefined, scope: Scope, context: Context): Promise<readonly string[]> {
@@ -93,20 +127,12 @@ const FIELD_TYPES: readonly (readonly [string, readonly TypeName[]])[] = [
   ["boolean", ["BOOLEAN"]],
 ];
 
-/** Unlike the other statements, it covers only the policy of FROM or of the request. */
-async function* fieldKeys(show: Show, context: Context): AsyncGenerator<Table> {
-  const { database, policy: own } = databaseOf(show, context);
-  const fallback = context.policy || own;
-  const policies = new Set(show.sources.map(({ policy }) => policy || fallback));
-  const paths: string[] = [];
-  for (const policy of policies.size === 0 ? [fallback] : policies)
-    paths.push(...(await pathsOf(context.query, policyName(database, policy))));
-  const reader = new MeasurementReader();
-  for await (const some of new Scope(context, paths, show.sources).measurements({ of: "names" }))
-    for (const [name, rows] of some) {
-      const fields = Array.from(reader.shapeOf(rows).fields).flatMap(([key, { types }]) =>
-        FIELD_TYPES.filter(([, own]) => own.some((type) => types.includes(type))).map(([type]) => [key, type]),
-      );
-      yield textTable(name, ["fieldKey", "fieldType"], limited(fields, show));
-    }
+function fieldRows({ fields }: Shape): readonly TextRow[] {
+  return Array.from(fields).flatMap(([key, { types }]) =>
+    FIELD_TYPES.filter(([, own]) => own.some((type) => types.includes(type))).map(([type]) => [key, type]),
+  );
+}
+
+function tagRows({ tags }: Shape): readonly TextRow[] {
+  return Array.from(tags, (key) => [key]);
 }

@@ -15,12 +15,34 @@ function* batchesOf(rows: readonly TextRow[], width: number): Generator<ColumnBa
   }
 }
 
-export function textTable(name: string | undefined, columns: readonly string[], rows: readonly TextRow[]): Table {
+export function textTable(
+  name: string | undefined,
+  columns: readonly string[],
+  rows: readonly TextRow[],
+): Table & { readonly batches: Iterable<ColumnBatch> } {
   return { name, columns, types: columns.map(() => "TEXT"), batches: batchesOf(rows, columns.length) };
 }
 
-export function limited<T>(rows: readonly T[], { offset, limit }: Limits): readonly T[] {
-  return rows.slice(offset, limit === 0 ? undefined : offset + limit);
+/** Applies LIMIT and OFFSET to rows that come in parts. */
+export class RowLimit {
+  #skips: number;
+  #left: number;
+
+  constructor({ offset, limit }: Limits) {
+    this.#skips = offset;
+    this.#left = limit === 0 ? Number.POSITIVE_INFINITY : limit;
+  }
+
+  get isReached(): boolean {
+    return this.#left === 0;
+  }
+
+  take<Row>(rows: readonly Row[]): readonly Row[] {
+    const taken = rows.slice(this.#skips, this.#skips + this.#left);
+    this.#skips = Math.max(0, this.#skips - rows.length);
+    this.#left -= taken.length;
+    return taken;
+  }
 }
 
 /** A table of one column, whose texts are read only as far as LIMIT needs them. */
@@ -28,16 +50,14 @@ export function streamedTable(
   name: string | undefined,
   column: string,
   chunks: AsyncIterable<readonly string[]>,
-  { offset, limit }: Limits,
+  limits: Limits,
 ): Table {
-  const end = limit === 0 ? Number.POSITIVE_INFINITY : offset + limit;
   async function* batches(): AsyncGenerator<ColumnBatch> {
-    let seen = 0;
+    const limit = new RowLimit(limits);
     for await (const texts of chunks) {
-      const rows = texts.slice(Math.max(0, offset - seen), end - seen).map((text) => [text]);
+      const rows = limit.take(texts).map((text) => [text]);
       yield* batchesOf(rows, 1);
-      seen += texts.length;
-      if (seen >= end) return;
+      if (limit.isReached) return;
     }
   }
   return { ...textTable(name, [column], []), batches: batches() };
