@@ -26,5 +26,5 @@ export { windowsOf } from "./plan/windows.ts";
 export { earlier, later } from "./ranges.ts";
 export { type FragmentHost, runFragment } from "./replica/run.ts";
 export { type SetBatch, type TagSet, valuesOfSet } from "./sets/set-batch.ts";
-export { keyOfParts, listedName, nodesListedAs, partsOfKey, type ShapeEntry } from "./summary-rows.ts";
+export { keyOfParts, listedName, nodesListedAs, partsOfKey, type ShapeEntry, textOfKey } from "./summary-rows.ts";
 export type { WindowSteps } from "./window-spec.ts";

@@ -2,14 +2,16 @@ import { isNode, nameOfNode, nameOfPlainNode, plainNode, quotedNode } from "@rin
 import type { TypeName } from "@ringtide/sql";
 
 /*
- * The rows of a summary. The first column is a key of several parts, by which the rows are sorted:
+ * The rows of a summary. The first column is a key of several parts, by which the rows are sorted. A key may repeat.
  *
  * | of | key | second column |
  * |---|---|---|
  * | databases | node | the TTL in ms, or null |
  * | names | measurement, its path | a sorted list of `ShapeEntry`, as JSON. Each data group sends its own row |
- * | tag values | measurement, tag, value | |
- * | series | measurement, then each tag and its value | |
+ * | tag values | measurement, tag | the next values, as a JSON list of keys |
+ * | series | measurement | the next series, as a JSON list of keys whose parts are each tag and its value |
+ *
+ * Lists are packed into rows because a fleet has as many values as devices, and a row for each costs three times as much.
  */
 
 /**
@@ -24,7 +26,12 @@ const ALL_UNSORTED = new RegExp(UNSORTED, "g");
 
 /** Joins texts to a key. Keys sort like the lists of their parts, each in the order of its UTF-8 bytes. */
 export function keyOfParts(parts: readonly string[]): string {
-  return parts.map((part) => (UNSORTED.test(part) ? part.replace(ALL_UNSORTED, escaped) : part)).join("\0");
+  return parts.map(keyOfText).join("\0");
+}
+
+/** A key of one part. */
+export function keyOfText(text: string): string {
+  return UNSORTED.test(text) ? text.replace(ALL_UNSORTED, escaped) : text;
 }
 
 function escaped(char: string): string {
@@ -32,10 +39,26 @@ function escaped(char: string): string {
 }
 
 export function partsOfKey(key: string): string[] {
-  const parts = key.split("\0");
-  if (!key.includes("\x01") && !key.includes("\uD7FF")) return parts;
-  const original = (pair: string) => (pair === "\x01a" ? "\0" : pair === "\x01b" ? "\x01" : pair.charAt(1));
-  return parts.map((part) => part.replace(/[\cA\uD7FF]./gs, original));
+  return key.split("\0").map(textOfKey);
+}
+
+const ESCAPED = /[\cA\uD7FF]./s;
+const ALL_ESCAPED = new RegExp(ESCAPED, "gs");
+
+export function textOfKey(key: string): string {
+  if (!ESCAPED.test(key)) return key;
+  return key.replace(ALL_ESCAPED, (pair) => (pair === "\x01a" ? "\0" : pair === "\x01b" ? "\x01" : pair.charAt(1)));
+}
+
+/** A row, or a message of rows, ends after about this many characters. */
+export const ROW_CHARACTERS = 1 << 16;
+
+/** Packs a list into the second column of rows. */
+export function* packed(keys: readonly string[]): Generator<string> {
+  for (let from = 0, to = 0; from < keys.length; from = to) {
+    for (let size = 0; to < keys.length && size < ROW_CHARACTERS; to++) size += 3 + (keys[to] as string).length;
+    yield JSON.stringify(keys.slice(from, to));
+  }
 }
 
 /** The name under which a node is listed. A node that `plainNode` would not write, such as `50%`, is not unescaped. */

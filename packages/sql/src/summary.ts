@@ -12,6 +12,6 @@ export interface Summary<Condition> {
   /** The tags of `tag values`. */
   readonly keys?: readonly string[];
   readonly tagCondition?: Condition | undefined;
-  /** Only this many first rows of `tag values` or `series` are needed. */
+  /** Only this many first values of each tag, or series, are needed for each measurement. */
   readonly limit?: number | undefined;
 }

@@ -59,6 +59,10 @@ class AliasSchema implements SchemaView {
     return this.#schema.deviceCount;
   }
 
+  get hasStoredTags(): boolean {
+    return this.#schema.hasStoredTags;
+  }
+
   get hasAliases(): boolean {
     return this.#schema.hasAliases;
   }

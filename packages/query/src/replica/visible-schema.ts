@@ -38,6 +38,10 @@ export class VisibleSchema implements SchemaView {
     return Array.from(this.matchDevices(ALL)).length;
   }
 
+  get hasStoredTags(): boolean {
+    return this.#schema.hasStoredTags;
+  }
+
   get hasAliases(): boolean {
     return this.#schema.hasAliases;
   }

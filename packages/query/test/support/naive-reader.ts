@@ -76,6 +76,7 @@ export class NaiveReader implements EngineReader {
       deviceCount: new Set(all.map((one) => one.device)).size,
       find: (device, measurement) => all.find((one) => one.device === device && one.measurement === measurement),
       hasAliases: all.some(({ alias }) => alias !== undefined),
+      hasStoredTags: all.some(({ tags }) => tags !== undefined),
       findByAlias: (device, alias) => all.find((one) => one.device === device && one.alias === alias),
       factsOf: (device) => {
         const own = all.filter((one) => one.device === device);
