@@ -119,6 +119,8 @@ export interface OpenRequest {
 }
 
 function checkZone(zone: string): string {
+  // Each HTTP request has a session, and creating a format takes a tenth of the time of a small query.
+  if (zone === "UTC") return zone;
   try {
     new Intl.DateTimeFormat("en", { timeZone: zone });
   } catch {
