@@ -198,6 +198,8 @@ it("has the limits of SQL on nesting and size", () => {
   const names = Array.from({ length: 1001 }, (_, at) => `t${at}`);
   expect(() => where(names.join(" = 1 OR "))).toThrow("more than 1000 different tags and fields");
   expect(() => parse(`SELECT a FROM m GROUP BY ${names}`)).toThrow("more than 1000 items");
+  expect(() => where(`${"a>1 OR ".repeat(10_000)}a>1`)).toThrow("more than 10000 operators");
+  expect(depthOf(where(`a=~/^(${"b|".repeat(10_000)}b)$/`))).toBe(15);
   expect(() => parse(" ".repeat(2 ** 20 + 1))).toThrow("the limit is 1048576");
   const params = JSON.stringify({ a: "a".repeat(100_000) });
   expect(() => where(`f(${"$a, ".repeat(11)}1)`, params)).toThrow("with its parameters");

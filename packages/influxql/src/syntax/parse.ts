@@ -4,6 +4,7 @@ import { errorAt, withPosition } from "./errors.ts";
 import { literal } from "./expressions.ts";
 import { select, show } from "./queries.ts";
 import { NO_FLUX, refusal } from "./refusals.ts";
+import { checkSize } from "./size.ts";
 import { MAX_LENGTH, type Parameters, type Parsing, type Token, Tokens } from "./tokens.ts";
 
 const FIRST_WORDS = "SELECT DELETE SHOW CREATE DROP EXPLAIN GRANT REVOKE ALTER SET KILL".split(" ");
@@ -57,8 +58,11 @@ function* statements(tokens: Tokens): Parsing<readonly Statement[]> {
 }
 
 function* statement(tokens: Tokens): Parsing<Statement> {
-  if (tokens.at("SELECT")) return yield* select(tokens);
-  if (tokens.at("SHOW")) return yield* show(tokens);
+  if (tokens.at("SELECT", "SHOW")) {
+    const query = tokens.at("SELECT") ? yield* select(tokens) : yield* show(tokens);
+    yield* checkSize(query);
+    return query;
+  }
   const first = tokens.next;
   const words: string[] = [];
   // The last keyword is not taken, because that would scan the token after it.

@@ -6,14 +6,13 @@ import type { Expression, Field, Fill, KeyChoice, MeasurementSource, Select, Sho
 import { errorAt, shown } from "./errors.ts";
 import { expression, pattern, segments } from "./expressions.ts";
 import { refusal } from "./refusals.ts";
+import { MAX_NAMES } from "./size.ts";
 import type { Parsing, Token, Tokens } from "./tokens.ts";
 
 /** The largest LIMIT of Ringtide's SQL. Some clients write a larger one for "all". */
 const MAX_COUNT = 2 ** 31 - 1;
 /** Planning cannot pause, so the lists of SELECT and FROM are bounded. */
 const MAX_ITEMS = 10_000;
-/** The most different names in WHERE, and in GROUP BY. Each is a column that every row carries. */
-const MAX_NAMES = 1_000;
 
 export function* select(tokens: Tokens): Parsing<Select> {
   const first = tokens.expect("SELECT");
@@ -159,18 +158,7 @@ function* measurement(tokens: Tokens): Parsing<MeasurementSource> {
 }
 
 function* condition(tokens: Tokens): Parsing<Expression | undefined> {
-  if (!tokens.accept("WHERE")) return undefined;
-  const where = yield* expression(tokens);
-  const names = new Set<string>();
-  const open = [where];
-  for (let next = open.pop(); next !== undefined; next = open.pop()) {
-    if (next.kind === "binary") open.push(next.right, next.left);
-    else if (next.kind === "call") for (const input of next.inputs) open.push(input);
-    else if (next.kind === "name" && names.add(next.name).size > MAX_NAMES)
-      throw errorAt(next.place, `WHERE names more than ${MAX_NAMES} different tags and fields`, "SQL_SEMANTIC");
-    if (tokens.isPauseDue()) yield;
-  }
-  return where;
+  return tokens.accept("WHERE") ? yield* expression(tokens) : undefined;
 }
 
 /** Returns the argument of `fill(…)` or `tz(…)`, whose names are not keywords. */

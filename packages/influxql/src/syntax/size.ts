@@ -1,0 +1,51 @@
+import type { Expression, Select, Show } from "../ast.ts";
+import { errorAt } from "./errors.ts";
+import type { Parsing } from "./tokens.ts";
+
+/* Translation and planning cannot pause, so these limits keep a long statement from stalling the node. */
+
+/** The most different names in WHERE, and the most items in GROUP BY. Each is a column that every row carries. */
+export const MAX_NAMES = 1_000;
+const MAX_OPERATIONS = 10_000;
+
+/** Throws if a statement is too complex. Returns the number of its operators and functions, added to `before`. */
+export function* checkSize(statement: Select | Show, before = 0): Parsing<number> {
+  let operations = statement.where === undefined ? before : yield* counted(statement.where, before);
+  if (statement.kind === "show") return operations;
+  for (const { expression } of statement.fields) operations = yield* counted(expression, operations);
+  for (const dimension of statement.dimensions) operations = yield* counted(dimension, operations);
+  for (const source of statement.sources)
+    if (source.kind === "select") operations = yield* checkSize(source, operations);
+  return operations;
+}
+
+function* counted(tree: Expression, before: number): Parsing<number> {
+  const names = new Set<string>();
+  const open = [tree];
+  let operations = before;
+  let previous: string | undefined;
+  for (let next = open.pop(), steps = 1; next !== undefined; next = open.pop(), steps++) {
+    if (steps % 1024 === 0) yield;
+    if (next.kind === "name" && names.add(next.name).size > MAX_NAMES)
+      throw errorAt(next.place, `the expression has more than ${MAX_NAMES} different tags and fields`, "SQL_SEMANTIC");
+    if (next.kind === "call") for (const input of next.inputs) open.push(input);
+    else if (next.kind === "binary") open.push(next.right, next.left);
+    else continue;
+    if (next.kind === "binary" && (next.operator === "and" || next.operator === "or")) continue;
+    const list = listOf(next);
+    if ((list === undefined || list !== previous) && ++operations > MAX_OPERATIONS)
+      throw errorAt(
+        next.place,
+        `the statement has more than ${MAX_OPERATIONS} operators and functions`,
+        "SQL_SEMANTIC",
+      );
+    previous = list;
+  }
+  return operations;
+}
+
+/** Identifies the list that a comparison belongs to. `a = 'x' OR a = 'y' OR …` becomes one IN, so it counts once. */
+function listOf(tree: Expression): string | undefined {
+  if (tree.kind !== "binary" || tree.left.kind !== "name" || tree.right.kind !== "string") return undefined;
+  return tree.operator === "=" || tree.operator === "!=" ? `${tree.operator} ${tree.left.name}` : undefined;
+}
