@@ -5,10 +5,12 @@
  */
 export interface AlignByTags<Select, Expression> {
   readonly keys: readonly string[];
-  readonly subqueries?: Subqueries<Select, Expression>;
+  readonly subqueries?: Subqueries<Select>;
   readonly pick?: RowPick;
   /** Without windows, an aggregate or a constant that becomes the time of each set's row. */
   readonly rowTime?: Expression;
+  /** The range of GROUP BY time(), in place of that of WHERE. Earlier rows of subqueries still get their windows. */
+  readonly windowRange?: { readonly from: bigint; readonly to: bigint };
   /** Which windows without points have a row. By default, all have. */
   readonly emptyWindows?: "none" | "after the first point";
   /** A plain row is kept even if all its computed values are null. */
@@ -20,14 +22,12 @@ export interface AlignByTags<Select, Expression> {
   readonly countsEmptySets?: true;
 }
 
-/** Queries whose rows are read in place of the series of FROM. WHERE then only sets the range of the windows. */
-export interface Subqueries<Select, Expression> {
+/** Queries whose rows are read in place of the series of FROM. WHERE tests their columns and tags. */
+export interface Subqueries<Select> {
   /** They have ALIGN BY TAGS, with keys that begin with those of the outer query. Their aliases name their columns. */
   readonly selects: readonly Select[];
   /** If true, rows of the same set and time become one row. Otherwise all rows are interleaved. */
   readonly joins: boolean;
-  /** A condition on their columns and tags. */
-  readonly filter?: Expression;
 }
 
 /** Keeps only some of the plain rows in each window, or without windows in each set. */

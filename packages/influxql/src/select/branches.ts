@@ -11,7 +11,7 @@ import type { Interval } from "./dimensions.ts";
 import { fillItems, orNumber } from "./fill.ts";
 import { aggregateOf, argumentOf, PICKED_BY, TIME_OF, transformationOf } from "./functions.ts";
 import type { Input } from "./input.ts";
-import type { Range } from "./time-range.ts";
+import { type Range, startingEarlier, ticksIn } from "./time-range.ts";
 import { item, type Order, type Parts, treeOver } from "./trees.ts";
 import { cast, column, type Typed } from "./values.ts";
 
@@ -114,10 +114,7 @@ function transformedBranch(chains: readonly Chain[], level: Level): Branch {
   const { input, order, clock, interval, limits } = level;
   const [first] = chains as [Chain];
   const more = BigInt(extraWindows(first)) * (interval?.length ?? 0n);
-  const { from, to } = level.range;
-  const range = order.descending
-    ? { from, to: to === undefined ? to : to + more }
-    : { from: from === undefined ? from : from - more, to };
+  const range = startingEarlier(level.range, more, order.descending);
   const inner =
     first.base && baseBranch(chains, [], false, { ...level, range, limits: { limit: undefined, offset: 0 } });
   const options = { ...clock, interval: interval?.length, descending: order.descending };
@@ -209,6 +206,6 @@ function windowsOf(
   const emptyWindows = fill === "none" ? "none" : range.from === undefined ? "after the first point" : undefined;
   return {
     groupByClock: { interval: { months: 0, ticks: length / tick }, offset: offset / tick, zone: clock.zone ?? "UTC" },
-    byTags: { ...(emptyWindows && { emptyWindows }) },
+    byTags: { windowRange: ticksIn(range, clock), ...(emptyWindows && { emptyWindows }) },
   };
 }

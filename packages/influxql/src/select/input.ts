@@ -7,7 +7,7 @@ import { type Condition, conditionOf, joined, splitByTags } from "./condition.ts
 import type { Clock } from "./constants.ts";
 import { nameOf } from "./fields.ts";
 import type { Query } from "./query.ts";
-import { type Range, timeConditions } from "./time-range.ts";
+import { inBoth, type Range, timeConditions } from "./time-range.ts";
 import { type Order, type Parts, treeOf } from "./trees.ts";
 import { asType, column, NULL, seriesOf, type Typed, tag, text } from "./values.ts";
 
@@ -35,7 +35,14 @@ function allOf(conditions: readonly Condition[]): Sql | undefined {
   return typeof all === "boolean" ? undefined : all;
 }
 
-export function measurementInput(query: Query, found: readonly Measurement[], order: Order, clock: Clock): Input {
+/** No points are read outside `readable`, whatever the range. */
+export function measurementInput(
+  query: Query,
+  found: readonly Measurement[],
+  order: Order,
+  readable: Range,
+  clock: Clock,
+): Input {
   const measurement = { ...(found[0] as Measurement), fields: new Map(found.flatMap(({ fields }) => [...fields])) };
   const from = [...new Set(found.flatMap(({ devices }) => devices))].map((text) => ({
     text,
@@ -62,7 +69,7 @@ export function measurementInput(query: Query, found: readonly Measurement[], or
         ? undefined
         : treeOf(order, {
             ...{ ...parts, ...seriesLimits(query), ...(tagCondition && { tagCondition }), from },
-            where: allOf([...timeConditions(range, clock), ...rows]),
+            where: allOf([...timeConditions(inBoth(range, readable), clock), ...rows]),
             byTags: { ...parts.byTags, countsEmptySets: true },
           }),
   };
@@ -73,7 +80,6 @@ export function subqueryInput(
   query: Query,
   treesIn: (range: Range) => readonly SelectStatement[],
   order: Order,
-  clock: Clock,
 ): Input {
   const columns = new Set(query.subqueries.flatMap(({ fields }) => fields.map(nameOf)));
   const tagOrEmpty = (name: string): Typed => ({
@@ -98,11 +104,10 @@ export function subqueryInput(
       const selects = condition === false ? [] : treesIn(range);
       if (selects.length === 0) return undefined;
       const hasValue = driving?.map((one) => callOf("not", [callOf("is null", [one])])) ?? [true];
-      const filter = allOf([condition, joined("or", hasValue)]);
       return treeOf(order, {
         ...{ ...parts, ...seriesLimits(query) },
-        where: allOf(timeConditions(range, clock)),
-        byTags: { ...parts.byTags, subqueries: { selects, joins: false, ...(filter && { filter }) } },
+        where: allOf([condition, joined("or", hasValue)]),
+        byTags: { ...parts.byTags, subqueries: { selects, joins: false } },
       });
     },
   };

@@ -1,6 +1,6 @@
 import type { Expression, Field, Name, Pattern, Select, Source } from "../ast.ts";
 import type { Context, Measurement } from "../context.ts";
-import { checkFields, innermost, typeOfCall, type Windowing } from "./calls.ts";
+import { checkFields, innermost, namesOfTop, typeOfCall, type Windowing } from "./calls.ts";
 import { conditionOf } from "./condition.ts";
 import { folded } from "./constants.ts";
 import { type Interval, intervalOf, keysOf } from "./dimensions.ts";
@@ -147,6 +147,8 @@ function asSubquery(source: Source): Select {
 class KnownNames {
   readonly #fields = new Map<string, ValueType>();
   readonly #tags = new Set<string>();
+  /** The names inside `top` and `bottom` of a subquery can be selected, but not with a wildcard. */
+  readonly #unlisted = new Set<string>();
 
   constructor({ measurements, subqueries }: Sources) {
     const add = (name: string, type: ValueType) =>
@@ -157,6 +159,7 @@ class KnownNames {
     }
     for (const { fields, keys } of subqueries) {
       for (const [name, [first]] of Map.groupBy(fields, nameOf)) add(name, first?.type ?? "unknown");
+      for (const { name } of fields.flatMap(({ expression }) => namesOfTop(expression))) this.#unlisted.add(name);
       for (const name of keys) this.#tags.add(name);
     }
   }
@@ -180,7 +183,9 @@ class KnownNames {
     const grouped = new Set(dimensions.flatMap((one) => (one.kind === "name" ? [one.name] : [])));
     const tags = groupsByAny ? [] : this.tags.filter((name) => !grouped.has(name));
     return [
-      ...Array.from(this.#fields, ([name, type]): Candidate => ({ name, type: type === "unknown" ? "float" : type })),
+      ...[...this.#fields]
+        .filter(([name]) => !this.#unlisted.has(name))
+        .map(([name, type]): Candidate => ({ name, type: type === "unknown" ? "float" : type })),
       ...tags.map((name): Candidate => ({ name, type: "tag" })),
     ].sort((a, b) => (a.name === b.name ? 0 : a.name < b.name ? -1 : 1));
   }

@@ -63,14 +63,24 @@ function rangeOf(condition: Binary, clock: Clock): Range {
   return { ...ALL, to: comparison === "<" ? time - 1n : time };
 }
 
-/** Returns the conditions on time that select the ticks in the range. */
-export function timeConditions({ from, to }: Range, clock: Clock): readonly Sql[] {
-  const bound = (comparison: ">=" | "<=", ticks: bigint) => {
-    const value = later(MIN_TIME, earlier(MAX_TIME, ticks));
-    return callOf(comparison, [{ kind: "time" }, { kind: "constant", value: { kind: "ticks", value } }]);
+/** Returns the first and the last tick in the range. */
+export function ticksIn({ from, to }: Range, clock: Clock): { readonly from: bigint; readonly to: bigint } {
+  const possible = (ticks: bigint) => later(MIN_TIME, earlier(MAX_TIME, ticks));
+  return {
+    from: from === undefined ? MIN_TIME : possible(tickAt(from - 1n, clock) + 1n),
+    to: to === undefined ? MAX_TIME : possible(tickAt(to, clock)),
   };
-  return [
-    ...(from === undefined ? [] : [bound(">=", tickAt(from - 1n, clock) + 1n)]),
-    ...(to === undefined ? [] : [bound("<=", tickAt(to, clock))]),
-  ];
+}
+
+export function timeConditions(range: Range, clock: Clock): readonly Sql[] {
+  const { from, to } = ticksIn(range, clock);
+  const bound = (comparison: ">=" | "<=", value: bigint) =>
+    callOf(comparison, [{ kind: "time" }, { kind: "constant", value: { kind: "ticks", value } }]);
+  return [...(from === MIN_TIME ? [] : [bound(">=", from)]), ...(to === MAX_TIME ? [] : [bound("<=", to)])];
+}
+
+/** Moves the bound at which the rows begin outward. */
+export function startingEarlier({ from, to }: Range, nanos: bigint, descending: boolean): Range {
+  if (descending) return { from, to: to === undefined ? to : to + nanos };
+  return { from: from === undefined ? from : from - nanos, to };
 }

@@ -2,14 +2,15 @@ import { RingtideError } from "@ringtide/common";
 import type { SelectItem, SelectStatement } from "@ringtide/sql";
 import type { Call, Expression, Name } from "../ast.ts";
 import { type Branch, branchesOf, type Level, type Operand } from "./branches.ts";
-import { innermost, namesOfTop, operandsOf, typeOfCall } from "./calls.ts";
+import { innermost, namesOfTop, operandsOf, signatureOf, typeOfCall } from "./calls.ts";
 import { type Clock, nanosPerTick } from "./constants.ts";
 import type { Interval } from "./dimensions.ts";
 import { nameOf } from "./fields.ts";
 import { fillItems, orNumber } from "./fill.ts";
+import { argumentOf } from "./functions.ts";
 import { type Input, measurementInput, subqueryInput } from "./input.ts";
 import type { Query } from "./query.ts";
-import { inBoth, type Range } from "./time-range.ts";
+import { inBoth, type Range, startingEarlier } from "./time-range.ts";
 import { item, type Order, treeOver } from "./trees.ts";
 import { asType, cast, column, isNumeric, NULL, type Typed, typedOf } from "./values.ts";
 
@@ -26,15 +27,29 @@ const MAX_BRANCHES = 256;
 
 /** Translates a statement for the measurements of one name. Returns undefined if it cannot have rows. */
 export function translate(query: Query, measurement: string, clock: Clock): SelectStatement | undefined {
-  return new Translation(measurement, clock).of(query, undefined);
+  return new Translation(measurement, readableRange(query), clock).of(query, undefined);
+}
+
+/** The points that a statement may read. Transformations in subqueries do not extend them; only its own do. */
+function readableRange({ select, range, interval, fields }: Query): Range {
+  const calls = fields.flatMap(({ expression }) => operandsOf(expression));
+  const windows = calls.reduce((most, call) => Math.max(most, windowsBefore(call)), 0);
+  return startingEarlier(range, BigInt(windows) * (interval?.length ?? 0n), select.descending === true);
+}
+
+function windowsBefore(call: Expression | undefined): number {
+  if (call?.kind !== "call" || signatureOf(call).kind !== "transformation") return 0;
+  return Math.max(call.name === "moving_average" ? Number(argumentOf(call)) : 1, windowsBefore(call.inputs[0]));
 }
 
 class Translation {
+  readonly #readable: Range;
   readonly #measurement: string;
   readonly #clock: Clock;
   #branches = 0;
 
-  constructor(measurement: string, { now, precision }: Clock) {
+  constructor(measurement: string, readable: Range, { now, precision }: Clock) {
+    this.#readable = readable;
     this.#measurement = measurement;
     this.#clock = { now, precision };
   }
@@ -86,10 +101,11 @@ class Translation {
 
   #inputOf(query: Query, passed: Pick<Outer, "order" | "interval">, clock: Clock): Input | undefined {
     const found = query.measurements.get(this.#measurement);
-    if (query.subqueries.length === 0) return found && measurementInput(query, found, passed.order, clock);
+    if (query.subqueries.length === 0)
+      return found && measurementInput(query, found, passed.order, this.#readable, clock);
     const treesIn = (range: Range) =>
       query.subqueries.flatMap((one) => this.of(one, { ...passed, query, range }) ?? []);
-    return subqueryInput(query, treesIn, passed.order, clock);
+    return subqueryInput(query, treesIn, passed.order);
   }
 
   #counted(input: Input): Input {

@@ -8,6 +8,8 @@ import type { SetBatch, TagSet } from "./set-batch.ts";
 
 export interface EmptyWindowOptions extends Pick<AlignByTags<never, never>, "emptyWindows"> {
   readonly grid: WindowGrid;
+  /** The first window that gets a row even if it is empty. */
+  readonly firstEmpty: number;
   readonly descending: boolean;
   /** Only this many first rows of each set are needed. */
   readonly mostRows: number | undefined;
@@ -97,13 +99,18 @@ class AllWindows {
 
   /** Adds windows until the rows [from, to) have their places, or with `toEnd` until there are no more. */
   *#walk(batch: SetBatch, from: number, to: number, toEnd: boolean): Generator<SetBatch> {
-    const { count } = this.#options.grid;
+    const { grid, firstEmpty } = this.#options;
     const most = rowsPerBatch(batch.columns.length);
     let row = from;
-    for (; (toEnd || row < to) && this.#left > 0 && this.#window >= 0 && this.#window < count; this.#left--) {
+    for (
+      ;
+      (toEnd || row < to) && this.#left > 0 && this.#window >= 0 && this.#window < grid.count;
+      this.#window += this.#step
+    ) {
       const labels = this.#labelsAround(this.#window);
       const offset = labels.offsets[this.#window - labels.from] as number;
       const hasRow = row < to && batch.times.offsets[row] === offset && batch.times.base === labels.base;
+      if (!hasRow && this.#window < firstEmpty) continue;
       // The rows that a batch takes must be consecutive, which they are not after a set that reached its limit.
       const skips = hasRow && this.#targets.length > 0 && row !== this.#firstTaken + this.#targets.length;
       if (skips || this.#offsets.length === most || labels.base !== this.#base) yield* this.#take(batch);
@@ -113,7 +120,7 @@ class AllWindows {
         row++;
       }
       this.#list.add(this.#set as TagSet, this.#offsets.push(offset));
-      this.#window += this.#step;
+      this.#left--;
     }
   }
 

@@ -95,7 +95,7 @@ class SetSelect {
       now,
       calledAs: (name, typed) => (run.answers.namesAsTyped ? typed : calledName(name, typed)),
       isReadable: () => isFolded,
-      where: subqueries?.filter,
+      where: subqueries && statement.where,
       having,
       decider: undefined,
     });
@@ -235,7 +235,8 @@ class SetSelect {
       this.#add("turn to descending time", sortEachSet(this.#rows.batches, descending, mostRows, this.#run));
     this.#descending = hasOneRow ? this.#statement.descending : descending;
     if (this.#hasWindows && emptyWindows !== "none") {
-      const options = { grid: this.#grid, descending, mostRows, ...(emptyWindows && { emptyWindows }) };
+      const firstEmpty = this.#grid.firstEndingFrom(this.#windows.range.from);
+      const options = { grid: this.#grid, firstEmpty, descending, mostRows, ...(emptyWindows && { emptyWindows }) };
       this.#add("add empty windows", addEmptyWindows(this.#rows.batches, options, this.#run));
     }
     const zeros = this.#rows.columns.map(({ aggregate }) => (isCount(aggregate) ? ZERO : undefined));

@@ -7,32 +7,38 @@ import { windowGrid } from "../operators/window-grid.ts";
 import { clockRange, clockWindows } from "../plan/clock.ts";
 import { timeRangeOf } from "../plan/select.ts";
 import { windowsOf } from "../plan/windows.ts";
-import { earlier, NO_TIMES } from "../ranges.ts";
+import { ALL_TIMES, earlier, isEmptyRange, NO_TIMES } from "../ranges.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import { readSets } from "./source/read-sets.ts";
 
-/** The windows of a query with ALIGN BY TAGS, and the range of its points. */
+/** The windows of a query with ALIGN BY TAGS. */
 export interface SetWindows {
   readonly windows: WindowSpec | undefined;
+  /** The range that they were asked for. Windows before it have a row only if they have points. */
   readonly range: TimeRange;
 }
 
 /** Plans the windows. If GROUP BY time() has no lower bound, it first asks for the time of the first point. */
 export async function windowsOfSets(run: QueryRun, statement: SelectStatement): Promise<SetWindows> {
-  const { groupBy, groupByClock, where } = statement;
+  const { groupBy, groupByClock, where, alignByTags } = statement;
   const { now } = run.options;
   const options = { ...run.options, calendarDays: knows(run.cluster, "calendarDays") };
-  const range = timeRangeOf(where, now);
-  if (groupByClock === undefined) return { windows: groupBy && windowsOf(groupBy, options).spec, range };
-  const from = range.from === MIN_TIME ? await firstTime(run, statement) : range.from;
-  const closed = from === undefined ? NO_TIMES : clockRange({ from, to: range.to }, now);
-  return { windows: clockWindows(groupByClock, closed, options).spec, range: closed };
+  if (groupByClock === undefined) return { windows: groupBy && windowsOf(groupBy, options).spec, range: ALL_TIMES };
+  const range = clockRange(alignByTags?.windowRange ?? timeRangeOf(where, now), now);
+  const isOpen = range.from === MIN_TIME;
+  const first = isOpen || alignByTags?.subqueries !== undefined ? await firstTime(run, statement) : range.from;
+  const from = isOpen || first === undefined ? first : earlier(first, range.from);
+  const covered = from === undefined || isEmptyRange(range) ? NO_TIMES : { from, to: range.to };
+  return { windows: clockWindows(groupByClock, covered, options).spec, range };
 }
 
 /** Returns a time before which the statement's input has no row, or undefined if it has none at all. */
 async function firstTime(run: QueryRun, statement: SelectStatement): Promise<bigint | undefined> {
   const selects = statement.alignByTags?.subqueries?.selects;
-  if (selects === undefined) return await firstPoint(run, statement);
+  if (selects === undefined) {
+    const { from } = timeRangeOf(statement.where, run.options.now);
+    return from === MIN_TIME ? await firstPoint(run, statement) : from;
+  }
   let first: bigint | undefined;
   for (const select of selects) {
     const time = await firstRow(run, select);
