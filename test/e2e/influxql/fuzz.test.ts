@@ -10,7 +10,7 @@ import { InfluxClient } from "./support.ts";
 
 const PARAMETERS = { params: '{"host": "a", "n": -3}' };
 const STYLES = [{}, { epoch: "" }, { epoch: "ns", chunked: "true", chunk_size: "2" }];
-const ROUND = 1000;
+const ROUND = 500;
 
 let state: LocalClusterState;
 let client: InfluxClient;

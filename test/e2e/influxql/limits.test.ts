@@ -31,7 +31,14 @@ it.each([
   ["490 divisions", `SELECT v${" / v".repeat(490)} FROM m`],
   ["200 calls", `SELECT ${"round(".repeat(200)}v${")".repeat(200)} FROM m`],
   ["200 subqueries", `${"SELECT max(v) AS v FROM (".repeat(200)}SELECT v FROM m${")".repeat(200)}`],
-  ["200 conditions", `SELECT v FROM m WHERE ${"v > 0 AND (host = 'a' OR ".repeat(200)}v = 1${")".repeat(200)}`],
+  [
+    "190 levels of conditions",
+    `SELECT v FROM m WHERE ${"v > 0 AND (host !~ /a/ OR ".repeat(95)}v = 1${")".repeat(95)}`,
+  ],
+  [
+    "400 levels of conditions",
+    `SELECT v FROM m WHERE ${"v > 0 AND (host = 'a' OR ".repeat(200)}v = 1${")".repeat(200)}`,
+  ],
 ])("runs a statement with %s, or names the limit", async (_, q) => {
   const { results, error } = await client.ask(q);
   if (error === undefined) expect(results[0]?.series).toHaveLength(1);

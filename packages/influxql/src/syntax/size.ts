@@ -7,9 +7,17 @@ import type { Parsing } from "./tokens.ts";
 /** The most different names in WHERE, and the most items in GROUP BY. Each is a column that every row carries. */
 export const MAX_NAMES = 1_000;
 const MAX_OPERATIONS = 10_000;
+/** Replicas take conditions of 200 levels, and the translation adds a few. */
+const MAX_CONDITION_LEVELS = 190;
 
 /** Throws if a statement is too complex. Returns the number of its operators and functions, added to `before`. */
 export function* checkSize(statement: Select | Show, before = 0): Parsing<number> {
+  if (statement.where !== undefined && levelsOf(statement.where, "") > MAX_CONDITION_LEVELS)
+    throw errorAt(
+      statement.where.place,
+      `AND and OR are nested more than ${MAX_CONDITION_LEVELS} levels deep`,
+      "SQL_SEMANTIC",
+    );
   let operations = statement.where === undefined ? before : yield* counted(statement.where, before);
   if (statement.kind === "show") return operations;
   for (const { expression } of statement.fields) operations = yield* counted(expression, operations);
@@ -17,6 +25,13 @@ export function* checkSize(statement: Select | Show, before = 0): Parsing<number
   for (const source of statement.sources)
     if (source.kind === "select") operations = yield* checkSize(source, operations);
   return operations;
+}
+
+/** A chain of one operator is one level. */
+function levelsOf(tree: Expression, above: string): number {
+  if (tree.kind !== "binary" || (tree.operator !== "and" && tree.operator !== "or")) return 0;
+  const { operator, left, right } = tree;
+  return (operator === above ? 0 : 1) + Math.max(levelsOf(left, operator), levelsOf(right, operator));
 }
 
 function* counted(tree: Expression, before: number): Parsing<number> {
