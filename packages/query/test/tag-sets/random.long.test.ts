@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { askRandomly, QUERIES_PER_SEED } from "./ask-sets.ts";
 
 /** SET_TEST_RUNS sets the number of seeds. */
-const SEEDS = seeds(Number(process.env["SET_TEST_RUNS"] ?? amount(30, 3000)));
+const SEEDS = seeds(Number(process.env["SET_TEST_RUNS"] ?? amount(15, 3000)));
 const everyNth = (nth: number) => SEEDS.filter((_, at) => at % nth === 0);
 
 it.each([

@@ -1,4 +1,4 @@
-import type { Expression } from "@ringtide/sql";
+import { callOf, type Expression } from "@ringtide/sql";
 import type { Answer, ResultRow } from "../clauses.ts";
 import { columnOf } from "../expand.ts";
 import { differenceBetween } from "../expected-answer.ts";
@@ -38,7 +38,7 @@ export function requireInterchangeable(rows: readonly Row[], expressions: readon
   }
 }
 
-const OF_FIRST_ROWS = /^diff$|difference$|derivative$/;
+const OF_FIRST_ROWS = /^(?:non_negative_)?(?:diff|difference|derivative)$/;
 const INPUT = "#input";
 
 /** Like `withSeriesColumns`, for rows whose times may repeat. */
@@ -48,12 +48,25 @@ export function withPrecedingRows(
 ): { readonly expressions: readonly Expression[]; readonly rows: readonly Row[] } {
   let left = rows;
   let count = 0;
-  const replaced = (part: Expression): Expression => {
+  const added = (cellOf: (row: Row) => Cell): Expression => {
+    const name = `#${count++} of set`;
+    left = left.map((row) => {
+      const cell = cellOf(row);
+      return { time: row.time, series: { get: (one) => (one === name ? cell : row.series.get(one)) } };
+    });
+    return columnOf(name);
+  };
+  const replaced = (part: Expression, skipsRepeats = true): Expression => {
     if (part.kind !== "call") return part;
-    const call = { ...part, inputs: part.inputs.map(replaced) };
+    const call = { ...part, inputs: part.inputs.map((input) => replaced(input)) };
     const [input, ...others] = call.inputs;
     if (!(call.function in SERIES_RULES) || input === undefined) return call;
-    const usesFirstRows = OF_FIRST_ROWS.test(call.function);
+    // Every row has a time difference, which is 0 if its time repeats.
+    if (call.function === "time_difference") {
+      const times = added((row) => ({ type: "INT64", value: valueIn(input, row).value === null ? null : row.time }));
+      return replaced(callOf("difference", [times]), false);
+    }
+    const usesFirstRows = skipsRepeats && OF_FIRST_ROWS.test(call.function);
     const used = left.filter(({ time }, at) => !usesFirstRows || left[at - 1]?.time !== time);
     // The other functions ignore times, so the row's number can identify it.
     const inputs = used.map((row, at): Row => {
@@ -62,12 +75,7 @@ export function withPrecedingRows(
     const computed = withSeriesColumns([{ ...call, inputs: [columnOf(INPUT), ...others] }], inputs);
     const cells = computed.rows.map((row) => valueIn(computed.expressions[0] as Expression, row));
     const cellOf = new Map(used.map((row, at) => [row, cells[at]]));
-    const name = `#${count++} of set`;
-    left = left.map((row) => {
-      const cell: Cell = cellOf.get(row) ?? { type: cells[0]?.type ?? "TEXT", value: null };
-      return { time: row.time, series: { get: (one) => (one === name ? cell : row.series.get(one)) } };
-    });
-    return columnOf(name);
+    return added((row) => cellOf.get(row) ?? { type: cells[0]?.type ?? "TEXT", value: null });
   };
-  return { expressions: expressions.map(replaced), rows: left };
+  return { expressions: expressions.map((one) => replaced(one)), rows: left };
 }

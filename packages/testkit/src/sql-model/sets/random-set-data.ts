@@ -58,7 +58,7 @@ type Timing = "staggered" | "shared" | "identical";
 
 /** Draws devices with tags in their paths and stored tags. They differ in their measurements and in the types of those. */
 export function randomSetData(dice: Dice): RandomData {
-  const timing = dice.pick<Timing>(["staggered", "staggered", "shared", "shared", "identical"]);
+  const timing = dice.pick<Timing>(["staggered", "staggered", "shared", "shared", "identical", "identical"]);
   const devices = randomDevices(dice, dice.pick([2, 5, 9, 9, 30]));
   const span = timing === "staggered" ? 60 : Math.min(30, Math.ceil(200 / devices.length));
   const { times, ...clock } = randomTimes(dice, span);

@@ -1,10 +1,11 @@
-import { callOf, type Expression, entryOf, OF_ROWS } from "@ringtide/sql";
+import { CALLED, callOf, type Expression, entryOf, OF_ROWS } from "@ringtide/sql";
 import type { Clauses } from "../clauses.ts";
 import type { Dice } from "../dice.ts";
 import { columnOf } from "../expand.ts";
 import { type Asked, modelSeries } from "../random-answers.ts";
 import { type Question, selectWith } from "../random-selects.ts";
 import type { RandomData } from "../random-series.ts";
+import { ofSeries } from "../random-series-calls.ts";
 import { isChosen, randomTagCondition } from "../random-tags.ts";
 import { matching, seriesTexts } from "../selects.ts";
 import type { Subject } from "../subject.ts";
@@ -27,12 +28,13 @@ export function randomSetQuestion(dice: Dice, data: RandomData, options: ClockOp
   };
   // The kind is drawn once, so that kinds whose results are often unspecified do not become rare.
   const outline = { isAggregated: dice.chance(0.6), byDevice: true, devices: 1, levelShare: 0, timeShare: 0.3 };
+  const looksBack = dice.chance(0.15);
   return specified(data, () => {
     const from = dice.chance(0.75) ? [dice.pick(WILDCARDS)] : randomPaths(dice, subject);
     const drawn = selectWith(dice, subject, { ...outline, from, isPlain: dice.chance(0.4) });
     if (drawn.grouping?.kind === "rows") return undefined;
     const hasClock = drawn.grouping !== undefined && dice.chance(0.5);
-    const question = withSets(dice, drawn);
+    const question = withSets(dice, looksBack ? withPrecedingRows(dice, drawn) : drawn);
     if (!isAllowed(question, data)) return undefined;
     return hasClock ? withClock(dice, question, subject, options) : question;
   });
@@ -41,6 +43,15 @@ export function randomSetQuestion(dice: Dice, data: RandomData, options: ClockOp
 /** The paths may overlap. */
 function randomPaths(dice: Dice, { devices }: Subject): readonly string[] {
   return [...dice.shuffled(devices).slice(0, 1 + dice.below(5)), ...(dice.chance(0.3) ? [dice.pick(WILDCARDS)] : [])];
+}
+
+const OF_PRECEDING_ROWS = CALLED.filter((name) => entryOf(name).kind === "neighbours");
+
+/** Selects only a function of preceding rows. With one operand, the result is often determined even if times repeat. */
+function withPrecedingRows(dice: Dice, question: Question): Question {
+  const item = ofSeries(dice, OF_PRECEDING_ROWS, () => columnOf(dice.pick(["d1", "d1", "i1", "l1", "n1"])));
+  const items = [question.isAggregated ? callOf(dice.pick(["count", "sum", "last_value"] as const), [item]) : item];
+  return { ...question, items, having: undefined };
 }
 
 function withSets(dice: Dice, question: Question): Question {
