@@ -17,17 +17,22 @@ import { randomSearch } from "@ringtide/testkit/sql-model/random-searches";
 import { sqlOf } from "@ringtide/testkit/sql-model/random-selects";
 import { type RandomData, randomData } from "@ringtide/testkit/sql-model/random-series";
 import { randomTagGroups } from "@ringtide/testkit/sql-model/random-tag-groups";
+import { randomClockQuestion } from "@ringtide/testkit/sql-model/sets/random-clock";
+import { randomSetData } from "@ringtide/testkit/sql-model/sets/random-set-data";
+import { randomSetQuestion } from "@ringtide/testkit/sql-model/sets/random-sets";
 import { writeFleet, writeSeries } from "@ringtide/testkit/sql-model/write-series";
 import { SeriesType, type SeriesTypeName, type Value } from "@ringtide/tsfile";
 import { caughtUp } from "./cluster.ts";
 
 const QUESTIONS_PER_ROUND = 100;
 /** The number of queries of each kind per round. The rest are plain SELECTs. */
-const SHARES = { searches: 10, tagGroups: 6, intos: 6 };
+const SHARES = { searches: 10, tagGroups: 6, intos: 6, clocks: 10 };
 /** SELECT LAST queries come on top of `QUESTIONS_PER_ROUND`. */
 const LASTS_PER_ROUND = 6;
-/** The data is a fleet if the seed of the round is a multiple of this. */
-const ROUNDS_PER_FLEET = 4;
+/** The seed of a round selects its kind of data. */
+const STARTS = [startFleetRound, startRound, startSetRound, startRound, startRound];
+/** The model does not know the clock of the nodes. */
+const CLOCK = { knowsNow: false };
 
 /** A random data set, and random queries on it. */
 export interface Round {
@@ -50,7 +55,7 @@ export async function askNodes(addresses: readonly string[], seed: number, count
   let undecided = 0;
   for (let left = count; left > 0; left -= QUESTIONS_PER_ROUND) {
     const ofRound = seed + (count - left) / QUESTIONS_PER_ROUND;
-    const start = ofRound % ROUNDS_PER_FLEET === 0 ? startFleetRound : startRound;
+    const start = STARTS[ofRound % STARTS.length] ?? startRound;
     last = { seed: ofRound, ...(await start(addresses, new Dice(ofRound), Math.min(left, QUESTIONS_PER_ROUND))) };
     undecided += await askRound(addresses, last);
   }
@@ -75,14 +80,22 @@ async function startFleetRound(addresses: readonly string[], dice: Dice, count: 
   return { data, questions, fixed, intos: [] };
 }
 
+async function startSetRound(addresses: readonly string[], dice: Dice, count: number): Promise<Omit<Round, "seed">> {
+  const data = randomSetData(dice);
+  await withSessions(addresses, data.zone, async (sessions) => await writeSeries(dice, sessions, data));
+  const questions = Array.from({ length: count }, () => randomSetQuestion(dice, data, CLOCK));
+  return { data, questions, fixed: [], intos: [] };
+}
+
 function randomRound(dice: Dice, data: RandomData, count: number): Omit<Round, "seed" | "data"> {
   const some = <T>(share: number, make: (dice: Dice, data: RandomData) => T) =>
     Array.from({ length: Math.floor((count * share) / QUESTIONS_PER_ROUND) }, () => make(dice, data));
   const counted = [...some(SHARES.searches, randomSearch), ...some(SHARES.tagGroups, randomTagGroups)];
   const intos = some(SHARES.intos, randomInto);
-  const length = count - counted.length - intos.length;
+  const clocks = some(SHARES.clocks, () => randomClockQuestion(dice, data, CLOCK));
+  const length = count - counted.length - intos.length - clocks.length;
   return {
-    questions: Array.from({ length }, () => ({ question: randomQuestion(dice, data), data })),
+    questions: [...Array.from({ length }, () => ({ question: randomQuestion(dice, data), data })), ...clocks],
     fixed: [...counted, ...some(LASTS_PER_ROUND, randomLast)],
     intos,
   };

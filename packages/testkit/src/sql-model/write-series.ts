@@ -89,7 +89,9 @@ function* writesOf(dice: Dice, device: string, series: readonly RandomSeries[]):
   for (const [at, piece] of late.entries()) {
     yield insert(dice, piece);
     if (!dice.chance(0.1)) continue;
-    yield async (session) => await session.execute(`DELETE FROM ${device}.*`);
+    // A wildcard would also match the series of nested devices.
+    const paths = series.map(({ measurement }) => `${device}.${measurement}`);
+    yield async (session) => await session.execute(`DELETE FROM ${paths.join(", ")}`);
     for (const earlier of late.slice(0, at + 1)) yield insert(dice, earlier);
   }
 }
