@@ -56,6 +56,8 @@ export const KNOWN: Readonly<Record<string, (difference: Difference) => boolean>
       (theirs, ours, column) =>
         column !== "time" && typeof theirs === "bigint" && isNumber(ours) && isClose(theirs, ours),
     ),
+  "SHOW accepts a value on the left of a tag": ({ text, ours }) =>
+    /^SHOW .*(?:WHERE|AND|OR) '(?:[^']|\\')*' = /s.test(text) && !/tag key/.test(ours.error ?? ""),
   "infinity is null, where InfluxDB fails": ({ theirs, ours }) =>
     /unsupported value: [+-]Inf/.test(theirs.error ?? "") && ours.error === undefined,
   "without a lower bound, InfluxDB gives no transformation of windows": (each) =>
