@@ -24,7 +24,9 @@ export async function executeSets(
   const places = rows.columns.flatMap(({ isHidden }, at) => (isHidden === true ? [] : [at]));
   const shown = places.map((at) => rows.columns[at] as RowColumn);
   const hasTime = !isAggregated || windows !== undefined || statement.alignByTags?.rowTime !== undefined;
-  const read = run.answers.hasNotes && !takesSets ? await notedBatches(run, statement, rows) : rows.batches;
+  // Front ends that take sets have resolved the names themselves. SELECT INTO, which also lists devices, has not.
+  const needsNotes = run.answers.hasNotes && (!takesSets || run.options.listsDevices === true);
+  const read = needsNotes ? await notedBatches(run, statement, rows) : rows.batches;
   async function* batches(): AsyncGenerator<ColumnBatch> {
     for await (const batch of read) {
       const { columns } = projectColumns(batch, places);
