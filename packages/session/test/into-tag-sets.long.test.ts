@@ -90,6 +90,11 @@ describe("SELECT INTO with ALIGN BY TAGS", () => {
     await expect(text).rejects.toMatchObject({ code: "TYPE_MISMATCH" });
   });
 
+  it("points out a key that no device has", async () => {
+    const { notes } = await at.execute(`SELECT avg(idle) INTO root.typo.cpu(idle) ${WINDOWS} ALIGN BY TAGS(hostt)`);
+    expect(notes.join()).toContain("none has a tag hostt, did you mean host?");
+  });
+
   it("names a target whose path is too long", async () => {
     await at.sql(`INSERT INTO root.long.m.host:${"x".repeat(1000)}(time, v) VALUES (1, 1)`);
     const into = at.sql("SELECT v INTO root.a_longer_name.m(v) FROM root.long.m.** ALIGN BY TAGS(host)");

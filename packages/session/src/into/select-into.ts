@@ -76,8 +76,13 @@ export class SelectInto {
   ): Promise<StatementResult> {
     const numbers = this.#unusedNumbers.pop() ?? new WriteNumbers(randomId(this.#options.random));
     try {
-      const { targets, expired } = await this.run(session, statement, request, now, numbers);
-      const notes = expired === undefined ? [] : [expiredNote(expired, this.#options.precision, session.zone)];
+      const notes: string[] = [];
+      const { targets, expired } = await this.run(session, statement, request, now, numbers, (_, __, ofQuery) => {
+        // A misspelled key would otherwise merge all sets unnoticed, because the result does not list them.
+        if (statement.select.alignByTags !== undefined) notes.push(...ofQuery);
+        return () => undefined;
+      });
+      if (expired !== undefined) notes.push(expiredNote(expired, this.#options.precision, session.zone));
       const { writes, lists } = session.dialect;
       if (writes.separatesQueries)
         return {
