@@ -10,6 +10,7 @@ import { Exporter } from "../support/exporter.ts";
 import { linesAreWritten } from "../support/line-protocol.ts";
 import { isBefore } from "../support/releases.ts";
 import { SyncPartner } from "../support/sync-partner.ts";
+import { tagSetsAreRefused, tagSetsWork } from "../support/tag-sets.ts";
 import { createUntagged, tagQueriesAreRefused, tagsAreFound, tagsAreRefused, tagsWork } from "../support/tags.ts";
 import { setTemplate, templatesAreRefused, templateWorks } from "../support/templates.ts";
 import type { UpgradableNode } from "../support/upgradable-node.ts";
@@ -107,6 +108,8 @@ export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileM
   cluster.say("line protocol is written through the upgraded node");
   await createUntagged(first.address);
   await tagQueriesAreRefused(first.address);
+  await tagSetsAreRefused(first, !isBefore(release, "0.3.0"));
+  cluster.say("tag sets, the new functions and InfluxQL are refused");
   const partner = await SyncPartner.start(first, ["root.iotdb", "root.load"]);
   cluster.beforeEnd.push(() => partner.end());
   const exporter = await Exporter.start(cluster.home, nodes);
@@ -129,6 +132,7 @@ async function replaceOtherNodes(site: Site, third: UpgradableNode, running: Cou
   await cluster.replace(second, "today");
   await cluster.compare("two");
   expect(await running?.points(), "an earlier release would drop them from the meta state").toBeUndefined();
+  await tagSetsAreRefused(second, !isBefore(release, "0.3.0"));
   await cluster.replace(third, "today");
   if (release.clusterVersion < NEWEST_CLUSTER_VERSION)
     await eventually("the cluster uses what is new", () =>
@@ -136,6 +140,8 @@ async function replaceOtherNodes(site: Site, third: UpgradableNode, running: Cou
     );
   await caughtUp(cluster.addresses);
   await cluster.compare("all");
+  await tagSetsWork(nodes);
+  cluster.say("tag sets, the new functions and InfluxQL work");
   expect(await askAsIotdb(third, "late")).toBe(200);
   // Clients without a login keep working: the old client writes until the end.
   expect(await readAsUser("late", third, second)).toBe("");

@@ -7,7 +7,8 @@ import { connectPinned } from "../../robustness/support/pinned-session.ts";
 const DEVICE = "root.tagged.d";
 const ALTER = `ALTER TIMESERIES ${DEVICE}.s UPSERT ALIAS=heat TAGS(hall=7)`;
 
-async function at<T>(address: string, use: (session: Session) => Promise<T>): Promise<T> {
+/** Uses a session that stays at one node. */
+export async function at<T>(address: string, use: (session: Session) => Promise<T>): Promise<T> {
   const session = await connectPinned(address, HANG_LIMIT_MS);
   try {
     return await use(session);
