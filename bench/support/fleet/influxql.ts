@@ -1,6 +1,6 @@
 import { short } from "../figures.ts";
 import { type HttpClient, pathOf } from "../peers/http.ts";
-import { influxdb } from "../peers/influxdb.ts";
+import { influxdb, startInfluxdb } from "../peers/influxdb.ts";
 import type { Database } from "../peers/peer.ts";
 import { cpuSecondsOfAll } from "../usage.ts";
 import type { WatchedCluster } from "../watched-cluster.ts";
@@ -131,7 +131,17 @@ function sqlDialect(http: HttpClient, statementOf: (question: Question) => strin
   };
 }
 
-export const influxPeer: FleetPeer = { ...influxdb, dialect: influxDialect };
+/**
+ * With its default cache, InfluxDB writes a file for about every second row of 40,000 hosts, and the load takes over ten
+ * minutes. With this one it writes few files, which also suits its queries best.
+ */
+const LARGE_CACHE = 'cache-snapshot-memory-size = "1g"\ncache-max-memory-size = "4g"';
+
+export const influxPeer: FleetPeer = {
+  ...influxdb,
+  start: (directory, processes) => startInfluxdb(directory, processes, LARGE_CACHE),
+  dialect: influxDialect,
+};
 
 /** One cluster, asked in InfluxQL, with ALIGN BY TAGS, and in the SQL of the other fleet benchmarks. */
 export function ownInfluxSystems(cluster: WatchedCluster, http: HttpClient, fleet: Fleet): [System, System, System] {

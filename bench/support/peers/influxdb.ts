@@ -31,7 +31,7 @@ const QUERIES: Readonly<Record<CaseName, (question: Question) => string>> = {
 };
 
 /** Returns the non-default settings. Telemetry is off, and the server listens only on loopback. */
-function settings(directory: string, http: number, backup: number): string {
+function settings(directory: string, http: number, backup: number, ofData: string): string {
   return `
 reporting-disabled = true
 bind-address = "127.0.0.1:${backup}"
@@ -43,6 +43,7 @@ bind-address = "127.0.0.1:${backup}"
   query-log-enabled = false
   # InfluxDB has no flush command, so make it flush after this much idle time.
   cache-snapshot-write-cold-duration = "1s"
+${ofData}
 [monitor]
   store-enabled = false
 [subscriber]
@@ -60,10 +61,11 @@ interface Answer {
   }[];
 }
 
-async function start(directory: string, processes: ServerProcesses): Promise<Database> {
+/** `ofData` has further settings of the storage engine. */
+export async function startInfluxdb(directory: string, processes: ServerProcesses, ofData = ""): Promise<Database> {
   const [ports = { meta: 0, data: 0 }] = await choosePorts(1, undefined);
   mkdirSync(directory, { recursive: true });
-  writeFileSync(`${directory}/influxdb.conf`, settings(directory, ports.meta, ports.data));
+  writeFileSync(`${directory}/influxdb.conf`, settings(directory, ports.meta, ports.data, ofData));
   processes.start("influxd", ["run", "-config", `${directory}/influxdb.conf`], `${directory}/influxd.log`);
   const http = new HttpClient(ports.meta);
   await processes.until(() => http.answers("/ping"), READY_MS);
@@ -102,5 +104,5 @@ export const influxdb: DatabasePeer = {
   acknowledged: "on the disk of one node",
   tabletsPerRequest: 32,
   version: () => outputOf("influxd", "version")?.match(/v?(\d\S*)/)?.[1],
-  start,
+  start: startInfluxdb,
 };
