@@ -2,6 +2,7 @@ import { RingtideError } from "@ringtide/common";
 import { DataType, ERA_SPAN, type Value } from "@ringtide/tsfile";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { decodeFragment, encodeFragment } from "../src/wire/fragment.ts";
+import { decodeMessage } from "../src/wire/message.ts";
 import { alter, clusterOf, openEngines, write } from "./fleet-support.ts";
 import { Engines } from "./support/engines.ts";
 import type { TestCluster } from "./support/test-cluster.ts";
@@ -75,6 +76,19 @@ describe("the tag sets of a fleet", () => {
       `SELECT avg(v), max_value(v) ${FROM} GROUP BY ([0, ${ROWS}), 1ms) ORDER BY TIME DESC ALIGN BY TAGS()`,
       sums(({ time }) => [time]).reverse(),
     ],
+    [
+      `SELECT avg(v), max_value(v) ${FROM} GROUP BY ([0, ${ROWS + 1}), 1ms) ORDER BY TIME DESC LIMIT 3 ALIGN BY TAGS()`,
+      [
+        [ROWS, null, null],
+        ...sums(({ time }) => [time])
+          .slice(-2)
+          .reverse(),
+      ],
+    ],
+    [
+      `SELECT avg(v), max_value(v) ${FROM} GROUP BY ([0, 1000), 1ms) HAVING avg(v) >= 0 ALIGN BY TAGS(rack)`,
+      sums(({ time, rack }) => [time, rack], byRack),
+    ],
   ];
 
   it.each(CASES)("are the same in one pass and in many: %s", async (sql, expected) => {
@@ -117,6 +131,27 @@ describe("the tag sets of a fleet", () => {
   it("are empty if nothing matches", async () => {
     for (const sql of [`SELECT w ${FROM}`, "SELECT max_value(v) FROM root.g.none", `SELECT v ${FROM} WHERE w > 0`])
       expect(await rowsOf(clusterOf(engines), `${sql} ALIGN BY TAGS(host)`)).toEqual([]);
+  });
+});
+
+describe("a fragment for tag sets", () => {
+  it("is refused if it is cut short, and its messages are too", async () => {
+    const engines = await openEngines();
+    write(engines, "root.g.m.k:a", 0n, ["v", INT32, [1, 2]]);
+    const [cluster, replica] = [clusterOf(engines), clusterOf(engines)];
+    const sent: [Uint8Array, (bytes: Uint8Array) => unknown][] = [];
+    cluster.run = async function* (group, fragment, options) {
+      sent.push([fragment, decodeFragment]);
+      for await (const message of replica.run(group, fragment, options)) {
+        sent.push([message, decodeMessage]);
+        yield message;
+      }
+    };
+    await cluster.rows("SELECT v, TAGS(k) FROM root.g.m.k:a ALIGN BY TAGS(k)");
+    expect(sent).toHaveLength(3);
+    for (const [bytes, decode] of sent)
+      for (let length = 0; length < bytes.length; length++)
+        expect(() => decode(bytes.subarray(0, length))).toThrow(expect.objectContaining({ code: "FRAME_MALFORMED" }));
   });
 });
 

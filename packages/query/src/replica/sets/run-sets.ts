@@ -35,16 +35,19 @@ export async function* runSets(context: ReplicaContext, operation: SetsOperation
   const { mostRows = Number.POSITIVE_INFINITY } = operation;
   const plan = { members, columns: layout.columns, descending, mostRows, budget };
   const sender = new SetSender(context, operation, members, reader.grid);
-  const lastDistance = descending ? -reader.positions.from : reader.positions.to;
+  const { from, to } = reader.positions;
+  const [firstDistance, lastDistance] = descending ? [-to, -from] : [from, to];
   let [floor, size] = [startOfSet(0), setOf.length];
-  /** The positions of the next time slice. If undefined, it tries the rest of the set. */
-  let span: bigint | undefined;
+  /** Where the next time slice ends, as by `distanceOf`. If undefined, the pass tries the rest of its sets. */
+  let sliceEnd: bigint | undefined;
+  // Unless some of them are empty, the first windows are all that a limit needs.
+  if (reader.grid !== undefined && sets.length === 1 && mostRows > 0 && mostRows < reader.grid.count)
+    sliceEnd = firstDistance + BigInt(mostRows);
   while (floor.set < sets.length) {
     const first = starts[floor.set] as number;
     const lastSet = isStartOfSet(floor) ? (setOf[first + size - 1] ?? sets.length - 1) : floor.set;
     const held = new HeldSets(plan, floor, lastSet + 1);
-    if (span !== undefined && distanceOf(floor) + span <= lastDistance)
-      held.horizon = keyAt(floor.set, distanceOf(floor) + span, descending);
+    if (sliceEnd !== undefined && sliceEnd <= lastDistance) held.horizon = keyAt(floor.set, sliceEnd, descending);
     await reader.read(held);
     const order = await paced(held.finish(), pacer);
     yield* sender.send(held, order);
@@ -52,10 +55,10 @@ export async function* runSets(context: ReplicaContext, operation: SetsOperation
     const growth = Math.min(GROWTH, (FILL * held.maxBytes) / keptBytes);
     floor = sender.rowsOfSet >= mostRows && !isStartOfSet(held.horizon) ? startOfSet(floor.set + 1) : held.horizon;
     size = Math.max(1, Math.floor(((starts[floor.set] as number) - first) * growth));
-    span = undefined;
+    sliceEnd = undefined;
     if (!isStartOfSet(floor) && order.length > 0) {
       const covered = distanceOf(floor) - distanceOf(held.keyOf(order[0] as number));
-      span = BigInt(Math.ceil(Number(covered) * growth)) || 1n;
+      sliceEnd = distanceOf(floor) + (BigInt(Math.ceil(Number(covered) * growth)) || 1n);
     }
     held.release();
   }
