@@ -11,7 +11,7 @@ export function tagKeyOf(name: string): string {
   return name === "device" ? DEVICE_TAG : name;
 }
 
-export interface NamesRequest extends Pick<Context, "database" | "policy" | "query"> {
+interface NamesRequest extends Pick<Context, "database" | "policy" | "query"> {
   readonly user: string;
   /** The number of changes to users and privileges that this node knows. No answer is reused after a change. */
   readonly accessChanges: () => number;

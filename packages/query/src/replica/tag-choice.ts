@@ -10,7 +10,7 @@ import { differentlyTagged, tagOf } from "./series-tags.ts";
 import { addIndexedDevices, BATCH_SIZE } from "./tag-index.ts";
 
 /** Consecutive devices that have a series whose tags satisfy the condition. */
-export interface ChosenDevices {
+interface ChosenDevices {
   readonly devices: Iterable<string>;
   /** The ids of the chosen series, for the devices in which only some are chosen. */
   readonly partly?: ReadonlyMap<string, ReadonlySet<number>>;
