@@ -63,21 +63,8 @@ function chainOf(condition: Expression, operator: "and" | "or", parts: Expressio
 function matching({ operator }: Binary, pattern: Pattern, subject: Typed): Condition {
   const { sql } = subject;
   if (!isText(subject) || (operator !== "=~" && operator !== "!~")) return false;
-  // Replicas look a list up in their index of tags, but must test a pattern against each value.
-  const texts = textsOf(pattern);
-  if (texts !== undefined) return callOf(operator === "=~" ? "in" : "not in", [sql, ...texts.map(text)]);
   const matches = sqlCall("regexp", sql, { pattern: pattern.source });
   return operator === "=~" ? matches : callOf("not", [matches]);
-}
-
-/** Plain text, in which only punctuation is escaped. */
-const PLAIN = /^(?:[^\\.+*?()|[\]{}^$]|\\[ -/:-@[-`{-~])*$/;
-
-/** Returns all texts that a pattern such as `^a$` or `^(a|b)$` matches, or undefined for any other pattern. */
-function textsOf({ source }: Pattern): readonly string[] | undefined {
-  const [, list, single] = /^\^(?:\((?:\?:)?(.*)\)|([^|]*))\$$/s.exec(source) ?? [];
-  const words = (list ?? single)?.split("|");
-  return words?.every((word) => PLAIN.test(word)) ? words.map((word) => word.replaceAll(/\\(.)/g, "$1")) : undefined;
 }
 
 export function joined(operator: "and" | "or", conditions: readonly Condition[]): Condition {
