@@ -25,6 +25,6 @@ export { readPaths } from "./plan/select.ts";
 export { windowsOf } from "./plan/windows.ts";
 export { earlier, later } from "./ranges.ts";
 export { type FragmentHost, runFragment } from "./replica/run.ts";
-export { type SetBatch, type TagSet, valuesOfSet } from "./sets/set-batch.ts";
+export { type SetBatch, type TagSet, valuesOfSet } from "./set-batch.ts";
 export { keyOfParts, listedName, nodesListedAs, partsOfKey, type ShapeEntry, textOfKey } from "./summary-rows.ts";
 export type { WindowSteps } from "./window-spec.ts";

@@ -5,10 +5,10 @@ import type { Rows, RowsPlan, Step } from "../model.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { describeStep } from "../plan/describe.ts";
 import { planOf } from "../plan/plan.ts";
-import { selectSets } from "../sets/select-sets.ts";
 import { withChosenSeries } from "./chosen-series.ts";
 import { withFirstPoint } from "./clock.ts";
 import { type QueryRun, showResult } from "./reply.ts";
+import { selectSets } from "./sets/select-sets.ts";
 import type { WatchedSteps } from "./watched-steps.ts";
 
 /** Runs a plan. Passed in to avoid an import cycle. */

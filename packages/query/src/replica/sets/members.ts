@@ -2,7 +2,7 @@ import type { Series } from "@ringtide/engine";
 import type { ResolvedSeries, SetsOperation } from "../../model.ts";
 import { leafSeries } from "../../plan/range.ts";
 import { comparePaths } from "../../series.ts";
-import { type TagSet, tagSetOf } from "../../sets/set-batch.ts";
+import { type TagSet, tagSetOf } from "../../set-batch.ts";
 import { choiceKey } from "../../wire/properties.ts";
 import { type DeviceKind, kindBytes, seriesOfDevice, storedSeries } from "../device-kinds.ts";
 import { type DeviceList, deviceLists, findDevices } from "../found-devices.ts";

@@ -1,5 +1,5 @@
 import type { ColumnBatch, TimeVector } from "@ringtide/tsfile";
-import type { RowColumn } from "../model.ts";
+import type { RowColumn } from "./model.ts";
 
 /**
  * The values that the devices of a tag set have for the keys of ALIGN BY TAGS, as one string. A missing tag is the empty

@@ -7,10 +7,10 @@ import {
   sliceBatch,
   takeRows,
 } from "@ringtide/tsfile";
-import { spreadColumn } from "../columns.ts";
-import { rowsPerBatch } from "../operators/merge.ts";
+import { spreadColumn } from "../../columns.ts";
+import { rowsPerBatch } from "../../operators/merge.ts";
+import type { SetBatch, TagSet } from "../../set-batch.ts";
 import { SetList, type SetRun } from "./each-set.ts";
-import type { SetBatch, TagSet } from "./set-batch.ts";
 
 export interface MergedSource {
   readonly batches: AsyncGenerator<SetBatch>;
@@ -35,7 +35,7 @@ interface Cursor extends MergedSource {
 }
 
 /** Merges sources whose rows are all in the same order of sets and times. */
-export async function* mergeSets(
+export async function* mergeSubqueries(
   sources: readonly MergedSource[],
   options: MergeOptions,
   { pacer }: SetRun,

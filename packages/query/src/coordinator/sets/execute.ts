@@ -1,14 +1,14 @@
 import type { SelectStatement } from "@ringtide/sql";
 import { type ColumnBatch, DataType, typedAs } from "@ringtide/tsfile";
-import type { QueryResult, ResultSet } from "../api.ts";
-import { projectColumns } from "../columns.ts";
-import { closingBatches, type QueryRun } from "../coordinator/reply.ts";
-import type { WatchedSteps } from "../coordinator/watched-steps.ts";
-import type { RowColumn } from "../model.ts";
-import { addWindowEnds, withoutWindowEnds } from "../operators/window-ends.ts";
+import type { QueryResult, ResultSet } from "../../api.ts";
+import { projectColumns } from "../../columns.ts";
+import type { RowColumn } from "../../model.ts";
+import { addWindowEnds, withoutWindowEnds } from "../../operators/window-ends.ts";
+import type { SetRows } from "../../set-batch.ts";
+import { closingBatches, type QueryRun } from "../reply.ts";
+import type { WatchedSteps } from "../watched-steps.ts";
 import { notedBatches } from "./notes.ts";
 import { selectSets } from "./select-sets.ts";
-import type { SetRows } from "./set-batch.ts";
 import { tagColumn } from "./subqueries.ts";
 
 /** Runs a SELECT with ALIGN BY TAGS. With `watched`, its steps are measured. */

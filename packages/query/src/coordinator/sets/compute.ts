@@ -1,22 +1,22 @@
 import { RingtideError } from "@ringtide/common";
 import { type Column, columnAt, concatBatches, isPresent, setBit, sliceBatch } from "@ringtide/tsfile";
-import type { AnswerStyle } from "../api.ts";
-import type { QueryPacer } from "../budget.ts";
-import type { Program } from "../expressions/bound.ts";
-import type { ChoiceCall } from "../expressions/choice-calls.ts";
-import { joinsRows } from "../expressions/operands.ts";
-import { runAll } from "../expressions/run.ts";
-import { NEIGHBOUR_FUNCTIONS, type NeighbourFunctionName } from "../functions/neighbour-functions.ts";
-import type { Alongside } from "../functions/neighbours/neighbours.ts";
-import { timeColumn } from "../functions/times.ts";
-import type { ComputeStep } from "../model.ts";
-import { columnsOfItems } from "../operators/computed-columns.ts";
-import { checkCondition, conditionsMask } from "../operators/expression-filter.ts";
-import { rowsWithValues } from "../operators/filter.ts";
-import { rowsPerBatch } from "../operators/merge.ts";
-import { Parts } from "../operators/parts.ts";
+import type { AnswerStyle } from "../../api.ts";
+import type { QueryPacer } from "../../budget.ts";
+import type { Program } from "../../expressions/bound.ts";
+import type { ChoiceCall } from "../../expressions/choice-calls.ts";
+import { joinsRows } from "../../expressions/operands.ts";
+import { runAll } from "../../expressions/run.ts";
+import { NEIGHBOUR_FUNCTIONS, type NeighbourFunctionName } from "../../functions/neighbour-functions.ts";
+import type { Alongside } from "../../functions/neighbours/neighbours.ts";
+import { timeColumn } from "../../functions/times.ts";
+import type { ComputeStep } from "../../model.ts";
+import { columnsOfItems } from "../../operators/computed-columns.ts";
+import { checkCondition, conditionsMask } from "../../operators/expression-filter.ts";
+import { rowsWithValues } from "../../operators/filter.ts";
+import { rowsPerBatch } from "../../operators/merge.ts";
+import { Parts } from "../../operators/parts.ts";
+import type { SetBatch, SetRows, TagSet } from "../../set-batch.ts";
 import { keepSetRows, SetList, type SetRun, startOf } from "./each-set.ts";
-import type { SetBatch, SetRows, TagSet } from "./set-batch.ts";
 
 export interface ComputeOptions extends SetRun {
   readonly answers: AnswerStyle;

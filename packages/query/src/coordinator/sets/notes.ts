@@ -1,7 +1,7 @@
 import { type PathText, type SelectStatement, seriesIn } from "@ringtide/sql";
-import { noteMeasurements, noteUnknownKeys } from "../coordinator/notes.ts";
-import type { QueryRun } from "../coordinator/reply.ts";
-import { type SetBatch, type SetRows, valuesOfSet } from "./set-batch.ts";
+import { type SetBatch, type SetRows, valuesOfSet } from "../../set-batch.ts";
+import { noteMeasurements, noteUnknownKeys } from "../notes.ts";
+import type { QueryRun } from "../reply.ts";
 
 /**
  * Adds notes about names that no device has, which would otherwise only show as nulls or as an empty result. It reads

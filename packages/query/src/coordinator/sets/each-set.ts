@@ -1,9 +1,9 @@
 import { assert } from "@ringtide/common";
 import { type ColumnBatch, sliceBatch } from "@ringtide/tsfile";
-import type { MemoryBudget, QueryPacer } from "../budget.ts";
-import { batchBytes, keepRows } from "../columns.ts";
-import { sortRows } from "../operators/sort-rows.ts";
-import type { SetBatch, TagSet } from "./set-batch.ts";
+import type { MemoryBudget, QueryPacer } from "../../budget.ts";
+import { batchBytes, keepRows } from "../../columns.ts";
+import { sortRows } from "../../operators/sort-rows.ts";
+import type { SetBatch, TagSet } from "../../set-batch.ts";
 
 /** What the steps of ALIGN BY TAGS need from their query. */
 export interface SetRun {

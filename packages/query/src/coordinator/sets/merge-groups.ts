@@ -12,11 +12,11 @@ import {
   takeRows,
   typeName,
 } from "@ringtide/tsfile";
-import type { GroupReply, QueryRun } from "../../coordinator/reply.ts";
 import type { SetsMessage, SetsOperation } from "../../model.ts";
 import { rowsPerBatch } from "../../operators/merge.ts";
 import { comparePaths } from "../../series.ts";
-import type { SetBatch, TagSet } from "../set-batch.ts";
+import type { SetBatch, TagSet } from "../../set-batch.ts";
+import type { GroupReply, QueryRun } from "../reply.ts";
 
 /** The response of one group, and where it has the merged columns. */
 export interface GroupSets {

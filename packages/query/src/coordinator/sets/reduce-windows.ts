@@ -7,10 +7,10 @@ import {
   timeAt,
   type Value,
 } from "@ringtide/tsfile";
-import { rowsPerBatch } from "../operators/merge.ts";
-import type { WindowGrid } from "../operators/window-grid.ts";
+import { rowsPerBatch } from "../../operators/merge.ts";
+import type { WindowGrid } from "../../operators/window-grid.ts";
+import type { SetBatch, TagSet } from "../../set-batch.ts";
 import { SetList, type SetRun, startOf } from "./each-set.ts";
-import type { SetBatch, TagSet } from "./set-batch.ts";
 
 export interface ReducedRow {
   readonly time: bigint;

@@ -9,24 +9,24 @@ import {
   type Value,
   valueAt,
 } from "@ringtide/tsfile";
-import { aggregateOf, foldingOf, type Gathered, madeFrom, returnPoints } from "../functions/aggregates.ts";
+import { aggregateOf, foldingOf, type Gathered, madeFrom, returnPoints } from "../../functions/aggregates.ts";
 import {
   type CollectedCall,
   type Collector,
   collectorOf,
   isCollected,
   type RunOfRows,
-} from "../functions/collectors.ts";
-import type { Fold } from "../functions/folds.ts";
-import { Gatherer, KeptPoints } from "../functions/gatherer.ts";
-import { isRankedByRows } from "../functions/text-extremes.ts";
-import type { AggregateOfComputed, RowColumn } from "../model.ts";
-import { collectedColumns, inputOf } from "../operators/collected-columns.ts";
-import { areAdjacent, type WindowGrid } from "../operators/window-grid.ts";
-import { WINDOW_BYTES } from "../operators/windows.ts";
+} from "../../functions/collectors.ts";
+import type { Fold } from "../../functions/folds.ts";
+import { Gatherer, KeptPoints } from "../../functions/gatherer.ts";
+import { isRankedByRows } from "../../functions/text-extremes.ts";
+import type { AggregateOfComputed, RowColumn } from "../../model.ts";
+import { collectedColumns, inputOf } from "../../operators/collected-columns.ts";
+import { areAdjacent, type WindowGrid } from "../../operators/window-grid.ts";
+import { WINDOW_BYTES } from "../../operators/windows.ts";
+import type { SetRows } from "../../set-batch.ts";
 import type { SetRun } from "./each-set.ts";
 import { reduceWindows, type WindowReducer } from "./reduce-windows.ts";
-import type { SetRows } from "./set-batch.ts";
 
 /** Aggregates the ascending rows of each set, for what replicas cannot fold. Only windows with rows get a row. */
 export function aggregateSets(

@@ -1,8 +1,8 @@
 import { columnAt } from "@ringtide/tsfile";
-import { type ColumnFill, fillColumn } from "../operators/fill-column.ts";
-import { fillRows } from "../operators/fill-rows.ts";
+import { type ColumnFill, fillColumn } from "../../operators/fill-column.ts";
+import { fillRows } from "../../operators/fill-rows.ts";
+import type { SetBatch, SetRows } from "../../set-batch.ts";
 import { ofEachSet, type SetRun } from "./each-set.ts";
-import type { SetBatch, SetRows } from "./set-batch.ts";
 
 const NO_EDGES = { before: undefined, after: undefined };
 

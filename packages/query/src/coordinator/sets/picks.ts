@@ -1,15 +1,15 @@
 import type { RowPick } from "@ringtide/sql";
 import { type ColumnBatch, columnAt, isPresent, sliceBatch, timeAt, type Value, valueAt } from "@ringtide/tsfile";
-import type { MemoryBudget } from "../budget.ts";
-import { batchBytes } from "../columns.ts";
-import { type Collector, collectorOf } from "../functions/collectors.ts";
-import { KeptPoints } from "../functions/gatherer.ts";
-import { type Key, keysOf } from "../functions/keys.ts";
-import { comesBefore } from "../functions/order.ts";
-import type { WindowGrid } from "../operators/window-grid.ts";
+import type { MemoryBudget } from "../../budget.ts";
+import { batchBytes } from "../../columns.ts";
+import { type Collector, collectorOf } from "../../functions/collectors.ts";
+import { KeptPoints } from "../../functions/gatherer.ts";
+import { type Key, keysOf } from "../../functions/keys.ts";
+import { comesBefore } from "../../functions/order.ts";
+import type { WindowGrid } from "../../operators/window-grid.ts";
+import type { SetBatch, SetRows } from "../../set-batch.ts";
 import type { SetRun } from "./each-set.ts";
 import { type ReducedRow, reduceWindows, type WindowReducer } from "./reduce-windows.ts";
-import type { SetBatch, SetRows } from "./set-batch.ts";
 
 /** Keeps the rows that `pick` describes. The rows must ascend in time. */
 export function pickRows(rows: SetRows, pick: RowPick, grid: WindowGrid, hasWindows: boolean, run: SetRun): SetRows {

@@ -2,14 +2,14 @@ import { knows } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import { callOf, type Expression, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { columnAt, MIN_TIME, valueAt } from "@ringtide/tsfile";
-import type { QueryRun } from "../coordinator/reply.ts";
-import { windowGrid } from "../operators/window-grid.ts";
-import { clockRange, clockWindows } from "../plan/clock.ts";
-import { timeRangeOf } from "../plan/select.ts";
-import { windowsOf } from "../plan/windows.ts";
-import { ALL_TIMES, earlier, isEmptyRange, NO_TIMES } from "../ranges.ts";
-import type { WindowSpec } from "../window-spec.ts";
-import { readSets } from "./source/read-sets.ts";
+import { windowGrid } from "../../operators/window-grid.ts";
+import { clockRange, clockWindows } from "../../plan/clock.ts";
+import { timeRangeOf } from "../../plan/select.ts";
+import { windowsOf } from "../../plan/windows.ts";
+import { ALL_TIMES, earlier, isEmptyRange, NO_TIMES } from "../../ranges.ts";
+import type { WindowSpec } from "../../window-spec.ts";
+import type { QueryRun } from "../reply.ts";
+import { readSets } from "./read-sets.ts";
 
 /** The windows of a query with ALIGN BY TAGS. */
 export interface SetWindows {

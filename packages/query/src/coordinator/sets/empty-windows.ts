@@ -1,10 +1,10 @@
 import type { AlignByTags } from "@ringtide/sql";
 import { eraOf, sliceBatch, timeAt } from "@ringtide/tsfile";
-import { spreadColumn } from "../columns.ts";
-import { rowsPerBatch } from "../operators/merge.ts";
-import { firstWhere, type WindowGrid } from "../operators/window-grid.ts";
+import { spreadColumn } from "../../columns.ts";
+import { rowsPerBatch } from "../../operators/merge.ts";
+import { firstWhere, type WindowGrid } from "../../operators/window-grid.ts";
+import type { SetBatch, TagSet } from "../../set-batch.ts";
 import { SetList, type SetRun, startOf } from "./each-set.ts";
-import type { SetBatch, TagSet } from "./set-batch.ts";
 
 export interface EmptyWindowOptions extends Pick<AlignByTags<never, never>, "emptyWindows"> {
   readonly grid: WindowGrid;

@@ -1,11 +1,11 @@
 import { assert, RingtideError } from "@ringtide/common";
 import type { PathText, SelectItem } from "@ringtide/sql";
 import { type Column, columnAt, DataType, typeName } from "@ringtide/tsfile";
-import { textColumn } from "../columns.ts";
-import type { RowColumn } from "../model.ts";
+import { textColumn } from "../../columns.ts";
+import type { RowColumn } from "../../model.ts";
+import { type SetBatch, type SetRows, tagSetOf, valuesOfSet } from "../../set-batch.ts";
 import { SetList, type SetRun, sortEachSet } from "./each-set.ts";
-import { type MergedSource, mergeSets } from "./merge-sets.ts";
-import { type SetBatch, type SetRows, tagSetOf, valuesOfSet } from "./set-batch.ts";
+import { type MergedSource, mergeSubqueries } from "./merge-subqueries.ts";
 
 export interface SubqueryRows extends SetRows {
   readonly keys: readonly string[];
@@ -32,7 +32,7 @@ export function readSubqueries(subqueries: readonly SubqueryRows[], read: Subque
   const [only] = sources;
   if (only !== undefined && sources.length === 1 && only.places.every((place, at) => place === at))
     return { columns, batches: only.batches };
-  return { columns, batches: mergeSets(sources, { ...read, types: columns.map(({ type }) => type) }, run) };
+  return { columns, batches: mergeSubqueries(sources, { ...read, types: columns.map(({ type }) => type) }, run) };
 }
 
 function columnOf(

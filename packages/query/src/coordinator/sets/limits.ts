@@ -1,5 +1,5 @@
+import type { SetBatch, TagSet } from "../../set-batch.ts";
 import { keepSetRows, startOf } from "./each-set.ts";
-import type { SetBatch, TagSet } from "./set-batch.ts";
 
 export interface Limit {
   readonly offset: number;

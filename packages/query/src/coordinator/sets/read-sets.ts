@@ -20,7 +20,6 @@ import {
   valueAt,
   valuesIn,
 } from "@ringtide/tsfile";
-import { plainFragment, type QueryRun } from "../../coordinator/reply.ts";
 import { byLevelOf, partsOf } from "../../functions/aggregates.ts";
 import type { PlannedItem, RowColumn, SetsOperation, Source } from "../../model.ts";
 import { checkAlias } from "../../operators/columns.ts";
@@ -30,9 +29,10 @@ import { semantic, sourceOf } from "../../plan/select.ts";
 import { foldRuns, SetLayout, type SetMeasurement } from "../../replica/sets/layout.ts";
 import { tagOperand } from "../../replica/sets/member-filter.ts";
 import { comparePaths, isExact } from "../../series.ts";
+import type { SetBatch, SetRows } from "../../set-batch.ts";
 import type { WindowSpec } from "../../window-spec.ts";
-import type { SetBatch, SetRows } from "../set-batch.ts";
-import { type MergedRows, mergeSets } from "./merge-sets.ts";
+import { plainFragment, type QueryRun } from "../reply.ts";
+import { type MergedRows, mergeSets } from "./merge-groups.ts";
 
 /** What ALIGN BY TAGS reads from the replicas. */
 export interface SetRead extends Pick<SelectStatement, "from" | "items" | "where" | "tagCondition" | "descending"> {

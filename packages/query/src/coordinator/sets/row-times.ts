@@ -1,6 +1,6 @@
 import { columnAt, eraOf, sliceBatch, valueAt } from "@ringtide/tsfile";
+import type { SetBatch, TagSet } from "../../set-batch.ts";
 import { SetList } from "./each-set.ts";
-import type { SetBatch, TagSet } from "./set-batch.ts";
 
 /** Gives each row a constant time, or the value of one of its columns as its time. The batches have one row per set. */
 export async function* withRowTimes(
