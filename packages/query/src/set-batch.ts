@@ -23,6 +23,11 @@ export interface SetRows {
   readonly batches: AsyncGenerator<SetBatch>;
 }
 
+/** The name of a tag among the series of a predicate. No measurement is spelled like this. */
+export function tagOperand(key: string): string {
+  return `TAGS(${key})`;
+}
+
 const SEPARATOR = "\0";
 const ESCAPE = "\u0001";
 

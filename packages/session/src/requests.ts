@@ -2,13 +2,19 @@ import type { Consistency, ExpiredRows, Served } from "@ringtide/cluster";
 import type { NodeId } from "@ringtide/common";
 import type { QueryResult, ResultSet } from "@ringtide/query";
 import type { Fallback } from "./read-places.ts";
-import type { ListedStatement } from "./upkeep/running-queries.ts";
 
 /** A request's number in its session, so that a retry takes effect only once. Callers that never retry omit it. */
 export interface Numbering {
   readonly sequence: number;
   readonly acknowledged: number;
   readonly retry: boolean;
+}
+
+/** A statement that a listener runs as several queries. It is listed once, so that one KILL QUERY ends all of it. */
+export interface ListedStatement {
+  /** Counts the memory of one of its queries. Returns the function that ends this. */
+  addQuery(heldBytes: () => number): () => void;
+  end(): void;
 }
 
 export interface StatementRequest {

@@ -18,7 +18,7 @@ import { OpenSessions } from "./open-sessions.ts";
 import type { SessionServiceOptions } from "./options.ts";
 import { Queries } from "./queries.ts";
 import { QueryGate } from "./query-gate.ts";
-import type { Numbering, StatementRequest, StatementResult } from "./requests.ts";
+import type { ListedStatement, Numbering, StatementRequest, StatementResult } from "./requests.ts";
 import { SchemaExport } from "./schema-export/schema-export.ts";
 import { type OpenRequest, Session } from "./session.ts";
 import { SharedSessions } from "./shared-sessions.ts";
@@ -26,7 +26,6 @@ import { type Executors, execute } from "./statements.ts";
 import { StorageGroupStatements } from "./storage-groups.ts";
 import { TemplateChanges } from "./templates/changes.ts";
 import { existingSeries } from "./templates/search.ts";
-import type { ListedStatement } from "./upkeep/running-queries.ts";
 import { Writes } from "./writes.ts";
 
 const SWEEP_MS = 10_000;

@@ -2,6 +2,7 @@ import type { ListedQuery, QueriesQuestion } from "@ringtide/cluster";
 import { type NodeId, type Precision, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import { DataType, eraOf } from "@ringtide/tsfile";
+import type { ListedStatement } from "../requests.ts";
 import { showRows } from "../show-rows.ts";
 
 /** A query that is executing or waiting on this node. */
@@ -12,13 +13,6 @@ interface RunningQuery {
   readonly sql: string;
   readonly abort: AbortController;
   readonly heldBytes: () => number;
-}
-
-/** A statement that a listener runs as several queries. It is listed once, so that one KILL QUERY ends all of it. */
-export interface ListedStatement {
-  /** Counts the memory of one of its queries. Returns the function that ends this. */
-  addQuery(heldBytes: () => number): () => void;
-  end(): void;
 }
 
 /** Statements, which may have 1 MiB, are truncated to this length for other nodes. */

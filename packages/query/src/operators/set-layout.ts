@@ -1,0 +1,135 @@
+import { RingtideError } from "@ringtide/common";
+import { type AggregateName, aggregateResultType } from "@ringtide/sql";
+import { DataType, SeriesType, typeName, type Value } from "@ringtide/tsfile";
+import { foldingOf, partsOf } from "../functions/aggregates.ts";
+import type { ResolvedSeries, SetItem } from "../model.ts";
+import { comparePaths } from "../series.ts";
+import { aggregateColumns, columnKey } from "./aggregate-columns.ts";
+
+/** A measurement that an item matches, with the type that holds its values in all devices. */
+export interface SetMeasurement {
+  readonly item: number;
+  readonly aggregate: AggregateName | undefined;
+  readonly measurement: string;
+  readonly type: SeriesType;
+}
+
+/** A column that replicas send: the points of a measurement, or one of its partial aggregates. */
+export interface SentColumn extends SetMeasurement {
+  /** The columns of the other partial aggregates that the fold of this one needs. */
+  readonly using: readonly number[];
+}
+
+/** A column that one series of a device contributes to. */
+export interface ColumnInput {
+  readonly series: number;
+  readonly column: number;
+  readonly aggregate: AggregateName | undefined;
+}
+
+const INTEGERS: readonly SeriesType[] = [DataType.INT32, DataType.INT64];
+const NUMBERS: readonly SeriesType[] = [...INTEGERS, DataType.FLOAT, DataType.DOUBLE];
+
+/**
+ * The columns of a group's messages. The replica and the coordinator both derive them from the series that the replica
+ * names. Throws SQL_SEMANTIC for types that cannot share a column, or that an aggregate does not support.
+ */
+export class SetLayout {
+  /** Ordered by item and name. */
+  readonly measurements: readonly SetMeasurement[];
+  readonly columns: readonly SentColumn[];
+  readonly #itemsOfPattern: ReadonlyMap<number, readonly SetItem[]>;
+  readonly #places = new Map<string, number>();
+
+  constructor(items: readonly SetItem[], series: readonly ResolvedSeries[]) {
+    this.#itemsOfPattern = Map.groupBy(items, ({ pattern }) => pattern);
+    const found = new Map<string, SetMeasurement & { readonly first: ResolvedSeries }>();
+    for (const one of series)
+      for (const { item, name, pattern } of this.#itemsOf(one)) {
+        if (name !== undefined) aggregateColumns([{ name, pattern, item }], [one], false);
+        const { measurement } = one;
+        const key = columnKey(item, name, measurement);
+        const { first = one, type = one.type } = found.get(key) ?? {};
+        found.set(key, { item, aggregate: name, measurement, first, type: commonType(type, first, one) });
+      }
+    this.measurements = [...found.values()].sort(
+      (a, b) => a.item - b.item || comparePaths(a.measurement, b.measurement),
+    );
+    const columns = this.measurements.flatMap(({ item, aggregate: whole, measurement, type }) =>
+      sentParts(whole).map((aggregate) => ({ item, aggregate, measurement, type: partType(aggregate, type) })),
+    );
+    for (const [at, { item, aggregate, measurement }] of columns.entries())
+      this.#places.set(columnKey(item, aggregate, measurement), at);
+    this.columns = columns.map((column) => {
+      const { using = [] } = column.aggregate === undefined ? {} : foldingOf(column.aggregate);
+      return { ...column, using: using.map((aggregate) => this.placeOf({ ...column, aggregate })) };
+    });
+  }
+
+  /** Returns −1 for a column that the layout lacks. */
+  placeOf({ item, aggregate, measurement }: Omit<SetMeasurement, "type">): number {
+    return this.#places.get(columnKey(item, aggregate, measurement)) ?? -1;
+  }
+
+  inputsOf(all: readonly ResolvedSeries[]): ColumnInput[] {
+    return all.flatMap((one, series) =>
+      this.#itemsOf(one).flatMap(({ item, name }) =>
+        sentParts(name).map((aggregate) => {
+          return { series, aggregate, column: this.placeOf({ item, aggregate, measurement: one.measurement }) };
+        }),
+      ),
+    );
+  }
+
+  /** An item may match a series through several FROM paths. */
+  #itemsOf({ patterns }: ResolvedSeries): SetItem[] {
+    const items = patterns.flatMap((pattern) => this.#itemsOfPattern.get(pattern) ?? []);
+    return [...new Map(items.map((one) => [one.item, one])).values()];
+  }
+}
+
+function sentParts(aggregate: AggregateName | undefined): readonly (AggregateName | undefined)[] {
+  return aggregate === undefined ? [undefined] : partsOf(aggregate);
+}
+
+function partType(aggregate: AggregateName | undefined, type: SeriesType): SeriesType {
+  // A double holds a count exactly, and needs no bigint for each window.
+  if (aggregate === "count") return DataType.DOUBLE;
+  return aggregate === undefined ? type : SeriesType[aggregateResultType(aggregate, typeName(type))];
+}
+
+/** `type` is the common type of the series so far, of which `first` is one. */
+function commonType(type: SeriesType, first: ResolvedSeries, next: ResolvedSeries): SeriesType {
+  if (type === next.type) return type;
+  if (INTEGERS.includes(type) && INTEGERS.includes(next.type)) return DataType.INT64;
+  if (NUMBERS.includes(type) && NUMBERS.includes(next.type)) return DataType.DOUBLE;
+  throw new RingtideError(
+    "SQL_SEMANTIC",
+    `ALIGN BY TAGS: ${first.path} is ${typeName(first.type)}, but ${next.path} is ${typeName(next.type)}: select the devices of one type`,
+  );
+}
+
+/** Consecutive rows of partial aggregates that belong to the same set and window. Run i ends before `ends[i]`. */
+export interface RowRuns {
+  readonly rows: ArrayLike<number>;
+  readonly ends: readonly number[];
+  readonly valueAt: (row: number, column: number) => Value | null;
+}
+
+/** Folds a column of partial aggregates into one value per run. */
+export function foldRuns(
+  columns: readonly SentColumn[],
+  column: number,
+  { rows, ends, valueAt }: RowRuns,
+): readonly (Value | undefined)[] {
+  const { aggregate, using } = columns[column] as SentColumn;
+  const [other, another] = using;
+  const fold = foldingOf(aggregate as AggregateName).fold(ends.length);
+  for (let run = 0, at = 0; run < ends.length; run++)
+    for (const end = ends[run] as number; at < end; at++) {
+      const row = rows[at] as number;
+      const used = other === undefined ? null : valueAt(row, other);
+      fold.add(run, valueAt(row, column), used, another === undefined ? null : valueAt(row, another));
+    }
+  return fold.values;
+}
