@@ -93,7 +93,13 @@ it.each(["tag", "key", "keys"])("%s remains a name", (name) => {
 });
 
 it("completion offers TAGS only where it is allowed", () => {
-  const starts = [`${SELECT} TA`, "SHOW TAG KEYS WHERE TAG", "SELECT s FROM root.a ORDER BY TAG", "SHOW TAG ", "SHOW TAG VALUES WITH "];
+  const starts = [
+    `${SELECT} TA`,
+    "SHOW TAG KEYS WHERE TAG",
+    "SELECT s FROM root.a ORDER BY TAG",
+    "SHOW TAG ",
+    "SHOW TAG VALUES WITH ",
+  ];
   expect(starts.map((start) => complete(start).keywords)).toEqual([
     ["TAGS", "tan(", "tanh("],
     ["TAGS"],

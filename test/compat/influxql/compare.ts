@@ -8,7 +8,7 @@ export interface Urls {
   readonly ringtide: string;
 }
 
-export interface Verdict {
+interface Verdict {
   readonly statement: Statement;
   readonly theirs: Answer;
   readonly ours: Answer;

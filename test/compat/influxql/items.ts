@@ -13,7 +13,7 @@ export interface Scope {
   readonly isOrdered: boolean;
 }
 
-export interface Item {
+interface Item {
   readonly text: string;
   /** What an outer statement may assume about its values. Undefined if it is not one column of a known type. */
   readonly result?: Omit<Field, "name">;

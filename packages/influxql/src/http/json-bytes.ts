@@ -3,17 +3,18 @@ import { SeriesType, writeDigits, writeNumber } from "@ringtide/tsfile";
 /** Room for any number or time, with the punctuation around it. */
 const VALUE_BYTES = 64;
 const [QUOTE, BACKSLASH, POINT, ZERO] = [0x22, 0x5c, 0x2e, 0x30];
+const ENCODER = new TextEncoder();
 
 /** JSON text that is written straight into bytes, so that a value needs no string. */
 export class JsonBytes {
-  #bytes = Buffer.allocUnsafe(2048);
+  #bytes = new Uint8Array(2048);
   /** Lower it to take text back. */
   length = 0;
 
   /** Returns the text so far, and starts again. */
   take(): Uint8Array {
     const taken = this.#bytes.subarray(0, this.length);
-    this.#bytes = Buffer.allocUnsafe(Math.min(this.#bytes.length, 2 * this.length));
+    this.#bytes = new Uint8Array(Math.min(this.#bytes.length, 2 * this.length));
     this.length = 0;
     return taken;
   }
@@ -35,7 +36,7 @@ export class JsonBytes {
   /** Appends text that is JSON already. */
   text(text: string): void {
     this.#reserve(3 * text.length);
-    this.length += this.#bytes.write(text, this.length);
+    this.length += ENCODER.encodeInto(text, this.#bytes.subarray(this.length)).written;
   }
 
   /** Appends a range of UTF-8 as a string. */
@@ -76,8 +77,8 @@ export class JsonBytes {
 
   #reserve(count: number): void {
     if (this.length + count <= this.#bytes.length) return;
-    const larger = Buffer.allocUnsafe(Math.max(2 * this.#bytes.length, this.length + count + VALUE_BYTES));
-    this.#bytes.copy(larger, 0, 0, this.length);
+    const larger = new Uint8Array(Math.max(2 * this.#bytes.length, this.length + count + VALUE_BYTES));
+    larger.set(this.#bytes.subarray(0, this.length));
     this.#bytes = larger;
   }
 }

@@ -23,13 +23,12 @@ import {
 import { byLevelOf, partsOf } from "../../functions/aggregates.ts";
 import type { PlannedItem, RowColumn, SetsOperation, Source } from "../../model.ts";
 import { checkAlias } from "../../operators/columns.ts";
+import { foldRuns, SetLayout, type SetMeasurement } from "../../operators/set-layout.ts";
 import { choiceByTags } from "../../plan/path-tags.ts";
 import { predicateOf, splitByTime } from "../../plan/range.ts";
 import { semantic, sourceOf } from "../../plan/select.ts";
-import { foldRuns, SetLayout, type SetMeasurement } from "../../replica/sets/layout.ts";
-import { tagOperand } from "../../replica/sets/member-filter.ts";
 import { comparePaths, isExact } from "../../series.ts";
-import type { SetBatch, SetRows } from "../../set-batch.ts";
+import { type SetBatch, type SetRows, tagOperand } from "../../set-batch.ts";
 import type { WindowSpec } from "../../window-spec.ts";
 import { plainFragment, type QueryRun } from "../reply.ts";
 import { type MergedRows, mergeSets } from "./merge-groups.ts";

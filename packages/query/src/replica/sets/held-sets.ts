@@ -1,8 +1,8 @@
 import type { TimeRange } from "@ringtide/engine";
 import { ERA_SPAN } from "@ringtide/tsfile";
 import type { MemoryBudget } from "../../budget.ts";
+import { foldRuns, type SentColumn } from "../../operators/set-layout.ts";
 import type { Work } from "../../work.ts";
-import { foldRuns, type SentColumn } from "./layout.ts";
 import type { Members } from "./members.ts";
 import { RowStore } from "./row-store.ts";
 import { isSorted, sortOrder } from "./sort-order.ts";

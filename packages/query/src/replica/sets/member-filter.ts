@@ -6,14 +6,10 @@ import { rowsWithValues } from "../../operators/filter.ts";
 import { judgeOf } from "../../operators/judge.ts";
 import { mergeMask } from "../../operators/row-mask.ts";
 import { leafSeries } from "../../plan/range.ts";
+import { tagOperand } from "../../set-batch.ts";
 import type { DeviceKind } from "../device-kinds.ts";
 import type { ReplicaContext } from "../resolve.ts";
 import { findColumns } from "../source.ts";
-
-/** The name of a tag among the series of a predicate. No measurement is spelled like this. */
-export function tagOperand(key: string): string {
-  return `TAGS(${key})`;
-}
 
 /** The keys of the tags that a predicate reads. */
 export function filteredTags(predicate: Predicate | undefined): string[] {

@@ -13,18 +13,18 @@ import { aggregateOf, type Gathered, returnPoints } from "../../functions/aggreg
 import { Gatherer, KeptPoints } from "../../functions/gatherer.ts";
 import type { AggregateItem } from "../../model.ts";
 import { countMask } from "../../operators/filter.ts";
+import type { ColumnInput, SetLayout } from "../../operators/set-layout.ts";
 import { partsOfSeries, WINDOW_BYTES } from "../../operators/windows.ts";
 import { gatherDevice } from "../aggregate.ts";
 import type { DeviceKind } from "../device-kinds.ts";
 import { perKind } from "../gather-devices.ts";
 import type { ReplicaContext } from "../resolve.ts";
 import { eraNumber, type HeldSets } from "./held-sets.ts";
-import type { ColumnInput, SetLayout } from "./layout.ts";
 import { type Members, seriesOfMember } from "./members.ts";
 import type { SparseWindows } from "./sparse-windows.ts";
 
 /** Turns the data of one member at a time into rows of `HeldSets`. */
-export interface RowMaker {
+interface RowMaker {
   begin(held: HeldSets, member: number): void;
   /**
    * Takes the rows whose mask byte is 1, or all. Returns false if the member's later rows in the order of the result

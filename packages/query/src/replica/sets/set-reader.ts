@@ -1,6 +1,7 @@
 import type { DeviceVisitor, TimeRange } from "@ringtide/engine";
 import { type ColumnBatch, eraOf, type Value } from "@ringtide/tsfile";
 import type { AggregateItem, SetsOperation } from "../../model.ts";
+import type { ColumnInput, SetLayout } from "../../operators/set-layout.ts";
 import { type WindowGrid, wholeRange, windowGrid } from "../../operators/window-grid.ts";
 import { intersectRanges, isEmptyRange, NO_TIMES } from "../../ranges.ts";
 import type { DeviceKind } from "../device-kinds.ts";
@@ -9,7 +10,6 @@ import { perKind, scanList } from "../gather-devices.ts";
 import type { ReplicaContext } from "../resolve.ts";
 import { readRows } from "../source.ts";
 import { eraNumber, type HeldSets, isStartOfSet } from "./held-sets.ts";
-import type { ColumnInput, SetLayout } from "./layout.ts";
 import { type MemberFilter, memberFilter } from "./member-filter.ts";
 import { type Members, seriesOfMember, tagOfMember } from "./members.ts";
 import { AggregateMaker, PointMaker } from "./row-makers.ts";
