@@ -3,7 +3,7 @@ import type { Response } from "./servers.ts";
 /** Integers that a double cannot hold exactly are bigints. */
 export type Cell = string | number | bigint | boolean | null;
 
-interface Series {
+export interface Series {
   readonly name?: string;
   readonly tags?: Readonly<Record<string, string>>;
   readonly columns: readonly string[];

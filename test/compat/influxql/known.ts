@@ -1,71 +1,188 @@
-import { type Answer, type Cell, firstDifference, isClose, isNumber, type SameCell, sameCell } from "./answers.ts";
-import { MEASUREMENTS } from "./schema.ts";
+import { isClose, isNumber, type SameCell } from "./answers.ts";
+import { isNumeric, MEASUREMENTS } from "./schema.ts";
+import {
+  beforeClockChange,
+  type Difference,
+  hasFewerRows,
+  hasMoreTags,
+  hasWindows,
+  inCommonSeries,
+  inOrder,
+  inTimeOrder,
+  isEmptyThere,
+  isEqual,
+  onlyIn,
+  someLevel,
+  withoutEmptyRows,
+  withoutOtherTags,
+} from "./traits.ts";
 
-/** The kinds of difference that docs/influxql.md names. Keep each rule narrow: what it matches is not checked further. */
+/**
+ * A rule for each kind of difference in docs/influxql-differences.md. A rule names the form of the statement, and where
+ * it can, also how the answers differ. Keep it narrow: what it matches is not checked further.
+ */
 
-export interface Difference {
-  readonly text: string;
-  readonly theirs: Answer;
-  readonly ours: Answer;
-}
-
-/** Whether the answers are equal if the cells that `excuses` accepts count as equal too. */
-function onlyIn({ theirs, ours }: Difference, excuses: SameCell): boolean {
-  return firstDifference(theirs, ours, (...cells) => sameCell(...cells) || excuses(...cells)) === undefined;
-}
+type Rule = (difference: Difference) => boolean;
 
 const refuses = ({ text, ours }: Difference, statement: RegExp, message: RegExp): boolean =>
   statement.test(text) && message.test(ours.error ?? "");
 
-/** For times in RFC 3339, and for those in microseconds or nanoseconds. */
-function sameMillisecond(theirs: Cell, ours: Cell): boolean {
-  if (typeof theirs === "string") return Date.parse(theirs) === Date.parse(String(ours));
-  return String(theirs).length > 13 && String(theirs).slice(0, 13) === String(ours).slice(0, 13);
-}
-
 const isValue: SameCell = (_theirs, _ours, column) => column !== "time";
+const isRounded: SameCell = (theirs, ours, column) =>
+  column !== "time" && typeof theirs === "bigint" && isNumber(ours) && isClose(theirs, ours);
+const isMissingThere: SameCell = (theirs) => theirs === null;
+const calls = (each: Difference, pattern: RegExp): boolean => someLevel(each, ({ items }) => pattern.test(items));
+const isDescending = ({ text }: Difference): boolean => / DESC\b/i.test(text);
+const fillOf = ({ text }: Difference): number => Number(/.*fill\((-?[\d.]+)\)/.exec(text)?.[1]);
 
-/** The number of values other than times and nulls. */
-function countOf({ results }: Answer): number {
-  const rows = results.flatMap(({ series = [] }) => series).flatMap(({ values = [] }) => values);
-  return rows.reduce((count, row) => count + row.slice(1).filter((cell) => cell !== null).length, 0);
-}
-
-const isOnlyOurs = ({ theirs, ours }: Difference): boolean =>
-  theirs.error === undefined && ours.error === undefined && countOf(theirs) === 0;
-
-const TRANSFORMS_WINDOWS = /(?:derivative|difference|moving_average|cumulative_sum|elapsed)\(\w+\(/i;
+const TRANSFORMS = /(?:derivative|difference|moving_average|cumulative_sum|elapsed)\(/i;
 const HAS_LOWER_BOUND = /time"? (?:>|=)|<=? "?time\b/i;
-const INTEGERS = MEASUREMENTS.flatMap(({ fields }) => fields).filter(({ type }) => type === "integer");
+const TOP = /\b(?:top|bottom)\(/;
+const FILLS = /fill\((?!null|none)/;
+const FIELDS = MEASUREMENTS.flatMap(({ fields }) => fields);
+const INTEGERS = FIELDS.filter(({ type }) => type === "integer");
+/** `value` is also an alias. */
+const isNumericField = (column: string): boolean =>
+  column !== "value" && FIELDS.some((field) => field.name === column && isNumeric(field));
 /** The fields of a subquery are called v0, v1, or after their function. */
-const INTEGRATES_INTEGERS = new RegExp(
-  `integral\\("?(?:[*/]|v\\d|count|sum|${INTEGERS.map(({ name }) => name).join("|")})`,
-  "i",
+const INTEGRAL_OF_INTEGERS = new RegExp(
+  `integral\\("?(?:v\\d|count|sum|min|max|first|last|spread|mode|${INTEGERS.map(({ name }) => name).join("|")})\\b`,
 );
 
-export const KNOWN: Readonly<Record<string, (difference: Difference) => boolean>> = {
+const OF_RINGTIDE: Readonly<Record<string, Rule>> = {
   "sample and holt_winters are refused": (each) => refuses(each, /\b(sample|holt_winters)\(/, /sample|holt_winters/i),
   "bit operators are refused": (each) => refuses(each, /\w [&|^] \w/, /bit/i),
   "time under OR is refused": (each) => refuses(each, /\bOR time\b/i, /\bOR\b/),
-  "digits of a time below the cluster's precision are lost": (each) =>
-    onlyIn(each, (theirs, ours, column) => column === "time" && sameMillisecond(theirs, ours)),
-  "sums and arithmetic of integers are exact only to 2^53": (each) =>
-    / [-+*] |-\w|\b(sum|cumulative_sum|abs)\(/i.test(each.text.replace(/ FROM [^(].*/, "")) &&
+  "a math function of a string is refused": (each) =>
+    isEmptyThere(each) && refuses(each, /abs\(message/, /argument type/),
+  "SHOW accepts a value on the left of a tag": ({ text, ours }) =>
+    /^SHOW .*(?:WHERE|AND|OR) '(?:[^']|\\')*' = /s.test(text) && !/tag key/.test(ours.error ?? ""),
+  "digits of a time below the precision are lost": isEqual,
+  "computed integers are exact only to 2^53": (each) =>
+    (calls(each, / [-+*] |-"?\w|\b(sum|cumulative_sum|abs|mode)\(/i) || /fill\((linear|[-\d])/.test(each.text)) &&
+    onlyIn(each, isRounded),
+  // `serial` is above 2^53, so its differences and remainders consist of rounding errors.
+  "small results of integers above 2^53": (each) =>
+    /serial|\([*/].* FROM \S*"my\.app/.test(each.text) &&
+    calls(each, / [-%] |stddev|spread|derivative|difference/) &&
+    onlyIn(each, (theirs, ours, column) => column !== "time" && isNumber(theirs) && isNumber(ours)),
+  "integers do not wrap around": (each) =>
+    calls(each, / \* /) && onlyIn(each, (_, ours, column) => column !== "time" && Math.abs(Number(ours)) >= 2 ** 63),
+  "an error is not followed by another": ({ theirs, ours }) =>
+    theirs.results.at(-1)?.error === "not executed" &&
+    isEqual({ text: "", theirs: { ...theirs, results: theirs.results.slice(0, -1) }, ours }),
+  "infinity is null": ({ theirs }) => /unsupported value: [+-]Inf/.test(theirs.error ?? ""),
+};
+
+const OF_FUNCTIONS: Readonly<Record<string, Rule>> = {
+  "transformation of windows without a lower bound": (each) =>
+    calls(each, TRANSFORMS) &&
+    /\btime\(/.test(each.text) &&
+    !HAS_LOWER_BOUND.test(each.text) &&
+    (isEmptyThere(each) || onlyIn(each, (theirs) => theirs === null || theirs === fillOf(each))),
+  "integral of several series": (each) =>
+    calls(each, /integral\(/) &&
+    (isEqual(inOrder(each)) ||
+      // Other functions and outer statements rely on the order of the series.
+      someLevel(
+        each,
+        ({ items, tags }, outer) =>
+          /integral\(/.test(items) && tags.length > 0 && (outer.length > 0 || /\w\(.*\w\(/.test(items)),
+      )),
+  "integral of integers in windows": (each) =>
+    someLevel(each, (level, outer) => hasWindows(level, outer) && INTEGRAL_OF_INTEGERS.test(level.items)),
+  "integral with DESC": (each) => calls(each, /integral\(/) && isDescending(each),
+  "percentile without a rank": (each) =>
+    calls(each, /\bpercentile\([^,]+, [05]\)/i) && (/\btime\(/.test(each.text) || hasFewerRows(each)),
+  "stddev of one point": (each) =>
+    calls(each, /stddev\(/) &&
+    /moving_average|cumulative_sum|FROM \(.*fill\(/.test(each.text) &&
+    onlyIn(each, isMissingThere),
+  "abs of integers": (each) =>
+    calls(each, /\babs\(/) && onlyIn(each, (theirs, ours) => Number.isInteger(theirs) && theirs === -Number(ours)),
+  "order of top and bottom with DESC": (each) => calls(each, TOP) && isDescending(each) && isEqual(inTimeOrder(each)),
+  "top and bottom with LIMIT": (each) =>
+    someLevel(each, ({ items, clauses }) => TOP.test(items) && / LIMIT /.test(clauses)),
+};
+
+const OF_CLAUSES: Readonly<Record<string, Rule>> = {
+  "fill(number) in columns that are not numbers": (each) =>
+    !Number.isNaN(fillOf(each)) &&
     onlyIn(
       each,
       (theirs, ours, column) =>
-        column !== "time" && typeof theirs === "bigint" && isNumber(ours) && isClose(theirs, ours),
+        isRounded(theirs, ours, column) ||
+        (theirs === fillOf(each) && (ours === null || ours === "") && !isNumericField(column)),
     ),
-  "SHOW accepts a value on the left of a tag": ({ text, ours }) =>
-    /^SHOW .*(?:WHERE|AND|OR) '(?:[^']|\\')*' = /s.test(text) && !/tag key/.test(ours.error ?? ""),
-  "infinity is null, where InfluxDB fails": ({ theirs, ours }) =>
-    /unsupported value: [+-]Inf/.test(theirs.error ?? "") && ours.error === undefined,
-  "without a lower bound, InfluxDB gives no transformation of windows": (each) =>
-    isOnlyOurs(each) && TRANSFORMS_WINDOWS.test(each.text) && !HAS_LOWER_BOUND.test(each.text),
-  "InfluxDB's integral of integers is wrong in windows": (each) =>
-    /\btime\(/i.test(each.text) && INTEGRATES_INTEGERS.test(each.text) && onlyIn(each, isValue),
-  "InfluxDB ends a percentile at the first window in which it has no rank": (each) =>
-    /\bpercentile\([^,]+, (?:[0-4]?\d(?:\.\d+)?)\)/i.test(each.text) && countOf(each.theirs) < countOf(each.ours),
-  "InfluxDB gives nothing for SOFFSET without SLIMIT": (each) =>
-    isOnlyOurs(each) && /(?<!SLIMIT \d+) SOFFSET/.test(each.text),
+  "fill(number) for a transformation of a missing field": (each) =>
+    calls(each, TRANSFORMS) &&
+    /usage_steal|\([*/]/.test(each.text) &&
+    !Number.isNaN(fillOf(each)) &&
+    (hasFewerRows(each) || onlyIn(each, (theirs, ours) => theirs === fillOf(each) && isNumber(ours))),
+  "fill(linear) beside a selector": (each) =>
+    /^SELECT (max|min|first|last|percentile)\([^()]*\)[^()]*, [^()]* FROM .*fill\(linear/.test(each.text) &&
+    onlyIn(each, (theirs, ours) => theirs === null && isNumber(ours)),
+  "SOFFSET without SLIMIT": (each) => /(?<!SLIMIT \d+) SOFFSET/.test(each.text) && isEmptyThere(each),
+  "OFFSET without LIMIT": (each) => /(?<!LIMIT \d+) OFFSET/.test(each.text),
+  "SLIMIT where series lack a tag or a field": (each) =>
+    someLevel(
+      each,
+      ({ items, clauses, tags }, outer) =>
+        / SLIMIT /.test(clauses) &&
+        (tags.length > 1 || /^[*/]/.test(tags[0] ?? "") || /usage_steal|message/.test(items)) &&
+        (outer.length > 0 || isEqual(inCommonSeries(each))),
+    ),
+  "tags of other measurements": (each) => /FROM archive\.\//.test(each.text) && isEqual(withoutOtherTags(each)),
+  "windows at a clock change": (each) =>
+    /\btime\(.*tz\('(Australia|Europe|America)/.test(each.text) &&
+    (isEqual(withoutEmptyRows(each)) || isEqual(beforeClockChange(each))),
+};
+
+/** The first window of a subquery can start before the range, and an integral without windows has the time 0. */
+const OF_SUBQUERIES: Readonly<Record<string, Rule>> = {
+  "early row of a subquery, without outer windows": (each) =>
+    someLevel(
+      each,
+      ({ hasWindows, items }, outer) =>
+        (hasWindows || /integral\(/.test(items)) && outer.some((one) => !one.hasWindows),
+    ) &&
+    (isEmptyThere(each) || (isDescending(each) && onlyIn(each, () => true))),
+  "early row of a subquery, with outer windows": (each) =>
+    someLevel(
+      each,
+      (level, outer) =>
+        level.hasWindows &&
+        outer.some(
+          (one) =>
+            one.hasWindows &&
+            // With these clauses, the missing window changes other rows too.
+            (hasFewerRows(each, 1) || (one.windowMs < level.windowMs && /LIMIT|linear|DESC/i.test(one.clauses))),
+        ),
+    ),
+  "order of the rows of a subquery with more tags": (each) =>
+    someLevel(each, hasMoreTags) && isEqual(inTimeOrder(each)),
+  "SLIMIT outside a subquery": (each) =>
+    someLevel(each, ({ inner, clauses }) => inner !== undefined && / SLIMIT /.test(clauses)) &&
+    isEqual(inCommonSeries(each)),
+  "math functions in the WHERE outside a subquery": (each) =>
+    someLevel(each, ({ inner, clauses }) => inner !== undefined && /\b(abs|floor|round)\(/.test(clauses)),
+  "LIMIT in a subquery with more tags": (each) =>
+    someLevel(each, (level, outer) => hasMoreTags(level, outer) && /LIMIT /.test(level.clauses)),
+  "fill in a subquery with more tags": (each) =>
+    someLevel(each, (level, outer) => hasMoreTags(level, outer) && FILLS.test(level.clauses)),
+  "several functions in a subquery with more tags": (each) =>
+    someLevel(each, (level, outer) => hasMoreTags(level, outer) && /\w\(.*\).*\w\(/.test(level.items)),
+  "fractions of integers in a subquery": (each) =>
+    someLevel(
+      each,
+      ({ items }, outer) => outer.length > 0 && / \/ |\b(sqrt|ln|log\d*|a?sin|a?cos|a?tan)\(/.test(items),
+    ) && onlyIn(each, isValue),
+  "DISTINCT without parentheses in a subquery": (each) => /\(SELECT DISTINCT /.test(each.text) && isEmptyThere(each),
+};
+
+export const KNOWN: Readonly<Record<string, Rule>> = {
+  ...OF_RINGTIDE,
+  ...OF_FUNCTIONS,
+  ...OF_CLAUSES,
+  ...OF_SUBQUERIES,
 };

@@ -21,7 +21,8 @@ const ZONES = [
 
 const DESCENDING = ["time DESC", "time DESC", "time DESC", "time desc", '"time" DESC', "DESC"];
 
-const lengthMsOf = (interval: string): number => Number.parseInt(interval, 10) * (UNITS_MS[interval.slice(-1)] ?? 0);
+export const lengthMsOf = (interval: string): number =>
+  Number.parseInt(interval, 10) * (UNITS_MS[interval.slice(-1)] ?? 0);
 
 export function sourceName(random: SeededRandom, { name, policy }: Measurement): string {
   const prefixes =
