@@ -214,4 +214,14 @@ export const RULES: readonly (readonly [rule: string, statement: string, ...seri
     "SELECT v FROM (SELECT i AS v FROM m WHERE host = 'b'), (SELECT f AS v FROM m WHERE host = 'c')",
     "m: time v | -15000 1 | 1000 3 | 12000 0",
   ],
+  [
+    "a selector that is repeated with a cast still has the time of its point",
+    "SELECT max(f), max(f::float) * 2 FROM m",
+    "m: time max max_1 | -15000 8 16",
+  ],
+  [
+    "a function of all fields leaves out an unknown column of a subquery",
+    "SELECT sum(*) FROM (SELECT absent, i FROM m WHERE host = 'b')",
+    "m: time sum_i | 0 1",
+  ],
 ];

@@ -9,6 +9,8 @@ import { isNumeric, MATH, type ValueType } from "./values.ts";
 export interface Candidate {
   readonly name: string;
   readonly type: Exclude<ValueType, "unknown">;
+  /** A column of a subquery that names no field. `*` includes it, and `mean(*)` does not. */
+  readonly isUnknown?: boolean;
 }
 
 /** Tests a name of the statement's sources against a pattern of its fields or of GROUP BY. */
@@ -53,6 +55,7 @@ function expanded(
   const { expression } = field;
   const only = subject.kind === "wildcard" ? subject.cast : undefined;
   const names = candidates
+    .filter(({ isUnknown }) => isUnknown !== true || expression.kind !== "call")
     .filter(({ name, type }) =>
       subject.kind === "pattern" ? matches(subject, name) : only === undefined || (only === "tag") === (type === "tag"),
     )

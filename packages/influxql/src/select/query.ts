@@ -185,7 +185,13 @@ class KnownNames {
     return [
       ...[...this.#fields]
         .filter(([name]) => !this.#unlisted.has(name))
-        .map(([name, type]): Candidate => ({ name, type: type === "unknown" ? "float" : type })),
+        .map(
+          ([name, type]): Candidate => ({
+            name,
+            type: type === "unknown" ? "float" : type,
+            isUnknown: type === "unknown",
+          }),
+        ),
       ...tags.map((name): Candidate => ({ name, type: "tag" })),
     ].sort((a, b) => (a.name === b.name ? 0 : a.name < b.name ? -1 : 1));
   }

@@ -59,7 +59,7 @@ class Translation {
     if (level === undefined) return undefined;
     const operands = new Map<string, Operand>();
     const operandOf = (of: Call | Name): Operand => {
-      const key = keyOf(of);
+      const key = keyOf(of, query);
       const operand = operands.get(key) ?? { id: `#${operands.size}`, of };
       operands.set(key, operand);
       return operand;
@@ -120,11 +120,12 @@ class Translation {
   }
 }
 
-/** Returns a key that is equal for the same call or name, wherever it stands. */
-function keyOf(expression: Expression): string {
-  return JSON.stringify(expression, (name, value: unknown) =>
-    name === "place" ? undefined : typeof value === "bigint" ? String(value) : value,
-  );
+/** Returns a key that is equal for the same call or name, wherever it stands. `max(a)` and `max(a::field)` are one call. */
+function keyOf(expression: Expression, query: Query): string {
+  return JSON.stringify(expression, (name, value: unknown) => {
+    if (name !== "inputs") return name === "place" ? undefined : typeof value === "bigint" ? String(value) : value;
+    return (value as Call["inputs"]).map((one) => (one.kind === "name" ? [one.name, query.typeOf(one)] : one));
+  });
 }
 
 /** `previous` also fills the places where one call has a row and another has none. */
