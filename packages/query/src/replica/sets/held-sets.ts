@@ -99,6 +99,7 @@ export class HeldSets {
 
   /** Returns the number of a new row in `store`, or −1 if it is not between the floor and the horizon. */
   addRow(member: number, era: number, offset: number): number {
+    // Statistics and last points arrive in calls that cannot wait, so this compaction runs without pauses.
     if (this.sizeBytes > this.maxBytes || this.store.rows > this.#maxRows) Array.from(this.compact());
     if (this.#compare(member, era, offset, this.floor) < 0 || this.isBeyond(member, era, offset)) return -1;
     const row = this.store.addRow();
