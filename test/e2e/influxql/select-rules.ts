@@ -224,4 +224,9 @@ export const RULES: readonly (readonly [rule: string, statement: string, ...seri
     "SELECT sum(*) FROM (SELECT absent, i FROM m WHERE host = 'b')",
     "m: time sum_i | 0 1",
   ],
+  [
+    "a tag that a subquery selects can be read as a string",
+    "SELECT count(h::string) FROM (SELECT i, host AS h FROM m WHERE host = 'b')",
+    "m: time count | 0 2",
+  ],
 ];

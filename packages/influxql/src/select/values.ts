@@ -70,7 +70,7 @@ export function cast(sql: Sql, type: ValueType): Sql {
 
 /** Converts a value to the type that a name has in the statement. Only numbers can change their type. */
 export function asType({ sql, type }: Typed, wanted: ValueType): Sql {
-  if (type === wanted) return sql;
+  if (type === wanted || (type === "tag" && wanted === "string")) return sql;
   return cast(isNumeric(type) && isNumeric(wanted) ? sql : NULL, wanted);
 }
 
