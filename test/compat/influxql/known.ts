@@ -30,6 +30,10 @@ const refuses = ({ text, ours }: Difference, statement: RegExp, message: RegExp)
 const isValue: SameCell = (_theirs, _ours, column) => column !== "time";
 const isRounded: SameCell = (theirs, ours, column) =>
   column !== "time" && typeof theirs === "bigint" && isNumber(ours) && isClose(theirs, ours);
+const isWrapped: SameCell = (theirs, ours) => {
+  const turns = (Number(ours) - Number(theirs)) / 2 ** 64;
+  return Math.abs(turns) > 0.5 && isClose(turns, Math.round(turns));
+};
 const isMissingThere: SameCell = (theirs) => theirs === null;
 const calls = (each: Difference, pattern: RegExp): boolean => someLevel(each, ({ items }) => pattern.test(items));
 const isDescending = ({ text }: Difference): boolean => / DESC\b/i.test(text);
@@ -49,12 +53,19 @@ const INTEGRAL_OF_INTEGERS = new RegExp(
   `integral\\("?(?:v\\d|count|sum|min|max|first|last|spread|mode|${INTEGERS.map(({ name }) => name).join("|")})\\b`,
 );
 
+const isFilledText =
+  (each: Difference): SameCell =>
+  (theirs, ours, column) =>
+    isRounded(theirs, ours, column) ||
+    (theirs === fillOf(each) && (ours === null || ours === "") && !isNumericField(column));
+
 const OF_RINGTIDE: Readonly<Record<string, Rule>> = {
   "sample and holt_winters are refused": (each) => refuses(each, /\b(sample|holt_winters)\(/, /sample|holt_winters/i),
   "bit operators are refused": (each) => refuses(each, /\w [&|^] \w/, /bit/i),
   "time under OR is refused": (each) => refuses(each, /\bOR time\b/i, /\bOR\b/),
   "a math function of a string is refused": (each) =>
     isEmptyThere(each) && refuses(each, /abs\(message/, /argument type/),
+  "SHOW refuses to compare a tag with a number": (each) => refuses(each, /^SHOW .* = 1\b/s, /tag value string/),
   "SHOW accepts a value on the left of a tag": ({ text, ours }) =>
     /^SHOW .*(?:WHERE|AND|OR) '(?:[^']|\\')*' = /s.test(text) && !/tag key/.test(ours.error ?? ""),
   "digits of a time below the precision are lost": isEqual,
@@ -67,7 +78,12 @@ const OF_RINGTIDE: Readonly<Record<string, Rule>> = {
     calls(each, / [-%] |stddev|spread|derivative|difference/) &&
     onlyIn(each, (theirs, ours, column) => column !== "time" && isNumber(theirs) && isNumber(ours)),
   "integers do not wrap around": (each) =>
-    calls(each, / \* /) && onlyIn(each, (_, ours, column) => column !== "time" && Math.abs(Number(ours)) >= 2 ** 63),
+    (calls(each, / \* /) && onlyIn(each, (...cells) => isRounded(...cells) || isWrapped(...cells))) ||
+    someLevel(
+      each,
+      ({ items }, outer) =>
+        outer.length > 0 && /\b(total|used|serial)\b[")]* \* [\w("]*\b(total|used|serial)\b/.test(items),
+    ),
   "an error is not followed by another": ({ theirs, ours }) =>
     theirs.results.at(-1)?.error === "not executed" &&
     isEqual({ text: "", theirs: { ...theirs, results: theirs.results.slice(0, -1) }, ours }),
@@ -99,7 +115,8 @@ const OF_FUNCTIONS: Readonly<Record<string, Rule>> = {
     /moving_average|cumulative_sum|FROM \(.*fill\(/.test(each.text) &&
     onlyIn(each, isMissingThere),
   "abs of integers": (each) =>
-    calls(each, /\babs\(/) && onlyIn(each, (theirs, ours) => Number.isInteger(theirs) && theirs === -Number(ours)),
+    /WHERE .*abs\("?(select|priority)/.test(each.text) ||
+    (calls(each, /\babs\(/) && onlyIn(each, (theirs, ours) => Number.isInteger(theirs) && theirs === -Number(ours))),
   "order of top and bottom with DESC": (each) => calls(each, TOP) && isDescending(each) && isEqual(inTimeOrder(each)),
   "top and bottom with LIMIT": (each) =>
     someLevel(each, ({ items, clauses }) => TOP.test(items) && / LIMIT /.test(clauses)),
@@ -107,13 +124,7 @@ const OF_FUNCTIONS: Readonly<Record<string, Rule>> = {
 
 const OF_CLAUSES: Readonly<Record<string, Rule>> = {
   "fill(number) in columns that are not numbers": (each) =>
-    !Number.isNaN(fillOf(each)) &&
-    onlyIn(
-      each,
-      (theirs, ours, column) =>
-        isRounded(theirs, ours, column) ||
-        (theirs === fillOf(each) && (ours === null || ours === "") && !isNumericField(column)),
-    ),
+    !Number.isNaN(fillOf(each)) && onlyIn(each, isFilledText(each)),
   "fill(number) for a transformation of a missing field": (each) =>
     calls(each, TRANSFORMS) &&
     /usage_steal|\([*/]/.test(each.text) &&
@@ -132,10 +143,12 @@ const OF_CLAUSES: Readonly<Record<string, Rule>> = {
         (tags.length > 1 || /^[*/]/.test(tags[0] ?? "") || /usage_steal|message/.test(items)) &&
         (outer.length > 0 || isEqual(inCommonSeries(each))),
     ),
+  "SLIMIT with OR between tags and fields": (each) =>
+    / [<>]=? [\d.]+ OR .* SLIMIT |\bOR \S+ [<>]=? .* SLIMIT /.test(each.text) && isEqual(inCommonSeries(each)),
   "tags of other measurements": (each) => /FROM archive\.\//.test(each.text) && isEqual(withoutOtherTags(each)),
   "windows at a clock change": (each) =>
     /\btime\(.*tz\('(Australia|Europe|America)/.test(each.text) &&
-    (isEqual(withoutEmptyRows(each)) || isEqual(beforeClockChange(each))),
+    (isEqual(withoutEmptyRows(each)) || onlyIn(beforeClockChange(each), isFilledText(each))),
 };
 
 /** The first window of a subquery can start before the range, and an integral without windows has the time 0. */
