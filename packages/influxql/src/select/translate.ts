@@ -79,7 +79,9 @@ class Translation {
     const typed = query.fields.map(({ expression }) => typedOf(expression, { operand, dividesIntegers: false }));
     const items =
       outer === undefined ? typed.map(({ sql }, at) => item(sql, `#${at}`)) : itemsFor(outer.query, query, typed);
-    return treeOver(filled(branches, level), level.order, { items, byTags: { keepsNullRows: true } });
+    const selects = filled(branches, level);
+    if (outer === undefined && selects.length === 1 && onlyRepeats(items, selects[0])) return selects[0];
+    return treeOver(selects, level.order, { items, byTags: { keepsNullRows: true } });
   }
 
   #levelOf(query: Query, outer: Outer | undefined): Level | undefined {
@@ -135,6 +137,13 @@ function filled(branches: readonly Branch[], { fill, order }: Level): readonly S
   if (isComplete || fill !== "previous") return selects;
   const items = branches.flatMap(({ values }) => Array.from(values.keys(), (id) => item(column(id), id)));
   return [treeOver(selects, order, { items, fill: fillItems(fill) })];
+}
+
+/** True if the items are just the columns of the SELECT, in its order. Most panels then need no second SELECT. */
+function onlyRepeats(items: readonly SelectItem[], select: SelectStatement | undefined): boolean {
+  const isColumn = ({ expression }: SelectItem, at: number) =>
+    expression.kind === "series" && expression.path.text === select?.items[at]?.alias;
+  return items.length === select?.items.length && items.every(isColumn);
 }
 
 /** Names the columns of a subquery, and gives them the types that they have in the outer statement. */
