@@ -7,8 +7,8 @@ export type Operator =
   | ("=" | "!=" | "<" | "<=" | ">" | ">=" | "=~" | "!~")
   | ("and" | "or");
 
-/** The type after `::`. */
-export type Cast = "tag" | "field" | "float" | "integer" | "string" | "boolean";
+/** The type after `::`, or of a name that a wildcard stands for. Only the latter can be a BLOB. */
+export type Cast = "tag" | "field" | "float" | "integer" | "string" | "boolean" | "blob";
 
 export interface Name {
   readonly kind: "name";

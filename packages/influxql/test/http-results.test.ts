@@ -49,7 +49,7 @@ it.each<[TypeName, readonly (Value | null)[], string]>([
   ["BOOLEAN", [true, false], "true,false"],
   ["TEXT", ['"\\\n\0°🌡', ""], String.raw`"\"\\\n\u0000°🌡",""`],
   ["DATE", [20_240_229], '"2024-02-29"'],
-  ["TIMESTAMP", [1500n], '"1970-01-01T00:00:01.5Z"'],
+  ["TIMESTAMP", [1500n], "1500"],
   ["BLOB", ["0xcafe"], '"0xcafe"'],
 ])("prints values of %s", (type, values, json) => {
   const batch = { ...batchOf({ "": values.map(() => 0n) }), columns: [columnFromValues(SeriesType[type], values)] };

@@ -109,6 +109,41 @@ it("lists and reads names that line protocol would spell differently", async () 
   expect(await lines("SELECT v FROM m", odd)).toEqual(["m 1 1.5", "m 2 2.5"]);
 });
 
+it("reads a BLOB in hexadecimal, a DATE as a string and a TIMESTAMP as an integer", async () => {
+  await sql(
+    "CREATE TIMESERIES root.types.m.raw BLOB",
+    "CREATE TIMESERIES root.types.m.day DATE",
+    "CREATE TIMESERIES root.types.m.seen TIMESTAMP",
+    "INSERT INTO root.types.m(time, raw, day, seen) VALUES (1, X'CAFE', '2024-02-29', 5000)",
+  );
+  const types = new InfluxClient(cluster, "types");
+  expect(await types.rows("SELECT * FROM m", { epoch: "" })).toEqual([
+    ["1970-01-01T00:00:00.001Z", "2024-02-29", "0xcafe", 5000],
+  ]);
+  expect(
+    await lines("SELECT count(raw), last(raw) FROM m WHERE time >= 0 AND time < 2ms GROUP BY time(1ms) fill(0)", types),
+  ).toEqual(["m 0 0 null", "m 1 1 0xcafe"]);
+  expect(await lines("SELECT distinct(raw) FROM (SELECT * FROM m)", types)).toEqual(["m 0 0xcafe"]);
+});
+
+it("compares a field whose type differs between devices, or names the device that does not fit", async () => {
+  await sql(
+    "CREATE TIMESERIES root.mixed.m.a.state STRING",
+    "CREATE TIMESERIES root.mixed.m.b.state INT32",
+    "CREATE TIMESERIES root.mixed.m.c.state BOOLEAN",
+    "INSERT INTO root.mixed.m.a(time, state, v) VALUES (1, 'on', 1.5)",
+    "INSERT INTO root.mixed.m.b(time, state, v) VALUES (2, 1, 2.5)",
+    "INSERT INTO root.mixed.m.c(time, state, v) VALUES (3, true, 3.5)",
+  );
+  const mixed = new InfluxClient(cluster, "mixed");
+  const where = (condition: string) => lines(`SELECT v FROM m WHERE ${condition}`, mixed);
+  expect(await where("device =~ /a$/ AND state = 'on'")).toEqual(["m 1 1.5"]);
+  expect(await where("device =~ /a$/ AND state =~ /^o/")).toEqual(["m 1 1.5"]);
+  expect(await where("device =~ /b$/ AND state > 0")).toEqual(["m 2 2.5"]);
+  expect(await where("device =~ /c$/ AND true = state")).toEqual(["m 3 3.5"]);
+  await expect(where("state = 'on'")).rejects.toThrow(/root\.mixed\.m\.[bc]\.state is/);
+});
+
 it("sees a new field, tag or measurement at once", async () => {
   const live = new InfluxClient(cluster, "live");
   await live.write("m,a=1 v=1 1");

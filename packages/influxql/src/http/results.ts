@@ -17,8 +17,6 @@ const [OPEN, CLOSE, COMMA] = [0x5b, 0x5d, 0x2c];
 export class ResultWriter {
   readonly #json = new JsonBytes();
   readonly #times: TimeWriter;
-  /** For TIMESTAMP values, each of which is its own base. */
-  readonly #timeValues: TimeWriter;
   readonly #chunkRows: number | undefined;
   #statement = -1;
   /** Where the series of the statement begin in the buffer, or undefined if some of them have been taken. */
@@ -32,7 +30,6 @@ export class ResultWriter {
 
   constructor(precision: Precision, { epochNs, chunkRows }: Pick<QueryRequest, "epochNs" | "chunkRows">) {
     this.#times = new TimeWriter(this.#json, precision, epochNs);
-    this.#timeValues = new TimeWriter(this.#json, precision, epochNs);
     this.#chunkRows = chunkRows;
   }
 
@@ -78,7 +75,6 @@ export class ResultWriter {
     this.#table = textOf(table);
     this.#set = undefined;
     this.#times.setZone(table.zone);
-    this.#timeValues.setZone(table.zone);
   }
 
   endTable({ keepsEmpty }: Table): void {
@@ -147,7 +143,7 @@ export class ResultWriter {
   #writeValue({ type, values }: Column, row: number, typeName: TypeName | undefined): void {
     const json = this.#json;
     if (type === DataType.DOUBLE || type === DataType.FLOAT) json.number(type, values[row] as number);
-    else if (type === DataType.INT64) this.#writeInt64(values[row] as bigint, typeName);
+    else if (type === DataType.INT64) this.#writeInt64(values[row] as bigint);
     else if (type === DataType.TEXT)
       json.quoted(values.bytes, values.offsets[row] as number, values.offsets[row + 1] as number);
     else if (type === DataType.BOOLEAN) json.ascii(values[row] === 1 ? "true" : "false");
@@ -156,12 +152,9 @@ export class ResultWriter {
     else json.number(type, values[row] as number);
   }
 
-  #writeInt64(value: bigint, typeName: TypeName | undefined): void {
+  #writeInt64(value: bigint): void {
     const number = Number(value);
-    if (typeName === "TIMESTAMP") {
-      this.#timeValues.setBase(value);
-      this.#timeValues.write(0);
-    } else if (Number.isSafeInteger(number)) this.#json.integer(number);
+    if (Number.isSafeInteger(number)) this.#json.integer(number);
     else this.#json.ascii(String(value));
   }
 }

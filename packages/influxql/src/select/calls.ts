@@ -18,7 +18,7 @@ interface Signature {
 }
 
 const NUMBERS = ["float", "integer"] as const;
-const ANY = [...NUMBERS, "string", "boolean"] as const;
+const ANY = [...NUMBERS, "string", "boolean", "blob"] as const;
 
 const FUNCTIONS: ReadonlyMap<string, Signature> = new Map<string, Signature>([
   ["count", { kind: "aggregate", takes: ANY, result: "integer" }],

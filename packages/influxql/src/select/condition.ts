@@ -3,7 +3,7 @@ import type { Binary, Expression, Name, Pattern } from "../ast.ts";
 import { type Clock, isComparison, isLiteral } from "./constants.ts";
 import { invalid, unsupported } from "./errors.ts";
 import { splitWhere } from "./time-range.ts";
-import { isNumeric, type Scope, sqlCall, type Typed, tag, text, typedOf } from "./values.ts";
+import { isNumeric, type Scope, sqlCall, type Typed, tag, text, typedOf, type ValueType } from "./values.ts";
 
 /** A condition, or its outcome if that is the same for all rows. */
 export type Condition = Sql | boolean;
@@ -44,14 +44,19 @@ function translated(condition: Expression, scope: Scope): Condition {
   // Two tags are equal only if both exist. `host = "web1"` compares with a tag called web1, and so matches nothing.
   if (operator === "=" && a.type === "tag" && b.type === "tag")
     return callOf("and", [callOf("=", [a.sql, b.sql]), callOf("!=", [a.sql, text("")])]);
-  const areAlike = (isText(a) && isText(b)) || (a.type === "boolean" && b.type === "boolean");
+  const areAlike = [a, b].every(isText) || [a, b].every((side) => mayBe(side, "boolean"));
   return (isNumeric(a.type) && isNumeric(b.type)) || (isEquality && areAlike)
     ? callOf(comparison, [a.sql, b.sql])
     : false;
 }
 
-function isText({ type }: Typed): boolean {
-  return type === "string" || type === "tag";
+/** If only some devices have the type, the comparison is made, and SQL reports a device that has another. */
+function mayBe({ type, types = [] }: Typed, wanted: ValueType): boolean {
+  return type === wanted || types.includes(wanted);
+}
+
+function isText(typed: Typed): boolean {
+  return mayBe(typed, "string") || typed.type === "tag";
 }
 
 function chainOf(condition: Expression, operator: "and" | "or", parts: Expression[]): Expression[] {

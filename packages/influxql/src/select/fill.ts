@@ -16,6 +16,6 @@ export function orNumber({ sql, type }: Typed, fill: Fill, place: "window" | "ro
   if (typeof fill === "string") return sql;
   const orElse = (value: Sql) => callOf("case", [callOf("is null", [sql]), value, sql]);
   if (isNumeric(type)) return orElse(decimal(type === "integer" ? Math.trunc(Number(fill.value)) : Number(fill.value)));
-  if (place === "row" || type === "unknown") return sql;
+  if (place === "row" || type === "unknown" || type === "blob") return sql;
   return orElse(type === "boolean" ? constant({ kind: "boolean", value: false }) : text(""));
 }

@@ -9,7 +9,7 @@ import { nameOf } from "./fields.ts";
 import type { Query } from "./query.ts";
 import { inBoth, type Range, timeConditions } from "./time-range.ts";
 import { type Order, type Parts, treeOf } from "./trees.ts";
-import { asType, column, NULL, seriesOf, type Typed, tag, text } from "./values.ts";
+import { asType, column, NULL, seriesOf, type Typed, tag, text, typesIn } from "./values.ts";
 
 export interface Input {
   /** Translates a name. */
@@ -57,7 +57,8 @@ export function measurementInput(
     // A name that is not a field of this measurement is a tag, which all its series may lack.
     const isTag = name.cast === undefined && own.type === "unknown";
     if (isTag) return { sql: tag(name.name), type: "tag" };
-    return seriesIn(own.sql).length === 0 ? { sql: NULL, type: "unknown" } : own;
+    if (seriesIn(own.sql).length === 0) return { sql: NULL, type: "unknown" };
+    return own.type === "tag" ? own : { ...own, types: typesIn(measurement, name.name) };
   });
   const { tags, rows } = typeof condition === "boolean" ? { tags: [], rows: [] } : splitByTags(condition);
   const tagCondition = allOf(tags);

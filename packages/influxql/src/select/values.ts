@@ -7,7 +7,7 @@ import { tagKeyOf } from "../names/index.ts";
 import { invalid } from "./errors.ts";
 
 /** In order of precedence, for a name that has different types in the sources. */
-const TYPES = ["float", "integer", "string", "boolean", "tag", "unknown"] as const;
+const TYPES = ["float", "integer", "string", "boolean", "blob", "tag", "unknown"] as const;
 export type ValueType = (typeof TYPES)[number];
 
 export function commonType(types: readonly ValueType[]): ValueType {
@@ -20,17 +20,23 @@ export function isNumeric(type: ValueType): boolean {
 
 const OF_SERIES: Readonly<Record<TypeName, ValueType>> = {
   ...{ DOUBLE: "float", FLOAT: "float", INT64: "integer", INT32: "integer", TIMESTAMP: "integer" },
-  ...{ BOOLEAN: "boolean", TEXT: "string", STRING: "string", DATE: "string", BLOB: "string" },
+  ...{ BOOLEAN: "boolean", TEXT: "string", STRING: "string", DATE: "string", BLOB: "blob" },
 };
 
-export function typeIn({ fields, tags }: Measurement, name: string): ValueType {
-  const types = fields.get(name)?.types.map((type) => OF_SERIES[type]);
-  return types === undefined ? (tags.has(name) ? "tag" : "unknown") : commonType(types);
+/** Returns the types that a field has in the devices of a measurement. */
+export function typesIn({ fields }: Measurement, name: string): readonly ValueType[] | undefined {
+  return fields.get(name)?.types.map((type) => OF_SERIES[type]);
+}
+
+export function typeIn(measurement: Measurement, name: string): ValueType {
+  return commonType(typesIn(measurement, name) ?? (measurement.tags.has(name) ? ["tag"] : []));
 }
 
 export interface Typed {
   readonly sql: Sql;
   readonly type: ValueType;
+  /** For a field in a condition, all types that it has in the devices. */
+  readonly types?: readonly ValueType[] | undefined;
 }
 
 export const NULL: Sql = constant({ kind: "null" });
@@ -80,7 +86,7 @@ export function seriesOf(measurement: Measurement, name: string, type: ValueType
   if (type === "tag") return tag(name);
   if (field === undefined) return cast(NULL, type);
   const own = typeIn(measurement, name);
-  const isForeign = field.types.some((one) => one === "TIMESTAMP" || one === "DATE" || one === "BLOB");
+  const isForeign = field.types.some((one) => one === "TIMESTAMP" || one === "DATE");
   return asType({ sql: isForeign ? cast(column(field.node), own) : column(field.node), type: own }, type);
 }
 
