@@ -9,9 +9,17 @@ export const MAX_NAMES = 1_000;
 const MAX_OPERATIONS = 10_000;
 /** Replicas take conditions of 200 levels, and the translation adds a few. */
 const MAX_CONDITION_LEVELS = 190;
+/** Each subquery adds dozens of steps, and each step is a frame on the stack while rows are fetched. */
+const MAX_SUBQUERY_LEVELS = 32;
 
 /** Throws if a statement is too complex. Returns the number of its operators and functions, added to `before`. */
-export function* checkSize(statement: Select | Show, before = 0): Parsing<number> {
+export function* checkSize(statement: Select | Show, before = 0, level = 0): Parsing<number> {
+  if (level > MAX_SUBQUERY_LEVELS)
+    throw errorAt(
+      statement.place,
+      `subqueries are nested more than ${MAX_SUBQUERY_LEVELS} levels deep`,
+      "SQL_SEMANTIC",
+    );
   if (statement.where !== undefined && levelsOf(statement.where, "") > MAX_CONDITION_LEVELS)
     throw errorAt(
       statement.where.place,
@@ -23,7 +31,7 @@ export function* checkSize(statement: Select | Show, before = 0): Parsing<number
   for (const { expression } of statement.fields) operations = yield* counted(expression, operations);
   for (const dimension of statement.dimensions) operations = yield* counted(dimension, operations);
   for (const source of statement.sources)
-    if (source.kind === "select") operations = yield* checkSize(source, operations);
+    if (source.kind === "select") operations = yield* checkSize(source, operations, level + 1);
   return operations;
 }
 

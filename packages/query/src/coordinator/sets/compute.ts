@@ -38,7 +38,8 @@ export async function computeSets(rows: SetRows, step: ComputeStep, options: Com
   const judgesLast = step.items.some(({ expression }, item) => item === step.condition && joinsRows(expression));
   let batches = inParts(rows.batches, rowsPerBatch(rows.columns.length + computed.length + calls.length));
   if (tests.length > 0 && !judgesLast) batches = rowsWhere(batches, tests, pacer);
-  for (const call of calls) batches = withCall(batches, call, options);
+  const makers = calls.map((call) => columnMaker(call, options));
+  if (makers.length > 0) batches = withColumns(batches, makers);
   if (judgesLast) batches = rowsWhere(batches, tests, pacer);
   const valued = results.flatMap(({ column: { isHidden, operands = [] } }, at) =>
     isHidden === true || operands.every(({ item }) => tagItems.has(item)) ? [] : [at],
@@ -102,38 +103,48 @@ const ONE_ROW_PER_TIME: ReadonlySet<string> = new Set([
   "diff",
 ]);
 
-/** Appends the column of a function of preceding rows. */
-function withCall(
+type ColumnMaker = (batch: SetBatch) => Promise<Column>;
+
+/** Appends columns, each of which may read the earlier ones. A generator for each would overflow the stack. */
+async function* withColumns(
   batches: AsyncIterable<SetBatch>,
+  makers: readonly ColumnMaker[],
+): AsyncGenerator<SetBatch> {
+  for await (const batch of batches) {
+    const wider = { ...batch, columns: [...batch.columns] };
+    for (const make of makers) wider.columns.push(await make(wider));
+    yield wider;
+  }
+}
+
+/** Computes a function of preceding rows, for one batch after the other. */
+function columnMaker(
   { function: name, parameters, input }: ChoiceCall,
   { pacer, descending }: ComputeOptions,
-): AsyncGenerator<SetBatch> {
+): ColumnMaker {
   if (!(name in NEIGHBOUR_FUNCTIONS))
     throw new RingtideError("UNSUPPORTED", `ALIGN BY TAGS does not support ${name}: use ALIGN BY DEVICE`);
   const runs = [input.begin()];
   const parts = new Parts(pacer);
   const firsts = ONE_ROW_PER_TIME.has(name) ? new FirstOfEachTime() : undefined;
   let current: { readonly set: TagSet; readonly compute: Alongside } | undefined;
-  async function* appended(): AsyncGenerator<SetBatch> {
-    for await (const batch of batches) {
-      const [values] = (await parts.columns(batch, (part) => runAll(runs, part))) as [Column];
-      const inputs = {
-        rows: batch.rows,
-        times: undefined,
-        columns: [firsts?.of(batch, values) ?? values, timesInRowOrder(batch, descending)],
-      };
-      const made = [];
-      for (const [at, set] of batch.sets.entries()) {
-        if (pacer.isDue) await pacer.pace();
-        if (current?.set !== set)
-          current = { set, compute: NEIGHBOUR_FUNCTIONS[name as NeighbourFunctionName](parameters) };
-        const own = sliceBatch(inputs, startOf(batch, at), batch.ends[at] as number);
-        made.push({ ...own, columns: [current.compute(columnAt(own, 0), () => columnAt(own, 1))] });
-      }
-      yield { ...batch, columns: [...batch.columns, columnAt(concatBatches(made), 0)] };
+  return async (batch) => {
+    const [values] = (await parts.columns(batch, (part) => runAll(runs, part))) as [Column];
+    const inputs = {
+      rows: batch.rows,
+      times: undefined,
+      columns: [firsts?.of(batch, values) ?? values, timesInRowOrder(batch, descending)],
+    };
+    const made = [];
+    for (const [at, set] of batch.sets.entries()) {
+      if (pacer.isDue) await pacer.pace();
+      if (current?.set !== set)
+        current = { set, compute: NEIGHBOUR_FUNCTIONS[name as NeighbourFunctionName](parameters) };
+      const own = sliceBatch(inputs, startOf(batch, at), batch.ends[at] as number);
+      made.push({ ...own, columns: [current.compute(columnAt(own, 0), () => columnAt(own, 1))] });
     }
-  }
-  return appended();
+    return columnAt(concatBatches(made), 0);
+  };
 }
 
 /** The functions expect ascending times, so descending ones are mirrored. */
