@@ -15,6 +15,8 @@ export interface Context {
   readonly names: Names;
   /** Runs a query as the request's user. The result of ALIGN BY TAGS has `SetBatch`es. */
   query(statement: QueryStatement): Promise<ResultSet>;
+  /** Yields to the event loop if that is due. Throws if the statement was killed or has timed out. */
+  pace(): Promise<void>;
 }
 
 export interface FieldSeries {

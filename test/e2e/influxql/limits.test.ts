@@ -54,6 +54,27 @@ it("refuses too many windows, too long a query and too large a body", async () =
   expect((await client.ask("v".repeat(2 ** 22))).status).toBe(413);
 });
 
+it("runs 32 nested subqueries that have many steps, and refuses more", async () => {
+  const clauses =
+    "WHERE time >= 0 AND time < 5s GROUP BY time(1s), host fill(previous) ORDER BY time DESC LIMIT 9 SLIMIT 1";
+  const nested = (depth: number) =>
+    `${"SELECT cumulative_sum(max(v)) AS v FROM (".repeat(depth)}SELECT v FROM m${`) ${clauses}`.repeat(depth)}`;
+  expect(await client.series(nested(32))).toHaveLength(1);
+  expect((await client.ask(nested(33))).error).toMatch(/nested more than 32 levels/);
+});
+
+it("computes thousands of transformations in one statement", async () => {
+  const items = Array.from({ length: 5000 }, (_, at) => `derivative(v, ${at + 1}s)`);
+  const rows = await client.rows(`SELECT ${items.join()} FROM m`);
+  expect(rows.map((row) => row.at(-1))).toEqual([5000, 10_000]);
+});
+
+it("limits the columns of all subqueries together", async () => {
+  await client.write(`wide ${Array.from({ length: 1000 }, (_, at) => `f${at}=1`).join()} 1`);
+  const { error } = await client.ask(`${"SELECT * FROM (".repeat(32)}SELECT * FROM wide${")".repeat(32)}`);
+  expect(error).toMatch(/more than 30000 columns.*QUERY_TOO_LARGE/);
+});
+
 async function nodeWith(flags: Readonly<Record<string, string>>): Promise<LocalClusterState> {
   const state = await startTestCluster({ nodes: 1, flags });
   onTestFinished(() => endTestCluster(state));
@@ -67,6 +88,11 @@ it("applies one timeout to all queries of a statement, and frees a statement tha
   // Each pattern is looked up with a short query of its own.
   const { error } = await slow.ask(`SELECT v FROM ${"/m/, ".repeat(9_999)}m`);
   expect(error).toMatch(/^the query took longer than 300 ms/);
+
+  // No measurement has these fields, so the statement is only translated.
+  await slow.write(Array.from({ length: 500 }, (_, at) => `many${at} v=1 1`));
+  const absent = Array.from({ length: 5000 }, (_, at) => `absent${at}`);
+  expect((await slow.ask(`SELECT ${absent.join()} FROM /many/`)).error).toMatch(/^the query took longer than 300 ms/);
 
   await slow.write(Array.from({ length: 4000 }, (_, at) => `long v="${"x".repeat(4000)}" ${at}`));
   const unread = await fetch(`${slow.url}/query?db=db&q=SELECT+v+FROM+long`);

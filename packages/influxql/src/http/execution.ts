@@ -126,12 +126,10 @@ export class Execution {
           run.rest();
           yield this.#piece();
           run.work();
-          await this.#pacer.pace();
-          run.check();
+          await context.pace();
         }
       writer.endTable(table);
-      await this.#pacer.pace();
-      run.check();
+      await context.pace();
     }
     run.check();
   }
@@ -143,6 +141,10 @@ export class Execution {
     const scope = { database: asked.database, policy: asked.policy, query };
     const accessChanges = () => metaState.access.changes;
     const visible = names.namesFor({ ...scope, user: caller.principal.name, accessChanges });
-    return { ...scope, precision: record.precision, now: this.#now, names: visible };
+    const pace = async () => {
+      await this.#pacer.pace();
+      run.check();
+    };
+    return { ...scope, precision: record.precision, now: this.#now, names: visible, pace };
   }
 }

@@ -1,6 +1,7 @@
 /* The selected expressions: their wildcards and patterns, and the names of their columns. */
 
 import type { Call, Expression, Field, Name, Pattern } from "../ast.ts";
+import type { Context } from "../context.ts";
 import { innermost, namesOfTop, signatureOf } from "./calls.ts";
 import { invalid } from "./errors.ts";
 import { isNumeric, MATH, type ValueType } from "./values.ts";
@@ -25,18 +26,21 @@ export function subjectOf(expression: Expression): Expression | undefined {
 const MAX_COLUMNS = 10_000;
 
 /** Replaces wildcards and patterns with names, and adds the tags of `top` and `bottom` as fields of their own. */
-export function expandedFields(
+export async function expandedFields(
   fields: readonly Field[],
   candidates: readonly Candidate[],
   matches: Matches,
-): readonly Field[] {
+  context: Pick<Context, "pace">,
+): Promise<readonly Field[]> {
   const all: Field[] = [];
   for (const field of fields) {
     const { expression } = field;
     const subject = subjectOf(expression);
-    if (subject?.kind === "wildcard" || subject?.kind === "pattern")
+    if (subject?.kind === "wildcard" || subject?.kind === "pattern") {
+      await context.pace();
       for (const one of expanded(field, subject, candidates, matches)) all.push(one);
-    else for (const one of [expression, ...namesOfTop(expression)]) all.push(one === expression ? field : unnamed(one));
+    } else
+      for (const one of [expression, ...namesOfTop(expression)]) all.push(one === expression ? field : unnamed(one));
     if (all.length > MAX_COLUMNS) invalid(expression, `the result would have more than ${MAX_COLUMNS} columns`);
   }
   return all;

@@ -52,12 +52,13 @@ export async function queryOf(select: Select, context: Context, outer?: Outer): 
   checkFields(select, expressions, windowing);
   const expected = namesToKnow([...expressions, ...(where === undefined ? [] : [where])], select.dimensions);
   const sources = await sourcesOf(select, expected, context, { descending, hasWindows: windowing !== "none" });
+  await context.pace();
   const known = new KnownNames(sources);
   const typeOf = (name: Name) => typeOfName(name, known.typeOf(name.name));
   conditionOf(where, (name) => ({ sql: NULL, type: typeOf(name) }));
   const matches = await matchesOf([...expressions.map(subjectOf), ...select.dimensions], known, context);
   const candidates = expected === undefined ? known.candidates(select.dimensions) : [];
-  const fields = expandedFields(written, candidates, matches);
+  const fields = await expandedFields(written, candidates, matches, context);
   return {
     ...{ select, interval, range, where, typeOf, ...sources },
     timeColumn: times.findLast(({ alias }) => alias !== undefined)?.alias ?? "time",
@@ -114,14 +115,16 @@ async function sourcesOf(
   outer: Outer,
 ): Promise<Sources> {
   const hasSubqueries = select.sources.some(({ kind }) => kind === "select");
-  const found: Measurement[] = [];
+  // Several sources may match the same measurement.
+  const found = new Map<string, Measurement>();
   const subqueries: Query[] = [];
   for (const source of select.sources) {
     if (source.kind === "measurement" && !hasSubqueries)
-      for (const measurement of await context.names.measurements(source, expected)) found.push(measurement);
+      for (const measurement of await context.names.measurements(source, expected))
+        found.set(JSON.stringify(measurement.devices), measurement);
     else subqueries.push(await queryOf(asSubquery(source), context, outer));
   }
-  return { measurements: Map.groupBy(found, ({ name }) => name), subqueries };
+  return { measurements: Map.groupBy(found.values(), ({ name }) => name), subqueries };
 }
 
 /** Beside subqueries, a measurement is read as `SELECT *::field FROM measurement GROUP BY *`. */

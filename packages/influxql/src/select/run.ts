@@ -11,6 +11,7 @@ export async function* runSelect(select: Select, context: Context): AsyncGenerat
   const names = measurementNames(query);
   const columns = [query.timeColumn, ...columnNames(query.fields)];
   for (const name of select.descending === true ? names.toReversed() : names) {
+    await context.pace();
     const tree = query.fields.length === 0 ? undefined : translate(query, name, context);
     if (tree === undefined) continue;
     const { columns: typed, batches } = await context.query(tree);

@@ -24,6 +24,8 @@ interface Outer {
 
 /** Each branch of a statement reads its subqueries again, so nesting multiplies the reads. */
 const MAX_BRANCHES = 256;
+/** Translation cannot pause, and a wildcard repeats all columns in each subquery. */
+const MAX_ALL_COLUMNS = 30_000;
 
 /** Translates a statement for the measurements of one name. Returns undefined if it cannot have rows. */
 export function translate(query: Query, measurement: string, clock: Clock): SelectStatement | undefined {
@@ -47,6 +49,7 @@ class Translation {
   readonly #measurement: string;
   readonly #clock: Clock;
   #branches = 0;
+  #columns = 0;
 
   constructor(measurement: string, readable: Range, { now, precision }: Clock) {
     this.#readable = readable;
@@ -57,6 +60,7 @@ class Translation {
   of(query: Query, outer: Outer | undefined): SelectStatement | undefined {
     const level = this.#levelOf(query, outer);
     if (level === undefined) return undefined;
+    this.#countColumns(query);
     const operands = new Map<string, Operand>();
     const operandOf = (of: Call | Name): Operand => {
       const key = keyOf(of, query);
@@ -108,6 +112,15 @@ class Translation {
     const treesIn = (range: Range) =>
       query.subqueries.flatMap((one) => this.of(one, { ...passed, query, range }) ?? []);
     return subqueryInput(query, treesIn, passed.order);
+  }
+
+  #countColumns({ fields }: Query): void {
+    this.#columns += fields.length;
+    if (this.#columns <= MAX_ALL_COLUMNS) return;
+    throw new RingtideError(
+      "QUERY_TOO_LARGE",
+      `the statement and its subqueries read more than ${MAX_ALL_COLUMNS} columns: name the fields that you need`,
+    );
   }
 
   #counted(input: Input): Input {

@@ -42,6 +42,8 @@ export async function selectSets(
   statement: SelectStatement,
   watched: WatchedSteps | undefined,
 ): Promise<SelectedSets> {
+  // Planning a wide statement takes long, and each of its subqueries is planned here too.
+  if (run.pacer.isDue) await run.pacer.pace();
   return await new SetSelect(run, statement, await windowsOfSets(run, statement), watched).rows();
 }
 

@@ -27,7 +27,11 @@ export function readSubqueries(subqueries: readonly SubqueryRows[], read: Subque
     assert(expression.kind === "series", "only columns and tags are read from subqueries");
     return expression.path;
   });
-  const columns = paths.map((path, item) => columnOf(path, item, read.items[item]?.alias, subqueries));
+  const byName = Map.groupBy(
+    subqueries.flatMap(({ columns }) => columns),
+    ({ name }) => name,
+  );
+  const columns = paths.map((path, item) => columnOf(path, item, read.items[item]?.alias, byName.get(path.text) ?? []));
   const sources = subqueries.map((rows) => sourceOf(rows, paths, columns, read, run));
   const [only] = sources;
   if (only !== undefined && sources.length === 1 && only.places.every((place, at) => place === at))
@@ -35,15 +39,15 @@ export function readSubqueries(subqueries: readonly SubqueryRows[], read: Subque
   return { columns, batches: mergeSubqueries(sources, { ...read, types: columns.map(({ type }) => type) }, run) };
 }
 
+/** `all` are the columns of the subqueries that have this name. */
 function columnOf(
   { text, isTag }: PathText,
   item: number,
   alias: string | undefined,
-  subqueries: readonly SetRows[],
+  all: readonly RowColumn[],
 ): RowColumn {
   const column = { name: alias ?? text, key: text, item, aggregate: undefined };
   if (isTag === true) return { ...column, type: DataType.TEXT };
-  const all = subqueries.flatMap(({ columns }) => columns.filter(({ name }) => name === text));
   const found = all.filter(({ isMissing }) => isMissing !== true);
   const { type = DataType.TEXT } = found[0] ?? all[0] ?? {};
   const other = found.find((one) => one.type !== type);
@@ -60,10 +64,11 @@ function sourceOf(
   run: SetRun,
 ): MergedSource {
   const makers: ((batch: SetBatch) => Column)[] = [];
+  const byName = Map.groupBy(rows.columns.keys(), (at) => rows.columns[at]?.name);
   const places = paths.map(({ text, isTag }, item) => {
     const at = isTag
       ? rows.keys.indexOf(text)
-      : rows.columns.findIndex(({ name, type }) => name === text && type === columns[item]?.type);
+      : (byName.get(text)?.find((place) => rows.columns[place]?.type === columns[item]?.type) ?? -1);
     return at < 0
       ? undefined
       : makers.push(isTag ? (batch) => tagColumn(batch, at) : (batch) => columnAt(batch, at)) - 1;
