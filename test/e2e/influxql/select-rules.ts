@@ -229,4 +229,10 @@ export const RULES: readonly (readonly [rule: string, statement: string, ...seri
     "SELECT count(h::string) FROM (SELECT i, host AS h FROM m WHERE host = 'b')",
     "m: time count | 0 2",
   ],
+  [
+    "two missing tags are equal outside a subquery",
+    "SELECT count(i) FROM (SELECT i FROM m) WHERE absent = unknown",
+    "m: time count | 0 6",
+  ],
+  ["two missing tags of a measurement are not equal", "SELECT count(i) FROM m WHERE absent = unknown"],
 ];

@@ -95,8 +95,9 @@ export function subqueryInput(
     const own = { sql: column(name.name), type: query.typeOf({ kind: "name", name: name.name, place: name.place }) };
     return { sql: asType(own, type), type };
   };
+  // Here a tag is just a string, so two missing tags are equal.
   const condition = conditionOf(query.where, (name) =>
-    columns.has(name.name) ? operand(name) : tagOrEmpty(name.name),
+    columns.has(name.name) ? operand(name) : { ...tagOrEmpty(name.name), type: "string" },
   );
   return {
     operand,
