@@ -1,6 +1,5 @@
 import { type Column, type ColumnBatch, columnAt, columnFromValues } from "@ringtide/tsfile";
 import { type CollectedCall, type Collector, collectorOf } from "../functions/collectors.ts";
-import { areAdjacent } from "./window-grid.ts";
 import type { WindowChunk, WindowValues } from "./windows.ts";
 
 /** Computes a multi-column aggregate in the windows of a chunk. */
@@ -11,11 +10,11 @@ export class CollectedWindows implements WindowValues {
   readonly #collectors: (Collector | undefined)[] = [];
   /** The collector that was created last. */
   #newest: Collector | undefined;
-  #areAdjacent: boolean | undefined;
+  readonly #hasWindows: boolean;
 
   /** `hasWindows` is false if the chunk's one window is the whole range of a query without GROUP BY time. */
   constructor(chunk: WindowChunk, call: CollectedCall, hasWindows: boolean) {
-    if (!hasWindows) this.#areAdjacent = false;
+    this.#hasWindows = hasWindows;
     this.#chunk = chunk;
     this.#call = call;
   }
@@ -33,11 +32,8 @@ export class CollectedWindows implements WindowValues {
   #begin(window: number): Collector {
     const { grid, from, points } = this.#chunk;
     const collector = collectorOf(this.#call, points);
-    if (collector.link !== undefined) {
-      this.#areAdjacent ??= areAdjacent(grid);
-      const span = { first: grid.first(from + window), last: grid.last(from + window) };
-      if (this.#areAdjacent) collector.link(span, this.#newest);
-    }
+    if (collector.link !== undefined && this.#hasWindows && grid.isAdjacent)
+      collector.link({ first: grid.first(from + window), last: grid.last(from + window) }, this.#newest);
     this.#collectors[window] = collector;
     this.#newest = collector;
     return collector;

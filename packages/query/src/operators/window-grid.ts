@@ -5,6 +5,8 @@ import type { WindowSpec } from "../window-spec.ts";
 /** A sequence of windows in time order, with inclusive ends. Windows may overlap or leave gaps. */
 export interface WindowGrid {
   readonly count: number;
+  /** True if the windows neither overlap nor leave gaps. */
+  readonly isAdjacent: boolean;
   first(window: number): bigint;
   last(window: number): bigint;
   label(window: number): bigint;
@@ -42,6 +44,10 @@ class RegularGrid implements WindowGrid {
   constructor(spec: Extract<WindowSpec, { kind: "regular" }>) {
     this.#spec = spec;
     this.count = spec.count;
+  }
+
+  get isAdjacent(): boolean {
+    return this.count <= 1 || this.#spec.step === this.#spec.interval;
   }
 
   first(window: number): bigint {
@@ -112,10 +118,16 @@ function edgesOneByOne(grid: WindowGrid, from: number, to: number, base: bigint)
 class ListedGrid implements WindowGrid {
   readonly count: number;
   readonly #spec: Extract<WindowSpec, { kind: "listed" }>;
+  #isAdjacent: boolean | undefined;
 
   constructor(spec: Extract<WindowSpec, { kind: "listed" }>) {
     this.#spec = spec;
     this.count = spec.firsts.length;
+  }
+
+  get isAdjacent(): boolean {
+    this.#isAdjacent ??= this.#spec.firsts.every((first, at) => at === 0 || first === this.last(at - 1) + 1n);
+    return this.#isAdjacent;
   }
 
   first(window: number): bigint {
@@ -158,11 +170,4 @@ export function firstWhere(from: number, to: number, test: (window: number) => b
     else low = middle + 1;
   }
   return low;
-}
-
-/** True if the windows neither overlap nor leave gaps. */
-export function areAdjacent(grid: WindowGrid): boolean {
-  for (let window = 1; window < grid.count; window++)
-    if (grid.first(window) !== grid.last(window - 1) + 1n) return false;
-  return true;
 }

@@ -22,7 +22,7 @@ import { Gatherer, KeptPoints } from "../../functions/gatherer.ts";
 import { isRankedByRows } from "../../functions/text-extremes.ts";
 import type { AggregateOfComputed, RowColumn } from "../../model.ts";
 import { collectedColumns, inputOf } from "../../operators/collected-columns.ts";
-import { areAdjacent, type WindowGrid } from "../../operators/window-grid.ts";
+import type { WindowGrid } from "../../operators/window-grid.ts";
 import { WINDOW_BYTES } from "../../operators/windows.ts";
 import type { SetRows } from "../../set-batch.ts";
 import type { SetRun } from "./each-set.ts";
@@ -47,7 +47,7 @@ export function aggregateSets(
   );
   const columns = aggregates.map(({ column }) => column);
   const keepsTexts = returnPoints(items);
-  const links = hasWindows && items.some(({ name }) => name === "integral") && areAdjacent(grid);
+  const links = hasWindows && items.some(({ name }) => name === "integral") && grid.isAdjacent;
   const begin = (window: number, previous: Aggregates | undefined): Aggregates => {
     const memory = new KeptPoints(run.budget, keepsTexts);
     const collectors = aggregates.map(({ call, isString }) => collectorFor(call, memory, isString));
