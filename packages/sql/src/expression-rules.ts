@@ -314,7 +314,9 @@ export class ExpressionRules extends ValueRules {
   #withDistinct(word: IToken): IToken {
     if (word.tokenType !== K.COUNT || this.LA(1).image.toLowerCase() !== "distinct") return word;
     const next = this.LA(2);
-    const isValue = tokenMatcher(next, SingleValue) && (next.tokenType !== Star || this.LA(3).tokenType === CloseRound);
+    // The signs `*`, `/` and `%` can also be names.
+    const isOperator = tokenMatcher(next, Arithmetic) && this.LA(3).tokenType !== CloseRound;
+    const isValue = tokenMatcher(next, SingleValue) && !isOperator;
     if (!isValue && next.tokenType !== OpenRound) return word;
     this.CONSUME1(SingleValue);
     return { ...word, image: "count_distinct", endOffset: word.startOffset + word.image.length - 1 };

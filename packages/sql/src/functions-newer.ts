@@ -5,7 +5,7 @@ import { calledName, entryOf } from "./functions.ts";
  * Names the first function, synonym or parameter in an expression that nodes without the feature `tagSets` can neither
  * parse nor run, such as "the function median".
  */
-export function newerFunctionIn(expression: Expression | undefined): string | undefined {
+function newerFunctionIn(expression: Expression | undefined): string | undefined {
   if (expression?.kind !== "call") return undefined;
   const { function: name, typed, inputs, parameters } = expression;
   const entry = entryOf(name);

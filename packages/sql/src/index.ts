@@ -24,7 +24,7 @@ export {
   OF_ROWS,
   type RowFunctionName,
 } from "./functions.ts";
-export { newerFunctionIn, newerFunctionOf } from "./functions-newer.ts";
+export { newerFunctionOf } from "./functions-newer.ts";
 export { type SetInto, setIntoOf } from "./into-sets.ts";
 export { PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.ts";
 export { oneLine } from "./one-line.ts";

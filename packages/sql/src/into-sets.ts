@@ -1,5 +1,6 @@
 import { assert, tagOfNode } from "@ringtide/common";
 import type { Into, Place, SelectIntoStatement, SelectStatement } from "./ast.ts";
+import { seriesIn } from "./expressions.ts";
 import { hasPlaceholder, SAME } from "./targets.ts";
 import { quote, refuse } from "./tokens.ts";
 
@@ -27,6 +28,12 @@ export function setsToWrite(select: SelectStatement, into: Into, place: Place): 
   const { device, measurements } = target;
   if (device.some(hasPlaceholder) || measurements.some((name) => name !== SAME && hasPlaceholder(name)))
     refuse(place, `${SET_FORM}. A tag set has no path from which to fill other placeholders`);
+  const tag = select.items.map(({ expression }) => seriesIn(expression)[0]).find((first) => first?.isTag);
+  if (tag !== undefined && measurements[0] === SAME)
+    refuse(
+      tag.place,
+      `${SAME} copies the names of measurements, but ${quote(tag.text)} is a tag: name each target in INTO`,
+    );
   const twice = device.slice(1).find((node) => keys.some((key) => key === tagOfNode(node)?.[0]));
   if (twice !== undefined)
     refuse(place, `INTO has the tag ${quote(twice)}, but ALIGN BY TAGS adds a tag with that key: remove one of them`);

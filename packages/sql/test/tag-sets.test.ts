@@ -128,3 +128,16 @@ describe("GROUP BY time()", () => {
     expect(tree(sql)).not.toHaveProperty("body.select.groupByClock");
   });
 });
+
+describe("names that are also syntax", () => {
+  it.each(["%", "/", "*"])("keeps distinct as a series before the operator %s", (sign) => {
+    expect(tree(`SELECT count(distinct ${sign} 2) FROM root.a.d`)).toMatchObject({
+      items: [{ expression: ["count", [sign, "distinct", { value: 2n }]] }],
+    });
+  });
+
+  it("does not take the name of an INTO target from a tag", () => {
+    const sql = "SELECT s, upper(^TAGS(host)) INTO root.b.d(::) FROM root.a.** ALIGN BY TAGS()";
+    expect(refusal(sql)).toContain("name each target");
+  });
+});
