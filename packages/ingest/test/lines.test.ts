@@ -1,7 +1,8 @@
 import { databasePath } from "@ringtide/common";
 import { amount, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { SeriesType } from "@ringtide/tsfile";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
+import { ExportFile } from "../src/lines/export-file.ts";
 import { NameCache } from "../src/lines/name-cache.ts";
 import { converted } from "../src/rows/conversion.ts";
 import { parsed } from "./parsed.ts";
@@ -119,4 +120,17 @@ it.each([
   ["1", "DOUBLE", undefined],
 ] as const)("converts %s to %s only if nothing is lost", (value, type, stored) => {
   expect(converted(value, SeriesType[type])).toBe(stored);
+});
+
+describe("an exported file", () => {
+  it.each([
+    ["db", "", "root.db/year"],
+    ["db", "old", "root.db/old"],
+    ["db/year", "", "root.db/year"],
+    ["db/autogen", "", "root.db"],
+  ])("of the policy year, sent to %s with the policy '%s', goes to %s", (database, policy, path) => {
+    const file = new ExportFile(database, policy);
+    file.takes("# CONTEXT-RETENTION-POLICY:year", 1);
+    expect(file.path).toBe(path);
+  });
 });

@@ -8,7 +8,8 @@ const CONTEXT = /^# CONTEXT-(DATABASE|RETENTION-POLICY):(.*)$/;
  * Follows the structure of a file from `influx_inspect export`. Its comments say which database and retention policy
  * the next lines are from, so ignoring them would mix raw and downsampled points in the same series.
  *
- * The request chooses the database. It also chooses the policy if it has `rp`; otherwise the file does.
+ * The request chooses the database. It also chooses the policy if it has `rp`, or a bucket such as `db/rp`. Otherwise
+ * the file does.
  */
 export class ExportFile {
   /** The storage group for the next lines. */
@@ -16,14 +17,14 @@ export class ExportFile {
   /** True between `# DDL` and `# DML`, where lines are statements. */
   isInHeader = false;
   readonly #database: string;
-  readonly #policy: string;
+  readonly #hasPolicy: boolean;
   /** The first database and policy that the file has named. */
   readonly #first = new Map<string, string>();
 
   /** `policy` is empty if the request has none. */
   constructor(database: string, policy: string) {
     this.#database = database;
-    this.#policy = policy;
+    this.#hasPolicy = policy !== "" || database.includes("/");
     this.path = databasePath(database, policy);
   }
 
@@ -42,7 +43,7 @@ export class ExportFile {
   }
 
   #usePolicy(name: string, line: number): void {
-    if (this.#policy !== "") this.#requireOne("retention policies", name, line);
+    if (this.#hasPolicy) this.#requireOne("retention policies", name, line);
     else if (!this.isInHeader) this.path = databasePath(this.#database, name);
   }
 
@@ -52,7 +53,7 @@ export class ExportFile {
     if (name === first) return;
     const names = [first, name].map((one) => JSON.stringify(one.slice(0, 100))).join(" and ");
     const advice =
-      what === "databases" ? "export one database at a time, or use influx -import" : "remove rp from the URL";
+      what === "databases" ? "export one database at a time, or use influx -import" : "remove the policy from the URL";
     const written = this.isInHeader ? "" : ". Lines before it may have been written";
     throw new RingtideError(
       "REQUEST_INVALID",
