@@ -121,7 +121,7 @@ describe("ALIGN BY TAGS", () => {
     [
       "idle FROM root.t.cpu.** WHERE host = 'a'",
       "host",
-      ["no series match root.t.cpu.**.host: host is a tag, so write TAGS(host) in WHERE or GROUP BY"],
+      ["no series match root.t.cpu.**.host: host is a tag, so write TAGS(host)"],
     ],
   ])("notes the unknown names in SELECT %s with the key %s", async (select, key, notes) => {
     const { result } = await fleet.rows(`SELECT ${select} ALIGN BY TAGS(${key})`);

@@ -32,7 +32,7 @@ async function noteOnPattern(run: QueryRun, pattern: PathPattern): Promise<strin
   const name = pattern.nodes.at(-1) ?? "";
   const mayBeTag = knows(run.cluster, "pathTags") && pattern.nodes.at(-2) === "**";
   if (mayBeTag && (await tagKeysBelow(run, pattern.nodes.slice(0, -1).join("."))).has(name))
-    return `${NO_SERIES} match ${pattern.text}: ${name} is a tag, so write TAGS(${name}) in WHERE or GROUP BY`;
+    return `${NO_SERIES} match ${pattern.text}: ${name} is a tag, so write TAGS(${name})`;
   return noteOn(run, pattern);
 }
 
@@ -87,7 +87,8 @@ function hintOnKeys(known: ReadonlySet<string>, keys: readonly string[]): string
   if (known.size === 0) return "the path has no series with tags";
   const unknown = known.size < MAX_NOTED_KEYS ? keys.find((key) => !known.has(key)) : undefined;
   const meant = closest(unknown, known);
-  return unknown && `none has a tag ${unknown}${meant === undefined ? "" : `, did you mean ${meant}?`}`;
+  if (unknown === undefined) return undefined;
+  return `none has a tag ${unknown || "''"}${meant === undefined ? "" : `, did you mean ${meant}?`}`;
 }
 
 function addNote(run: QueryRun, note: string | undefined): void {
