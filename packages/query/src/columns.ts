@@ -38,6 +38,11 @@ export function constantText(text: string, rows: number): Column {
   return { type: DataType.TEXT, values: repeated(utf8Bytes(text), rows), present: undefined };
 }
 
+/** Returns how many rows may repeat a text of this length in one batch. A stored tag may take 64 KiB. */
+export function rowsToRepeat(length: number): number {
+  return Math.ceil(2 ** 20 / Math.max(1, length));
+}
+
 export function repeated(one: Uint8Array, rows: number): TextVector {
   const bytes = new Uint8Array(one.length * rows);
   const offsets = new Uint32Array(rows + 1);

@@ -1,6 +1,7 @@
 import { RingtideError } from "@ringtide/common";
 import { DataType, ERA_SPAN, type Value } from "@ringtide/tsfile";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { batchBytes } from "../src/columns.ts";
 import { decodeFragment, encodeFragment } from "../src/wire/fragment.ts";
 import { decodeMessage } from "../src/wire/message.ts";
 import { alter, clusterOf, openEngines, write } from "./fleet-support.ts";
@@ -169,6 +170,28 @@ describe("untidy devices", () => {
     expect(await rowsOf(cluster, sql)).toEqual([[1n, 2n ** 60n + 1n, 2]]);
     await expect(cluster.rows("SELECT t FROM root.g.m.* ALIGN BY TAGS()")).rejects.toThrow(
       "root.g.m.k:a.t is TEXT, but root.g.m.k:b.t is INT32",
+    );
+  });
+
+  it("may have a long tag, which is repeated only for a few rows at a time", async () => {
+    const engines = await openEngines();
+    const [values, long] = [Array.from({ length: 100 }, (_, row) => row), "x".repeat(60_000)];
+    write(engines, "root.g.d", 0n, ["v", INT32, values]);
+    alter(engines, "root.g.d", "v", { tags: new Map([["k", long]]) });
+    const cluster = clusterOf(engines);
+    const batches = await Array.fromAsync((await cluster.query("SELECT v FROM root.g.d ALIGN BY TAGS(k)")).batches);
+    expect(batches.reduce((rows, batch) => rows + batch.rows, 0)).toBe(values.length);
+    expect(Math.max(...batches.map(batchBytes))).toBeLessThan(2 << 20);
+    const sql = "SELECT v FROM root.g.d WHERE v IN (3, 50, 99) OR TAGS(k) = 'a' ALIGN BY TAGS(k)";
+    expect(await rowsOf(cluster, sql)).toEqual([3, 50, 99].map((v) => [v, long, v]));
+  });
+
+  it("are charged for the values that their moving averages hold", async () => {
+    const engines = await openEngines();
+    write(engines, "root.g.d", 0n, ["v", INT32, [1]]);
+    const cluster = clusterOf(engines, { maxMemoryBytes: 500_000 });
+    await expect(cluster.rows("SELECT moving_average(v, 100000) FROM root.g.d ALIGN BY TAGS()")).rejects.toThrow(
+      "average fewer points",
     );
   });
 

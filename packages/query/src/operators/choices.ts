@@ -17,6 +17,7 @@ import { CHOICE_FUNCTIONS } from "../functions/choice-functions.ts";
 import type { Chooser } from "../functions/choices/chooser.ts";
 import { NEIGHBOUR_FUNCTIONS, type NeighbourFunctionName } from "../functions/neighbour-functions.ts";
 import { DescendingNeighbours } from "../functions/neighbours/descending.ts";
+import { AVERAGE_FEWER, heldBytesOf } from "../functions/neighbours/running-sums.ts";
 import { type Points, pointsIn, rowsOfPoints } from "../functions/points.ts";
 import { timeColumn } from "../functions/times.ts";
 import { mergeByTime, type TypedStream } from "./merge.ts";
@@ -89,10 +90,8 @@ async function* addNeighbours(
   { columns, kept, calls }: Omit<Stage, "keepsRows">,
   { budget, pacer }: Pick<ChoiceOptions, "budget" | "pacer">,
 ): AsyncGenerator<ColumnBatch> {
-  // A moving average holds its last values.
-  const heldPoints = calls.reduce((sum, { parameters }) => sum + Number(parameters.get("points") ?? 0), 0);
-  const heldBytes = heldPoints * Float64Array.BYTES_PER_ELEMENT;
-  budget.reserve(heldBytes, "average fewer points, or fewer series");
+  const heldBytes = heldBytesOf(calls);
+  budget.reserve(heldBytes, AVERAGE_FEWER);
   const running = calls.map(({ function: name, parameters, input }): ProgramRun => {
     const run = input.begin();
     const compute = NEIGHBOUR_FUNCTIONS[name as NeighbourFunctionName](parameters);

@@ -8,6 +8,7 @@ import { joinsRows } from "../../expressions/operands.ts";
 import { runAll } from "../../expressions/run.ts";
 import { NEIGHBOUR_FUNCTIONS, type NeighbourFunctionName } from "../../functions/neighbour-functions.ts";
 import type { Alongside } from "../../functions/neighbours/neighbours.ts";
+import { AVERAGE_FEWER, heldBytesOf } from "../../functions/neighbours/running-sums.ts";
 import { timeColumn } from "../../functions/times.ts";
 import type { ComputeStep } from "../../model.ts";
 import { columnsOfItems } from "../../operators/computed-columns.ts";
@@ -16,7 +17,7 @@ import { rowsWithValues } from "../../operators/filter.ts";
 import { rowsPerBatch } from "../../operators/merge.ts";
 import { Parts } from "../../operators/parts.ts";
 import type { SetBatch, SetRows, TagSet } from "../../set-batch.ts";
-import { keepSetRows, SetList, type SetRun, startOf } from "./each-set.ts";
+import { keepSetRows, partsOfSets, type SetRun, startOf } from "./each-set.ts";
 
 export interface ComputeOptions extends SetRun {
   readonly answers: AnswerStyle;
@@ -34,6 +35,7 @@ export async function computeSets(rows: SetRows, step: ComputeStep, options: Com
     column.item === step.condition ? "conditions" : "results",
   );
   for (const { column } of conditions) checkCondition(column, step.isWhere === true ? "WHERE" : "HAVING");
+  budget.reserve(heldBytesOf(calls), AVERAGE_FEWER);
   const tests = conditions.map(({ program }) => program);
   const judgesLast = step.items.some(({ expression }, item) => item === step.condition && joinsRows(expression));
   let batches = inParts(rows.batches, rowsPerBatch(rows.columns.length + computed.length + calls.length));
@@ -53,16 +55,7 @@ export async function computeSets(rows: SetRows, step: ComputeStep, options: Com
 
 /** Splits batches, because a statement may compute many more columns than it reads. */
 async function* inParts(batches: AsyncIterable<SetBatch>, mostRows: number): AsyncGenerator<SetBatch> {
-  for await (const batch of batches) {
-    for (let from = 0, at = 0; from < batch.rows; from += mostRows) {
-      const to = Math.min(batch.rows, from + mostRows);
-      const list = new SetList();
-      for (; (batch.ends[at] as number) < to; at++)
-        list.add(batch.sets[at] as TagSet, (batch.ends[at] as number) - from);
-      list.add(batch.sets[at] as TagSet, to - from);
-      yield list.of(sliceBatch(batch, from, to));
-    }
-  }
+  for await (const batch of batches) yield* partsOfSets(batch, mostRows);
 }
 
 async function* rowsWhere(

@@ -1,9 +1,10 @@
 import { assert } from "@ringtide/common";
-import { type ColumnBatch, sliceBatch } from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, sliceBatch } from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../../budget.ts";
-import { batchBytes, keepRows } from "../../columns.ts";
+import { batchBytes, keepRows, rowsToRepeat, textColumn } from "../../columns.ts";
+import { rowsPerBatch } from "../../operators/merge.ts";
 import { sortRows } from "../../operators/sort-rows.ts";
-import type { SetBatch, TagSet } from "../../set-batch.ts";
+import { type SetBatch, type TagSet, valuesOfSet } from "../../set-batch.ts";
 
 /** What the steps of ALIGN BY TAGS need from their query. */
 export interface SetRun {
@@ -49,6 +50,35 @@ export function keepSetRows(batch: SetBatch, mask: Uint8Array): SetBatch {
     list.add(batch.sets[at] as TagSet, kept);
   }
   return list.of(keepRows(batch, mask, list.rows));
+}
+
+/** Splits a batch into parts of at most `mostRows`. */
+export function* partsOfSets(batch: SetBatch, mostRows: number): Generator<SetBatch> {
+  for (let from = 0, at = 0; from < batch.rows; from += mostRows) {
+    const to = Math.min(batch.rows, from + mostRows);
+    const list = new SetList();
+    for (; (batch.ends[at] as number) < to; at++) list.add(batch.sets[at] as TagSet, (batch.ends[at] as number) - from);
+    list.add(batch.sets[at] as TagSet, to - from);
+    yield list.of(sliceBatch(batch, from, to));
+  }
+}
+
+/**
+ * Yields the parts of a batch with a column for each of these keys, in which a missing tag is null. The columns repeat a
+ * set's values in every row, so the parts are shorter the longer these are.
+ */
+export function* withKeyColumns(batch: SetBatch, keys: readonly number[]): Generator<readonly [SetBatch, Column[]]> {
+  if (keys.length === 0) return yield [batch, []];
+  const longest = batch.sets.reduce((most, { length }) => Math.max(most, length), 0);
+  for (const part of partsOfSets(batch, Math.min(rowsPerBatch(keys.length), rowsToRepeat(longest)))) {
+    const values = part.sets.map(valuesOfSet);
+    const columnOf = (key: number) => {
+      const texts = new Array<string | undefined>(part.rows);
+      for (const [at, ofSet] of values.entries()) texts.fill(ofSet[key] || undefined, startOf(part, at), part.ends[at]);
+      return textColumn(texts);
+    };
+    yield [part, keys.map(columnOf)];
+  }
 }
 
 /** Applies an operator for a single stream of rows to each set. It costs promises for each set, unlike the other steps. */

@@ -7,9 +7,9 @@ import { addWindowEnds, withoutWindowEnds } from "../../operators/window-ends.ts
 import type { SetRows } from "../../set-batch.ts";
 import { closingBatches, type QueryRun } from "../reply.ts";
 import type { WatchedSteps } from "../watched-steps.ts";
+import { withKeyColumns } from "./each-set.ts";
 import { notedBatches } from "./notes.ts";
 import { selectSets } from "./select-sets.ts";
-import { tagColumn } from "./subqueries.ts";
 
 /** Runs a SELECT with ALIGN BY TAGS. With `watched`, its steps are measured. */
 export async function executeSets(
@@ -28,14 +28,13 @@ export async function executeSets(
   const needsNotes = run.answers.hasNotes && (!takesSets || run.options.listsDevices === true);
   const read = needsNotes ? await notedBatches(run, statement, rows) : rows.batches;
   async function* batches(): AsyncGenerator<ColumnBatch> {
-    for await (const batch of read) {
-      const { columns } = projectColumns(batch, places);
-      if (takesSets) yield { ...batch, columns };
-      else {
-        const tags = keys.map((_, key) => tagColumn(batch, key));
-        yield { rows: batch.rows, times: hasTime ? batch.times : undefined, columns: [...tags, ...columns] };
+    for await (const batch of read)
+      for (const [part, tags] of withKeyColumns(batch, [...keys.keys()])) {
+        const { columns } = projectColumns(part, places);
+        if (takesSets) yield { ...part, columns };
+        else yield { rows: part.rows, times: hasTime ? part.times : undefined, columns: [...tags, ...columns] };
+        if (run.pacer.isDue) await run.pacer.pace();
       }
-    }
   }
   const columns = shown.map((column) => ({ name: column.name, ...typedAs(column.type) }));
   const sourced = shown.map((column) => ({

@@ -1,10 +1,9 @@
 import { assert, RingtideError } from "@ringtide/common";
 import type { PathText, SelectItem } from "@ringtide/sql";
-import { type Column, columnAt, DataType, typeName } from "@ringtide/tsfile";
-import { textColumn } from "../../columns.ts";
+import { columnAt, DataType, typeName } from "@ringtide/tsfile";
 import type { RowColumn } from "../../model.ts";
 import { type SetBatch, type SetRows, tagSetOf, valuesOfSet } from "../../set-batch.ts";
-import { SetList, type SetRun, sortEachSet } from "./each-set.ts";
+import { SetList, type SetRun, sortEachSet, withKeyColumns } from "./each-set.ts";
 import { type MergedSource, mergeSubqueries } from "./merge-subqueries.ts";
 
 export interface SubqueryRows extends SetRows {
@@ -63,32 +62,26 @@ function sourceOf(
   { keys, descending }: SubqueryRead,
   run: SetRun,
 ): MergedSource {
-  const makers: ((batch: SetBatch) => Column)[] = [];
+  const tagKeys: number[] = [];
+  /** Positions among the subquery's columns, which are followed by those of `tagKeys`. */
+  const taken: number[] = [];
   const byName = Map.groupBy(rows.columns.keys(), (at) => rows.columns[at]?.name);
   const places = paths.map(({ text, isTag }, item) => {
     const at = isTag
       ? rows.keys.indexOf(text)
       : (byName.get(text)?.find((place) => rows.columns[place]?.type === columns[item]?.type) ?? -1);
-    return at < 0
-      ? undefined
-      : makers.push(isTag ? (batch) => tagColumn(batch, at) : (batch) => columnAt(batch, at)) - 1;
+    return at < 0 ? undefined : taken.push(isTag ? rows.columns.length + tagKeys.push(at) - 1 : at) - 1;
   });
   const regroups = rows.keys.length > keys.length;
   async function* projected(): AsyncGenerator<SetBatch> {
-    for await (const batch of rows.batches) {
-      const own = { ...batch, columns: makers.map((make) => make(batch)) };
-      yield regroups ? withFewerKeys(own, keys.length) : own;
-    }
+    for await (const batch of rows.batches)
+      for (const [part, tags] of withKeyColumns(batch, tagKeys)) {
+        const own = { ...part, columns: taken.map((at) => tags[at - rows.columns.length] ?? columnAt(part, at)) };
+        yield regroups ? withFewerKeys(own, keys.length) : own;
+      }
   }
   const sorts = regroups || rows.descending !== descending;
   return { places, batches: sorts ? sortEachSet(projected(), descending, undefined, run) : projected() };
-}
-
-/** Returns the values of a key as a column, with null for a missing tag. */
-export function tagColumn({ rows, sets, ends }: SetBatch, key: number): Column {
-  const texts = new Array<string | undefined>(rows);
-  for (const [at, set] of sets.entries()) texts.fill(valuesOfSet(set)[key] || undefined, ends[at - 1] ?? 0, ends[at]);
-  return textColumn(texts);
 }
 
 function withFewerKeys(batch: SetBatch, keys: number): SetBatch {

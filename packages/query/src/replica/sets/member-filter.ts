@@ -1,5 +1,5 @@
-import { type ColumnBatch, DataType } from "@ringtide/tsfile";
-import { constantText } from "../../columns.ts";
+import { type ColumnBatch, DataType, sliceBatch } from "@ringtide/tsfile";
+import { constantText, rowsToRepeat } from "../../columns.ts";
 import type { Predicate } from "../../model.ts";
 import { type BlockTest, compileBlockTest } from "../../operators/block-filter.ts";
 import { rowsWithValues } from "../../operators/filter.ts";
@@ -16,6 +16,9 @@ export function filteredTags(predicate: Predicate | undefined): string[] {
   return [...new Set(leafSeries(predicate).flat())].flatMap((name) => /^TAGS\((.*)\)$/s.exec(name)?.[1] ?? []);
 }
 
+/** What a row of a text column takes besides its characters. */
+const OFFSET_BYTES = 4;
+
 /** The WHERE clause for the devices of one kind. */
 export interface MemberFilter {
   readonly needsBlock: BlockTest;
@@ -30,9 +33,11 @@ export function memberFilter(
   { series, selected }: DeviceKind,
 ): MemberFilter {
   const keys = filteredTags(predicate);
-  const tags = keys.map((key, at) => ({ index: series.length + at, type: DataType.TEXT, name: tagOperand(key) }));
+  const tags = new Map(
+    keys.map(tagOperand).map((name, at) => [name, [{ index: series.length + at, type: DataType.TEXT, name }]]),
+  );
   const findSeries = findColumns(fragment, series);
-  const find = (text: string) => [...findSeries(text), ...tags.filter(({ name }) => name === text)];
+  const find = (text: string) => tags.get(text) ?? findSeries(text);
   const [judge, blockTest] = [judgeOf(predicate, find, pacer), compileBlockTest(predicate, find)];
   const needed = Array.from({ length: selected }, (_, at) => at);
   const withValues = (batch: ColumnBatch, mask: Uint8Array) => {
@@ -40,12 +45,25 @@ export function memberFilter(
     if (selected < series.length) mergeMask("and", mask, rowsWithValues(batch, needed));
     return mask;
   };
+  const judgeWith = (batch: ColumnBatch, values: readonly string[]) => {
+    const { rows, times } = batch;
+    const constants = values.map((value) => constantText(value, rows));
+    return judge(values.length === 0 ? batch : { rows, times, columns: [...batch.columns, ...constants] });
+  };
+  const judgeInParts = async (batch: ColumnBatch, values: readonly string[], mostRows: number) => {
+    const mask = new Uint8Array(batch.rows);
+    for (let from = 0; from < batch.rows; from += mostRows) {
+      if (pacer.isDue) await pacer.pace();
+      mask.set(await judgeWith(sliceBatch(batch, from, Math.min(batch.rows, from + mostRows)), values), from);
+    }
+    return mask;
+  };
   return {
     needsBlock: (statisticsOf) => blockTest((at) => (at < series.length ? statisticsOf(at) : undefined)),
     judge: (batch, tagOf) => {
-      const { rows, times } = batch;
-      const constants = keys.map((key) => constantText(tagOf(key) ?? "", rows));
-      const mask = judge(keys.length === 0 ? batch : { rows, times, columns: [...batch.columns, ...constants] });
+      const values = keys.map((key) => tagOf(key) ?? "");
+      const mostRows = rowsToRepeat(values.reduce((sum, { length }) => sum + OFFSET_BYTES + length, 0));
+      const mask = batch.rows <= mostRows ? judgeWith(batch, values) : judgeInParts(batch, values, mostRows);
       return mask instanceof Uint8Array ? withValues(batch, mask) : mask.then((made) => withValues(batch, made));
     },
   };

@@ -83,7 +83,7 @@ async function collect(context: ReplicaContext, { keys, tags: selected }: SetsOp
   };
   for await (const { paths, kinds } of deviceLists(context, await findDevices(context)))
     for (const [at, path] of paths.entries()) {
-      if (at % DEVICES_PER_STEP === 0 && pacer.isDue) await pacer.pace();
+      if ((at % DEVICES_PER_STEP === 0 || used.length > DEVICES_PER_STEP) && pacer.isDue) await pacer.pace();
       const kind = kinds[at] as DeviceKind;
       if (used.length === 0 || reader.schema.ofDevice(path).every(({ tags }) => tags === undefined))
         add(path, kind, undefined, path);
