@@ -32,6 +32,7 @@ export function tagValueOf(operand: Operand): Literal {
  */
 export function splitByTags(condition: Expression, ifMixed: string | undefined): SplitCondition {
   if (firstTag(condition) === undefined) return { where: condition };
+  checkKeyCount(condition);
   const [tags, rows]: [Expression[], Expression[]] = [[], []];
   for (const part of conjuncts(condition)) {
     const tag = firstTag(part);
@@ -40,6 +41,16 @@ export function splitByTags(condition: Expression, ifMixed: string | undefined):
     (isPure ? tags : rows).push(checkedCondition(part));
   }
   return { where: rows.length === 0 ? undefined : allOf(rows), ...(tags.length > 0 && { tagCondition: allOf(tags) }) };
+}
+
+/** Each tag is looked up in every device, which a statement of the maximum length could make take hours. */
+const MAX_KEYS = 1000;
+
+function checkKeyCount(condition: Expression): void {
+  const keys = new Set<string>();
+  for (const { text, isTag, place } of seriesIn(condition))
+    if (isTag && keys.add(text).size > MAX_KEYS)
+      refuse(place, `WHERE tests more than ${MAX_KEYS} different tag keys: use several queries`);
 }
 
 function testsOnlyTags(condition: Expression): boolean {

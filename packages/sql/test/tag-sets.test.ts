@@ -129,6 +129,12 @@ describe("GROUP BY time()", () => {
   });
 });
 
+it("refuses a WHERE with more than 1,000 different tag keys", () => {
+  const tests = Array.from({ length: 1000 }, (_, key) => `TAGS(k${key}) = 'a'`).join(" OR ");
+  const sql = `SELECT s FROM root.a.** WHERE ${tests} OR TAGS(k0) = 'b' OR ^TAGS(more) = 'a'`;
+  expect(refusal(sql)).toContain("more than 1000 different tag keys");
+});
+
 describe("names that are also syntax", () => {
   it.each(["%", "/", "*"])("keeps distinct as a series before the operator %s", (sign) => {
     expect(tree(`SELECT count(distinct ${sign} 2) FROM root.a.d`)).toMatchObject({
