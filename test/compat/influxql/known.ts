@@ -135,12 +135,12 @@ const OF_CLAUSES: Readonly<Record<string, Rule>> = {
     onlyIn(each, (theirs, ours) => theirs === null && isNumber(ours)),
   "SOFFSET without SLIMIT": (each) => /(?<!SLIMIT \d+) SOFFSET/.test(each.text) && isEmptyThere(each),
   "OFFSET without LIMIT": (each) => /(?<!LIMIT \d+) OFFSET/.test(each.text),
-  "SLIMIT where series lack a tag or a field": (each) =>
+  "SLIMIT where series lack a tag": (each) =>
     someLevel(
       each,
-      ({ items, clauses, tags }, outer) =>
+      ({ clauses, tags }, outer) =>
         / SLIMIT /.test(clauses) &&
-        (tags.length > 1 || /^[*/]/.test(tags[0] ?? "") || /usage_steal|message/.test(items)) &&
+        (tags.length > 1 || /^[*/]/.test(tags[0] ?? "")) &&
         (outer.length > 0 || isEqual(inCommonSeries(each))),
     ),
   "SLIMIT with OR between tags and fields": (each) =>

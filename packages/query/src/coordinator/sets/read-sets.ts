@@ -42,8 +42,6 @@ export interface SetRead extends Pick<SelectStatement, "from" | "items" | "where
   readonly mostRows: number | undefined;
   /** The sets come in descending order. */
   readonly reversesSets: boolean;
-  /** A set without rows is listed in a batch too, if one of its devices has a selected series. */
-  readonly keepsEmptySets: boolean;
 }
 
 /**
@@ -58,7 +56,7 @@ export interface SetRead extends Pick<SelectStatement, "from" | "items" | "where
  * DEVICE, and `item` is the item's index. A name that no device has gets a column with `isMissing`. A missing tag is null.
  */
 export async function readSets(run: QueryRun, read: SetRead): Promise<SetRows> {
-  const { keys, windows, mostRows, descending, reversesSets, keepsEmptySets } = read;
+  const { keys, windows, mostRows, descending, reversesSets } = read;
   const tagKeys = read.items.map(({ expression }) => tagIn(expression));
   const numbers = tagKeys.flatMap((key, item) => (key === undefined ? [item] : []));
   const source = sourceFor(run, { ...read, items: read.items.filter((_, item) => tagKeys[item] === undefined) });
@@ -66,7 +64,16 @@ export async function readSets(run: QueryRun, read: SetRead): Promise<SetRows> {
     patterns.map((pattern) => ({ name, pattern, item: numbers[at] as number })),
   );
   const tags = [...new Set(tagKeys.flatMap((key) => key ?? []))];
-  const operation: SetsOperation = { kind: "sets", keys, items, tags, windows, mostRows, reversesSets, keepsEmptySets };
+  const operation: SetsOperation = {
+    kind: "sets",
+    keys,
+    items,
+    tags,
+    windows,
+    mostRows,
+    reversesSets,
+    keepsEmptySets: false,
+  };
   const { range, rest: predicate } = splitByTime(
     read.where && predicateOf(withNamedTags(read.where), { now: run.options.now, expand: (name) => [name] }),
   );
