@@ -18,7 +18,7 @@ export interface AlignByTags<Select, Expression> {
   /** With descending rows, FILL and functions of preceding rows use the row before in the result, not in time. */
   readonly followsRowOrder?: true;
   readonly reversesSets?: true;
-  /** SLIMIT and SOFFSET count in ascending order, and also count the sets that have series but no rows. */
+  /** SLIMIT and SOFFSET count the sets of all devices in ascending order, whatever their series and points. */
   readonly countsEmptySets?: true;
 }
 
@@ -28,6 +28,8 @@ export interface Subqueries<Select> {
   readonly selects: readonly Select[];
   /** If true, rows of the same set and time become one row. Otherwise all rows are interleaved. */
   readonly joins: boolean;
+  /** With a single subquery and plain rows, its rows stay in their order instead of being sorted by time. */
+  readonly keepsOrder?: boolean;
 }
 
 /** Keeps only some of the plain rows in each window, or without windows in each set. */

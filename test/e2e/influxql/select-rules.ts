@@ -235,4 +235,14 @@ export const RULES: readonly (readonly [rule: string, statement: string, ...seri
     "m: time count | 0 6",
   ],
   ["two missing tags of a measurement are not equal", "SELECT count(i) FROM m WHERE absent = unknown"],
+  [
+    "SLIMIT counts series that lack the field",
+    "SELECT max(only) FROM m GROUP BY host SLIMIT 1 SOFFSET 2",
+    "m,host=b: time max | 12000 7",
+  ],
+  [
+    "a table of one value for each series is in the order of the series",
+    "SELECT * FROM (SELECT last(f) FROM m WHERE host != '' GROUP BY host)",
+    "m: time host last | 25000 a -2.5 | 12000 b 0.5 | 1000 c 3",
+  ],
 ];

@@ -81,6 +81,7 @@ export function subqueryInput(
   query: Query,
   treesIn: (range: Range) => readonly SelectStatement[],
   order: Order,
+  keepsOrder: boolean,
 ): Input {
   const columns = new Set(query.subqueries.flatMap(({ fields }) => fields.map(nameOf)));
   const tagOrEmpty = (name: string): Typed => ({
@@ -109,7 +110,7 @@ export function subqueryInput(
       return treeOf(order, {
         ...{ ...parts, ...seriesLimits(query) },
         where: allOf([condition, joined("or", hasValue)]),
-        byTags: { ...parts.byTags, subqueries: { selects, joins: false } },
+        byTags: { ...parts.byTags, subqueries: { selects, joins: false, keepsOrder } },
       });
     },
   };

@@ -29,7 +29,7 @@ const MAX_ALL_COLUMNS = 30_000;
 
 /** Translates a statement for the measurements of one name. Returns undefined if it cannot have rows. */
 export function translate(query: Query, measurement: string, clock: Clock): SelectStatement | undefined {
-  return new Translation(measurement, readableRange(query), clock).of(query, undefined);
+  return new Translation(query, measurement, clock).of(query, undefined);
 }
 
 /** The points that a statement may read. Transformations in subqueries do not extend them; only its own do. */
@@ -45,14 +45,16 @@ function windowsBefore(call: Expression | undefined): number {
 }
 
 class Translation {
+  readonly #top: Query;
   readonly #readable: Range;
   readonly #measurement: string;
   readonly #clock: Clock;
   #branches = 0;
   #columns = 0;
 
-  constructor(measurement: string, readable: Range, { now, precision }: Clock) {
-    this.#readable = readable;
+  constructor(top: Query, measurement: string, { now, precision }: Clock) {
+    this.#top = top;
+    this.#readable = readableRange(top);
     this.#measurement = measurement;
     this.#clock = { now, precision };
   }
@@ -111,7 +113,7 @@ class Translation {
       return found && measurementInput(query, found, passed.order, this.#readable, clock);
     const treesIn = (range: Range) =>
       query.subqueries.flatMap((one) => this.of(one, { ...passed, query, range }) ?? []);
-    return subqueryInput(query, treesIn, passed.order);
+    return subqueryInput(query, treesIn, passed.order, query === this.#top && isTableOfSeries(query));
   }
 
   #countColumns({ fields }: Query): void {
@@ -133,6 +135,15 @@ class Translation {
     };
     return { ...input, read };
   }
+}
+
+/** True for plain rows over one subquery that aggregates without windows. They come series by series, not by time. */
+function isTableOfSeries({ fields, subqueries: [only, ...others] }: Query): boolean {
+  const callsIn = (some: Query["fields"]) =>
+    some.flatMap(({ expression }) => operandsOf(expression)).filter((operand) => operand.kind === "call");
+  if (only === undefined || others.length > 0 || only.interval !== undefined || callsIn(fields).length > 0)
+    return false;
+  return callsIn(only.fields).some((call) => signatureOf(call).kind !== "transformation");
 }
 
 /** Returns a key that is equal for the same call or name, wherever it stands. `max(a)` and `max(a::field)` are one call. */

@@ -1,7 +1,7 @@
 import { assert } from "@ringtide/common";
 import { type Column, type ColumnBatch, sliceBatch } from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../../budget.ts";
-import { batchBytes, keepRows, rowsToRepeat, textColumn } from "../../columns.ts";
+import { keepRows, rowsToRepeat, textColumn } from "../../columns.ts";
 import { rowsPerBatch } from "../../operators/merge.ts";
 import { sortRows } from "../../operators/sort-rows.ts";
 import { type SetBatch, type TagSet, valuesOfSet } from "../../set-batch.ts";
@@ -117,18 +117,4 @@ export function sortEachSet(
 ): AsyncGenerator<SetBatch> {
   const keys = [{ column: undefined, descending, nullsFirst: false }];
   return ofEachSet(batches, (rows) => sortRows(rows, { keys, mostRows, budget, pacer }));
-}
-
-/** Holds all rows, and yields the sets from the last to the first. The rows of a set keep their order. */
-export async function* reverseSets(batches: AsyncGenerator<SetBatch>, { budget }: SetRun): AsyncGenerator<SetBatch> {
-  const held: SetBatch[] = [];
-  for await (const batch of ofEachSet(batches, (rows) => rows)) {
-    budget.reserve(batchBytes(batch));
-    held.push(batch);
-  }
-  for (const ofSet of [...Map.groupBy(held, ({ sets }) => sets[0]).values()].reverse())
-    for (const batch of ofSet) {
-      yield batch;
-      budget.release(batchBytes(batch));
-    }
 }

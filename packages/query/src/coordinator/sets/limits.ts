@@ -29,7 +29,7 @@ export async function* limitEachSet(
   }
 }
 
-/** Applies SLIMIT and SOFFSET. Sets without rows count, and are left out. */
+/** Applies SLIMIT and SOFFSET. */
 export async function* limitSets(
   batches: AsyncIterable<SetBatch>,
   { offset, limit = Number.POSITIVE_INFINITY }: Limit,

@@ -16,13 +16,14 @@ import type { WindowSpec } from "../../window-spec.ts";
 import type { QueryRun } from "../reply.ts";
 import type { WatchedSteps } from "../watched-steps.ts";
 import { aggregateSets } from "./aggregates.ts";
+import { chosenSets, setsWithin } from "./chosen-sets.ts";
 import { computeSets } from "./compute.ts";
-import { reverseSets, sortEachSet } from "./each-set.ts";
+import { sortEachSet } from "./each-set.ts";
 import { addEmptyWindows } from "./empty-windows.ts";
 import { fillSets } from "./fill.ts";
 import { limitEachSet, limitSets } from "./limits.ts";
 import { pickRows } from "./picks.ts";
-import { readSets, type SetRead } from "./read-sets.ts";
+import { readSets } from "./read-sets.ts";
 import { withRowTimes } from "./row-times.ts";
 import { readSubqueries, type SubqueryRows } from "./subqueries.ts";
 import { type SetWindows, windowsOfSets, withinRange } from "./windows.ts";
@@ -46,6 +47,8 @@ export async function selectSets(
   if (run.pacer.isDue) await run.pacer.pace();
   return await new SetSelect(run, statement, await windowsOfSets(run, statement), watched).rows();
 }
+
+const CHOOSE_SETS = "choose tag sets";
 
 const ZERO: ColumnFill = {
   type: DataType.INT64,
@@ -108,11 +111,12 @@ class SetSelect {
     const { pick, countsEmptySets, reversesSets = false } = this.#byTags;
     const { ofRows, compute } = this.#stages;
     const limitsSets = columnLimit !== undefined || columnOffset > 0;
-    const chooseSets = () =>
-      this.#add("choose tag sets", limitSets(this.#rows.batches, { offset: columnOffset, limit: columnLimit }));
-    const limitsFirst = limitsSets && countsEmptySets === true;
-    await this.#read({ keepsEmptySets: limitsFirst, reversesSets: reversesSets && !limitsFirst });
-    if (limitsFirst) chooseSets();
+    await this.#read();
+    if (limitsSets && countsEmptySets === true)
+      this.#add(
+        CHOOSE_SETS,
+        setsWithin(this.#rows.batches, await chosenSets(this.#run, this.#statement), reversesSets),
+      );
     if (ofRows !== undefined) {
       await this.#compute(ofRows.compute);
       const step = { kind: "aggregate", items: ofRows.aggregates, decider: undefined, descending } as const;
@@ -125,11 +129,11 @@ class SetSelect {
       this.#add("pick rows", pickRows(this.#rows, pick, this.#grid, this.#hasWindows, this.#run));
       this.#completeWindows();
     }
-    if (limitsSets && !limitsFirst) chooseSets();
+    if (limitsSets && countsEmptySets !== true)
+      this.#add(CHOOSE_SETS, limitSets(this.#rows.batches, { offset: columnOffset, limit: columnLimit }));
     this.#fill();
     this.#order();
     this.#limit();
-    if (limitsFirst && reversesSets) this.#add(undefined, reverseSets(this.#rows.batches, this.#run));
     this.#setRowTimes();
     return { ...this.#rows, isAggregated: this.#isAggregated, windows: this.#windows.windows, below: this.#below };
   }
@@ -184,8 +188,8 @@ class SetSelect {
     this.#rows = { columns, batches: this.#watched?.count(name, batches) ?? batches };
   }
 
-  async #read({ keepsEmptySets, reversesSets }: Pick<SetRead, "keepsEmptySets" | "reversesSets">): Promise<void> {
-    const { keys, subqueries, pick } = this.#byTags;
+  async #read(): Promise<void> {
+    const { keys, subqueries, pick, reversesSets = false } = this.#byTags;
     const { read: items, ofRows } = this.#stages;
     const reduces = ofRows !== undefined || pick !== undefined;
     const descending = !reduces && this.#worksDescending;
@@ -197,12 +201,12 @@ class SetSelect {
         const { columns, batches } = await selectSets(this.#run, select, this.#watched);
         all.push({ columns, batches, keys: select.alignByTags?.keys ?? [], descending: select.descending });
       }
-      return this.#add("merge subqueries", readSubqueries(all, { ...read, joins: subqueries.joins }, this.#run));
+      return this.#add("merge subqueries", readSubqueries(all, { ...read, ...subqueries }, this.#run));
     }
     const { from, tagCondition } = this.#statement;
     const rows = await readSets(this.#run, {
       ...read,
-      ...{ from, where: this.#where, keepsEmptySets, ...(tagCondition && { tagCondition }) },
+      ...{ from, where: this.#where, ...(tagCondition && { tagCondition }) },
       windows: reduces ? undefined : this.#windows.windows,
       mostRows: reduces ? undefined : this.#mostInputRows,
     });

@@ -16,6 +16,7 @@ export interface SubqueryRead {
   readonly items: readonly SelectItem[];
   readonly keys: readonly string[];
   readonly joins: boolean;
+  readonly keepsOrder?: boolean;
   readonly descending: boolean;
   readonly reversesSets: boolean;
 }
@@ -59,7 +60,7 @@ function sourceOf(
   rows: SubqueryRows,
   paths: readonly PathText[],
   columns: readonly RowColumn[],
-  { keys, descending }: SubqueryRead,
+  { keys, descending, keepsOrder }: SubqueryRead,
   run: SetRun,
 ): MergedSource {
   const tagKeys: number[] = [];
@@ -80,7 +81,7 @@ function sourceOf(
         yield regroups ? withFewerKeys(own, keys.length) : own;
       }
   }
-  const sorts = regroups || rows.descending !== descending;
+  const sorts = (regroups && keepsOrder !== true) || rows.descending !== descending;
   return { places, batches: sorts ? sortEachSet(projected(), descending, undefined, run) : projected() };
 }
 

@@ -63,7 +63,7 @@ async function firstPoint(run: QueryRun, statement: SelectStatement): Promise<bi
   const { columns, batches } = await readSets(run, {
     ...statement,
     ...{ items, keys: [], descending: false, windows: undefined, mostRows: undefined },
-    ...{ reversesSets: false, keepsEmptySets: false },
+    reversesSets: false,
   });
   let first: bigint | undefined;
   for await (const batch of batches)
