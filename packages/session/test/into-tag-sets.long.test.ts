@@ -189,4 +189,17 @@ describe("a continuous query with ALIGN BY TAGS", () => {
     expect(notes).toContain("for each tag set: root.q.m.host:*.v");
     expect(notes).toContain("the step between windows, not an offset");
   });
+
+  it.each([
+    ["Europe/Berlin", "6h", true],
+    ["Europe/Berlin", "1h", false],
+    ["Europe/Berlin", "1d", false],
+    ["UTC", "6h", false],
+  ])("in %s, says whether time(%s) has other windows than a backfill", async (zone, interval, differs) => {
+    const at = await running();
+    const { session } = await at.during(at.cluster.connect({ zone }));
+    const sql = `CREATE CQ q BEGIN ${select("sum(v)", "q", "raw", `GROUP BY time(${interval})`)} END`;
+    const { notes } = await at.during(session.execute(sql));
+    expect(notes.some((note) => note.includes("a backfill may have other windows"))).toBe(differs);
+  });
 });

@@ -1,7 +1,7 @@
 import { type ContinuousQuery, MAX_CONTINUOUS_SQL_LENGTH, type NodeStatus, requireFeature } from "@ringtide/cluster";
 import { listed, Pacer, type RequestId, RingtideError, saltOf } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
-import { fixedTargets, type SelectStatement } from "@ringtide/sql";
+import { fixedTargets } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { namedTwice } from "../into/targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -18,20 +18,13 @@ import { showContinuous } from "./show.ts";
 import { type ContinuousState, statesOf } from "./states.ts";
 import { tryQuery } from "./trial.ts";
 import { ttlNotesOf } from "./ttl-notes.ts";
+import { notesOnWindows } from "./window-notes.ts";
 
 /** One TTL may affect hundreds of queries. */
 const MAX_TTL_NOTES = 5;
 /** Replaces the full notes, which reveal a query's paths, TTLs and intervals. */
 const HIDDEN_TTL_NOTE =
   "the TTL change was applied, but a continuous query of another user may now lose rows, or its results may expire with their source: ask an administrator to check it in SHOW CONTINUOUS QUERIES";
-
-const STEP_NOTE =
-  "in a continuous query, the second duration of GROUP BY time() is the step between windows, not an offset: to shift the windows, use RESAMPLE BOUNDARY";
-
-/** Outside continuous queries, and in InfluxQL, the same text means an offset. */
-function hasTimeWithStep({ groupBy }: SelectStatement, sql: string): boolean {
-  return groupBy !== undefined && groupBy.step.ticks !== groupBy.interval.ticks && /\bby\s+time\s*\(/i.test(sql);
-}
 
 /** Creates, drops and lists continuous queries, and runs those assigned to this node. */
 export class ContinuousQueries {
@@ -62,7 +55,8 @@ export class ContinuousQueries {
       );
     await requireFeature(cluster, "continuousQueries", "continuous queries can be created");
     await cluster.time.known;
-    if (cluster.time.agreedMs === undefined)
+    const nowMs = cluster.time.agreedMs;
+    if (nowMs === undefined)
       throw new RingtideError("NO_LEADER", "this node has not yet received the time from a majority of the nodes");
     const { principal, dialect, zone } = session;
     const created = String(cluster.time.nowTicks());
@@ -94,7 +88,7 @@ export class ContinuousQueries {
     const notes = [
       ...(await tryQuery(this.#options, this.#parts, { session, request, definition })),
       ...(inexactness === undefined ? [] : [`continuous query ${name} ${inexactness}`]),
-      ...(hasTimeWithStep(statement.body.select, sql) ? [STEP_NOTE] : []),
+      ...notesOnWindows(statement.body.select, { sql, zone, precision: this.#options.precision, nowMs }),
       ...notesOnIntegral(statement.body.select),
       ...chainNotes,
       ...ttlNotesOf(`continuous query ${name}`, definition, chains, cluster),
