@@ -25,6 +25,6 @@ export function notesOnWindows({ groupBy }: SelectStatement, { sql, zone, precis
   if (interval.months !== 0 || interval.days !== undefined) return [];
   const offsetAt = offsetsOf(zone);
   const shifts = (ms: number) =>
-    (BigInt(offsetAt(ms) - offsetAt(ORIGIN_MS)) * TICKS_PER_MS[precision]) % interval.ticks !== 0n;
+    (BigInt(1000 * (offsetAt(ms) - offsetAt(ORIGIN_MS))) * TICKS_PER_MS[precision]) % interval.ticks !== 0n;
   return shifts(nowMs) || shifts(nowMs + HALF_YEAR_MS) ? [CLOCK_NOTE] : [];
 }
