@@ -17,12 +17,16 @@ export async function notedBatches(
   const paths = from.map(({ text }) => text);
   const named = [...items.map(({ expression }) => expression), where, tagCondition].flatMap(seriesIn);
   const textsOf = (some: readonly PathText[]) => [...new Set(some.map(({ text }) => text))];
-  const isSuspect = set === undefined || columns.some(({ isMissing }) => isMissing === true);
-  if (isSuspect) await noteMeasurements(run, paths, textsOf(named.filter(({ isTag }) => isTag !== true)));
+  const hasAllSeries = run.received.series > 0 && columns.every(({ isMissing }) => isMissing !== true);
+  // If the selected series exist, only a condition on other names can be why there are no rows.
+  const selected = new Set(hasAllSeries ? textsOf(items.flatMap(({ expression }) => seriesIn(expression))) : []);
+  const unsure = textsOf(named.filter(({ isTag, text }) => isTag !== true && !selected.has(text)));
+  if (set === undefined || !hasAllSeries) await noteMeasurements(run, paths, unsure);
   // A missing tag sorts first, so the first set lacks every key that no device has.
   const values = set === undefined ? undefined : valuesOfSet(set);
-  const keys = alignByTags?.keys.filter((_, at) => values === undefined || values[at] === "") ?? [];
-  if (set === undefined) keys.push(...textsOf(named.filter(({ isTag }) => isTag === true)));
+  const foundNothing = set === undefined && !hasAllSeries;
+  const keys = alignByTags?.keys.filter((_, at) => foundNothing || values?.[at] === "") ?? [];
+  if (foundNothing) keys.push(...textsOf(named.filter(({ isTag }) => isTag === true)));
   if (keys.length > 0 && (set !== undefined || run.notes.length === 0)) await noteUnknownKeys(run, paths, keys);
   return (async function* () {
     try {
