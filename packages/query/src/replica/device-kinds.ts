@@ -7,7 +7,7 @@ import { comparePaths, filtersEachDevice, seriesBytes } from "../series.ts";
 import type { NamedSeries } from "./alias-reader.ts";
 import { nodesOf, type SeriesPattern } from "./device-paths.ts";
 import { type ReplicaContext, resolvedAs } from "./resolve.ts";
-import { storedTagOf, tagSetOf } from "./series-tags.ts";
+import { storedTagOf, tagGroupOf } from "./series-tags.ts";
 
 /**
  * What a query reads from a device. Devices with the same measurements, types and matching patterns share a kind, so a
@@ -95,7 +95,7 @@ export class DeviceKinds {
   #tagGroup(device: string, depth: number): string {
     const { tagKeys, pathTags } = this.#context.fragment;
     if (tagKeys === undefined) return "";
-    return pathTags === undefined ? String(depth) : depth + tagSetOf({ device }, tagKeys);
+    return pathTags === undefined ? String(depth) : depth + tagGroupOf({ device }, tagKeys);
   }
 
   #candidates(device: string, patterns: readonly SeriesPattern[]): NamedSeries[] {

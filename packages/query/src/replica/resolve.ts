@@ -8,7 +8,7 @@ import { leafSeries } from "../plan/range.ts";
 import { byDevice, columnBytes, seriesBytes } from "../series.ts";
 import { encodeSeries } from "../wire/message.ts";
 import type { NamedSeries } from "./alias-reader.ts";
-import { tagSetOf } from "./series-tags.ts";
+import { tagGroupOf } from "./series-tags.ts";
 
 /** The state of a running fragment. */
 export interface ReplicaContext {
@@ -81,7 +81,7 @@ export function resolvedAs(series: NamedSeries, patterns: number[], fragment: Fr
     ...resolved,
     ...(numbersSeries && { number: id }),
     ...(storedPath !== undefined && { storedPath }),
-    ...(tagKeys !== undefined && { tags: tagSetOf(tagged, tagKeys) }),
+    ...(tagKeys !== undefined && { tags: tagGroupOf(tagged, tagKeys) }),
   };
 }
 

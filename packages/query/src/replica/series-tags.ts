@@ -64,7 +64,7 @@ export function tagsOf({ device, tags }: Tagged): Map<string, string> {
 }
 
 /** Identifies the series that have the same values for these keys: a JSON array, with null for a missing tag. */
-export function tagSetOf(tagged: Tagged, keys: readonly string[]): string {
+export function tagGroupOf(tagged: Tagged, keys: readonly string[]): string {
   return JSON.stringify(keys.map((key) => tagOf(tagged, key) ?? null));
 }
 
