@@ -1,7 +1,8 @@
 import { RingtideError } from "@ringtide/common";
-import { type Column, columnAt, concatBatches, isPresent, setBit, sliceBatch } from "@ringtide/tsfile";
+import { type Column, columnAt, concatBatches, emptyColumn, isPresent, sliceBatch } from "@ringtide/tsfile";
 import type { AnswerStyle } from "../../api.ts";
 import type { QueryPacer } from "../../budget.ts";
+import { spreadColumn } from "../../columns.ts";
 import type { Program } from "../../expressions/bound.ts";
 import type { ChoiceCall } from "../../expressions/choice-calls.ts";
 import { joinsRows } from "../../expressions/operands.ts";
@@ -112,7 +113,7 @@ async function* withColumns(
 
 /** Computes a function of preceding rows, for one batch after the other. */
 function columnMaker(
-  { function: name, parameters, input }: ChoiceCall,
+  { function: name, parameters, input, type }: ChoiceCall,
   { pacer, descending }: ComputeOptions,
 ): ColumnMaker {
   if (!(name in NEIGHBOUR_FUNCTIONS))
@@ -121,13 +122,8 @@ function columnMaker(
   const parts = new Parts(pacer);
   const firsts = ONE_ROW_PER_TIME.has(name) ? new FirstOfEachTime() : undefined;
   let current: { readonly set: TagSet; readonly compute: Alongside } | undefined;
-  return async (batch) => {
-    const [values] = (await parts.columns(batch, (part) => runAll(runs, part))) as [Column];
-    const inputs = {
-      rows: batch.rows,
-      times: undefined,
-      columns: [firsts?.of(batch, values) ?? values, timesInRowOrder(batch, descending)],
-    };
+  const computed = async (batch: SetBatch): Promise<Column> => {
+    const inputs = { ...batch, times: undefined, columns: [columnAt(batch, 0), timesInRowOrder(batch, descending)] };
     const made = [];
     for (const [at, set] of batch.sets.entries()) {
       if (pacer.isDue) await pacer.pace();
@@ -136,7 +132,14 @@ function columnMaker(
       const own = sliceBatch(inputs, startOf(batch, at), batch.ends[at] as number);
       made.push({ ...own, columns: [current.compute(columnAt(own, 0), () => columnAt(own, 1))] });
     }
-    return columnAt(concatBatches(made), 0);
+    return made.length === 0 ? emptyColumn(type, 0) : columnAt(concatBatches(made), 0);
+  };
+  return async (batch) => {
+    const all = { ...batch, columns: await parts.columns(batch, (part) => runAll(runs, part)) };
+    const mask = firsts?.maskOf(all);
+    if (mask === undefined) return await computed(all);
+    const rows = Int32Array.from(mask.keys().filter((row) => mask[row] === 1));
+    return spreadColumn(await computed(keepSetRows(all, mask)), rows, batch.rows);
   };
 }
 
@@ -147,25 +150,26 @@ function timesInRowOrder(batch: SetBatch, descending: boolean): Column {
   return times;
 }
 
-/** Sets a value to null if an earlier one of its set has the same time. */
+/** Finds the values for which an earlier one of their set has the same time. They are left out, and so are no gaps. */
 class FirstOfEachTime {
   #set: TagSet | undefined;
   #base: bigint | undefined;
   #offset = Number.NaN;
 
-  of({ rows, times, sets, ends }: SetBatch, column: Column): Column {
-    const present = new Uint8Array((rows + 7) >>> 3);
-    let repeats = false;
+  /** Returns 1 for each row to keep, or undefined if all are kept. The values are in the first column. */
+  maskOf(batch: SetBatch): Uint8Array | undefined {
+    const { rows, times, sets, ends } = batch;
+    const column = columnAt(batch, 0);
+    const mask = new Uint8Array(rows).fill(1);
     if (times.base !== this.#base) [this.#base, this.#offset] = [times.base, Number.NaN];
     for (let at = 0, row = 0; at < sets.length; at++) {
       if (sets[at] !== this.#set) [this.#set, this.#offset] = [sets[at], Number.NaN];
       for (const end = ends[at] as number; row < end; row++) {
         if (!isPresent(column, row)) continue;
-        if (times.offsets[row] === this.#offset) repeats = true;
-        else setBit(present, row);
+        if (times.offsets[row] === this.#offset) mask[row] = 0;
         this.#offset = times.offsets[row] as number;
       }
     }
-    return repeats ? { ...column, present } : column;
+    return mask.includes(0) ? mask : undefined;
   }
 }
