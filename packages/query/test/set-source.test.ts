@@ -195,6 +195,18 @@ describe("untidy devices", () => {
     );
   });
 
+  it.each(["diff(v, 'ignoreNull'='false')", "diff(v)", "difference(v)", "derivative(v)", "non_negative_difference(v)"])(
+    "may repeat a time, which is no gap for %s",
+    async (item) => {
+      const engines = await openEngines();
+      for (const device of ["a", "b"]) write(engines, `root.g.${device}`, 0n, ["v", DOUBLE, [1, 2, 4]]);
+      expect(await rowsOf(clusterOf(engines), `SELECT ${item} FROM root.g.* ALIGN BY TAGS()`)).toEqual([
+        [1, 1],
+        [2, 2],
+      ]);
+    },
+  );
+
   it("belong to several sets if their series store different tags, and may have aliases and distant times", async () => {
     const engines = await openEngines();
     for (const from of [-1n, ERA_SPAN])
