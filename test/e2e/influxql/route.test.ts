@@ -46,6 +46,9 @@ describe("a request", () => {
       await fetch(url({ epoch: "ms", q: POINTS }), { headers: { accept: "application/x-msgpack" } }),
       await fetch(url({ epoch: "ms" }), { method: "POST", body: new URLSearchParams({ q: POINTS }) }),
       await fetch(url({ epoch: "ms" }), { method: "POST", body: file }),
+      // As `curl --data-urlencode q@file` sends a file.
+      await fetch(url({ epoch: "ms", q: `\ufeff${POINTS}\r\n` })),
+      await fetch(url({ epoch: "ms" }), { method: "POST", body: new URLSearchParams({ q: `\ufeff${POINTS}\r\n` }) }),
       await fetch(url({ epoch: "ms" }), {
         method: "POST",
         body: POINTS,

@@ -40,7 +40,8 @@ export interface QueryRequest {
 export async function readRequest(request: HttpRequest): Promise<QueryRequest> {
   const form = request.method === "POST" ? await formOf(request) : undefined;
   const get = (name: string): string => form?.get(name) ?? request.query.get(name) ?? "";
-  const text = get("q");
+  // Some editors begin a file with a byte order mark.
+  const text = get("q").replace(/^\ufeff/, "");
   if (text.trim() === "") throw invalid('missing required parameter "q"');
   // Decoding replaces invalid bytes, and the statement would silently match nothing.
   if (text.includes("\ufffd")) throw invalid("the parameter q is not UTF-8, or contains U+FFFD: send it in UTF-8");
@@ -75,9 +76,7 @@ async function formOf(request: HttpRequest): Promise<Pick<URLSearchParams, "get"
 function multipartField(part: string): [string, string][] {
   const headEnd = part.indexOf("\r\n\r\n");
   const [, name] = /; *name="?(\w+)/i.exec(part.slice(0, Math.max(headEnd, 0))) ?? [];
-  if (name === undefined) return [];
-  // Some editors begin a file with a byte order mark.
-  return [[name, part.slice(headEnd + 4, -2).replace(/^\ufeff/, "")]];
+  return name === undefined ? [] : [[name, part.slice(headEnd + 4, -2)]];
 }
 
 function invalid(message: string): RingtideError {
