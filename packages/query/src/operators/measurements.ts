@@ -118,7 +118,7 @@ async function columnsOf(
 }
 
 /** A series that no device has defaults to TEXT, unless an aggregate with a fixed result type is applied to it. */
-function typeOfMissing({ aggregate }: PlannedItem): SeriesType {
+export function typeOfMissing({ aggregate }: Pick<PlannedItem, "aggregate">): SeriesType {
   const result = aggregate === undefined ? "input" : entryOf(aggregate).result;
   return typeof result === "string" && result !== "input" ? SeriesType[result] : DataType.TEXT;
 }

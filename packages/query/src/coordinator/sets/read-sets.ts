@@ -1,11 +1,4 @@
-import {
-  type AggregateName,
-  aggregateResultType,
-  type Expression,
-  entryOf,
-  type SelectStatement,
-  seriesIn,
-} from "@ringtide/sql";
+import { aggregateResultType, type Expression, type SelectStatement, seriesIn } from "@ringtide/sql";
 import {
   type Column,
   columnFromValues,
@@ -23,6 +16,7 @@ import {
 import { byLevelOf, partsOf } from "../../functions/aggregates.ts";
 import type { PlannedItem, RowColumn, SetsOperation, Source } from "../../model.ts";
 import { checkAlias } from "../../operators/columns.ts";
+import { typeOfMissing } from "../../operators/measurements.ts";
 import { foldRuns, SetLayout, type SetMeasurement } from "../../operators/set-layout.ts";
 import { choiceByTags } from "../../plan/path-tags.ts";
 import { predicateOf, splitByTime } from "../../plan/range.ts";
@@ -157,7 +151,7 @@ function outputsOf(
   };
   if (found === undefined)
     return isExact(`root.x.${text}`)
-      ? [{ column: { ...columnOf(text, typeOfMissing(aggregate)), isMissing: true }, parts: [] }]
+      ? [{ column: { ...columnOf(text, typeOfMissing({ aggregate })), isMissing: true }, parts: [] }]
       : [];
   checkAlias(alias, found.length);
   return found.map((one) => {
@@ -165,11 +159,6 @@ function outputsOf(
     const column = columnOf(one.measurement, SeriesType[aggregateResultType(aggregate, typeName(one.type))]);
     return { column, parts: partsOf(aggregate).map((part) => layout.placeOf({ ...one, aggregate: part })) };
   });
-}
-
-function typeOfMissing(aggregate: AggregateName | undefined): SeriesType {
-  const result = aggregate === undefined ? "input" : entryOf(aggregate).result;
-  return typeof result === "string" && result !== "input" ? SeriesType[result] : DataType.TEXT;
 }
 
 async function* resultBatches(
