@@ -23,7 +23,7 @@ export { compileRegexp } from "./functions/rows/regexp.ts";
 export { valuesOfListed } from "./operators/listed-rows.ts";
 export { readPaths } from "./plan/select.ts";
 export { windowsOf } from "./plan/windows.ts";
-export { earlier, later } from "./ranges.ts";
+export { earlier, floorDivide, later } from "./ranges.ts";
 export { type FragmentHost, runFragment } from "./replica/run.ts";
 export { type SetBatch, type TagSet, valuesOfSet } from "./set-batch.ts";
 export { keyOfParts, listedName, nodesListedAs, partsOfKey, type ShapeEntry, textOfKey } from "./summary-rows.ts";

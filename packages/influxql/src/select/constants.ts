@@ -1,6 +1,7 @@
 /* Constant expressions. A time is a duration since 1970, in nanoseconds. */
 
 import { asRingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { floorDivide } from "@ringtide/query";
 import { parseTimestamp } from "@ringtide/sql";
 import type { Binary, Expression, Literal, Operator } from "../ast.ts";
 import type { Context } from "../context.ts";
@@ -18,8 +19,7 @@ export function nanosPerTick({ precision }: Pick<Context, "precision">): bigint 
 
 /** Returns the last tick at or before a time. */
 export function tickAt(nanos: bigint, clock: Pick<Context, "precision">): bigint {
-  const tick = nanosPerTick(clock);
-  return (nanos - (((nanos % tick) + tick) % tick)) / tick;
+  return floorDivide(nanos, nanosPerTick(clock));
 }
 
 export function isLiteral(expression: Expression): expression is Literal {
