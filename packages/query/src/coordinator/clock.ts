@@ -1,6 +1,6 @@
-import { callOf, type SelectItem, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { type SelectStatement, seriesIn } from "@ringtide/sql";
 import { MIN_TIME, valueAt } from "@ringtide/tsfile";
-import { clockRange } from "../plan/clock.ts";
+import { clockRange, minTimeItems } from "../plan/clock.ts";
 import { planOf } from "../plan/plan.ts";
 import { timeRangeOf } from "../plan/select.ts";
 import { earlier, isEmptyRange } from "../ranges.ts";
@@ -31,11 +31,7 @@ export async function withFirstPoint(
 /** Selects `min_time` of the same series. The grouping stays, because it decides which series WHERE compares. */
 function firstTimesOf(statement: SelectStatement): SelectStatement {
   const { groupByClock, having, withoutNull, orderBy, columnLimit, columnOffset, ...rest } = statement;
-  const paths = new Map(rest.items.flatMap(({ expression }) => seriesIn(expression)).map((path) => [path.text, path]));
-  const items = Array.from(
-    paths.values(),
-    (path): SelectItem => ({ expression: callOf("min_time", [{ kind: "series", path }]), alias: undefined }),
-  );
+  const items = minTimeItems(rest.items.flatMap(({ expression }) => seriesIn(expression)));
   return { ...rest, items, fill: [], descending: false, offset: 0, limit: undefined };
 }
 

@@ -1,6 +1,15 @@
 import { RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
-import { cachedOffsetsOf, formatTimestamp, type GroupByClock, isFixedOffset, localToEpochMs } from "@ringtide/sql";
+import {
+  cachedOffsetsOf,
+  callOf,
+  formatTimestamp,
+  type GroupByClock,
+  isFixedOffset,
+  localToEpochMs,
+  type PathText,
+  type SelectItem,
+} from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { firstWhere } from "../operators/window-grid.ts";
 import { earlier, floorDivide, intersectRanges, isEmptyRange, later } from "../ranges.ts";
@@ -21,6 +30,15 @@ interface Boundaries {
 /** Returns the range of GROUP BY time(), given that of WHERE. Without an upper bound, it ends at now(). */
 export function clockRange(range: TimeRange, now: bigint): TimeRange {
   return range.to === MAX_TIME ? intersectRanges(range, { from: MIN_TIME, to: now }) : range;
+}
+
+/** Selects `min_time` of each distinct path, to find where a range without a lower bound starts. */
+export function minTimeItems(paths: readonly PathText[]): SelectItem[] {
+  const distinct = new Map(paths.map((path) => [path.text, path]));
+  return Array.from(distinct.values(), (path) => ({
+    expression: callOf("min_time", [{ kind: "series", path }]),
+    alias: undefined,
+  }));
 }
 
 /**

@@ -3,7 +3,7 @@ import type { TimeRange } from "@ringtide/engine";
 import { callOf, type Expression, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { columnAt, MIN_TIME, valueAt } from "@ringtide/tsfile";
 import { windowGrid } from "../../operators/window-grid.ts";
-import { clockRange, clockWindows } from "../../plan/clock.ts";
+import { clockRange, clockWindows, minTimeItems } from "../../plan/clock.ts";
 import { timeRangeOf } from "../../plan/select.ts";
 import { windowsOf } from "../../plan/windows.ts";
 import { ALL_TIMES, earlier, isEmptyRange, NO_TIMES } from "../../ranges.ts";
@@ -56,10 +56,7 @@ async function firstRow(run: QueryRun, select: SelectStatement): Promise<bigint 
 
 async function firstPoint(run: QueryRun, statement: SelectStatement): Promise<bigint | undefined> {
   const paths = statement.items.flatMap(({ expression }) => seriesIn(expression)).filter(({ isTag }) => isTag !== true);
-  const items = Array.from(new Map(paths.map((path) => [path.text, path])).values(), (path) => ({
-    expression: callOf("min_time", [{ kind: "series", path }]),
-    alias: undefined,
-  }));
+  const items = minTimeItems(paths);
   const { columns, batches } = await readSets(run, {
     ...statement,
     ...{ items, keys: [], descending: false, windows: undefined, mostRows: undefined },
