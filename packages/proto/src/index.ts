@@ -1,6 +1,7 @@
 export * from "./backups.ts";
 export { callerMetadata, callJson, errorFromWire, jsonRequest, lacksMethod } from "./calls.ts";
 export { decodeMessage, encodeMessage, type Init, type MessageType } from "./codec.ts";
+export type * from "./console.ts";
 export type * from "./copies.ts";
 export { destinationUrl, requireAllowedDestination, withStore } from "./destinations.ts";
 export * from "./exports.ts";
@@ -8,6 +9,8 @@ export * from "./generated/types.ts";
 export type * from "./jobs.ts";
 export type * from "./operator.ts";
 export type * from "./protocols.ts";
+export type * from "./queries.ts";
+export type * from "./usage.ts";
 
 /** The gRPC service name in proto/client.proto. */
 export const CLIENT_SERVICE = "ringtide.v1.Client";

@@ -396,4 +396,6 @@ export interface Problem {
   /** What is wrong, and where. */
   readonly text: string;
   readonly advice: string;
+  /** The commands or SQL statements that the advice refers to, if any. */
+  readonly commands?: readonly string[];
 }

@@ -1,0 +1,135 @@
+/* The JSON messages between the web console and the node that serves it. Both are always of the same release. */
+
+import type { LastBackup } from "./backups.ts";
+import type { ExportsReport } from "./exports.ts";
+import type { JobReport } from "./jobs.ts";
+import type { MovesReport, Problem, SyncReport } from "./operator.ts";
+import type { ProtocolsReport } from "./protocols.ts";
+import type { QueriesReport } from "./queries.ts";
+import type { UsageReport } from "./usage.ts";
+
+/** The response to `GET console/session` and `POST console/login`. */
+export interface ConsoleSession {
+  readonly release: string;
+  /** Absent if the browser has to log in. */
+  readonly login?: ConsoleLogin;
+}
+
+export interface ConsoleLogin {
+  readonly user: string;
+  /** False while the cluster has no passwords. */
+  readonly hasPassword: boolean;
+  /** Whether the user may see the reports, list running queries, and cancel them. */
+  readonly may: { readonly monitor: boolean; readonly listQueries: boolean; readonly cancelQueries: boolean };
+  readonly clusterName: string;
+  /** The node that serves the page. */
+  readonly node: number;
+  readonly precision: "ms" | "us" | "ns";
+  /** All members, with the ports that they had open when they last responded. */
+  readonly nodes: readonly ConsoleAddresses[];
+  /** The ports of the serving node that use TLS. */
+  readonly tlsPorts: readonly ConsolePort[];
+}
+
+export type ConsolePort = "client" | "iotdb" | "http" | "influx" | "mqtt";
+
+export interface ConsoleAddresses {
+  readonly node: number;
+  readonly ports: Readonly<Partial<Record<ConsolePort, { readonly host: string; readonly port: number }>>>;
+}
+
+/** The responses to `GET console/NAME`. */
+export interface ConsoleReports {
+  readonly cluster: ConsoleCluster;
+  readonly history: ConsoleHistory;
+  readonly usage: UsageReport;
+  readonly queries: QueriesReport;
+  readonly tasks: ConsoleTasks;
+  readonly protocols: ProtocolsReport;
+}
+
+export interface ConsoleCluster {
+  /** The problems that `nodetool doctor` reports. */
+  readonly problems: readonly Problem[];
+  /** The number of replicas that each slot should have. */
+  readonly replicas: number;
+  readonly slots: number;
+  /** In ring order. */
+  readonly nodes: readonly ConsoleNode[];
+  /** The meta group, which has no slots, comes first. */
+  readonly groups: readonly ConsoleGroup[];
+  readonly moves: MovesReport;
+}
+
+export interface ConsoleNode {
+  readonly node: number;
+  /** The client port, as `nodetool status` shows it. */
+  readonly address: string;
+  readonly state: "up" | "down" | "joining" | "leaving" | "drained";
+  /** For a node that is down: the time since the serving node last heard from it. */
+  readonly silentMs?: number;
+  /** Set if the serving node has not heard from it since its own start, so that `silentMs` is a lower bound. */
+  readonly isSilentLonger?: true;
+  /** The remaining fields are absent if the node is down, or if its release does not report them. */
+  readonly release?: string;
+  readonly diskFreeBytes?: number;
+  readonly disk?: "ok" | "low" | "full";
+  readonly fileBytes?: number;
+  readonly logBytes?: number;
+}
+
+export interface ConsoleGroup {
+  readonly group: string;
+  /** 0 if there is currently none. */
+  readonly leader: number;
+  /** Half-open ranges. */
+  readonly slots: readonly (readonly [from: number, to: number])[];
+  /** The size of one replica's data files. */
+  readonly bytes: number;
+  readonly replicas: readonly {
+    readonly node: number;
+    readonly state: "leader" | "follower" | "catching up" | "stopped" | "down";
+    /** Committed entries that it has not applied. */
+    readonly behind?: number;
+  }[];
+}
+
+/** The last hour of the whole cluster. The arrays have one value per step, oldest first, and null if there is none. */
+export interface ConsoleHistory {
+  readonly stepMs: number;
+  /** The time since the end of the last step. */
+  readonly ageMs: number;
+  readonly rowsPerSecond: readonly (number | null)[];
+  readonly queriesPerSecond: readonly (number | null)[];
+  /** The 99th percentile on the slowest node. */
+  readonly writeLatencyMs: readonly (number | null)[];
+  readonly queryLatencyMs: readonly (number | null)[];
+  /** On the node that has the least. */
+  readonly diskFreeBytes: readonly (number | null)[];
+  /** The nodes whose recent samples are missing, because they do not respond or run an older release. */
+  readonly missingNodes: readonly number[];
+}
+
+export interface ConsoleTasks {
+  /** The cluster's time, from which ages are computed. */
+  readonly nowMs: number;
+  readonly lastBackup?: LastBackup;
+  readonly sync: SyncReport;
+  readonly exports: ExportsReport;
+  readonly job: JobReport;
+  readonly continuousQueries: readonly {
+    readonly name: string;
+    readonly sql: string;
+    /** As in SHOW CONTINUOUS QUERIES. */
+    readonly state: string;
+    readonly node?: number;
+    readonly lagMs: number;
+    readonly error?: string;
+  }[];
+}
+
+/** The response to `POST console/download`, which takes the parameters of `/sql` as a JSON object. */
+export interface ConsoleDownload {
+  /** A relative URL that streams the result once, as a file. A download cannot carry the console's header. */
+  readonly url: string;
+}

@@ -1,0 +1,32 @@
+/** The running and the most recent slow queries of all nodes. */
+export interface QueriesReport {
+  /** Oldest first. */
+  readonly running: readonly (ReportedQuery & {
+    /** The id for KILL QUERY. */
+    readonly id: string;
+    /** The memory that the query holds. Absent if its node runs 0.3 or earlier. */
+    readonly bytes?: number;
+  })[];
+  /** Newest first. */
+  readonly slow: readonly (ReportedQuery & {
+    readonly endedAgoMs: number;
+    readonly rows: number;
+    /** The error code, if the query failed. */
+    readonly error?: string;
+  })[];
+  /** `slow_query_ms` of the responding node. */
+  readonly slowQueryMs: number;
+  /** What the lists leave out, such as the queries of a node that does not respond. */
+  readonly notes: readonly string[];
+}
+
+export interface ReportedQuery {
+  readonly node: number;
+  /** Without passwords, and possibly truncated. */
+  readonly sql: string;
+  readonly elapsedMs: number;
+  /** The user, the configuration key of the port, and the client's address. Absent if the node runs 0.3 or earlier. */
+  readonly user?: string;
+  readonly port?: string;
+  readonly from?: string;
+}

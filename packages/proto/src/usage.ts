@@ -1,0 +1,17 @@
+/** The size of each storage group. */
+export interface UsageReport {
+  /** Largest first. */
+  readonly storageGroups: readonly StorageGroupUsage[];
+  /** What the numbers leave out, such as a data group without a replica that responds. */
+  readonly notes: readonly string[];
+}
+
+export interface StorageGroupUsage {
+  readonly storageGroup: string;
+  readonly devices: number;
+  readonly series: number;
+  /** An estimate: overwritten, deleted and expired points count until a compaction removes them. */
+  readonly points: number;
+  /** An estimate of the size in the data files of one replica. */
+  readonly bytes: number;
+}
