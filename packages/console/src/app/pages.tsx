@@ -1,0 +1,76 @@
+/* The list of pages, and the choice of the one to show. */
+
+import type { ConsoleLogin } from "@ringtide/proto";
+import type { ComponentType, JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { querySql } from "../api/sql.ts";
+import { ExplorerPage } from "../explorer/page.tsx";
+import { ClusterPage } from "../pages/cluster.tsx";
+import { ConnectPage } from "../pages/connect.tsx";
+import { OverviewPage } from "../pages/overview.tsx";
+import { QueriesPage } from "../pages/queries.tsx";
+import { TasksPage } from "../pages/tasks.tsx";
+import { useConsole } from "../ui/context.ts";
+import { Empty, Loading } from "../ui/parts.tsx";
+import { type PageName, replaceRoute } from "../ui/route.ts";
+
+export interface Page {
+  readonly name: PageName;
+  readonly title: string;
+  readonly View: ComponentType;
+  /** What the user must be allowed to do to be offered the page. */
+  readonly needs?: keyof ConsoleLogin["may"];
+}
+
+export const PAGES: readonly Page[] = [
+  { name: "overview", title: "Overview", View: OverviewPage, needs: "monitor" },
+  { name: "cluster", title: "Cluster", View: ClusterPage, needs: "monitor" },
+  { name: "explorer", title: "Explorer", View: ExplorerPage },
+  { name: "sql", title: "SQL", View: LazySqlPage },
+  { name: "queries", title: "Queries", View: QueriesPage, needs: "listQueries" },
+  { name: "tasks", title: "Tasks", View: TasksPage, needs: "monitor" },
+  { name: "connect", title: "Connect", View: ConnectPage },
+];
+
+/** A cluster in trouble may take long to list its storage groups, and the overview is then the page to see. */
+const START_TIMEOUT_MS = 700;
+
+/** Opens Connect for an empty cluster, and otherwise the first page that the user may see. */
+export function StartPage(): JSX.Element {
+  const { may } = useConsole();
+  useEffect(() => {
+    let isShown = true;
+    const first = may.monitor ? "overview" : "explorer";
+    void querySql("SHOW DATABASES", {
+      signal: AbortSignal.timeout(START_TIMEOUT_MS),
+      parameters: { consistency: "weak" },
+    })
+      .then(
+        ({ rows }) => (rows.length === 0 ? "connect" : first),
+        () => first,
+      )
+      .then((page) => isShown && replaceRoute(page as PageName));
+    return () => {
+      isShown = false;
+    };
+  }, []);
+  return <Loading />;
+}
+
+/** The editor is larger than all other pages together, so it is loaded when it is first needed. */
+function LazySqlPage(): JSX.Element {
+  const { isConnected } = useConsole();
+  const [loaded, setLoaded] = useState<{ readonly SqlPage: ComponentType } | "failed" | undefined>(undefined);
+  useEffect(() => {
+    // Browsers remember that a module failed to load, until the page is reloaded.
+    if (loaded === "failed" && isConnected) location.reload();
+    else if (loaded === undefined) import("../sql/page.tsx").then(setLoaded, () => setLoaded("failed"));
+  }, [isConnected]);
+  if (loaded === undefined) return <Loading />;
+  if (loaded !== "failed") return <loaded.SqlPage />;
+  return (
+    <Empty icon="sql" title="The editor could not be loaded">
+      <p>{isConnected ? "Reload the page." : "It loads when the node is back."} Your text is kept.</p>
+    </Empty>
+  );
+}

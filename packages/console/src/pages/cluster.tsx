@@ -1,0 +1,5 @@
+import type { JSX } from "preact";
+
+export function ClusterPage(): JSX.Element {
+  return <div />;
+}

@@ -1,0 +1,5 @@
+import type { JSX } from "preact";
+
+export function TasksPage(): JSX.Element {
+  return <div />;
+}

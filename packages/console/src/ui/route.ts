@@ -1,0 +1,46 @@
+/* The page and its parameters are in the fragment of the URL, which the browser never sends to the node. */
+
+import { useEffect, useState } from "preact/hooks";
+
+export type PageName = "overview" | "cluster" | "explorer" | "sql" | "queries" | "tasks" | "connect";
+
+export interface Route {
+  /** Empty at the start. */
+  readonly page: string;
+  readonly parameters: URLSearchParams;
+}
+
+type Parameters = ConstructorParameters<typeof URLSearchParams>[0];
+
+export function href(page: PageName, parameters?: Parameters): string {
+  const query = new URLSearchParams(parameters).toString();
+  return `#/${page}${query === "" ? "" : `?${query}`}`;
+}
+
+/** Changes the route without adding to the browser's history. */
+export function replaceRoute(page: PageName, parameters?: Parameters): void {
+  history.replaceState(null, "", href(page, parameters));
+  dispatchEvent(new Event("hashchange"));
+}
+
+function currentRoute(): Route {
+  const [, page = "", query = ""] = /^#\/?([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
+  return { page, parameters: new URLSearchParams(query) };
+}
+
+export function useRoute(): Route {
+  const [, setHash] = useState(location.hash);
+  useEffect(() => {
+    const update = (): void => setHash(location.hash);
+    update();
+    addEventListener("hashchange", update);
+    return () => removeEventListener("hashchange", update);
+  }, []);
+  return currentRoute();
+}
+
+/**
+ * The fragment of links to other nodes. Each node's console has its own local storage, so a page with typed text sets
+ * this while it is shown.
+ */
+export const handOver: { fragment?: (() => string) | undefined } = {};
