@@ -170,6 +170,11 @@ export class SessionService {
     await this.#guard.require(principal, needs, what);
   }
 
+  /** True if this node knows that the user has the privileges. Unlike `require`, it neither waits nor audits. */
+  may({ name }: Principal, needs: readonly Need[]): boolean {
+    return this.#guard.rights.missing(name, needs) === undefined;
+  }
+
   /** Executes an operator's command, and audits it and its outcome. */
   async order<T>(
     principal: Principal,
