@@ -20,7 +20,7 @@ export interface DoorParts {
 /** Returns all listeners of a node, in the order in which they open. */
 export function doorsOf({ net, compression, readiness, metrics }: DoorParts): Readonly<Record<DoorName, Door>> {
   return {
-    ...httpDoors(monitoringPages(metrics, readiness)),
+    ...httpDoors(monitoringPages(metrics, readiness), readiness),
     client: clientDoor(net, readiness),
     iotdb: iotdbDoor,
     mqtt: mqttDoor,

@@ -5,7 +5,7 @@ import { RingtideError } from "@ringtide/common";
 import type { HttpRequest } from "@ringtide/http";
 
 /** Holds the longest statement that the parser accepts, in any script. */
-const MAX_BODY_BYTES = 4 * 1024 * 1024;
+export const MAX_BODY_BYTES = 4 * 1024 * 1024;
 /** The longest delay of a timer. */
 export const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 

@@ -2,7 +2,9 @@ import { hostname } from "node:os";
 import { DOORS } from "@ringtide/common";
 import { BodyBudget, HttpServer, type Route } from "@ringtide/http";
 import type { Caller, Door, DoorHost } from "@ringtide/session";
+import { consoleRoutes } from "../../console/routes.ts";
 import type { Pages } from "../../monitoring/pages.ts";
+import type { Readiness } from "../../readiness.ts";
 import { HttpLogIns } from "./log-in.ts";
 import { httpPortRoutes, influxPortRoutes } from "./routes.ts";
 
@@ -12,7 +14,7 @@ const BODY_SHARE = 1 / 8;
 type HttpDoorName = "http" | "influx";
 
 /** Returns the listeners of `http_port` and `influx_port`. They open early, and answer 503 until the node serves. */
-export function httpDoors(pages: Pages): Readonly<Record<HttpDoorName, Door>> {
+export function httpDoors(pages: Pages, readiness: Readiness): Readonly<Record<HttpDoorName, Door>> {
   let budget: BodyBudget | undefined;
   const doorOf = (door: HttpDoorName, routes: (host: DoorHost) => readonly Route<Caller>[]): Door => ({
     isEarly: true,
@@ -41,5 +43,8 @@ export function httpDoors(pages: Pages): Readonly<Record<HttpDoorName, Door>> {
       };
     },
   });
-  return { http: doorOf("http", (host) => httpPortRoutes(host, pages)), influx: doorOf("influx", influxPortRoutes) };
+  return {
+    http: doorOf("http", (host) => [...httpPortRoutes(host, pages), ...consoleRoutes(host, readiness)]),
+    influx: doorOf("influx", influxPortRoutes),
+  };
 }

@@ -1,0 +1,61 @@
+/* What the console learns about its login. Every open tab polls this, so it never waits for another node. */
+
+import type { DoorAddresses, RunningCluster } from "@ringtide/cluster";
+import { type NodeId, VERSION } from "@ringtide/common";
+import type { ConsoleAddresses, ConsolePort, ConsoleSession } from "@ringtide/proto";
+import type { Principal } from "@ringtide/session";
+import type { Serving } from "../readiness.ts";
+
+const PORTS: readonly ConsolePort[] = ["client", "iotdb", "http", "influx", "mqtt"];
+/** How often the addresses are refreshed while a console is open. They change only when a node restarts. */
+const REFRESH_MS = 60_000;
+/** The same while the addresses of a member are unknown. */
+const RETRY_MS = 2000;
+
+export class SessionReports {
+  /** The ports that each member had open when it last responded. */
+  #ports = new Map<NodeId, DoorAddresses>();
+  #askedMs = Number.NEGATIVE_INFINITY;
+
+  of(serving: Serving, principal: Principal | undefined): ConsoleSession {
+    if (principal === undefined) return { release: VERSION };
+    const { cluster, sessions, config } = serving;
+    this.#refreshIfDue(serving);
+    const monitor = sessions.may(principal, [{ privilege: "MONITOR" }]);
+    const nodes = cluster.members.map(({ id }) => this.#addressesOf(id));
+    const login = {
+      user: principal.name,
+      hasPassword: principal.credential !== undefined,
+      may: { monitor, listQueries: monitor, cancelQueries: sessions.may(principal, [{ privilege: "MAINTAIN" }]) },
+      clusterName: cluster.record.clusterName,
+      node: cluster.self,
+      precision: cluster.record.precision,
+      nodes,
+      tlsPorts: config.tls === "off" ? [] : PORTS,
+    };
+    return { release: VERSION, login };
+  }
+
+  #addressesOf(node: NodeId): ConsoleAddresses {
+    const open = Object.entries(this.#ports.get(node) ?? {});
+    return { node, ports: Object.fromEntries(open.filter(([name]) => PORTS.some((port) => port === name))) };
+  }
+
+  #refreshIfDue({ cluster, clock }: Serving): void {
+    const isComplete = cluster.members.every(({ id }) => this.#ports.has(id));
+    if (clock.monotonicMs() - this.#askedMs < (isComplete ? REFRESH_MS : RETRY_MS)) return;
+    this.#askedMs = clock.monotonicMs();
+    this.#ports.set(cluster.self, cluster.localStatus().doors ?? {});
+    void this.#refresh(cluster);
+  }
+
+  /** Never rejects: a node that does not respond has no status. */
+  async #refresh(cluster: RunningCluster): Promise<void> {
+    const ports = new Map<NodeId, DoorAddresses>();
+    for (const [node, status] of await cluster.clusterStatus()) {
+      const open = status === undefined ? this.#ports.get(node) : (status.doors ?? {});
+      if (open !== undefined) ports.set(node, open);
+    }
+    this.#ports = ports;
+  }
+}
