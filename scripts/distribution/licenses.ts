@@ -1,8 +1,10 @@
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** Writes the licenses of all npm packages that contain these modules to a file next to the bundle. */
-export function writeLicenses(directory: string, moduleIds: readonly string[]): void {
+export const LICENSES_FILE = "THIRD-PARTY-LICENSES.txt";
+
+/** Returns the licenses of all npm packages that contain these modules. */
+export function licensesOf(moduleIds: readonly string[]): string {
   const packages = moduleIds.flatMap((id) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(id) ?? []);
   const texts = [...new Set(packages)].toSorted().map((path) => {
     const { name, version, license } = JSON.parse(readFileSync(join(path, "package.json"), "utf8")) as {
@@ -15,6 +17,10 @@ export function writeLicenses(directory: string, moduleIds: readonly string[]): 
     );
     return [`${name} ${version}, ${license}`, ...own].join("\n\n");
   });
-  const text = `These files include the following third-party work.\n\n${texts.join(`\n\n${"-".repeat(80)}\n\n`)}\n`;
-  writeFileSync(join(directory, "THIRD-PARTY-LICENSES.txt"), text);
+  return `These files include the following third-party work.\n\n${texts.join(`\n\n${"-".repeat(80)}\n\n`)}\n`;
+}
+
+/** Writes these licenses to a file next to the bundle. */
+export function writeLicenses(directory: string, moduleIds: readonly string[]): void {
+  writeFileSync(join(directory, LICENSES_FILE), licensesOf(moduleIds));
 }

@@ -3,6 +3,7 @@ import { dirname, join } from "node:path";
 import { type Plugin, rolldown } from "rolldown";
 import TABLE from "../programs.json" with { type: "json" };
 import { bundlingOf, DIST, ROOT } from "./bundling.ts";
+import { bundleConsole } from "./console.ts";
 import { writeLicenses } from "./licenses.ts";
 
 const PROGRAMS = join(DIST, "programs");
@@ -31,8 +32,12 @@ const PLACES: Readonly<Record<string, readonly [string, string]>> = {
   "packages/tsfile/src/file/salvage.ts": ["import.meta.url", 'new URL("./salvage.js", import.meta.url).href'],
   "packages/raftlog/src/check-segments.ts": ["import.meta.url", 'new URL("./check-segments.js", import.meta.url).href'],
   "packages/sql/src/long-statements.ts": ["import.meta.url", 'new URL("./long-statements.js", import.meta.url).href'],
-  "packages/cli/src/installation.ts": ["import.meta.filename", "import.meta.filename"], // it handles both cases
 };
+
+/** Modules that locate the project's files, and handle both the source tree and the installed package themselves. */
+const SELF_LOCATING = ["packages/cli/src/installation.ts", "packages/server/src/console/files.ts"].map((path) =>
+  join(ROOT, path),
+);
 
 const NAMES_ITSELF = /^(?!\s*[/*]).*import[.]meta/m;
 
@@ -57,7 +62,7 @@ function isOurs(id: string): boolean {
 const places: Plugin = {
   name: "places",
   transform(code, id) {
-    if (!isOurs(id)) return null;
+    if (!isOurs(id) || SELF_LOCATING.includes(id)) return null;
     const place = PLACES[id.slice(ROOT.length + 1)];
     if (place === undefined ? NAMES_ITSELF.test(code) : !code.includes(place[0]))
       throw new Error(`${id} locates files through import.meta, but has no matching entry in PLACES`);
@@ -101,7 +106,7 @@ async function bundle(
 const inProject: Plugin = {
   name: "in the project",
   transform: (code, id) =>
-    id.endsWith("/packages/cli/src/installation.ts")
+    SELF_LOCATING.includes(id)
       ? code
           .replaceAll("import.meta.filename", JSON.stringify(id))
           .replaceAll("import.meta.dirname", JSON.stringify(dirname(id)))
@@ -110,15 +115,15 @@ const inProject: Plugin = {
 
 /**
  * Bundles the programs for tests that start many processes, because a bundle starts in half the time. The bundles
- * behave as if they ran from the source tree.
+ * behave as if they ran from the source tree, and serve its console.
  */
 export async function bundleTestPrograms(): Promise<void> {
   rmSync(TEST_PROGRAMS, { recursive: true, force: true });
   const entries = { ...ENTRIES, failpoints: "packages/testkit/src/failpoints/main.ts" };
-  await bundle(entries, TEST_PROGRAMS, inProject);
+  await Promise.all([bundle(entries, TEST_PROGRAMS, inProject), bundleConsole()]);
 }
 
-/** Writes the programs behind the command `ringtide`. */
+/** Writes the programs behind the command `ringtide`, and the console. */
 export async function bundlePrograms(): Promise<void> {
   const modules = await bundle(ENTRIES, PROGRAMS, commands);
   for (const script of Object.keys(COMMANDS).filter((name) => name.startsWith("stop-"))) {
@@ -126,4 +131,6 @@ export async function bundlePrograms(): Promise<void> {
     writeFileSync(join(DIST, script), text, { mode: 0o755 });
   }
   writeLicenses(PROGRAMS, modules);
+  // This console names the commands of the package. Its early date makes the start scripts of a checkout replace it.
+  await bundleConsole([commands], new Date(0));
 }

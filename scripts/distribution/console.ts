@@ -1,0 +1,68 @@
+/** Bundles the web console. `packages/server/src/console/files.ts` serves the result. */
+import { globSync, mkdirSync, readdirSync, readFileSync, renameSync, utimesSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { gzipSync } from "node:zlib";
+import { build, type Plugin } from "rolldown";
+import { DIST, ROOT } from "./bundling.ts";
+import { LICENSES_FILE, licensesOf } from "./licenses.ts";
+
+const SOURCES = join(ROOT, "packages/console");
+export const CONSOLE = join(DIST, "console");
+
+/** Later style sheets override these. */
+const FIRST_STYLES = [
+  join(ROOT, "node_modules/uplot/dist/uPlot.min.css"),
+  join(SOURCES, "src/ui/base.css"),
+  join(SOURCES, "src/ui/parts.css"),
+];
+
+function styles(): string {
+  const paths = new Set([...FIRST_STYLES, ...globSync(join(SOURCES, "src/**/*.css")).toSorted()]);
+  return [...paths].map((path) => readFileSync(path, "utf8")).join("\n");
+}
+
+/** Returns the contents by file name. */
+async function scripts(plugins: readonly Plugin[]): Promise<Record<string, string>> {
+  const { output } = await build({
+    input: { app: join(SOURCES, "src/main.tsx") },
+    cwd: ROOT,
+    platform: "browser",
+    tsconfig: false,
+    transform: { target: "es2022", jsx: { runtime: "automatic", importSource: "preact" } },
+    // Lets the SQL page import shared code from app.js, which saves a third file.
+    preserveEntrySignatures: false,
+    plugins: [...plugins],
+    write: false,
+    output: { format: "esm", minify: true, chunkFileNames: "sql.js" },
+  });
+  const chunks = output.filter((file) => file.type === "chunk");
+  if (chunks.length !== 2) throw new Error("the node serves only app.js and sql.js: import only the SQL page lazily");
+  return {
+    ...Object.fromEntries(chunks.map(({ fileName, code }) => [fileName, code])),
+    [LICENSES_FILE]: licensesOf(chunks.flatMap(({ moduleIds }) => moduleIds)),
+  };
+}
+
+/** Replaces the file atomically, because nodes may be serving it and several start scripts may be building at once. */
+function publish(name: string, content: string | Uint8Array, modified: Date): void {
+  const temporary = join(CONSOLE, `${name}.${process.pid}.tmp`);
+  writeFileSync(temporary, content);
+  utimesSync(temporary, modified, modified);
+  renameSync(temporary, join(CONSOLE, name));
+}
+
+/** `sbin/lib.sh` builds again if a source is newer than `modified`, which by default is the start of this build. */
+export async function bundleConsole(plugins: readonly Plugin[] = [], modified = new Date()): Promise<void> {
+  const statics = join(SOURCES, "static");
+  const files = Object.entries<string | Uint8Array>({
+    ...(await scripts(plugins)),
+    "app.css": styles(),
+    ...Object.fromEntries(readdirSync(statics).map((name) => [name, readFileSync(join(statics, name))])),
+  });
+  mkdirSync(CONSOLE, { recursive: true });
+  // index.html comes last, so that an interrupted build does not count as current.
+  for (const [name, content] of files.toSorted(([a], [b]) => Number(a === "index.html") - Number(b === "index.html"))) {
+    publish(`${name}.gz`, gzipSync(content, { level: 9 }), modified);
+    publish(name, content, modified);
+  }
+}
