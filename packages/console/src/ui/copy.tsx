@@ -5,7 +5,7 @@ import { Icon, type IconName } from "./icon.tsx";
 const CONFIRMATION_MS = 2000;
 
 /** Browsers offer `navigator.clipboard` only over HTTPS and on localhost, while the older command works everywhere. */
-function copy(text: string): boolean {
+export function copy(text: string): boolean {
   const put = (event: ClipboardEvent): void => {
     event.clipboardData?.setData("text/plain", text);
     event.preventDefault();

@@ -7,7 +7,7 @@ import { readRequest } from "./request.ts";
 import { responseOf } from "./response.ts";
 
 /** The kinds of statement that GET may run. EXPLAIN cannot have INTO, and SELECT INTO is a kind of its own. */
-const READS_ONLY = /^(select|explain|(show|count|list)[A-Z]\w*)$/;
+export const READS_ONLY = /^(select|explain|(show|count|list)[A-Z]\w*)$/;
 
 /** A session id and its last request number. One statement at a time uses them. */
 interface Numbers {
