@@ -3,6 +3,7 @@ import type { Caller, DoorHost } from "@ringtide/session";
 import type { Readiness } from "../readiness.ts";
 import { type ConsoleCall, callRoute } from "./call.ts";
 import { EDITOR_CALLS } from "./editor.ts";
+import { consoleFileRoutes } from "./files.ts";
 import { SessionReports } from "./session.ts";
 
 /** Returns the routes of the web console, which only `http_port` serves. */
@@ -12,5 +13,5 @@ export function consoleRoutes(_host: DoorHost, readiness: Readiness): readonly R
     ...EDITOR_CALLS,
     { name: "session", method: "GET", needs: [], answer: ({ serving, principal }) => reports.of(serving, principal) },
   ];
-  return [...calls.map((call) => callRoute(call, readiness))];
+  return [...consoleFileRoutes(), ...calls.map((call) => callRoute(call, readiness))];
 }
