@@ -1,0 +1,100 @@
+/* The uPlot instance, which provides the axes, the cursor and the selection. Both of its scales run from 0 to 1. */
+
+import uPlot from "uplot";
+import type { Curve } from "./curve.ts";
+import { drawCurve } from "./draw.ts";
+import type { Scales } from "./scales.ts";
+import type { Mark, Range } from "./time.ts";
+
+export interface Picture {
+  readonly curves: readonly Curve[];
+  readonly range: Range;
+  readonly scales: Scales;
+  readonly timeMarks: readonly Mark[];
+  readonly isCompact: boolean;
+  /** Both get fractions of the plot's width and height. */
+  readonly onCursor: (cursor: Cursor | undefined) => void;
+  readonly onSelect: ((from: number, to: number) => void) | undefined;
+}
+
+export interface Cursor {
+  readonly x: number;
+  readonly y: number;
+}
+
+const FONT = "11px Inter, system-ui, sans-serif";
+const DOT_SPACING_PIXELS = 8;
+const LEAST_SELECTION_PIXELS = 4;
+
+/** A canvas understands neither variables nor `light-dark()`. */
+function resolve(color: string, { root }: uPlot): string {
+  root.style.color = color;
+  return getComputedStyle(root).color;
+}
+
+function draw(plot: uPlot, { curves, range, scales, isCompact }: Picture): void {
+  const { ctx: context, bbox: box } = plot;
+  const ratio = uPlot.pxRatio;
+  const perTick = box.width / Number(range.to - range.from);
+  context.save();
+  context.beginPath();
+  context.rect(box.left - 4 * ratio, 0, box.width + 8 * ratio, box.top + box.height + 4 * ratio);
+  context.clip();
+  curves.forEach((curve, at) => {
+    const place = scales.places[at] ?? Number;
+    context.fillStyle = resolve(curve.color, plot);
+    context.strokeStyle = context.fillStyle;
+    drawCurve(curve, {
+      context,
+      ratio,
+      x: (x) => box.left + x * perTick,
+      y: (y) => box.top + (1 - place(y)) * box.height,
+      hasDots: !isCompact && curve.xs.length * DOT_SPACING_PIXELS * ratio < box.width,
+      floor: isCompact ? box.top + box.height : undefined,
+    });
+  });
+  context.restore();
+}
+
+function axisOf(marks: () => readonly Mark[]): uPlot.Axis {
+  return {
+    font: FONT,
+    gap: 6,
+    lineGap: 1.3,
+    space: 1,
+    stroke: (plot) => resolve("var(--muted)", plot),
+    grid: { width: 1, stroke: (plot) => resolve("color-mix(in srgb, var(--border) 60%, var(--surface))", plot) },
+    ticks: { show: false },
+    splits: () => marks().map(([at]) => at),
+    values: () => marks().map(([, label]) => label),
+  };
+}
+
+/** Each redraw shows what `current` returns. */
+export function createCanvas(parent: HTMLElement, current: () => Picture): uPlot {
+  const onCursor = ({ cursor: { left = -1, top = 0 }, over }: uPlot): void =>
+    current().onCursor(left < 0 ? undefined : { x: left / over.clientWidth, y: 1 - top / over.clientHeight });
+  const onSelect = (plot: uPlot): void => {
+    const { left, width } = plot.select;
+    const whole = plot.over.clientWidth;
+    plot.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false);
+    if (width >= LEAST_SELECTION_PIXELS) current().onSelect?.(left / whole, (left + width) / whole);
+  };
+  const labelWidth = (): number => 12 + 6.6 * Math.max(4, ...current().scales.marks.map(([, label]) => label.length));
+  const options: uPlot.Options = {
+    width: parent.clientWidth,
+    height: parent.clientHeight,
+    padding: [8, current().isCompact ? 14 : 28, 0, 0],
+    legend: { show: false },
+    cursor: { y: false, points: { show: false }, drag: { x: current().onSelect !== undefined, setScale: false } },
+    scales: { x: { time: false, range: [0, 1] }, y: { range: [0, 1] } },
+    series: [{}, { paths: () => null, points: { show: false } }],
+    axes: [
+      { ...axisOf(() => current().timeMarks), size: current().isCompact ? 20 : 36 },
+      { ...axisOf(() => current().scales.marks), size: labelWidth },
+    ],
+    hooks: { draw: [(plot) => draw(plot, current())], setCursor: [onCursor], setSelect: [onSelect] },
+  };
+  const corners = [0, 1];
+  return new uPlot(options, [corners, corners], parent);
+}

@@ -1,0 +1,139 @@
+/* Times as ticks of the cluster's precision. They are bigints, because a double cannot hold nanoseconds since 1970. */
+
+import type { ConsoleLogin } from "@ringtide/proto";
+
+export type Clock = Pick<ConsoleLogin, "zone" | "precision">;
+
+/** Includes `from` and excludes `to`. */
+export interface Range {
+  readonly from: bigint;
+  readonly to: bigint;
+}
+
+/** A label of an axis, at a fraction of its length. */
+export type Mark = readonly [at: number, label: string];
+
+const TICKS_PER_MS = { ms: 1n, us: 1000n, ns: 1_000_000n };
+const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
+const [FIRST_MS, LAST_MS] = [Date.parse("0001-01-02"), Date.parse("9999-12-30")];
+const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(?:\.(\d{1,9}))?)? ?(Z|[+-]\d\d:\d\d(?::\d\d)?)?$/;
+
+export function ticksOf(ms: number, { precision }: Clock): bigint {
+  return BigInt(Math.round(ms)) * TICKS_PER_MS[precision];
+}
+
+export function floorTo(time: bigint, step: bigint): bigint {
+  return time - (((time % step) + step) % step);
+}
+
+function msOf(time: bigint, { precision }: Clock): number {
+  return Number(floorTo(time, TICKS_PER_MS[precision]) / TICKS_PER_MS[precision]);
+}
+
+function hasDate(ms: number): boolean {
+  return ms > FIRST_MS && ms < LAST_MS;
+}
+
+/** One for each zone of the settings. */
+const offsetFormats = new Map<string, Intl.DateTimeFormat>();
+
+/** `+02:00`. */
+function offsetText(ms: number, timeZone: string): string {
+  const format = offsetFormats.get(timeZone) ?? new Intl.DateTimeFormat("en", { timeZone, timeZoneName: "longOffset" });
+  offsetFormats.set(timeZone, format);
+  return format.format(ms).split("GMT")[1] || "+00:00";
+}
+
+function offsetMs(text: string): number {
+  const [hours = 0, minutes = 0, seconds = 0] = text.slice(1).split(":").map(Number);
+  return (text.startsWith("-") ? -1 : 1) * (hours * HOUR + minutes * MINUTE + seconds * SECOND);
+}
+
+/** The time at which a clock in UTC shows what the zone's clock shows at `ms`. */
+function localMs(ms: number, zone: string): number {
+  return ms + offsetMs(offsetText(ms, zone));
+}
+
+/** As in SQL, an ambiguous local time means the earlier instant, and a skipped one moves forward. */
+function instantMs(local: number, zone: string): number {
+  const [before = 0, after = 0] = [-DAY, DAY].map((shift) => local - offsetMs(offsetText(local + shift, zone)));
+  return localMs(before, zone) !== local && localMs(after, zone) === local ? after : before;
+}
+
+/** `2026-03-29 14:03:09.250`, with the offset when clocks change. A time outside the years 1 to 9999 stays a number. */
+export function timeText(time: bigint, clock: Clock): string {
+  const ms = msOf(time, clock);
+  if (!hasDate(ms)) return String(time);
+  const { zone, precision } = clock;
+  const text = new Date(localMs(ms, zone)).toISOString().slice(0, 19).replace("T", " ");
+  const second = 1000n * TICKS_PER_MS[precision];
+  const fraction = `.${String(second + time - floorTo(time, second)).slice(1)}`.replace(/\.?(000)+$/, "");
+  const isNearChange = offsetText(ms - HOUR, zone) !== offsetText(ms + HOUR, zone);
+  return text + fraction + (isNearChange ? ` ${offsetText(ms, zone)}` : "");
+}
+
+/** Reads what `timeText` and the node write. The seconds, or the whole time of day, may be missing. */
+export function parseTime(text: string, clock: Clock): bigint | undefined {
+  const match = TIME.exec(text);
+  if (match === null) return /^-?\d{1,19}$/.test(text) ? BigInt(text) : undefined;
+  const [, date = "", time = "00:00", seconds = ":00", fraction = "", offset] = match;
+  const local = Date.parse(`${date}T${time}${seconds}Z`);
+  // Date.parse accepts February 30.
+  if (new Date(local).getUTCDate() !== Number(date.slice(8))) return undefined;
+  const ms = offset === undefined ? instantMs(local, clock.zone) : local - offsetMs(offset);
+  return ticksOf(ms, clock) + (BigInt(fraction.padEnd(9, "0")) * TICKS_PER_MS[clock.precision]) / 1_000_000n;
+}
+
+/** Round durations in ticks, ascending, from one tick to more than any range. */
+export function roundSteps(clock: Clock): readonly bigint[] {
+  const decimal = (unit: bigint, powers: number): bigint[] =>
+    Array.from({ length: powers }, (_, power) => [1n, 2n, 5n].map((each) => each * unit * 10n ** BigInt(power))).flat();
+  const sixtieths = [SECOND, MINUTE].flatMap((unit) => [1, 2, 5, 10, 15, 30].map((each) => each * unit));
+  return [
+    ...decimal(1n, String(ticksOf(SECOND, clock)).length - 1),
+    ...[...sixtieths, ...[1, 2, 3, 6, 12].map((hours) => hours * HOUR)].map((ms) => ticksOf(ms, clock)),
+    ...decimal(ticksOf(DAY, clock), 13),
+  ];
+}
+
+function markTimes({ from, to }: Range, step: bigint, clock: Clock): bigint[] {
+  const [fromMs, stepMs] = [msOf(from, clock), msOf(step, clock)];
+  const count = Number((to - from) / step) + 3;
+  const isDated = hasDate(fromMs) && hasDate(msOf(to + 3n * step, clock));
+  const local = isDated ? localMs(fromMs, clock.zone) : fromMs;
+  if (!isDated || stepMs <= HOUR) {
+    const offset = ticksOf(local - fromMs, clock);
+    return Array.from({ length: count }, (_, at) => floorTo(from + offset, step) - offset + BigInt(at) * step);
+  }
+  // Longer steps follow the calendar, whose days and months differ in length.
+  const months = [1, 2, 3, 6, 12].find((each) => each * 33.4 * DAY >= stepMs) ?? 12 * Math.round(stepMs / 400 / DAY);
+  const firstMonth = Math.floor((new Date(local).getUTCFullYear() * 12 + new Date(local).getUTCMonth()) / months);
+  return Array.from({ length: 2 * count }, (_, at) =>
+    stepMs < 20 * DAY
+      ? (Math.floor(local / stepMs) + at) * stepMs
+      : new Date(0).setUTCFullYear(0, (firstMonth + at) * months),
+  ).map((each) => ticksOf(instantMs(each, clock.zone), clock));
+}
+
+/** The labels of a time axis. A second line has the date wherever it changes, unless `isShort` is set. */
+export function timeMarks(range: Range, width: number, clock: Clock, isShort: boolean): Mark[] {
+  const length = range.to - range.from;
+  const isWide = length < ticksOf(10 * SECOND, clock) || !hasDate(msOf(range.to, clock));
+  const most = BigInt(Math.max(2, Math.floor(width / (isWide ? 130 : isShort ? 55 : 80))));
+  const step = roundSteps(clock).find((each) => each * most >= length) ?? length;
+  const stepMs = msOf(step, clock);
+  const times = markTimes(range, step, clock).filter((time) => time >= range.from && time <= range.to);
+  let previous = "";
+  return times.map((time) => {
+    const at = Number(time - range.from) / Number(length);
+    const [date = "", clockTime] = timeText(time, clock).split(" ");
+    if (clockTime === undefined || stepMs >= DAY)
+      return [at, stepMs >= 20 * DAY && clockTime ? date.slice(0, 7) : date];
+    const minute = clockTime.slice(0, 5);
+    const [label, context] =
+      stepMs < SECOND ? [clockTime.slice(5), `${date} ${minute}`] : [stepMs < MINUTE ? clockTime : minute, date];
+    const isNew = context !== previous && !isShort;
+    previous = context;
+    return [at, isNew ? `${label}\n${context}` : label];
+  });
+}
