@@ -136,8 +136,24 @@ stop_programs() {
   [ "$stopped" -gt 0 ] || say "no $name of $home runs"
 }
 
+# build_console NODE [FLAG...]: in a checkout, bundles the web console if its sources are newer than the bundle.
+# A node works without the console, so a failure is only a warning.
+build_console() {
+  case " $* " in *" --help "* | *" -h "* | *" --stop "* | *" stop "* | *" kill "*) return 0 ;; esac
+  [ -d "$RINGTIDE_HOME/packages/console" ] || return 0
+  bundle="$RINGTIDE_HOME/.tsbuild/dist/console/index.html"
+  if [ -e "$bundle" ]; then
+    newer="$(cd "$RINGTIDE_HOME" && find packages/console/src packages/console/static scripts/distribution \
+      node_modules/.package-lock.json -newer "$bundle" 2>&1 | head -n 1)"
+    [ -n "$newer" ] || return 0
+  fi
+  "$1" --disable-warning=ExperimentalWarning "$RINGTIDE_HOME/scripts/build-console.ts" >&2 ||
+    say "warning: cannot build the web console (see above), so it is outdated or missing. Run 'npm run build:console' in $RINGTIDE_HOME" >&2
+}
+
 # run_program NAME [FLAG...]: replaces this shell with the program. The names are those of scripts/programs.json.
 run_program() {
+  name="$1"
   program="$RINGTIDE_HOME/dist/programs/$1.js"
   if is_project; then
     case "$1" in
@@ -166,5 +182,6 @@ run_program() {
   fi
   node="$(ringtide_node)"
   keep_compiled
+  case "$name" in node | local | quickstart) build_console "$node" "$@" ;; esac
   exec "$node" --disable-warning=ExperimentalWarning "$program" "$@"
 }

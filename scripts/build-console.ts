@@ -1,8 +1,8 @@
-/** `npm run build:console` bundles the web console into `dist/console`. Running nodes serve the new files at once. */
-import { bundleConsole } from "./distribution/console.ts";
+/** `npm run build:console` bundles the web console of a checkout. Running nodes serve the new files at once. */
+import { bundleConsole, CHECKOUT_CONSOLE } from "./distribution/console.ts";
 
 try {
-  await bundleConsole();
+  await bundleConsole(CHECKOUT_CONSOLE);
 } catch (error) {
   // The bundler's message names the file and the line. Its stack trace adds nothing.
   process.stderr.write(`${error instanceof Error ? error.message : error}\n`);

@@ -3,11 +3,12 @@ import { globSync, mkdirSync, readdirSync, readFileSync, renameSync, utimesSync,
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { build, type Plugin } from "rolldown";
-import { DIST, ROOT } from "./bundling.ts";
+import { ROOT } from "./bundling.ts";
 import { LICENSES_FILE, licensesOf } from "./licenses.ts";
 
 const SOURCES = join(ROOT, "packages/console");
-export const CONSOLE = join(DIST, "console");
+/** The bundle of a checkout. It is not in `dist`, so that `npm pack` and running nodes do not disturb each other. */
+export const CHECKOUT_CONSOLE = join(ROOT, ".tsbuild/dist/console");
 
 /** Later style sheets override these. */
 const FIRST_STYLES = [
@@ -44,25 +45,27 @@ async function scripts(plugins: readonly Plugin[]): Promise<Record<string, strin
 }
 
 /** Replaces the file atomically, because nodes may be serving it and several start scripts may be building at once. */
-function publish(name: string, content: string | Uint8Array, modified: Date): void {
-  const temporary = join(CONSOLE, `${name}.${process.pid}.tmp`);
+function publish(path: string, content: string | Uint8Array, modified: Date): void {
+  const temporary = `${path}.${process.pid}.tmp`;
   writeFileSync(temporary, content);
   utimesSync(temporary, modified, modified);
-  renameSync(temporary, join(CONSOLE, name));
+  renameSync(temporary, path);
 }
 
-/** `sbin/lib.sh` builds again if a source is newer than `modified`, which by default is the start of this build. */
-export async function bundleConsole(plugins: readonly Plugin[] = [], modified = new Date()): Promise<void> {
+/** Writes each file plain and compressed. Browsers accept Brotli only over HTTPS, so the compression is gzip. */
+export async function bundleConsole(directory: string, ...plugins: Plugin[]): Promise<void> {
+  // The files get this date, so that `sbin/lib.sh` also notices a source that changes during the build.
+  const began = new Date();
   const statics = join(SOURCES, "static");
   const files = Object.entries<string | Uint8Array>({
     ...(await scripts(plugins)),
     "app.css": styles(),
     ...Object.fromEntries(readdirSync(statics).map((name) => [name, readFileSync(join(statics, name))])),
   });
-  mkdirSync(CONSOLE, { recursive: true });
+  mkdirSync(directory, { recursive: true });
   // index.html comes last, so that an interrupted build does not count as current.
   for (const [name, content] of files.toSorted(([a], [b]) => Number(a === "index.html") - Number(b === "index.html"))) {
-    publish(`${name}.gz`, gzipSync(content, { level: 9 }), modified);
-    publish(name, content, modified);
+    publish(join(directory, `${name}.gz`), gzipSync(content, { level: 9 }), began);
+    publish(join(directory, name), content, began);
   }
 }

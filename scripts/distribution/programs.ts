@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { type Plugin, rolldown } from "rolldown";
 import TABLE from "../programs.json" with { type: "json" };
 import { bundlingOf, DIST, ROOT } from "./bundling.ts";
-import { bundleConsole } from "./console.ts";
+import { bundleConsole, CHECKOUT_CONSOLE } from "./console.ts";
 import { writeLicenses } from "./licenses.ts";
 
 const PROGRAMS = join(DIST, "programs");
@@ -120,7 +120,7 @@ const inProject: Plugin = {
 export async function bundleTestPrograms(): Promise<void> {
   rmSync(TEST_PROGRAMS, { recursive: true, force: true });
   const entries = { ...ENTRIES, failpoints: "packages/testkit/src/failpoints/main.ts" };
-  await Promise.all([bundle(entries, TEST_PROGRAMS, inProject), bundleConsole()]);
+  await Promise.all([bundle(entries, TEST_PROGRAMS, inProject), bundleConsole(CHECKOUT_CONSOLE)]);
 }
 
 /** Writes the programs behind the command `ringtide`, and the console. */
@@ -131,6 +131,5 @@ export async function bundlePrograms(): Promise<void> {
     writeFileSync(join(DIST, script), text, { mode: 0o755 });
   }
   writeLicenses(PROGRAMS, modules);
-  // This console names the commands of the package. Its early date makes the start scripts of a checkout replace it.
-  await bundleConsole([commands], new Date(0));
+  await bundleConsole(join(DIST, "console"), commands);
 }

@@ -2,11 +2,12 @@
 import { createHash } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { type Address, addressText, type Config } from "@ringtide/common";
 import { type HttpRequest, type HttpResponse, type PublicRoute, textResponse } from "@ringtide/http";
 
 /** In the installed package, this module is part of a bundle in `dist/programs`. */
 const isInstalled = import.meta.filename.endsWith(".js");
-const BUNDLE = resolve(import.meta.dirname, isInstalled ? "../console" : "../../../../dist/console");
+const BUNDLE = resolve(import.meta.dirname, isInstalled ? "../console" : "../../../../.tsbuild/dist/console");
 
 const MISSING = isInstalled
   ? "the files of the console are missing from this installation: install the package again"
@@ -104,4 +105,10 @@ function fileRoute(directory: string, name: string, type: string): PublicRoute {
 /** Returns the routes of `/` and of the files that it loads. They contain no data, so they need no login. */
 export function consoleFileRoutes(directory = BUNDLE): readonly PublicRoute[] {
   return Object.entries(TYPES).map(([name, type]) => fileRoute(directory, name, type));
+}
+
+/** Returns the URL for the log. No browser can open a wildcard address, so the node's own address replaces it. */
+export function consoleUrl({ host, port }: Address, config: Pick<Config, "clusterRpcIp" | "tls">): string {
+  const address = { host: /^[0.:]+$/.test(host) ? config.clusterRpcIp : host, port };
+  return `${config.tls === "required" ? "https" : "http"}://${addressText(address)}/`;
 }
