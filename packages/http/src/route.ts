@@ -36,6 +36,8 @@ export interface HttpResponse {
 interface RouteBase {
   readonly path: string;
   readonly methods: readonly Method[];
+  /** Keeps the path out of the list on the 404 page, for routes that people do not call themselves. */
+  readonly isUnlisted?: boolean;
   /**
    * Puts an error into the form of the route's protocol, with `status` as the usual HTTP status for it. It gets the
    * errors of the handler, the login and the limits. The server adds `Retry-After` to a 503.

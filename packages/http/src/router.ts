@@ -32,6 +32,7 @@ export class Router<Caller> {
     const methods = this.methodsOf(path);
     if (methods.length > 0)
       return textResponse(405, `method not allowed: use ${methods.join(" or ")}`, { allow: methods.join(", ") });
-    return textResponse(404, `no such page; available pages: ${[...this.#paths.keys()].join(", ")}`);
+    const listed = [...this.#paths].filter(([, routes]) => [...routes.values()].some((route) => !route.isUnlisted));
+    return textResponse(404, `no such page; available pages: ${listed.map(([known]) => known).join(", ")}`);
   }
 }

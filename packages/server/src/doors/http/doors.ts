@@ -2,6 +2,7 @@ import { hostname } from "node:os";
 import { DOORS } from "@ringtide/common";
 import { BodyBudget, HttpServer, type Route } from "@ringtide/http";
 import type { Caller, Door, DoorHost } from "@ringtide/session";
+import { consoleUrl } from "../../console/files.ts";
 import { consoleRoutes } from "../../console/routes.ts";
 import type { Pages } from "../../monitoring/pages.ts";
 import type { Readiness } from "../../readiness.ts";
@@ -36,6 +37,8 @@ export function httpDoors(pages: Pages, readiness: Readiness): Readonly<Record<H
         },
       });
       if (server !== undefined) logger.info(`serving HTTP on ${DOORS[door].port}`, { ...server.address });
+      if (server !== undefined && door === "http")
+        logger.info("serving the web console", { url: consoleUrl(server.address, config) });
       return {
         port: server?.address.port,
         drain: async (graceMs) => server?.drain(graceMs),
@@ -44,7 +47,10 @@ export function httpDoors(pages: Pages, readiness: Readiness): Readonly<Record<H
     },
   });
   return {
-    http: doorOf("http", (host) => [...httpPortRoutes(host, pages), ...consoleRoutes(host, readiness)]),
+    http: doorOf("http", (host) => [
+      ...httpPortRoutes(host, pages),
+      ...consoleRoutes(host, readiness).map((route) => ({ ...route, isUnlisted: route.path !== "/" })),
+    ]),
     influx: doorOf("influx", influxPortRoutes),
   };
 }
