@@ -24,6 +24,7 @@ async function startNode(flags: readonly string[], env: Readonly<Record<string, 
   const args = ["start", "--dir", directory, "--nodes", "1", "--base-port", `${ports?.meta}`, "--json", ...settings];
   const { code, out, err } = await runScript("local-cluster.sh", args, { env });
   expect({ code, err }).toEqual({ code: 0, err: "" });
+  expect(out).toContain(`web console: ${flags.includes("tls=required") ? "https" : "http"}://127.0.0.1:`);
   const { nodes } = JSON.parse(out.trim().split("\n").at(-1) ?? "") as LocalClusterState;
   const { rpc = "", dataDirectory = "" } = nodes[0] ?? {};
   return { directory, rpc, dataDirectory, at: ["-p", String(addressOf(rpc).port)] };

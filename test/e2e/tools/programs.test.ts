@@ -193,6 +193,7 @@ describe("local-cluster.sh and nodetool.sh", () => {
         iotdb: `127.0.0.1:${basePort + 3 * 6 + i}`,
         sync: `127.0.0.1:${basePort + 3 * 7 + i}`,
         http: `127.0.0.1:${basePort + i * 6 + 5}`,
+        console: `http://127.0.0.1:${basePort + i * 6 + 5}/`,
         influx: expect.stringMatching(/^127\.0\.0\.1:32\d{3}$/) as string,
         mqtt: expect.stringMatching(/^127\.0\.0\.1:32\d{3}$/) as string,
       })),
