@@ -34,6 +34,13 @@ export function monitoringScenarios(cluster: Cluster): void {
     expect(states).toEqual(Array.from({ length: 9 }, () => ({ state: "agrees", problems: [] })));
   });
 
+  it("a node serves the web console and the files that it links to", async () => {
+    const [address = ""] = cluster.addresses;
+    const links = (await (await get(address, "/")).text()).match(/console\/[\w.]+/g) ?? [];
+    expect(links).toContain("console/app.js");
+    for (const link of links) expect((await get(address, `/${link}`)).status, link).toBe(200);
+  });
+
   it("metrics count inserted rows and refused statements, and every node is ready", async () => {
     const db = await cluster.connect();
     const samples = ["ringtide_inserted_rows_total", 'ringtide_failed_calls_total{code="SQL_SYNTAX"}'];

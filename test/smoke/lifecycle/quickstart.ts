@@ -30,6 +30,7 @@ export function quickstartScenarios(): void {
 
     const { http, influx, mqtt } = cluster.node(3);
     expect(out).toContain(`node 3: HTTP on ${http}, InfluxDB clients on ${influx}, MQTT on ${mqtt}\n`);
+    expect(out).toContain(`\n  http://${cluster.node(1).http}/ `);
     const answers: string[] = [];
     for (const [, url = "", body = ""] of out.matchAll(/^ {2}curl '(.+)' -d '(.+)'$/gm)) {
       const headers = { "content-type": "application/x-www-form-urlencoded" };

@@ -177,6 +177,12 @@ export function dataAddressesOf(
   return Object.fromEntries(open.map(([name, port]) => [name, `${HOST}:${port}`]));
 }
 
+/** Returns undefined if the node's HTTP port is disabled. */
+export function consoleUrlOf(state: LocalClusterState, node: LocalNode): string | undefined {
+  const { http } = dataAddressesOf(state, node);
+  return http && `${node.authorities ? "https" : "http"}://${http}/`;
+}
+
 /** Starts a stopped node. A node that is not a seed joins the cluster if it is not a member yet. */
 export function startNode(state: LocalClusterState, node: LocalNode): LocalNode {
   const { home, flags, isSeed } = commandOf(state, node);

@@ -4,7 +4,7 @@ import { commandLine, print, quoted, runProgram, say, sayLines } from "@ringtide
 import { RESTORE_FLAGS } from "../restore/node.ts";
 import { addNode, removeNode } from "./elastic.ts";
 import { type BackupFlags, fromBackup } from "./from-backup.ts";
-import { dataAddressesOf, killNode, restartNode, startCluster, stopCluster } from "./local-cluster.ts";
+import { consoleUrlOf, dataAddressesOf, killNode, restartNode, startCluster, stopCluster } from "./local-cluster.ts";
 import { isNodeRunning } from "./processes.ts";
 import { type LocalClusterState, nodeOf, portOf } from "./state.ts";
 
@@ -16,10 +16,16 @@ function show(state: LocalClusterState, json: boolean): void {
     const { http = "off", influx = "off", mqtt = "off" } = dataAddressesOf(state, node);
     print(`        http ${http}  influx ${influx}  mqtt ${mqtt}  iotdb ${node.iotdb ?? "off"}`);
   }
+  const url = state.nodes
+    .filter(isNodeRunning)
+    .map((node) => consoleUrlOf(state, node))
+    .find(Boolean);
+  if (url !== undefined) print(`web console: ${url}`);
   if (json) {
     const nodes = state.nodes.map((node) => {
       const { number, pid, dataDirectory, rpc, meta, data, iotdb, sync } = node;
-      return { node: number, pid, dataDirectory, rpc, meta, data, iotdb, sync, ...dataAddressesOf(state, node) };
+      const web = { ...dataAddressesOf(state, node), console: consoleUrlOf(state, node) };
+      return { node: number, pid, dataDirectory, rpc, meta, data, iotdb, sync, ...web };
     });
     print(JSON.stringify({ directory: state.directory, replicas: state.replicas, nodes }));
   }

@@ -6,6 +6,7 @@ import { asDiskError } from "@ringtide/common/node";
 import { commandLine, EXIT_INTERRUPTED, quoted, runProgram, say, sayLines } from "@ringtide/program";
 import { quickstartDirectory } from "../installation.ts";
 import {
+  consoleUrlOf,
   dataAddressesOf,
   destroyCluster,
   killNode,
@@ -86,6 +87,7 @@ async function quickstart(directory: string): Promise<void> {
   showPorts(state);
   heading("The cluster is running. Next steps");
   const commands = [
+    [consoleUrlOf(state, first) ?? "", "open the web console in a browser"],
     [`sbin/start-cli.sh -p ${portOf(first.rpc)}`, "open the SQL shell"],
     [`sbin/nodetool.sh -p ${portOf(first.rpc)} status`, "show the cluster status"],
     [command(directory, "--stop"), "stop the cluster and remove its data"],
