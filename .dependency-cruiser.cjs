@@ -77,6 +77,13 @@ module.exports = {
       to: { path: "^packages/client/src/internal/" },
     },
     {
+      name: "only-types-in-console",
+      comment: "the code of the other packages is written for Node.js, and stays out of the browser's bundle",
+      severity: "error",
+      from: { path: "^packages/console/src/" },
+      to: { path: "^packages/(?!console/)", dependencyTypesNot: ["type-only"] },
+    },
+    {
       name: "no-testkit-in-production",
       severity: "error",
       from: { path: "^packages/(?!testkit)[^/]+/src/" },
@@ -97,7 +104,7 @@ module.exports = {
     enhancedResolveOptions: {
       exportsFields: ["exports"],
       conditionNames: ["import", "node"],
-      extensions: [".ts", ".js"],
+      extensions: [".ts", ".tsx", ".js"],
     },
   },
 };

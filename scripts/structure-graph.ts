@@ -58,7 +58,7 @@ function importsOfRooms(name: string, rooms: readonly string[]): Map<string, Set
     return rooms.find((joined) => joined.split("|").includes(room)) ?? room;
   };
   const imports = new Map(rooms.map((room) => [room, new Set<string>()]));
-  for (const path of globSync("**/*.ts", { cwd: source })) {
+  for (const path of globSync("**/*.{ts,tsx}", { cwd: source })) {
     const room = roomOf(path);
     for (const [, target = ""] of readFileSync(join(source, path), "utf8").matchAll(/from "([.][^"]+)"/g)) {
       const imported = roomOf(join(path, "..", target));

@@ -45,12 +45,15 @@ const findings = (path: string, texts: readonly string[]): string[] =>
 /** Public names with an old word stay, and are written in back quotes. */
 const withoutCode = (text: string): string => text.replace(/^```[\s\S]*?^```|`[^`\n]*`/gm, "");
 
-/** The comments of a source file, and its strings of several words. A single word is a value, not a message. */
-function proseOf(source: string): string[] {
+/** The comments of a source file, and its strings and JSX text of several words. A single word is a value. */
+function proseOf(source: string, hasJsx = false): string[] {
+  const jsxTexts = (hasJsx && source.match(/(?<=[^=]>|\})[^<>{}=;]+(?=<\/|<\w|\{)/g)) || [];
   const parts = source.matchAll(/(\/\*[\s\S]*?\*\/|\/\/.*)|"(?:[^"\\\n]|\\.)*"|`(?:[^`\\]|\\.)*`/g);
   return Array.from(parts, ([text, comment]) =>
     comment === undefined ? text.replace(/\$\{[^}]*\}?/g, "") : withoutCode(comment),
-  ).filter((text) => /\w \w/.test(text));
+  )
+    .concat(jsxTexts)
+    .filter((text) => /\w \w/.test(text));
 }
 
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
@@ -64,14 +67,15 @@ it("pages use the standard terms", () => {
 it("messages and comments of the source use the standard terms", () => {
   // The strings in the catalog of injected bugs are source code.
   const exclude = ["**/generated/**", "packages/testkit/src/mutations/catalogue/**"];
-  const sources = globSync("packages/*/src/**/*.ts", { cwd: ROOT, exclude });
+  const sources = globSync("packages/*/src/**/*.{ts,tsx}", { cwd: ROOT, exclude });
   expect(sources.length).toBeGreaterThan(1000);
-  expect(sources.flatMap((path) => findings(path, proseOf(read(path))))).toEqual([]);
+  expect(sources.flatMap((path) => findings(path, proseOf(read(path), path.endsWith(".tsx"))))).toEqual([]);
 });
 
 it("an old word is found in a message and in a comment, but not in a name", () => {
   const found = (source: string) => findings("a.ts", proseOf(source));
   expect(found('log("the file was mended");')).toEqual(['a.ts: "mended"; write: repair']);
   expect(found("// So it can cut its log.")).toEqual(['a.ts: "cut its log"; write: truncate']);
+  expect(findings("a.tsx", proseOf("<p>Start anew, {user}.</p>", true))).toHaveLength(1);
   expect(found('const door = "mending"; // See `door` and --patience-seconds.')).toEqual([]);
 });

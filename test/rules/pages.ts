@@ -24,7 +24,7 @@ const FOLDERS = new Set([
   ...globSync("packages/*", { cwd: ROOT }).map((path) => basename(path)),
 ]);
 /** Endings that only files of the repository have. A node's own files have others. */
-const SOURCE = /[\w*]\.(?:ts|mjs|cjs|sh|md|proto|java|go)$/;
+const SOURCE = /[\w*]\.(?:tsx?|css|mjs|cjs|sh|md|proto|java|go)$/;
 
 /** The words in back quotes, in lines and in blocks, that look like files or folders of the repository. */
 function pathsIn(page: string): string[] {

@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import {
   cpSync,
   existsSync,
@@ -8,11 +8,12 @@ import {
   readFileSync,
   realpathSync,
   rmSync,
+  utimesSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import TABLE from "../../scripts/programs.json" with { type: "json" };
 
 /* The shell files cannot import scripts/programs.json, so these tests compare them with it. */
@@ -61,4 +62,32 @@ it.each(STOPS)("$script and $command stop $name", ({ name, main, command, script
   const pattern = `'${main}|dist/programs/${name}.js'`.replaceAll(".", "[.]");
   expect(readFileSync(join(ROOT, "sbin", script), "utf8")).toContain(pattern);
   expect(run("bin/ringtide", command, "--help")).toContain(`Usage: ${script}`);
+});
+
+it("the scripts that start nodes build a missing or outdated console, and continue if that fails", () => {
+  const bundle = join(home, ".tsbuild/dist/console/index.html");
+  const folders = ["packages/console/src", "packages/console/static", "scripts/distribution", ".tsbuild/dist/console"];
+  for (const folder of folders) mkdirSync(join(home, folder), { recursive: true });
+  onTestFinished(() => {
+    rmSync(join(home, "packages/console"), { recursive: true });
+    writeFileSync(join(home, "node_modules/.bin/node"), FAKE_NODE);
+  });
+  const start = (script: string, ...args: string[]) =>
+    spawnSync(join(home, "sbin", script), args, { encoding: "utf8" });
+  const builds = (script: string, ...args: string[]) => start(script, ...args).stderr.includes("build-console.ts");
+  const building = ["start-node.sh", "add-node.sh", "local-cluster.sh", "quickstart.sh"];
+  expect([...building, "nodetool.sh"].filter((script) => builds(script))).toEqual(building);
+  expect([builds("start-node.sh", "--help"), builds("local-cluster.sh", "stop")]).toEqual([false, false]);
+
+  writeFileSync(bundle, "");
+  expect(builds("start-node.sh")).toBe(false);
+  utimesSync(bundle, 1, 1);
+  expect(builds("start-node.sh")).toBe(true);
+
+  writeFileSync(join(home, "node_modules/.bin/node"), `${FAKE_NODE}case "$2" in *build-console.ts) exit 1 ;; esac\n`);
+  expect(start("start-node.sh")).toMatchObject({
+    status: 0,
+    stdout: `${join(home, TABLE.node.main)}\n`,
+    stderr: expect.stringContaining("warning: cannot build the web console"),
+  });
 });

@@ -23,7 +23,7 @@ it("every package has a level", () => {
 
 it("every folder of a large package has a level", () => {
   for (const [name, levels] of ROOMS) {
-    const all = readdirSync(join(ROOT, "packages", name, "src")).filter((room) => !/^(?:index|main)\.ts$/.test(room));
+    const all = readdirSync(join(ROOT, "packages", name, "src")).filter((room) => !/^(?:index|main)\.tsx?$/.test(room));
     const withLevel = levels.flat().flatMap((rooms) => rooms.split("|"));
     expect(withLevel.sort(), name).toEqual(all.sort());
   }
@@ -62,7 +62,7 @@ it("the structure check refuses an import against the order of the folders, also
   expect(violations.map(({ from, to }) => `${from} imports ${to}`).sort()).toEqual(wrong.sort());
 });
 
-it("the structure check refuses a cycle of type imports, and internal code in the client library", async () => {
+it("the structure check refuses a cycle of type imports, internal client code in the library, and Node's in the console", async () => {
   const cycle = (folder: string) => ({
     [`${folder}/a.ts`]: 'import type { B } from "./b.ts";\nexport type A = B[];\n',
     [`${folder}/b.ts`]: 'import type { A } from "./a.ts";\nexport type B = { a?: A };\n',
@@ -72,10 +72,14 @@ it("the structure check refuses a cycle of type imports, and internal code in th
     ...cycle("test/support"),
     "packages/client/src/index.ts": 'export type { A } from "./internal/index.ts";\n',
     "packages/client/src/internal/index.ts": "export type A = number;\n",
+    "packages/proto/src/index.ts": "export type A = number;\nexport const a = 1;\n",
+    "packages/console/src/api/type.ts": 'export type { A } from "../../../proto/src/index.ts";\n',
+    "packages/console/src/ui/value.tsx": 'export { a } from "../../../proto/src/index.ts";\n',
   });
   expect(violations.map(({ from, rule }) => `${rule.name} in ${dirname(from)}`).sort()).toEqual([
     "no-circular in packages/raft/src",
     "no-circular in test/support",
     "no-internal-in-client-library in packages/client/src",
+    "only-types-in-console in packages/console/src/ui",
   ]);
 });

@@ -13,7 +13,7 @@ const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
 const paths = (...patterns: string[]): string[] =>
   globSync(patterns, { cwd: ROOT, exclude: (name) => name === "node_modules" || name === "generated" }).sort();
 
-const SOURCES = paths("packages/*/{src,test,scripts}/**/*.{ts,js}", "{test,bench,scripts}/**/*.ts");
+const SOURCES = paths("packages/*/{src,test,scripts}/**/*.{ts,tsx,css,js}", "{test,bench,scripts}/**/*.ts");
 const SCRIPTS = paths("sbin/*.sh").filter((path) => path !== "sbin/lib.sh");
 
 /** `packages/raft` for a path in that package. Elsewhere the first directory of the path. */
@@ -44,7 +44,7 @@ describe("production code", () => {
   const MACHINE =
     /\b(?:Date\.now|new Date\(\)|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.|Buffer\.|crypto\.)/;
   const ADAPTERS =
-    /^packages\/(?:common\/src\/(?:node|conformance)|certs|iotdb-files|object-store|parquet|rpc|http|server|program|bulk|shell|cli|nodetool|testkit)\//;
+    /^packages\/(?:common\/src\/(?:node|conformance)|certs|console|iotdb-files|object-store|parquet|rpc|http|server|program|bulk|shell|cli|nodetool|testkit)\//;
   const production = paths("packages/*/src/**/*.ts").filter((path) => !ADAPTERS.test(path));
   /** The code without comments and texts, which may mention all of this. */
   const codeOf = (path: string) => read(path).replace(/\/\*[\s\S]*?\*\/|\/\/.*|"(?:[^"\\\n]|\\.)*"/g, "");
@@ -55,14 +55,22 @@ describe("production code", () => {
 
   it("has no file above 450 lines", () => {
     const lines = (path: string) => read(path).trimEnd().split("\n").length;
-    expect(paths("packages/*/src/**/*.ts").filter((path) => lines(path) > 450)).toEqual([]);
+    expect(paths("packages/*/src/**/*.{ts,tsx,css}").filter((path) => lines(path) > 450)).toEqual([]);
   });
 
   it("writes durations in messages with msText", () => {
     const ownText = /\$\{[^{}]*\b\w*[mM]s\)?\} ms\b/;
     expect(
-      paths("packages/*/src/**/*.ts").filter((path) => !/testkit|conformance/.test(path) && ownText.test(read(path))),
+      paths("packages/*/src/**/*.ts").filter(
+        (path) => !/testkit|conformance|^packages\/console/.test(path) && ownText.test(read(path)),
+      ),
     ).toEqual([]);
+  });
+
+  it("never makes the browser parse text as HTML", () => {
+    const sources = paths("packages/console/src/**/*.{ts,tsx}");
+    expect(sources.length).toBeGreaterThan(10);
+    expect(sources.filter((path) => /(?:inner|outer|Adjacent)HTML/i.test(codeOf(path)))).toEqual([]);
   });
 
   it("has no promises in the consensus core", () => {
