@@ -1,6 +1,6 @@
 #!/bin/sh
 # try.sh SPEC: installs ringtide in a new directory as a user would, with node and npm from the PATH. Then starts three
-# nodes and uses them from JavaScript, TypeScript and the command line.
+# nodes and uses them from JavaScript, TypeScript, the command line and the web console.
 # SPEC is an argument of `npm install`: a tarball, or git+file:///path/to/clone (for which npm 12 needs
 # npm_config_allow_git=all).
 set -eu
@@ -18,6 +18,8 @@ echo "took $(($(date +%s) - began)) s, $(du -sm node_modules | cut -f 1) MB"
 say npm ls
 say npx ringtide --version
 say npx ringtide local start
+# Also stops the nodes if a step fails.
+trap 'npx ringtide local stop' EXIT
 address="$(sed -n 's/.*"rpc": "\(.*\)".*/\1/p' ringtide-local/cluster.json | head -n 1)"
 
 cat >write.mjs <<'JS'
@@ -44,5 +46,27 @@ say npx tsc --strict --module node16 --target es2022 --types node --ignoreConfig
 say node read.js "$address"
 
 say npx ringtide sql -p "${address##*:}" -e "SELECT * FROM root.home"
+
+console="http://$(sed -n 's/.*"http": "\(.*\)".*/\1/p' ringtide-local/cluster.json | head -n 1)/"
+cat >console.mjs <<'JS'
+for (const path of ["", "console/app.js", "console/sql.js", "console/app.css"]) {
+  const { status, url } = await fetch(process.argv[2] + path);
+  console.log(status, url);
+  if (status !== 200) process.exit(1);
+}
+JS
+say node console.mjs "$console"
+if command -v chromium >/dev/null; then
+  # Chromium has no sandbox for root. The other flags keep it from contacting any other host.
+  chromium --headless --no-sandbox --user-data-dir="$directory/chromium" --no-first-run --no-proxy-server \
+    --disable-background-networking --disable-component-update --disable-sync --disable-quic \
+    --host-resolver-rules="MAP * ~NOTFOUND, EXCLUDE 127.0.0.1" \
+    --virtual-time-budget=2000 --dump-dom "$console#/sql" >console.html 2>chromium.log
+  say grep -o -m 1 'class="cm-editor' console.html
+else
+  echo "SKIPPED: the web console in a browser, because chromium is not on the PATH"
+fi
+
+trap - EXIT
 say npx ringtide local stop
 rm -r "$directory"

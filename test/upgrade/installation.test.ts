@@ -17,6 +17,7 @@ import { promisify } from "node:util";
 import { addressOf } from "@ringtide/cli";
 import { eventually, freePort } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { hasChromium, openConsole } from "../e2e/console/support.ts";
 import { publishAs } from "../support/mqtt-publisher.ts";
 import { portsFor } from "../support/ports.ts";
 import { PROJECT, temporaryDirectory } from "../support/scripts.ts";
@@ -96,6 +97,7 @@ describe("the installed command", () => {
     const ended = once(node, "exit");
     await eventually("the node is ready or has ended", () => said.includes("ready: ") || node.exitCode !== null);
     expect(said).toContain(`using the shipped configuration in ${installed}/conf`);
+    expect((await fetch(`http://127.0.0.1:${flags.http_port}/`)).status).toBe(200);
     expect(await ringtide("stop")).toBe(`stopped node ${node.pid}\n`);
     expect(await ended).toEqual([0, null]);
   });
@@ -119,6 +121,14 @@ describe("the installed command", () => {
     expect(await response.text()).toMatch(/\n21\.5\r?\n$/);
     const toItself = ringtide("sync", "--once", "--data_dirs", dataDirectory, "--server_port", sync.split(":")[1]);
     await expect(toItself).rejects.toThrow("CONFIG_CONFLICT");
+  });
+
+  it.skipIf(!hasChromium)("serves the web console with its editor", async () => {
+    const cluster = JSON.parse(readFileSync(`${directory}/ringtide-local/cluster.json`, "utf8"));
+    const page = await openConsole(cluster, { fragment: "#/sql?q=SHOW+DATABASES" });
+    await page.getByRole("textbox").getByText("DATABASES").waitFor();
+    const files = ["app.js", "sql.js"].map((name) => readFileSync(`${installed}/dist/console/${name}`, "utf8"));
+    expect(files.join().match(/\b(?:nodetool|start-node|set-root-password)[.]sh/g)).toBeNull();
   });
 
   it("names commands in its help, not the scripts in sbin", async () => {
