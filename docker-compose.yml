@@ -9,8 +9,8 @@ x-node: &node
   # Restarts the node after a crash or a reboot.
   restart: unless-stopped
 
-# The published ports are for clients, HTTP, InfluxDB clients and MQTT. The last two avoid 8086 and 1883, which
-# InfluxDB or a broker may be using on the host.
+# The published ports are for clients, HTTP with the web console, InfluxDB clients and MQTT. The last two avoid 8086
+# and 1883, which InfluxDB or a broker may be using on the host.
 services:
   node1:
     <<: *node
