@@ -32,6 +32,8 @@ function pathsIn(page: string): string[] {
   const words = quoted.flatMap(([, inside = ""]) => inside.split(/[\s"'()=,;|]+|:\d+/));
   return words.filter((word) => {
     if (/[<>$…]|:\/\/|node_modules|\.(?:crt|key)$/.test(word)) return false;
+    // The URLs of the web console begin like the name of its package.
+    if (word.startsWith("/console/")) return false;
     const [first = "", ...others] = word.replace(/^\.?\//, "").split("/");
     return SOURCE.test(word) || (others.length > 0 && FOLDERS.has(first));
   });
