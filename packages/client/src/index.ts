@@ -27,10 +27,12 @@ export type {
   PlannedMove,
   Problem,
   ProtocolsReport,
+  QueriesReport,
   RemovalReport,
   ReplicasReport,
   SourceReport,
   SyncReport,
+  UsageReport,
   VerifiedReplica,
   VerifyReport,
 } from "@ringtide/proto";

@@ -29,7 +29,7 @@ export { requireWritable } from "./base/writable.ts";
 export type { Coordinator } from "./coordinator/coordinator.ts";
 export type { ExpiredRows, Written } from "./coordinator/device-write.ts";
 export type { Consistency, OnServed, Served } from "./coordinator/group-reader.ts";
-export type { ListedQuery, QueriesQuestion } from "./coordinator/node-queries.ts";
+export type { ListedQuery, OwnQueries, QueriesQuestion } from "./coordinator/node-queries.ts";
 export type { RestorePlan } from "./formation/restored.ts";
 export type { ClusterFront } from "./front.ts";
 export { type GroupBudgets, groupShares } from "./group/group-host.ts";

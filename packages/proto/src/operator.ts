@@ -8,6 +8,10 @@ export type OperatorCommand =
   | ExportCommand
   /** Lists the data groups, with their slots, replicas and sizes. Returns `GroupsReport`. */
   | { readonly do: "groups" }
+  /** Lists the running queries of all nodes, and at most `slow` (default 100) slow ones. Returns `QueriesReport`. */
+  | { readonly do: "queries"; readonly slow?: number }
+  /** Counts the devices, series, points and bytes of each storage group. Returns `UsageReport`. */
+  | { readonly do: "usage" }
   /** Lists the groups that are moving to other nodes, and their progress. Returns `MovesReport`. */
   | { readonly do: "moves" }
   /** Stops or resumes starting new replica moves. Returns `Changed`. */

@@ -59,6 +59,7 @@ export interface QueryOptions {
   readonly answers?: AnswerStyle;
   /** Whether to count the blocks read, and the rows and elapsed time of each step. */
   readonly traces?: boolean;
+  readonly progress?: QueryProgress;
   /** The coordinator's `lastNamesCache`. If omitted, replicas send the series names with every SELECT LAST. */
   readonly lastNames?: ByteCache<unknown> | undefined;
   /** Whether the caller accepts a result with names and points separated (see `ResultSet.lastNames`). */
@@ -73,6 +74,13 @@ export interface QueryOptions {
   readonly computesHere?: boolean;
   /** Paths without wildcards that select all series below them. See `selectsBelow`. */
   readonly parentPaths?: ReadonlySet<string>;
+}
+
+/** What a query has done so far. It is current from the query's start, unlike a result, which needs the columns. */
+export interface QueryProgress {
+  heldBytes: () => number;
+  /** The number of result rows that were read. */
+  rows: number;
 }
 
 export interface ResultColumn extends Typed {

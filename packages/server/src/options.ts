@@ -77,7 +77,7 @@ export function clusterOptions(
     encoderVersion,
     clusterVersion,
     shutdownGraceMs: config.shutdownGraceMs,
-    runFragment: (fragment, reader, signal) => runFragment(fragment, reader, signal, host),
+    runFragment: (fragment, reader, signal, progress) => runFragment(fragment, reader, signal, host, progress),
     onFatal,
     ...membershipOptions(others),
   };

@@ -27,4 +27,5 @@ export type { ListedStatement, StatementResult, Told } from "./requests.ts";
 export { SessionService } from "./service.ts";
 export type { OpenRequest, Session } from "./session.ts";
 export type { SharedWrite } from "./shared-sessions.ts";
+export { usageOf } from "./upkeep/usage.ts";
 export { writtenRows } from "./writes.ts";

@@ -96,6 +96,10 @@ export class SessionService {
     return this.#options.queryTimeoutMs;
   }
 
+  get slowQueryMs(): number {
+    return this.#options.slowQueryMs;
+  }
+
   get continuous(): Pick<ContinuousQueries, "states"> {
     return this.#executors.continuous;
   }
@@ -213,8 +217,8 @@ export class SessionService {
   }
 
   /** Lists a statement that runs as several queries in SHOW QUERIES. KILL QUERY aborts `abort`. */
-  list(sql: string, abort: AbortController): ListedStatement {
-    return this.#executors.queries.running.beginStatement(this.#options.cluster.time.nowTicks(), sql, abort);
+  list(session: Session, sql: string, abort: AbortController): ListedStatement {
+    return this.#executors.queries.running.begin(session, { sql }, this.#options.cluster.time.nowTicks(), abort);
   }
 
   insert(session: Session, numbering: Numbering | undefined, rows: Encoded, isAligned = false) {

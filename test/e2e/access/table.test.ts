@@ -116,6 +116,8 @@ const ORDERS: readonly OperatorCommand[] = [
   { do: "logs" },
   { do: "config" },
   { do: "protocols" },
+  { do: "queries" },
+  { do: "usage" },
   { do: "pause", isPaused: false },
   { do: "cancel" },
   { do: "remove", node: 99 },

@@ -117,8 +117,13 @@ export interface ClusterOptions {
   /** For tests: how often the generation of a running node increases. The default is one hour. */
   readonly ageIntervalMs?: number;
 
-  /** Runs a query fragment on a replica. The query package implements this function. */
-  readonly runFragment: (fragment: Uint8Array, reader: EngineReader, signal: AbortSignal) => AsyncIterable<Uint8Array>;
+  /** Runs a query fragment on a replica. The query package implements this function, and sets `heldBytes`. */
+  readonly runFragment: (
+    fragment: Uint8Array,
+    reader: EngineReader,
+    signal: AbortSignal,
+    progress: { heldBytes: () => number },
+  ) => AsyncIterable<Uint8Array>;
   /** Called repeatedly, and awaited, while the node waits for other seeds. */
   readonly onWait?: (wait: SeedWait) => Promise<void>;
   /** Returns the seed host names that do not resolve yet. A joining node waits for them until this function throws. */

@@ -34,6 +34,7 @@ import { type Consistency, GroupReader, type OnServed, type Served } from "./gro
 import { LeaderCall } from "./leader-call.ts";
 import { Leaders } from "./leaders.ts";
 import { MetaReader } from "./meta-reader.ts";
+import { ClusterUsage } from "./usage.ts";
 
 export interface CoordinatorParts {
   readonly self: NodeId;
@@ -80,6 +81,7 @@ const META_CATCH_UP_MS = 1000;
 /** Sends writes and reads to the replicas that serve them. Every node has a coordinator. */
 export class Coordinator {
   readonly reader: GroupReader;
+  readonly usage: ClusterUsage;
   readonly #parts: CoordinatorParts;
   readonly #leaders: Leaders;
   readonly #leaderCall: LeaderCall;
@@ -103,6 +105,7 @@ export class Coordinator {
     });
     const reading = { ...parts, clock, leaders, leaderCall, appliedIndexes, fallbacks };
     this.reader = new GroupReader(reading);
+    this.usage = new ClusterUsage({ ...reading, reader: this.reader });
     this.#metaRaft = parts.replicas.require(META_GROUP).raft;
     this.#metaReader = new MetaReader({ ...reading, metaRaft: this.#metaRaft });
   }

@@ -10,6 +10,7 @@ import {
   type NodeId,
   RingtideError,
 } from "@ringtide/common";
+import type { ReplicaStorage } from "@ringtide/engine";
 import { encodeMessage, ReadRequest } from "@ringtide/proto";
 import type { ClusterOptions } from "../base/options.ts";
 import type { Replicas } from "../group/replicas.ts";
@@ -51,6 +52,15 @@ export interface FragmentOptions {
   readonly damage?: readonly RingtideError[] | undefined;
   /** The group's epoch when the query was planned. The read fails with SLOT_NOT_OWNED if it has split since. */
   readonly epoch: number;
+  /** The query's number on this node, under which replicas report its memory. */
+  readonly query?: number;
+}
+
+/** A fragment that is running on this node, for the query with this number on `node`. */
+interface RunningFragment {
+  readonly node: NodeId;
+  readonly query: number;
+  heldBytes: () => number;
 }
 
 interface GroupReaderParts {
@@ -76,7 +86,7 @@ interface Fragment {
   readonly beginWithinMs: number;
 }
 
-type LocalFragment = Omit<Fragment, "beginWithinMs">;
+type LocalFragment = Omit<Fragment, "beginWithinMs"> & Omit<RunningFragment, "heldBytes">;
 
 /** The timeout of a whole read. It is long because the client may pause; each message has its own timeout. */
 const LONGEST_READ_MS = 24 * 60 * 60 * 1000;
@@ -85,6 +95,7 @@ const NOTHING = new Uint8Array(0);
 
 /** Runs query fragments on local or remote replicas, at the consistency level of the query. */
 export class GroupReader {
+  readonly running = new Set<RunningFragment>();
   readonly #parts: GroupReaderParts;
 
   constructor(parts: GroupReaderParts) {
@@ -165,18 +176,21 @@ export class GroupReader {
   async #begin(node: NodeId, asked: Fragment, options: FragmentOptions): Promise<AsyncIterable<Uint8Array>> {
     try {
       if (node !== this.#parts.self) return await afterFirstMessage(this.#readAt(node, asked, options));
-      return await afterFirstMessage(await this.#readHere(asked, options.signal));
+      return await afterFirstMessage(
+        await this.#readHere({ ...asked, node, query: options.query ?? 0 }, options.signal),
+      );
     } catch (error) {
       throw metAt(node, error);
     }
   }
 
-  async *#readAt(node: NodeId, asked: Fragment, { deadline, signal }: FragmentOptions): AsyncGenerator<Uint8Array> {
+  async *#readAt(node: NodeId, asked: Fragment, options: FragmentOptions): AsyncGenerator<Uint8Array> {
+    const { deadline, signal, query = 0 } = options;
     const { group, epoch, fragment, confirmWithinMs, beginWithinMs } = asked;
     const { readTimeoutMs, ports } = this.#parts.options;
     const { metaState, replicas } = this.#parts;
     const request = encodeMessage(ReadRequest, {
-      ...{ group, epoch, fragment, confirmWithinMs: wholeMs(confirmWithinMs) },
+      ...{ group, epoch, fragment, query, confirmWithinMs: wholeMs(confirmWithinMs) },
       witnessedTerm: knows(metaState, "followerConfirmedReads") ? confirmedTerm(replicas.get(group)?.raft) : 0,
     });
     const connection = this.#parts.transport.readConnection(node);
@@ -194,10 +208,11 @@ export class GroupReader {
 
   /** Serves a read for another node; see ReadRequest. */
   async *serve(
-    asked: LocalFragment,
+    request: Omit<LocalFragment, "node">,
     confirmation: FollowerConfirmation,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {
+    const asked = { ...request, node: confirmation.node };
     const isConfirmed =
       asked.confirmWithinMs > 0 && isConfirmedByFollower(this.#parts.replicas.require(asked.group).raft, confirmation);
     const messages = isConfirmed ? this.#run(asked, signal) : await this.#readHere(asked, signal);
@@ -218,7 +233,19 @@ export class GroupReader {
     return await readConfirmed({ raft, clock, timeoutMs, signal }, (ended) => this.#run(asked, ended));
   }
 
-  async *#run({ group, epoch, fragment }: LocalFragment, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  async *#run({ group, epoch, fragment, node, query }: LocalFragment, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+    const storage = this.storageOf(group, epoch);
+    const running = { node, query, heldBytes: () => 0 };
+    this.running.add(running);
+    try {
+      yield* this.#parts.options.runFragment(fragment, storage, signal, running);
+    } finally {
+      this.running.delete(running);
+    }
+  }
+
+  /** Returns this node's replica. Throws unless it has caught up and is in this epoch. */
+  storageOf(group: GroupNumber, epoch: number): ReplicaStorage {
     const { raft, storage, isSplitting } = this.#parts.replicas.require(group);
     if (raft.stopped !== undefined) throw raft.stopped;
     if (storage === undefined) throw new RingtideError("FRAME_MALFORMED", `${groupName(group)} has no rows to read`);
@@ -231,7 +258,7 @@ export class GroupReader {
     const isOver = storage.epoch > epoch || (isSplitting && storage.epoch === epoch);
     if (isOver) throw new RingtideError("SLOT_NOT_OWNED", `${groupName(group)} has split`);
     if (storage.epoch < epoch) throw new RingtideError("NO_LEADER", `${groupName(group)} has not split here yet`);
-    yield* this.#parts.options.runFragment(fragment, storage, signal);
+    return storage;
   }
 }
 

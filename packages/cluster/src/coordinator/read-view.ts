@@ -13,6 +13,8 @@ export interface ReadOptions {
   readonly onServed: OnServed;
   /** The series that the query may see; it behaves as if no others existed. Undefined means all. */
   readonly visible: VisiblePart | undefined;
+  /** See FragmentOptions. */
+  readonly query?: number;
 }
 
 interface VisiblePart {
@@ -63,9 +65,9 @@ export class ReadView {
     fragment: Uint8Array,
     { deadline, signal, damage }: Pick<FragmentOptions, "deadline" | "signal" | "damage">,
   ): AsyncIterable<Uint8Array> {
-    const { consistency, onServed } = this.#how;
+    const { consistency, onServed, query = 0 } = this.#how;
     const epoch = this.#table.plan(group)?.epoch ?? 0;
-    return this.#parts.reader.read(group, fragment, { consistency, deadline, signal, damage, onServed, epoch });
+    return this.#parts.reader.read(group, fragment, { consistency, deadline, signal, damage, onServed, epoch, query });
   }
 
   /** For reads that a query makes after it has started: `ask` gets a current view. */

@@ -29,6 +29,7 @@ import { DATA_SERVICE, HEARTBEAT_SERVICE, META_SERVICE } from "../base/group-por
 import { type FormationRecord, memberOf } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import type { QueriesQuestion } from "../coordinator/node-queries.ts";
+import type { UsageQuestion } from "../coordinator/usage.ts";
 import type { Ages } from "../formation/ages.ts";
 import { checkAgreement, helloOf, type SelfDescription } from "../formation/seed-formation.ts";
 import type { ContentQuestion } from "../repair/comparison.ts";
@@ -224,6 +225,10 @@ export class InternalDoors {
         Queries: async (bytes, caller) => {
           const { queries } = this.#member(caller).cluster;
           return answerJson(bytes, "Queries", async (question: QueriesQuestion) => queries.answer(question));
+        },
+        Usage: async (bytes, caller) => {
+          const { usage } = this.#member(caller).cluster.coordinator;
+          return answerJson(bytes, "Usage", (question: UsageQuestion) => usage.answer(question));
         },
         Members: async (bytes, caller) => {
           const { cluster } = this.#member(caller);

@@ -68,7 +68,7 @@ it("a leader needs no heartbeats for a read from a voter in its term, but does f
     const term = statusOf(one)?.term ?? 0;
     nodes.world.network.partition(["n1"], ["n2", "n3"]);
     const serve = async (confirmation: { node: number; term: number }) => {
-      const asked = { group: GROUP, epoch: 0, fragment: new Uint8Array([1]), confirmWithinMs: 200 };
+      const asked = { group: GROUP, epoch: 0, fragment: new Uint8Array([1]), confirmWithinMs: 200, query: 0 };
       const messages = await Array.fromAsync(
         one.cluster.coordinator.reader.serve(asked, confirmation, new AbortController().signal),
       );

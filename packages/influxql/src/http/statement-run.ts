@@ -28,10 +28,10 @@ export class StatementRun {
   #timer: Timer | undefined;
 
   constructor(text: string, parts: StatementParts) {
-    const { clock, sessions, signal } = parts;
+    const { clock, sessions, session, signal } = parts;
     this.#text = text;
     this.#parts = parts;
-    this.#listed = sessions.list(text, this.#abort);
+    this.#listed = sessions.list(session, text, this.#abort);
     this.#deadline = new Deadline(clock, sessions.queryTimeoutMs);
     const onGone = () => this.#abort.abort(new RingtideError("QUERY_CANCELLED", "the client disconnected"));
     signal.addEventListener("abort", onGone);
@@ -39,7 +39,7 @@ export class StatementRun {
     this.#abort.signal.addEventListener("abort", () => {
       signal.removeEventListener("abort", onGone);
       this.#timer?.cancel();
-      this.#listed.end();
+      this.#listed.end(this.reason === ENDED ? undefined : this.reason);
     });
     this.work();
     if (signal.aborted) onGone();

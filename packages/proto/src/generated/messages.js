@@ -5086,6 +5086,7 @@ export const ringtide = $root.ringtide = (() => {
             ReadRequest.prototype.confirmWithinMs = 0;
             ReadRequest.prototype.epoch = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             ReadRequest.prototype.witnessedTerm = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+            ReadRequest.prototype.query = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
             ReadRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -5104,6 +5105,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(32).uint64(message.epoch);
                 if (message.witnessedTerm != null && $Object.hasOwnProperty.call(message, "witnessedTerm") && (typeof message.witnessedTerm === "object" ? message.witnessedTerm.low || message.witnessedTerm.high : message.witnessedTerm !== 0))
                     writer.uint32(40).uint64(message.witnessedTerm);
+                if (message.query != null && $Object.hasOwnProperty.call(message, "query") && (typeof message.query === "object" ? message.query.low || message.query.high : message.query !== 0))
+                    writer.uint32(48).uint64(message.query);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -5180,6 +5183,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.witnessedTerm = value;
                             else
                                 delete message.witnessedTerm;
+                            continue;
+                        }
+                    case 6: {
+                            if (wireType !== 0)
+                                break;
+                            if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                                message.query = value;
+                            else
+                                delete message.query;
                             continue;
                         }
                     }

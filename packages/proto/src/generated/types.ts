@@ -461,6 +461,8 @@ export interface ReadRequest {
   readonly epoch: number;
   /** The term of the caller's replica after the query began, or 0. It counts as that replica's heartbeat response. */
   readonly witnessedTerm: number;
+  /** The query's number on the calling node, or 0. The list of running queries adds up their memory by it. */
+  readonly query: number;
 }
 export const ReadRequest: MessageType<ReadRequest> = messageType("ReadRequest", ringtide.v1["ReadRequest"] as never);
 

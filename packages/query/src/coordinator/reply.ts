@@ -33,6 +33,7 @@ export function closingBatches(run: QueryRun, batches: AsyncGenerator<ColumnBatc
         throwIfAborted(run.options.signal);
         const step = await batches.next();
         if (step.done === true) await run.close();
+        else if (run.options.progress !== undefined) run.options.progress.rows += step.value.rows;
         return step;
       } catch (error) {
         await run.close();
@@ -106,6 +107,7 @@ export class QueryRun {
     this.options = options;
     this.answers = options.answers ?? OWN_ANSWERS;
     this.budget = new MemoryBudget(options.maxMemoryBytes);
+    if (options.progress !== undefined) options.progress.heldBytes = () => this.budget.usedBytes;
     this.signal = this.#over.signal;
     this.#leaveCaller = abortWith(this.#over, options.signal);
     this.pacer = new QueryPacer(options.deadline.clock, options.signal);

@@ -64,6 +64,7 @@ export async function* runFragment(
   reader: EngineReader,
   signal: AbortSignal,
   { clock, memory }: FragmentHost,
+  progress?: { heldBytes: () => number },
 ): AsyncGenerator<Uint8Array> {
   memory.requireRoom(clock.monotonicMs());
   const pacer = new QueryPacer(clock, signal);
@@ -73,6 +74,7 @@ export async function* runFragment(
   const alive = expired.length === 0 ? reader : new ExpiringReader(reader, expired);
   const seen = visible === undefined ? alive : new VisibleReader(alive, visible);
   const budget = new MemoryBudget(decoded.maxMemoryBytes, memory);
+  if (progress !== undefined) progress.heldBytes = () => budget.usedBytes;
   const blocks = decoded.countsBlocks ? { inRange: 0, decoded: 0, rows: 0, files: new Set<object>() } : undefined;
   const read = blocks === undefined ? seen : new CountingReader(seen, blocks);
   const { lastSeries, derived } = memory;

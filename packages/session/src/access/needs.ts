@@ -129,6 +129,8 @@ export const NEEDS: Needs = {
   showQueryMemory: needs("MONITOR"),
   showCluster: needs("MONITOR"),
   showRegions: needs("MONITOR"),
+  // Without MONITOR, users see the storage groups that they may read entirely.
+  showUsage: () => [],
   showSession: () => [],
   useTreeModel: () => [],
   snapshotSchema: needs("MAINTAIN"),

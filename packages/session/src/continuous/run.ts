@@ -45,7 +45,8 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
   const principal = { name, credential, from: "", door: "client" } as const;
   const session = new Session({ session: assignment.session, principal, zone, dialect: dialect.name }, 0);
   const { signal } = assignment.over;
-  const request = { sql, statementId: 1, numbering: undefined, timeoutMs: 0, consistency: "strong", signal } as const;
+  const how = { statementId: 1, numbering: undefined, timeoutMs: 0, consistency: "strong" } as const;
+  const request = { ...how, sql, signal, origin: `continuous query ${assignment.query.order.name}` };
   await guard.requireFor(session, statement.body, sql);
   const ask: Ask = (select, read) => {
     const asked = { session, statement: select, request, now: border, watch: guard.watch(principal, select) };

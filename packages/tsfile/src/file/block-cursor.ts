@@ -140,6 +140,17 @@ export class BlockCursor {
     return body;
   }
 
+  /** The number of values in all columns. */
+  get points(): number {
+    let points = 0;
+    for (let column = 0; column < this.#columnCount; column++) points += this.count(column);
+    return points;
+  }
+
+  get bodyBytes(): number {
+    return this.#starts[this.#columnCount] as number;
+  }
+
   /** Returns the column of a series, or -1. Position `guess` is tried first. */
   columnOf(seriesId: number, guess: number): number {
     const view = this.#view;
