@@ -3,6 +3,7 @@ import type { ColumnBatch, EncoderVersion, Point } from "@ringtide/tsfile";
 import type { Border, Feed, FeedUpdate, KnownBorder } from "./feeds/feed.ts";
 import type {
   PieceRequest,
+  ReplicaUsage,
   ScanRequest,
   SeriesPiece,
   SeriesStatistics,
@@ -288,6 +289,8 @@ export interface ReplicaStorage extends EngineReader {
   readonly pendingCompactions: number;
   /** True when a compaction or file replacement is waiting for the next FLUSH. */
   readonly needsFlush: boolean;
+  /** Counts what the replica has of each storage group. Pass all of them, because the results for files are cached. */
+  usage(storageGroups: readonly string[]): Promise<ReplicaUsage>;
   /** Returns the index of the oldest file that is at least half deleted, so worth rewriting. Reads only indexes. */
   findGarbage(): Promise<number | undefined>;
   /** Finds expired data whose deletion makes a file worth rewriting. Empty while there is no such file. */

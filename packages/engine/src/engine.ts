@@ -42,6 +42,7 @@ import {
 } from "./options.ts";
 import { LastValues } from "./reading/last.ts";
 import { Reader } from "./reading/reader.ts";
+import { Usage } from "./reading/usage.ts";
 import { type ExportSource, exportSnapshot } from "./snapshot/export.ts";
 import { type InstallOptions, installSnapshot } from "./snapshot/install.ts";
 import { exportRange } from "./snapshot/range.ts";
@@ -69,6 +70,7 @@ export class Engine implements ReplicaStorage {
   readonly #store: Store;
   readonly #files: DataFiles;
   readonly #reader: Reader;
+  readonly usage: ReplicaStorage["usage"];
   readonly #activities = new Activities();
   /** Held while the checkpoint, the manifest or a file of the manifest changes. */
   readonly #exclusive = new Exclusive();
@@ -129,13 +131,14 @@ export class Engine implements ReplicaStorage {
     this.#compactor.add(stored.compactions);
     this.#contents = new ContentDigests({ ...shared, compactor: this.#compactor, activities: this.#activities });
     this.salvager = new Salvager({ ...shared, files, compute: options.compute, schema: this.#state.schema });
+    const flushing = () => this.#flusher.queue.map(({ captured }) => captured.memtable);
+    const memtables = () => [state.memtable, ...flushing()];
+    const usage = new Usage({ schema: state.schema, files, memtables, clock, signal: this.#activities.signal });
+    this.usage = (storageGroups) => this.#activities.run(() => usage.of(storageGroups));
     this.#reader = new Reader({
-      state: this.#state,
-      files: () => files.list,
-      flushing: () => this.#flusher.queue.map(({ captured }) => captured.memtable),
+      ...{ state, files: () => files.list, flushing, clock },
       lastValues: new LastValues(options.indexCache, this.#files),
       limits: { maxBatchRows: options.maxBatchRows ?? DEFAULT_MAX_BATCH_ROWS, targetRows: blockRows },
-      clock,
     });
   }
 

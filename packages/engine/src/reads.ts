@@ -19,6 +19,22 @@ export interface BlockCounts {
   readonly files: Set<object>;
 }
 
+/** A replica's share of a storage group. `StorageGroupUsage` in the proto package describes the numbers. */
+export interface UsageCounts {
+  devices: number;
+  series: number;
+  points: number;
+  unflushedPoints: number;
+  bytes: number;
+}
+
+export interface ReplicaUsage {
+  /** Only the storage groups that have devices in this replica. */
+  readonly storageGroups: readonly (readonly [name: string, counts: UsageCounts])[];
+  /** The number of data files that are not counted because they are damaged. */
+  readonly damagedFiles: number;
+}
+
 export interface ScanRequest {
   readonly device: string;
   /** The result columns, in order. The scan fails with PATH_NOT_FOUND if one does not exist. */

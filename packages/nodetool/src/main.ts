@@ -12,6 +12,7 @@ import { moves } from "./moves.ts";
 import { readOriginalForms } from "./original-forms.ts";
 import { partition } from "./partition.ts";
 import { protocols } from "./protocols.ts";
+import { queries } from "./queries.ts";
 import { remove } from "./remove.ts";
 import { repair } from "./repair.ts";
 import { replicas } from "./replicas.ts";
@@ -21,6 +22,7 @@ import { status } from "./status.ts";
 import { sync } from "./sync.ts";
 import { runTool } from "./tool.ts";
 import { transferLeader } from "./transfer-leader.ts";
+import { usage } from "./usage.ts";
 import { verify } from "./verify.ts";
 
 runTool({
@@ -30,6 +32,8 @@ runTool({
     status,
     doctor,
     protocols,
+    queries,
+    usage,
     verify,
     repair,
     ring,

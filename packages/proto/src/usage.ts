@@ -12,6 +12,8 @@ export interface StorageGroupUsage {
   readonly series: number;
   /** An estimate: overwritten, deleted and expired points count until a compaction removes them. */
   readonly points: number;
+  /** Those of `points` that are only in memory and in the log, so that `bytes` does not include them yet. */
+  readonly unflushedPoints: number;
   /** An estimate of the size in the data files of one replica. */
   readonly bytes: number;
 }

@@ -108,7 +108,7 @@ interface Turns {
   readonly time: QueryTime;
   readonly signal: AbortSignal;
   /** Called when the rows are fully read, abandoned or failed, even if none was read. */
-  readonly finish: () => void;
+  readonly finish: (error?: unknown) => void;
   /** Throws if the user may no longer read the rows. */
   readonly check: () => void;
   /** Converts an error to the one that the reader gets. */
@@ -138,7 +138,7 @@ export function readInTurns(rows: QueryResult, turns: Turns): AsyncIterable<Colu
         else rest(batchBytes(step.value));
         return step;
       } catch (error) {
-        finish();
+        finish(error);
         // If the user lost access, the batches have not ended, so close them here.
         void batches.return?.().catch(() => undefined);
         throw failure(error);
@@ -217,8 +217,8 @@ export class Queries {
     this.#options = options;
     this.#gate = gate;
     this.#lastNames = lastNamesCache(options.allQueriesMemoryBytes);
-    this.running = new RunningQueries(options.cluster.self, options.precision);
-    options.cluster.queries.answer = (question) => this.running.answer(question);
+    this.running = new RunningQueries(options.cluster.self, options);
+    options.cluster.queries.own = this.running;
   }
 
   run(
@@ -274,6 +274,9 @@ export class Queries {
         };
         try {
           return await act({ rows, options, check, askLeaders: (ask) => this.#options.cluster.data.read(how, ask) });
+        } catch (error) {
+          turns.finish(error);
+          throw error;
         } finally {
           turns.finish();
           await rows.batches[Symbol.asyncIterator]().return?.();
@@ -298,20 +301,19 @@ export class Queries {
     const { deadline } = time;
     const onGone = () => abort.abort(new RingtideError("QUERY_CANCELLED", "the client disconnected"));
     request.signal.addEventListener("abort", onGone, { once: true });
-    const heldBytes = () => rows?.heldBytes() ?? 0;
-    const end = request.partOf?.addQuery(heldBytes) ?? this.running.begin(now, request.sql, abort, heldBytes);
+    const { query, progress, end } = this.#list(asked, abort, deadline);
     let place: QueryPlace | undefined;
     let rows: QueryResult | undefined;
     const places = new ReadPlaces();
     const { onServed } = places;
     const isTraced = this.traces;
     const log = queryLog(this.#options, { sql: request.sql, deadline, isTraced });
-    const finish = () => {
+    const finish = (error?: unknown) => {
       log(rows);
       time.over();
       request.signal.removeEventListener("abort", onGone);
       if (place !== undefined) this.#gate.leave(place);
-      end();
+      end(error);
       watch.end();
       session.end(request.statementId);
     };
@@ -328,22 +330,37 @@ export class Queries {
         await this.#options.cluster.time.known;
       }
       // If the client disconnects, the listener may never read the rows, so the abort must do the cleanup.
-      abort.signal.addEventListener("abort", finish, { once: true });
+      abort.signal.addEventListener("abort", () => finish(), { once: true });
       const { signal } = abort;
       const { zone, dialect } = session;
       const traces = isTraced || (statement.kind === "select" && statement.traces === true);
       const style = { precision, zone, answers: dialect.answers, ...asked.forms };
-      const options = { now, maxMemoryBytes, deadline, signal, traces, lastNames: this.#lastNames, ...style };
+      const options = { now, maxMemoryBytes, deadline, signal, traces, progress, lastNames: this.#lastNames, ...style };
       const { check, view } = watch;
-      const how = { consistency, deadline, signal, onServed, visible: view };
+      const how = { consistency, deadline, signal, onServed, visible: view, query };
       rows = await this.#options.cluster.data.read(how, (cluster) => executeQuery(statement, cluster, options));
       const failure = (error: unknown) => endOf(error, abort.signal, deadline);
       const turns = { clock, gate: this.#gate, place, time, signal, finish, check, failure };
       return await goOn({ rows, options, places, turns });
     } catch (error) {
-      finish();
+      finish(error);
       throw places.explain(endOf(error, abort.signal, deadline));
     }
+  }
+
+  /** Adds the query to the list of running queries, as a statement of its own or as part of one. */
+  #list({ session, request, now }: AskedQuery, abort: AbortController, deadline: Deadline) {
+    const listed = request.partOf ?? this.running.begin(session, request, now, abort);
+    const progress = { heldBytes: () => 0, rows: 0, workedMs: () => deadline.timeoutMs - deadline.leftMs };
+    const endQuery = listed.addQuery(progress);
+    let isOver = false;
+    const end = (error: unknown) => {
+      if (isOver) return;
+      isOver = true;
+      endQuery(error === undefined ? abort.signal.reason : endOf(error, abort.signal, deadline));
+      if (request.partOf === undefined) listed.end();
+    };
+    return { query: listed.number, progress, end };
   }
 
   #timeFor(request: StatementRequest, abort: AbortController): QueryTime {

@@ -10,11 +10,22 @@ export interface Numbering {
   readonly retry: boolean;
 }
 
-/** A statement that a listener runs as several queries. It is listed once, so that one KILL QUERY ends all of it. */
+/** The live figures of one query. */
+export interface QueryFigures {
+  heldBytes: () => number;
+  rows: number;
+  /** The execution time, without the waits for admission and for the client. */
+  readonly workedMs: () => number;
+}
+
+/** A statement in the list of running queries. If a listener runs it as several queries, one KILL QUERY ends all. */
 export interface ListedStatement {
-  /** Counts the memory of one of its queries. Returns the function that ends this. */
-  addQuery(heldBytes: () => number): () => void;
-  end(): void;
+  /** Identifies it on this node. */
+  readonly number: number;
+  /** Counts one of its queries. Returns the function to call, once, when that query has ended. */
+  addQuery(figures: QueryFigures): (error?: unknown) => void;
+  /** Only the first call counts. */
+  end(error?: unknown): void;
 }
 
 export interface StatementRequest {
@@ -34,6 +45,8 @@ export interface StatementRequest {
   readonly takesSets?: boolean;
   /** Set if the query is listed as part of this statement. */
   readonly partOf?: ListedStatement;
+  /** For a query without a client: what the list of running queries shows instead of an address. */
+  readonly origin?: string;
   /** Aborted when the client disconnects, which ends a query. */
   readonly signal: AbortSignal;
 }

@@ -24,6 +24,7 @@ import { devicesUsing } from "./templates/search.ts";
 import { killQueries, showAllQueries } from "./upkeep/all-queries.ts";
 import { showCluster, showRegions, showSession, withSettings } from "./upkeep/cluster-shows.ts";
 import { setMode } from "./upkeep/mode.ts";
+import { showUsage } from "./upkeep/usage.ts";
 import { type Writes, writtenRows } from "./writes.ts";
 
 export interface Executors {
@@ -271,6 +272,7 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
 
   showCluster: async (statement, execution) => shown(await showCluster(statement, execution)),
   showRegions: async (statement, { cluster }) => shown(await showRegions(statement, cluster)),
+  showUsage: async (statement, execution) => shown(await showUsage(statement, execution)),
   showSession: async (statement, execution) => shown(await showSession(statement, execution)),
   useTreeModel: () => done(),
   snapshotSchema: () => done(),

@@ -391,6 +391,7 @@ export type Statement =
       readonly paths: readonly PathText[];
       readonly nodes: readonly number[];
     }
+  | { readonly kind: "showUsage"; readonly path: PathText | undefined }
   | { readonly kind: "showSession"; readonly what: "time" | "model" | "user" | "addresses" }
   /** The connected node logs its queries with their execution statistics. */
   | { readonly kind: "setTracing"; readonly on: boolean }

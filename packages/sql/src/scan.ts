@@ -41,7 +41,7 @@ export function scan(text: string, options: ScanOptions): IToken[] {
 const BEFORE_VALUE: ReadonlySet<TokenType> = new Set([K.BY, K.HAVING, K.CASE, K.WHEN, K.THEN, K.ELSE]);
 
 /** Keywords of SHOW only. Elsewhere they stay names, which released statements may use for properties. */
-const OF_SHOW: ReadonlySet<TokenType> = new Set([K.TAG, K.KEY, K.KEYS]);
+const OF_SHOW: ReadonlySet<TokenType> = new Set([K.TAG, K.KEY, K.KEYS, K.USAGE]);
 
 const { SELECT, FROM, INTO, LAST, INSERT, VALUES } = K;
 

@@ -28,6 +28,12 @@ export class ShowRules extends SearchRules {
       { ALT: () => this.SUBRULE(this.showOfCluster) },
       {
         ALT: (): Statement => {
+          this.CONSUME(K.USAGE);
+          return { kind: "showUsage", path: this.SUBRULE2(this.optionalPath) };
+        },
+      },
+      {
+        ALT: (): Statement => {
           this.CONSUME(K.ALL);
           this.CONSUME(K.TTL);
           return { kind: "showTtl", paths: undefined };

@@ -1,7 +1,9 @@
 import { asRingtideError, knows, type NodeId } from "@ringtide/common";
+import type { QueriesReport, ReportedQuery } from "@ringtide/proto";
 import type { MetaState } from "../meta/state.ts";
 import { askJson } from "../transport/json-call.ts";
 import type { Transport } from "../transport/transport.ts";
+import type { Coordinator } from "./coordinator.ts";
 
 /** A running or queued query, on the node that its client is connected to. */
 export interface ListedQuery {
@@ -16,38 +18,90 @@ export interface QueriesQuestion {
   /** If absent, the request applies to all queries. */
   readonly id?: string;
   readonly kills: boolean;
+  /** Requests a `NodeReport` with at most this many slow queries. Nodes of 0.3 ignore it, and send `ListedQuery[]`. */
+  readonly maxSlow?: number;
 }
+
+/** The queries that a node coordinates. */
+export interface OwnQueries {
+  /** `number` identifies the query on its node, and `bytes` is its memory on that node as the coordinator. */
+  readonly running: readonly (ReportedQuery & {
+    readonly id: string;
+    readonly number: number;
+    readonly bytes: number;
+  })[];
+  readonly slow: QueriesReport["slow"];
+  /** The number of slow queries that the node remembers, including those that `slow` leaves out. */
+  readonly slowCount: number;
+}
+
+interface NodeReport extends OwnQueries {
+  /** The memory that the node's replicas hold for the queries of any node. */
+  readonly fragments: readonly (readonly [node: NodeId, query: number, bytes: number])[];
+}
+
+type Answer = readonly ListedQuery[] | NodeReport;
 
 interface NodeQueriesParts {
   readonly self: NodeId;
   readonly metaState: MetaState;
+  readonly coordinator: Pick<Coordinator, "isAlive" | "reader">;
   readonly transport: Transport;
 }
 
 const TIMEOUT_MS = 2000;
+/** Reports are polled, so they skip a node sooner than statements do. */
+const REPORT_TIMEOUT_MS = 1000;
 
 /** Lists and kills the queries of all nodes. */
 export class NodeQueries {
-  /** Handles a request for this node. The layer that runs the queries sets it. */
-  answer: (question: QueriesQuestion) => readonly ListedQuery[] = () => [];
+  /** The queries of this node. The layer that runs them sets it. */
+  own: { answer(question: QueriesQuestion): readonly ListedQuery[]; report(maxSlow: number): OwnQueries } = {
+    answer: () => [],
+    report: () => ({ running: [], slow: [], slowCount: 0 }),
+  };
   readonly #parts: NodeQueriesParts;
 
   constructor(parts: NodeQueriesParts) {
     this.#parts = parts;
   }
 
-  /** Returns each member's matching queries, or the reason why it did not report them. */
-  async ask(question: QueriesQuestion): Promise<ReadonlyMap<NodeId, readonly ListedQuery[] | string>> {
-    const { members } = this.#parts.metaState;
-    return new Map(await Promise.all(members.map(async ({ id }) => [id, await this.#askAt(id, question)] as const)));
+  /** Handles a request for this node. */
+  answer(question: QueriesQuestion): Answer {
+    if (question.maxSlow === undefined) return this.own.answer(question);
+    const { running } = this.#parts.coordinator.reader;
+    const fragments = Array.from(running, ({ node, query, heldBytes }) => [node, query, heldBytes()] as const);
+    return { ...this.own.report(question.maxSlow), fragments };
   }
 
-  async #askAt(node: NodeId, question: QueriesQuestion): Promise<readonly ListedQuery[] | string> {
+  /** Returns the matching queries of each member, or of `only` one, or the reason why it did not report them. */
+  ask(
+    question: Omit<QueriesQuestion, "maxSlow">,
+    only?: NodeId,
+  ): Promise<ReadonlyMap<NodeId, readonly ListedQuery[] | string>> {
+    return this.#askAll((node) => this.#askAt<readonly ListedQuery[]>(node, question, TIMEOUT_MS), only);
+  }
+
+  /** Like `ask`, with details and slow queries from the nodes that have them. */
+  report(maxSlow: number): Promise<ReadonlyMap<NodeId, Answer | string>> {
+    return this.#askAll(async (node) =>
+      this.#parts.coordinator.isAlive(node)
+        ? this.#askAt<Answer>(node, { kills: false, maxSlow }, REPORT_TIMEOUT_MS)
+        : "it does not respond",
+    );
+  }
+
+  async #askAll<T>(ask: (node: NodeId) => Promise<T>, only?: NodeId): Promise<ReadonlyMap<NodeId, T>> {
+    const members = this.#parts.metaState.members.filter(({ id }) => only === undefined || id === only);
+    return new Map(await Promise.all(members.map(async ({ id }) => [id, await ask(id)] as const)));
+  }
+
+  async #askAt<T extends Answer>(node: NodeId, question: QueriesQuestion, timeoutMs: number): Promise<T | string> {
     const { self, metaState, transport } = this.#parts;
-    if (node === self) return this.answer(question);
+    if (node === self) return this.answer(question) as T;
     if (!knows(metaState, "nodeQueries")) return "not all nodes have this version";
     try {
-      return await askJson<ListedQuery[]>(transport.readConnection(node), "Queries", question, TIMEOUT_MS);
+      return await askJson<T>(transport.readConnection(node), "Queries", question, timeoutMs);
     } catch (error) {
       return asRingtideError(error).message;
     }

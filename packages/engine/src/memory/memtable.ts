@@ -11,6 +11,8 @@ class DeviceData {
   rows: RowBuffer | undefined;
   /** Log position of the newest row in `rows`. */
   rowsIndex = 0;
+  /** The number of values that were added, including those that were overwritten or deleted since. */
+  points = 0;
 
   constructor({ id, slot }: Device) {
     this.id = id;
@@ -61,6 +63,7 @@ export class Memtable {
   addBlock(device: Device, index: number, seriesIds: readonly number[], view: BlockView, bytes: Uint8Array): void {
     const data = this.#data(device);
     this.#noteTime(view.base + BigInt(view.firstTime));
+    for (let column = 0; column < view.columnCount; column++) data.points += view.count(column);
     this.#sealRows(data);
     this.#push(data, blockSource(index, seriesIds, view, bytes));
   }
@@ -74,6 +77,7 @@ export class Memtable {
     data.rows ??= new RowBuffer(eraOf(row.time));
     const before = data.rows.sizeBytes;
     data.rows.add(row);
+    data.points += row.values.length;
     data.rowsIndex = index;
     this.#rowBytes += data.rows.sizeBytes - before;
     if (data.rows.isFull) this.#sealRows(data);
@@ -100,6 +104,10 @@ export class Memtable {
       if (block.bytes.length + BLOCK_OVERHEAD_BYTES < rows.sizeBytes) this.#sealRows(data, block);
       yield { id, slot, blocks: all };
     }
+  }
+
+  devices(): Iterable<{ readonly id: number; readonly points: number }> {
+    return this.#devices.values();
   }
 
   /** The current sources of a device, oldest first. Later writes do not change the list. */

@@ -17,9 +17,11 @@ import { acceptLoss } from "./losses.ts";
 import { cancelMoves, movesReport, msOf, plannedMove } from "./moves.ts";
 import { partitionsReport } from "./partitions.ts";
 import { protocolsReport } from "./protocols.ts";
+import { queriesReport } from "./queries.ts";
 import { removeNode } from "./removal.ts";
 import { configReport } from "./settings.ts";
 import { acknowledgeLosses, forgetSync, pauseCopy, syncReport } from "./sync.ts";
+import { usageReport } from "./usage.ts";
 import { verifyReport } from "./verify.ts";
 
 type Answer = (serving: Serving, fields: Fields) => unknown;
@@ -37,6 +39,11 @@ const QUESTIONS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["config", (serving) => configReport(serving)],
   ["sync", async ({ cluster }) => syncReport(await collectFacts(cluster))],
   ["doctor", examine],
+  [
+    "queries",
+    (serving, fields) => queriesReport(serving, fields["slow"] === undefined ? undefined : numberOf(fields, "slow")),
+  ],
+  ["usage", usageReport],
   ["protocols", async ({ cluster }) => protocolsReport(await collectFacts(cluster))],
   [
     "verify",

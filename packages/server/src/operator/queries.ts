@@ -1,8 +1,59 @@
-import { RingtideError } from "@ringtide/common";
+import { counted, TICKS_PER_MS } from "@ringtide/common";
 import type { QueriesReport } from "@ringtide/proto";
 import type { Serving } from "../readiness.ts";
 
+type Running = QueriesReport["running"][number];
+
+const DEFAULT_SLOW = 100;
+const MAX_SLOW = 1000;
+/** Thousands of queries may be waiting for admission. */
+const MAX_RUNNING = 500;
+
 /** Lists the running and the most recent slow queries of all nodes. The caller checks the privilege MONITOR. */
-export async function queriesReport(_serving: Serving): Promise<QueriesReport> {
-  throw new RingtideError("UNSUPPORTED", "the list of queries is not available");
+export async function queriesReport({ cluster, sessions }: Serving, askedSlow = DEFAULT_SLOW): Promise<QueriesReport> {
+  const maxSlow = Math.min(askedSlow, MAX_SLOW);
+  const answers = await cluster.queries.report(maxSlow);
+  const reports = Array.from(answers.values()).filter((answer) => typeof answer !== "string" && "running" in answer);
+  const onReplicas = new Map<string, number>();
+  for (const [node, query, bytes] of reports.flatMap(({ fragments }) => fragments))
+    onReplicas.set(`${node} ${query}`, (onReplicas.get(`${node} ${query}`) ?? 0) + Math.ceil(bytes));
+
+  const notes: string[] = [];
+  const running = Array.from(answers).flatMap(([node, answer]): readonly Running[] => {
+    if (typeof answer === "string") {
+      notes.push(`the queries of node ${node} are not listed: ${answer}`);
+      return [];
+    }
+    if ("running" in answer)
+      return answer.running.map(({ number, ...query }) => ({
+        ...query,
+        bytes: query.bytes + (onReplicas.get(`${node} ${number}`) ?? 0),
+      }));
+    notes.push(`node ${node} runs an earlier release, which reports no users, memory or slow queries`);
+    const msSince = (since: string) =>
+      (cluster.time.nowTicks() - BigInt(since)) / TICKS_PER_MS[cluster.record.precision];
+    return answer.map(({ id, sql, since }) => ({ id, node, sql, elapsedMs: Math.max(0, Number(msSince(since))) }));
+  });
+
+  if (running.length > MAX_RUNNING)
+    notes.push(
+      `${counted(running.length, "statement")} are running or waiting; the ${MAX_RUNNING} with the most memory are listed`,
+    );
+  const slowCount = reports.reduce((sum, report) => sum + report.slowCount, 0);
+  if (slowCount > maxSlow)
+    notes.push(
+      `the newest ${maxSlow} of ${slowCount} slow queries are listed; nodetool queries --slow N lists up to ${MAX_SLOW}`,
+    );
+  return {
+    running: running
+      .sort((a, b) => (b.bytes ?? 0) - (a.bytes ?? 0) || b.elapsedMs - a.elapsedMs)
+      .slice(0, MAX_RUNNING)
+      .sort((a, b) => b.elapsedMs - a.elapsedMs),
+    slow: reports
+      .flatMap(({ slow }) => slow)
+      .sort((a, b) => a.endedAgoMs - b.endedAgoMs)
+      .slice(0, maxSlow),
+    slowQueryMs: sessions.slowQueryMs,
+    notes,
+  };
 }

@@ -1,8 +1,8 @@
-import { RingtideError } from "@ringtide/common";
 import type { UsageReport } from "@ringtide/proto";
+import { usageOf } from "@ringtide/session";
 import type { Serving } from "../readiness.ts";
 
 /** Reports the size of each storage group. The caller checks the privilege MONITOR. */
-export async function usageReport(_serving: Serving): Promise<UsageReport> {
-  throw new RingtideError("UNSUPPORTED", "usage by storage group is not available");
+export function usageReport({ cluster }: Serving): Promise<UsageReport> {
+  return usageOf(cluster);
 }

@@ -4,6 +4,7 @@ import { type ResultSet, valuesOfListed } from "@ringtide/query";
 import type { Statement } from "@ringtide/sql";
 import { columnFromValues, DataType, eraOf, type Value } from "@ringtide/tsfile";
 import { showRows } from "../show-rows.ts";
+import { nodeOfQuery } from "./running-queries.ts";
 
 type QueriesAsked = Partial<Extract<Statement, { kind: "showAllQueries" }>>;
 
@@ -12,7 +13,9 @@ interface Listed extends ListedQuery {
 }
 
 async function ask(cluster: ClusterFront, question: Parameters<ClusterFront["queries"]["ask"]>[0]) {
-  const answers = Array.from(await cluster.queries.ask(question));
+  // Only the query's own node is asked, so that a silent node does not delay KILL QUERY.
+  const only = question.id === undefined ? undefined : nodeOfQuery(question.id);
+  const answers = Array.from(await cluster.queries.ask(question, only));
   const queries = answers.flatMap(([node, some]) =>
     typeof some === "string" ? [] : some.map((query): Listed => ({ ...query, node })),
   );

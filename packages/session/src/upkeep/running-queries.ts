@@ -1,8 +1,13 @@
-import type { ListedQuery, QueriesQuestion } from "@ringtide/cluster";
-import { type NodeId, type Precision, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import type { ListedQuery, OwnQueries, QueriesQuestion } from "@ringtide/cluster";
+import { asRingtideError, DOORS, type NodeId, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
+import { withoutPasswords } from "@ringtide/sql";
 import { DataType, eraOf } from "@ringtide/tsfile";
-import type { ListedStatement } from "../requests.ts";
+import type { Principal } from "../access/principal.ts";
+import type { Dialect } from "../dialects/dialect.ts";
+import type { SessionServiceOptions } from "../options.ts";
+import type { ListedStatement, QueryFigures, StatementRequest } from "../requests.ts";
+import type { Session } from "../session.ts";
 import { showRows } from "../show-rows.ts";
 
 /** A query that is executing or waiting on this node. */
@@ -10,43 +15,109 @@ interface RunningQuery {
   readonly id: number;
   /** The time of the request, in ticks. */
   readonly since: bigint;
+  /** On the monotonic clock. */
+  readonly beganMs: number;
   readonly sql: string;
+  readonly principal: Principal;
+  readonly dialect: Dialect;
+  readonly origin: string | undefined;
   readonly abort: AbortController;
-  readonly heldBytes: () => number;
+  readonly parts: Set<QueryFigures>;
 }
 
-/** Statements, which may have 1 MiB, are truncated to this length for other nodes. */
-const MAX_TOLD_LENGTH = 4096;
+type SlowQuery = Omit<OwnQueries["slow"][number], "endedAgoMs"> & { readonly endedMs: number };
+type Options = Pick<SessionServiceOptions, "clock" | "precision" | "slowQueryMs">;
 
-/** The queries of all sessions on a node, so that an operator can list and kill them. */
+/** Statements, which may have 1 MiB, are truncated to this length for other nodes and for the list of slow queries. */
+const MAX_TOLD_LENGTH = 4096;
+/** With `MAX_TOLD_LENGTH`, the list takes at most about 8 MiB. */
+const MAX_SLOW = 1000;
+
+/** The queries of all sessions on a node, so that an operator can list and kill them, and the most recent slow ones. */
 export class RunningQueries {
   readonly #queries = new Map<number, RunningQuery>();
+  /** Newest first. */
+  readonly #slow: SlowQuery[] = [];
   readonly #node: NodeId;
-  readonly #precision: Precision;
+  readonly #options: Options;
   #ids = 0;
 
-  constructor(node: NodeId, precision: Precision) {
+  constructor(node: NodeId, options: Options) {
     this.#node = node;
-    this.#precision = precision;
+    this.#options = options;
   }
 
-  /** Adds a query. Returns the function that removes it. */
-  begin(since: bigint, sql: string, abort: AbortController, heldBytes = () => 0): () => void {
+  /** Lists a statement until its `end`. KILL QUERY aborts `abort`. */
+  begin(
+    { principal, dialect }: Pick<Session, "principal" | "dialect">,
+    { sql, origin }: Pick<StatementRequest, "sql" | "origin">,
+    since: bigint,
+    abort: AbortController,
+  ): ListedStatement {
     const id = ++this.#ids;
-    this.#queries.set(id, { id, since, sql, abort, heldBytes });
-    return () => {
-      this.#queries.delete(id);
+    const parts = new Set<QueryFigures>();
+    const query = {
+      id,
+      since,
+      beganMs: this.#options.clock.monotonicMs(),
+      sql,
+      principal,
+      dialect,
+      origin,
+      abort,
+      parts,
+    };
+    this.#queries.set(id, query);
+    const total = { workedMs: 0, rows: 0, error: undefined as unknown };
+    const count = (figures: QueryFigures, error?: unknown) => {
+      parts.delete(figures);
+      total.workedMs += figures.workedMs();
+      total.rows += figures.rows;
+      total.error ??= error;
+    };
+    return {
+      number: id,
+      addQuery: (figures) => {
+        parts.add(figures);
+        return (error) => count(figures, error);
+      },
+      end: (error) => {
+        if (!this.#queries.delete(id)) return;
+        for (const figures of parts) count(figures);
+        this.#noteIfSlow(query, total.workedMs, total.rows, error ?? total.error);
+      },
     };
   }
 
-  beginStatement(since: bigint, sql: string, abort: AbortController): ListedStatement {
-    const queries = new Set<() => number>();
+  #noteIfSlow(query: RunningQuery, workedMs: number, rows: number, error: unknown): void {
+    const { clock, slowQueryMs } = this.#options;
+    const endedMs = clock.monotonicMs();
+    // The queries of one statement may run concurrently.
+    const elapsedMs = Math.round(Math.min(workedMs, endedMs - query.beganMs));
+    if (elapsedMs < slowQueryMs) return;
+    const failure = error === undefined ? {} : { error: asRingtideError(error).code };
+    // A slice of a string keeps the whole string in memory, so store a copy.
+    const slow = structuredClone({ ...this.#described(query), elapsedMs, endedMs, rows, ...failure });
+    if (this.#slow.unshift(slow) > MAX_SLOW) this.#slow.pop();
+  }
+
+  #described(query: RunningQuery) {
+    const { name: user, from, door } = query.principal;
+    const client = from === "" ? { from: query.origin ?? "internal" } : { port: DOORS[door].port, from };
+    return { node: this.#node, sql: shownSql(query), user, ...client };
+  }
+
+  report(maxSlow: number): OwnQueries {
+    const nowMs = this.#options.clock.monotonicMs();
     return {
-      addQuery: (heldBytes) => {
-        queries.add(heldBytes);
-        return () => void queries.delete(heldBytes);
-      },
-      end: this.begin(since, sql, abort, () => queries.values().reduce((sum, heldBytes) => sum + heldBytes(), 0)),
+      running: Array.from(this.#queries.values(), (query) => ({
+        ...{ id: this.#nameOf(query), number: query.id, ...this.#described(query) },
+        ...{ elapsedMs: Math.round(nowMs - query.beganMs), bytes: heldBytesOf(query) },
+      })),
+      slow: this.#slow
+        .slice(0, maxSlow)
+        .map(({ endedMs, ...slow }) => ({ ...slow, endedAgoMs: Math.round(nowMs - endedMs) })),
+      slowCount: this.#slow.length,
     };
   }
 
@@ -73,7 +144,7 @@ export class RunningQueries {
 
   /** Formats an id like `20260131_100000_00012_3`: UTC time, number, node. Numbers restart with the node. */
   #nameOf({ id, since }: RunningQuery): string {
-    const date = new Date(Number(since / TICKS_PER_MS[this.#precision])).toISOString().slice(0, 19);
+    const date = new Date(Number(since / TICKS_PER_MS[this.#options.precision])).toISOString().slice(0, 19);
     return `${date.replaceAll(/[-:]/g, "").replace("T", "_")}_${String(id).padStart(5, "0")}_${this.#node}`;
   }
 
@@ -81,7 +152,7 @@ export class RunningQueries {
   show({ hasMemory = false } = {}): ResultSet {
     const queries = Array.from(this.#queries.values());
     const base = eraOf(queries[0]?.since ?? 0n);
-    const bytes = queries.map(({ heldBytes }) => BigInt(Math.ceil(heldBytes())));
+    const bytes = queries.map((query) => BigInt(heldBytesOf(query)));
     return showRows(
       { base, offsets: Float64Array.from(queries, ({ since }) => Number(since - base)) },
       ["queryId", DataType.INT64, queries.map(({ id }) => BigInt(id))],
@@ -93,4 +164,19 @@ export class RunningQueries {
 
 function end({ id, abort }: RunningQuery): void {
   abort.abort(new RingtideError("QUERY_CANCELLED", `query ${id} was ended by KILL QUERY`));
+}
+
+function heldBytesOf({ parts }: RunningQuery): number {
+  return Math.ceil(parts.values().reduce((sum, { heldBytes }) => sum + heldBytes(), 0));
+}
+
+function shownSql({ sql, dialect }: RunningQuery): string {
+  const shown = withoutPasswords(sql.slice(0, MAX_TOLD_LENGTH), dialect.syntax);
+  return sql.length > MAX_TOLD_LENGTH ? `${shown}…` : shown;
+}
+
+/** Returns the node in a query's id, or undefined if the text is not an id. */
+export function nodeOfQuery(id: string): NodeId | undefined {
+  const node = /^\d+_\d+_\d+_(\d+)$/.exec(id)?.[1];
+  return node === undefined ? undefined : Number(node);
 }
