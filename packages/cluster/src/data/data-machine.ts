@@ -9,23 +9,32 @@ import { decodeFlush } from "./flush-entry.ts";
 import { decodeSplit, type SplitEntry } from "./split-entry.ts";
 import { pendingSplit } from "./splitting.ts";
 
+/**
+ * How far a leader's memtables may exceed their limit, in maximum-size entries. That fits the eight entries that a
+ * follower may have waiting, which take up to twice their log size. So an ordinary election never waits for a flush,
+ * which a full disk delays indefinitely. After a restart or a snapshot, the backlog can have any length.
+ */
+const LEADER_HEADROOM_ENTRIES = 16;
+
 /** Applies the log of a data group to its storage, and tracks the group's members as of the last applied entry. */
 export class DataMachine implements StateMachine {
   #storage: ReplicaStorage;
   #configuration: Configuration;
   #split: SplitEntry | undefined;
   readonly #newestEncoder: EncoderVersion;
+  readonly #leaderHeadroomBytes: number;
   readonly #shares: Pick<GroupShares, "memtableLimitBytes">;
 
   /** `configuration` has the members of the group at the storage's checkpoint. */
   constructor(
     storage: ReplicaStorage,
     configuration: Configuration,
-    newestEncoder: EncoderVersion,
+    options: { readonly encoderVersion: EncoderVersion; readonly maxEntryBytes: number },
     shares: Pick<GroupShares, "memtableLimitBytes">,
   ) {
     this.#shares = shares;
-    this.#newestEncoder = newestEncoder;
+    this.#newestEncoder = options.encoderVersion;
+    this.#leaderHeadroomBytes = LEADER_HEADROOM_ENTRIES * options.maxEntryBytes;
     this.#storage = storage;
     this.#configuration = configuration;
     this.#split = pendingSplit(storage);
@@ -41,6 +50,10 @@ export class DataMachine implements StateMachine {
    */
   get isFull(): boolean {
     return this.#storage.isFlushing && this.#storage.memtableBytes > this.#shares.memtableLimitBytes;
+  }
+
+  get isFullForLeader(): boolean {
+    return this.isFull && this.#storage.memtableBytes > this.#shares.memtableLimitBytes + this.#leaderHeadroomBytes;
   }
 
   /** Set if the last applied entry is a split, which the replica must carry out before it applies more. */

@@ -150,7 +150,7 @@ async function openReplica(host: DataGroupHost, group: GroupNumber): Promise<Rep
 export async function openDataGroup(host: DataGroupHost, group: GroupNumber): Promise<DataGroup> {
   const { options, shares, agreed } = host;
   const { storage, configuration, core } = await openReplica(host, group);
-  const machine = new DataMachine(storage, configuration, options.encoderVersion, shares);
+  const machine = new DataMachine(storage, configuration, options, shares);
   const parts = partsOf(host);
   const raft = new RaftGroup({
     ...parts,

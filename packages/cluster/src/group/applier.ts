@@ -7,6 +7,8 @@ export interface StateMachine {
   apply(entry: Entry): ApplyOutcome;
   /** Memory is exhausted, and a running flush will free some. Until then a follower applies nothing. */
   readonly isFull: boolean;
+  /** Like `isFull`, but a leader's headroom above the limit is used up too. Until then a leader keeps applying. */
+  readonly isFullForLeader: boolean;
   /** The state is being split. Nothing is applied until that finishes. */
   readonly isSplitting: boolean;
 }

@@ -353,13 +353,17 @@ export class RaftGroup {
   }
 
   /**
-   * True during a split, and for a follower whose memory is exhausted. Its unapplied entries then limit what it accepts
-   * from the leader. A leader rejects new writes instead, because it must apply the entries of earlier leaders before
-   * it can serve.
+   * True during a split, and while memory is exhausted. A follower's unapplied entries then limit what it accepts from
+   * the leader. A leader rejects new writes, and waits only at a higher limit, because it serves no reads until it has
+   * applied the entries of earlier leaders.
+   *
+   * The wait cannot deadlock: it is for a running flush, which needs no further entry, and `tick` ends it, because a
+   * group with unapplied entries does not become quiescent.
    */
   #mustWait(): boolean {
-    const { isSplitting, isFull } = this.#options.machine;
-    return isSplitting || (isFull && this.#core.status().role !== "leader");
+    const { machine } = this.#options;
+    if (machine.isSplitting) return true;
+    return machine.isFull && (machine.isFullForLeader || this.#core.status().role !== "leader");
   }
 
   #applied(index: number): void {

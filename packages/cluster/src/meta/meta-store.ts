@@ -66,6 +66,7 @@ export class MetaStore implements StateMachine {
   readonly state: MetaState;
   /** The state is too small to exhaust memory. */
   readonly isFull = false;
+  readonly isFullForLeader = false;
   readonly isSplitting = false;
   readonly #kv: Kv;
   readonly #disk: Disk;

@@ -29,7 +29,7 @@ async function leader() {
   const core = await during(openCore({ options: { ...TIMES, ...LIMITS, ports }, self: 1, log }, GROUP, shares, start));
   const raft = new RaftGroup({
     ...{ group: GROUP, core, log, clock, logger, turns: new TurnQueue(clock), refusalGraceBytes: 0, onFatal: rethrow },
-    machine: { apply: () => ({ ok: true, affected: 1 }), isFull: false, isSplitting: false },
+    machine: { apply: () => ({ ok: true, affected: 1 }), isFull: false, isFullForLeader: false, isSplitting: false },
     transport: { send: () => undefined, isSending: () => false, leaderChanged: () => undefined },
     snapshotToOffer: () => undefined,
     onSnapshotOffer: () => undefined,
