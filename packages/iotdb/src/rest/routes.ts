@@ -46,7 +46,13 @@ export function restRoutes(host: DoorHost): readonly Route<Caller>[] {
     return success();
   };
   return [
-    { path: "/ping", methods: ["GET"], isPublic: true, handle: ping, errorResponse: failure },
+    {
+      path: "/ping",
+      methods: ["GET"],
+      isPublic: true,
+      handle: ping,
+      errorResponse: (error, status) => failure(error, status),
+    },
     ...HANDLERS.map(
       ([method, path, handle]): UserRoute<Caller> => ({
         path,
