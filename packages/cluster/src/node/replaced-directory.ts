@@ -7,7 +7,17 @@ import { readIdentity } from "../formation/identity.ts";
 const IDENTITY = "identity.json";
 /** What the new node can reuse, or an operator needs if no other node has a group. */
 const KEPT = ["kv", "kv.damaged", "groups", ...AGES_FILES];
-const NEEDLESS = ["kv.new", "incoming", "snapshots", "repair", "aside", "scrub.json", "job.json", "doubts.json"];
+const NEEDLESS = [
+  "kv.new",
+  "incoming",
+  "snapshots",
+  "repair",
+  "aside",
+  "scrub.json",
+  "job.json",
+  "doubts.json",
+  "console-logins.json",
+];
 
 type Places = Pick<ClusterOptions, "dataDirectory" | "logDirectory">;
 
