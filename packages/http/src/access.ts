@@ -61,18 +61,19 @@ export class Access {
     return refusal(`the request comes from a web page of ${page}: to allow that, add its origin to http_origins`);
   }
 
-  /** Throws NO_PERMISSION unless the request may be served without a password. */
-  requireTrusted(request: HttpRequest, socket: Socket): void {
+  /** Returns the refusal unless the request may be served without a password. */
+  untrusted(request: HttpRequest, socket: Socket): RingtideError | undefined {
     const isLocal = isSameMachine(socket) && PROXY_HEADERS.every((name) => request.header(name) === undefined);
     if (this.#rules.needsPassword && !isLocal)
-      throw refusal(
+      return refusal(
         "root has its initial password, so this node serves only its own machine, and not through a proxy: set a password with ALTER USER root SET PASSWORD '…', or set http_needs_password=false",
       );
     // A foreign page becomes the same origin if its own DNS name is made to resolve to this node.
     const host = canonicalHost((request.header("host") ?? "").replace(/:\d*$/, "").replace(/^\[(.*)\]$/, "$1"));
-    if (isIP(host) !== 0 || !host.includes(".") || host.endsWith(".localhost") || this.#hosts.has(host)) return;
+    if (isIP(host) !== 0 || !host.includes(".") || host.endsWith(".localhost") || this.#hosts.has(host))
+      return undefined;
     const shown = host.slice(0, MAX_SHOWN);
-    throw refusal(
+    return refusal(
       `root has its initial password, so this node does not answer to the name ${shown}: use its address, set a password, or add http://${shown} to http_origins`,
     );
   }

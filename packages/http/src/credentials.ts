@@ -9,6 +9,11 @@ export interface HttpCredentials {
   readonly isUnreadable: boolean;
 }
 
+/** True for a call of the web console. Browsers do not let a foreign page add its header. */
+export function isFromConsole(request: HttpRequest): boolean {
+  return request.header("ringtide-console") !== undefined;
+}
+
 /** Reads the parameters `u` and `p`, or else the schemes Basic, Token and Bearer with `USER:PASSWORD`. */
 export function credentialsOf(request: HttpRequest): HttpCredentials {
   const user = request.query.get("u") ?? "";

@@ -23,6 +23,7 @@ export class IncomingRequest implements HttpRequest {
   readonly path: string;
   readonly query: URLSearchParams;
   readonly from: string;
+  readonly isTls: boolean;
   readonly #message: IncomingMessage;
   readonly #parts: RequestParts;
   readonly #abort = new AbortController();
@@ -39,6 +40,7 @@ export class IncomingRequest implements HttpRequest {
     this.path = path.replaceAll(/\/+/g, "/").replace(/(?<=.)\/$/, "");
     this.query = new URLSearchParams(url.slice(path.length));
     this.from = `${socket.remoteAddress ?? "unknown"}:${socket.remotePort ?? 0}`;
+    this.isTls = "encrypted" in socket;
     this.#message = message;
     this.#parts = parts;
     this.#wait = new ClientWait(parts.clock);

@@ -1,5 +1,6 @@
 import type { ServerResponse } from "node:http";
 import type { Clock } from "@ringtide/common";
+import { isFromConsole } from "./credentials.ts";
 import { STALL_MS } from "./limits.ts";
 import type { IncomingRequest } from "./request.ts";
 import type { HttpResponse } from "./route.ts";
@@ -38,11 +39,13 @@ export class ResponseWriter {
     const content = typeof body === "string" ? Buffer.from(body) : body;
     const isWhole = content instanceof Uint8Array;
     const response = this.#response;
+    // A challenge would open the browser's own login dialog in front of the console's form.
+    const challenges = status === 401 && !isFromConsole(this.#request);
     response.writeHead(status, {
       "cache-control": "no-store",
       "x-content-type-options": "nosniff",
       ...(isWhole && status !== 204 && { "content-length": String(content.length) }),
-      ...(status === 401 && { "www-authenticate": 'Basic realm="ringtide", charset="UTF-8"' }),
+      ...(challenges && { "www-authenticate": 'Basic realm="ringtide", charset="UTF-8"' }),
       ...(status === 503 && { "retry-after": this.#retryAfter() }),
       ...headers,
       ...added,

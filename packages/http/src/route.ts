@@ -11,6 +11,7 @@ export interface HttpRequest {
   readonly query: URLSearchParams;
   /** The client's address, as `host:port`. */
   readonly from: string;
+  readonly isTls?: boolean;
   /** Aborted when the client disconnects before the response is complete. */
   readonly signal: AbortSignal;
   /** `name` is in lower case. */
@@ -42,7 +43,7 @@ interface RouteBase {
    * Puts an error into the form of the route's protocol, with `status` as the usual HTTP status for it. It gets the
    * errors of the handler, the login and the limits. The server adds `Retry-After` to a 503.
    */
-  errorResponse(error: RingtideError, status: number): HttpResponse;
+  errorResponse(error: RingtideError, status: number, request: HttpRequest): HttpResponse;
 }
 
 /** A probe such as `/ping`. Anyone gets its answer, even at the port's limit, so it must be cheap and change nothing. */
@@ -51,11 +52,21 @@ export interface PublicRoute extends RouteBase {
   handle(request: HttpRequest): HttpResponse | Promise<HttpResponse>;
 }
 
+export interface LoggedIn<Caller> {
+  readonly caller: Caller;
+  /** False if the caller was let in because the cluster has no passwords. */
+  readonly hasPassword: boolean;
+  /** Replaces the usual error for a request that may not be served without a password. */
+  readonly refusal?: () => RingtideError;
+}
+
 /** A route whose handler runs after the login, which gives it the `Caller`. */
 export interface UserRoute<Caller> extends RouteBase {
   readonly isPublic?: false;
   /** Set if senders give up after a few seconds, so that the login may not wait long either. */
   readonly hasDeadline?: boolean;
+  /** Replaces the port's login. The rules for foreign pages and for requests without a password still apply. */
+  readonly logIn?: (request: HttpRequest) => Promise<LoggedIn<Caller>>;
   handle(request: HttpRequest, caller: Caller): HttpResponse | Promise<HttpResponse>;
 }
 

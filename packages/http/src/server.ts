@@ -24,15 +24,9 @@ import {
 import { refuseMalformed, refusePlain } from "./raw-responses.ts";
 import { IncomingRequest } from "./request.ts";
 import { ResponseWriter, textResponse } from "./response.ts";
-import type { HttpRequest, HttpResponse, Route } from "./route.ts";
+import type { HttpRequest, HttpResponse, LoggedIn, Route } from "./route.ts";
 import { Router } from "./router.ts";
 import { statusOf } from "./status.ts";
-
-export interface LoggedIn<Caller> {
-  readonly caller: Caller;
-  /** False if the caller was let in because the cluster has no passwords. */
-  readonly hasPassword: boolean;
-}
 
 export interface HttpServerOptions<Caller> {
   readonly clock: Clock;
@@ -180,18 +174,20 @@ export class HttpServer<Caller> {
       const refusal = this.#access.foreignPage(request);
       if (refusal !== undefined) throw refusal;
       this.#admit(exchange);
-      const { caller, hasPassword } = await this.#options.logIn(request, route.hasDeadline === true);
-      if (!hasPassword) this.#access.requireTrusted(request, socket);
+      const login = await (route.logIn ?? this.#options.logIn)(request, route.hasDeadline === true);
+      const distrust = login.hasPassword ? undefined : this.#access.untrusted(request, socket);
+      if (distrust !== undefined) throw login.refusal?.() ?? distrust;
       if (request.encoding === undefined)
         return route.errorResponse(
           new RingtideError("REQUEST_INVALID", "Content-Encoding must be gzip or absent"),
           415,
+          request,
         );
-      return await route.handle(request, caller);
+      return await route.handle(request, login.caller);
     } catch (thrown) {
       const error = asRingtideError(thrown);
       this.#logBug(request, error);
-      return route.errorResponse(error, statusOf(error));
+      return route.errorResponse(error, statusOf(error), request);
     }
   }
 

@@ -29,7 +29,8 @@ export class Node {
     const queryMemory = new FragmentMemory(queryShareBytes(config));
     const readiness = new Readiness(ports.clock);
     const metrics = new NodeMetrics({ ...ports, config, queryMemory, readiness });
-    const doors = new Doors(options, { net: ports.net, compression, readiness, metrics });
+    const dataDirectory = resolve(options.home, config.dataDirs[0] ?? "data");
+    const doors = new Doors(options, { net: ports.net, compression, readiness, metrics, dataDirectory });
     const names = new NameWait(options, readiness);
     let node: ClusterNode | undefined;
     let sessions: SessionService | undefined;

@@ -1,12 +1,15 @@
 import { request as requestPlain } from "node:http";
 import { request as requestTls } from "node:https";
+import { tmpdir } from "node:os";
 import { text } from "node:stream/consumers";
+import { systemClock } from "@ringtide/common/node";
 import { freePort } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { HOST, unformedNode } from "../../../test/support/doors.ts";
 import { authority, certificatesOf, keepLines } from "../../../test/support/tls.ts";
 import { httpDoors } from "../src/doors/http/doors.ts";
 import { textPage } from "../src/monitoring/pages.ts";
+import { Readiness } from "../src/readiness.ts";
 
 /** Returns the status and text of the page, or the connection's error. */
 function get(port: number, isTls: boolean): Promise<string> {
@@ -33,9 +36,11 @@ it.each([
   const { logger, lines } = keepLines();
   const tls = { certificates: await certificatesOf(), isRequired: mode === "required", asksCertificate: false };
   const rules = mode === "off" ? {} : { tls };
-  const door = await httpDoors({ "/works": () => textPage(200, "yes") }).http.open(
-    unformedNode("http", { port, rules, logger }),
-  );
+  const door = await httpDoors(
+    { "/works": () => textPage(200, "yes") },
+    new Readiness(systemClock),
+    tmpdir(),
+  ).http.open(unformedNode("http", { port, rules, logger }));
   onTestFinished(() => door.close(0));
   for (let i = 0; i < 3; i++) expect(await get(port, isTls)).toMatch(expected);
   const refusals = lines.filter(({ level }) => level === "warn").map(({ fields }) => fields["code"]);

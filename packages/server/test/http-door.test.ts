@@ -1,12 +1,16 @@
 import { type AddressInfo, connect, createServer } from "node:net";
+import { tmpdir } from "node:os";
 import { type Logger, nullLogger, RingtideError } from "@ringtide/common";
+import { systemClock } from "@ringtide/common/node";
 import { freePort } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { HOST, unformedNode } from "../../../test/support/doors.ts";
 import { httpDoors } from "../src/doors/http/doors.ts";
 import type { NodeMetrics } from "../src/monitoring/node-metrics.ts";
 import { monitoringPages, textPage } from "../src/monitoring/pages.ts";
-import type { Readiness } from "../src/readiness.ts";
+import { Readiness } from "../src/readiness.ts";
+
+const readiness = new Readiness(systemClock);
 
 it("stays closed with a warning while another program has the port, and can still be closed", async () => {
   const other = createServer();
@@ -15,7 +19,7 @@ it("stays closed with a warning while another program has the port, and can stil
   const { port } = other.address() as AddressInfo;
   const warnings: unknown[] = [];
   const logger: Logger = { ...nullLogger, warn: (_, fields) => warnings.push(fields) };
-  const door = await httpDoors({}).http.open(unformedNode("http", { port, logger }));
+  const door = await httpDoors({}, readiness, tmpdir()).http.open(unformedNode("http", { port, logger }));
   expect(warnings).toEqual([
     { host: HOST, port, reason: expect.stringContaining("in use by another program") as string },
   ]);
@@ -29,7 +33,7 @@ async function openDoor(): Promise<number> {
     "/works": () => textPage(200, "yes"),
     "/fails": () => Promise.reject(new Error("a page that fails")),
   };
-  const door = await httpDoors(pages).http.open(unformedNode("http", { port }));
+  const door = await httpDoors(pages, readiness, tmpdir()).http.open(unformedNode("http", { port }));
   onTestFinished(() => door.close(0));
   return port;
 }

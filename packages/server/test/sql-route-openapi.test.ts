@@ -14,7 +14,7 @@ const FILE = join(import.meta.dirname, "../../../docs/openapi.json");
 const DESCRIBED_ELSEWHERE = /^\/(?:rest\/|grafana\/|ping$|api\/v2\/query$)/;
 
 it("describes exactly the mounted routes and their methods", () => {
-  // The routes are only listed, so they need no node.
+  // The routes are only listed, so they need no node. The console's routes are mounted apart: they are no public API.
   const routes = httpPortRoutes({} as DoorHost, monitoringPages({} as NodeMetrics, {} as Readiness));
   const mounted = routes
     .filter(({ path }) => !DESCRIBED_ELSEWHERE.test(path))

@@ -2,16 +2,18 @@ import type { Route } from "@ringtide/http";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { Readiness } from "../readiness.ts";
 import { type ConsoleCall, callRoute } from "./call.ts";
+import { Downloads } from "./download.ts";
 import { EDITOR_CALLS } from "./editor.ts";
 import { consoleFileRoutes } from "./files.ts";
-import { SessionReports } from "./session.ts";
+import type { ConsoleLogins } from "./login.ts";
 
 /** Returns the routes of the web console, which only `http_port` serves. */
-export function consoleRoutes(_host: DoorHost, readiness: Readiness): readonly Route<Caller>[] {
-  const reports = new SessionReports();
-  const calls: readonly ConsoleCall[] = [
-    ...EDITOR_CALLS,
-    { name: "session", method: "GET", needs: [], answer: ({ serving, principal }) => reports.of(serving, principal) },
+export function consoleRoutes(host: DoorHost, readiness: Readiness, logins: ConsoleLogins): readonly Route<Caller>[] {
+  const calls: readonly ConsoleCall[] = [...EDITOR_CALLS];
+  return [
+    ...consoleFileRoutes(),
+    ...logins.routes(readiness),
+    ...new Downloads(host).routes,
+    ...calls.map((call) => callRoute(call, readiness)),
   ];
-  return [...consoleFileRoutes(), ...calls.map((call) => callRoute(call, readiness))];
 }

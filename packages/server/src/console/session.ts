@@ -10,15 +10,14 @@ const PORTS: readonly ConsolePort[] = ["client", "iotdb", "http", "influx", "mqt
 /** How often the addresses are refreshed while a console is open. They change only when a node restarts. */
 const REFRESH_MS = 60_000;
 /** The same while the addresses of a member are unknown. */
-const RETRY_MS = 2000;
+const RETRY_MS = 5000;
 
 export class SessionReports {
   /** The ports that each member had open when it last responded. */
   #ports = new Map<NodeId, DoorAddresses>();
   #askedMs = Number.NEGATIVE_INFINITY;
 
-  of(serving: Serving, principal: Principal | undefined): ConsoleSession {
-    if (principal === undefined) return { release: VERSION };
+  of(serving: Serving, principal: Principal, isTls: boolean): ConsoleSession {
     const { cluster, sessions, config } = serving;
     this.#refreshIfDue(serving);
     const monitor = sessions.may(principal, [{ privilege: "MONITOR" }]);
@@ -31,7 +30,8 @@ export class SessionReports {
       node: cluster.self,
       precision: cluster.record.precision,
       nodes,
-      tlsPorts: config.tls === "off" ? [] : PORTS,
+      // With tls=optional, the ports accept both, and the browser stays with what works for it.
+      tlsPorts: config.tls === "required" || isTls ? PORTS : [],
     };
     return { release: VERSION, login };
   }

@@ -15,12 +15,14 @@ export interface DoorParts {
   readonly compression: Compression;
   readonly readiness: Readiness;
   readonly metrics: NodeMetrics;
+  readonly dataDirectory: string;
 }
 
 /** Returns all listeners of a node, in the order in which they open. */
-export function doorsOf({ net, compression, readiness, metrics }: DoorParts): Readonly<Record<DoorName, Door>> {
+export function doorsOf(parts: DoorParts): Readonly<Record<DoorName, Door>> {
+  const { net, compression, readiness, metrics, dataDirectory } = parts;
   return {
-    ...httpDoors(monitoringPages(metrics, readiness), readiness),
+    ...httpDoors(monitoringPages(metrics, readiness), readiness, dataDirectory),
     client: clientDoor(net, readiness),
     iotdb: iotdbDoor,
     mqtt: mqttDoor,

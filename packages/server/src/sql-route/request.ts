@@ -3,6 +3,7 @@
 import type { Consistency } from "@ringtide/cluster";
 import { RingtideError } from "@ringtide/common";
 import type { HttpRequest } from "@ringtide/http";
+import type { Fields } from "../fields.ts";
 
 /** Holds the longest statement that the parser accepts, in any script. */
 export const MAX_BODY_BYTES = 4 * 1024 * 1024;
@@ -50,6 +51,21 @@ export async function readRequest(request: HttpRequest): Promise<SqlRequest> {
     if (given.has("q")) throw invalid("there is a statement in the body and another in the parameter q: send only one");
     given.set("q", body);
   }
+  return requestOf(given);
+}
+
+/** The same for parameters that come as the fields of a JSON object. */
+export function requestOfFields({ q, ...others }: Fields): SqlRequest {
+  if (typeof q !== "string") throw invalid("the statement is missing: send it as the string q");
+  const given = new Map([["q", q]]);
+  const parameters = new URLSearchParams();
+  for (const [name, value] of Object.entries(others))
+    parameters.append(name, typeof value === "string" ? value : JSON.stringify(value));
+  add(given, parameters);
+  return requestOf(given);
+}
+
+function requestOf(given: ReadonlyMap<string, string>): SqlRequest {
   const sql = given.get("q");
   if (sql === undefined)
     throw invalid("the statement is missing: send it as the body of a POST, or in the parameter q");

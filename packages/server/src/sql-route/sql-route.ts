@@ -1,13 +1,17 @@
 import { RingtideError, randomId } from "@ringtide/common";
-import type { HttpRequest, HttpResponse, UserRoute } from "@ringtide/http";
+import { type HttpRequest, type HttpResponse, isFromConsole, type UserRoute } from "@ringtide/http";
 import type { Caller, DoorHost, StatementResult } from "@ringtide/session";
 import type { Statement } from "@ringtide/sql";
 import { errorJson } from "./formats.ts";
-import { readRequest } from "./request.ts";
+import { readRequest, type SqlRequest } from "./request.ts";
 import { responseOf } from "./response.ts";
 
 /** The kinds of statement that GET may run. EXPLAIN cannot have INTO, and SELECT INTO is a kind of its own. */
 export const READS_ONLY = /^(select|explain|(show|count|list)[A-Z]\w*)$/;
+
+export function changesNothing({ kind }: Statement): boolean {
+  return READS_ONLY.test(kind);
+}
 
 /** A session id and its last request number. One statement at a time uses them. */
 interface Numbers {
@@ -27,17 +31,24 @@ export class SqlRoute implements UserRoute<Caller> {
     this.#host = host;
   }
 
-  async handle(request: HttpRequest, { node: { sessions, cluster }, principal }: Caller): Promise<HttpResponse> {
+  async handle(request: HttpRequest, caller: Caller): Promise<HttpResponse> {
+    return this.run(await readRequest(request), request, caller);
+  }
+
+  async run(
+    asked: SqlRequest,
+    request: HttpRequest,
+    { node: { sessions, cluster }, principal }: Caller,
+  ): Promise<HttpResponse> {
     const { calls, clock, random } = this.#host;
     const sinceMs = calls.nowMs;
-    const asked = await readRequest(request);
     const { sql, timeoutMs, consistency } = asked;
     const { signal } = request;
     const numbers = this.#unusedNumbers.pop() ?? { session: randomId(random), sequence: 0 };
     try {
       const session = sessions.requestSession({ session: numbers.session, principal, zone: asked.zone });
       const statement = await sessions.parse(session, sql);
-      if (request.method === "GET" && !READS_ONLY.test(statement.kind)) return this.#needsPost();
+      if (request.method === "GET" && !changesNothing(statement)) return this.#needsPost(request);
       const sequence = ++numbers.sequence;
       const numbering = { sequence, acknowledged: sequence - 1, retry: false };
       const how = { sql, statementId: 1, numbering, timeoutMs, consistency, mixesDevices: true, signal };
@@ -47,7 +58,7 @@ export class SqlRoute implements UserRoute<Caller> {
         clock,
         style: { ...asked, zone: session.zone, precision: cluster.record.precision },
         notesFallback: consistency !== "weak",
-        onLateError: (error) => this.#countFailed(error),
+        onLateError: (error) => this.#countFailed(error, request),
       });
       calls.done(result.kind === "rows" ? "query" : "write", sinceMs);
       return response;
@@ -56,14 +67,14 @@ export class SqlRoute implements UserRoute<Caller> {
     }
   }
 
-  errorResponse(error: RingtideError, status: number): HttpResponse {
-    this.#countFailed(error);
+  errorResponse(error: RingtideError, status: number, request: HttpRequest): HttpResponse {
+    this.#countFailed(error, request);
     return { status, headers: { "content-type": "application/json" }, body: errorJson(error) };
   }
 
-  #needsPost(): HttpResponse {
+  #needsPost(request: HttpRequest): HttpResponse {
     const error = new RingtideError("REQUEST_INVALID", "GET runs only statements that change nothing: use POST");
-    const response = this.errorResponse(error, 405);
+    const response = this.errorResponse(error, 405, request);
     return { ...response, headers: { ...response.headers, allow: "POST" } };
   }
 
@@ -76,9 +87,11 @@ export class SqlRoute implements UserRoute<Caller> {
     if (expired !== undefined) protocols.adjusted("sql", "expired", expired.rows, `rows of ${statement.device}`);
   }
 
-  #countFailed(error: RingtideError): void {
+  #countFailed(error: RingtideError, request: HttpRequest): void {
     const { calls, protocols } = this.#host;
     calls.failed(error);
+    // The protocol counters help to find misconfigured programs. A user of the console has seen the error.
+    if (isFromConsole(request)) return;
     // The later lines of a message quote the statement.
     const [example = ""] = error.message.split("\n", 1);
     if (error.code !== "QUERY_CANCELLED") protocols.refused("sql", error.code, 1, example);

@@ -1,8 +1,9 @@
 import { hostname } from "node:os";
 import { DOORS } from "@ringtide/common";
-import { BodyBudget, HttpServer, type Route } from "@ringtide/http";
+import { BodyBudget, HttpServer, isFromConsole, type Route } from "@ringtide/http";
 import type { Caller, Door, DoorHost } from "@ringtide/session";
 import { consoleUrl } from "../../console/files.ts";
+import { ConsoleLogins } from "../../console/login.ts";
 import { consoleRoutes } from "../../console/routes.ts";
 import type { Pages } from "../../monitoring/pages.ts";
 import type { Readiness } from "../../readiness.ts";
@@ -15,20 +16,29 @@ const BODY_SHARE = 1 / 8;
 type HttpDoorName = "http" | "influx";
 
 /** Returns the listeners of `http_port` and `influx_port`. They open early, and answer 503 until the node serves. */
-export function httpDoors(pages: Pages, readiness: Readiness): Readonly<Record<HttpDoorName, Door>> {
+export function httpDoors(
+  pages: Pages,
+  readiness: Readiness,
+  dataDirectory: string,
+): Readonly<Record<HttpDoorName, Door>> {
   let budget: BodyBudget | undefined;
-  const doorOf = (door: HttpDoorName, routes: (host: DoorHost) => readonly Route<Caller>[]): Door => ({
+  const doorOf = (
+    door: HttpDoorName,
+    routes: (host: DoorHost, browsers: ConsoleLogins) => readonly Route<Caller>[],
+  ): Door => ({
     isEarly: true,
     async open(host) {
       const { config, clock, logger, openPort } = host;
       budget ??= new BodyBudget(config.memoryBudgetBytes * BODY_SHARE);
       const logIns = new HttpLogIns(host, door);
+      const browsers = new ConsoleLogins(host, dataDirectory);
       const server = await HttpServer.open({
         clock,
         openPort,
         budget,
-        routes: () => routes(host),
-        logIn: (request, hasDeadline) => logIns.logIn(request, hasDeadline),
+        routes: () => routes(host, browsers),
+        logIn: (request, hasDeadline) =>
+          door === "http" && isFromConsole(request) ? browsers.logIn(request) : logIns.logIn(request, hasDeadline),
         limits: { maxRequests: config.maxConcurrentClientNum, unreadMs: config.sessionTimeoutMs },
         access: {
           origins: config.httpOrigins,
@@ -47,9 +57,9 @@ export function httpDoors(pages: Pages, readiness: Readiness): Readonly<Record<H
     },
   });
   return {
-    http: doorOf("http", (host) => [
+    http: doorOf("http", (host, browsers) => [
       ...httpPortRoutes(host, pages),
-      ...consoleRoutes(host, readiness).map((route) => ({ ...route, isUnlisted: route.path !== "/" })),
+      ...consoleRoutes(host, readiness, browsers).map((route) => ({ ...route, isUnlisted: route.path !== "/" })),
     ]),
     influx: doorOf("influx", influxPortRoutes),
   };

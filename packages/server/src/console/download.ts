@@ -1,0 +1,91 @@
+/* Saves a result as a file. A browser's download cannot carry the console's header, so it gets a one-time URL. */
+
+import { RingtideError } from "@ringtide/common";
+import type { HttpRequest, UserRoute } from "@ringtide/http";
+import type { ConsoleDownload } from "@ringtide/proto";
+import type { Caller, DoorHost, Principal } from "@ringtide/session";
+import { requestOfFields, type SqlRequest } from "../sql-route/request.ts";
+import { changesNothing, SqlRoute } from "../sql-route/sql-route.ts";
+import { bodyOf, errorResponse, jsonResponse } from "./call.ts";
+import { loggedIn } from "./login.ts";
+
+const TICKET_MS = 30_000;
+const TICKET_BYTES = 32;
+/** The limits on downloads that have not started. Each holds its statement. */
+const MAX_PER_USER = 8;
+const MAX_IN_ALL = 64;
+const MAX_BODY_BYTES = 1024 * 1024;
+
+interface Ticket {
+  readonly principal: Principal;
+  readonly asked: SqlRequest;
+  readonly untilMs: number;
+}
+
+export class Downloads {
+  readonly #host: DoorHost;
+  readonly #sql: SqlRoute;
+  readonly #tickets = new Map<string, Ticket>();
+
+  constructor(host: DoorHost) {
+    this.#host = host;
+    this.#sql = new SqlRoute(host);
+  }
+
+  get routes(): readonly UserRoute<Caller>[] {
+    const path = "/console/download";
+    const prepare: UserRoute<Caller> = {
+      path,
+      methods: ["POST"],
+      handle: async (request, caller) => jsonResponse(await this.#prepare(request, caller)),
+      errorResponse,
+    };
+    const stream: UserRoute<Caller> = {
+      path,
+      methods: ["GET"],
+      logIn: async (request) => {
+        const node = this.#host.serving();
+        const { principal } = this.#ticketOf(request);
+        node.sessions.requireCurrent(principal);
+        return loggedIn(node, principal);
+      },
+      handle: async (request, caller) => {
+        const { asked } = this.#ticketOf(request);
+        this.#tickets.delete(request.query.get("ticket") ?? "");
+        const response = await this.#sql.run(asked, request, caller);
+        const time = new Date(this.#host.clock.wallMs()).toISOString().replaceAll(/[-:]|\.\d+/g, "");
+        const attachment = { "content-disposition": `attachment; filename="ringtide-${time}.csv"` };
+        return { ...response, headers: { ...response.headers, ...attachment } };
+      },
+      // Status 401 would open the browser's own login dialog.
+      errorResponse: (error, status) => errorResponse(error, status === 401 ? 403 : status),
+    };
+    return [prepare, stream];
+  }
+
+  async #prepare(request: HttpRequest, { node: { sessions }, principal }: Caller): Promise<ConsoleDownload> {
+    const { clock, random } = this.#host;
+    const asked = requestOfFields({
+      ...(await bodyOf(request, MAX_BODY_BYTES)),
+      format: "csv",
+      for_spreadsheets: true,
+    });
+    const session = sessions.requestSession({ session: 0, principal, zone: asked.zone });
+    if (!changesNothing(await sessions.parse(session, asked.sql)))
+      throw new RingtideError("REQUEST_INVALID", "only a statement that changes nothing can be downloaded");
+    const nowMs = clock.monotonicMs();
+    for (const [id, { untilMs }] of this.#tickets) if (untilMs <= nowMs) this.#tickets.delete(id);
+    const own = [...this.#tickets.values()].filter((ticket) => ticket.principal.name === principal.name);
+    if (own.length >= MAX_PER_USER || this.#tickets.size >= MAX_IN_ALL)
+      throw new RingtideError("OVERLOADED", `too many downloads have not started: retry in ${TICKET_MS / 1000} s`);
+    const id = Buffer.from(random.bytes(TICKET_BYTES)).toString("base64url");
+    this.#tickets.set(id, { principal, asked, untilMs: nowMs + TICKET_MS });
+    return { url: `console/download?ticket=${id}` };
+  }
+
+  #ticketOf({ query }: HttpRequest): Ticket {
+    const ticket = this.#tickets.get(query.get("ticket") ?? "");
+    if (ticket !== undefined && ticket.untilMs > this.#host.clock.monotonicMs()) return ticket;
+    throw new RingtideError("NO_PERMISSION", "this download was already used or has expired: start it again");
+  }
+}
