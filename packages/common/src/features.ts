@@ -98,13 +98,10 @@ export const FEATURES = {
   pathTags: 4,
   /** ALIGN BY TAGS, GROUP BY time() outside continuous queries, the functions that came with them, and InfluxQL. */
   tagSets: 4,
-<<<<<<< Updated upstream
   /** Replicas count their devices, series, points and bytes by storage group. */
   usage: 4,
-=======
   /** Replicas search series by several words and tags: TIMESERIES CONTAINS ALL. */
   searchTerms: 4,
->>>>>>> Stashed changes
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */
