@@ -77,9 +77,10 @@ export interface SchemaView {
   matchTag(pattern: PathPattern, options: { readonly prefix: boolean }, filter: TagFilter): Iterable<Series>;
   /**
    * Paths of the devices that match or lie below a match. They are sorted as if each ended with a dot, which is the
-   * order of the series below them.
+   * order of the series below them. With `onePerNodeAt`, it may skip all but the first device at or below each node of
+   * that level. The pattern must then have no wildcards.
    */
-  matchDevices(pattern: PathPattern): Iterable<string>;
+  matchDevices(pattern: PathPattern, onePerNodeAt?: number): Iterable<string>;
 }
 
 /** The schema of a replica, with the lookup that its write path needs. */

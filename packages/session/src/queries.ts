@@ -191,7 +191,7 @@ export interface WorkingQuery extends Pick<BegunQuery, "rows" | "options"> {
 /** Names the part of a statement that replicas of earlier releases do not support, if there is one, and its feature. */
 export function newerPartOf(
   statement: QueryStatement,
-): readonly [string, "pathTags" | "seriesProperties" | "tagSets"] | undefined {
+): readonly [string, "pathTags" | "searchTerms" | "seriesProperties" | "tagSets"] | undefined {
   if (statement.kind === "explain") return newerPartOf(statement.select);
   if (statement.kind === "summary") return statement.of === "databases" ? undefined : ["InfluxQL", "tagSets"];
   if (statement.kind === "showTags") return ["SHOW TAG", "pathTags"];
@@ -201,6 +201,7 @@ export function newerPartOf(
   if (newerFunction !== undefined) return [newerFunction, "tagSets"];
   if ("tagCondition" in statement) return ["conditions on tags", "pathTags"];
   if (statement.kind === "select") return statement.groupByTags && ["GROUP BY TAGS", "seriesProperties"];
+  if ("where" in statement && statement.where?.kind === "terms") return ["CONTAINS ALL", "searchTerms"];
   return "where" in statement ? ["WHERE in SHOW and COUNT", "seriesProperties"] : undefined;
 }
 

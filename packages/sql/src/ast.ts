@@ -10,7 +10,7 @@ import type { AlignByTags } from "./tag-sets.ts";
 import type { TemplateChange, TemplateListing } from "./template-statements.ts";
 
 export type * from "./access-statements.ts";
-export type { SchemaSearch } from "./search.ts";
+export type { SchemaSearch, SearchTerms } from "./search.ts";
 
 export type * from "./series-statements.ts";
 export type * from "./template-statements.ts";
@@ -314,6 +314,8 @@ export type Statement =
     }
   | {
       readonly kind: "showTimeseries";
+      /** Set by SHOW CHILD TIMESERIES: nothing below a match of `path` is listed. */
+      readonly hasFixedDepth?: true;
       /** Set by the keyword LATEST: series are ordered by the time of their last point, newest first. */
       readonly isLatestFirst?: true;
       /** Set by the keyword DETAILS: the result has additional columns. */

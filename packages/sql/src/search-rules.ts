@@ -4,7 +4,10 @@ import { DATA_TYPES } from "./data-types.ts";
 import { seriesIn } from "./expressions.ts";
 import { MaintenanceRules } from "./maintenance-rules.ts";
 import { placeBetween, placeOf } from "./operand.ts";
-import { CloseRound, Equal, excerpt, Fault, K, OpenRound, Operator, Prefix, quote, refuse } from "./tokens.ts";
+import { CloseRound, Comma, Equal, excerpt, Fault, K, OpenRound, Operator, Prefix, quote, refuse } from "./tokens.ts";
+
+/** Each term is a pass over the names of the series. */
+const MAX_TERMS = 32;
 
 /** Grammar rules for the WHERE of SHOW and COUNT. */
 export class SearchRules extends MaintenanceRules {
@@ -17,7 +20,16 @@ export class SearchRules extends MaintenanceRules {
         {
           ALT: (): Search => {
             this.CONSUME(K.TIMESERIES);
-            return this.SUBRULE(this.pathSearch);
+            return this.OR1({
+              IGNORE_AMBIGUITIES: true,
+              DEF: [
+                {
+                  GATE: () => this.LA(2).tokenType === K.ALL && this.LA(3).tokenType === OpenRound,
+                  ALT: () => this.SUBRULE(this.termsSearch),
+                },
+                { ALT: () => this.SUBRULE(this.pathSearch) },
+              ],
+            });
           },
         },
         { ALT: () => this.SUBRULE(this.typeSearch) },
@@ -55,6 +67,31 @@ export class SearchRules extends MaintenanceRules {
   private readonly pathSearch: ParserMethod<[], Search> = this.RULE("pathSearch", (): Search => {
     this.CONSUME(K.CONTAINS);
     return { kind: "path", part: this.SUBRULE(this.tagText) };
+  });
+
+  private readonly termsSearch: ParserMethod<[], Search> = this.RULE("termsSearch", (): Search => {
+    const first = this.CONSUME(K.CONTAINS);
+    this.CONSUME(K.ALL);
+    this.CONSUME(OpenRound);
+    const words: string[] = [];
+    const tags: (readonly [string, string])[] = [];
+    this.AT_LEAST_ONE_SEP({
+      SEP: Comma,
+      DEF: () => {
+        const text = this.SUBRULE(this.tagText);
+        const value = this.OPTION(() => {
+          this.CONSUME(Equal);
+          return this.SUBRULE1(this.tagText);
+        });
+        if (value === undefined) words.push(text);
+        else tags.push([text, value]);
+      },
+    });
+    const last = this.CONSUME(CloseRound);
+    return this.ACTION((): Search => {
+      if (words.length + tags.length <= MAX_TERMS) return { kind: "terms", words, tags };
+      throw new Fault("SQL_SEMANTIC", placeBetween(first, last), `a search takes at most ${MAX_TERMS} words and tags`);
+    });
   });
 
   private readonly tagSearch: ParserMethod<[string], Search> = this.RULE("tagSearch", (key: string): Search => {

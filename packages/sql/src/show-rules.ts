@@ -1,6 +1,6 @@
 import type { ParserMethod } from "chevrotain";
 import type { PathText, Statement } from "./ast.ts";
-import { placeBetween } from "./operand.ts";
+import { placeBetween, placeOf } from "./operand.ts";
 import { SearchRules } from "./search-rules.ts";
 import { splitByTags } from "./tag-conditions.ts";
 import { Equal, K, refuse } from "./tokens.ts";
@@ -15,16 +15,7 @@ export class ShowRules extends SearchRules {
       { ALT: () => this.SUBRULE(this.showDevices) },
       { ALT: () => this.SUBRULE(this.showTags) },
       { ALT: () => this.SUBRULE(this.showExtensions) },
-      {
-        ALT: (): Statement => {
-          this.CONSUME(K.CHILD);
-          const what = this.OR1([{ ALT: () => this.CONSUME(K.PATHS) }, { ALT: () => this.CONSUME(K.NODES) }]);
-          const kind = what.tokenType === K.NODES ? "showChildNodes" : "showChildPaths";
-          const path = this.SUBRULE1(this.optionalPath);
-          const part = this.SUBRULE(this.part);
-          return { kind, path, ...((part.limit !== undefined || part.offset > 0) && part) };
-        },
-      },
+      { ALT: () => this.SUBRULE(this.showChildren) },
       { ALT: () => this.SUBRULE(this.showOfCluster) },
       {
         ALT: (): Statement => {
@@ -88,6 +79,21 @@ export class ShowRules extends SearchRules {
       ...(where && { where }),
       ...this.SUBRULE(this.part),
     };
+  });
+
+  private readonly showChildren: ParserMethod<[], Statement> = this.RULE("showChildren", (): Statement => {
+    this.CONSUME(K.CHILD);
+    const what = this.OR([K.PATHS, K.NODES, K.TIMESERIES].map((word) => ({ ALT: () => this.CONSUME(word) })));
+    const path = this.SUBRULE(this.optionalPath);
+    const part = this.SUBRULE(this.part);
+    return this.ACTION((): Statement => {
+      if (what.tokenType === K.TIMESERIES) {
+        const children = { text: `${path?.text ?? "root"}.*`, place: path?.place ?? placeOf(what) };
+        return { kind: "showTimeseries", path: children, hasFixedDepth: true, ...part };
+      }
+      const kind = what.tokenType === K.NODES ? "showChildNodes" : "showChildPaths";
+      return { kind, path, ...((part.limit !== undefined || part.offset > 0) && part) };
+    });
   });
 
   private readonly showDevices: ParserMethod<[], Statement> = this.RULE("showDevices", (): Statement => {

@@ -38,12 +38,13 @@ export function tagsAreRefused(address: string): Promise<void> {
 }
 
 const BY_TAG = `SELECT sum(s) FROM ${DEVICE} WHERE TAGS(hall) = '7'`;
+const BY_WORDS = "SHOW TIMESERIES WHERE TIMESERIES CONTAINS ALL ('tagged', 'd')";
 
 /** `address` must be a current node, and node 2 must run 0.3.0 or an earlier release. */
 export function tagQueriesAreRefused(address: string): Promise<void> {
   return at(address, async (session) => {
     const body = `SELECT s INTO root.tagged.copy(s) FROM ${DEVICE} WHERE TAGS(hall) = '7'`;
-    for (const sql of [BY_TAG, "SHOW TAG KEYS", body, `CREATE CQ tagged RESAMPLE EVERY 1h BEGIN ${body} END`])
+    for (const sql of [BY_TAG, "SHOW TAG KEYS", BY_WORDS, body, `CREATE CQ tagged RESAMPLE EVERY 1h BEGIN ${body} END`])
       await expect(session.execute(sql)).rejects.toMatchObject({
         code: "UNSUPPORTED",
         message: expect.stringMatching(/once all nodes have version/),
