@@ -110,6 +110,14 @@ export class DeviceOrder {
   }
 }
 
+/** Returns the first position after `at` whose device is not below the same node of the level. */
+export function afterNode(sorted: readonly Device[], at: number, level: number): number {
+  const nodes = nodesOf(sorted[at] as Device);
+  const above = `${nodes.slice(0, level + 1).join(".")}.`;
+  if (nodes.length <= level || sorted[at + 1]?.path.startsWith(above) !== true) return at + 1;
+  return firstNot(sorted, at + 1, sorted.length, ({ path }) => path.startsWith(above));
+}
+
 /** `b` is usually much shorter, so only its devices cause comparisons. */
 function merge(a: readonly Device[], b: readonly Device[]): readonly Device[] {
   if (a.length === 0) return b;

@@ -2,7 +2,7 @@ import { type PathPattern, type SlotStrategy, slotOf, splitPath, splitSeries } f
 import type { DeviceFacts, OwnSchema, Pairs, Series, SeriesProperties, TagFilter } from "../api.ts";
 import type { PropertyHistory } from "../property-history.ts";
 import type { SeriesIds } from "../sources/source.ts";
-import { type Device, DeviceOrder, inPathOrder, nodesOf, seriesOf } from "./devices.ts";
+import { afterNode, type Device, DeviceOrder, inPathOrder, nodesOf, seriesOf } from "./devices.ts";
 import { SharedPairs } from "./pairs.ts";
 import { NO_LAYOUT, NO_SERIES, RowTargets } from "./row-targets.ts";
 import { NO_IDS, withNextId } from "./series-ids.ts";
@@ -311,12 +311,16 @@ export class Schema implements OwnSchema {
     for (const { series } of found.sort((a, b) => (a.path < b.path ? -1 : 1))) yield series;
   }
 
-  *matchDevices(pattern: PathPattern): Generator<string> {
+  *matchDevices(pattern: PathPattern, onePerNodeAt?: number): Generator<string> {
     const prefix = pattern.exactPrefix.join(".");
     const isAll = pattern.takesAllBelow;
-    for (const device of this.#order.below(prefix)) {
+    const devices = this.#order.below(prefix);
+    for (let at = 0; at < devices.length; at++) {
+      const device = devices[at] as Device;
       const isBelow = isAll && device.path.length > prefix.length;
-      if (!device.isGone && (isBelow || pattern.matchesPrefixOf(nodesOf(device)))) yield device.path;
+      if (device.isGone || !(isBelow || pattern.matchesPrefixOf(nodesOf(device)))) continue;
+      yield device.path;
+      if (onePerNodeAt !== undefined) at = afterNode(devices, at, onePerNodeAt) - 1;
     }
   }
 }

@@ -31,6 +31,8 @@ function conditionOf({ cluster, options }: QueryRun, where: Search | undefined):
   if (where === undefined) return {};
   if (!knows(cluster, "seriesProperties"))
     throw new RingtideError("UNSUPPORTED", "SHOW and COUNT do not support WHERE until all nodes have this version");
+  if (where.kind === "terms" && !knows(cluster, "searchTerms"))
+    throw new RingtideError("UNSUPPORTED", "CONTAINS ALL is not supported until all nodes have this version");
   if (where.kind !== "time") return { search: where };
   const { range, rest } = splitByTime(predicateOf(where.condition, { now: options.now, expand: () => [] }));
   return { range, predicate: rest, needsPoint: true };

@@ -26,7 +26,8 @@ type KeyedRows = AsyncIterable<readonly KeyedRow[]>;
 /** Runs SHOW or COUNT. A path also covers its subtree, unless the answer style has `fixesDepth`. */
 export async function show(run: QueryRun, statement: ShowStatement | SummaryStatement): Promise<ResultSet> {
   if (statement.kind === "summary") return summary(run, statement);
-  const { fixesDepth, show: dressed } = run.answers;
+  const { show: dressed } = run.answers;
+  const fixesDepth = run.answers.fixesDepth || "hasFixedDepth" in statement;
   // Nodes of 0.1.0 do not understand the exact-depth marker `!`, and have no paths below a series.
   const isMarked = fixesDepth && (knows(run.cluster, "exactDepth") || !isExact(statement.path?.text ?? "root"));
   const path = statement.path && { ...statement.path, text: `${statement.path.text}${isMarked ? "!" : ""}` };
@@ -206,7 +207,7 @@ async function showChildren(
   const pattern = new PathPattern(path?.text ?? "root");
   if (pattern.nodes.includes("**")) throw semantic("SHOW CHILD PATHS and NODES support * but not **");
   const paths = childPaths(run, pattern, await browse(run, { path }, { kind: "listChildren" }));
-  const children = limitKeys(kind === "showChildNodes" ? lastNodes(paths) : paths, { offset, limit });
+  const children = limitKeys(kind === "showChildNodes" ? lastNodes(run, paths) : paths, { offset, limit });
   if (kind === "showChildNodes") return texts(run, ["child nodes"], children);
   if (!run.answers.hasChildTypes) return texts(run, ["child paths"], children);
   return texts(run, ["child paths", "node types"], withNodeTypes(run, `${pattern.path}.*!`, children));
@@ -242,24 +243,35 @@ async function* withNodeTypes(run: QueryRun, pattern: string, children: KeyedRow
   for await (const some of children) yield some.map(([child]) => [child, types.get(child) ?? "INTERNAL"]);
 }
 
-async function* lastNodes(paths: KeyedRows): AsyncGenerator<KeyedRow[]> {
-  for await (const some of paths)
-    yield Array.from(new Set(some.map(([path]) => splitPath(path).at(-1) ?? "")), (node) => [node]);
+async function* lastNodes({ budget }: QueryRun, paths: KeyedRows): AsyncGenerator<KeyedRow[]> {
+  const seen = new Set<string>();
+  for await (const some of paths) {
+    const added = Array.from(new Set(some.map(([path]) => splitPath(path).at(-1) ?? "")).difference(seen));
+    for (const node of added) {
+      budget.reserve(NAME_BYTES + 2 * node.length);
+      seen.add(node);
+    }
+    yield added.map((node) => [node]);
+  }
 }
 
-/** Yields the children of a path, including storage groups that have no series. */
+/** Yields the children of a path in order and with repeats, including storage groups that have no series. */
 async function* childPaths(
   run: QueryRun,
   pattern: PathPattern,
   replies: readonly GroupReply[],
 ): AsyncGenerator<KeyedRow[]> {
-  const children = new Set(run.cluster.storageGroups().flatMap((group) => childPath(pattern, splitPath(group)) ?? []));
-  for await (const some of mergeByKey(replies))
-    for (const [child] of some) {
-      run.budget.reserve(NAME_BYTES + 2 * child.length);
-      children.add(child);
+  const groups = run.cluster.storageGroups().flatMap((group) => childPath(pattern, splitPath(group)) ?? []);
+  const left = groups.sort(comparePaths).reverse();
+  for await (const some of mergeByKey(replies)) {
+    const rows: KeyedRow[] = [];
+    for (const row of some) {
+      while (left.length > 0 && (left.at(-1) as string) <= row[0]) rows.push([left.pop() as string]);
+      rows.push(row);
     }
-  yield [...children].sort(comparePaths).map((child) => [child]);
+    yield rows;
+  }
+  yield left.reverse().map((child) => [child]);
 }
 
 /** Counts the nodes at the level that match or have a match below them, including empty storage groups. */

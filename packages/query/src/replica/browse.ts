@@ -1,4 +1,4 @@
-import { isNode, PathPattern } from "@ringtide/common";
+import { isNode, isPrefixPath, PathPattern } from "@ringtide/common";
 import type { Series } from "@ringtide/engine";
 import { type Column, columnFromValues, DataType, emptyColumn, seriesTypeOf, typeName } from "@ringtide/tsfile";
 import { textColumn } from "../columns.ts";
@@ -6,7 +6,8 @@ import { comparePaths, pathOf } from "../series.ts";
 import { encodeRows } from "../wire/rows.ts";
 import { nodesOf } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
-import { foundDevices, foundSeries } from "./search.ts";
+import { foundDevices, foundRuns, foundSeries } from "./search.ts";
+import type { Run } from "./series-runs.ts";
 
 const ROWS_PER_BATCH = 4096;
 const NAME_BYTES = 64;
@@ -100,38 +101,37 @@ function columnOf(texts: readonly (string | undefined)[]): Column {
 /** Runs SHOW CHILD PATHS. */
 export async function* listChildren(context: ReplicaContext): AsyncGenerator<Uint8Array> {
   const pattern = new PathPattern(context.fragment.patterns[0] ?? "root");
-  const series = foundSeries(context, [pattern.exactPrefix.join(".") || "root"]);
+  const level = pattern.nodes.length;
+  const runs = foundRuns(context, [pattern.exactPrefix.join(".") || "root"], { level, skipsDevices: true });
   const isParent = (nodes: readonly string[]) => pattern.nodes.every((_, at) => pattern.matchesNode(at, nodes[at]));
-  for await (const { names } of countsByNode(context, series, nodeAtLevel(pattern.nodes.length, isParent)))
+  for await (const { names } of countsByNode(context, runs, nodeAtLevel(level, isParent)))
     yield* encodeRows(0, { rows: names.length, times: undefined, columns: [textColumn(names)] });
 }
 
 /** Runs COUNT TIMESERIES: each node at the level with its series count. Without a level, the node name is empty. */
 export async function* countSeries(context: ReplicaContext, level: number | undefined): AsyncGenerator<Uint8Array> {
-  const series = foundSeries(context, context.fragment.patterns);
+  const runs = foundRuns(context, context.fragment.patterns, { level: level ?? 0 });
   const nodeOf = level === undefined ? () => "" : nodeAtLevel(level, () => true);
-  for await (const { names, counts } of countsByNode(context, series, nodeOf)) {
+  for await (const { names, counts } of countsByNode(context, runs, nodeOf)) {
     const columns = [textColumn(names), columnFromValues(DataType.INT64, counts)];
     yield* encodeRows(0, { rows: names.length, times: undefined, columns });
   }
 }
 
-/** Returns the path of the node that a series counts for, if any. */
-type NodeOf = (series: Series) => string | undefined;
+/** Returns the node that a device's series count for: a path, `OWN` if each series is such a node, or none. */
+type NodeOf = (device: string) => string | typeof OWN | undefined;
+const OWN = Symbol();
 
-/** Finds a series' node at the level, if its device's nodes pass `fits`. Consecutive series share the work. */
+/** Finds the node at the level, if the device's nodes pass `fits`. Consecutive devices below one node share the work. */
 function nodeAtLevel(level: number, fits: (device: readonly string[]) => boolean): NodeOf {
-  let device: string | undefined;
-  let isCounted = false;
-  let shared: string | undefined;
-  return (series) => {
-    if (series.device !== device) {
-      device = series.device;
-      const nodes = nodesOf(device);
-      isCounted = nodes.length >= level && fits(nodes);
-      shared = nodes.length > level ? nodes.slice(0, level + 1).join(".") : undefined;
-    }
-    return isCounted ? (shared ?? pathOf(series)) : undefined;
+  let last: string | undefined;
+  return (device) => {
+    if (last !== undefined && isPrefixPath(last, device)) return last;
+    const nodes = nodesOf(device);
+    if (nodes.length < level || !fits(nodes)) return undefined;
+    if (nodes.length === level) return OWN;
+    last = nodes.length === level + 1 ? device : nodes.slice(0, level + 1).join(".");
+    return last;
   };
 }
 
@@ -143,7 +143,7 @@ interface NodeCounts {
 /** Counts series, which come in path order, by node. It yields nodes in path order as soon as they are complete. */
 async function* countsByNode(
   context: ReplicaContext,
-  chunks: AsyncIterable<readonly Series[]>,
+  chunks: AsyncIterable<readonly Run[]>,
   nodeOf: NodeOf,
 ): AsyncGenerator<NodeCounts> {
   const { budget } = context;
@@ -164,18 +164,26 @@ async function* countsByNode(
   }
   let fullSize = HELD_NODES;
   for await (const chunk of chunks)
-    for (const series of chunk) {
-      const name = nodeOf(series);
+    for (const [name, count] of countedNodes(chunk, nodeOf)) {
       // A node can sort before those already sent only if it was deleted after its series were collected.
-      if (name === undefined || name < sentBefore) continue;
+      if (name < sentBefore) continue;
       const known = held.get(name);
       if (known === undefined) budget.reserve(NAME_BYTES + 2 * name.length);
-      held.set(name, (known ?? 0) + 1);
+      held.set(name, (known ?? 0) + count);
       if (held.size < fullSize) continue;
       yield* takeBefore(firstOpenNode(context, name));
       fullSize = Math.max(HELD_NODES, 2 * held.size);
+      await context.pacer.pace();
     }
   yield* takeBefore(undefined);
+}
+
+function* countedNodes(runs: readonly Run[], nodeOf: NodeOf): Generator<readonly [node: string, series: number]> {
+  for (const run of runs) {
+    const node = nodeOf((run[0] as Series).device);
+    if (node === OWN) for (const series of run) yield [pathOf(series), 1];
+    else if (node !== undefined) yield [node, run.length];
+  }
 }
 
 /**

@@ -1,11 +1,12 @@
 import { PathPattern } from "@ringtide/common";
-import { matchAliases, type Series } from "@ringtide/engine";
+import { matchAliases, type Series, type TagFilter } from "@ringtide/engine";
 import type { SchemaSearch } from "@ringtide/sql";
 import { seriesTypeOf, typeName } from "@ringtide/tsfile";
-import { pathOf } from "../series.ts";
 import { ACTIVITY_BYTES, Activity } from "./activity.ts";
 import { withOthers } from "./alias-reader.ts";
 import type { ReplicaContext } from "./resolve.ts";
+import { termsFilter, wordFilter } from "./search-terms.ts";
+import { type Run, type RunFilter, seriesRuns, type Walk } from "./series-runs.ts";
 
 /** The most series or devices that are yielded at once. */
 const CHUNK_SIZE = 4096;
@@ -56,34 +57,58 @@ export async function* foundSeries(
   patterns: readonly string[],
   wanted?: number,
 ): AsyncGenerator<readonly Series[]> {
-  const { search, needsPoint } = context.fragment;
-  const fits = search === undefined ? () => true : seriesTest(search);
-  const select = (series: readonly Series[]) => (needsPoint === true ? Activity.ofSeries(context, series) : series);
-  for (const text of patterns)
-    yield* found(context, { candidates: seriesBelow(context, new PathPattern(text)), fits, select }, wanted);
+  const select = (runs: readonly Run[]) => {
+    const series: Series[] = [];
+    for (const run of runs) for (const one of run) series.push(one);
+    return context.fragment.needsPoint === true ? Activity.ofSeries(context, series) : series;
+  };
+  for (const text of patterns) yield* found(context, { ...runsBelow(context, text, {}), select }, wanted);
 }
 
-function seriesBelow({ fragment, reader: { schema } }: ReplicaContext, pattern: PathPattern): Iterable<Series> {
-  const { search, hasProperties } = fragment;
-  const below = { prefix: true };
-  const named = search?.kind === "tag" ? schema.matchTag(pattern, below, search) : schema.match(pattern, below);
-  return hasProperties === true && schema.hasAliases ? withOthers(named, matchAliases(schema, pattern)) : named;
+/** Like `foundSeries`, but in runs that are ordered only down to the walk's level. */
+export async function* foundRuns(
+  context: ReplicaContext,
+  patterns: readonly string[],
+  walk: Walk,
+): AsyncGenerator<readonly Run[]> {
+  if (context.fragment.needsPoint === true)
+    for await (const series of foundSeries(context, patterns)) yield series.map((one) => [one]);
+  else
+    for (const text of patterns) yield* found(context, { ...runsBelow(context, text, walk), select: (runs) => runs });
 }
 
-function seriesTest(search: SchemaSearch): (series: Series) => boolean {
+function runsBelow(context: ReplicaContext, text: string, walk: Walk): Omit<Search<Run, never>, "select"> {
+  const { search } = context.fragment;
+  const pattern = new PathPattern(text);
+  const candidates =
+    search?.kind === "tag"
+      ? taggedRuns(context, pattern, search)
+      : seriesRuns(context, pattern, { ...walk, filter: search && filterOf(search) });
+  return { candidates, fits: ({ length }) => length > 0, sizeOf: ({ length }) => length };
+}
+
+/** Uses the index of stored tags. */
+function* taggedRuns(context: ReplicaContext, pattern: PathPattern, filter: TagFilter): Generator<Run> {
+  const { schema } = context.reader;
+  const { key, value, isPart } = filter;
+  const named = schema.matchTag(pattern, { prefix: true }, filter);
+  const hasAliases = context.fragment.hasProperties === true && schema.hasAliases;
+  for (const series of hasAliases ? withOthers(named, matchAliases(schema, pattern)) : named) {
+    const own = series.tags?.get(key);
+    yield (isPart ? own?.includes(value) === true : own === value) ? [series] : [];
+  }
+}
+
+function filterOf(search: Exclude<SchemaSearch, { kind: "tag" }>): RunFilter {
   switch (search.kind) {
-    case "tag": {
-      const { key, value, isPart } = search;
-      return ({ tags }) => (isPart ? tags?.get(key)?.includes(value) === true : tags?.get(key) === value);
-    }
-    case "path": {
-      const part = search.part.toLowerCase();
-      return (series) => pathOf(series).toLowerCase().includes(part);
-    }
+    case "path":
+      return wordFilter(search.part, false);
+    case "terms":
+      return termsFilter(search);
     case "type":
-      return (series) => typeName(seriesTypeOf(series)) === search.type;
+      return (run) => run.filter((series) => typeName(seriesTypeOf(series)) === search.type);
     case "template":
-      return () => false;
+      return () => [];
   }
 }
 

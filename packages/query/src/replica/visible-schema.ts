@@ -91,10 +91,10 @@ export class VisibleSchema implements SchemaView {
     }
   }
 
-  *matchDevices(pattern: PathPattern): Generator<string> {
+  *matchDevices(pattern: PathPattern, onePerNodeAt?: number): Generator<string> {
     const above = pattern.exactPrefix.join(".") || "root";
     if (this.#has(above)) {
-      yield* this.#schema.matchDevices(pattern);
+      yield* this.#schema.matchDevices(pattern, onePerNodeAt);
       return;
     }
     const tops = this.#topsBelow(above);
@@ -102,7 +102,7 @@ export class VisibleSchema implements SchemaView {
     for (const place of Array.from(places).sort(comparePaths)) {
       const path = place.slice(0, -1);
       // A device above the visible paths is visible if one of its series is.
-      const found = this.#has(path) ? this.#schema.matchDevices(new PathPattern(path)) : [path];
+      const found = this.#has(path) ? this.#schema.matchDevices(new PathPattern(path), onePerNodeAt) : [path];
       for (const device of found)
         if (pattern.matchesPrefixOf(splitPath(device)) && this.ofDevice(device).length > 0) yield device;
     }

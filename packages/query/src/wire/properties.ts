@@ -6,7 +6,8 @@ import type { Fragment, PathTags } from "../model.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
 import { readPredicate, writePredicate } from "./predicate.ts";
 
-const KINDS = ["tag", "path", "type", "template"] as const satisfies readonly SchemaSearch["kind"][];
+/** `terms` requires cluster version 4. */
+const KINDS = ["tag", "path", "type", "template", "terms"] as const satisfies readonly SchemaSearch["kind"][];
 
 const NEEDS_POINT = 1;
 /** `PathTags` follows the other properties. Requires cluster version 4. */
@@ -70,6 +71,10 @@ function writeSearch(out: ByteWriter, search: SchemaSearch): void {
       writeOptional(out, search.name, (name) => out.text(name));
       out.u8(search.negated ? 1 : 0);
       return;
+    case "terms":
+      writeList(out, search.words, (word) => out.text(word));
+      writeList(out, search.tags, ([key, value]) => out.text(key).text(value));
+      return;
   }
 }
 
@@ -84,5 +89,11 @@ function readSearch(input: ByteReader): SchemaSearch {
       return { kind, type: typeName(seriesTypeNamed(input.text())) };
     case "template":
       return { kind, name: readOptional(input, () => input.text()), negated: input.u8() === 1 };
+    case "terms":
+      return {
+        kind,
+        words: readList(input, 4, () => input.text()),
+        tags: readList(input, 8, () => [input.text(), input.text()] as const),
+      };
   }
 }
