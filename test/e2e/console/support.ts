@@ -1,35 +1,20 @@
 /** Opens the console in Chromium, and fails the test if a page logs an error or contacts anything but the cluster. */
-import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LocalClusterState } from "@ringtide/cli";
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import axe from "axe-core";
-import { type Browser, type BrowserContext, type BrowserContextOptions, chromium, type Page } from "playwright-core";
+import type { Browser, BrowserContext, BrowserContextOptions, Page } from "playwright-core";
 import { expect, onTestFinished } from "vitest";
-
-const PROGRAM = ["chromium", "chromium-browser", "google-chrome"]
-  .map((name) => spawnSync("sh", ["-c", `command -v ${name}`], { encoding: "utf8" }).stdout.trim())
-  .find((path) => path !== "");
+import { CHROMIUM, launchChromium } from "../../support/chromium.ts";
 
 /** For `describe.skipIf(!hasChromium)`. */
-export const hasChromium = PROGRAM !== undefined;
+export const hasChromium = CHROMIUM !== undefined;
 if (!hasChromium) {
   const problem = "cannot test the console in a browser: chromium is not on the PATH";
   if (process.env["CHROMIUM"] === "required") throw new Error(problem);
   console.warn(`SKIPPED: ${problem}`);
 }
-
-/** The browser resolves `*.test` and `testhost` to this machine, and no other name. Neither is a secure context. */
-const FLAGS = [
-  "--host-resolver-rules=MAP *.test 127.0.0.1, MAP testhost 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
-  "--no-proxy-server",
-  "--disable-background-networking",
-  "--disable-component-update",
-  "--disable-sync",
-  "--disable-quic",
-  "--no-first-run",
-];
 
 /** One for all files of a worker. It exits when the worker does, because its pipe closes. */
 let browser: Promise<Browser> | undefined;
@@ -108,7 +93,7 @@ function watch(context: BrowserContext, cluster: LocalClusterState, options: Con
 
 /** Opens the console in a new browser profile, which lasts for the current test. */
 export async function openConsole(cluster: LocalClusterState, options: ConsoleOptions = {}): Promise<Page> {
-  browser ??= chromium.launch({ executablePath: PROGRAM ?? "chromium", args: FLAGS });
+  browser ??= launchChromium();
   const defaults = { viewport: { width: 1280, height: 800 }, timezoneId: "UTC", locale: "en-US" };
   const context = await (await browser).newContext({ ...defaults, ...options });
   context.setDefaultTimeout(HANG_LIMIT_MS);
