@@ -27,6 +27,7 @@ const PATHS = {
   down: "M6 9l6 6 6-6",
   zoomOut: "M4 11a7 7 0 1 0 14 0 7 7 0 1 0-14 0M16 16l5 5M8 11h6",
   history: "M4 12a8 8 0 1 0 3-6.2L4 8M4 4v4h4M12 8v4l3 2",
+  refresh: "M20 12a8 8 0 1 1-3-6.2L20 8M20 4v4h-4",
   tag: "M3 4h8l10 10-7 7L3 11zM7.5 8.5v.1",
   database: "M4 6c0-4 16-4 16 0s-16 4-16 0v12c0 4 16 4 16 0V6M4 12c0 4 16 4 16 0",
   folder: "M3 6h6l2 2h10v11H3z",
