@@ -33,9 +33,7 @@ function* groupsOf(
   const groups = new Map<string, number[]>();
   for (const [at, row] of rows.entries()) {
     if (at % 1000 === 0) yield;
-    const text = String(row[0]);
-    // The node writes the years after 9999 with a sign, and Date.parse accepts them.
-    times.push(parseTime(text, clock) ?? parseTime(String(Date.parse(text)), clock) ?? 0n);
+    times.push(parseTime(String(row[0]), clock) ?? 0n);
     const key = JSON.stringify(row.slice(1, 1 + keys));
     const group = groups.get(key) ?? [];
     groups.set(key, group);
@@ -57,8 +55,12 @@ export function* resultCurves(
   const isScattered = [...groups.values()].some((group) => (group.at(-1) ?? 0) - (group[0] ?? 0) >= group.length);
   if (isScattered && columns[1]?.name !== "Device" && new Set(times).size === rows.length) keys = 0;
   const sets = keys === 0 ? [[...rows.keys()]] : [...groups.values()];
-  const from = times.reduce((a, b) => (b < a ? b : a));
-  const last = times.reduce((a, b) => (b > a ? b : a));
+  let [from = 0n, last = 0n] = [times[0], times[0]];
+  for (const time of times) {
+    if (time < from) from = time;
+    if (time > last) last = time;
+  }
+  yield;
   const margin = (last - from) / 100n + 1n;
   const range = { from: from - margin, to: last + margin };
   const offsets = times.map((time) => Number(time - range.from));

@@ -16,7 +16,7 @@ export type Mark = readonly [at: number, label: string];
 const TICKS_PER_MS = { ms: 1n, us: 1000n, ns: 1_000_000n };
 const [SECOND, MINUTE, HOUR, DAY] = [1000, 60_000, 3_600_000, 86_400_000];
 const [FIRST_MS, LAST_MS] = [Date.parse("0001-01-02"), Date.parse("9999-12-30")];
-const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(?:\.(\d{1,9}))?)? ?(Z|[+-]\d\d:\d\d(?::\d\d)?)?$/;
+const TIME = /^(-?\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d)?(?:\.(\d{1,9}))?)? ?(Z|[+-]\d\d:\d\d(?::\d\d)?)?$/;
 
 export function ticksOf(ms: number, { precision }: Clock): bigint {
   return BigInt(Math.round(ms)) * TICKS_PER_MS[precision];
@@ -77,9 +77,9 @@ export function parseTime(text: string, clock: Clock): bigint | undefined {
   const match = TIME.exec(text);
   if (match === null) return /^-?\d{1,19}$/.test(text) ? BigInt(text) : undefined;
   const [, date = "", time = "00:00", seconds = ":00", fraction = "", offset] = match;
-  const local = Date.parse(`${date}T${time}${seconds}Z`);
+  const local = Date.parse(`${date.replace(/^-/, "-00")}T${time}${seconds}Z`);
   // Date.parse accepts February 30.
-  if (new Date(local).getUTCDate() !== Number(date.slice(8))) return undefined;
+  if (new Date(local).getUTCDate() !== Number(date.slice(-2))) return undefined;
   const ms = offset === undefined ? instantMs(local, clock.zone) : local - offsetMs(offset);
   return ticksOf(ms, clock) + (BigInt(fraction.padEnd(9, "0")) * TICKS_PER_MS[clock.precision]) / 1_000_000n;
 }

@@ -1,0 +1,108 @@
+/* The choice of the time range. */
+
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { parseTime, type Range, ticksOf, timeText } from "../plot/time.ts";
+import { useConsole } from "../ui/context.ts";
+import { Icon, type IconName } from "../ui/icon.tsx";
+import { Choice } from "../ui/parts.tsx";
+import { type Period, RECENT, type View, validRange } from "./view.ts";
+
+interface ControlsProps {
+  readonly period: Period;
+  readonly range: Range;
+  readonly isLive: boolean;
+  readonly onChange: (change: Partial<View>) => void;
+}
+
+const PERIODS = [...RECENT.map(({ name, title }) => [name, title] as const), ["all", "All"] as const];
+
+export function fixedView(range: Range): Partial<View> {
+  return { period: validRange(range), isLive: false };
+}
+
+function RangeFields({ range, onChange }: Pick<ControlsProps, "range" | "onChange">): JSX.Element {
+  const clock = useConsole();
+  // What the user has typed stays while a live range moves on.
+  const [typed, setTyped] = useState<{ readonly from?: string; readonly to?: string }>({});
+  const [problem, setProblem] = useState("");
+  const texts = { from: timeText(range.from, clock), to: timeText(range.to, clock), ...typed };
+  const apply = (event: Event): void => {
+    event.preventDefault();
+    const [from, to] = [texts.from, texts.to].map((text) => parseTime(text.trim(), clock));
+    if (from === undefined || to === undefined)
+      return setProblem(
+        `${from === undefined ? "From" : "To"} is not a time. Write it as 2026-01-31 or 2026-01-31 14:30:00.`,
+      );
+    if (from >= to) return setProblem("From must be earlier than To.");
+    setProblem("");
+    setTyped({});
+    onChange(fixedView({ from, to }));
+  };
+  return (
+    <form class="row range-fields" onSubmit={apply}>
+      {(["from", "to"] as const).map((key) => (
+        <label key={key}>
+          <span class="muted">{key === "from" ? "From" : "To"}</span>
+          <input
+            value={texts[key]}
+            size={Math.max(19, timeText(range[key], clock).length)}
+            spellcheck={false}
+            onInput={({ currentTarget }) => setTyped({ ...typed, [key]: currentTarget.value })}
+          />
+        </label>
+      ))}
+      <button type="submit" class="button">
+        Apply
+      </button>
+      {problem !== "" && <p role="alert">{problem}</p>}
+    </form>
+  );
+}
+
+export function Controls({ period, range, isLive, onChange }: ControlsProps): JSX.Element {
+  const clock = useConsole();
+  // Repeated clicks must build on each other, even before the drawing arrives.
+  const { from, to } = typeof period === "object" ? period : range;
+  const [half, quarter] = [(to - from + 1n) / 2n, (to - from) / 4n];
+  const moves: readonly (readonly [string, IconName, Range])[] = [
+    ["Earlier", "left", { from: from - half, to: to - half }],
+    ["Later", "right", { from: from + half, to: to + half }],
+    ["Zoom in", "search", { from: from + quarter, to: to - quarter }],
+    ["Zoom out", "zoomOut", { from: from - half, to: to + half }],
+  ];
+  const recent = RECENT.find(({ ms }) => ticksOf(ms, clock) >= to - from)?.name ?? "all";
+  const toggleLive = (): void => onChange({ isLive: !isLive, period: typeof period === "object" ? recent : period });
+  return (
+    <div class="row controls">
+      <Choice
+        label="Time range"
+        options={PERIODS}
+        value={typeof period === "string" ? period : undefined}
+        onChange={(name) => onChange({ period: name })}
+      />
+      <div class="row moves">
+        {moves.map(([label, icon, target]) => (
+          <button
+            key={label}
+            type="button"
+            class="button"
+            title={label}
+            aria-label={label}
+            onClick={() => onChange(fixedView(target))}
+          >
+            <Icon name={icon} />
+          </button>
+        ))}
+        <button type="button" class="button" aria-pressed={isLive} onClick={toggleLive}>
+          <Icon name={isLive ? "stop" : "play"} /> Live
+        </button>
+      </div>
+      <RangeFields
+        key={typeof period === "string" ? period : `${from} ${to}`}
+        range={{ from, to }}
+        onChange={onChange}
+      />
+    </div>
+  );
+}

@@ -1,0 +1,72 @@
+/* The queries of the explorer. Each reads one series, so that a missing or forbidden series does not fail the others. */
+
+import { CallError } from "../api/calls.ts";
+import { type Clock, floorTo, type Range, ticksOf, timeText } from "../plot/time.ts";
+import { sqlPath } from "./tree/listings.ts";
+import { validRange } from "./view.ts";
+
+/** A series with more points in the range is read in windows. */
+export const MAX_RAW_POINTS = 1000;
+
+const NAME = String.raw`(?:(?:[\w:@#$%&+/-]|[^\0-\x7f])+|"(?:[^"\\\n]|""|\\[^"])+")`;
+const PATH = new RegExp(String.raw`^(root(?:\.${NAME})+)\.(${NAME})$`);
+const RESERVED =
+  /^(and|as|between|case|distinct|false|from|in|into|is|last|like|nan|not|null|or|regexp|select|time|timestamp|true|values|where)$/i;
+
+/** Paths come from links, so anything but the path of one series is refused before it reaches a statement. */
+function partsOf(path: string): { readonly device: string; readonly name: string } {
+  const [, device, name] = PATH.exec(path) ?? [];
+  if (device === undefined || name === undefined)
+    throw new CallError({ code: "PATH_INVALID", message: "this is not the path of a series; choose one in the tree" });
+  const isBare = name.startsWith('"') || (/^[a-z_]\w*$/i.test(name) && !RESERVED.test(name));
+  return { device: sqlPath(device), name: isBare ? name : `\`${name}\`` };
+}
+
+function timeLiteral(time: bigint, { precision }: Clock): string {
+  return timeText(time, { precision, zone: "UTC" }).replace(/ (.*)/, "T$1Z");
+}
+
+/** Splits a step into a count and a unit of SQL. Days are left out, because they would follow the calendar. */
+export function stepParts(step: bigint, clock: Clock): readonly [count: bigint, unit: string] {
+  const nanos = (step * 1_000_000n) / ticksOf(1, clock);
+  const units = Object.entries({ h: 3600e9, m: 60e9, s: 1e9, ms: 1e6, us: 1e3 });
+  const [unit, size] = units.find(([, each]) => nanos % BigInt(each) === 0n) ?? ["ns", 1];
+  return [nanos / BigInt(size), unit];
+}
+
+export function extentSql(path: string): string {
+  const { device, name } = partsOf(path);
+  return `SELECT min_time(${name}), max_time(${name}), last_value(${name}) FROM ${device}`;
+}
+
+export function pointsSql(path: string, { from, to }: Range, clock: Clock): string {
+  const { device, name } = partsOf(path);
+  const during = `time >= ${timeLiteral(from, clock)} AND time < ${timeLiteral(to, clock)}`;
+  return `SELECT ${name} FROM ${device} WHERE ${during} LIMIT ${MAX_RAW_POINTS + 1}`;
+}
+
+export interface Windows {
+  readonly range: Range;
+  readonly step: bigint;
+  readonly clock: Clock;
+}
+
+/**
+ * Selects the count, the minimum, the maximum and a fourth value. That is the last value of a BOOLEAN, and otherwise
+ * the sum, which is not finite if a point is not. Windows start at multiples of the step, so they stay when time passes.
+ */
+export function windowsSql(
+  path: string,
+  { range, step, clock }: Windows,
+  of: "numbers" | "finite" | "booleans",
+): string {
+  const { device, name } = partsOf(path);
+  const [value, fourth] = of === "booleans" ? [`cast(${name}, 'type'='INT32')`, "last_value"] : [name, "sum"];
+  const where = of === "finite" ? ` WHERE ${sqlPath(path)} BETWEEN ${-Number.MAX_VALUE} AND ${Number.MAX_VALUE}` : "";
+  const { from, to } = validRange({ from: floorTo(range.from, step), to: range.to });
+  return (
+    `SELECT count(${name}), min(${value}), max(${value}), ${fourth}(${name}) FROM ${device}${where}\n` +
+    `GROUP BY ([${timeLiteral(from, clock)}, ${timeLiteral(to, clock)}), ${stepParts(step, clock).join("")}) ` +
+    `HAVING count(${name}) > 0`
+  );
+}

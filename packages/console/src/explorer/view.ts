@@ -1,0 +1,74 @@
+/* What the explorer shows. It lives in the URL, so that a link or a reload restores it. */
+
+import { useEffect } from "preact/hooks";
+import type { Range } from "../plot/time.ts";
+import { useConsole } from "../ui/context.ts";
+import { replaceRoute, useRoute } from "../ui/route.ts";
+import { readStored, writeStored } from "../ui/storage.ts";
+
+/** The ranges that end now. */
+export const RECENT = [
+  { name: "5m", title: "5 minutes", ms: 300_000 },
+  { name: "1h", title: "1 hour", ms: 3_600_000 },
+  { name: "24h", title: "24 hours", ms: 86_400_000 },
+  { name: "7d", title: "7 days", ms: 7 * 86_400_000 },
+  { name: "30d", title: "30 days", ms: 30 * 86_400_000 },
+] as const;
+
+export type Period = (typeof RECENT)[number]["name"] | "all" | Range;
+
+export interface View {
+  /** From a link, so not validated. */
+  readonly paths: readonly string[];
+  /** Undefined lets the first series choose. */
+  readonly period: Period | undefined;
+  readonly isLive: boolean;
+}
+
+const LAST_TIME = 2n ** 63n - 1n;
+
+/** Limits a range to the times that SQL accepts. */
+export function validRange({ from, to }: Range): Range {
+  const clamp = (time: bigint, least: bigint, most: bigint): bigint => {
+    if (time < least) return least;
+    return time < most + 1n ? time : most;
+  };
+  const start = clamp(from, -LAST_TIME, LAST_TIME - 1n);
+  return { from: start, to: clamp(to, start + 1n, LAST_TIME) };
+}
+
+function periodOf(parameters: URLSearchParams): Period | undefined {
+  const [from, to] = ["from", "to"].map((key) => /^-?\d{1,19}$/.exec(parameters.get(key) ?? "")?.[0]);
+  if (from !== undefined && to !== undefined) return validRange({ from: BigInt(from), to: BigInt(to) });
+  const range = parameters.get("range");
+  return range === "all" ? range : RECENT.find(({ name }) => name === range)?.name;
+}
+
+export function queryOf({ paths, period, isLive }: View): string {
+  const parameters = new URLSearchParams(paths.map((path) => ["series", path]));
+  if (typeof period === "string") parameters.set("range", period);
+  if (typeof period === "object") for (const key of ["from", "to"] as const) parameters.set(key, String(period[key]));
+  if (isLive) parameters.set("live", "1");
+  return parameters.toString();
+}
+
+/** A URL without parameters, such as that of the navigation, returns to the user's last view. */
+export function useView(): readonly [View, (change: Partial<View>) => void] {
+  const key = `explorer.${useConsole().user}`;
+  const { page, parameters } = useRoute();
+  const query = parameters.toString();
+  useEffect(() => {
+    if (page !== "explorer") return;
+    const stored = readStored(key, (value) => typeof value === "string");
+    if (query !== "") writeStored(key, query);
+    else if (stored) replaceRoute("explorer", stored);
+  }, [query]);
+  const paths = [...new Set(parameters.getAll("series"))];
+  const view = { paths, period: periodOf(parameters), isLive: parameters.get("live") === "1" };
+  const update = (change: Partial<View>): void => {
+    const next = change.paths?.length === 0 ? "" : queryOf({ ...view, ...change });
+    writeStored(key, next);
+    replaceRoute("explorer", next);
+  };
+  return [view, update];
+}
