@@ -18,6 +18,8 @@ export {
   doorAddress,
   type ExportProgramsStatus,
   type FeedStatus,
+  type HistorySample,
+  type NodeHistory,
   type NodeSettings,
   type NodeStatus,
   type ReplicaStatus,
@@ -53,6 +55,7 @@ export type { SourcePlan } from "./meta/sources.ts";
 export { ClusterNode } from "./node/cluster-node.ts";
 export { GroupTicker } from "./node/group-ticker.ts";
 export { lostGroups } from "./node/lost-groups.ts";
+export type { ReceivedHistory } from "./node/node-status.ts";
 export { type NodeDirectories, placeRestored, RestoredDirectory, type RestoreOptions } from "./node/restore.ts";
 export type { RunningCluster } from "./node/running-cluster.ts";
 export type { ExaminedReplica } from "./repair/examination.ts";

@@ -16,7 +16,7 @@ export async function executeBatch(client: ClientConnection, statements: readonl
   let inserts: (readonly WrittenRow[])[] = [];
   let areAligned = false;
   const writeInserts = async () => {
-    if (inserts.length > 0) outcomes.push(...(await insertTogether(session, inserts, areAligned)));
+    if (inserts.length > 0) outcomes.push(...(await insertTogether(client, inserts, areAligned)));
     inserts = [];
   };
   for (const sql of statements) {

@@ -26,6 +26,7 @@ async function write(client: ClientConnection, how: How, rows: readonly SentRows
   const sinceMs = calls.nowMs;
   const outcome = await session.insertColumns(rows, how.isAligned);
   calls.inserted(sinceMs, outcome.result?.affected ?? 0);
+  if (outcome.refused.length > 0) calls.failed(partlyRefused(outcome.refused));
   return outcome;
 }
 
@@ -69,15 +70,12 @@ interface TextRecord {
 }
 
 /** Writes rows whose values are sent as text. */
-async function writeTexts(
-  { session, statuses }: ClientConnection,
-  how: How,
-  records: readonly TextRecord[],
-): Promise<Status> {
+async function writeTexts(client: ClientConnection, how: How, records: readonly TextRecord[]): Promise<Status> {
+  const { session, statuses } = client;
   for (const { measurements, values } of records) sideBySide(measurements, values);
   const read = (text: string) => looseValue(text) ?? session.textValue(text);
   const parts = records.map(({ values, ...row }) => [{ ...row, values: values.map(read) }]);
-  const outcomes = await insertInLots(session, parts, how.isAligned);
+  const outcomes = await insertInLots(client, parts, how.isAligned);
   const [first] = outcomes;
   return outcomes.length === 1 && first !== undefined ? first : statuses.ofParts(outcomes);
 }

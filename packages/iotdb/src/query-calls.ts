@@ -36,7 +36,7 @@ async function run(
   const sinceMs = calls.nowMs;
   const times = { beganMs, parsedMs: sinceMs, nowMs: () => calls.nowMs };
   const response = await execute(session, { statement, sql, statementId, fetchSize, timeoutMs, form, times });
-  calls.done(asks ? "query" : "write", sinceMs);
+  calls.done(asks ? "query" : "write", sinceMs, statement.kind === "insert" ? statement.rows.length : 0);
   if (!asks || taken !== "updates" || response.query === undefined) return response;
   // A client that made an update call neither fetches more rows nor closes the query.
   session.closeQuery(response.query);
@@ -44,7 +44,7 @@ async function run(
 }
 
 /** Executes the query of a call without SQL. `what` describes it for display. */
-function select(
+async function select(
   request: Pick<RawDataRequest, "paths" | "statement" | "fetchSize" | "timeoutMs">,
   client: ClientConnection,
   form: Form,
@@ -52,7 +52,11 @@ function select(
 ): Promise<ExecuteResponse> {
   const { paths, statement: statementId, fetchSize, timeoutMs } = request;
   const sql = `${what} of ${paths.join(", ")}`;
-  return execute(client.session, { statement, sql, statementId, fetchSize, timeoutMs, form });
+  const { calls } = client.options;
+  const sinceMs = calls.nowMs;
+  const response = await execute(client.session, { statement, sql, statementId, fetchSize, timeoutMs, form });
+  calls.done("query", sinceMs);
+  return response;
 }
 
 function seriesItems({ session }: ClientConnection, paths: readonly string[]) {

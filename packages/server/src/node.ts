@@ -53,12 +53,17 @@ export class Node {
         await names.unresolvedOf(wait.missing);
       };
       const unresolvedOf: ClusterOptions["unresolvedOf"] = (seeds) => names.unresolvedOf(seeds);
-      const ofDoors = { doorAddresses: () => doors.addresses, doorsStatus: () => doors.status };
+      const ofDoors = {
+        doorAddresses: () => doors.addresses,
+        doorsStatus: () => doors.status,
+        history: () => doors.activity.history,
+      };
       node = await ClusterNode.start(
         { ...clusterOptions(options, queryMemory), onWait, unresolvedOf, ...ofDoors },
         signal,
       );
       const { cluster } = node;
+      cluster.whileRunning({ tick: () => doors.activity.tick(() => cluster.localStatus().diskFreeBytes) });
       names.end();
       readiness.waitsFor(undefined);
       await setFirstPassword(cluster, options, readiness);

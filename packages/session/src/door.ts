@@ -48,7 +48,8 @@ export interface ServingNode {
 export interface CallCounts {
   readonly nowMs: number;
   inserted(sinceMs: number, rows: number): void;
-  done(kind: "query" | "write", sinceMs: number): void;
+  /** Counts a statement. `insertedRows` is for INSERT only. */
+  done(kind: "query" | "write", sinceMs: number, insertedRows?: number): void;
   failed(error: unknown): void;
 }
 

@@ -71,9 +71,11 @@ export class Jobs {
   }
 
   /** Requests every member's report on its part. */
-  async parts(): Promise<JobParts> {
+  async parts(timeoutMs = TIMEOUT_MS): Promise<JobParts> {
     return new Map(
-      await Promise.all(this.#members.map(async (id) => [id, await this.#tell(id, { ask: "part" })] as const)),
+      await Promise.all(
+        this.#members.map(async (id) => [id, await this.#tell(id, { ask: "part" }, timeoutMs)] as const),
+      ),
     );
   }
 
@@ -115,9 +117,9 @@ export class Jobs {
   }
 
   /** Like `#ask`, but returns undefined if the request fails. */
-  async #tell(member: NodeId, question: JobQuestion): Promise<JobPart | null | undefined> {
+  async #tell(member: NodeId, question: JobQuestion, timeoutMs = TIMEOUT_MS): Promise<JobPart | null | undefined> {
     try {
-      return await this.#ask(member, question);
+      return await this.#ask(member, question, timeoutMs);
     } catch (error) {
       const { code, message } = asRingtideError(error);
       this.#parts.logger.debug("job request to a member failed", { node: member, code, reason: message });
@@ -125,9 +127,9 @@ export class Jobs {
     }
   }
 
-  async #ask(member: NodeId, question: JobQuestion): Promise<JobPart | null> {
+  async #ask(member: NodeId, question: JobQuestion, timeoutMs = TIMEOUT_MS): Promise<JobPart | null> {
     if (member === this.#parts.self) return this.answer(question);
-    return askJson(this.#parts.transport.bulkConnection(member), "Job", question, TIMEOUT_MS);
+    return askJson(this.#parts.transport.bulkConnection(member), "Job", question, timeoutMs);
   }
 
   async answer(question: JobQuestion): Promise<JobPart | null> {

@@ -25,7 +25,7 @@ export interface ConsoleCall {
   readonly method: Method;
   /** Checked before `answer` runs. If it is empty, `answer` must limit itself to what the user may see. */
   readonly needs: Parameters<SessionService["require"]>[1];
-  /** Returns the response, or a promise of it, to be sent as JSON. */
+  /** Returns the response, or a promise of it, to be sent as JSON. Bytes are JSON that is already encoded. */
   answer(request: ConsoleRequest): unknown;
 }
 
@@ -53,7 +53,7 @@ export async function bodyOf(request: HttpRequest, maxBytes: number): Promise<Fi
 }
 
 export function jsonResponse(value: unknown, headers?: HttpResponse["headers"]): HttpResponse {
-  const body = JSON.stringify(value ?? {});
+  const body = value instanceof Uint8Array ? value : JSON.stringify(value ?? {});
   return { status: 200, headers: { "content-type": "application/json", ...headers }, body };
 }
 

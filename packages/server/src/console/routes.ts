@@ -6,10 +6,11 @@ import { Downloads } from "./download.ts";
 import { EDITOR_CALLS } from "./editor.ts";
 import { consoleFileRoutes } from "./files.ts";
 import type { ConsoleLogins } from "./login.ts";
+import { reportCalls } from "./reports.ts";
 
 /** Returns the routes of the web console, which only `http_port` serves. */
 export function consoleRoutes(host: DoorHost, readiness: Readiness, logins: ConsoleLogins): readonly Route<Caller>[] {
-  const calls: readonly ConsoleCall[] = [...EDITOR_CALLS];
+  const calls: readonly ConsoleCall[] = [...EDITOR_CALLS, ...reportCalls()];
   return [
     ...consoleFileRoutes(),
     ...logins.routes(readiness),

@@ -1,5 +1,13 @@
 import type { Consistency } from "@ringtide/cluster";
-import { type Caller, doorSettings, type Net, RingtideError, type ServiceHandlers, VERSION } from "@ringtide/common";
+import {
+  type Caller,
+  doorSettings,
+  hasCode,
+  type Net,
+  RingtideError,
+  type ServiceHandlers,
+  VERSION,
+} from "@ringtide/common";
 import { MAX_OUTCOMES } from "@ringtide/engine";
 import {
   CancelRequest,
@@ -59,7 +67,11 @@ interface ClientDoorParts {
 function handlers({ readiness, calls }: ClientDoorParts): ServiceHandlers {
   return {
     unary: {
-      OpenSession: async (bytes, caller) => openSession(readiness, bytes, caller),
+      OpenSession: (bytes, caller) =>
+        openSession(readiness, bytes, caller).catch((error: unknown) => {
+          if (hasCode(error, "UNAUTHENTICATED")) calls.failed(error);
+          throw error;
+        }),
       CloseSession: async (bytes) => {
         readiness.require().sessions.close(decodeMessage(CloseSessionRequest, bytes, "close session").session);
         return encodeMessage(CloseSessionResponse, {});
@@ -174,7 +186,10 @@ async function* execute(
   try {
     const request = decodeMessage(ExecuteRequest, bytes, "execute");
     const { sessions, cluster } = readiness.require();
-    const result = await sessions.execute(sessions.session(request.session), {
+    const session = sessions.session(request.session);
+    session.noteStatement(request.statementId);
+    const statement = await sessions.parse(session, request.sql);
+    const result = await sessions.perform(session, statement, {
       sql: request.sql,
       statementId: request.statementId,
       numbering: { sequence: request.sequence, acknowledged: request.acknowledged, retry: request.retry },
@@ -189,7 +204,7 @@ async function* execute(
       yield* sendRows({ ...result, rows }, request, () => calls.done("query", sinceMs));
       return;
     }
-    calls.done("write", sinceMs);
+    calls.done("write", sinceMs, statement.kind === "insert" ? statement.rows.length : 0);
     const notes = [...(result.notes ?? [])];
     yield encodeMessage(ExecuteResponse, {
       header: { columns: [], hasTime: false, descending: false, operation: "done", notes },

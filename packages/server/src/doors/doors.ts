@@ -1,14 +1,16 @@
 import type { DoorAddresses, DoorsStatus } from "@ringtide/cluster";
 import { type DoorName, doorSettings } from "@ringtide/common";
 import type { Door, DoorHost, OpenDoor } from "@ringtide/session";
+import { Activity } from "../monitoring/activity.ts";
 import type { NodeOptions } from "../node-options.ts";
 import { CallMetrics } from "./call-metrics.ts";
 import { KnownDoors } from "./known-doors.ts";
 import { type DoorParts, doorsOf } from "./list.ts";
-import { ProtocolCounters } from "./protocol-counters.ts";
+import { isClientPort, ProtocolCounters } from "./protocol-counters.ts";
 
 /** Opens and closes a node's listeners, except the internal ports, which belong to the cluster package. */
 export class Doors {
+  readonly activity: Activity;
   readonly #options: NodeOptions;
   readonly #parts: DoorParts;
   readonly #doors: readonly (readonly [DoorName, Door])[];
@@ -16,12 +18,12 @@ export class Doors {
   /** The configured port numbers that could not be opened. */
   readonly #unopened = new Map<DoorName, number>();
   readonly #protocols: ProtocolCounters;
-  #calls: CallMetrics | undefined;
   #known: KnownDoors | undefined;
 
   constructor(options: NodeOptions, parts: DoorParts) {
     this.#options = options;
     this.#parts = parts;
+    this.activity = new Activity(options.ports.clock);
     this.#protocols = new ProtocolCounters(options.ports.metrics, options.ports.clock);
     this.#doors = Object.entries(doorsOf(parts)) as [DoorName, Door][];
   }
@@ -36,9 +38,12 @@ export class Doors {
 
   /** The listeners' part of the node's status. */
   get status(): DoorsStatus {
-    const protocols = this.#protocols.status;
+    const { clientPorts = [], protocols = [] } = Object.groupBy(this.#protocols.status, ({ protocol }) =>
+      isClientPort(protocol) ? "clientPorts" : "protocols",
+    );
     return {
       ...(protocols.length > 0 && { protocols }),
+      ...(clientPorts.length > 0 && { clientPorts }),
       ...(this.#unopened.size > 0 && { unopenedPorts: Object.fromEntries(this.#unopened) }),
     };
   }
@@ -62,10 +67,9 @@ export class Doors {
   #hostOf(door: DoorName): DoorHost {
     const { config, ports, sockets } = this.#options;
     const { clock, random, logger } = ports;
-    const calls = () => {
-      this.#calls ??= new CallMetrics(ports.metrics, clock);
-      return this.#calls;
-    };
+    const { activity } = this;
+    const port = isClientPort(door) ? this.#protocols.ofPort(door) : undefined;
+    let calls: CallMetrics | undefined;
     return {
       config,
       clock,
@@ -73,7 +77,8 @@ export class Doors {
       logger,
       // Created lazily, so that the call metrics appear only once a listener that counts calls is open.
       get calls() {
-        return calls();
+        calls ??= new CallMetrics(ports.metrics, clock, activity, port);
+        return calls;
       },
       protocols: this.#protocols,
       openPort: this.#portOf(door),

@@ -1,4 +1,11 @@
-import { type Clock, type Counter, type ErrorCode, type Metrics, printable } from "@ringtide/common";
+import {
+  type Clock,
+  type Counter,
+  type ErrorCode,
+  type Metrics,
+  printable,
+  type RingtideError,
+} from "@ringtide/common";
 import type { ProtocolEvents, ProtocolStatus } from "@ringtide/proto";
 import type { Adjustment, Protocol, ProtocolCounts } from "@ringtide/session";
 
@@ -7,6 +14,18 @@ const MAX_EXAMPLE_LENGTH = 300;
 /** Matches the text that precedes a password in a statement, a field, a JSON object, a URL or a header. */
 const BEFORE_PASSWORD =
   /\b(?:create|alter)\s+user\s+\S+\s+(?:set\s+password\s+)?|(?:password|passwd|pwd|secret|token)\\?["']?\s*[=:]\s*|\bpassword\s+(?=\\?["'])|[?&]p=|\bauthorization:\s*/i;
+
+/** The ports that serve one protocol each. Only the console shows their counters. */
+type ClientPort = "client" | "iotdb";
+
+export function isClientPort(name: string): name is ClientPort {
+  return name === "client" || name === "iotdb";
+}
+
+export interface PortCounts {
+  written(rows: number): void;
+  refused(error: RingtideError): void;
+}
 
 interface Events {
   count: number;
@@ -24,7 +43,7 @@ interface Tally {
 /** Counts what each protocol wrote, refused and adjusted, for the metrics and for the node's status. */
 export class ProtocolCounters implements ProtocolCounts {
   readonly #clock: Clock;
-  readonly #tallies = new Map<Protocol, Tally>();
+  readonly #tallies = new Map<Protocol | ClientPort, Tally>();
   readonly #written: Counter;
   readonly #refused: Counter;
   readonly #adjusted: Counter;
@@ -56,17 +75,13 @@ export class ProtocolCounters implements ProtocolCounts {
 
   written(protocol: Protocol, points: number): void {
     if (points === 0) return;
-    const tally = this.#tallyOf(protocol);
-    tally.points += points;
-    tally.lastWriteMs = this.#clock.monotonicMs();
+    this.#addWritten(protocol, points);
     this.#written.add(points, { protocol });
   }
 
   refused(protocol: Protocol, code: ErrorCode, count: number, example: string): void {
     if (count === 0) return;
-    // A client that confuses its settings sends the password as the user name. The audit log has the name.
-    const shown = code === "UNAUTHENTICATED" ? "the user name or password is missing or wrong" : example;
-    this.#add(this.#tallyOf(protocol).refused, code, count, shown);
+    this.#addRefused(protocol, code, count, example);
     this.#refused.add(count, { protocol, code });
   }
 
@@ -74,6 +89,20 @@ export class ProtocolCounters implements ProtocolCounts {
     if (count === 0) return;
     this.#add(this.#tallyOf(protocol).adjusted, how, count, example);
     this.#adjusted.add(count, { protocol, reason: how });
+  }
+
+  /** Leaves out the errors on which the client libraries retry by themselves. */
+  ofPort(port: ClientPort): PortCounts {
+    return {
+      written: (rows) => {
+        if (rows > 0) this.#addWritten(port, rows);
+      },
+      refused: ({ code, spec, message }) => {
+        if (spec.retryable || code === "QUERY_CANCELLED") return;
+        // The later lines of a message quote the statement.
+        this.#addRefused(port, code, 1, message.split("\n", 1)[0] ?? "");
+      },
+    };
   }
 
   /** The counters of the protocols that have been used since the node started. */
@@ -95,7 +124,19 @@ export class ProtocolCounters implements ProtocolCounts {
     }));
   }
 
-  #tallyOf(protocol: Protocol): Tally {
+  #addWritten(protocol: Protocol | ClientPort, points: number): void {
+    const tally = this.#tallyOf(protocol);
+    tally.points += points;
+    tally.lastWriteMs = this.#clock.monotonicMs();
+  }
+
+  #addRefused(protocol: Protocol | ClientPort, code: ErrorCode, count: number, example: string): void {
+    // A client that confuses its settings sends the password as the user name. The audit log has the name.
+    const shown = code === "UNAUTHENTICATED" ? "the user name or password is missing or wrong" : example;
+    this.#add(this.#tallyOf(protocol).refused, code, count, shown);
+  }
+
+  #tallyOf(protocol: Protocol | ClientPort): Tally {
     let tally = this.#tallies.get(protocol);
     if (tally === undefined) {
       tally = { points: 0, lastWriteMs: undefined, refused: new Map(), adjusted: new Map() };

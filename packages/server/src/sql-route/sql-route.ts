@@ -60,7 +60,11 @@ export class SqlRoute implements UserRoute<Caller> {
         notesFallback: consistency !== "weak",
         onLateError: (error) => this.#countFailed(error, request),
       });
-      calls.done(result.kind === "rows" ? "query" : "write", sinceMs);
+      calls.done(
+        result.kind === "rows" ? "query" : "write",
+        sinceMs,
+        statement.kind === "insert" ? statement.rows.length : 0,
+      );
       return response;
     } finally {
       this.#unusedNumbers.push(numbers);
