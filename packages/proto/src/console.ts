@@ -45,6 +45,7 @@ export interface ConsoleReports {
   readonly usage: UsageReport;
   readonly queries: QueriesReport;
   readonly tasks: ConsoleTasks;
+  /** Also has the protocols `client` and `iotdb`, whose `points` count rows. */
   readonly protocols: ProtocolsReport;
 }
 

@@ -400,6 +400,9 @@ export interface Problem {
   /** What is wrong, and where. */
   readonly text: string;
   readonly advice: string;
-  /** The commands or SQL statements that the advice refers to, if any. */
+  /**
+   * Command lines for a POSIX shell, and SQL statements (which begin with an uppercase letter), that help with the
+   * problem. None of them deletes data. Absent in 0.3 and earlier.
+   */
   readonly commands?: readonly string[];
 }

@@ -13,7 +13,7 @@ import type {
 import type { EngineReader } from "@ringtide/engine";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { NodeAddresses } from "./members.ts";
-import type { DoorAddresses, DoorsStatus, NodeSettings } from "./status.ts";
+import type { DoorAddresses, DoorsStatus, NodeHistory, NodeSettings } from "./status.ts";
 import type { ClusterVersion } from "./version.ts";
 
 /** The environment interfaces, through which a node accesses its machine. */
@@ -40,6 +40,7 @@ export interface ClusterOptions {
   /** Returns the addresses of the node's open ports. */
   readonly doorAddresses?: () => DoorAddresses;
   readonly doorsStatus?: () => DoorsStatus;
+  readonly history?: () => NodeHistory;
   readonly seeds: readonly NodeAddresses[];
   /**
    * Makes the node join the running cluster of `seeds` instead of forming a new one with them. With `replace`, it

@@ -130,8 +130,27 @@ export type DoorAddresses = Readonly<Partial<Record<DoorName, Address>>>;
 export interface DoorsStatus {
   /** The counters of the HTTP and MQTT protocols. Absent until one of them is used. */
   readonly protocols?: readonly ProtocolStatus[];
+  /** The same for the client port (`client`) and the IoTDB port (`iotdb`). Their `points` count rows. */
+  readonly clientPorts?: readonly ProtocolStatus[];
   /** The configured port numbers that the node could not open. Absent if there are none. */
   readonly unopenedPorts?: Readonly<Partial<Record<DoorName, number>>>;
+}
+
+/** What a node did in 10 s. The latencies are 99th percentiles, and null if there was no such call. */
+export type HistorySample = readonly [
+  rows: number,
+  queries: number,
+  writeMs: number | null,
+  queryMs: number | null,
+  diskFreeBytes: number | null,
+];
+
+/** A node's last hour, since its start. It has no wall clock times, so a wrong clock cannot shift it. */
+export interface NodeHistory {
+  /** The time since the end of the last sample. */
+  readonly ageMs: number;
+  /** Oldest first. */
+  readonly samples: readonly HistorySample[];
 }
 
 /** The error that prevents a node's sync client from sending to a target cluster. */

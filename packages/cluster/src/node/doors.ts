@@ -156,6 +156,10 @@ export class InternalDoors {
           decodeMessage(Nothing, request, `status request of ${caller.remote}`);
           return encodeMessage(JsonText, { json: JSON.stringify(cluster.localStatus()) });
         },
+        History: async (bytes, caller) => {
+          const { cluster } = this.#member(caller);
+          return answerJson(bytes, "History", async () => cluster.localHistory());
+        },
         ReadIndex: async (request, caller) => {
           const { cluster } = this.#member(caller);
           const { withinMs } = decodeMessage(ReadIndexRequest, request, "read index request");

@@ -1,11 +1,15 @@
-import { type NodeId, VERSION } from "@ringtide/common";
+import { asRingtideError, type NodeId, VERSION } from "@ringtide/common";
 import type { ClusterOptions } from "../base/options.ts";
-import type { NodeSettings, NodeStatus } from "../base/status.ts";
+import type { NodeHistory, NodeSettings, NodeStatus } from "../base/status.ts";
 import type { Scrub } from "../repair/scrub.ts";
 import type { SuspectReplicas } from "../repair/suspect-replicas.ts";
 import type { ProgressNotes } from "../tasks/progress-notes.ts";
-import { askStatus } from "../transport/ask-status.ts";
+import { askStatus, STATUS_TIMEOUT_MS } from "../transport/ask-status.ts";
+import { askJson } from "../transport/json-call.ts";
 import type { ClusterStart, NodeServices } from "./node-services.ts";
+
+/** `endMs` is the end of the last sample, on this node's monotonic clock. */
+export type ReceivedHistory = Pick<NodeHistory, "samples"> & { readonly endMs: number };
 
 /** Builds this node's status, and collects the status of the other members. */
 export class NodeStatuses {
@@ -74,13 +78,39 @@ export class NodeStatuses {
   }
 
   /** The status is undefined for a member that does not respond within 1 s. */
-  async all(): Promise<ReadonlyMap<NodeId, NodeStatus | undefined>> {
+  async all(only?: readonly NodeId[]): Promise<ReadonlyMap<NodeId, NodeStatus | undefined>> {
     const { self, options } = this.#start;
     const { membership, transport } = this.#services;
-    const answers = membership.list.map(async ({ id }): Promise<[NodeId, NodeStatus | undefined]> => {
+    const asked = membership.list.filter(({ id }) => only?.includes(id) !== false);
+    const answers = asked.map(async ({ id }): Promise<[NodeId, NodeStatus | undefined]> => {
       return [id, id === self ? this.own() : await askStatus(transport, id, options.ports.logger)];
     });
     return new Map(await Promise.all(answers));
+  }
+
+  ownHistory(): NodeHistory {
+    return this.#start.options.history?.() ?? { ageMs: 0, samples: [] };
+  }
+
+  /** The history is undefined for a member that does not respond within 1 s, or runs 0.3 or earlier. */
+  async histories(): Promise<ReadonlyMap<NodeId, ReceivedHistory | undefined>> {
+    const members = this.#services.membership.list.filter(({ isLost }) => isLost !== true);
+    return new Map(await Promise.all(members.map(async ({ id }) => [id, await this.#historyOf(id)] as const)));
+  }
+
+  async #historyOf(node: NodeId): Promise<ReceivedHistory | undefined> {
+    const { self, options } = this.#start;
+    const { clock, logger } = options.ports;
+    try {
+      const { ageMs, samples } =
+        node === self
+          ? this.ownHistory()
+          : await askJson<NodeHistory>(this.#services.transport.metaConnection(node), "History", {}, STATUS_TIMEOUT_MS);
+      return { endMs: clock.monotonicMs() - ageMs, samples };
+    } catch (error) {
+      logger.debug("failed to get the history of a member", { node, reason: asRingtideError(error).message });
+      return undefined;
+    }
   }
 }
 

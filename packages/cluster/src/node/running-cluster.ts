@@ -3,7 +3,7 @@ import { CleaningTurns, IndexCache } from "@ringtide/engine";
 import { encodeMessage, ForceRequest } from "@ringtide/proto";
 import { type FormationRecord, memberOf, type NodeRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
-import type { NodeStatus } from "../base/status.ts";
+import type { NodeHistory, NodeStatus } from "../base/status.ts";
 import { Coordinator } from "../coordinator/coordinator.ts";
 import { DataRouter } from "../coordinator/data-router.ts";
 import { MetaFreshness } from "../coordinator/meta-freshness.ts";
@@ -43,7 +43,7 @@ import { AddressBook } from "./address-book.ts";
 import { GroupTicker } from "./group-ticker.ts";
 import type { LostGroup } from "./lost-groups.ts";
 import { type ClusterStart, createServices, type NodeServices } from "./node-services.ts";
-import { NodeStatuses } from "./node-status.ts";
+import { NodeStatuses, type ReceivedHistory } from "./node-status.ts";
 import { OwnReplicas } from "./own-replicas.ts";
 import { PlanFollower } from "./plan-follower.ts";
 import { ReplacedDirectory } from "./replaced-directory.ts";
@@ -337,9 +337,17 @@ export class RunningCluster implements ClusterFront {
     return this.#statuses.own();
   }
 
-  /** The status of every member, or undefined for one that does not respond within 1 s. */
-  clusterStatus(): Promise<ReadonlyMap<NodeId, NodeStatus | undefined>> {
-    return this.#statuses.all();
+  /** The status of every member, or of `only` some. It is undefined for one that does not respond within 1 s. */
+  clusterStatus(only?: readonly NodeId[]): Promise<ReadonlyMap<NodeId, NodeStatus | undefined>> {
+    return this.#statuses.all(only);
+  }
+
+  localHistory(): NodeHistory {
+    return this.#statuses.ownHistory();
+  }
+
+  histories(): Promise<ReadonlyMap<NodeId, ReceivedHistory | undefined>> {
+    return this.#statuses.histories();
   }
 
   /**

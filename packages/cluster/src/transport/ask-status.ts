@@ -3,7 +3,7 @@ import { decodeMessage, encodeMessage, JsonText, Nothing } from "@ringtide/proto
 import type { NodeStatus } from "../base/status.ts";
 import type { Transport } from "./transport.ts";
 
-const STATUS_TIMEOUT_MS = 1000;
+export const STATUS_TIMEOUT_MS = 1000;
 
 /** Requests another node's status. Returns undefined if it does not respond within 1 s. */
 export async function askStatus(transport: Transport, node: NodeId, logger: Logger): Promise<NodeStatus | undefined> {

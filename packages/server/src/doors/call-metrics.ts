@@ -1,19 +1,25 @@
 import { asRingtideError, type Clock, type Counter, type Histogram, type Metrics } from "@ringtide/common";
+import type { Activity } from "../monitoring/activity.ts";
+import type { PortCounts } from "./protocol-counters.ts";
 
 const SECONDS = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30];
 
 type Kind = "query" | "write";
 
-/** Metrics for client calls. They are updated once per call, never per point. */
+/** Counts the calls of one listener, for the metrics and the console. It is updated once per call, never per point. */
 export class CallMetrics {
   readonly #clock: Clock;
+  readonly #activity: Activity;
+  readonly #port: PortCounts | undefined;
   readonly #inserts: Histogram;
   readonly #statements: Histogram;
   readonly #rows: Counter;
   readonly #failures: Counter;
 
-  constructor(metrics: Metrics, clock: Clock) {
+  constructor(metrics: Metrics, clock: Clock, activity: Activity, port: PortCounts | undefined) {
     this.#clock = clock;
+    this.#activity = activity;
+    this.#port = port;
     this.#inserts = metrics.histogram({
       name: "ringtide_insert_seconds",
       help: "Latency of inserts, until a majority of the replicas has the rows on disk",
@@ -43,16 +49,28 @@ export class CallMetrics {
   }
 
   inserted(sinceMs: number, rows: number): void {
-    this.#inserts.observe((this.nowMs - sinceMs) / 1000);
+    const ms = this.nowMs - sinceMs;
+    this.#inserts.observe(ms / 1000);
     this.#rows.add(rows);
+    this.#wrote(rows, ms);
   }
 
-  done(kind: Kind, sinceMs: number): void {
-    this.#statements.observe((this.nowMs - sinceMs) / 1000, { kind });
+  done(kind: Kind, sinceMs: number, insertedRows = 0): void {
+    const ms = this.nowMs - sinceMs;
+    this.#statements.observe(ms / 1000, { kind });
+    if (kind === "query") this.#activity.queried(ms);
+    else if (insertedRows > 0) this.#wrote(insertedRows, ms);
+  }
+
+  #wrote(rows: number, ms: number): void {
+    this.#activity.wrote(rows, ms);
+    this.#port?.written(rows);
   }
 
   /** The label is an error code, which keeps its cardinality low. */
   failed(error: unknown): void {
-    this.#failures.add(1, { code: asRingtideError(error).code });
+    const known = asRingtideError(error);
+    this.#failures.add(1, { code: known.code });
+    this.#port?.refused(known);
   }
 }

@@ -13,6 +13,7 @@ export function backupProblems({ lastBackup, backupMaxAgeHours = 0, nowMs }: Evi
       problem: "backup-old",
       text: `the last successful backup is ${durationText(ageMs)} old, and backup_max_age_hours is ${backupMaxAgeHours}`,
       advice: "check the log of the job that runs backup.sh. If this cluster no longer needs backups, set the key to 0",
+      commands: ["sbin/backup.sh --help"],
     },
   ];
 }

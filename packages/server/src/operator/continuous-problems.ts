@@ -7,6 +7,7 @@ import type { Evidence } from "./facts.ts";
 const MAX_NAMED = 10;
 /** The number of consecutive empty runs that counts as a problem. One or two are normal. */
 const MIN_EMPTY_RUNS = 3;
+const SHOW_QUERIES = ["SHOW CONTINUOUS QUERIES"];
 
 /** Finds problems with continuous queries. Queries that only wait for read-only mode to end are not reported. */
 export function continuousProblems({ continuousQueries = [] }: Evidence): readonly Problem[] {
@@ -27,6 +28,7 @@ export function continuousProblems({ continuousQueries = [] }: Evidence): readon
       text,
       advice:
         "fix the cause and the query resumes automatically, or use DROP CONTINUOUS QUERY (docs/continuous-queries.md)",
+      commands: SHOW_QUERIES,
     })),
     ...named(late, ({ lagMs, state, error }) => {
       return `is ${durationText(lagMs)} behind${state === "retrying" ? `: ${error}` : ""}`;
@@ -34,6 +36,7 @@ export function continuousProblems({ continuousQueries = [] }: Evidence): readon
       problem: "continuous-query-behind",
       text,
       advice: "if the lag in SHOW CONTINUOUS QUERIES grows, make the query read less or run less often, or use DISCARD",
+      commands: SHOW_QUERIES,
     })),
     ...named(idle, ({ output }) =>
       output?.targets === 0 ? "matches no series" : `has written no points in its ${output?.emptyRuns} runs`,
@@ -42,11 +45,13 @@ export function continuousProblems({ continuousQueries = [] }: Evidence): readon
       text,
       advice:
         "run its SELECT to check the paths and conditions; if rows arrive after the run that covers them, use a longer RANGE",
+      commands: SHOW_QUERIES,
     })),
     ...named(inexact, ({ inexactness = "" }) => inexactness).map((text) => ({
       problem: "continuous-query-inexact",
       text,
       advice: "its target differs from the result of its SELECT; to change a query, drop it and create it again",
+      commands: SHOW_QUERIES,
     })),
   ];
 }

@@ -1,12 +1,13 @@
 import { sleep } from "@ringtide/common";
 import type { DoctorReport, Problem } from "@ringtide/proto";
-import type { Serving } from "../readiness.ts";
+import type { Serving, Statuses } from "../readiness.ts";
 import { backupProblems } from "./backup-problems.ts";
+import { installationOf } from "./commands.ts";
 import { continuousProblems } from "./continuous-problems.ts";
 import { damageProblems } from "./damage-problems.ts";
 import { exportProblems } from "./export-problems.ts";
-import { collectFacts, type Evidence } from "./facts.ts";
-import { groupProblems } from "./group-problems.ts";
+import { type ClusterFacts, collectFacts, type Evidence } from "./facts.ts";
+import { groupProblems, majorityProblems } from "./group-problems.ts";
 import { moveProblems } from "./move-problems.ts";
 import { nodeProblems } from "./node-problems.ts";
 import { protocolProblems } from "./protocol-problems.ts";
@@ -14,24 +15,37 @@ import { protocolsReport } from "./protocols.ts";
 import { settingProblems } from "./setting-problems.ts";
 import { syncProblems } from "./sync-problems.ts";
 
-const PAUSE_MS = 1000;
+/** The least time between the two samples. */
+export const PAUSE_MS = 1000;
 
 /** Implements `nodetool doctor`: samples the cluster twice and reports its problems. */
-export async function examine({ cluster, clock, config, sessions }: Serving): Promise<DoctorReport> {
+export async function examine(serving: Serving): Promise<DoctorReport> {
+  const { cluster, clock } = serving;
   const earlier = await cluster.clusterStatus();
   await sleep(clock, PAUSE_MS);
-  const backups = { lastBackup: cluster.metaState.backups.last, backupMaxAgeHours: config.backupMaxAgeHours };
-  const { isReadOnly } = cluster.metaState;
   const facts = await collectFacts(cluster);
-  const continuousQueries = await sessions.continuous.states(facts.statuses.values());
-  const problems = problemsOf({ ...facts, continuousQueries, ...backups, isReadOnly, earlier });
+  const problems = problemsOf(await evidenceOf(serving, facts, earlier));
   const { protocols } = protocolsReport(facts);
   return { problems, ...(protocols.length > 0 && { protocols }) };
+}
+
+export async function evidenceOf(serving: Serving, facts: ClusterFacts, earlier: Statuses): Promise<Evidence> {
+  const { cluster, config, sessions } = serving;
+  return {
+    ...facts,
+    earlier,
+    installation: await installationOf(cluster.self, config),
+    lastBackup: cluster.metaState.backups.last,
+    backupMaxAgeHours: config.backupMaxAgeHours,
+    isReadOnly: cluster.metaState.isReadOnly,
+    continuousQueries: await sessions.continuous.states(facts.statuses.values()),
+  };
 }
 
 /** Returns every problem with advice. The `problem` names are a public interface. */
 export function problemsOf(evidence: Evidence): readonly Problem[] {
   return [
+    majorityProblems,
     nodeProblems,
     damageProblems,
     groupProblems,

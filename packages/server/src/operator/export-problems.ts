@@ -1,6 +1,8 @@
 import { durationText, ttlsFor } from "@ringtide/common";
+import { quoted } from "@ringtide/program";
 import type { Problem, TaskReport } from "@ringtide/proto";
 import { readPathOf } from "../exports/rights.ts";
+import { exportTool } from "./commands.ts";
 import { exportsReport } from "./exports.ts";
 import type { Evidence } from "./facts.ts";
 
@@ -9,10 +11,10 @@ const MAX_WAITING_SECONDS = 300;
 
 export function exportProblems(evidence: Evidence): readonly Problem[] {
   return exportsReport(evidence).tasks.flatMap((task) => [
-    ...standstill(task),
+    ...standstill(task, evidence),
     ...emptiness(task, evidence),
     ...expiring(task, evidence),
-    ...losses(task),
+    ...losses(task, evidence),
   ]);
 }
 
@@ -20,13 +22,14 @@ function nameOf({ path, destination }: TaskReport): string {
   return `the export of ${path} to ${destination}`;
 }
 
-function standstill(task: TaskReport): readonly Problem[] {
+function standstill(task: TaskReport, evidence: Evidence): readonly Problem[] {
   if (task.failure !== undefined)
     return [
       {
         problem: "export-failed",
         text: `${nameOf(task)} has failed: ${task.failure.code}: ${task.failure.text}`,
         advice: `fix the cause, then run: synctool-helper.sh retry -t '${task.path}'`,
+        commands: [exportTool(evidence, `retry -t ${quoted(task.path)}`)],
       },
     ];
   const waiting = task.subtasks.filter(({ waitingSeconds = 0 }) => waitingSeconds >= MAX_WAITING_SECONDS);
@@ -37,24 +40,27 @@ function standstill(task: TaskReport): readonly Problem[] {
       problem: "export-waits",
       text: `${nameOf(task)} has waited for ${durationText((first.waitingSeconds ?? 0) * 1000)} in ${waiting.length} groups: ${first.reason}`,
       advice: "fix the cause; the task resumes automatically",
+      commands: [exportTool(evidence, "status")],
     },
   ];
 }
 
-function emptiness(task: TaskReport, { nowMs }: Evidence): readonly Problem[] {
-  const ageMs = nowMs - task.createdMs;
+function emptiness(task: TaskReport, evidence: Evidence): readonly Problem[] {
+  const ageMs = evidence.nowMs - task.createdMs;
   if (task.isEmpty !== true || ageMs < MAX_WAITING_SECONDS * 1000) return [];
   return [
     {
       problem: "export-empty",
       text: `${nameOf(task)} has found no rows since it was created ${durationText(ageMs)} ago`,
       advice: `check its path${task.from === undefined ? "" : " and -ts"}. If the task was created by mistake, run: synctool-helper.sh delete -t '${task.path}'`,
+      commands: [exportTool(evidence, "status")],
     },
   ];
 }
 
 /** Rows expire even if they are not exported yet. Otherwise a forgotten task would fill the disk. */
-function expiring(task: TaskReport, { ttls, nowMs }: Evidence): readonly Problem[] {
+function expiring(task: TaskReport, evidence: Evidence): readonly Problem[] {
+  const { ttls, nowMs } = evidence;
   const path = readPathOf(task.path);
   const ttlMs = Math.min(...ttlsFor(ttls, path).map((ttl) => ttl.ttlMs));
   const lagMs = task.lagSeconds === undefined ? nowMs - task.createdMs : task.lagSeconds * 1000;
@@ -64,11 +70,12 @@ function expiring(task: TaskReport, { ttls, nowMs }: Evidence): readonly Problem
       problem: "export-behind",
       text: `${nameOf(task)} is ${durationText(lagMs)} behind, and rows expire after ${durationText(ttlMs)} even if they were not exported`,
       advice: "synctool-helper.sh status shows what it is waiting for. Use SET TTL to keep the rows longer",
+      commands: [exportTool(evidence, "status")],
     },
   ];
 }
 
-function losses(task: TaskReport): readonly Problem[] {
+function losses(task: TaskReport, evidence: Evidence): readonly Problem[] {
   const { lost, missesDeletions, path } = task;
   const texts = [
     ...(lost === undefined
@@ -77,5 +84,10 @@ function losses(task: TaskReport): readonly Problem[] {
     ...(missesDeletions ? [`too many deletions were pending for ${nameOf(task)}, and some were dropped`] : []),
   ];
   const advice = `the tables will not be corrected. To acknowledge the loss, run: synctool-helper.sh retry -t '${path}'`;
-  return texts.map((text) => ({ problem: "export-lost", text, advice }));
+  return texts.map((text) => ({
+    problem: "export-lost",
+    text,
+    advice,
+    commands: [exportTool(evidence, `retry -t ${quoted(path)}`)],
+  }));
 }

@@ -10,6 +10,7 @@ import { type GroupNumber, groupName, META_GROUP, type NodeId, type Precision, R
 import type { CopyFeed, ExportTask, LastBackup } from "@ringtide/proto";
 import type { ContinuousState } from "@ringtide/session";
 import type { Statuses } from "../readiness.ts";
+import type { Installation } from "./commands.ts";
 
 /** The queried node's view of the cluster: the placement plan, and the status that each node reports. */
 export interface ClusterFacts extends PlannedCluster {
@@ -30,15 +31,22 @@ export interface ClusterFacts extends PlannedCluster {
   readonly precision: Precision;
 }
 
+export interface Sample {
+  readonly facts: ClusterFacts;
+  /** When the nodes were asked, on the monotonic clock. */
+  readonly atMs: number;
+}
+
 /** The input of the checks of `nodetool doctor`. */
 export interface Evidence extends ClusterFacts {
-  /** The statuses from one second earlier, to distinguish progress from a stall. */
+  /** The statuses from at least one second earlier, to distinguish progress from a stall. */
   readonly earlier: Statuses;
   readonly continuousQueries?: readonly ContinuousState[];
   readonly lastBackup?: LastBackup | undefined;
   /** The setting of the queried node. */
   readonly backupMaxAgeHours?: number;
   readonly isReadOnly?: boolean;
+  readonly installation?: Installation;
 }
 
 /** Queries all nodes. A node that does not respond delays the result by 1 s. */

@@ -8,9 +8,10 @@ import {
   type ReplicaStatus,
   stateDifference,
 } from "@ringtide/cluster";
-import { type GroupNumber, groupName, type NodeId } from "@ringtide/common";
+import { type GroupNumber, groupName, listed, type NodeId } from "@ringtide/common";
 import type { Problem } from "@ringtide/proto";
-import { allGroups, type Evidence, leaderOf, replicaOf, replicasOf } from "./facts.ts";
+import { nodetool, startCommand } from "./commands.ts";
+import { allGroups, type ClusterFacts, type Evidence, leaderOf, replicaOf, replicasOf } from "./facts.ts";
 
 type Group = Pick<DataGroupPlan, "group" | "members">;
 
@@ -32,22 +33,61 @@ function restingGroups(evidence: Evidence): readonly Group[] {
   return groups.filter(({ group, wanted }) => wanted === undefined && !due.some((one) => one.group === group));
 }
 
-function leaderProblems(evidence: Evidence, { group, members }: Group): readonly Problem[] {
-  if (leaderOf(evidence, group) !== 0) return [];
-  const absent = members.filter((id) => (replicaOf(evidence, group, id)?.stopped ?? "down") !== "");
-  const lacksMajority = absent.length >= members.length / 2;
+function leaderProblems(evidence: Evidence, group: Group): readonly Problem[] {
+  if (leaderOf(evidence, group.group) !== 0 || lacksMajority(evidence, group)) return [];
   return [
     {
       problem: "no-leader",
-      text: `${groupName(group)} has no leader and cannot accept writes`,
-      advice: lacksMajority
-        ? `a majority of its nodes (${members.join(", ")}) must be running: start ${absent.join(", ")}. If they are permanently lost, run: nodetool force-quorum`
-        : "an election takes a few seconds. If it takes longer, check the network between the group's nodes",
+      text: `${groupName(group.group)} has no leader and cannot accept writes`,
+      advice: "an election takes a few seconds. If it takes longer, check the network between the group's nodes",
+      commands: [nodetool(evidence, "status")],
     },
   ];
 }
 
-function stateProblems({ statuses }: Evidence, { group, members }: Group): readonly Problem[] {
+/** Returns the members that do not respond, or whose replica does not run. */
+function absentIn(evidence: Evidence, { group, members }: Group): readonly NodeId[] {
+  return members.filter((id) => (replicaOf(evidence, group, id)?.stopped ?? "down") !== "");
+}
+
+function lacksMajority(evidence: Evidence, group: Group): boolean {
+  return absentIn(evidence, group).length >= group.members.length / 2;
+}
+
+/** The maximum number of groups that a message lists. */
+const NAMED_GROUPS = 5;
+
+/** Reports all groups without a majority as one problem, since starting the same nodes helps them all. */
+export function majorityProblems(evidence: Evidence): readonly Problem[] {
+  const all = allGroups(evidence);
+  const groups = all.filter((group) => leaderOf(evidence, group.group) === 0 && lacksMajority(evidence, group));
+  if (groups.length === 0) return [];
+  const absentIds = new Set(groups.flatMap((group) => absentIn(evidence, group)));
+  const absent = evidence.nodes.filter(({ id, isLost }) => absentIds.has(id) && isLost !== true);
+  const isDown = ({ id }: NodeRecord) => evidence.statuses.get(id) === undefined;
+  const steps = Array.from(
+    Map.groupBy(absent, (node) => (isDown(node) ? "start" : "restart")),
+    ([verb, nodes]) => `${verb} ${nodes.map(({ id, addresses }) => `node ${id} on ${addresses.host}`).join(", ")}`,
+  );
+  const names = listed(
+    groups.map(({ group }) => groupName(group)),
+    NAMED_GROUPS,
+  );
+  const subject = groups.length === all.length ? "the cluster has" : `${names} ${groups.length === 1 ? "has" : "have"}`;
+  const starts = absent.filter(isDown).map(({ id }) => startCommand(evidence, id));
+  return [
+    {
+      problem: "no-leader",
+      text: `${subject} no majority and cannot accept writes${steps.length > 0 ? `: ${steps.join("; ")}` : ""}`,
+      advice:
+        "writes resume once a majority of each group's nodes is running. Only if the missing nodes are permanently lost, run: nodetool force-quorum",
+      commands: starts.length > 0 ? starts : [nodetool(evidence, "status")],
+    },
+  ];
+}
+
+function stateProblems(evidence: Evidence, { group, members }: Group): readonly Problem[] {
+  const { statuses } = evidence;
   const difference = stateDifference(statuses, group, members);
   if (difference === undefined) return [];
   const { since, parties, hasMajority } = difference;
@@ -57,6 +97,7 @@ function stateProblems({ statuses }: Evidence, { group, members }: Group): reado
       problem: "state-differs",
       text: `replicas of ${groupName(group)} applied the same log but diverged at entry ${since} or earlier: ${differenceText(difference)}`,
       advice: `${hasMajority ? "the minority is rebuilt from the majority automatically" : "keep all data directories. Once you know which node is correct, rebuild the others from it: nodetool repair --from NODE"}. File a bug report with these versions: ${versions.join(", ")}`,
+      commands: [nodetool(evidence, "verify")],
     },
   ];
 }
@@ -65,15 +106,17 @@ function replicaProblems(evidence: Evidence, group: GroupNumber, node: NodeId): 
   const now = replicaOf(evidence, group, node);
   const earlier = replicaOf({ statuses: evidence.earlier }, group, node);
   const name = groupName(group);
-  if (now === undefined || earlier === undefined) return [];
+  if (now === undefined) return [];
   if (now.stopped !== "")
     return [
       {
         problem: "replica-stopped",
         text: `the replica of ${name} on node ${node} has stopped: ${now.stopped}`,
         advice: `restart node ${node}. If the replica stops again, save the node's log and file a bug report`,
+        commands: [nodetool(evidence, "status")],
       },
     ];
+  if (earlier === undefined) return [];
   const problems: Problem[] = [];
   if ((now.damagedFiles ?? 0) > 0 && (earlier.damagedFiles ?? 0) > 0)
     problems.push({
@@ -81,34 +124,46 @@ function replicaProblems(evidence: Evidence, group: GroupNumber, node: NodeId): 
       text: `${now.damagedFiles} data files of ${name} on node ${node} are damaged`,
       advice:
         "they are fetched again from other replicas, which must be running. Check the disk. If no node has an intact copy of a file, nodetool repair --accept-loss FILE lists the lost rows and continues without them",
+      commands: [nodetool(evidence, "verify")],
     });
   if (leaderOf(evidence, group) !== 0 && standsStill(evidence, now, earlier))
     problems.push({
       problem: "replica-behind",
       text: `the replica of ${name} on node ${node} is not catching up: it is ${behindOf(evidence, now)} entries behind`,
       advice: `check the log of node ${node}, its free disk space, and its connection to the leader, node ${leaderOf(evidence, group)}`,
+      commands: [nodetool(evidence, "status --full")],
     });
   return problems;
+}
+
+/** Returns the nodes with a replica that is a problem if a later sample shows no change. */
+export function suspectNodes(facts: ClusterFacts): readonly NodeId[] {
+  const isSuspect = (replica: ReplicaStatus) =>
+    (replica.damagedFiles ?? 0) > 0 || (leaderOf(facts, replica.group) !== 0 && standsStill(facts, replica, replica));
+  return Array.from(facts.statuses).flatMap(([node, status]) => (status?.replicas.some(isSuspect) ? [node] : []));
 }
 
 /** Under load, replicas are often a few entries behind. */
 const MANY_ENTRIES = 1000;
 
-function behindOf(evidence: Evidence, { group, appliedIndex }: ReplicaStatus): number {
+function behindOf(evidence: ClusterFacts, { group, appliedIndex }: ReplicaStatus): number {
   return Math.max(...replicasOf(evidence, group).map(({ commitIndex }) => commitIndex)) - appliedIndex;
 }
 
 /** True if the replica is far behind, or behind and not serving, and has made no progress since the earlier sample. */
-function standsStill(evidence: Evidence, now: ReplicaStatus, earlier: ReplicaStatus): boolean {
+function standsStill(evidence: ClusterFacts, now: ReplicaStatus, earlier: ReplicaStatus): boolean {
   const behind = behindOf(evidence, now);
-  if (behind === 0 || (now.serves && behind < MANY_ENTRIES) || now.appliedIndex > earlier.appliedIndex) return false;
+  if (behind === 0 || (now.serves && behind < MANY_ENTRIES)) return false;
+  // The index decreases if the node has restarted between the samples.
+  if (now.appliedIndex !== earlier.appliedIndex) return false;
   return now.incoming === undefined || now.incoming.idleMs > LONG_IDLE_MS;
 }
 
 /** A snapshot transfer that receives nothing for longer than this counts as stuck. */
 export const LONG_IDLE_MS = 10_000;
 
-function placeProblems({ nodes, replicas }: Evidence, { group, members }: Group): readonly Problem[] {
+function placeProblems(evidence: Evidence, { group, members }: Group): readonly Problem[] {
+  const { nodes, replicas } = evidence;
   const name = groupName(group);
   const staying = nodes.filter(({ isLeaving }) => isLeaving !== true);
   const held = nodes.filter(({ id, isLost }) => members.includes(id) && isLost !== true);
@@ -121,6 +176,7 @@ function placeProblems({ nodes, replicas }: Evidence, { group, members }: Group)
           staying.length < replicas
             ? `add ${replicas - staying.length} nodes, or lower the replication factor: nodetool replicas ${staying.length}`
             : "a running node with free disk space and no replica of this group is needed. nodetool moves shows what is planned",
+        commands: [staying.length < replicas ? "sbin/add-node.sh --help" : nodetool(evidence, "moves")],
       },
     ];
   if (standsApart(held, staying)) return [];
@@ -130,6 +186,7 @@ function placeProblems({ nodes, replicas }: Evidence, { group, members }: Group)
       text: `replicas of ${name} share a site, rack or machine and may fail together: nodes ${members.join(", ")}`,
       advice:
         "make sure that nodes in other locations are running and have free disk space; a replica then moves there automatically",
+      commands: [nodetool(evidence, "status")],
     },
   ];
 }

@@ -56,9 +56,12 @@ function paceOf({ statuses }: ClusterFacts, { kind }: OrderedJob, last: JobPart 
     : READ_BYTES_PER_SECOND;
 }
 
-/** Combines the nodes' reports on the latest job. */
 export async function jobReport(cluster: RunningCluster): Promise<JobReport> {
-  const parts = await cluster.jobs.parts();
+  return jobReportOf(await cluster.jobs.parts());
+}
+
+/** Combines the nodes' reports on the latest job. */
+export function jobReportOf(parts: JobParts): JobReport {
   const last = newestIn(parts);
   if (last === undefined) return { state: "none", nodes: [], damages: [] };
   const { job } = last;

@@ -1,6 +1,7 @@
 import { duePlacements } from "@ringtide/cluster";
 import { groupName, type NodeId } from "@ringtide/common";
 import type { Problem } from "@ringtide/proto";
+import { nodetool } from "./commands.ts";
 import { type Evidence, leaderOf, replicaOf } from "./facts.ts";
 import { LONG_IDLE_MS } from "./group-problems.ts";
 
@@ -9,13 +10,14 @@ export function moveProblems(evidence: Evidence): readonly Problem[] {
   return [...pausedMoves(evidence), ...stuckMoves(evidence), ...stuckRemovals(evidence)];
 }
 
-function pausedMoves({ isPaused }: Evidence): readonly Problem[] {
-  if (!isPaused) return [];
+function pausedMoves(evidence: Evidence): readonly Problem[] {
+  if (!evidence.isPaused) return [];
   return [
     {
       problem: "moves-paused",
       text: "moves are paused: no new move starts, and no node can be removed",
       advice: "to resume them, run: nodetool moves --resume",
+      commands: [nodetool(evidence, "moves --resume")],
     },
   ];
 }
@@ -32,6 +34,7 @@ function stuckMoves(evidence: Evidence): readonly Problem[] {
             problem: "move-stuck",
             text: `the move of ${groupName(group)} to node ${id} is stuck: ${reason}`,
             advice: "fix the cause, or cancel the move: nodetool moves --cancel",
+            commands: [nodetool(evidence, "moves"), nodetool(evidence, "moves --cancel")],
           },
         ];
       }),
@@ -65,6 +68,7 @@ function stuckRemovals(evidence: Evidence): readonly Problem[] {
           problem: "removal-stuck",
           text: `node ${id} cannot leave: no other node can take its replicas of ${stuck.map(({ group }) => groupName(group)).join(", ")}`,
           advice: `start the nodes that are down, free disk space, or add a node. To keep node ${id}: nodetool keep ${id}`,
+          commands: [nodetool(evidence, "status"), nodetool(evidence, `keep ${id}`)],
         },
       ];
     });

@@ -1,5 +1,6 @@
 import type { NodeRecord, NodeStatus } from "@ringtide/cluster";
 import type { Problem } from "@ringtide/proto";
+import { nodetool, onHost, startCommand } from "./commands.ts";
 import { hasOlderCopy } from "./damage-problems.ts";
 import type { Evidence } from "./facts.ts";
 
@@ -7,20 +8,22 @@ type Check = (status: NodeStatus, node: NodeRecord, evidence: Evidence) => Probl
 
 export function nodeProblems(evidence: Evidence): readonly Problem[] {
   const { nodes, statuses } = evidence;
+  // A node that joined while the statuses were collected has not been asked.
   return nodes
-    .filter(({ isLost }) => isLost !== true)
+    .filter(({ id, isLost }) => isLost !== true && statuses.has(id))
     .flatMap((node) => {
       const status = statuses.get(node.id);
-      if (status === undefined) return hasOlderCopy(node, statuses) ? [] : [isDown(node)];
+      if (status === undefined) return hasOlderCopy(node, statuses) ? [] : [isDown(node, evidence)];
       return CHECKS.flatMap((check) => check(status, node, evidence) ?? []);
     });
 }
 
-function isDown({ id, addresses }: NodeRecord): Problem {
+function isDown({ id, addresses }: NodeRecord, evidence: Evidence): Problem {
   return {
     problem: "node-down",
     text: `node ${id} (${addresses.host}, meta port ${addresses.metaPort}) does not respond`,
     advice: `start it. If it exited unexpectedly, the last line of its log gives the reason. If its data directory is lost, replace the node, or remove it: nodetool remove ${id}`,
+    commands: [startCommand(evidence, id)],
   };
 }
 
@@ -31,37 +34,46 @@ const LONG_TURN_MS = 1000;
 const CLOCK_TOLERANCE_MS = 5000;
 
 const CHECKS: readonly Check[] = [
-  ({ diskLevel, diskFreeBytes }, { id }) => {
+  ({ diskLevel, diskFreeBytes }, { id }, evidence) => {
     if (diskLevel === 0) return undefined;
     const free = diskFreeBytes === null ? "" : `, ${Math.floor(diskFreeBytes / 1_048_576)} MiB free`;
     const advice = `free up space on the file systems of data_dirs and log_dir on node ${id}. Writes then resume automatically`;
+    const commands = [onHost(evidence, id, "df -h"), nodetool(evidence, "usage"), "SHOW ALL TTL"];
     return diskLevel === 1
       ? {
           problem: "disk-low",
           text: `the disk of node ${id} is nearly full: the groups that it leads reject inserts${free}`,
           advice,
+          commands,
         }
-      : { problem: "disk-full", text: `the disk of node ${id} is full: the node rejects all writes${free}`, advice };
+      : {
+          problem: "disk-full",
+          text: `the disk of node ${id} is full: the node rejects all writes${free}`,
+          advice,
+          commands,
+        };
   },
-  ({ oldestPendingSyncMs }, { id }) => {
+  ({ oldestPendingSyncMs }, { id }, evidence) => {
     if (oldestPendingSyncMs < SLOW_SYNC_MS) return undefined;
     return {
       problem: "disk-hangs",
       text: `the disk of node ${id} has not finished a write for ${(oldestPendingSyncMs / 1000).toFixed(1)} s`,
       advice:
         "check the disk and other processes that use it. After disk_stall_limit_ms, the node stops leading groups",
+      commands: [onHost(evidence, id, "iostat -x 1 5")],
     };
   },
-  ({ longestTurnMs }, { id }) => {
+  ({ longestTurnMs }, { id }, evidence) => {
     if (longestTurnMs < LONG_TURN_MS) return undefined;
     return {
       problem: "node-busy",
       text: `the event loop of node ${id} stalled for ${(longestTurnMs / 1000).toFixed(1)} s`,
       advice: "give the node more CPU, or run fewer other programs on its machine",
+      commands: [onHost(evidence, id, "top"), nodetool(evidence, "queries")],
     };
   },
-  ({ wallMs }, { id }, { statuses }) => {
-    const clocks = Array.from(statuses.values()).flatMap((status) => status?.wallMs ?? []);
+  ({ wallMs }, { id }, evidence) => {
+    const clocks = Array.from(evidence.statuses.values()).flatMap((status) => status?.wallMs ?? []);
     const middle = clocks.sort((a, b) => a - b)[Math.floor(clocks.length / 2)];
     if (wallMs === undefined || middle === undefined || Math.abs(wallMs - middle) < CLOCK_TOLERANCE_MS)
       return undefined;
@@ -71,14 +83,16 @@ const CHECKS: readonly Check[] = [
       text: `the clock of node ${id} is ${off}`,
       advice:
         "correct the clock, preferably with NTP. Expired points are not deleted while clocks differ by more than a minute",
+      commands: [onHost(evidence, id, "timedatectl status")],
     };
   },
-  ({ drains }, { id }) => {
+  ({ drains }, { id }, evidence) => {
     if (drains !== true) return undefined;
     return {
       problem: "node-drained",
       text: `node ${id} was drained and leads no groups`,
       advice: "when its maintenance is done, run this against that node: nodetool drain --end",
+      commands: [nodetool(evidence, "drain --end", id)],
     };
   },
 ];

@@ -1,5 +1,6 @@
 import { DOORS, durationText } from "@ringtide/common";
 import type { Problem } from "@ringtide/proto";
+import { nodetool, onHost } from "./commands.ts";
 import type { Evidence } from "./facts.ts";
 import { isRetried, protocolsReport } from "./protocols.ts";
 
@@ -13,8 +14,8 @@ export function protocolProblems(evidence: Evidence): readonly Problem[] {
   return [...unopenedPorts(evidence), ...rejectedWrites(evidence)];
 }
 
-function unopenedPorts({ statuses }: Evidence): readonly Problem[] {
-  return Array.from(statuses).flatMap(([node, status]) =>
+function unopenedPorts(evidence: Evidence): readonly Problem[] {
+  return Array.from(evidence.statuses).flatMap(([node, status]) =>
     (["http", "influx", "mqtt"] as const).flatMap((door) => {
       const port = status?.unopenedPorts?.[door];
       if (port === undefined) return [];
@@ -23,6 +24,7 @@ function unopenedPorts({ statuses }: Evidence): readonly Problem[] {
         problem: "port-not-open",
         text: `node ${node} could not open ${key} (${port}), and runs without it`,
         advice: `the node's log gives the reason. If another program uses the port, stop it or change ${key} (0 disables it). Then restart the node`,
+        commands: [onHost(evidence, node, `ss -ltnp sport = :${port}`)],
       };
     }),
   );
@@ -42,6 +44,7 @@ function rejectedWrites(evidence: Evidence): readonly Problem[] {
         problem: "writes-refused",
         text: `node ${node} rejected ${name} data with ${reason} ${durationText(agoMs)} ago: ${example}`,
         advice,
+        commands: [nodetool(evidence, "protocols")],
       }));
   });
 }

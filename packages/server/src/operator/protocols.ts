@@ -7,10 +7,11 @@ type Facts = Pick<ClusterFacts, "statuses" | "precision">;
 type Counted = ProtocolStatus & { readonly node: NodeId };
 
 /** Adds up the protocol counters of all nodes that respond. Nodes of earlier releases have none. */
-export function protocolsReport({ statuses, precision }: Facts): ProtocolsReport {
-  const counted = Array.from(statuses).flatMap(([node, status]) =>
-    (status?.protocols ?? []).map((counts): Counted => ({ ...counts, node })),
-  );
+export function protocolsReport({ statuses, precision }: Facts, { withClientPorts = false } = {}): ProtocolsReport {
+  const counted = Array.from(statuses).flatMap(([node, status]) => {
+    const { protocols = [], clientPorts = [] } = status ?? {};
+    return [...protocols, ...(withClientPorts ? clientPorts : [])].map((counts): Counted => ({ ...counts, node }));
+  });
   const protocols = Array.from(
     Map.groupBy(counted, ({ protocol }) => protocol),
     ([protocol, ofNodes]) => {

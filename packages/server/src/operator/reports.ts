@@ -58,7 +58,7 @@ export function isReachable(statuses: ReadonlyMap<NodeId, NodeStatus | undefined
 }
 
 /** Returns whether the node is joining or leaving, and its location. */
-function placeOf({ id, isLeaving, location }: NodeRecord, groups: readonly DataGroupPlan[]) {
+export function placeOf({ id, isLeaving, location }: NodeRecord, groups: readonly DataGroupPlan[]) {
   const isNew = !groups.some(({ members }) => members.includes(id));
   return {
     isLeaving: isLeaving === true,
@@ -67,7 +67,7 @@ function placeOf({ id, isLeaving, location }: NodeRecord, groups: readonly DataG
   };
 }
 
-function loadOf({ replicas, drains, logBytes }: NodeStatus) {
+export function loadOf({ replicas, drains, logBytes }: NodeStatus) {
   const data = replicas.filter(({ group }) => group !== META_GROUP);
   return {
     ...(drains !== undefined && { drains }),

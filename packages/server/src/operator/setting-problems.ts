@@ -1,6 +1,7 @@
 import type { NodeSettings, NodeStatus } from "@ringtide/cluster";
 import { isLoopback, type NodeId } from "@ringtide/common";
 import type { Problem } from "@ringtide/proto";
+import { nodetool } from "./commands.ts";
 import type { Evidence } from "./facts.ts";
 import { isReachable } from "./reports.ts";
 
@@ -33,6 +34,7 @@ function readOnly({ isReadOnly = false }: Evidence): readonly Problem[] {
       problem: "read-only",
       text: "the cluster is read-only: it rejects all writes, and continuous queries are waiting",
       advice: "to allow writes again, run: SET SYSTEM TO WRITABLE",
+      commands: ["SET SYSTEM TO WRITABLE"],
     },
   ];
 }
@@ -45,6 +47,7 @@ function withoutPassword({ isOpen, statuses }: Evidence): readonly Problem[] {
       text: "the cluster is reachable from other machines, and root has its initial password: anyone has full access",
       advice:
         "configure clients with a user name, then set a password: ALTER USER root SET PASSWORD '…' (docs/users.md)",
+      commands: ["ALTER USER root SET PASSWORD '<new password>'"],
     },
   ];
 }
@@ -58,6 +61,7 @@ function withoutSecret(evidence: Evidence): readonly Problem[] {
     problem: "no-secret",
     text: `${nodesText(ids)} can be reached from other machines, and internal_secret is not set: anyone who can reach the internal ports can act as a node`,
     advice: "set the same internal_secret on all nodes, and restart them all",
+    commands: ["openssl rand -hex 32  # prints a value for internal_secret"],
   }));
 }
 
@@ -70,6 +74,7 @@ function tlsDiffers(evidence: Evidence): readonly Problem[] {
       problem: "tls-differs",
       text: `the switch to TLS is not finished: tls is ${list.join("; ")}`,
       advice: "restart the nodes one at a time with tls=optional, then again with tls=required (docs/security.md)",
+      commands: Array.from(modes.values(), ([node]) => nodetool(evidence, "config", node)),
     },
   ];
 }
@@ -83,6 +88,7 @@ function replicasDiffer(evidence: Evidence): readonly Problem[] {
       problem: "replicas-differ",
       text: `default_replica_num is ${number} on ${nodesText(ids)}, but the cluster has ${replicas} replicas of each slot`,
       advice: `if ${replicas} is correct, set default_replica_num=${replicas} in the configuration. Otherwise run: nodetool replicas ${number}`,
+      commands: [nodetool(evidence, "config", ids[0])],
     }));
 }
 
@@ -95,6 +101,7 @@ function versionsDiffer(evidence: Evidence): readonly Problem[] {
       problem: "versions-differ",
       text: `the nodes run different versions: ${list.join("; ")}`,
       advice: "upgrade all nodes to the newest version, one at a time. Its new features are disabled until then",
+      commands: [nodetool(evidence, "status")],
     },
   ];
 }

@@ -1,4 +1,6 @@
+import { quoted } from "@ringtide/program";
 import type { CopyReport, Problem, SourceReport } from "@ringtide/proto";
+import { nodetool } from "./commands.ts";
 import type { Evidence } from "./facts.ts";
 import { syncReport } from "./sync.ts";
 
@@ -13,13 +15,17 @@ export function syncProblems(evidence: Evidence): readonly Problem[] {
       problem: "sender-fails",
       text: `the sync client on node ${node} cannot send to ${centre}: ${code}: ${text}`,
       advice: "fix the cause; the sync client retries automatically",
+      commands: [nodetool(evidence, "sync")],
     })),
-    ...copies.flatMap((copy) => [...stillProblems(copy), ...lossProblems(copy)]),
-    ...sources.flatMap(silentSource),
+    ...copies.flatMap((copy) => [...stillProblems(copy, evidence), ...lossProblems(copy, evidence)]),
+    ...sources.flatMap((source) => silentSource(source, evidence)),
   ];
 }
 
-function stillProblems({ name, state, secondsBehind = 0, secondsWaiting = 0 }: CopyReport): readonly Problem[] {
+function stillProblems(
+  { name, state, secondsBehind = 0, secondsWaiting = 0 }: CopyReport,
+  evidence: Evidence,
+): readonly Problem[] {
   const stillSeconds = state === "sends" || state === "complete" ? 0 : secondsBehind;
   const days = Math.floor(Math.max(stillSeconds, secondsWaiting) / DAY_SECONDS);
   if (days < STILL_DAYS) return [];
@@ -32,6 +38,7 @@ function stillProblems({ name, state, secondsBehind = 0, secondsWaiting = 0 }: C
       problem: "copy-stands-still",
       text: `${text}. Deletions and expired rows occupy disk space until it catches up`,
       advice: `${adviceFor(name, state, isAbandoned)}. If it is no longer needed, run: nodetool sync --forget ${name}`,
+      commands: [nodetool(evidence, state === "paused" ? `sync --resume ${quoted(name)}` : "sync")],
     },
   ];
 }
@@ -42,31 +49,35 @@ function adviceFor(name: string, state: CopyReport["state"], isAbandoned: boolea
   return "check the logs of its sync clients (start-sync-client.sh) and the network link";
 }
 
-function lossProblems({ name, lost, missesDeletions, refused }: CopyReport): readonly Problem[] {
+function lossProblems({ name, lost, missesDeletions, refused }: CopyReport, evidence: Evidence): readonly Problem[] {
   const problems: Problem[] = [];
   const acknowledge = `To acknowledge the loss, run: nodetool sync --acknowledge ${name}`;
+  const commands = [nodetool(evidence, "sync"), nodetool(evidence, `sync --acknowledge ${quoted(name)}`)];
   if (lost !== undefined)
     problems.push({
       problem: "copy-lost-rows",
       text: `points from ${lost.from} to ${lost.to} expired before ${name} received them, because the disk was filling up`,
       advice: `add disk space to the nodes, or bandwidth to the network link. ${acknowledge}`,
+      commands,
     });
   if (missesDeletions)
     problems.push({
       problem: "copy-lost-deletions",
       text: `too many deletions were pending for ${name}, and some were dropped: it may still have rows that were deleted here`,
       advice: `compare both clusters with start-sync-client.sh --verify. ${acknowledge}`,
+      commands,
     });
   if (refused.count > 0)
     problems.push({
       problem: "copy-refused-rows",
       text: `${name} rejected rows of ${refused.count} series, such as ${refused.newest[0]?.path ?? "those that nodetool sync lists"}`,
       advice: "nodetool sync shows the reason. After fixing it, run: start-sync-client.sh --resend PATH",
+      commands: [nodetool(evidence, "sync")],
     });
   return problems;
 }
 
-function silentSource({ clusterName, id, secondsSilent = 0 }: SourceReport): readonly Problem[] {
+function silentSource({ clusterName, id, secondsSilent = 0 }: SourceReport, evidence: Evidence): readonly Problem[] {
   const days = Math.floor(secondsSilent / DAY_SECONDS);
   if (days < STILL_DAYS) return [];
   return [
@@ -74,6 +85,7 @@ function silentSource({ clusterName, id, secondsSilent = 0 }: SourceReport): rea
       problem: "source-silent",
       text: `${clusterName} has sent nothing for ${days} days`,
       advice: `check its sync clients and the network link. If it no longer syncs to this cluster, run: nodetool sync --forget ${id}`,
+      commands: [nodetool(evidence, "sync")],
     },
   ];
 }
