@@ -1,0 +1,212 @@
+/* What a run has produced: its status, its messages, and the rows as a table, plot or plan. */
+
+import type { ConsoleDownload } from "@ringtide/proto";
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { asCallError, type CallError, call } from "../api/calls.ts";
+import { ResultPlot } from "../plot/result-plot.tsx";
+import { bytesText, counted, countText, durationText, sentence } from "../ui/format.ts";
+import { Icon } from "../ui/icon.tsx";
+import { Choice, Empty, ErrorNotice, Loading, Notes, Notice } from "../ui/parts.tsx";
+import { Grid } from "./grid.tsx";
+import { withoutPasswords } from "./passwords.ts";
+import { Plan } from "./plan.tsx";
+import { isOutcomeUnknown, MAX_BYTES, MAX_ROWS, problemOf, type Result, type Run, type Step } from "./run.ts";
+import type { Tab, Workspace } from "./workspace.ts";
+
+type View = NonNullable<Tab["view"]>;
+
+const VIEWS: Readonly<Record<Step["kind"], readonly View[]>> = {
+  select: ["table", "plot", "plan"],
+  explain: ["plan", "table"],
+  read: ["table"],
+  change: ["table"],
+  invalid: ["table"],
+};
+const VIEW_NAMES = { table: "Table", plot: "Plot", plan: "Plan" };
+const TICK_MS = 200;
+
+interface ResultsProps {
+  readonly workspace: Workspace;
+  readonly tab: Tab;
+  readonly run: Run;
+}
+
+interface StepProps {
+  readonly run: Run;
+  readonly step: Step;
+}
+
+function outcomeOf({ state, count, summary }: Result): string {
+  const rows = counted(count, "row");
+  if (state === "done") return summary?.affected === undefined ? rows : `Done, ${countText(summary.affected)} affected`;
+  if (state === "capped") return `First ${rows}`;
+  return `${{ running: "Running", stopped: "Stopped", failed: "Failed" }[state]}${count > 0 ? ` after ${rows}` : ""}`;
+}
+
+function labelOf({ sql, masked }: Step): string {
+  return withoutPasswords((masked ?? sql).slice(0, 200)).replaceAll(/\s+/g, " ");
+}
+
+export function Results({ workspace, tab, run }: ResultsProps): JSX.Element {
+  const step = run.shown;
+  if (step === undefined) return <NoResult run={run} />;
+  const { result, kind } = step;
+  const views = VIEWS[kind];
+  const view = views.find((each) => each === tab.view) ?? views[0];
+  const hasTable = result.columns.length > 0;
+  const choose = (change: () => void): void => {
+    change();
+    workspace.say(undefined);
+  };
+  return (
+    <>
+      <div class="row sql-status">
+        {hasTable && views.length > 1 && (
+          <Choice
+            label="Show as"
+            options={views.map((each) => [each, VIEW_NAMES[each]] as const)}
+            value={view}
+            onChange={(chosen) => choose(() => Object.assign(tab, { view: chosen }))}
+          />
+        )}
+        <Status result={result} />
+        {run.total === 1 ? (
+          <code class="muted">{labelOf(step)}</code>
+        ) : (
+          <select
+            aria-label="Statement"
+            value={run.steps.indexOf(step)}
+            onChange={({ currentTarget }) => choose(() => Object.assign(run, { chosen: currentTarget.selectedIndex }))}
+          >
+            {run.steps.map((each, index) => (
+              <option key={each.from} value={index}>
+                {`${index + 1} of ${run.total}: ${labelOf(each).slice(0, 60)} · ${outcomeOf(each.result)}`}
+              </option>
+            ))}
+          </select>
+        )}
+        {hasTable && kind !== "change" && <Download sql={step.sql} zone={run.request.zone} />}
+      </div>
+      <Messages run={run} step={step} />
+      {hasTable && <Rows key={`${result.startMs} ${step.from}`} run={run} step={step} view={view} />}
+    </>
+  );
+}
+
+function NoResult({ run: { error, isRunning, total } }: { readonly run: Run }): JSX.Element {
+  if (isRunning) return <Loading />;
+  if (error !== undefined)
+    return (
+      <Notice tone="bad" role="alert">
+        Nothing was run. {sentence(error.message)}
+      </Notice>
+    );
+  return (
+    <Empty icon="sql" title="Nothing was run">
+      {total === 0 ? "The text or the selection has no statement." : "Stopped before the first statement."}
+    </Empty>
+  );
+}
+
+function Status({ result }: { readonly result: Result }): JSX.Element {
+  const [, setTick] = useState(0);
+  const isRunning = result.state === "running";
+  useEffect(() => {
+    const timer = isRunning ? setInterval(() => setTick(performance.now()), TICK_MS) : undefined;
+    return () => clearInterval(timer);
+  }, [isRunning]);
+  return (
+    <p role="status" aria-busy={isRunning}>
+      <strong>{outcomeOf(result)}</strong> · {durationText(result.elapsedMs ?? performance.now() - result.startMs)}
+    </p>
+  );
+}
+
+function Messages({ run, step }: StepProps): JSX.Element {
+  const { state, error, count, summary } = step.result;
+  const { text } = run.request;
+  const problem = problemOf(step);
+  const skipped = run.isRunning ? 0 : (run.total ?? 0) - run.steps.length;
+  const others = run.steps.flatMap((other, index) => {
+    const notes = other.result.state === "capped" ? ["it has more rows than are shown"] : other.result.summary?.notes;
+    return other === step ? [] : (notes ?? []).map((note) => `Statement ${index + 1}: ${note}`);
+  });
+  return (
+    <>
+      {error !== undefined && (
+        <Notice tone="bad" role="alert">
+          {problem !== undefined && <strong>Line {text.slice(0, problem.from).split("\n").length}: </strong>}
+          {sentence(problem?.message ?? error.message)} <code>{error.code}</code>
+        </Notice>
+      )}
+      {isOutcomeUnknown(step) && (
+        <Notice tone="warning" role="alert">
+          The outcome is unknown: the statement may or may not have taken effect. Check before you run it again.
+        </Notice>
+      )}
+      {skipped > 0 && (
+        <Notice tone="warning">
+          The script stopped at statement {run.steps.length} of {run.total}. Not run: {counted(skipped, "statement")}.
+        </Notice>
+      )}
+      {state === "capped" && (
+        <Notice tone="warning">
+          The page shows at most {count === MAX_ROWS ? counted(MAX_ROWS, "row") : bytesText(MAX_BYTES)}, so the query
+          was ended there. Download CSV to get all rows.
+        </Notice>
+      )}
+      <Notes notes={[...(summary?.notes ?? []), ...others.slice(0, 3)]} />
+      {others.length > 3 && <p class="muted">Other statements have {counted(others.length - 3, "more note")}.</p>}
+    </>
+  );
+}
+
+function Rows({ run, step, view }: StepProps & { readonly view: View | undefined }): JSX.Element {
+  const { result, kind, plan } = step;
+  const { columns, rows } = result;
+  const needsPlan = view === "plan" && plan === undefined && !run.isRunning;
+  useEffect(() => {
+    if (needsPlan) run.explain(step, false);
+  }, [needsPlan]);
+  if (rows.length < result.count)
+    return (
+      <Empty icon="info" title="These rows are no longer kept">
+        A script keeps the last {bytesText(MAX_BYTES)} of its results. Run this statement alone to see them.
+      </Empty>
+    );
+  if (view === "table") return <Grid columns={columns} rows={rows} />;
+  if (view === "plot") return result.state === "running" ? <Loading /> : <ResultPlot columns={columns} rows={rows} />;
+  if (kind === "explain") return <Plan result={result} />;
+  return (
+    <>
+      {plan === undefined ? <Loading /> : <Plan result={plan} />}
+      <p class="row muted">
+        <button type="button" class="button" onClick={() => run.explain(step, true)}>
+          Analyze
+        </button>
+        Runs the whole query again, and measures each step.
+      </p>
+    </>
+  );
+}
+
+function Download({ sql, zone }: { readonly sql: string; readonly zone: string }): JSX.Element {
+  const [error, setError] = useState<CallError | undefined>(undefined);
+  useEffect(() => setError(undefined), [sql]);
+  const download = (): void => {
+    setError(undefined);
+    call<ConsoleDownload>("download", { body: { q: sql, zone } }).then(
+      ({ url }) => Object.assign(document.createElement("a"), { href: url, download: "" }).click(),
+      (thrown: unknown) => setError(asCallError(thrown)),
+    );
+  };
+  return (
+    <>
+      <button type="button" class="button" title="Runs the query again, and saves all rows" onClick={download}>
+        <Icon name="download" /> Download CSV
+      </button>
+      {error !== undefined && <ErrorNotice error={error} />}
+    </>
+  );
+}

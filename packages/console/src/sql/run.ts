@@ -1,0 +1,176 @@
+/* Runs the statements of a tab one after the other, and keeps their results. */
+
+import type { EditorProblem, EditorStatement, EditorStatements } from "@ringtide/proto";
+import { asCallError, type CallError, call, UNREACHABLE } from "../api/calls.ts";
+import { type Column, type Row, type Summary, streamSql } from "../api/sql.ts";
+import { NO_PASSWORD } from "./passwords.ts";
+
+export const MAX_ROWS = 100_000;
+/** The limit of one result, and of all results that a script keeps. */
+export const MAX_BYTES = 32 * 1024 * 1024;
+/** The longest time for which arriving rows may keep the browser from drawing. */
+const STRETCH_MS = 30;
+/** The node parses a long script before it answers. */
+const SPLIT_TIMEOUT_MS = 60_000;
+/** After these errors, a change may or may not have taken effect. */
+const UNCERTAIN = [
+  ...[UNREACHABLE, "NET_TIMEOUT", "NET_CLOSED"],
+  ...["OUTCOME_UNKNOWN", "WRITE_TIMEOUT", "LEADERSHIP_LOST", "INTERNAL"],
+];
+
+export interface Result {
+  state: "running" | "done" | "capped" | "stopped" | "failed";
+  columns: readonly Column[];
+  rows: Row[];
+  /** The number of rows received, which stays when a script drops them to make room. */
+  count: number;
+  bytes: number;
+  readonly startMs: number;
+  elapsedMs?: number;
+  summary?: Summary | undefined;
+  error?: CallError;
+}
+
+export interface Step extends EditorStatement {
+  readonly sql: string;
+  readonly result: Result;
+  plan?: Result;
+}
+
+export interface RunRequest {
+  /** The whole text of the tab. */
+  readonly text: string;
+  /** An empty range means the statement at that position. */
+  readonly from: number;
+  readonly to: number;
+  readonly zone: string;
+}
+
+export class Run {
+  readonly request: RunRequest;
+  /** The statements that have been started. */
+  readonly steps: Step[] = [];
+  /** The number of statements to run. Undefined until the node has split the text. */
+  total: number | undefined;
+  /** The reason why nothing ran. */
+  error: CallError | undefined;
+  /** The index of the step that the user has chosen to see instead of the last one. */
+  chosen: number | undefined;
+  #abort: AbortController | undefined;
+  readonly #onChange: () => void;
+
+  constructor(request: RunRequest, onChange: () => void) {
+    this.request = request;
+    this.#onChange = onChange;
+  }
+
+  get isRunning(): boolean {
+    return this.#abort !== undefined;
+  }
+
+  get shown(): Step | undefined {
+    return this.steps.at(this.chosen ?? -1);
+  }
+
+  /** Closes the connection, which ends the query on all nodes. */
+  stop(): void {
+    this.#abort?.abort();
+  }
+
+  /** Stops at the first error. `remember` receives each statement, masked by the node, as it starts. */
+  start(remember: (sql: string) => void): void {
+    const { text, from, to, zone } = this.request;
+    const [body, base] = from === to ? [{ text, at: from, zone }, 0] : [{ text: text.slice(from, to), zone }, from];
+    void this.#work(async (signal) => {
+      const { statements } = await call<EditorStatements>("statements", { body, signal, timeoutMs: SPLIT_TIMEOUT_MS });
+      this.total = statements.length;
+      for (const statement of statements) {
+        const sql = body.text.slice(statement.from, statement.to);
+        const step = { ...statement, from: base + statement.from, to: base + statement.to, sql, result: newResult() };
+        this.steps.push(step);
+        remember(statement.masked?.replace(/'\*\*\*'$/, NO_PASSWORD) ?? sql);
+        await this.#read(sql, step.result, signal);
+        this.#dropOldRows();
+        if (signal.aborted || step.result.state === "failed") break;
+      }
+    });
+  }
+
+  /** Fetches the plan of a query. With `analyze`, the node runs the query again. */
+  explain(step: Step, analyze: boolean): void {
+    if (this.isRunning || step.kind !== "select") return;
+    const plan = newResult();
+    step.plan = plan;
+    void this.#work((signal) => this.#read(`EXPLAIN ${analyze ? "ANALYZE " : ""}${step.sql}`, plan, signal));
+  }
+
+  async #work(work: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    this.#abort = new AbortController();
+    const { signal } = this.#abort;
+    this.#onChange();
+    try {
+      await work(signal);
+    } catch (thrown) {
+      if (!signal.aborted) this.error = asCallError(thrown);
+    }
+    this.#abort = undefined;
+    this.#onChange();
+  }
+
+  async #read(sql: string, result: Result, signal: AbortSignal): Promise<void> {
+    this.#onChange();
+    let pausedAtMs = Number.NEGATIVE_INFINITY;
+    let state: Result["state"] = "done";
+    try {
+      for await (const part of streamSql(sql, { signal, parameters: { zone: this.request.zone } })) {
+        const room = MAX_ROWS - result.count;
+        for (const row of part.rows.slice(0, room)) result.count = result.rows.push(row);
+        result.columns = part.columns;
+        result.summary = part.summary;
+        result.bytes += part.bytes;
+        if (part.rows.length > room || (result.bytes >= MAX_BYTES && part.summary === undefined)) {
+          state = "capped";
+          break;
+        }
+        if (part.summary !== undefined || performance.now() - pausedAtMs < STRETCH_MS) continue;
+        this.#onChange();
+        // A hidden tab draws nothing, and delays timers by a second or more.
+        if (!document.hidden) await new Promise((resolve) => setTimeout(resolve));
+        pausedAtMs = performance.now();
+      }
+    } catch (thrown) {
+      state = signal.aborted ? "stopped" : "failed";
+      if (!signal.aborted) result.error = asCallError(thrown);
+    }
+    result.state = state;
+    result.elapsedMs = performance.now() - result.startMs;
+  }
+
+  #dropOldRows(): void {
+    let bytes = 0;
+    for (const [age, { result }] of this.steps.toReversed().entries()) {
+      bytes += result.bytes;
+      if (age > 0 && bytes > MAX_BYTES) result.rows = [];
+    }
+  }
+}
+
+function newResult(): Result {
+  return { state: "running", columns: [], rows: [], count: 0, bytes: 0, startMs: performance.now() };
+}
+
+export function isOutcomeUnknown({ kind, result: { state, error } }: Step): boolean {
+  return kind === "change" && (state === "stopped" || UNCERTAIN.includes(error?.code ?? ""));
+}
+
+/** Returns the place of a step's error in the tab's text: the whole statement, unless the error says more. */
+export function problemOf({ sql, from, to, result: { error } }: Step): EditorProblem | undefined {
+  if (error === undefined || error.code === UNREACHABLE) return undefined;
+  const message = error.message.replace(/^line \d+:\d+: |\n.*/gs, "");
+  const { offset, length, paths } = error.details;
+  if (typeof offset === "number" && typeof length === "number")
+    return { from: Math.min(to, from + offset), to: Math.min(to, from + offset + length), message };
+  const path = Array.isArray(paths) ? String(paths[0]) : undefined;
+  if (path === undefined || !sql.includes(path)) return { from, to, message };
+  return { from: from + sql.indexOf(path), to: from + sql.indexOf(path) + path.length, message };
+}
