@@ -25,6 +25,7 @@ const PATHS = {
   left: "M15 6l-6 6 6 6",
   right: "M9 6l6 6-6 6",
   down: "M6 9l6 6 6-6",
+  zoomIn: "M4 11a7 7 0 1 0 14 0 7 7 0 1 0-14 0M16 16l5 5M8 11h6M11 8v6",
   zoomOut: "M4 11a7 7 0 1 0 14 0 7 7 0 1 0-14 0M16 16l5 5M8 11h6",
   history: "M4 12a8 8 0 1 0 3-6.2L4 8M4 4v4h4M12 8v4l3 2",
   refresh: "M20 12a8 8 0 1 1-3-6.2L20 8M20 4v4h-4",
