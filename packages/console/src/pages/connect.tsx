@@ -1,5 +1,136 @@
+/* How to connect programs to this cluster, and what has become of their writes. */
+
+import type { AdvisedEvents, ProtocolsReport } from "@ringtide/proto";
 import type { JSX } from "preact";
+import { report } from "../api/calls.ts";
+import { usePoll } from "../api/poll.ts";
+import { useConsole } from "../ui/context.ts";
+import { Code } from "../ui/copy.tsx";
+import { ageText, counted, countText, nodesText, sentence } from "../ui/format.ts";
+import { Badge, Card, Choice, Loaded, Notice } from "../ui/parts.tsx";
+import { href, replaceRoute, useRoute } from "../ui/route.ts";
+import { Table, type TableColumn } from "../ui/table.tsx";
+import { PROGRAMS, stepsOf } from "./programs.ts";
 
 export function ConnectPage(): JSX.Element {
-  return <div />;
+  const login = useConsole();
+  const named = useRoute().parameters.get("program");
+  const program = PROGRAMS.find((each) => each === named) ?? "curl";
+  return (
+    <>
+      <Card title="Connect a program" aside="The first write creates its storage group and series">
+        <div>
+          <Choice
+            label="Program"
+            options={PROGRAMS.map((each) => [each, each] as const)}
+            value={program}
+            onChange={(chosen) => replaceRoute("connect", { program: chosen })}
+          />
+        </div>
+        {stepsOf(program, login).map(([instruction, text]) => (
+          <div key={instruction} class="step">
+            <p>{instruction}</p>
+            <Code text={text} />
+          </div>
+        ))}
+        <p class="muted">
+          {!login.hasPassword && "Until root has a password, only the node's own machine can use HTTP and MQTT. "}
+          Your data then appears in the <a href={href("explorer")}>explorer</a>.
+        </p>
+      </Card>
+      {login.may.monitor && <Protocols />}
+    </>
+  );
+}
+
+/** The name of each protocol, and the unit in which it counts writes. */
+const PROTOCOLS: Readonly<Record<string, readonly [title: string, unit?: string]>> = {
+  line: ["Line protocol", "point"],
+  mqtt: ["MQTT", "point"],
+  sql: ["SQL over HTTP", "point"],
+  client: ["Ringtide's client", "row"],
+  iotdb: ["IoTDB's clients", "row"],
+  rest: ["IoTDB's REST API", "point"],
+  influxql: ["InfluxQL"],
+};
+
+const titleOf = (protocol: string): string => PROTOCOLS[protocol]?.[0] ?? protocol;
+const sumOf = (events: readonly AdvisedEvents[]): number => events.reduce((sum, { count }) => sum + count, 0);
+
+type Totals = ProtocolsReport["protocols"][number];
+
+const TOTAL_COLUMNS: readonly TableColumn<Totals>[] = [
+  { title: "Protocol", kind: "wide", cell: ({ protocol }) => titleOf(protocol) },
+  {
+    title: "Written",
+    kind: "number",
+    cell: ({ protocol, points }) => (points === 0 ? "–" : counted(points, PROTOCOLS[protocol]?.[1] ?? "point")),
+  },
+  {
+    title: "Last write",
+    kind: "number",
+    cell: ({ writtenAgoMs }) => (writtenAgoMs === undefined ? "–" : `${ageText(writtenAgoMs)} ago`),
+  },
+  { title: "Rejected", kind: "number", cell: ({ refused }) => countText(sumOf(refused)) },
+  { title: "Adjusted", kind: "number", cell: ({ adjusted }) => countText(sumOf(adjusted)) },
+];
+
+type Reason = AdvisedEvents & { readonly protocol: string; readonly isRefused: boolean };
+
+const REASON_COLUMNS: readonly TableColumn<Reason>[] = [
+  {
+    title: "Reason",
+    cell: ({ protocol, reason, isRefused }) => (
+      <>
+        <Badge tone={isRefused ? "bad" : "warning"}>{reason}</Badge>
+        <small>
+          {isRefused ? "rejected" : "adjusted"} · {titleOf(protocol)}
+        </small>
+      </>
+    ),
+  },
+  {
+    title: "Last example",
+    kind: "wide",
+    cell: ({ example, advice }) => (
+      <>
+        {example}
+        <small>{sentence(advice)}</small>
+      </>
+    ),
+  },
+  { title: "Count", kind: "number", cell: ({ count }) => countText(count) },
+  { title: "Last", kind: "number", cell: ({ agoMs, node }) => `${ageText(agoMs)} ago on node ${node}` },
+];
+
+function Protocols(): JSX.Element {
+  const polled = usePoll((signal) => report("protocols", signal), 2000);
+  const reasonsOf = ({ protocol, refused, adjusted }: Totals): readonly Reason[] => [
+    ...refused.map((events) => ({ ...events, protocol, isRefused: true })),
+    ...adjusted.map((events) => ({ ...events, protocol, isRefused: false })),
+  ];
+  return (
+    <Card title="What has arrived" aside="On all nodes, since they started">
+      <Loaded of={polled}>
+        {({ protocols, silentNodes }) => {
+          const reasons = protocols.flatMap(reasonsOf).toSorted((a, b) => a.agoMs - b.agoMs);
+          return (
+            <>
+              {silentNodes.length > 0 && (
+                <Notice tone="info">The counts do not include {nodesText(silentNodes)}.</Notice>
+              )}
+              {protocols.length === 0 ? (
+                <p class="muted">Nothing yet. Writes and their errors appear here within seconds.</p>
+              ) : (
+                <Table label="Protocols" columns={TOTAL_COLUMNS} rows={protocols} />
+              )}
+              {reasons.length > 0 && (
+                <Table label="Rejections and adjustments" columns={REASON_COLUMNS} rows={reasons} />
+              )}
+            </>
+          );
+        }}
+      </Loaded>
+    </Card>
+  );
 }

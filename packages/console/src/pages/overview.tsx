@@ -1,5 +1,159 @@
+/* The page that says whether all is well: problems first, then the last hour, then the size of the data. */
+
+import type { ConsoleCluster, ConsoleHistory, Problem, StorageGroupUsage, UsageReport } from "@ringtide/proto";
 import type { JSX } from "preact";
+import { useMemo } from "preact/hooks";
+import { report } from "../api/calls.ts";
+import { usePoll } from "../api/poll.ts";
+import { Chart } from "../plot/chart.tsx";
+import { Code } from "../ui/copy.tsx";
+import { bytesText, counted, countText, durationText, nodesText, sentence, shortText } from "../ui/format.ts";
+import { Card, Empty, Loaded, Notes, Notice } from "../ui/parts.tsx";
+import { href } from "../ui/route.ts";
+import { Table, type TableColumn } from "../ui/table.tsx";
+
+/** The problems that affect reads, writes or stored data now. They come first, in red. */
+const URGENT = /^(node-(down|stale)|no-leader|disk-(full|hangs)|replica-(stopped|out)|files-damaged|state-differs)$/;
 
 export function OverviewPage(): JSX.Element {
-  return <div />;
+  const cluster = usePoll((signal) => report("cluster", signal), 2000);
+  const history = usePoll((signal) => report("history", signal), 10_000);
+  const usage = usePoll((signal) => report("usage", signal), 15_000);
+  return (
+    <>
+      <Loaded of={cluster}>{(data) => <Health cluster={data} />}</Loaded>
+      <Loaded of={history}>{(data) => <LastHour history={data} atMs={history.atMs ?? 0} />}</Loaded>
+      <Card title="Storage groups" aside="Points and sizes are estimates, for one replica">
+        <Loaded of={usage}>{(data) => <Usage usage={data} />}</Loaded>
+      </Card>
+    </>
+  );
+}
+
+function Health({ cluster: { problems, nodes, replicas } }: { readonly cluster: ConsoleCluster }): JSX.Element {
+  const up = nodes.filter(({ state }) => state !== "down").length;
+  const summary = (
+    <>
+      <a href={href("cluster")}>
+        {up} of {counted(nodes.length, "node")} up
+      </a>
+      , {counted(replicas, "replica")} of all data
+    </>
+  );
+  if (problems.length === 0)
+    return (
+      <Notice tone="good">
+        <strong>No problems.</strong> {summary}.
+      </Notice>
+    );
+  const isUrgent = ({ problem }: Problem): boolean => URGENT.test(problem);
+  return (
+    <Card title={counted(problems.length, "problem")} aside={summary}>
+      {problems
+        .toSorted((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)))
+        .map((each, at) => (
+          <Notice key={`${each.problem} ${at}`} tone={isUrgent(each) ? "bad" : "warning"}>
+            <p>
+              <strong>{sentence(each.text)}</strong> <code class="muted">{each.problem}</code>
+            </p>
+            <p>{sentence(each.advice)}</p>
+            {each.commands?.map((command) => (
+              <Code key={command} text={command} />
+            ))}
+          </Notice>
+        ))}
+    </Card>
+  );
+}
+
+interface Figure {
+  readonly title: string;
+  readonly unit: string;
+  readonly format: (value: number) => string;
+  readonly lines: readonly { readonly label: string; readonly values: readonly (number | null)[] }[];
+}
+
+function figuresOf(history: ConsoleHistory): readonly Figure[] {
+  const figure = (title: string, unit: string, format: Figure["format"], values: readonly (number | null)[]) => ({
+    ...{ title, unit, format },
+    lines: [{ label: title, values }],
+  });
+  return [
+    figure("Writes", "rows per second", shortText, history.rowsPerSecond),
+    figure("Queries", "per second", shortText, history.queriesPerSecond),
+    {
+      title: "Latency",
+      unit: "99th percentile on the slowest node",
+      format: durationText,
+      lines: [
+        { label: "writes", values: history.writeLatencyMs },
+        { label: "queries", values: history.queryLatencyMs },
+      ],
+    },
+    figure("Free disk space", "on the node with the least", bytesText, history.diskFreeBytes),
+  ];
+}
+
+function LastHour({ history, atMs }: { readonly history: ConsoleHistory; readonly atMs: number }): JSX.Element {
+  const { stepMs, ageMs, missingNodes, rowsPerSecond: steps } = history;
+  // The overview is rendered again every two seconds, and the charts need not be.
+  const charts = useMemo(() => {
+    const times = steps.map((_, at) => atMs - ageMs - (steps.length - 1 - at) * stepMs);
+    return figuresOf(history).map(({ title, unit, format, lines }) => (
+      <Card key={title} title={title} aside={unit}>
+        <p class="figure">
+          {lines.map(({ label, values }) => {
+            const last = values.at(-1) ?? null;
+            return (
+              <span key={label}>
+                {last === null ? "–" : format(last)} {lines.length > 1 && <small>{label}</small>}
+              </span>
+            );
+          })}
+        </p>
+        <Chart label={`${title} in the last hour`} {...{ times, lines, format }} height={120} isCompact />
+      </Card>
+    ));
+  }, [history]);
+  return (
+    <>
+      {missingNodes.length > 0 && <Notice tone="info">The charts do not include {nodesText(missingNodes)}.</Notice>}
+      <div class="columns">{charts}</div>
+    </>
+  );
+}
+
+function Usage({ usage: { storageGroups, notes } }: { readonly usage: UsageReport }): JSX.Element {
+  const total = storageGroups.reduce((sum, { bytes }) => sum + bytes, 0);
+  const columns: readonly TableColumn<StorageGroupUsage>[] = [
+    { title: "Storage group", kind: "wide", cell: ({ storageGroup }) => <code>{storageGroup}</code> },
+    { title: "Devices", kind: "number", cell: ({ devices }) => countText(devices) },
+    { title: "Series", kind: "number", cell: ({ series }) => countText(series) },
+    { title: "Points", kind: "number", cell: ({ points }) => countText(points) },
+    { title: "Not yet flushed", kind: "number", cell: ({ unflushedPoints }) => countText(unflushedPoints) },
+    {
+      title: "Disk",
+      kind: "number",
+      cell: ({ bytes }) => (
+        <>
+          {bytesText(bytes)}
+          <span class="share" style={{ "--share": total === 0 ? 0 : bytes / total }} />
+        </>
+      ),
+    },
+  ];
+  return (
+    <>
+      <Notes notes={notes} />
+      {storageGroups.length > 0 ? (
+        <Table label="Storage groups" columns={columns} rows={storageGroups} />
+      ) : (
+        notes.length === 0 && (
+          <Empty icon="database" title="No data yet">
+            <a href={href("connect")}>Connect a program</a>
+          </Empty>
+        )
+      )}
+    </>
+  );
 }
