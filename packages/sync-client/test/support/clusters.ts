@@ -66,7 +66,7 @@ export function useClusters() {
       credentials: () => ({ user: "edge", password: "secret" }),
       targetPath: "root",
       storageGroups: [],
-      // The groups of these tests have no leader that finds the visible rows. deletions.sim.test.ts has whole nodes.
+      // The groups of these tests have no leader that finds the visible rows. deletions.long.test.ts has whole nodes.
       sendsDeletions: "all",
       maxBytesPerSecond: 0,
       maxFailures: 5,

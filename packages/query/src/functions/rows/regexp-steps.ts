@@ -4,7 +4,7 @@ import type { Work } from "../../work.ts";
 
 /*
  * re2js matches a text in one uninterruptible call, so this file feeds long texts to its automaton one character at a
- * time. The automaton is in the library's type declarations but is undocumented. long-texts.test.ts compares the
+ * time. The automaton is in the library's type declarations but is undocumented. long-texts.long.test.ts compares the
  * results with the library's own, and must pass after every upgrade of re2js.
  */
 
