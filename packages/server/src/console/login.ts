@@ -42,21 +42,22 @@ export class ConsoleLogins {
 
   routes(readiness: Readiness): readonly UserRoute<Caller>[] {
     const reports = new SessionReports();
-    const sessionOf = ({ isTls = false }: HttpRequest, { principal }: Caller): ConsoleSession =>
+    const sessionOf = ({ isTls = false }: HttpRequest, { principal }: Caller): Promise<ConsoleSession> =>
       reports.of(readiness.require(), principal, isTls);
     return [
       {
         path: "/console/session",
         methods: ["GET"],
         logIn: (request) => this.#logInFromMemory(request),
-        handle: (request, caller) => jsonResponse(sessionOf(request, caller)),
+        handle: async (request, caller) => jsonResponse(await sessionOf(request, caller)),
         errorResponse: orLoggedOut,
       },
       {
         path: "/console/login",
         methods: ["POST"],
         logIn: (request) => this.#logInByForm(request),
-        handle: async (request, caller) => jsonResponse(sessionOf(request, caller), await this.#begin(request, caller)),
+        handle: async (request, caller) =>
+          jsonResponse(await sessionOf(request, caller), await this.#begin(request, caller)),
         errorResponse,
       },
       {

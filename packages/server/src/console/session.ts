@@ -1,7 +1,7 @@
-/* What the console learns about its login. Every open tab polls this, so it never waits for another node. */
+/* What the console learns about its login. Every open tab polls this, so it does not depend on other nodes. */
 
 import type { DoorAddresses, RunningCluster } from "@ringtide/cluster";
-import { type NodeId, VERSION } from "@ringtide/common";
+import { type NodeId, sleep, VERSION } from "@ringtide/common";
 import type { ConsoleAddresses, ConsolePort, ConsoleSession } from "@ringtide/proto";
 import type { Principal } from "@ringtide/session";
 import type { Serving } from "../readiness.ts";
@@ -11,15 +11,17 @@ const PORTS: readonly ConsolePort[] = ["client", "iotdb", "http", "influx", "mqt
 const REFRESH_MS = 60_000;
 /** The same while the addresses of a member are unknown. */
 const RETRY_MS = 5000;
+/** How long the first response waits for the addresses, so that the page can offer the other nodes from the start. */
+const FIRST_WAIT_MS = 300;
 
 export class SessionReports {
   /** The ports that each member had open when it last responded. */
   #ports = new Map<NodeId, DoorAddresses>();
   #askedMs = Number.NEGATIVE_INFINITY;
 
-  of(serving: Serving, principal: Principal, isTls: boolean): ConsoleSession {
+  async of(serving: Serving, principal: Principal, isTls: boolean): Promise<ConsoleSession> {
     const { cluster, sessions, config } = serving;
-    this.#refreshIfDue(serving);
+    await this.#refreshIfDue(serving);
     const monitor = sessions.may(principal, [{ privilege: "MONITOR" }]);
     const nodes = cluster.members.map(({ id }) => this.#addressesOf(id));
     const login = {
@@ -41,12 +43,14 @@ export class SessionReports {
     return { node, ports: Object.fromEntries(open.filter(([name]) => PORTS.some((port) => port === name))) };
   }
 
-  #refreshIfDue({ cluster, clock }: Serving): void {
+  async #refreshIfDue({ cluster, clock }: Serving): Promise<void> {
+    const isFirst = this.#ports.size === 0;
     const isComplete = cluster.members.every(({ id }) => this.#ports.has(id));
     if (clock.monotonicMs() - this.#askedMs < (isComplete ? REFRESH_MS : RETRY_MS)) return;
     this.#askedMs = clock.monotonicMs();
     this.#ports.set(cluster.self, cluster.localStatus().doors ?? {});
-    void this.#refresh(cluster);
+    const refreshed = this.#refresh(cluster);
+    if (isFirst) await Promise.race([refreshed, sleep(clock, FIRST_WAIT_MS)]);
   }
 
   /** Never rejects: a node that does not respond has no status. */
