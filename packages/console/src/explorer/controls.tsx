@@ -31,13 +31,13 @@ function RangeFields({ range, onChange }: Pick<ControlsProps, "range" | "onChang
     event.preventDefault();
     const [from, to] = [texts.from, texts.to].map((text) => parseTime(text.trim(), clock));
     if (from === undefined || to === undefined)
-      return setProblem(
-        `${from === undefined ? "From" : "To"} is not a time. Write it as 2026-01-31 or 2026-01-31 14:30:00.`,
-      );
-    if (from >= to) return setProblem("From must be earlier than To.");
-    setProblem("");
-    setTyped({});
-    onChange(fixedView({ from, to }));
+      setProblem(`${from === undefined ? "From" : "To"} is not a time. Write it as 2026-01-31 or 2026-01-31 14:30:00.`);
+    else if (from >= to) setProblem("From must be earlier than To.");
+    else {
+      setProblem("");
+      setTyped({});
+      onChange(fixedView({ from, to }));
+    }
   };
   return (
     <form class="row range-fields" onSubmit={apply}>
@@ -68,7 +68,7 @@ export function Controls({ period, range, isLive, onChange }: ControlsProps): JS
   const moves: readonly (readonly [string, IconName, Range])[] = [
     ["Earlier", "left", { from: from - half, to: to - half }],
     ["Later", "right", { from: from + half, to: to + half }],
-    ["Zoom in", "search", { from: from + quarter, to: to - quarter }],
+    ["Zoom in", "zoomIn", { from: from + quarter, to: to - quarter }],
     ["Zoom out", "zoomOut", { from: from - half, to: to + half }],
   ];
   const recent = RECENT.find(({ ms }) => ticksOf(ms, clock) >= to - from)?.name ?? "all";

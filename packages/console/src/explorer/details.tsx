@@ -1,6 +1,7 @@
 /* The text around the explorer's plot: what it shows, what it leaves out, and its SQL. */
 
 import type { JSX } from "preact";
+import { Swatch } from "../plot/readout.tsx";
 import { type Clock, timeText } from "../plot/time.ts";
 import { useConsole } from "../ui/context.ts";
 import { Code } from "../ui/copy.tsx";
@@ -11,6 +12,7 @@ import type { Drawing, Trace } from "./drawing.ts";
 import { stepParts } from "./statements.ts";
 
 const MAX_TEXT_LENGTH = 200;
+const MAX_UNSORTED = 4;
 
 export function extentText({ extent }: Trace, clock: Clock): string {
   if (extent === undefined) return "has no points";
@@ -18,7 +20,7 @@ export function extentText({ extent }: Trace, clock: Clock): string {
   return first === last ? `has one point, at ${first}` : `has points from ${first} to ${last}`;
 }
 
-function remarkOf(trace: Trace, clock: Clock): string {
+function remarkOf(trace: Trace, { period, range }: Drawing, clock: Clock): string {
   const { error, drawn, extent, type } = trace;
   if (error !== undefined) return `${sentence(error.message)} ${error.code}`;
   if (extent === undefined) return "has no points";
@@ -29,35 +31,40 @@ function remarkOf(trace: Trace, clock: Clock): string {
   }
   if (drawn.samples.list.length === 0) return `${extentText(trace, clock)}, and none in this range`;
   const skipped = drawn.samples.list.reduce((sum, sample) => sum + sample.skipped, 0);
-  return skipped === 0 ? "" : `has ${counted(skipped, "NaN or infinite value")}, not drawn`;
+  if (skipped > 0) return `has ${counted(skipped, "NaN or infinite value")}, not drawn`;
+  // Recent ranges end at the browser's time, and its clock or that of the device may be wrong.
+  const isAhead = typeof period === "string" && extent.last > range.to + (range.to - range.from) / 20n;
+  return isAhead ? `also has points in the future, until ${timeText(extent.last, clock)}` : "";
 }
 
 interface SeriesListProps {
   readonly colors: ReadonlyMap<string, string>;
-  readonly traces: readonly Trace[];
+  readonly drawing: Drawing | undefined;
   readonly onRemove: (path: string) => void;
 }
 
 /** The legend. It also says why a series is missing from the plot. */
-export function SeriesList({ colors, traces, onRemove }: SeriesListProps): JSX.Element {
+export function SeriesList({ colors, drawing, onRemove }: SeriesListProps): JSX.Element {
   const clock = useConsole();
+  const entries = Array.from(colors, ([path, color]) => {
+    const trace = drawing?.traces.find((each) => each.path === path);
+    return { path, color, error: trace?.error, remark: drawing && trace ? remarkOf(trace, drawing, clock) : "" };
+  });
+  // A long list scrolls, which must not hide the remarks.
+  if (entries.length > MAX_UNSORTED) entries.sort((a, b) => Number(a.remark === "") - Number(b.remark === ""));
   return (
     <ul class="legend series-list" aria-label="Chosen series">
-      {[...colors].map(([path, color]) => {
-        const trace = traces.find((each) => each.path === path);
-        const remark = trace === undefined ? "" : remarkOf(trace, clock);
-        return (
-          <li key={path} class={trace?.error && "bad"}>
-            <span class="swatch" style={{ background: color }} />
-            <span>
-              {path} {remark !== "" && <span class="remark">{remark}</span>}
-            </span>
-            <button type="button" class="button quiet" aria-label={`Remove ${path}`} onClick={() => onRemove(path)}>
-              <Icon name="close" />
-            </button>
-          </li>
-        );
-      })}
+      {entries.map(({ path, color, error, remark }) => (
+        <li key={path} class={error && "bad"}>
+          <Swatch color={color} />
+          <span>
+            {path} {remark !== "" && <span class="remark">{remark}</span>}
+          </span>
+          <button type="button" class="button quiet" aria-label={`Remove ${path}`} onClick={() => onRemove(path)}>
+            <Icon name="close" />
+          </button>
+        </li>
+      ))}
     </ul>
   );
 }
@@ -66,20 +73,20 @@ export function resolutionText({ traces, step }: Drawing, clock: Clock): string 
   const drawn = traces.flatMap(({ drawn: each, error }) => (each && !error ? each.samples : []));
   const points = drawn.flatMap(({ list }) => list).reduce((sum, { count }) => sum + count, 0);
   if (points === 0) return "";
-  if (drawn.every(({ isRaw }) => isRaw)) return `${counted(points, "point")}, with exact values. Drag to zoom.`;
+  if (drawn.every(({ isRaw }) => isRaw)) return `${counted(points, "point")}, not aggregated.`;
   const [count, unit] = stepParts(step, clock);
   const window = `${count} ${unit === "m" ? "min" : unit}`;
-  return `${counted(points, "point")}, drawn as the minimum and maximum of every ${window}. Drag to zoom.`;
+  return `${counted(points, "point")}, drawn as the minimum and maximum of every ${window}.`;
 }
 
 export function SqlDetails({ traces }: Pick<Drawing, "traces">): JSX.Element | null {
-  const sql = traces.flatMap(({ drawn }) => (drawn === undefined ? [] : `${drawn.sql};`)).join("\n");
+  const sql = traces.flatMap(({ drawn }) => (drawn === undefined ? [] : `${drawn.sql};`)).join("\n\n");
   if (sql === "") return null;
   return (
     <details class="explorer-sql">
       <summary>Show the SQL</summary>
-      <Code text={sql} />
       <a href={href("sql", { q: sql })}>Open in the SQL page</a>
+      <Code text={sql} />
     </details>
   );
 }

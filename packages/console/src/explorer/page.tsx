@@ -10,7 +10,7 @@ import { Controls, fixedView } from "./controls.tsx";
 import { extentText, resolutionText, SeriesList, SqlDetails } from "./details.tsx";
 import { type Drawing, useDrawing } from "./drawing.ts";
 import { SeriesTree } from "./tree/tree.tsx";
-import { useView, type View } from "./view.ts";
+import { queryOf, useView, type View } from "./view.ts";
 
 /** Matches the style sheet, which then puts the plot below the tree. */
 const NARROW = "(width < 1000px)";
@@ -87,7 +87,9 @@ function Picture({ drawing, colors, isLoading, onChange }: PictureProps): JSX.El
         )}
       </div>
       <div class="row caption">
-        <p class="muted">{isLoading ? "Loading…" : resolution}</p>
+        <p class="muted">
+          {isLoading ? "Loading…" : resolution} {curves.length > 0 && <span class="for-mouse">Drag to zoom.</span>}
+        </p>
         {curves.length > 1 && <SeparateScales isOn={isSeparate} set={setChoice} />}
         <button type="button" class="button" onClick={() => onChange({ paths: [] })}>
           Remove all
@@ -117,7 +119,7 @@ export function ExplorerPage(): JSX.Element {
   // Choosing the current range again reloads it.
   const onChange = (change: Partial<View>): void => {
     if (change.paths !== undefined) setRefused(0);
-    if (change.period !== undefined && change.period === period) loaded.refresh();
+    if (queryOf({ ...view, ...change }) === queryOf(view)) loaded.refresh();
     update(change);
   };
   const others = refused + linked.paths.length - paths.length;
@@ -151,7 +153,7 @@ export function ExplorerPage(): JSX.Element {
                 />
               )}
             </Loaded>
-            <SeriesList colors={colors} traces={data?.traces ?? []} onRemove={(path) => onToggle([path], false)} />
+            <SeriesList colors={colors} drawing={data} onRemove={(path) => onToggle([path], false)} />
             <SqlDetails traces={data?.traces ?? []} />
           </>
         )}

@@ -1,10 +1,10 @@
 /* Reads the points or windows of one series, and turns them into a curve. */
 
 import type { Cell, Row } from "../api/sql.ts";
-import { type Curve, OUTAGE_FACTOR, outagesOf, pointCurve, valuesOf } from "../plot/curve.ts";
+import { type Curve, OUTAGE_FACTOR, outagesOf, pointCurve, type Reading, valuesOf } from "../plot/curve.ts";
 import { floorTo, parseTime, ticksOf } from "../plot/time.ts";
-import { counted } from "../ui/format.ts";
-import { MAX_RAW_POINTS, pointsSql, type Windows, windowsSql } from "./statements.ts";
+import { counted, countText } from "../ui/format.ts";
+import { MAX_RAW_POINTS, pointsSql, type Summary, type Windows, windowsSql } from "./statements.ts";
 
 /** A point, or a window that has points. */
 interface Sample {
@@ -12,8 +12,8 @@ interface Sample {
   readonly count: number;
   readonly low: Cell;
   readonly high: Cell;
-  /** The fourth value of `windowsSql`. */
-  readonly extra: Cell;
+  /** The last value in a window of a BOOLEAN. */
+  readonly last?: Cell;
   /** The NaN and infinite values among `count`. */
   readonly skipped: number;
 }
@@ -32,36 +32,47 @@ export interface Source extends Windows {
 /** A repeated read starts this long before the last known point, to find rows that arrived out of order. */
 const OVERLAP_MS = 10_000;
 
-function isSpecial(cell: Cell): boolean {
+function isSpecial(cell: Cell = null): boolean {
   return cell !== null && !Number.isFinite(Number(cell));
 }
 
 async function readPoints({ path, range, clock, query }: Source): Promise<Sample[]> {
   return (await query(pointsSql(path, range, clock))).map(([text, value = null]) => {
     const time = parseTime(String(text), clock) ?? 0n;
-    return { time, count: 1, low: value, high: value, extra: value, skipped: Number(isSpecial(value)) };
+    return { time, count: 1, low: value, high: value, skipped: Number(isSpecial(value)) };
   });
 }
 
-async function readWindows(source: Source): Promise<Sample[]> {
-  const { path, kind, clock, query } = source;
-  const rows = await query(windowsSql(path, source, kind === "boolean" ? "booleans" : "numbers"));
+/** The rows of the windows that have points, by the text of their time. */
+async function summarize(source: Source, of: Summary): Promise<ReadonlyMap<Cell | undefined, Row>> {
+  return new Map((await source.query(windowsSql(source.path, source, of))).map((row) => [row[0], row]));
+}
+
+async function readBooleans(source: Source): Promise<Sample[]> {
+  const [all, trues] = [await summarize(source, "booleans"), await summarize(source, "trues")];
+  return Array.from(all.values(), ([text, points, last = null]) => {
+    const [count, trueCount] = [Number(points), Number(trues.get(text)?.[1] ?? 0)];
+    const time = parseTime(String(text), source.clock) ?? 0n;
+    return { time, count, low: trueCount >= count, high: trueCount > 0, last, skipped: 0 };
+  });
+}
+
+async function readNumbers(source: Source): Promise<Sample[]> {
+  const rows = [...(await summarize(source, "numbers")).values()];
   // An infinity hides the finite extreme of its window. A filter finds it, but must read every point.
-  const hasSpecial = rows.some((row) => isSpecial(row[4] ?? null));
-  const finite = new Map(
-    (hasSpecial ? await query(windowsSql(path, source, "finite")) : []).map((row) => [row[0], row]),
-  );
+  const finite = rows.some(([, , , , sum]) => isSpecial(sum)) ? await summarize(source, "finite") : undefined;
   return rows.map((row) => {
-    const [text, all, , , extra = null] = row;
-    const [, count = 0, low = null, high = null] = isSpecial(extra) ? (finite.get(text) ?? []) : row;
-    const time = parseTime(String(text), clock) ?? 0n;
-    return { time, count: Number(all), low, high, extra, skipped: Math.max(0, Number(all) - Number(count)) };
+    const [text, all, , , sum] = row;
+    const [, count = 0, low = null, high = null] = isSpecial(sum) ? (finite?.get(text) ?? []) : row;
+    const time = parseTime(String(text), source.clock) ?? 0n;
+    return { time, count: Number(all), low, high, skipped: Math.max(0, Number(all) - Number(count)) };
   });
 }
 
 /** With `known` samples of the same step, it reads only the end of the range. */
 export async function readSamples(source: Source, known: Samples | undefined): Promise<Samples> {
   const { range, step, clock } = source;
+  const readWindows = source.kind === "boolean" ? readBooleans : readNumbers;
   const last = known?.list.at(-1)?.time ?? range.from;
   const from = floorTo(last - ticksOf(OVERLAP_MS, clock), step);
   const isPartial = known !== undefined && from > range.from && from < range.to;
@@ -73,18 +84,17 @@ export async function readSamples(source: Source, known: Samples | undefined): P
   return list.length <= MAX_RAW_POINTS ? { isRaw: true, list } : { isRaw: false, list: await readWindows(source) };
 }
 
-/** The statement that returns what is drawn. */
+/** The SQL that returns what is drawn. */
 export function sqlOf(source: Source, { isRaw, list }: Samples): string {
   const { path, range, clock, kind } = source;
   if (isRaw) return pointsSql(path, range, clock);
-  const numbers = list.some(({ skipped }) => skipped > 0) ? "finite" : "numbers";
-  return windowsSql(path, source, kind === "boolean" ? "booleans" : numbers);
+  if (kind === "boolean") return `${windowsSql(path, source, "booleans")};\n\n${windowsSql(path, source, "trues")}`;
+  return windowsSql(path, source, list.some(({ skipped }) => skipped > 0) ? "finite" : "numbers");
 }
 
-function windowText({ count, low, high, skipped }: Sample, kind: Curve["kind"]): string {
-  const [least, most] = [low, high].map((cell) => String(kind === "boolean" ? cell === 1 : cell));
-  const values = low === null ? "no finite value" : least === most ? least : `${least} to ${most}`;
-  return `${values} (${counted(count, "point")}${skipped > 0 ? `, ${skipped} not finite` : ""})`;
+function readingOf({ time, count, low, high, skipped }: Sample): Reading {
+  const values = low === null ? "no finite value" : low === high ? String(low) : `${low} to ${high}`;
+  return [time, values, `${counted(count, "point")}${skipped > 0 ? `, ${countText(skipped)} not finite` : ""}`];
 }
 
 /** A window becomes two points with the same time. The page sets the color. */
@@ -98,16 +108,15 @@ export function curveOf({ path, kind, range, step }: Source, { isRaw, list }: Sa
       (at) => list[at]?.time ?? 0n,
     );
   const outages = outagesOf(xs);
-  const cells = list.flatMap(({ low, high, extra, count }, at) => {
+  const cells = list.flatMap(({ low, high, last, count }, at) => {
     const before = list[at - 1];
     // Between windows that are full of points, even a single empty window is an outage.
     const empty = before === undefined ? 0 : Number((list[at]?.time ?? 0n) - before.time - step) / Number(step);
     const density = Math.min(count, before?.count ?? 0);
     if (density > 2 && empty * density > OUTAGE_FACTOR && kind !== "boolean") outages.add(at);
     // As for single points, a BOOLEAN that changes with each point keeps its value.
-    if (kind === "boolean" && (before?.low !== before?.high || before?.extra !== list[at - 2]?.extra))
-      outages.delete(at);
-    const isFalling = kind === "boolean" ? extra === false : Number(high) < Number(before?.high);
+    if (kind === "boolean" && (before?.low !== before?.high || before?.last !== list[at - 2]?.last)) outages.delete(at);
+    const isFalling = kind === "boolean" ? last === false : Number(high) < Number(before?.high);
     return isFalling ? [high, low] : [low, high];
   });
   return {
@@ -117,7 +126,7 @@ export function curveOf({ path, kind, range, step }: Source, { isRaw, list }: Sa
     breaks: new Set([...outages].map((at) => 2 * at)),
     read: (at) => {
       const sample = list[at >> 1];
-      return sample === undefined ? [0n, ""] : [sample.time, windowText(sample, kind)];
+      return sample === undefined ? [0n, ""] : readingOf(sample);
     },
   };
 }

@@ -42,7 +42,7 @@ export function extentSql(path: string): string {
 export function pointsSql(path: string, { from, to }: Range, clock: Clock): string {
   const { device, name } = partsOf(path);
   const during = `time >= ${timeLiteral(from, clock)} AND time < ${timeLiteral(to, clock)}`;
-  return `SELECT ${name} FROM ${device} WHERE ${during} LIMIT ${MAX_RAW_POINTS + 1}`;
+  return `SELECT ${name} FROM ${device}\nWHERE ${during}\nLIMIT ${MAX_RAW_POINTS + 1}`;
 }
 
 export interface Windows {
@@ -52,21 +52,27 @@ export interface Windows {
 }
 
 /**
- * Selects the count, the minimum, the maximum and a fourth value. That is the last value of a BOOLEAN, and otherwise
- * the sum, which is not finite if a point is not. Windows start at multiples of the step, so they stay when time passes.
+ * The aggregates of a window, and the condition on its points. The replicas compute all of these, which they would not
+ * do for a BOOLEAN that is cast to a number. The sum is not finite if a point is not.
  */
-export function windowsSql(
-  path: string,
-  { range, step, clock }: Windows,
-  of: "numbers" | "finite" | "booleans",
-): string {
+const SUMMARIES = {
+  numbers: [["count", "min", "max", "sum"], ""],
+  finite: [["count", "min", "max"], `BETWEEN ${-Number.MAX_VALUE} AND ${Number.MAX_VALUE}`],
+  booleans: [["count", "last_value"], ""],
+  trues: [["count"], "= true"],
+} as const;
+
+export type Summary = keyof typeof SUMMARIES;
+
+/** Windows start at multiples of the step, so they stay the same when time passes. */
+export function windowsSql(path: string, { range, step, clock }: Windows, of: Summary): string {
   const { device, name } = partsOf(path);
-  const [value, fourth] = of === "booleans" ? [`cast(${name}, 'type'='INT32')`, "last_value"] : [name, "sum"];
-  const where = of === "finite" ? ` WHERE ${sqlPath(path)} BETWEEN ${-Number.MAX_VALUE} AND ${Number.MAX_VALUE}` : "";
+  const [aggregates, condition] = SUMMARIES[of];
   const { from, to } = validRange({ from: floorTo(range.from, step), to: range.to });
-  return (
-    `SELECT count(${name}), min(${value}), max(${value}), ${fourth}(${name}) FROM ${device}${where}\n` +
-    `GROUP BY ([${timeLiteral(from, clock)}, ${timeLiteral(to, clock)}), ${stepParts(step, clock).join("")}) ` +
-    `HAVING count(${name}) > 0`
-  );
+  return [
+    `SELECT ${aggregates.map((each) => `${each}(${name})`).join(", ")}`,
+    `FROM ${device}${condition === "" ? "" : ` WHERE ${sqlPath(path)} ${condition}`}`,
+    `GROUP BY ([${timeLiteral(from, clock)}, ${timeLiteral(to, clock)}), ${stepParts(step, clock).join("")})`,
+    `HAVING count(${name}) > 0`,
+  ].join("\n");
 }

@@ -3,7 +3,7 @@
 import { useEffect } from "preact/hooks";
 import type { Range } from "../plot/time.ts";
 import { useConsole } from "../ui/context.ts";
-import { replaceRoute, useRoute } from "../ui/route.ts";
+import { href, replaceRoute, useRoute } from "../ui/route.ts";
 import { readStored, writeStored } from "../ui/storage.ts";
 
 /** The ranges that end now. */
@@ -68,7 +68,9 @@ export function useView(): readonly [View, (change: Partial<View>) => void] {
   const update = (change: Partial<View>): void => {
     const next = change.paths?.length === 0 ? "" : queryOf({ ...view, ...change });
     writeStored(key, next);
-    replaceRoute("explorer", next);
+    // The browser's Back button undoes a zoom.
+    if (change.period === undefined) replaceRoute("explorer", next);
+    else location.hash = href("explorer", next);
   };
   return [view, update];
 }

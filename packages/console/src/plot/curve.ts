@@ -5,6 +5,9 @@ import type { Cell } from "../api/sql.ts";
 /** The number of lines in a plot. */
 export const MAX_CURVES = 50;
 
+/** The exact time and value of a point. */
+export type Reading = readonly [time: bigint, value: string, remark?: string];
+
 export interface Curve {
   readonly label: string;
   /** A CSS color. */
@@ -22,8 +25,7 @@ export interface Curve {
   readonly high: number;
   /** The points that follow an outage, to which no line leads. */
   readonly breaks: ReadonlySet<number>;
-  /** The exact time and value of a point. */
-  readonly read: (at: number) => readonly [time: bigint, value: string];
+  readonly read: (at: number) => Reading;
 }
 
 const KINDS: Readonly<Record<string, Curve["kind"]>> = {

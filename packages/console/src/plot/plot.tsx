@@ -34,7 +34,7 @@ function cursorAfter(key: string, cursor: Cursor | undefined, { curves, range }:
     ArrowRight: xs.find((x) => x > (now ?? -Infinity)),
   };
   const x = targets[key];
-  return x === undefined ? undefined : { x: x / length, y: 1 };
+  return x === undefined ? undefined : { x: x / length, y: 0 };
 }
 
 /** Curves over time. It follows the size of its container, the theme and the time zone. */

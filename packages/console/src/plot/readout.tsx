@@ -27,9 +27,9 @@ export function Readout({ picture: { curves, range, scales }, cursor, clock, are
     .flatMap((curve, index) => {
       const at = nearest(curve, cursor.x * length);
       if (at < 0) return [];
-      const [time, value] = curve.read(at);
+      const [time, value, remark] = curve.read(at);
       const [x, y] = [(curve.xs[at] ?? 0) / length, scales.places[index]?.(curve.ys[at] ?? 0) ?? 0];
-      return { curve, index, time, value, x, y };
+      return { curve, index, time, value, remark, x, y };
     })
     .sort((a, b) => Math.abs(a.x - cursor.x) - Math.abs(b.x - cursor.x));
   const [anchor] = points;
@@ -40,6 +40,11 @@ export function Readout({ picture: { curves, range, scales }, cursor, clock, are
     .slice(0, MOST_LINES)
     .sort((a, b) => a.index - b.index);
   const { offsetLeft: left, offsetTop: top, clientWidth: width, clientHeight: height } = area;
+  // The box takes the corner that is farthest from the cursor, so that it does not cover what the user points at.
+  const corner = {
+    ...(anchor.x < 0.5 ? { right: "8px" } : { left: `${left + 8}px` }),
+    ...(cursor.y < 0.5 ? { top: "4px" } : { bottom: `calc(100% - ${top + height - 4}px)` }),
+  };
   return (
     <>
       {shown
@@ -51,12 +56,13 @@ export function Readout({ picture: { curves, range, scales }, cursor, clock, are
             style={{ left: `${left + x * width}px`, top: `${top + (1 - y) * height}px`, background: curve.color }}
           />
         ))}
-      <div class="readout" role="status" style={cursor.x < 0.5 ? { right: "8px" } : { left: `${left + 8}px` }}>
+      <div class="readout" role="status" style={corner}>
         <strong>{timeText(anchor.time, clock)}</strong>
-        {shown.map(({ curve, index, time, value }) => (
+        {shown.map(({ curve, index, time, value, remark }) => (
           <p key={index}>
             <Swatch color={curve.color} />
             <span class="name">{curve.label}</span> <strong>{value}</strong>
+            {remark !== undefined && <small> ({remark})</small>}
             {time !== anchor.time && <small> at {timeText(time, clock)}</small>}
           </p>
         ))}
