@@ -37,7 +37,7 @@ export function* seriesRuns(context: ReplicaContext, pattern: PathPattern, walk:
   for (const device of candidatesOf(context, pattern, walk)) {
     const matched = matching(schema.ofDevice(device), device);
     const run = matched.length === 0 ? NONE : filter(matched, device);
-    if (run.length > 0) yield* takeBefore(waiting, `${device}.`);
+    if (run.length > 0 && waiting.length > 0) yield* takeBefore(waiting, `${device}.`);
     if (run.length === 0 || reachesLevel(device, level)) yield run;
     else {
       for (const series of run.toSorted((a, b) => comparePaths(b.measurement, a.measurement))) waiting.push(series);
