@@ -38,21 +38,21 @@ export function Paths(): JSX.Element {
   }, [level.data, level.error]);
   return (
     <Loaded of={level}>
-      {({ items, notes = [] }) =>
-        items.length === 0 ? (
-          <Empty icon="database" title="No series yet">
-            <p>The cluster has no series that you may read.</p>
-            <a href={href("connect")}>Connect a program that sends data</a>
-          </Empty>
-        ) : (
-          <>
-            <Notes notes={notes} />
+      {({ items, notes = [] }) => (
+        <>
+          <Notes notes={notes} />
+          {items.length === 0 ? (
+            <Empty icon="database" title="No series yet">
+              <p>The cluster has no series that you may read.</p>
+              <a href={href("connect")}>Connect a program that sends data</a>
+            </Empty>
+          ) : (
             <Tree label="Series">
               <Children of={level} />
             </Tree>
-          </>
-        )
-      }
+          )}
+        </>
+      )}
     </Loaded>
   );
 }

@@ -80,7 +80,8 @@ function inOrder<Item extends { readonly path: string }>(listing: Listing<Item>)
 /** Builds a level from all series below its parent. */
 export function childrenAmong(parent: string, all: readonly Series[]): Listing<Child> {
   const depth = nodesOf(parent).length;
-  const below = all.filter(({ path }) => path !== parent);
+  // SHOW also lists the parent itself, and a series whose alias has the parent's name.
+  const below = all.filter(({ path }) => path.startsWith(`${parent}.`));
   const groups = Map.groupBy(below, (series) => `${parent}.${nodesOf(series.path)[depth]}`);
   const items = Array.from(groups, ([path, own]) => {
     const series = own.find((one) => one.path === path);

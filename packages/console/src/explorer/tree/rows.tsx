@@ -3,7 +3,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useContext, useId, useRef } from "preact/hooks";
 import { Icon } from "../../ui/icon.tsx";
-import { nodesOf, type Series, sqlPath } from "./listings.ts";
+import { nodesOf, type Series } from "./listings.ts";
 import { TreeContext } from "./state.ts";
 
 const levelOf = (row: Element): number => Number(row.ariaLevel);
@@ -104,7 +104,7 @@ interface NodeProps {
 /** A click draws a series, and opens any other node. */
 export function NodeRow({ path, level, series, isOpen, onOpen, words }: NodeProps): JSX.Element {
   const { chosen, onToggle } = useContext(TreeContext);
-  const color = chosen.get(sqlPath(path));
+  const color = chosen.get(path);
   const name = nodesOf(path).at(-1) ?? "";
   const start = path.length - name.length;
   const isTag = series === undefined && /^"?[^":]+:/.test(name);
@@ -119,7 +119,7 @@ export function NodeRow({ path, level, series, isOpen, onOpen, words }: NodeProp
       title={path}
       aria-expanded={isOpen}
       aria-checked={series && color !== undefined}
-      onClick={series === undefined ? open : () => onToggle([sqlPath(path)], color === undefined)}
+      onClick={series === undefined ? open : () => onToggle([path], color === undefined)}
     >
       {isOpen !== undefined && (
         <span class="twisty" aria-hidden="true" onClick={open}>

@@ -4,14 +4,12 @@ import type { JSX } from "preact";
 import { useContext, useState } from "preact/hooks";
 import type { Polled } from "../../api/poll.ts";
 import { sqlText } from "../../api/sql.ts";
+import { MAX_CURVES } from "../../plot/curve.ts";
 import { countText } from "../../ui/format.ts";
 import { Empty, ErrorNotice, Loaded, Notes, Notice } from "../../ui/parts.tsx";
-import { count, type Filter, type Listing, MAX_TAGS, matchesOf, names, searchOf, sqlPath } from "./listings.ts";
+import { count, type Filter, type Listing, MAX_TAGS, matchesOf, names, searchOf } from "./listings.ts";
 import { NodeRow, Tree } from "./rows.tsx";
 import { TreeContext, useRead } from "./state.ts";
-
-/** The limit of the explorer's chart. */
-const MAX_DRAWN = 50;
 
 export function Results({ filter }: { readonly filter: Filter }): JSX.Element {
   const { onToggle } = useContext(TreeContext);
@@ -20,7 +18,7 @@ export function Results({ filter }: { readonly filter: Filter }): JSX.Element {
   const { items = [], hasMore = false } = found.data ?? {};
   const counted = useRead(async (signal) => (hasMore ? await count(subject, signal) : 0), `${hasMore} ${subject}`);
   const matches = hasMore ? counted.data : items.length;
-  const paths = items.map(({ path }) => sqlPath(path));
+  const paths = items.map(({ path }) => path);
   if (found.error?.code === "UNSUPPORTED")
     return (
       <Notice tone="info">
@@ -50,7 +48,7 @@ export function Results({ filter }: { readonly filter: Filter }): JSX.Element {
                   disabled={matches === undefined && counted.error === undefined}
                   onClick={() => onToggle(paths, true, matches)}
                 >
-                  {items.length > MAX_DRAWN ? `Draw the first ${MAX_DRAWN}` : "Draw all"}
+                  {items.length > MAX_CURVES ? `Draw the first ${MAX_CURVES}` : "Draw all"}
                 </button>
               </div>
               <Tree label="Matching series">

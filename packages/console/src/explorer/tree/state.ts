@@ -19,7 +19,7 @@ export function memoryOf(user: string): Memory {
 }
 
 export interface SeriesTreeProps {
-  /** The CSS color of each drawn series, by its full path as SQL spells it. */
+  /** The CSS color of each drawn series, by its full path as SHOW TIMESERIES lists it. */
   readonly chosen: ReadonlyMap<string, string>;
   /** "Draw all" passes only the listed series, and as `matches` the number of all that match. */
   readonly onToggle: (paths: readonly string[], isChosen: boolean, matches?: number) => void;

@@ -30,6 +30,12 @@ export function SeriesTree({ chosen, onToggle }: SeriesTreeProps): JSX.Element {
   );
 }
 
+function moveToList(event: KeyboardEvent): void {
+  if (event.key !== "ArrowDown" || event.isComposing) return;
+  event.preventDefault();
+  (event.target as Element).closest(".series-tree")?.querySelector<HTMLElement>(".tree")?.focus();
+}
+
 interface ControlsProps {
   readonly filter: Filter;
   readonly onChange: (change: (old: Filter) => Filter) => void;
@@ -54,12 +60,14 @@ function Controls({ filter, onChange, onRefresh }: ControlsProps): JSX.Element {
         <input
           type="search"
           aria-label="Search series"
-          placeholder="Words, or root.*.pattern"
+          placeholder="Search series"
+          title="Words in the path or alias, or a pattern such as root.**.temp*"
           autocapitalize="none"
           spellcheck={false}
           maxLength={1024}
           value={text}
           onInput={({ currentTarget }) => setText(currentTarget.value)}
+          onKeyDown={moveToList}
         />
         <button
           type="button"
@@ -71,7 +79,7 @@ function Controls({ filter, onChange, onRefresh }: ControlsProps): JSX.Element {
           <Icon name="tag" />
         </button>
         <button type="button" class="button" title="Refresh the list" onClick={onRefresh}>
-          <Icon name="history" />
+          <Icon name="refresh" />
         </button>
       </div>
       {picksTag && <TagPicker onPick={setTag} />}
