@@ -23,6 +23,10 @@ export const BENCH: Script = {
       file: "bench/cluster/schema.ts",
       description: "creating and listing a million series, and starting a node that has them",
     },
+    "console-tree": {
+      file: "bench/cluster/console-tree.ts",
+      description: "opening and searching a million series in the console's explorer; needs Chromium",
+    },
     growth: {
       file: "bench/cluster/growth.ts",
       description: "ingest, queries, memory and restart time at 10, 100 and 1000 million points",
