@@ -53,6 +53,10 @@ export const BENCH: Script = {
       file: "bench/cluster/protocols.ts",
       description: "cost of writes by line protocol, MQTT, REST and /sql, relative to our client library",
     },
+    "console-plot": {
+      file: "bench/cluster/console-plot.ts",
+      description: "longest pause of the web console while it draws a year of one-second points (--days N)",
+    },
     secured: { file: "bench/cluster/secured.ts", description: "cost of passwords and TLS" },
     sync: { file: "bench/cluster/sync.ts", description: "sync to another cluster" },
     verify: { file: "bench/cluster/verify.ts", description: "verification and repair of replicas" },
