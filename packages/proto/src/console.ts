@@ -13,6 +13,8 @@ export interface ConsoleSession {
   readonly release: string;
   /** Absent if the browser has to log in. */
   readonly login?: ConsoleLogin;
+  /** Set if the browser sent a cookie that is no longer valid. */
+  readonly hasEnded?: true;
 }
 
 export interface ConsoleLogin {
