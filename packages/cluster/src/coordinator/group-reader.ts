@@ -212,7 +212,9 @@ export class GroupReader {
     confirmation: FollowerConfirmation,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {
-    const asked = { ...request, node: confirmation.node };
+    // A decoded message has its zero fields on the prototype, so spreading it would lose epoch 0.
+    const { group, epoch, fragment, confirmWithinMs, query } = request;
+    const asked = { group, epoch, fragment, confirmWithinMs, query, node: confirmation.node };
     const isConfirmed =
       asked.confirmWithinMs > 0 && isConfirmedByFollower(this.#parts.replicas.require(asked.group).raft, confirmation);
     const messages = isConfirmed ? this.#run(asked, signal) : await this.#readHere(asked, signal);

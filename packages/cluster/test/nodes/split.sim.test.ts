@@ -6,6 +6,7 @@ import { expect, it } from "vitest";
 import { encodeSplit } from "../../src/data/split-entry.ts";
 import type { RaftGroup } from "../../src/group/raft-group.ts";
 import { FAST_ELECTIONS, GROUP, newRequest, replicaOf, writeCommand } from "../support/nodes.ts";
+import { read } from "../support/reads.ts";
 import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
 
 const DEVICES = Array.from({ length: 40 }, (_, i) => `root.plant.d${i}`);
@@ -76,6 +77,8 @@ it("a group splits: each part has its own devices and leader, and survives a res
     for (const node of [one, two, three]) {
       await nodes.until("the replicas of all parts are here", () => parts.every((part) => node.cluster.replica(part)));
       expect(devicesOn(node, parts)).toEqual(planned);
+      // A query that was planned before the split would miss the devices of the new part.
+      await expect(read(nodes.clock, node, "strong")).rejects.toMatchObject({ code: "SLOT_NOT_OWNED" });
     }
     // Both parts remember the requests that the group applied.
     for (const part of parts) {
