@@ -10,6 +10,7 @@ import { loadAverage } from "../support/usage.ts";
 
 const DEVICES_PER_REQUEST = 500;
 const REPETITIONS = 3;
+const STEP_LIMIT_MS = 60_000;
 
 const { values: flags } = parseArgs({
   options: {
@@ -58,10 +59,22 @@ function stepsOf(page: Page, url: string): readonly (readonly [string, () => Pro
   ];
 }
 
+/** A locator would poll only every 500 ms, and the content security policy blocks `waitForFunction`. */
+async function untilShown(page: Page, text: string): Promise<void> {
+  await page.evaluate(`new Promise((resolve, reject) => {
+    const text = ${JSON.stringify(text)};
+    const check = () => document.querySelector("main")?.textContent.includes(text) ? resolve() : requestAnimationFrame(check);
+    setTimeout(() => reject(new Error("the page does not show: " + text)), ${STEP_LIMIT_MS});
+    check();
+  })`);
+}
+
 await bundleConsole(CHECKOUT_CONSOLE);
 const target = await openTarget(flags);
 try {
+  const creationMs = performance.now();
   await create(target.addresses);
+  console.log(`created the series in ${short((performance.now() - creationMs) / 1000)} s`);
   const browser = await launchChromium();
   const samples = new Map<string, number[]>();
   for (let round = 0; round < REPETITIONS; round++) {
@@ -69,8 +82,7 @@ try {
     for (const [name, act, text] of stepsOf(page, `http://${target.nodes[round]?.http}/#/explorer`)) {
       const startedMs = performance.now();
       await act();
-      // A locator would poll only every 500 ms.
-      await page.waitForFunction(`document.querySelector("main")?.textContent.includes(${JSON.stringify(text)})`);
+      await untilShown(page, text);
       samples.set(name, [...(samples.get(name) ?? []), performance.now() - startedMs]);
     }
     await page.close();
