@@ -34,8 +34,8 @@ export function ConnectPage(): JSX.Element {
           </div>
         ))}
         <p class="muted">
-          {!login.hasPassword && "Until root has a password, only the node's own machine can use HTTP and MQTT. "}
-          Your data then appears in the <a href={href("explorer")}>explorer</a>.
+          Written data appears in the <a href={href("explorer")}>explorer</a>.
+          {!login.hasPassword && " Until root has a password, only the node's own machine can use HTTP and MQTT."}
         </p>
       </Card>
       {login.may.monitor && <Protocols />}

@@ -15,6 +15,10 @@ import { Table, type TableColumn } from "../ui/table.tsx";
 /** The problems that affect reads, writes or stored data now. They come first, in red. */
 const URGENT = /^(node-(down|stale)|no-leader|disk-(full|hangs)|replica-(stopped|out)|files-damaged|state-differs)$/;
 
+const GIB = 2 ** 30;
+/** The charts of a cluster that has just started show less than an hour, but at least this many steps. */
+const MIN_STEPS = 30;
+
 export function OverviewPage(): JSX.Element {
   const cluster = usePoll((signal) => report("cluster", signal), 2000);
   const history = usePoll((signal) => report("history", signal), 10_000);
@@ -73,10 +77,10 @@ interface Figure {
   readonly lines: readonly { readonly label: string; readonly values: readonly (number | null)[] }[];
 }
 
-function figuresOf(history: ConsoleHistory): readonly Figure[] {
+function figuresOf(history: ConsoleHistory, first: number): readonly Figure[] {
   const figure = (title: string, unit: string, format: Figure["format"], values: readonly (number | null)[]) => ({
     ...{ title, unit, format },
-    lines: [{ label: title, values }],
+    lines: [{ label: title, values: values.slice(first) }],
   });
   return [
     figure("Writes", "rows per second", shortText, history.rowsPerSecond),
@@ -86,11 +90,17 @@ function figuresOf(history: ConsoleHistory): readonly Figure[] {
       unit: "99th percentile on the slowest node",
       format: durationText,
       lines: [
-        { label: "writes", values: history.writeLatencyMs },
-        { label: "queries", values: history.queryLatencyMs },
+        { label: "writes", values: history.writeLatencyMs.slice(first) },
+        { label: "queries", values: history.queryLatencyMs.slice(first) },
       ],
     },
-    figure("Free disk space", "on the node with the least", bytesText, history.diskFreeBytes),
+    // In GiB, so that the marks of the axis are round in the unit that is shown.
+    figure(
+      "Free disk space",
+      "on the node with the least",
+      (gib) => bytesText(gib * GIB),
+      history.diskFreeBytes.map((bytes) => bytes && bytes / GIB),
+    ),
   ];
 }
 
@@ -98,8 +108,9 @@ function LastHour({ history, atMs }: { readonly history: ConsoleHistory; readonl
   const { stepMs, ageMs, missingNodes, rowsPerSecond: steps } = history;
   // The overview is rendered again every two seconds, and the charts need not be.
   const charts = useMemo(() => {
-    const times = steps.map((_, at) => atMs - ageMs - (steps.length - 1 - at) * stepMs);
-    return figuresOf(history).map(({ title, unit, format, lines }) => (
+    const sampled = steps.findIndex((rows, at) => rows !== null || at >= steps.length - MIN_STEPS);
+    const times = steps.map((_, at) => atMs - ageMs - (steps.length - 1 - at) * stepMs).slice(sampled);
+    return figuresOf(history, sampled).map(({ title, unit, format, lines }) => (
       <Card key={title} title={title} aside={unit}>
         <p class="figure">
           {lines.map(({ label, values }) => {

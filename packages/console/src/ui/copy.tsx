@@ -39,9 +39,21 @@ export function CopyButton({ text, label = "Copy", icon = "copy" }: CopyProps): 
 
 /** A command, statement or configuration that the user can copy. */
 export function Code({ text }: { readonly text: string }): JSX.Element {
+  // Browsers would otherwise wrap a line after the hyphens of a flag.
+  const parts = text.split(/(?<= )(--?[a-z][\w-]{0,20})/);
   return (
     <div class="code">
-      <pre>{text}</pre>
+      <pre>
+        {parts.map((part, at) =>
+          at % 2 === 0 ? (
+            part
+          ) : (
+            <span key={at} class="flag">
+              {part}
+            </span>
+          ),
+        )}
+      </pre>
       <CopyButton text={text} />
     </div>
   );
