@@ -10,6 +10,7 @@ import { openTarget } from "../support/target.ts";
 import { loadAverage } from "../support/usage.ts";
 
 const MAX_PAUSE_MS = 100;
+const STEP_LIMIT_MS = 60_000;
 const REPETITIONS = 3;
 const START_MS = Date.parse("2024-01-01");
 const DAY_SECONDS = 86_400;
@@ -50,6 +51,16 @@ const WATCH_PAUSES = `{
   }, 4);
 }`;
 
+/** A locator would poll only every 500 ms. The canvas is drawn in the frames after the text. */
+const untilDrawn = (text: string): string => `(async () => {
+  const deadline = performance.now() + ${STEP_LIMIT_MS};
+  while (!document.querySelector("main").textContent.includes(${JSON.stringify(text)})) {
+    if (performance.now() > deadline) throw new Error("not drawn: " + document.querySelector("main").innerText);
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+  for (let frame = 0; frame < 10; frame++) await new Promise(requestAnimationFrame);
+})()`;
+
 /** Each step continues where the previous one ended, and ends when its text is on the page. */
 function stepsOf(page: Page): readonly (readonly [string, () => Promise<unknown>, string])[] {
   const show = (query: string) => () => page.evaluate(`location.hash = "#/explorer?${query}"`);
@@ -86,10 +97,7 @@ try {
       await page.evaluate("longestPauseMs = 0");
       const startedMs = performance.now();
       await act();
-      // A locator would poll only every 500 ms.
-      await page.waitForFunction(`document.querySelector("main").textContent.includes(${JSON.stringify(text)})`);
-      // The canvas is drawn one frame after the text, once its size is known.
-      for (let frame = 0; frame < 3; frame++) await page.evaluate("new Promise(requestAnimationFrame)");
+      await page.evaluate(untilDrawn(text));
       times.push(performance.now() - startedMs);
       pauses.push(await page.evaluate<number>("longestPauseMs"));
     }
@@ -97,7 +105,7 @@ try {
   }
   await browser.close();
   printColumns([
-    ["min / median / max", "until drawn, ms", "longest pause, ms"],
+    ["min / median / max", "duration, ms", "longest pause, ms"],
     ...Array.from(samples, ([name, { times, pauses }]) => [name, rangeText(times), rangeText(pauses)]),
   ]);
   const isMet = [...samples.values()].every(({ pauses }) => Math.max(...pauses) <= MAX_PAUSE_MS);

@@ -3,7 +3,7 @@
 import { CallError } from "../api/calls.ts";
 import { type Clock, floorTo, type Range, ticksOf, timeText } from "../plot/time.ts";
 import { sqlPath } from "./tree/listings.ts";
-import { validRange } from "./view.ts";
+import { LAST_TIME, validRange } from "./view.ts";
 
 /** A series with more points in the range is read in windows. */
 export const MAX_RAW_POINTS = 1000;
@@ -68,7 +68,9 @@ export type Summary = keyof typeof SUMMARIES;
 export function windowsSql(path: string, { range, step, clock }: Windows, of: Summary): string {
   const { device, name } = partsOf(path);
   const [aggregates, condition] = SUMMARIES[of];
-  const { from, to } = validRange({ from: floorTo(range.from, step), to: range.to });
+  const { from } = validRange({ from: floorTo(range.from, step), to: range.to });
+  // The node refuses a window that ends after the last 64-bit time.
+  const to = range.to + step > LAST_TIME ? from + floorTo(range.to - from, step) : range.to;
   return [
     `SELECT ${aggregates.map((each) => `${each}(${name})`).join(", ")}`,
     `FROM ${device}${condition === "" ? "" : ` WHERE ${sqlPath(path)} ${condition}`}`,

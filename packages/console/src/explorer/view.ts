@@ -25,7 +25,7 @@ export interface View {
   readonly isLive: boolean;
 }
 
-const LAST_TIME = 2n ** 63n - 1n;
+export const LAST_TIME = 2n ** 63n - 1n;
 
 /** Limits a range to the times that SQL accepts. */
 export function validRange({ from, to }: Range): Range {

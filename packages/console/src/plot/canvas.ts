@@ -25,6 +25,8 @@ export interface Cursor {
 const FONT = "11px Inter, system-ui, sans-serif";
 const DOT_SPACING_PIXELS = 8;
 const LEAST_SELECTION_PIXELS = 4;
+/** Fifty dense curves take several frames, so that the page keeps responding. */
+const SLICE_MS = 20;
 
 /** A canvas understands neither variables nor `light-dark()`. */
 function resolve(color: string, { root }: uPlot): string {
@@ -32,7 +34,9 @@ function resolve(color: string, { root }: uPlot): string {
   return getComputedStyle(root).color;
 }
 
-function draw(plot: uPlot, { curves, range, scales, isCompact }: Picture): void {
+/** Draws the curves from `first` on for one slice of time, and returns the number of the next one. */
+function draw(plot: uPlot, { curves, range, scales, isCompact }: Picture, first: number): number {
+  const endMs = performance.now() + SLICE_MS;
   const { ctx: context, bbox: box } = plot;
   const ratio = uPlot.pxRatio;
   const perTick = box.width / Number(range.to - range.from);
@@ -40,8 +44,9 @@ function draw(plot: uPlot, { curves, range, scales, isCompact }: Picture): void 
   context.beginPath();
   context.rect(box.left - 4 * ratio, 0, box.width + 8 * ratio, box.top + box.height + 4 * ratio);
   context.clip();
-  curves.forEach((curve, at) => {
-    const place = scales.places[at] ?? Number;
+  let next = first;
+  for (const curve of curves.slice(first)) {
+    const place = scales.places[next++] ?? Number;
     context.fillStyle = resolve(curve.color, plot);
     context.strokeStyle = context.fillStyle;
     drawCurve(curve, {
@@ -52,8 +57,10 @@ function draw(plot: uPlot, { curves, range, scales, isCompact }: Picture): void 
       hasDots: !isCompact && curve.xs.length * DOT_SPACING_PIXELS * ratio < box.width,
       floor: isCompact ? box.top + box.height : undefined,
     });
-  });
+    if (performance.now() > endMs) break;
+  }
   context.restore();
+  return next;
 }
 
 function axisOf(marks: () => readonly Mark[]): uPlot.Axis {
@@ -80,6 +87,13 @@ export function createCanvas(parent: HTMLElement, current: () => Picture): uPlot
     plot.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false);
     if (width >= LEAST_SELECTION_PIXELS) current().onSelect?.(left / whole, (left + width) / whole);
   };
+  let frame = 0;
+  const stop = (): void => cancelAnimationFrame(frame);
+  const drawFrom = (plot: uPlot, picture: Picture, first: number): void => {
+    stop();
+    const next = draw(plot, picture, first);
+    if (next < picture.curves.length) frame = requestAnimationFrame(() => drawFrom(plot, picture, next));
+  };
   const labelWidth = (): number => 12 + 6.6 * Math.max(4, ...current().scales.marks.map(([, label]) => label.length));
   const options: uPlot.Options = {
     width: parent.clientWidth,
@@ -93,7 +107,12 @@ export function createCanvas(parent: HTMLElement, current: () => Picture): uPlot
       { ...axisOf(() => current().timeMarks), size: current().isCompact ? 20 : 36 },
       { ...axisOf(() => current().scales.marks), size: labelWidth },
     ],
-    hooks: { draw: [(plot) => draw(plot, current())], setCursor: [onCursor], setSelect: [onSelect] },
+    hooks: {
+      draw: [(plot) => drawFrom(plot, current(), 0)],
+      destroy: [stop],
+      setCursor: [onCursor],
+      setSelect: [onSelect],
+    },
   };
   const corners = [0, 1];
   return new uPlot(options, [corners, corners], parent);

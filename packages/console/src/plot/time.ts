@@ -2,7 +2,10 @@
 
 import type { ConsoleLogin } from "@ringtide/proto";
 
-export type Clock = Pick<ConsoleLogin, "zone" | "precision">;
+export interface Clock extends Pick<ConsoleLogin, "precision"> {
+  /** The IANA name of the time zone. */
+  readonly zone: string;
+}
 
 /** Includes `from` and excludes `to`. */
 export interface Range {
