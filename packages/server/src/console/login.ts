@@ -125,8 +125,10 @@ export function loggedIn(node: ServingNode, principal: Principal): LoggedIn<Call
 }
 
 /** A browser would log status 401 as an error, although a page without a login is normal. */
-function orLoggedOut(error: RingtideError, status: number): HttpResponse {
-  return error.code === "UNAUTHENTICATED" ? jsonResponse(LOGGED_OUT) : errorResponse(error, status);
+function orLoggedOut(error: RingtideError, status: number, request: HttpRequest): HttpResponse {
+  if (error.code !== "UNAUTHENTICATED") return errorResponse(error, status);
+  const session: ConsoleSession = tokensOf(request).length > 0 ? { ...LOGGED_OUT, hasEnded: true } : LOGGED_OUT;
+  return jsonResponse(session);
 }
 
 function notLoggedIn(): RingtideError {
