@@ -18,7 +18,7 @@ function queriesText({ running, slow, slowQueryMs, notes }: QueriesReport): stri
     running.length === 0 ? "no query is running" : "running queries (KILL QUERY 'id' ends one):",
     ...running.flatMap((query) => linesOf(query.id, query, query.bytes === undefined ? [] : [bytesText(query.bytes)])),
     slow.length === 0
-      ? `no query has taken ${slowQueryMs} ms (slow_query_ms) or longer`
+      ? `no query has taken ${msText(slowQueryMs)} (slow_query_ms) or longer`
       : "slow queries, newest first:",
     ...slow.flatMap((query) =>
       linesOf(`${durationText(query.endedAgoMs)} ago`, query, [query.error ?? counted(query.rows, "row")]),

@@ -1,4 +1,4 @@
-import { counted, TICKS_PER_MS } from "@ringtide/common";
+import { counted, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { QueriesReport } from "@ringtide/proto";
 import type { Serving } from "../readiness.ts";
 
@@ -10,8 +10,9 @@ const MAX_SLOW = 1000;
 const MAX_RUNNING = 500;
 
 /** Lists the running and the most recent slow queries of all nodes. The caller checks the privilege MONITOR. */
-export async function queriesReport({ cluster, sessions }: Serving, askedSlow = DEFAULT_SLOW): Promise<QueriesReport> {
-  const maxSlow = Math.min(askedSlow, MAX_SLOW);
+export async function queriesReport({ cluster, sessions }: Serving, maxSlow = DEFAULT_SLOW): Promise<QueriesReport> {
+  if (maxSlow > MAX_SLOW)
+    throw new RingtideError("CONFIG_INVALID_VALUE", `'slow' must be at most ${MAX_SLOW}, not ${maxSlow}`);
   const answers = await cluster.queries.report(maxSlow);
   const reports = Array.from(answers.values()).filter((answer) => typeof answer !== "string" && "running" in answer);
   const onReplicas = new Map<string, number>();
