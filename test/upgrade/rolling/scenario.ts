@@ -15,6 +15,7 @@ import { createUntagged, tagQueriesAreRefused, tagsAreFound, tagsAreRefused, tag
 import { setTemplate, templatesAreRefused, templateWorks } from "../support/templates.ts";
 import type { UpgradableNode } from "../support/upgradable-node.ts";
 import { becomesReadOnly, refusesNewUpkeep } from "../support/upkeep.ts";
+import { usageIsRefused, usageWorks } from "../support/usage.ts";
 import type { MixedCluster } from "./mixed-cluster.ts";
 
 /** The expected responses of a cluster in which only some nodes are upgraded. */
@@ -110,6 +111,7 @@ export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileM
   await tagQueriesAreRefused(first.address);
   await tagSetsAreRefused(first, !isBefore(release, "0.3.0"));
   cluster.say("tag sets, the new functions and InfluxQL are refused");
+  await usageIsRefused(first, !isBefore(release, "0.3.0"));
   const partner = await SyncPartner.start(first, ["root.iotdb", "root.load"]);
   cluster.beforeEnd.push(() => partner.end());
   const exporter = await Exporter.start(cluster.home, nodes);
@@ -142,6 +144,7 @@ async function replaceOtherNodes(site: Site, third: UpgradableNode, running: Cou
   await cluster.compare("all");
   await tagSetsWork(nodes);
   cluster.say("tag sets, the new functions and InfluxQL work");
+  await usageWorks(third);
   expect(await askAsIotdb(third, "late")).toBe(200);
   // Clients without a login keep working: the old client writes until the end.
   expect(await readAsUser("late", third, second)).toBe("");
