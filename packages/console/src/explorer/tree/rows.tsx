@@ -1,6 +1,6 @@
 /* An ARIA tree whose rows are siblings with a level. The focus stays on the tree, so rows may come and go. */
 
-import type { ComponentChildren, JSX } from "preact";
+import type { ComponentChildren, HTMLAttributes, JSX } from "preact";
 import { useContext, useId, useRef } from "preact/hooks";
 import { Icon } from "../../ui/icon.tsx";
 import { nodesOf, type Series } from "./listings.ts";
@@ -70,7 +70,7 @@ export function Tree({
   );
 }
 
-interface RowProps extends JSX.HTMLAttributes<HTMLDivElement> {
+interface RowProps extends HTMLAttributes<HTMLDivElement> {
   readonly level: number;
   readonly kind?: "more" | "remark";
 }
