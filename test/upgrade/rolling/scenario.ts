@@ -11,7 +11,15 @@ import { linesAreWritten } from "../support/line-protocol.ts";
 import { isBefore } from "../support/releases.ts";
 import { SyncPartner } from "../support/sync-partner.ts";
 import { tagSetsAreRefused, tagSetsWork } from "../support/tag-sets.ts";
-import { createUntagged, tagQueriesAreRefused, tagsAreFound, tagsAreRefused, tagsWork } from "../support/tags.ts";
+import {
+  childSeriesAreListed,
+  createUntagged,
+  tagQueriesAreRefused,
+  tagsAreFound,
+  tagsAreRefused,
+  tagsWork,
+  wordsAreFound,
+} from "../support/tags.ts";
 import { setTemplate, templatesAreRefused, templateWorks } from "../support/templates.ts";
 import type { UpgradableNode } from "../support/upgradable-node.ts";
 import { becomesReadOnly, refusesNewUpkeep } from "../support/upkeep.ts";
@@ -109,6 +117,7 @@ export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileM
   cluster.say("line protocol is written through the upgraded node");
   await createUntagged(first.address);
   await tagQueriesAreRefused(first.address);
+  if (!isBefore(release, "0.2.0")) await childSeriesAreListed(first.address);
   await tagSetsAreRefused(first, !isBefore(release, "0.3.0"));
   cluster.say("tag sets, the new functions and InfluxQL are refused");
   await usageIsRefused(first, !isBefore(release, "0.3.0"));
@@ -168,6 +177,7 @@ export async function addNode(cluster: MixedCluster): Promise<void> {
   const joining = await cluster.join();
   await cluster.compare("joined");
   await tagsAreFound(cluster.addresses);
+  await wordsAreFound(cluster.addresses);
   await templateWorks("joined", cluster.addresses);
   await replicasAgree(second, "after splits and moves");
   await cluster.stopLoads();

@@ -52,6 +52,29 @@ export function tagQueriesAreRefused(address: string): Promise<void> {
   });
 }
 
+async function firstColumn(session: Session, sql: string): Promise<unknown[]> {
+  const found: unknown[] = [];
+  for await (const { values } of await session.execute(sql, { consistency: "strong" })) found.push(values[0]);
+  return found;
+}
+
+/** `address` must be a current node. Replicas of 0.2.0 and later can list the series of one level. */
+export function childSeriesAreListed(address: string): Promise<void> {
+  return at(address, async (session) => {
+    expect(await firstColumn(session, `SHOW CHILD TIMESERIES ${DEVICE}`)).toEqual([`${DEVICE}.s`]);
+    // All groups take part in this one, including those that a released node leads.
+    expect(await firstColumn(session, "SHOW CHILD TIMESERIES root.tagged.*")).toEqual([`${DEVICE}.s`]);
+    expect(await firstColumn(session, "SHOW CHILD TIMESERIES root.tagged")).toEqual([]);
+  });
+}
+
+/** All nodes must be current, and `tagsWork` must have run. */
+export async function wordsAreFound(addresses: readonly string[]): Promise<void> {
+  const sql = "SHOW TIMESERIES WHERE TIMESERIES CONTAINS ALL ('TAGGED', 'heat', hall = '7')";
+  for (const address of addresses)
+    expect(await at(address, (session) => firstColumn(session, sql))).toEqual([`${DEVICE}.s`]);
+}
+
 /** Once all nodes support tags, adds a tag and an alias to the existing series, and uses them through each node. */
 export async function tagsWork(addresses: readonly string[]): Promise<void> {
   for (const address of addresses)
@@ -72,7 +95,7 @@ export async function tagsAreFound(addresses: readonly string[]): Promise<void> 
     await at(address, async (session) => {
       const found: unknown[] = [];
       for (const sql of [`SHOW TIMESERIES root.tagged WHERE TAGS(hall) = '7'`, `SELECT sum(heat) FROM ${DEVICE}`])
-        for await (const { values } of await session.execute(sql, { consistency: "strong" })) found.push(values[0]);
+        found.push(...(await firstColumn(session, sql)));
       expect(found).toEqual([`${DEVICE}.s`, 3]);
     });
 }
