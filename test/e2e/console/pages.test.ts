@@ -5,9 +5,10 @@ import { promisify } from "node:util";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, operate, type Session, tabletFromArrays } from "@ringtide/client";
 import type { GroupsReport, ProtocolsReport } from "@ringtide/proto";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import type { Page } from "playwright-core";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { endTestCluster, ledAtHome, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { beginCopy } from "../../support/copy-client.ts";
 import { PROJECT, runScript, temporaryDirectory } from "../../support/scripts.ts";
 import { greet, syncConnection } from "../../support/sync-client.ts";
@@ -103,7 +104,6 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
     for (let device = 0; device < 12; device++)
       await session.insert(tabletFromArrays({ device: `root.big.d${device}`, times, columns }));
     await session.execute("FLUSH");
-    await ledAtHome(rpcAddresses(cluster));
     const page = await openConsole(cluster, { fragment: "#/overview" });
     const [[points] = []] = await valuesOf("SELECT count(s) FROM root.big.* GROUP BY LEVEL = 1");
     const size = /root\.big .* ([\d.]+ MiB)/.exec(await nodetool("usage"))?.[1];
@@ -119,15 +119,19 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
 
     await goTo(page, "Cluster");
     await page.getByRole("img", { name: "10,000 slots on 3 nodes" }).waitFor();
-    const { groups } = JSON.parse(await nodetool("groups", "--json")) as GroupsReport;
-    const expected = groups.map(({ group, leader, members, slots }) =>
-      [group, `Node ${leader}`, members.map((node) => `node ${node}`).join(" "), slots.toLocaleString("en-US")].join(
-        " | ",
-      ),
-    );
-    await expect
-      .poll(async () => (await rowsOf(page, "Groups")).slice(1).map((row) => row.replace(/ \| [^|]+$/, "")))
-      .toEqual(expected);
+    // A leader may change between the two readings.
+    await vi.waitFor(async () => {
+      const { groups } = JSON.parse(await nodetool("groups", "--json")) as GroupsReport;
+      const rows = (await rowsOf(page, "Groups")).slice(1).map((row) => row.split(" | ").slice(0, 4));
+      expect(rows).toEqual(
+        groups.map(({ group, leader, members, slots }) => [
+          group,
+          `Node ${leader}`,
+          members.map((node) => `node ${node}`).join(" "),
+          slots.toLocaleString("en-US"),
+        ]),
+      );
+    }, HANG_LIMIT_MS);
     expect(await rowsOf(page, "Nodes")).toEqual(
       cluster.nodes.map(({ number, rpc }) => expect.stringMatching(`^Node ${number} ${rpc} .* \\| up \\| `)),
     );

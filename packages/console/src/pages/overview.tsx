@@ -2,7 +2,7 @@
 
 import type { ConsoleCluster, ConsoleHistory, Problem, StorageGroupUsage, UsageReport } from "@ringtide/proto";
 import type { JSX } from "preact";
-import { useMemo } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import { report } from "../api/calls.ts";
 import { usePoll } from "../api/poll.ts";
 import { Chart } from "../plot/chart.tsx";
@@ -21,7 +21,10 @@ const MIN_STEPS = 30;
 
 export function OverviewPage(): JSX.Element {
   const cluster = usePoll((signal) => report("cluster", signal), 2000);
-  const history = usePoll((signal) => report("history", signal), 10_000);
+  // The first sample of a new cluster should not have to wait for the next step too.
+  const [isNew, setNew] = useState(false);
+  const history = usePoll((signal) => report("history", signal), isNew ? 2000 : 10_000);
+  useEffect(() => setNew(history.data?.diskFreeBytes.every((bytes) => bytes === null) ?? false), [history.data]);
   const usage = usePoll((signal) => report("usage", signal), 15_000);
   return (
     <>

@@ -154,7 +154,7 @@ function SlowQueries(props: { readonly report: QueriesReport; readonly atMs: num
     { title: "Ended", kind: "number", cell: ({ endedAgoMs }) => clockText(props.atMs - endedAgoMs, zone) },
   ];
   return (
-    <Card title="Slow" aside={`At least ${durationText(slowQueryMs)} (slow_query_ms), the newest first`}>
+    <Card title="Slow" aside={`The last 100 that took at least ${durationText(slowQueryMs)} (slow_query_ms)`}>
       {slow.length === 0 ? (
         <Empty icon="good" title="No slow query since the nodes started" />
       ) : (
