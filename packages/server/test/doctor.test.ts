@@ -119,17 +119,29 @@ const PLANTED: readonly (readonly [problem: string, evidence: Evidence, text: st
 it.each(PLANTED)("reports an injected problem: %s", (problem, evidence, text) => {
   const found = problemsOf(evidence).filter((one) => one.problem === problem);
   expect(found.map((one) => one.text).join("\n")).toContain(text);
-  for (const { advice } of found) expect(advice).not.toBe("");
+  for (const { advice, commands = [] } of found) {
+    expect(advice).not.toBe("");
+    expect(commands).not.toEqual([]);
+  }
 });
 
-it("names groups without a leader, and the nodes to start", () => {
-  const found = problemsOf(soundCluster({ 1: undefined, 2: undefined })).filter(
-    ({ problem }) => problem === "no-leader",
-  );
-  expect(found.map(({ text }) => text)).toContain("data(1,0) has no leader and cannot accept writes");
-  expect(found.map(({ advice }) => advice)).toContain(
-    "a majority of its nodes (1, 2, 3) must be running: start 1, 2. If they are permanently lost, run: nodetool force-quorum",
-  );
+it("first names the nodes to start when groups have no majority", () => {
+  const found = problemsOf(soundCluster({ 1: undefined, 2: undefined }));
+  expect(found.filter(({ text }) => text.includes("no majority"))).toEqual([found[0]]);
+  expect(found[0]).toMatchObject({
+    problem: "no-leader",
+    text: expect.stringMatching(/data\(1,0\).* no majority .*: start node 1 on 127.0.0.1, node 2 on 127.0.0.1$/),
+    commands: [1, 2].map((id) => `sbin/start-node.sh  # on 127.0.0.1, with the directory and flags of node ${id}`),
+  });
+});
+
+it("gives a command the address, the CA file and the user that it needs", () => {
+  const nodes = sound.nodes.map((node) => ({ ...node, addresses: { ...node.addresses, host: `db${node.id}` } }));
+  const installation = { self: 1, tlsAuthorities: "/my certs/ca.crt" };
+  const evidence = { ...soundCluster({ 2: { node: { drains: true } } }, { nodes, isOpen: false }), installation };
+  expect(problemsOf(evidence).flatMap(({ commands }) => commands)).toEqual([
+    `sbin/nodetool.sh -h db2 -p ${nodes[1]?.addresses.clientPort} --tls-ca "/my certs/ca.crt" -u root drain --end`,
+  ]);
 });
 
 it("does not report groups that are about to gain a replica or leave a node", () => {
