@@ -1,0 +1,52 @@
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type DoctorReport, operate, parseAddress } from "@ringtide/client";
+import { VERSION } from "@ringtide/common";
+import type { ConsoleCluster } from "@ringtide/proto";
+import { expect, it, onTestFinished } from "vitest";
+import { portsFor } from "../support/ports.ts";
+import { ReleasedPrograms } from "./support/released-programs.ts";
+import { isBefore } from "./support/releases.ts";
+import { SEEDS, UpgradableNode } from "./support/upgradable-node.ts";
+import { VERSIONS } from "./support/versions.ts";
+
+it.each(readdirSync(VERSIONS))("the console reports on a cluster that is upgraded from version %s", async (version) => {
+  const programs = new ReleasedPrograms(version);
+  onTestFinished(() => programs.remove());
+  const home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
+  onTestFinished(() => rmSync(home, { recursive: true, force: true }));
+  const ports = await portsFor(SEEDS);
+  const nodes = ports.map((_, i) => new UpgradableNode(i + 1, home, ports, programs));
+  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.stop("SIGKILL")))));
+  const [first, second, third] = nodes as [UpgradableNode, UpgradableNode, UpgradableNode];
+  await Promise.all(nodes.map((node) => node.start("released")));
+  const upgrade = async (node: UpgradableNode) => {
+    await node.stop();
+    await node.start("today");
+  };
+  const report = (name: string) => async () =>
+    (await fetch(`http://${first.http}/console/${name}`, { headers: { "ringtide-console": "1" } })).json();
+
+  await upgrade(first);
+  await expect.poll(report("history")).toMatchObject({ missingNodes: [2, 3] });
+  await expect.poll(report("cluster")).toMatchObject({
+    nodes: [{ state: "up", release: VERSION }, { state: "up" }, { state: "up" }],
+  });
+  await expect.poll(report("tasks")).toMatchObject({ job: { state: "none" }, continuousQueries: [] });
+  await expect.poll(report("protocols")).toMatchObject({ silentNodes: [] });
+  await expect.poll(report("queries")).toMatchObject({ notes: [expect.any(String), expect.any(String)] });
+  await expect.poll(report("usage")).toMatchObject({ error: { code: "UNSUPPORTED" } });
+  if (!isBefore(programs.release, "0.2.0")) {
+    const namesOf = ({ problems }: DoctorReport) => problems.map(({ problem }) => problem);
+    const ofReleased = async () => namesOf(await operate<DoctorReport>(parseAddress(second.address), { do: "doctor" }));
+    const ofConsole = async () => namesOf((await report("cluster")()) as ConsoleCluster);
+    const pause = () => operate(parseAddress(second.address), { do: "pause", isPaused: true });
+    await expect.poll(pause).toBeDefined();
+    for (const names of [ofReleased, ofConsole]) await expect.poll(names).toContain("moves-paused");
+  }
+  for (const { log } of [second, third]) expect(log, "the unknown call is not logged").not.toContain("History");
+
+  await upgrade(second);
+  await expect.poll(report("history")).toMatchObject({ missingNodes: [3] });
+});
