@@ -28,6 +28,7 @@ const NO_STORAGE = { memtableCloseBytes: 0, memtableBudgetBytes: 0, diskReserveB
 /** A trivial state machine. Its digest shows whether the replicas applied the same entries. */
 class DigestMachine {
   readonly isFull = false;
+  readonly isFullForLeader = false;
   readonly isSplitting = false;
   applied = 0;
   digest = 0;

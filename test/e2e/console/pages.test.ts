@@ -1,13 +1,13 @@
 /** The pages for operators, on a cluster that starts empty and whose nodes all respond. */
 import { exec } from "node:child_process";
 import { join } from "node:path";
-import { promisify } from "node:util";
+import { isDeepStrictEqual, promisify } from "node:util";
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, operate, type Session, tabletFromArrays } from "@ringtide/client";
 import type { GroupsReport, ProtocolsReport } from "@ringtide/proto";
-import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
+import { eventually } from "@ringtide/testkit/testing";
 import type { Page } from "playwright-core";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { beginCopy } from "../../support/copy-client.ts";
 import { PROJECT, runScript, temporaryDirectory } from "../../support/scripts.ts";
@@ -120,18 +120,17 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
     await goTo(page, "Cluster");
     await page.getByRole("img", { name: "10,000 slots on 3 nodes" }).waitFor();
     // A leader may change between the two readings.
-    await vi.waitFor(async () => {
+    await eventually("the page has the groups of nodetool", async () => {
       const { groups } = JSON.parse(await nodetool("groups", "--json")) as GroupsReport;
       const rows = (await rowsOf(page, "Groups")).slice(1).map((row) => row.split(" | ").slice(0, 4));
-      expect(rows).toEqual(
-        groups.map(({ group, leader, members, slots }) => [
-          group,
-          `Node ${leader}`,
-          members.map((node) => `node ${node}`).join(" "),
-          slots.toLocaleString("en-US"),
-        ]),
-      );
-    }, HANG_LIMIT_MS);
+      const expected = groups.map(({ group, leader, members, slots }) => [
+        group,
+        `Node ${leader}`,
+        members.map((node) => `node ${node}`).join(" "),
+        slots.toLocaleString("en-US"),
+      ]);
+      return isDeepStrictEqual(rows, expected);
+    });
     expect(await rowsOf(page, "Nodes")).toEqual(
       cluster.nodes.map(({ number, rpc }) => expect.stringMatching(`^Node ${number} ${rpc} .* \\| up \\| `)),
     );
