@@ -77,7 +77,7 @@ export interface QueryOptions {
 }
 
 /** What a query has done so far. It is current from the query's start, unlike a result, which needs the columns. */
-export interface QueryProgress {
+interface QueryProgress {
   heldBytes: () => number;
   /** The number of result rows that were read. */
   rows: number;

@@ -18,7 +18,7 @@ beforeAll(async () => {
     const properties = path === "root.f.a.z" ? { alias: "Heat", tags: new Map([["host", "web1"]]) } : {};
     const series = [{ path, type: DataType.DOUBLE, encoding: "PLAIN", compression: "SNAPPY", ...properties }];
     const device = splitPath(path).slice(0, -1).join(".");
-    engines.apply(engines.engineOf(device), { kind: "createSeries", series, pathsNest: true });
+    engines.apply(engines.engineOf(device), { kind: "createSeries", series });
   }
   cluster = new TestCluster(engines.engines, ["root.f", "root.empty", "root.g.h"]);
   cluster.clusterVersion = 4;

@@ -11,7 +11,7 @@ export function explorerLink(paths: readonly string[], rest = ""): string {
 }
 
 /** Returns the time and the values at the cursor, on one line, or nothing if there is no cursor. */
-export async function readout(page: Page): Promise<string> {
+async function readout(page: Page): Promise<string> {
   const texts = await page.getByRole("region", { name: "Plot", exact: true }).getByRole("status").allInnerTexts();
   return texts.join().replaceAll(/\s+/g, " ");
 }

@@ -4,7 +4,7 @@ import { querySql, type Row, sqlText, streamSql } from "../../api/sql.ts";
 
 /** A level first shows this many children. A subtree with at most this many series is read at once, and opens whole. */
 export const PAGE = 100;
-export const MAX_RESULTS = 200;
+const MAX_RESULTS = 200;
 export const MAX_TAGS = 1000;
 
 /** Without a majority, the tree still lists what the remaining replicas have. */
