@@ -57,6 +57,7 @@ export const BENCH: Script = {
       file: "bench/cluster/console-plot.ts",
       description: "longest pause of the web console while it draws a year of one-second points (--days N)",
     },
+    "console-load": { file: "bench/cluster/console-load.ts", description: "cost of 20 open overviews of the console" },
     secured: { file: "bench/cluster/secured.ts", description: "cost of passwords and TLS" },
     sync: { file: "bench/cluster/sync.ts", description: "sync to another cluster" },
     verify: { file: "bench/cluster/verify.ts", description: "verification and repair of replicas" },
