@@ -98,15 +98,16 @@ async function completionsOf(request: ConsoleRequest): Promise<EditorCompletions
   const before = findStatements(text.slice(0, at)).rest;
   const [path = "", parent = "", typed = ""] = PATH_TAIL.exec(before.slice(-MAX_PATH_LENGTH)) ?? [];
   const next = complete(before.slice(0, before.length - path.length));
+  const isInInsertColumns = /^INSERT\b[^()]*\([^()]*$/i.test(before);
   const options: EditorCompletions["options"][number][] = [];
   if (parent === "") {
     for (const label of next.keywords) options.push({ label, type: label.endsWith("(") ? "function" : "keyword" });
-    if (next.path) options.push({ label: "root.", type: "name" });
+    if (next.path && !isInInsertColumns) options.push({ label: "root.", type: "name" });
   }
   let parents: readonly string[] = [];
   if (parent.startsWith("root.")) parents = [parent];
-  // Measurements are allowed exactly where the time column is.
-  else if (next.path && next.keywords.includes("TIME")) {
+  // In a query, measurements are allowed exactly where the time column is.
+  else if (next.path && (isInInsertColumns || next.keywords.includes("TIME"))) {
     const rest = text.slice(at - before.length, at + 10 * MAX_PATH_LENGTH);
     const paths = FROM_PATHS.exec(rest.slice(0, rangesOf(rest)[0]?.to))?.[1]?.match(new RegExp(ROOT_PATH, "gi")) ?? [];
     parents = paths.slice(0, MAX_FROM_PATHS).map((from) => `${from}.${parent}`);
