@@ -57,6 +57,7 @@ export class Run {
   /** The index of the step that the user has chosen to see instead of the last one. */
   chosen: number | undefined;
   #abort: AbortController | undefined;
+  #isDrawDue = false;
   readonly #onChange: () => void;
 
   constructor(request: RunRequest, onChange: () => void) {
@@ -132,8 +133,8 @@ export class Run {
           state = "capped";
           break;
         }
+        this.#drawSoon();
         if (part.summary !== undefined || performance.now() - pausedAtMs < STRETCH_MS) continue;
-        this.#onChange();
         // A hidden tab draws nothing, and delays timers by a second or more.
         if (!document.hidden) await new Promise((resolve) => setTimeout(resolve));
         pausedAtMs = performance.now();
@@ -144,6 +145,16 @@ export class Run {
     }
     result.state = state;
     result.elapsedMs = performance.now() - result.startMs;
+  }
+
+  /** Uses a timer, because the next part of the result may be minutes away. */
+  #drawSoon(): void {
+    if (this.#isDrawDue) return;
+    this.#isDrawDue = true;
+    setTimeout(() => {
+      this.#isDrawDue = false;
+      this.#onChange();
+    }, STRETCH_MS);
   }
 
   #dropOldRows(): void {
