@@ -10,6 +10,8 @@ import { countText } from "../ui/format.ts";
 const ROW_PX = 26;
 const HEADER_PX = 44;
 const CHARACTER_PX = 7.7;
+/** The width of a small character in the header, relative to the others. */
+const SMALL = 0.88;
 const PADDING_PX = 24;
 const MAX_CHARACTERS = 56;
 /** The number of cells from which the widths of the columns are estimated. */
@@ -32,12 +34,19 @@ function textOf(cell: Cell | undefined): string {
   return Object.is(cell, -0) ? "-0" : String(cell ?? "");
 }
 
+/** Splits the path of a series before its last name, so that the header takes two lines and less width. */
+function headingOf(name: string): readonly [device: string, last: string] {
+  const device = /^root\.[^"() ]*\./.exec(name)?.[0] ?? "";
+  return [device, name.slice(device.length)];
+}
+
 /** Returns the left edge of each column, and the right edge of the last. */
 function edgesOf({ columns, rows }: GridProps): number[] {
   const stride = Math.max(1, Math.ceil((rows.length * columns.length) / SAMPLED_CELLS));
   let edge = 0;
   const edges = columns.map(({ name, type }, column) => {
-    let length = Math.max(name.length, type.length);
+    const [device, last] = headingOf(name);
+    let length = Math.max(SMALL * device.length, last.length + SMALL * (type.length + 1));
     for (let row = 0; row < rows.length; row += stride) length = Math.max(length, textOf(rows[row]?.[column]).length);
     edge += Math.ceil(Math.min(length, MAX_CHARACTERS) * CHARACTER_PX) + PADDING_PX;
     return edge;
@@ -169,11 +178,16 @@ function Cells({ columns, rows, edges, shownRows, shownColumns, selection, selec
   return (
     <div role="rowgroup" style={{ width: `${edges.at(-1)}px`, height: `${HEADER_PX + rows.length * ROW_PX}px` }}>
       <div role="row" aria-rowindex={1} style={{ height: `${HEADER_PX}px` }}>
-        {shownColumns.map((column) => (
-          <div key={column} role="columnheader" title={columns[column]?.name} {...placed(column)}>
-            {columns[column]?.name} <small>{columns[column]?.type}</small>
-          </div>
-        ))}
+        {shownColumns.map((column) => {
+          const { name = "", type = "" } = columns[column] ?? {};
+          const [device, last] = headingOf(name);
+          return (
+            <div key={column} role="columnheader" aria-label={`${name} ${type}`} title={name} {...placed(column)}>
+              <small>{device}</small>
+              {last} <small>{type}</small>
+            </div>
+          );
+        })}
       </div>
       {shownRows.map((row) => (
         <div
