@@ -6,9 +6,10 @@ import { useConsole } from "../ui/context.ts";
 import { CopyButton } from "../ui/copy.tsx";
 import { Icon } from "../ui/icon.tsx";
 import { Empty, Notice } from "../ui/parts.tsx";
-import { handOver, href, replaceRoute, useRoute } from "../ui/route.ts";
+import { href, useRoute } from "../ui/route.ts";
 import { Editor } from "./editor.tsx";
 import { Examples } from "./examples.tsx";
+import { followLink } from "./hand-over.ts";
 import { HistoryDialog } from "./history.tsx";
 import { withoutPasswords } from "./passwords.ts";
 import { Results } from "./results.tsx";
@@ -20,8 +21,8 @@ interface Props {
   readonly workspace: Workspace;
 }
 
-function fragmentOf({ active: { text } }: Workspace): string {
-  return href("sql", text.trim() === "" ? {} : { q: withoutPasswords(text) });
+function linkTo(text: string): string {
+  return new URL(href("sql", text.trim() === "" ? {} : { q: withoutPasswords(text) }), location.href).href;
 }
 
 export function SqlPage(): JSX.Element {
@@ -31,17 +32,15 @@ export function SqlPage(): JSX.Element {
   const [, setVersion] = useState(0);
   useLayoutEffect(() => {
     workspace.onChange = () => setVersion((version) => version + 1);
-    handOver.fragment = () => fragmentOf(workspace);
     return () => {
       workspace.onChange = undefined;
-      handOver.fragment = undefined;
     };
   }, [workspace]);
-  const linked = useRoute().parameters.get("q");
+  const { page, parameters } = useRoute();
   // A link that finds all tabs in use stays in the address bar, and opens when one is closed.
   useLayoutEffect(() => {
-    if (linked !== null && workspace.open(linked)) replaceRoute("sql");
-  }, [linked, workspace.tabs.length]);
+    if (page === "sql") followLink(workspace, parameters);
+  }, [location.hash, workspace.tabs.length]);
   const tab = workspace.active;
   const hint = workspace.hint ?? (tab.hasPassword ? "Passwords are left out of saved tabs, history and links." : "");
   return (
@@ -151,7 +150,7 @@ function Toolbar({ workspace }: Props): JSX.Element {
       <button type="button" class="button" onClick={() => setHistoryOpen(true)}>
         <Icon name="history" /> History
       </button>
-      <CopyButton icon="link" label="Copy link" text={() => new URL(fragmentOf(workspace), location.href).href} />
+      <CopyButton icon="link" label="Copy link" text={() => linkTo(tab.text)} />
       {isHistoryOpen && <HistoryDialog onClose={closeHistory} />}
     </div>
   );
