@@ -3,12 +3,12 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { type CallError, UNREACHABLE } from "../api/calls.ts";
+import { handOver } from "../sql/hand-over.ts";
 import { addressesOf, httpUrl } from "../ui/addresses.ts";
 import { useConsole } from "../ui/context.ts";
 import { Code } from "../ui/copy.tsx";
 import { ageText, clockText, sentence } from "../ui/format.ts";
 import { Notice } from "../ui/parts.tsx";
-import { handOver } from "../ui/route.ts";
 
 /** Says that the serving node is gone, and offers the others. */
 export function OutageBanner({ error, sinceMs }: { readonly error: CallError; readonly sinceMs: number }): JSX.Element {
@@ -19,7 +19,7 @@ export function OutageBanner({ error, sinceMs }: { readonly error: CallError; re
     return () => clearInterval(timer);
   }, []);
   const others = addressesOf(context, "http").filter(({ node }) => node !== context.node);
-  const fragment = (): string => handOver.fragment?.() ?? location.hash;
+  const fragment = (): string => handOver(context.user);
   return (
     <Notice tone="bad">
       <p>

@@ -38,9 +38,3 @@ export function useRoute(): Route {
   }, []);
   return currentRoute();
 }
-
-/**
- * The fragment of links to other nodes. Each node's console has its own local storage, so a page with typed text sets
- * this while it is shown.
- */
-export const handOver: { fragment?: (() => string) | undefined } = {};
