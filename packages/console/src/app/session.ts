@@ -3,7 +3,8 @@ import { useEffect, useRef } from "preact/hooks";
 import { call, connection } from "../api/calls.ts";
 import { type Polled, usePoll } from "../api/poll.ts";
 
-const INTERVAL_MS = 3000;
+/** A page whose own request fails asks at once, so this matters only while nothing else is polled. */
+const INTERVAL_MS = 5000;
 /** The node answers from memory, so a longer wait means that it hangs. */
 const TIMEOUT_MS = 4000;
 

@@ -20,7 +20,7 @@ const GIB = 2 ** 30;
 const MIN_STEPS = 30;
 
 export function OverviewPage(): JSX.Element {
-  const cluster = usePoll((signal) => report("cluster", signal), 2000);
+  const cluster = usePoll((signal) => report("cluster", signal), 3000);
   // The first sample of a new cluster should not have to wait for the next step too.
   const [isNew, setNew] = useState(false);
   const history = usePoll((signal) => report("history", signal), isNew ? 2000 : 10_000);
@@ -109,7 +109,7 @@ function figuresOf(history: ConsoleHistory, first: number): readonly Figure[] {
 
 function LastHour({ history, atMs }: { readonly history: ConsoleHistory; readonly atMs: number }): JSX.Element {
   const { stepMs, ageMs, missingNodes, rowsPerSecond: steps } = history;
-  // The overview is rendered again every two seconds, and the charts need not be.
+  // The overview is rendered again every few seconds, and the charts need not be.
   const charts = useMemo(() => {
     const sampled = steps.findIndex((rows, at) => rows !== null || at >= steps.length - MIN_STEPS);
     const times = steps.map((_, at) => atMs - ageMs - (steps.length - 1 - at) * stepMs).slice(sampled);
