@@ -13,7 +13,7 @@ import { cpuMsOfAll } from "../support/usage.ts";
 const OVERVIEWS = 20;
 const MAX_RATIO = 1.05;
 /** The pause of the page after each response. */
-const POLL_MS = { session: 3000, cluster: 2000, history: 10_000, usage: 15_000 };
+const POLL_MS = { session: 5000, cluster: 3000, history: 10_000, usage: 15_000 };
 const HEADERS = { "ringtide-console": "1", "content-type": "application/json" };
 const USER = { user: "viewer", password: "a long password" };
 

@@ -16,8 +16,13 @@ type Name = keyof ConsoleReports;
 type Reports = Readonly<Record<Name, () => Promise<Uint8Array>>>;
 
 const NAMES: readonly Name[] = ["cluster", "history", "usage", "queries", "tasks", "protocols"];
-/** Also the least time between two samples, which the checks of `doctor` compare. */
-const SHARED_MS = 1000;
+/**
+ * A sample asks every node for its status, which is most of the console's cost. This is no longer than the interval of
+ * the pages, so a single viewer gets new figures each time.
+ */
+const SHARED_MS = 2000;
+/** A canceled query should leave the list soon. */
+const QUERIES_MS = 1000;
 /** The history changes only every 10 s, and each node sends all of it. */
 const HISTORY_MS = 5000;
 const USAGE_MS = 10_000;
@@ -68,7 +73,7 @@ function reportsOf(serving: Serving): Reports {
     // Both requests start at once, so that a silent node delays the report only once.
     tasks: async () => (await Promise.all([tasks(), jobs.get()]))[0],
     history: shared(HISTORY_MS, async () => history.update(await cluster.histories(), clock.monotonicMs())),
-    queries: shared(SHARED_MS, () => queriesReport(serving)),
+    queries: shared(QUERIES_MS, () => queriesReport(serving)),
     usage: shared(USAGE_MS, () => usageReport(serving)),
   };
 }
