@@ -234,6 +234,14 @@ describe("a download", () => {
     expect(await get(second)).toMatchObject({ status: 403, text: expect.stringContaining("new password") as string });
   });
 
+  it("ends with the login that prepared it, but not with the user's other logins", async () => {
+    const [first, second] = [await headersOf("root"), await headersOf("root")];
+    const [ended, kept] = [await prepare({ q: SELECT }, first), await prepare({ q: SELECT }, second)];
+    expect((await call("console/logout", {}, first)).status).toBe(200);
+    expect(await get(ended)).toMatchObject({ status: 403, text: expect.stringContaining("has ended") as string });
+    expect((await get(kept)).status).toBe(200);
+  });
+
   it("ends its query when it is canceled", async () => {
     const q = "SELECT count(s) FROM root.a.d GROUP BY ([0, 900000), 1ms)";
     const isRunning = async () => (await asRoot("SHOW QUERIES")).includes("900000");

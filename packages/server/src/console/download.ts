@@ -7,7 +7,8 @@ import type { Caller, DoorHost, Principal } from "@ringtide/session";
 import { requestOfFields, type SqlRequest } from "../sql-route/request.ts";
 import { changesNothing, SqlRoute } from "../sql-route/sql-route.ts";
 import { bodyOf, errorResponse, jsonResponse } from "./call.ts";
-import { loggedIn } from "./login.ts";
+import { tokensOf } from "./cookie.ts";
+import { type ConsoleLogins, loggedIn } from "./login.ts";
 
 const TICKET_MS = 30_000;
 const TICKET_BYTES = 32;
@@ -18,17 +19,21 @@ const MAX_BODY_BYTES = 1024 * 1024;
 
 interface Ticket {
   readonly principal: Principal;
+  /** The tokens of the browser that asked. Empty if it needed none. */
+  readonly tokens: readonly string[];
   readonly asked: SqlRequest;
   readonly untilMs: number;
 }
 
 export class Downloads {
   readonly #host: DoorHost;
+  readonly #logins: ConsoleLogins;
   readonly #sql: SqlRoute;
   readonly #tickets = new Map<string, Ticket>();
 
-  constructor(host: DoorHost) {
+  constructor(host: DoorHost, logins: ConsoleLogins) {
     this.#host = host;
+    this.#logins = logins;
     this.#sql = new SqlRoute(host);
   }
 
@@ -45,8 +50,10 @@ export class Downloads {
       methods: ["GET"],
       logIn: async (request) => {
         const node = this.#host.serving();
-        const { principal } = this.#ticketOf(request);
+        const { principal, tokens } = this.#ticketOf(request);
         node.sessions.requireCurrent(principal);
+        if (tokens.length > 0 && (await this.#logins.userOf(tokens, node)) !== principal.name)
+          throw new RingtideError("NO_PERMISSION", "the login that started this download has ended: log in again");
         return loggedIn(node, principal);
       },
       handle: async (request, caller) => {
@@ -79,7 +86,8 @@ export class Downloads {
     if (own.length >= MAX_PER_USER || this.#tickets.size >= MAX_IN_ALL)
       throw new RingtideError("OVERLOADED", `too many downloads have not started: retry in ${TICKET_MS / 1000} s`);
     const id = Buffer.from(random.bytes(TICKET_BYTES)).toString("base64url");
-    this.#tickets.set(id, { principal, asked, untilMs: nowMs + TICKET_MS });
+    const tokens = principal.credential === undefined ? [] : tokensOf(request);
+    this.#tickets.set(id, { principal, tokens, asked, untilMs: nowMs + TICKET_MS });
     return { url: `console/download?ticket=${id}` };
   }
 

@@ -40,6 +40,15 @@ export class ConsoleLogins {
     return found;
   }
 
+  /** Returns the user of the first token that is valid. */
+  async userOf(tokens: readonly string[], { cluster }: ServingNode): Promise<string | undefined> {
+    for (const token of tokens) {
+      const user = await this.#tokens.userOf(token, (name) => cluster.metaState.access.credentialOf(name));
+      if (user !== undefined) return user;
+    }
+    return undefined;
+  }
+
   routes(readiness: Readiness): readonly UserRoute<Caller>[] {
     const reports = new SessionReports();
     const sessionOf = ({ isTls = false }: HttpRequest, { principal }: Caller): Promise<ConsoleSession> =>
@@ -85,10 +94,8 @@ export class ConsoleLogins {
     const { access } = node.cluster.metaState;
     const as = (name: string): LoggedIn<Caller> =>
       loggedIn(node, { name, credential: access.credentialOf(name), from: request.from, door: "http" });
-    for (const token of tokensOf(request)) {
-      const user = await this.#tokens.userOf(token, (name) => access.credentialOf(name));
-      if (user !== undefined) return as(user);
-    }
+    const user = await this.userOf(tokensOf(request), node);
+    if (user !== undefined) return as(user);
     if (!access.isOpen) return undefined;
     // Users with a password may log in from anywhere, so other machines get the form.
     return { ...as(ROOT_USER), ...(access.hasUsers && { refusal: notLoggedIn }) };

@@ -14,7 +14,7 @@ export function consoleRoutes(host: DoorHost, readiness: Readiness, logins: Cons
   return [
     ...consoleFileRoutes(),
     ...logins.routes(readiness),
-    ...new Downloads(host).routes,
+    ...new Downloads(host, logins).routes,
     ...calls.map((call) => callRoute(call, readiness)),
   ];
 }
