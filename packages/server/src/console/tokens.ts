@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { rename, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { asRingtideError, readSealedJson, saltOf, sealedJson } from "@ringtide/common";
 import { createDisk } from "@ringtide/common/node";
 import type { DoorHost } from "@ringtide/session";
@@ -102,6 +102,8 @@ export class Tokens {
       try {
         await writeFile(`${this.#path}.new`, sealedJson({ logins: [...logins] }), { mode: 0o600, flush: true });
         await rename(`${this.#path}.new`, this.#path);
+        // Otherwise a power failure could undo a logout.
+        await createDisk().syncDir(dirname(this.#path));
       } catch (error) {
         this.#warn("failed to save the console logins: they end when this node stops", error);
         // The old file would bring revoked logins back.
