@@ -27,5 +27,6 @@ export type { ListedStatement, StatementResult, Told } from "./requests.ts";
 export { SessionService } from "./service.ts";
 export type { OpenRequest, Session } from "./session.ts";
 export type { SharedWrite } from "./shared-sessions.ts";
+export { MAX_REPORTED_QUERIES } from "./upkeep/running-queries.ts";
 export { usageOf } from "./upkeep/usage.ts";
 export { writtenRows } from "./writes.ts";

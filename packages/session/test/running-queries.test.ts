@@ -62,7 +62,7 @@ it("reports a statement of several queries once, while it runs and when it was s
   statement.end();
   time.nowMs += 30;
   const slow = [{ ...client, elapsedMs: 130, endedAgoMs: 30, rows: 7, error: "QUERY_CANCELLED" }];
-  expect(queries.report(10)).toEqual({ running: [], slow, slowCount: 1 });
+  expect(queries.report(10)).toEqual({ running: [], runningCount: 0, slow, slowCount: 1 });
 });
 
 it("remembers the last 1,000 slow queries, but none that only waited", () => {
@@ -74,6 +74,16 @@ it("remembers the last 1,000 slow queries, but none that only waited", () => {
     statement.end();
   }
   expect(queries.report(2)).toMatchObject({ slow: [{ sql: "SELECT 1004" }, { sql: "SELECT 1003" }], slowCount: 1000 });
+});
+
+it("reports at most 500 queries, preferring those with memory and then those that have run, and counts all", () => {
+  const { queries, begin } = started();
+  for (let i = 0; i < 600; i++) begin(`SELECT ${i}`).addQuery(figures(0));
+  begin("SELECT started").addQuery(figures(5));
+  begin("SELECT large").addQuery(figures(1, 0, 1000));
+  const { running, runningCount } = queries.report(0);
+  expect([running.length, runningCount]).toEqual([500, 602]);
+  expect(running.slice(0, 3).map(({ sql }) => sql)).toEqual(["SELECT large", "SELECT started", "SELECT 0"]);
 });
 
 it("masks passwords, and truncates long statements", () => {

@@ -30,6 +30,8 @@ export interface OwnQueries {
     readonly number: number;
     readonly bytes: number;
   })[];
+  /** The number of running and waiting queries, including those that `running` leaves out. */
+  readonly runningCount: number;
   readonly slow: QueriesReport["slow"];
   /** The number of slow queries that the node remembers, including those that `slow` leaves out. */
   readonly slowCount: number;
@@ -58,7 +60,7 @@ export class NodeQueries {
   /** The queries of this node. The layer that runs them sets it. */
   own: { answer(question: QueriesQuestion): readonly ListedQuery[]; report(maxSlow: number): OwnQueries } = {
     answer: () => [],
-    report: () => ({ running: [], slow: [], slowCount: 0 }),
+    report: () => ({ running: [], runningCount: 0, slow: [], slowCount: 0 }),
   };
   readonly #parts: NodeQueriesParts;
 

@@ -1,13 +1,12 @@
 import { counted, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { QueriesReport } from "@ringtide/proto";
+import { MAX_REPORTED_QUERIES } from "@ringtide/session";
 import type { Serving } from "../readiness.ts";
 
 type Running = QueriesReport["running"][number];
 
 const DEFAULT_SLOW = 100;
 const MAX_SLOW = 1000;
-/** Thousands of queries may be waiting for admission. */
-const MAX_RUNNING = 500;
 
 /** Lists the running and the most recent slow queries of all nodes. The caller checks the privilege MONITOR. */
 export async function queriesReport({ cluster, sessions }: Serving, maxSlow = DEFAULT_SLOW): Promise<QueriesReport> {
@@ -36,9 +35,13 @@ export async function queriesReport({ cluster, sessions }: Serving, maxSlow = DE
     return answer.map(({ id, sql, since }) => ({ id, node, sql, elapsedMs: Math.max(0, Number(msSince(since))) }));
   });
 
-  if (running.length > MAX_RUNNING)
+  const runningCount = reports.reduce(
+    (sum, report) => sum + report.runningCount - report.running.length,
+    running.length,
+  );
+  if (runningCount > MAX_REPORTED_QUERIES)
     notes.push(
-      `${counted(running.length, "statement")} are running or waiting; the ${MAX_RUNNING} with the most memory are listed`,
+      `${counted(runningCount, "statement")} are running or waiting; the ${MAX_REPORTED_QUERIES} with the most memory are listed`,
     );
   const slowCount = reports.reduce((sum, report) => sum + report.slowCount, 0);
   if (slowCount > maxSlow)
@@ -48,7 +51,7 @@ export async function queriesReport({ cluster, sessions }: Serving, maxSlow = DE
   return {
     running: running
       .sort((a, b) => (b.bytes ?? 0) - (a.bytes ?? 0) || b.elapsedMs - a.elapsedMs)
-      .slice(0, MAX_RUNNING)
+      .slice(0, MAX_REPORTED_QUERIES)
       .sort((a, b) => b.elapsedMs - a.elapsedMs),
     slow: reports
       .flatMap(({ slow }) => slow)

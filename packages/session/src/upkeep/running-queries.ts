@@ -32,6 +32,8 @@ type Options = Pick<SessionServiceOptions, "clock" | "precision" | "slowQueryMs"
 const MAX_TOLD_LENGTH = 4096;
 /** With `MAX_TOLD_LENGTH`, the list takes at most about 8 MiB. */
 const MAX_SLOW = 1000;
+/** Thousands of queries may be waiting for admission, so a report lists only this many. */
+export const MAX_REPORTED_QUERIES = 500;
 
 /** The queries of all sessions on a node, so that an operator can list and kill them, and the most recent slow ones. */
 export class RunningQueries {
@@ -109,11 +111,19 @@ export class RunningQueries {
 
   report(maxSlow: number): OwnQueries {
     const nowMs = this.#options.clock.monotonicMs();
+    const all = Array.from(this.#queries.values(), (query) => ({
+      query,
+      bytes: heldBytesOf(query),
+      workedMs: query.parts.values().reduce((sum, { workedMs }) => sum + workedMs(), 0),
+    }));
+    // A query that has run may hold memory on other nodes, unlike one that has only waited.
+    all.sort((a, b) => b.bytes - a.bytes || b.workedMs - a.workedMs);
     return {
-      running: Array.from(this.#queries.values(), (query) => ({
+      running: all.slice(0, MAX_REPORTED_QUERIES).map(({ query, bytes }) => ({
         ...{ id: this.#nameOf(query), number: query.id, ...this.#described(query) },
-        ...{ elapsedMs: Math.round(nowMs - query.beganMs), bytes: heldBytesOf(query) },
+        ...{ elapsedMs: Math.round(nowMs - query.beganMs), bytes },
       })),
+      runningCount: all.length,
       slow: this.#slow
         .slice(0, maxSlow)
         .map(({ endedMs, ...slow }) => ({ ...slow, endedAgoMs: Math.round(nowMs - endedMs) })),
