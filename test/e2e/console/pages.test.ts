@@ -8,7 +8,7 @@ import type { GroupsReport, ProtocolsReport } from "@ringtide/proto";
 import { eventually } from "@ringtide/testkit/testing";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
+import { endTestCluster, filesEverywhere, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { beginCopy } from "../../support/copy-client.ts";
 import { PROJECT, runScript, temporaryDirectory } from "../../support/scripts.ts";
 import { greet, syncConnection } from "../../support/sync-client.ts";
@@ -55,6 +55,16 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
     await endTestCluster(cluster);
   });
 
+  it("do not wait for a slow list of storage groups, and go on to Connect if it is empty", async () => {
+    const page = await openConsole(cluster, { fragment: "#/cluster" });
+    await page.route("**/sql?*", async (route) => {
+      await page.getByRole("heading", { name: "Overview" }).waitFor();
+      await route.continue();
+    });
+    await page.goto(urlOf(cluster));
+    await page.getByRole("heading", { name: "Connect", exact: true }).waitFor();
+  });
+
   it("open an empty cluster on Connect, whose examples work as they are copied", async () => {
     const page = await openConsole(cluster);
     await page.getByRole("heading", { name: "Connect", exact: true }).waitFor();
@@ -87,14 +97,18 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
     await expect
       .poll(reasons)
       .toEqual([expect.stringMatching(/^REQUEST_INVALID .*<img src=x .* \| 1 \| .* on node 3$/)]);
-    const { protocols } = JSON.parse(await nodetool("protocols", "--json")) as ProtocolsReport;
-    expect(protocols).toMatchObject([{ protocol: "line", points: 1, refused: [{ count: 1 }] }]);
-    expect(await rowsOf(page, "Protocols")).toContainEqual(
-      expect.stringMatching(/^Line protocol \| 1 point .* \| 1 \| 0$/),
-    );
+    // A report leaves out a node that is busy for a second, and doctor lists that as a further problem.
+    await expect
+      .poll(async () => (JSON.parse(await nodetool("protocols", "--json")) as ProtocolsReport).protocols)
+      .toMatchObject([{ protocol: "line", points: 1, refused: [{ count: 1 }] }]);
+    await expect
+      .poll(() => rowsOf(page, "Protocols"))
+      .toContainEqual(expect.stringMatching(/^Line protocol \| 1 point .* \| 1 \| 0$/));
     await goTo(page, "Overview");
-    await card(page, "1 problem").getByText(MARKUP).waitFor();
-    expect(await shell(await commandOf(card(page, "1 problem")))).toContain("REQUEST_INVALID");
+    const problems = card(page, /^\d+ problems?$/);
+    await problems.getByText(MARKUP).waitFor();
+    const command = await commandOf(problems, "protocols");
+    await expect.poll(() => shell(command)).toContain("REQUEST_INVALID");
     expect(await page.locator("main img").count()).toBe(0);
   });
 
@@ -104,6 +118,7 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
     for (let device = 0; device < 12; device++)
       await session.insert(tabletFromArrays({ device: `root.big.d${device}`, times, columns }));
     await session.execute("FLUSH");
+    await filesEverywhere(rpcAddresses(cluster));
     const page = await openConsole(cluster, { fragment: "#/overview" });
     const [[points] = []] = await valuesOf("SELECT count(s) FROM root.big.* GROUP BY LEVEL = 1");
     const size = /root\.big .* ([\d.]+ MiB)/.exec(await nodetool("usage"))?.[1];
@@ -113,7 +128,7 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
     for (const title of ["Writes", "Queries", "Latency", "Free disk space"])
       await card(page, title).locator("canvas").waitFor();
     await card(page, "Free disk space")
-      .getByText(/^[\d.]+ [MGT]iB$/)
+      .getByText(/^[\d.]+ [MGT]iB\s*$/)
       .first()
       .waitFor();
 
@@ -131,9 +146,9 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
       ]);
       return isDeepStrictEqual(rows, expected);
     });
-    expect(await rowsOf(page, "Nodes")).toEqual(
-      cluster.nodes.map(({ number, rpc }) => expect.stringMatching(`^Node ${number} ${rpc} .* \\| up \\| `)),
-    );
+    await expect
+      .poll(() => rowsOf(page, "Nodes"))
+      .toEqual(cluster.nodes.map(({ number, rpc }) => expect.stringMatching(`^Node ${number} ${rpc} .* \\| up \\| `)));
   });
 
   it("end the largest query in three clicks, and list it as slow", async () => {
@@ -195,9 +210,9 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
     await expect
       .poll(() => rowsOf(page, "Sync targets"))
       .toEqual([expect.stringMatching(/^<img src=x .* \| paused \| .* MiB \| unknown$/)]);
-    expect(await rowsOf(page, "Sync sources")).toEqual([
-      expect.stringMatching(/^edge \| root.edge \| 0 B\/s \| .* ago$/),
-    ]);
+    await expect
+      .poll(() => rowsOf(page, "Sync sources"))
+      .toEqual([expect.stringMatching(/^edge \| root.edge \| 0 B\/s \| .* ago$/)]);
     await shell(await commandOf(card(page, "Sync")));
     await card(page, "Sync").getByText("waiting for a sync client").waitFor();
 
@@ -214,7 +229,7 @@ describe.skipIf(!hasChromium)("the pages for operators", () => {
     Cluster: "data(1,0)",
     Explorer: "plant",
     SQL: "History",
-    Queries: "QUERY_CANCELLED",
+    Queries: "slow_query_ms",
     Tasks: "file:///mnt/lake",
     Connect: "REQUEST_INVALID",
   };

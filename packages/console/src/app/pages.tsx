@@ -33,27 +33,33 @@ export const PAGES: readonly Page[] = [
 ];
 
 /** A cluster in trouble may take long to list its storage groups, and the overview is then the page to see. */
-const START_TIMEOUT_MS = 700;
+const START_WAIT_MS = 700;
+/** Until then, a cluster that turns out to be empty still goes on to Connect. */
+const START_TIMEOUT_MS = 30_000;
 
 /** Opens Connect for an empty cluster, and otherwise the first page that the user may see. */
 export function StartPage(): JSX.Element {
   const { may } = useConsole();
+  const start = location.hash;
   useEffect(() => {
-    let isShown = true;
     const first = may.monitor ? "overview" : "explorer";
-    void querySql("SHOW DATABASES", {
+    let shown = start;
+    const open = (page: PageName): void => {
+      clearTimeout(timer);
+      // The user has chosen a page in the meantime.
+      if (location.hash !== shown) return;
+      replaceRoute(page);
+      shown = location.hash;
+    };
+    const timer = setTimeout(() => open(first), START_WAIT_MS);
+    querySql("SHOW DATABASES", {
       signal: AbortSignal.timeout(START_TIMEOUT_MS),
       parameters: { consistency: "weak" },
-    })
-      .then(
-        ({ rows }) => (rows.length === 0 ? "connect" : first),
-        () => first,
-      )
-      .then((page) => isShown && replaceRoute(page as PageName));
-    return () => {
-      isShown = false;
-    };
-  }, []);
+    }).then(
+      ({ rows }) => open(rows.length === 0 ? "connect" : first),
+      () => open(first),
+    );
+  }, [start]);
   return <Loading />;
 }
 
