@@ -125,7 +125,8 @@ session.close()`,
       ["Add the JDBC driver of Apache IoTDB to your build:", "org.apache.iotdb:iotdb-jdbc:2.0.5"],
       [
         "Write a row, and read it:",
-        `var url = "jdbc:iotdb://${host}:${port}${tls("?use_ssl=true&trust_store=PATH&trust_store_pwd=PASSWORD")}";
+        `Class.forName("org.apache.iotdb.jdbc.IoTDBDriver");
+var url = "jdbc:iotdb://${host}:${port}${tls("?use_ssl=true&trust_store=PATH&trust_store_pwd=PASSWORD")}";
 try (var connection = java.sql.DriverManager.getConnection(url, "${user}", "${password}");
      var statement = connection.createStatement()) {
   statement.execute("INSERT INTO root.plant.roof(time, temperature) VALUES (now(), 21.5)");
@@ -175,7 +176,9 @@ export function stepsOf(program: Program, cluster: ConsoleLogin): readonly Step[
   const [first] = all;
   if (first === undefined)
     return [["The port is closed. Add this to the configuration of each node, and restart it:", PORT_SETTINGS[kind]]];
-  const [user, password] = cluster.hasPassword ? ["app", "a long password"] : ["root", "root"];
+  // With one name for all programs, CREATE USER would fail for the second, and its GRANT would not run.
+  const name = program.toLowerCase().replace(".", "");
+  const [user, password] = cluster.hasPassword ? [name, "a long password"] : ["root", "root"];
   const privileges = program === "Grafana" ? "READ_TIMESERIES" : "INSERT_TIMESERIES, READ_TIMESERIES";
   const createUser: Step = [
     "Create a user on the SQL page, with a password of your own:",
