@@ -67,7 +67,7 @@ function PageView({ page: { View, needs } }: { readonly page: Page }): JSX.Eleme
   return (
     <Empty icon="info" title="This page needs the privilege MONITOR">
       <p>An administrator can grant it:</p>
-      <Code text={`GRANT USER "${user.replaceAll('"', '""')}" PRIVILEGES MONITOR ON root`} />
+      <Code text={`GRANT USER "${user.replaceAll(/["\\]/g, "$&$&")}" PRIVILEGES MONITOR ON root`} />
     </Empty>
   );
 }
