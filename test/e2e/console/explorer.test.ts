@@ -215,6 +215,12 @@ describe.skipIf(!hasChromium)("the explorer", () => {
     expect(await accessibilityProblems(page)).toEqual([]);
   });
 
+  it("draws series whose names are keywords", async () => {
+    await session.execute("INSERT INTO root.home.disk-1(time, `root`, `from`) VALUES (1, 1, 2)");
+    const page = await open(["root.home.disk-1.root", "root.home.disk-1.from"]);
+    await page.getByText("2 points").waitFor();
+  });
+
   it("draws the widest range that a link can ask for", async () => {
     const page = await open([LEVEL], "&from=-9999999999999999999&to=9999999999999999999");
     await page.getByText("86,400 points").waitFor();

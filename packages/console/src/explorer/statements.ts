@@ -2,7 +2,7 @@
 
 import { CallError } from "../api/calls.ts";
 import { type Clock, floorTo, type Range, ticksOf, timeText } from "../plot/time.ts";
-import { sqlPath } from "./tree/listings.ts";
+import { nodesOf, sqlPath } from "./tree/listings.ts";
 import { LAST_TIME, validRange } from "./view.ts";
 
 /** A series with more points in the range is read in windows. */
@@ -18,8 +18,15 @@ function partsOf(path: string): { readonly device: string; readonly name: string
   const [, device, name] = PATH.exec(path) ?? [];
   if (device === undefined || name === undefined)
     throw new CallError({ code: "PATH_INVALID", message: "this is not the path of a series; choose one in the tree" });
+  if (name.toLowerCase() !== "root") return { device: sqlPath(device), name: spelled(name) };
+  // Even in quotes, this name would begin a full path.
+  const nodes = nodesOf(device);
+  return { device: sqlPath(nodes.slice(0, -1).join(".")), name: `${spelled(nodes.at(-1) ?? "")}.${name}` };
+}
+
+function spelled(name: string): string {
   const isBare = name.startsWith('"') || (/^[a-z_]\w*$/i.test(name) && !RESERVED.test(name));
-  return { device: sqlPath(device), name: isBare ? name : `\`${name}\`` };
+  return isBare ? name : `\`${name}\``;
 }
 
 function timeLiteral(time: bigint, { precision }: Clock): string {
