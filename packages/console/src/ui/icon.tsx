@@ -31,7 +31,6 @@ const PATHS = {
   refresh: "M20 12a8 8 0 1 1-3-6.2L20 8M20 4v4h-4",
   tag: "M3 4h8l10 10-7 7L3 11zM7.5 8.5v.1",
   database: "M4 6c0-4 16-4 16 0s-16 4-16 0v12c0 4 16 4 16 0V6M4 12c0 4 16 4 16 0",
-  folder: "M3 6h6l2 2h10v11H3z",
   text: "M5 6h14M12 6v13",
 } as const;
 
