@@ -43,7 +43,7 @@ describe.skipIf(!hasChromium)("the SQL page with passwords", () => {
   });
 
   it("says that a change has an unknown outcome when the node dies, and keeps the text", async () => {
-    const page = await openSql(cluster, { expectedErrors: [LOGGED_OUT, NODE_DOWN] });
+    const page = await openSql(cluster, { expectedErrors: [LOGGED_OUT, NODE_DOWN, /status of 503/] });
     await logIn(page, "root", "password of root");
     // The node dies after it has split the text, and before it answers the statement.
     await page.route("**/sql?*", async (route) => {

@@ -105,7 +105,7 @@ describe.skipIf(!hasChromium)("the explorer's tree", () => {
 
   it.each<[string, (page: Page) => Promise<void>]>([
     ["the tree", (page) => node(page, "house").click()],
-    ["the search", (page) => page.getByPlaceholder("Search series").pressSequentially("roof temperature")],
+    ["the search", (page) => page.getByPlaceholder("Search series").fill("roof temperature")],
   ])("draws last night's temperature in three clicks through %s, among 10,000 series", async (_, find) => {
     await run("INSERT INTO root.house.north.roof(time, temperature) VALUES (now() - 20h, 4), (now() - 8h, 2)");
     const page = await openConsole(cluster);
