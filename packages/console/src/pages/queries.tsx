@@ -28,10 +28,10 @@ const COMMON: readonly TableColumn<ReportedQuery>[] = [
   {
     title: "User",
     cell: ({ user, from }) => (
-      <span class="text">
-        {user ?? "unknown"}
+      <>
+        <span class="text">{user ?? "unknown"}</span>
         <small>{from}</small>
-      </span>
+      </>
     ),
   },
   {
