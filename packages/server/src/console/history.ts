@@ -55,7 +55,7 @@ export class ClusterHistory {
   }
 
   /**
-   * Continues a node's numbering, unless a restart has shifted its steps. Rounding anew would count a sample twice if
+   * Continues a node's numbering, unless a restart has shifted its steps. Rounding again would count a sample twice if
    * its end lies halfway between two steps, and the network delay varies.
    */
   #stepOf(node: NodeId, endMs: number): number | undefined {
