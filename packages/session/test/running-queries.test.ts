@@ -88,8 +88,8 @@ it("reports at most 500 queries, preferring those with memory and then those tha
 
 it("masks passwords, and truncates long statements", () => {
   const { queries, begin } = started();
-  const [long, explain] = [`SELECT ${"s".repeat(5000)}`, "EXPLAIN SELECT s FROM root.a.d WHERE s = 'on'"];
+  const [long, explain] = [`SELECT ${"s".repeat(5000)}`, "EXPLAIN CREATE USER bo 'secret'"];
   for (const sql of ["SELECT 1; CREATE USER bo 'secret'", long, explain]) begin(sql);
   const shown = queries.report(0).running.map(({ sql }) => sql);
-  expect(shown).toEqual(["SELECT 1; CREATE USER bo '***'", `${long.slice(0, 4096)}…`, explain]);
+  expect(shown).toEqual(["SELECT 1; CREATE USER bo '***'", `${long.slice(0, 4096)}…`, "EXPLAIN CREATE USER bo '***'"]);
 });
