@@ -17,6 +17,10 @@ it("gives clusters that start concurrently no port in common", async () => {
   expect(new Set(ports).size).toBe(4 * CLUSTER_PORTS);
 });
 
+it("skips the port that fetch refuses, which is in the first block", async () => {
+  for (let turn = 0; turn < 250; turn++) expect(await freePort()).not.toBe(10_080);
+});
+
 it("skips a port that is in use", async () => {
   const taken = await freePort();
   const server = createServer().listen(taken, "127.0.0.1");

@@ -12,6 +12,8 @@ const HOST = "127.0.0.1";
 const FIRST_PORT = 10_000;
 const BLOCK_PORTS = 250;
 const BLOCKS = 32;
+/** The Fetch standard blocks this port, so neither `fetch` nor a browser connects to it. */
+const BLOCKED_PORT = 10_080;
 
 /** The first port of this process's block. */
 let block: Promise<number> | undefined;
@@ -40,7 +42,7 @@ async function reserveBlock(): Promise<number> {
 
 async function areFree(first: number, count: number): Promise<boolean> {
   for (let port = first; port < first + count; port++) {
-    const server = await listenOn(port);
+    const server = port === BLOCKED_PORT ? undefined : await listenOn(port);
     if (server === undefined) return false;
     await new Promise((closed) => server.close(closed));
   }
