@@ -125,10 +125,12 @@ it.each(PLANTED)("reports an injected problem: %s", (problem, evidence, text) =>
   }
 });
 
-it("first names the nodes to start when groups have no majority", () => {
+it("names the nodes to start when groups have no majority", () => {
   const found = problemsOf(soundCluster({ 1: undefined, 2: undefined }));
-  expect(found.filter(({ text }) => text.includes("no majority"))).toEqual([found[0]]);
-  expect(found[0]).toMatchObject({
+  expect(found[0]?.problem).toBe("node-down");
+  const majority = found.filter(({ text }) => text.includes("no majority"));
+  expect(majority).toHaveLength(1);
+  expect(majority[0]).toMatchObject({
     problem: "no-leader",
     text: expect.stringMatching(/data\(1,0\).* no majority .*: start node 1 on 127.0.0.1, node 2 on 127.0.0.1$/),
     commands: [1, 2].map((id) => `sbin/start-node.sh  # on 127.0.0.1, with the directory and flags of node ${id}`),

@@ -204,13 +204,13 @@ it("says since when a node is silent, and reports on the others", async () => {
 it("says what to start when there is no majority", async () => {
   for (const node of [2, 3]) cluster = await killNode(cluster.directory, node);
   await allRespond();
-  const firstProblem = async () => (await report("cluster")()).problems[0];
-  await expect.poll(firstProblem).toMatchObject({
+  const noLeader = async () => (await report("cluster")()).problems.find(({ problem }) => problem === "no-leader");
+  await expect.poll(noLeader).toMatchObject({
     problem: "no-leader",
     text: "the cluster has no majority and cannot accept writes: start node 2 on 127.0.0.1, node 3 on 127.0.0.1",
   });
   await allRespond();
-  await run((await firstProblem())?.commands?.[0]);
+  await run((await noLeader())?.commands?.[0]);
   await expect.poll(report("cluster")).toMatchObject({ problems: [{ problem: "node-down" }] });
   await expect.poll(() => rowsInHistory(), { message: "the past of the restarted node stays" }).toBe(ALL_ROWS);
 });

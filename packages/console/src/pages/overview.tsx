@@ -54,10 +54,12 @@ function Health({ cluster: { problems, nodes, replicas } }: { readonly cluster: 
       </Notice>
     );
   const isUrgent = ({ problem }: Problem): boolean => URGENT.test(problem);
+  // Without a majority, that one problem names all nodes to start.
+  const rankOf = (each: Problem): number => (each.problem === "no-leader" ? 2 : Number(isUrgent(each)));
   return (
     <Card title={counted(problems.length, "problem")} aside={summary}>
       {problems
-        .toSorted((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)))
+        .toSorted((a, b) => rankOf(b) - rankOf(a))
         .map((each, at) => (
           <Notice key={`${each.problem} ${at}`} tone={isUrgent(each) ? "bad" : "warning"}>
             <p>

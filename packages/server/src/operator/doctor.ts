@@ -45,9 +45,9 @@ export async function evidenceOf(serving: Serving, facts: ClusterFacts, earlier:
 /** Returns every problem with advice. The `problem` names are a public interface. */
 export function problemsOf(evidence: Evidence): readonly Problem[] {
   return [
-    majorityProblems,
     nodeProblems,
     damageProblems,
+    majorityProblems,
     groupProblems,
     moveProblems,
     syncProblems,
