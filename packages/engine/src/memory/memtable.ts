@@ -20,12 +20,14 @@ class DeviceData {
   }
 }
 
-/** The data of one device when its memtable is written to a file: all rows are in blocks. */
+/** The data of one device when its memtable is written to a file. */
 export interface SealedDevice {
   readonly id: number;
   readonly slot: number;
-  /** Oldest first. */
-  readonly blocks: readonly BlockSource[];
+  /** The buffered rows, if the device has no block. A flush that packs them does not need `blocks`. */
+  readonly onlyRows: Source | undefined;
+  /** All rows in blocks, oldest first. Encodes the buffered rows. */
+  blocks(): readonly BlockSource[];
 }
 
 /** Approximate memory of a block on top of its bytes: header view, source and list entry. */
@@ -83,10 +85,7 @@ export class Memtable {
     if (data.rows.isFull) this.#sealRows(data);
   }
 
-  /**
-   * Yields all devices by slot and id. The memtable must be frozen. Each device's buffered rows are encoded only when
-   * it is reached, which avoids one long pause. The block replaces them only if it is smaller: for few rows it is not.
-   */
+  /** Yields all devices by slot and id. The memtable must be frozen. */
   *sealedDevices(): Generator<SealedDevice> {
     const keys = new Float64Array(this.#devices.size);
     let count = 0;
@@ -95,15 +94,19 @@ export class Memtable {
     for (const key of keys.sort()) {
       const data = this.#devices.get(key % ID_SPAN) as DeviceData;
       const { id, slot, blocks, rows, rowsIndex } = data;
-      if (rows === undefined) {
-        yield data;
-        continue;
-      }
-      const block = this.#blockOf(rows, rowsIndex);
-      const all = [...blocks, block];
-      if (block.bytes.length + BLOCK_OVERHEAD_BYTES < rows.sizeBytes) this.#sealRows(data, block);
-      yield { id, slot, blocks: all };
+      const onlyRows = blocks.length === 0 ? rows?.toSource(rowsIndex) : undefined;
+      yield { id, slot, onlyRows, blocks: () => this.#allBlocks(data) };
     }
+  }
+
+  /** The block of the buffered rows replaces them only if it is smaller: for few rows it is not. */
+  #allBlocks(data: DeviceData): readonly BlockSource[] {
+    const { blocks, rows, rowsIndex } = data;
+    if (rows === undefined) return blocks;
+    const block = this.#blockOf(rows, rowsIndex);
+    const all = [...blocks, block];
+    if (block.bytes.length + BLOCK_OVERHEAD_BYTES < rows.sizeBytes) this.#sealRows(data, block);
+    return all;
   }
 
   devices(): Iterable<{ readonly id: number; readonly points: number }> {

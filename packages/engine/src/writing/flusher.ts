@@ -320,7 +320,7 @@ export class Flusher {
     const { deletions } = this.#options;
     for (const { id, slot, blocks } of memtable.sealedDevices()) {
       const earlier = deletions.of(id).filter((one) => one.index < index);
-      yield { id, slot, blocks, deletions: earlier };
+      yield { id, slot, blocks: blocks(), deletions: earlier };
     }
   }
 
