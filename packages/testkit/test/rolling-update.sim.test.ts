@@ -1,5 +1,6 @@
 import { type Session, tabletFromArrays } from "@ringtide/client";
 import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
+import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { SimCluster } from "../src/index.ts";
 
@@ -43,7 +44,7 @@ describe("a cluster whose nodes are updated one at a time", () => {
       await cluster.runUntil(() => node.state === "runs", 30_000, "the node is back");
     }
     await cluster.runUntil(
-      () => versionsOf(cluster).every((one) => one === `2 ${NEWEST_CLUSTER_VERSION}`),
+      () => versionsOf(cluster).every((one) => one === `${NEWEST_ENCODER_VERSION} ${NEWEST_CLUSTER_VERSION}`),
       30_000,
       "the newer versions are used",
     );

@@ -42,7 +42,11 @@ export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
       ...parts,
       name: "encoder",
       current: (state) => state.encoderVersion,
-      knownBy: (member) => proofOf(member)?.encoderVersion,
+      knownBy: (member) => {
+        const newest = proofOf(member)?.encoderVersion;
+        // Only the cluster version keeps nodes of earlier releases from joining, so it has to switch first.
+        return newest !== undefined && newest > 2 && parts.state.clusterVersion < 4 ? 2 : newest;
+      },
       command: (version) => ({ kind: "setEncoderVersion", version }),
     }),
     new VersionTask({

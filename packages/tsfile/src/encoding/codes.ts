@@ -6,14 +6,15 @@ import { RingtideError } from "@ringtide/common";
  *
  * - 1: FLOAT and DOUBLE are stored as decimals or plain.
  * - 2: FLOAT and DOUBLE that are not short decimals may also be packed, if that saves enough space.
+ * - 3: version 3 of the data file. It requires cluster version 4.
  */
-export type EncoderVersion = 1 | 2;
+export type EncoderVersion = 1 | 2 | 3;
 
-export const NEWEST_ENCODER_VERSION: EncoderVersion = 2;
+export const NEWEST_ENCODER_VERSION: EncoderVersion = 3;
 
 /** Validates a version number. Throws FORMAT_UNKNOWN if this release does not know it. */
 export function knownEncoderVersion(version: number): EncoderVersion {
-  if (version !== 1 && version !== 2)
+  if (version !== 1 && version !== 2 && version !== 3)
     throw new RingtideError(
       "FORMAT_UNKNOWN",
       `blocks have encoder version ${version}; this release supports versions up to ${NEWEST_ENCODER_VERSION}`,
