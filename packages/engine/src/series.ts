@@ -85,6 +85,25 @@ export interface SchemaView {
 
 /** The schema of a replica, with the lookup that its write path needs. */
 export interface OwnSchema extends SchemaView {
+  /** The id of the next new series. Data files store ids in 32 bits. */
+  readonly nextSeriesId: number;
+  /** The estimated memory of the devices and series. */
+  readonly sizeBytes: number;
   /** `find` returns undefined unless all series of the layout exist with matching types. */
   readonly rowTargets: { find(device: string, layout: RowLayout): object | undefined };
+}
+
+/** Says which devices may expire; see `ReplicaStorage.findEmptyDevices`. */
+export interface EmptyDevicesRequest {
+  /** The time before which a device's points have expired. Undefined for a device that must stay. */
+  readonly cutoffOf: (device: string) => bigint | undefined;
+  /** The ids of the cluster's change feeds. A feed that the group does not know yet lacks everything. */
+  readonly feeds: readonly number[];
+}
+
+/** Devices for one `expireDevices` command. A device that is created again gets another id. */
+export interface EmptyDevices {
+  readonly devices: readonly { readonly id: number; readonly path: string }[];
+  /** The last FLUSH that the replica has applied. */
+  readonly flushIndex: number;
 }

@@ -179,6 +179,17 @@ export interface ExpireCommand {
   readonly from: bigint;
 }
 
+/**
+ * Removes devices whose points have all expired, with their series. Sync targets and exports keep them. A device stays
+ * if it has got rows or series since the last FLUSH, or if one of its series has a property.
+ */
+export interface ExpireDevicesCommand {
+  readonly kind: "expireDevices";
+  readonly devices: readonly string[];
+  /** The last FLUSH whose rows the proposer has examined. The command has no effect after a later one. */
+  readonly flushIndex: number;
+}
+
 /** Identifies the content of a data file that is not in the manifest yet. */
 export interface FileContentIdentity {
   readonly sizeBytes: number;
@@ -217,6 +228,7 @@ export type Command =
   /** Times are inclusive. */
   | { readonly kind: "deleteData"; readonly patterns: readonly string[]; readonly from: bigint; readonly to: bigint }
   | ExpireCommand
+  | ExpireDevicesCommand
   | ImportCommand
   | ReplaceFileCommand
   /** Deletes all series below the storage group. */

@@ -38,6 +38,7 @@ const commands: Command[] = [
   { kind: "deleteSeries", patterns: ["root.sg.*", "root.x.y"] },
   { kind: "deleteData", patterns: ["root.**"], from: -5n, to: 2n ** 63n - 1n },
   { kind: "dropStorageGroup", storageGroup: "root.sg" },
+  { kind: "expireDevices", devices: ["root.sg.a", "root.sg.b"], flushIndex: 7 },
   { kind: "replaceFile", file: { index: 7, digest: "00ff" }, by: undefined },
   { kind: "replaceFile", file: { index: 7, digest: "00ff" }, by: { sizeBytes: 9, digest: "ff00", points: 3 } },
 ];

@@ -65,6 +65,7 @@ function summaryOf(command: Command | MetaCommand): string {
     case "import":
       return `${command.kind} ${listText(command.items.map(({ device }) => device))}`;
     case "expireData":
+    case "expireDevices":
       return `${command.kind} ${listText(command.devices)}`;
     case "dropStorageGroup":
       return `${command.kind} ${listText([command.storageGroup])}`;

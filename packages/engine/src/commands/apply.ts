@@ -16,6 +16,7 @@ import type {
   Command,
   DeactivateTemplateCommand,
   DeviceBlock,
+  ExpireDevicesCommand,
   ImportCommand,
   ImportItem,
   LooseRow,
@@ -29,6 +30,7 @@ import type { Memtable } from "../memory/memtable.ts";
 import type { Row } from "../memory/row-buffer.ts";
 import type { ReplicaState } from "../memory/state.ts";
 import { Creations, type NamingRules } from "../schema/creations.ts";
+import { idsOf } from "../schema/devices.ts";
 import { type Match, matchByDevice } from "../schema/matched-series.ts";
 import type { Device, Schema } from "../schema/schema.ts";
 import { seriesIdsOf } from "../schema/series-ids.ts";
@@ -292,6 +294,8 @@ function perform(state: ReplicaState, index: number, command: WholeCommand, rule
     case "expireData":
       if (command.lackedBy.length > 0) state.feeds.lose(command.lackedBy, command);
       return deletePoints(state, index, matchDevices(state.schema, command.devices), MIN_TIME, command.to);
+    case "expireDevices":
+      return expireDevices(state, index, command);
     case "replaceFile":
       state.replaceFile({ index, file: command.file, by: command.by });
       return 0;
@@ -346,7 +350,24 @@ function matchTemplate(schema: Schema, { patterns, template }: DeactivateTemplat
 /** Drops series. A deletion over all time hides their data from reads, and compaction later removes it. */
 function deleteSeries(state: ReplicaState, entry: Deleter, matched: Matched): number {
   keepForFeeds(state, entry, matched, { from: MIN_TIME, to: MAX_TIME, dropsSeries: true });
-  const count = deletePoints(state, entry.index, matched, MIN_TIME, MAX_TIME);
+  return removeSeries(state, entry.index, matched);
+}
+
+/**
+ * Only the leader can tell whether files have points of a device: that takes reads, and the files of replicas differ
+ * while they compact. This checks what has happened since the leader looked.
+ */
+function expireDevices(state: ReplicaState, index: number, { devices, flushIndex }: ExpireDevicesCommand): number {
+  if (flushIndex !== state.flushIndex) return 0;
+  const matched = Array.from(new Set(devices)).flatMap((path): Matched => {
+    const device = state.schema.device(path);
+    return device !== undefined && state.mayExpire(device) ? [{ device, ids: idsOf(device) }] : [];
+  });
+  return removeSeries(state, index, matched);
+}
+
+function removeSeries(state: ReplicaState, index: number, matched: Matched): number {
+  const count = deletePoints(state, index, matched, MIN_TIME, MAX_TIME);
   for (const { device, ids } of matched) state.deleteSeries(device, ids);
   return count;
 }

@@ -232,6 +232,7 @@ function* checkWrite(
         "plain inserts are accepted or declined individually and cannot be checked as one write",
       );
     case "expireData":
+    case "expireDevices":
       throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the command that deletes expired data");
     case "replaceFile":
       throw new RingtideError("FRAME_MALFORMED", "only the leader can issue the command that replaces a data file");

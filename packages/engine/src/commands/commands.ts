@@ -52,6 +52,7 @@ const KIND_CODES = {
   alterSeries: 15,
   deactivateTemplate: 16,
   insertPlain: 21,
+  expireDevices: 22,
 } as const satisfies Record<Command["kind"], number>;
 /** `createSeries` with a definition that earlier releases cannot decode. */
 const CREATE_EXTENDED = 13;
@@ -168,6 +169,9 @@ function writeBody(writer: ByteWriter, command: Command): void {
       writeTexts(writer, command.devices);
       writeTime(writeTime(writer, command.from), command.to).u32(command.lackedBy.length);
       for (const feed of command.lackedBy) writer.u53(feed);
+      break;
+    case "expireDevices":
+      writeTexts(writer.u53(command.flushIndex), command.devices);
       break;
     case "replaceFile":
       writer.u53(command.file.index).text(command.file.digest);
@@ -355,6 +359,8 @@ function readBody(reader: ByteReader, kind: number): Command {
         ...{ kind: "expireData", devices: readTexts(reader), from: reader.i64(), to: reader.i64() },
         lackedBy: readList(reader, 8, (one) => one.u53()),
       };
+    case KIND_CODES.expireDevices:
+      return { kind: "expireDevices", flushIndex: reader.u53(), devices: readTexts(reader) };
     case KIND_CODES.replaceFile: {
       const file = { index: reader.u53(), digest: reader.text() };
       const sizeBytes = reader.u53();

@@ -6,7 +6,7 @@ import { type FeedChanges, FeedTable } from "../feeds/feed-table.ts";
 import { type ChangedOrigin, Origins } from "../feeds/origins.ts";
 import { pruned, recordChange } from "../property-history.ts";
 import type { Creations } from "../schema/creations.ts";
-import { seriesOf } from "../schema/devices.ts";
+import { hasProperties, seriesOf } from "../schema/devices.ts";
 import { type Device, Schema } from "../schema/schema.ts";
 import { type Deletion, Deletions, type SeriesIds } from "../sources/source.ts";
 import type { Compaction, DeviceChange } from "../store/records.ts";
@@ -225,6 +225,7 @@ export class ReplicaState {
   readonly feeds: FeedTable;
   readonly origins: Origins;
   #memtable: Memtable;
+  #flushIndex: number;
   /** The devices whose schema changed since the last FLUSH. */
   #changedDevices = new Set<Device>();
   #addedDeletions: Deletion[] = [];
@@ -233,6 +234,7 @@ export class ReplicaState {
 
   private constructor(strategy: SlotStrategy, stored: StoredState) {
     this.#memtable = new Memtable(stored.checkpoint.encoderVersion);
+    this.#flushIndex = stored.checkpoint.index;
     this.schema = new Schema(strategy);
     this.schema.restoreNextIds({ device: stored.checkpoint.nextDeviceId, series: stored.checkpoint.nextSeriesId });
     this.origins = new Origins(stored.origins);
@@ -256,6 +258,17 @@ export class ReplicaState {
 
   get memtable(): Memtable {
     return this.#memtable;
+  }
+
+  /** The log index of the last FLUSH that was applied, or 0. Its file may not be written yet. */
+  get flushIndex(): number {
+    return this.#flushIndex;
+  }
+
+  /** True if nothing has happened to the device since the last FLUSH, and removing it would lose no property. */
+  mayExpire(device: Device): boolean {
+    if (this.#changedDevices.has(device) || this.#memtable.sourcesOf(device.id).length > 0) return false;
+    return !hasProperties(device);
   }
 
   /** Applies the feed update of the FLUSH at `index`, both to this group's feeds and to its import origins. */
@@ -331,8 +344,8 @@ export class ReplicaState {
     this.#replacements.push(replacement);
   }
 
-  /** Returns all changes since the last call and starts a new memtable. */
-  capture(encoderVersion: EncoderVersion): Captured {
+  /** Applies the FLUSH at `index`: returns all changes since the last one and starts a new memtable. */
+  capture(encoderVersion: EncoderVersion, index = 0): Captured {
     const captured: Captured = {
       memtable: this.#memtable,
       encoderVersion,
@@ -346,6 +359,7 @@ export class ReplicaState {
       origins: this.origins.capture(),
     };
     this.#memtable = new Memtable(encoderVersion);
+    this.#flushIndex = index;
     this.#changedDevices = new Set();
     this.#addedDeletions = [];
     this.#compactions = [];

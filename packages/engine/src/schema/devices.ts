@@ -27,6 +27,8 @@ export interface Device extends DeviceFacts {
   seriesIds: SeriesIds | undefined;
   /** The series of its last unencoded row, and the number of that row's layout; see `RowTargets`. */
   rowSeries: readonly Series[];
+  /** The ids of those series in the row's order, or the first one if they are consecutive. A list is never changed. */
+  rowIds: number | readonly number[];
   rowLayout: number;
   /** False if none of its series has ever had a tag, an alias or a template. */
   mayHaveExtras: boolean;
@@ -45,6 +47,14 @@ export function seriesOf(device: Device): readonly Series[] {
 export function idsOf(device: Device): SeriesIds {
   device.seriesIds ??= seriesIdsOf(seriesOf(device).map(({ id }) => id));
   return device.seriesIds;
+}
+
+/** True if a series of the device has a template, an alias, tags, attributes or settings. */
+export function hasProperties(device: Device): boolean {
+  return seriesOf(device).some(
+    ({ template, alias, tags, attributes, settings }) =>
+      (template ?? alias ?? tags ?? attributes ?? settings) !== undefined,
+  );
 }
 
 /** Splits the path of a device, which is known to be valid. */

@@ -29,6 +29,9 @@ export class RowTargets {
     const series = resolve(device, layout);
     if (series === undefined) return undefined;
     device.rowSeries = series;
+    const ids = series.map(({ id }) => id);
+    const [first = 0] = ids;
+    device.rowIds = ids.every((id, i) => id === first + i) ? first : ids;
     device.rowLayout = number;
     return device;
   }

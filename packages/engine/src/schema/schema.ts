@@ -17,6 +17,10 @@ export type NewSeries = Omit<Series, "id">;
 /** If more series have a tag, a streaming scan filters them instead: sorting them would block the event loop. */
 const MAX_SORTED = 50_000;
 
+/** Approximate memory of a device and of a series. */
+const DEVICE_BYTES = 500;
+const SERIES_BYTES = 130;
+
 /** The pool is cleared at this size, as unique names would make it grow forever. Some strings are then stored twice. */
 const MAX_TEXTS = 4096;
 
@@ -66,6 +70,14 @@ export class Schema implements OwnSchema {
 
   get deviceCount(): number {
     return this.#devices.size;
+  }
+
+  get nextSeriesId(): number {
+    return this.#nextSeriesId;
+  }
+
+  get sizeBytes(): number {
+    return this.#devices.size * DEVICE_BYTES + this.#seriesCount * SERIES_BYTES;
   }
 
   get hasAliases(): boolean {
@@ -167,6 +179,7 @@ export class Schema implements OwnSchema {
       series: undefined,
       seriesIds: NO_IDS,
       rowSeries: NO_SERIES,
+      rowIds: 0,
       rowLayout: NO_LAYOUT,
       mayHaveExtras: false,
       deletedAt: 0,

@@ -71,6 +71,8 @@ export class Model {
         throw new Error("imports are compared with the group that they come from");
       case "replaceFile":
         throw new Error("nothing is lost here");
+      case "expireDevices":
+        throw new Error("expired devices are compared with a model of their own, in device-expiry.test.ts");
       case "expireData":
         this.apply({
           kind: "deleteData",
