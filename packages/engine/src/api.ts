@@ -11,7 +11,7 @@ import type {
   TimeRange,
 } from "./reads.ts";
 import type { DevicesRequest, DeviceVisitor, LastVisitor } from "./scans.ts";
-import type { OwnSchema, SchemaView } from "./series.ts";
+import type { EmptyDevices, EmptyDevicesRequest, OwnSchema, SchemaView } from "./series.ts";
 import type { FileContentIdentity, ImportCommand, ImportItem, NumberRules, WriteRules, WrittenRow } from "./writes.ts";
 
 export type { Border, Feed, FeedNews, FeedUpdate } from "./feeds/feed.ts";
@@ -295,6 +295,11 @@ export interface ReplicaStorage extends EngineReader {
   findGarbage(): Promise<number | undefined>;
   /** Finds expired data whose deletion makes a file worth rewriting. Empty while there is no such file. */
   findExpired(expired: readonly Expired[]): Promise<readonly ExpiredDevices[]>;
+  /**
+   * Finds the devices that `expireDevices` may remove: those with no point from their cutoff on, and none in a file that
+   * a feed lacks. A batch is up to date at the moment when it is yielded. The search ends if a file is damaged.
+   */
+  findEmptyDevices(request: EmptyDevicesRequest): AsyncGenerator<EmptyDevices>;
   /**
    * Resolves when all checkpointed compactions have finished. Rejects if one fails or `close` prevents it. With
    * `mayUseReserve`, compactions may use part of the reserved disk space until then.

@@ -27,6 +27,7 @@ import type {
 import { applyCommand } from "./commands/apply.ts";
 import { checkPayload } from "./commands/check.ts";
 import { decodeCommand } from "./commands/commands.ts";
+import { findEmptyDevices } from "./commands/empty-devices.ts";
 import { missingOf } from "./commands/import.ts";
 import type { Border, Feed, KnownBorder } from "./feeds/feed.ts";
 import type { DataFile } from "./files/data-file.ts";
@@ -71,6 +72,7 @@ export class Engine implements ReplicaStorage {
   readonly #files: DataFiles;
   readonly #reader: Reader;
   readonly usage: ReplicaStorage["usage"];
+  readonly findEmptyDevices: ReplicaStorage["findEmptyDevices"];
   readonly #activities = new Activities();
   /** Held while the checkpoint, the manifest or a file of the manifest changes. */
   readonly #exclusive = new Exclusive();
@@ -135,6 +137,8 @@ export class Engine implements ReplicaStorage {
     const memtables = () => [state.memtable, ...flushing()];
     const usage = new Usage({ schema: state.schema, files, memtables, clock, signal: this.#activities.signal });
     this.usage = (storageGroups) => this.#activities.run(() => usage.of(storageGroups));
+    const run = <T>(step: () => Promise<T>) => this.#activities.run(step);
+    this.findEmptyDevices = (request) => findEmptyDevices({ state, files, flushing, clock, run }, request);
     this.#reader = new Reader({
       ...{ state, files: () => files.list, flushing, clock },
       lastValues: new LastValues(options.indexCache, this.#files),
@@ -279,7 +283,7 @@ export class Engine implements ReplicaStorage {
     assert(groupState.length <= MAX_GROUP_STATE_BYTES, `a group state of ${groupState.length} bytes is too large`);
     this.#advance(index);
     if (order.feeds !== undefined) this.#state.flushFeeds(index, order.feeds);
-    const captured = this.#state.capture(order.encoderVersion);
+    const captured = this.#state.capture(order.encoderVersion, index);
     this.#flusher.add({ ...order, index, captured, groupState: groupState.slice(), oldestIndex: this.#oldestIndex });
     this.#oldestIndex = 0;
   }
