@@ -22,8 +22,8 @@ export interface SeriesExtras extends SeriesProperties {
 }
 
 /**
- * A series in the schema. Its group never reuses `id`, not even for a new series with the same path. Changing its
- * properties creates a new object with the same id.
+ * A series in the schema. Its group never reuses `id`, not even for a new series with the same path. Each lookup
+ * returns a new object, so compare series by id.
  */
 export interface Series extends SeriesExtras {
   readonly id: number;
@@ -69,6 +69,11 @@ export interface SchemaView {
   findByAlias(device: string, alias: string): Series | undefined;
   /** The series of a device in creation order. Empty when there is no such device. */
   ofDevice(device: string): readonly Series[];
+  /**
+   * An object that stands for the names, types and order of a device's series: devices with the same object have the
+   * same. Undefined if there is no such device, or if one of its series has properties.
+   */
+  shapeOf?(device: string): object | undefined;
   /** Describes a device, or returns undefined if it does not exist. */
   factsOf(device: string): DeviceFacts | undefined;
   /** The matching series in order of path, by code units. With `prefix`, a pattern also matches all series below it. */
@@ -89,6 +94,8 @@ export interface OwnSchema extends SchemaView {
   readonly nextSeriesId: number;
   /** The estimated memory of the devices and series. */
   readonly sizeBytes: number;
+  /** The paths of all devices, unsorted. An iteration may go on while devices are added and removed. */
+  devicePaths(): Iterable<string>;
   /** `find` returns undefined unless all series of the layout exist with matching types. */
   readonly rowTargets: { find(device: string, layout: RowLayout): object | undefined };
 }

@@ -60,7 +60,9 @@ describe("a schema", () => {
 
   it("skips series that are removed during a listing", () => {
     const schema = new Schema(STRATEGY);
-    const [first, ...others] = ["root.a", "root.b", "root.c"].map((device) => schema.add(plain(device, "s")));
+    const [first, ...others] = ["root.a", "root.b", "root.c"].map((device) =>
+      schema.add(plain(device, "s")).seriesAt(0),
+    );
     const devices = schema.matchDevices(new PathPattern("root"));
     const found = schema.match(new PathPattern("root"), { prefix: true });
     expect([devices.next().value, found.next().value]).toEqual(["root.a", first]);
@@ -99,7 +101,7 @@ describe("a schema", () => {
     const schema = new Schema(STRATEGY);
     const idsOf = (text: string) => matchByDevice(schema, [new PathPattern(text)])[0]?.ids ?? [];
     schema.add(plain("root.a", "m"));
-    const first = schema.add(plain("root.a", "n"));
+    const first = schema.add(plain("root.a", "n")).seriesAt(1);
     const ids = idsOf("root.**");
     expect([...ids]).toEqual([1, 2]);
     for (const text of ["root.a", "root.a.*", "root.*.*", "*.a"]) expect(idsOf(text)).toBe(ids);

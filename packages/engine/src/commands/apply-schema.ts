@@ -44,12 +44,13 @@ export function ensureSeries(
 function replaceProperties(state: ReplicaState, definition: SeriesDefinition): void {
   const { device: path, measurement } = splitSeries(definition.path);
   const device = state.schema.device(path);
-  const series = device?.byName.get(measurement);
+  const series = device?.find(measurement);
   assert(device !== undefined && series !== undefined, `series ${definition.path} was ensured`);
   // A measurement name takes precedence over an alias.
-  const alias = definition.alias !== undefined && device.byName.has(definition.alias) ? undefined : definition.alias;
-  const other = alias === undefined ? undefined : device.byAlias?.get(alias);
-  if (other !== undefined && other !== series) state.changeSeries(device, other, { ...other, alias: undefined });
+  const alias =
+    definition.alias !== undefined && device.positionOf(definition.alias) >= 0 ? undefined : definition.alias;
+  const other = alias === undefined ? undefined : device.findByAlias(alias);
+  if (other !== undefined && other.id !== series.id) state.changeSeries(device, other, { ...other, alias: undefined });
   const properties = { ...definition, alias };
   if (!areSame(series, properties)) state.changeSeries(device, series, properties);
   state.markDevice(device, definition.isAligned === true);
@@ -66,12 +67,16 @@ export function areSame(a: SeriesProperties, b: SeriesProperties): boolean {
 export function alterSeries(state: ReplicaState, { path, alteration }: AlterSeriesCommand, isTracked: boolean): number {
   const names = splitSeries(path);
   const device = state.schema.device(names.device);
-  const series = device?.byName.get(names.measurement);
+  const series = device?.find(names.measurement);
   if (device === undefined || series === undefined)
     throw new RingtideError("PATH_NOT_FOUND", `series ${path} does not exist`, { details: { path } });
   const properties = altered(path, series, alteration);
   const { alias } = properties;
-  if (alias !== undefined && alias !== series.alias && (device.byName.has(alias) || device.byAlias?.has(alias)))
+  if (
+    alias !== undefined &&
+    alias !== series.alias &&
+    (device.positionOf(alias) >= 0 || device.findByAlias(alias) !== undefined)
+  )
     throw aliasExists(path, alias);
   state.changeSeries(device, series, properties, isTracked);
   return 1;

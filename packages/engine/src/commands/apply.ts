@@ -21,7 +21,6 @@ import type {
   ImportItem,
   LooseRow,
   LooseValue,
-  Series,
   TimeRange,
 } from "../api.ts";
 import { keptRecords } from "../feeds/kept-deletions.ts";
@@ -30,10 +29,10 @@ import type { Memtable } from "../memory/memtable.ts";
 import type { Row } from "../memory/row-buffer.ts";
 import type { ReplicaState } from "../memory/state.ts";
 import { Creations, type NamingRules } from "../schema/creations.ts";
-import { idsOf } from "../schema/devices.ts";
 import { type Match, matchByDevice } from "../schema/matched-series.ts";
 import type { Device, Schema } from "../schema/schema.ts";
-import { seriesIdsOf } from "../schema/series-ids.ts";
+import { seriesIdsOf } from "../sources/series-ids.ts";
+import type { Wanted } from "../sources/source.ts";
 import { alterSeries, createSeries, ensureSeries } from "./apply-schema.ts";
 import { missingOf } from "./import.ts";
 import { mergeSeries } from "./merge-series.ts";
@@ -84,7 +83,7 @@ function insertBlocks(
     const device = state.schema.device(path);
     const view = views[i] as BlockView;
     assert(device !== undefined, `device ${path} of an insert exists`);
-    const series = measurements.map((measurement) => existing(device, measurement));
+    const series = measurements.map((measurement, column) => existing(device, measurement, column));
     const isSmall = view.rows <= MAX_GATHERED_ROWS && view.decodedBytes <= MAX_GATHERED_BYTES;
     if (!isSmall || !gather(state.memtable, device, index, series, view)) {
       const seriesIds = series.map(({ id }) => id);
@@ -96,10 +95,10 @@ function insertBlocks(
   return rows;
 }
 
-function existing({ path, byName }: Device, measurement: string): Series {
-  const series = byName.get(measurement);
-  assert(series !== undefined, `series ${path}.${measurement} of an insert exists`);
-  return series;
+function existing(device: Device, measurement: string, guess: number): Wanted {
+  const position = device.positionOf(measurement, guess);
+  if (position < 0) throw new RingtideError("INTERNAL", `series ${device.path}.${measurement} of an insert is missing`);
+  return { id: device.idAt(position), type: device.formatAt(position).type };
 }
 
 /** A row with a cell for every column. */
@@ -116,7 +115,7 @@ function gather(
   memtable: Memtable,
   device: Device,
   index: number,
-  series: readonly Series[],
+  series: readonly Wanted[],
   view: BlockView,
 ): boolean {
   const rows = view.rows === 1 ? [onlyRow(view)] : rowsOf(view.batch());
@@ -129,7 +128,7 @@ function gather(
 }
 
 /** Builds a row from the series that have a value. */
-function rowOf(time: bigint, series: readonly Series[], values: readonly (Value | null)[]): Row {
+function rowOf(time: bigint, series: readonly Wanted[], values: readonly (Value | null)[]): Row {
   if (!values.includes(null)) return { time, series, values: values as readonly Value[] };
   const isThere = (_: unknown, i: number) => values[i] !== null;
   return { time, series: series.filter(isThere), values: values.filter((value) => value !== null) };
@@ -176,9 +175,8 @@ function judgeBlock(
     const have = view.type(i);
     const want = creations.typeOf(device, measurement);
     if (want === have) continue;
-    const path = `${device}.${measurement}`;
-    if (want !== undefined) throw typeMismatch(path, typeName(have), want);
-    if (!autoCreate) throw notFound(path);
+    if (want !== undefined) throw typeMismatch(`${device}.${measurement}`, typeName(have), want);
+    if (!autoCreate) throw notFound(`${device}.${measurement}`);
     creations.plan(device, measurement, { type: have, meaning: meanings?.[i], isAligned });
   }
   return view;
@@ -197,9 +195,9 @@ function insertRows(state: ReplicaState, index: number, rows: readonly LooseRow[
   for (const { device: path, time, measurements, values } of rows) {
     const device = state.schema.device(path);
     if (device === undefined) continue; // the row has only nulls, which create no series
-    const row = { time, series: [] as Series[], values: [] as Value[] };
+    const row = { time, series: [] as Wanted[], values: [] as Value[] };
     values.forEach((loose, i) => {
-      const series = device.byName.get(measurements[i] as string);
+      const series = device.find(measurements[i] as string, i);
       if (series === undefined) return;
       const value = castLoose(loose, series.type, `${path}.${series.measurement}`);
       if (value === undefined) return;
@@ -333,7 +331,7 @@ function importItems(state: ReplicaState, index: number, command: ImportCommand,
 /** Returns those series of an item that exist. */
 function matchItem(schema: Schema, { device: path, measurements }: ImportItem): Matched {
   const device = schema.device(path);
-  const ids = measurements.flatMap((measurement) => device?.byName.get(measurement)?.id ?? []);
+  const ids = measurements.flatMap((measurement) => device?.find(measurement)?.id ?? []);
   return device === undefined || ids.length === 0 ? [] : [{ device, ids: new Set(ids) }];
 }
 
@@ -361,7 +359,7 @@ function expireDevices(state: ReplicaState, index: number, { devices, flushIndex
   if (flushIndex !== state.flushIndex) return 0;
   const matched = Array.from(new Set(devices)).flatMap((path): Matched => {
     const device = state.schema.device(path);
-    return device !== undefined && state.mayExpire(device) ? [{ device, ids: idsOf(device) }] : [];
+    return device !== undefined && state.mayExpire(device) ? [{ device, ids: device.seriesIds }] : [];
   });
   return removeSeries(state, index, matched);
 }

@@ -32,11 +32,11 @@ export function mergeSeries(
   const created = state.create(creations);
   for (const item of whole) {
     const device = schema.device(item.device);
-    const series = device?.byName.get(nameOf(item));
+    const series = device?.find(nameOf(item));
     assert(device !== undefined && series !== undefined, `series ${item.path} of an import exists`);
     const properties = merged(schema, item, []);
-    const holder = properties.alias === undefined ? undefined : device.byAlias?.get(properties.alias);
-    if (holder !== undefined && holder !== series)
+    const holder = properties.alias === undefined ? undefined : device.findByAlias(properties.alias);
+    if (holder !== undefined && holder.id !== series.id)
       state.changeSeries(device, holder, { ...holder, alias: undefined }, isTracked);
     // Unaligned is the default rather than a setting, so it never overrides the local flag.
     const aligns = item.isAligned === true && !device.isAligned;

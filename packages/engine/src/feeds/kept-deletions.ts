@@ -32,18 +32,20 @@ const SAME = 0xffffffff;
 
 interface Device {
   readonly path: string;
-  readonly byName: ReadonlyMap<string, { readonly id: number; readonly measurement: string }>;
+  readonly seriesCount: number;
+  idAt(position: number): number;
+  nameAt(position: number): string;
 }
 
-type Matched = readonly { readonly device: Device; readonly ids: Pick<ReadonlySet<number>, "size" | "has"> }[];
+type Matched = readonly { readonly device: Device; readonly ids: Pick<ReadonlySet<number>, "has"> }[];
 type Ordered = Pick<KeptDeletion, "from" | "to" | "dropsSeries">;
 
 /** Returns the encoded records for a deletion that matches these series now. */
 export function keptRecords(matched: Matched, what: Ordered, visible: VisibleRows | undefined): readonly Uint8Array[] {
-  const devices = matched.map(({ device: { path, byName }, ids }) => {
-    const names = Array.from(byName.keys());
-    const isAll = ids.size === byName.size;
-    return { path, measurements: isAll ? names : names.filter((name) => ids.has(byName.get(name)?.id ?? 0)) };
+  const devices = matched.map(({ device, ids }) => {
+    const measurements: string[] = [];
+    for (let at = 0; at < device.seriesCount; at++) if (ids.has(device.idAt(at))) measurements.push(device.nameAt(at));
+    return { path: device.path, measurements };
   });
   if (visible === undefined) return [encodeKeptDeletion({ ...what, devices, role: "unlimited" })];
   return [...visibleParts(matched, what, visible), { ...what, devices, role: "limited" as const }].map(
@@ -81,9 +83,11 @@ function visibleParts(matched: Matched, what: Ordered, { bySeries, byDevice }: V
     else if (last.measurements.at(-1) !== measurement) last.measurements.push(measurement);
   };
   for (const { device, ids } of matched) {
-    const { path, byName } = device;
+    const { path, seriesCount } = device;
     const written = byDevice.get(path);
-    for (const { id, measurement } of byName.values()) {
+    for (let position = 0; position < seriesCount; position++) {
+      const id = device.idAt(position);
+      const measurement = device.nameAt(position);
       if (!ids.has(id)) continue;
       for (const span of bySeries.get(id) ?? []) add(span, path, measurement);
       if (written !== undefined) add(written, path, measurement);

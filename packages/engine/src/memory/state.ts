@@ -4,12 +4,11 @@ import type { ApplyOutcome, ReplaceFileCommand, Series, SeriesProperties } from 
 import type { FeedUpdate } from "../feeds/feed.ts";
 import { type FeedChanges, FeedTable } from "../feeds/feed-table.ts";
 import { type ChangedOrigin, Origins } from "../feeds/origins.ts";
-import { pruned, recordChange } from "../property-history.ts";
+import { type PropertyHistory, pruned, recordChange } from "../property-history.ts";
 import type { Creations } from "../schema/creations.ts";
-import { hasProperties, seriesOf } from "../schema/devices.ts";
 import { type Device, Schema } from "../schema/schema.ts";
 import { type Deletion, Deletions, type SeriesIds } from "../sources/source.ts";
-import type { Compaction, DeviceChange } from "../store/records.ts";
+import type { Compaction, DeviceChange, StoredDevice } from "../store/records.ts";
 import type { StoredState } from "../store/store.ts";
 import { Memtable } from "./memtable.ts";
 
@@ -217,6 +216,29 @@ export interface Captured {
   readonly origins: readonly ChangedOrigin[];
 }
 
+/** A device as it was at a FLUSH. Its series are made only when they are encoded, because a whole fleet may be new. */
+class CapturedDevice implements StoredDevice {
+  readonly id: number;
+  readonly path: string;
+  readonly isAligned: boolean;
+  readonly alteredAt: number | undefined;
+  readonly history: PropertyHistory | undefined;
+  readonly #series: () => readonly Series[];
+
+  constructor(device: Device, history: PropertyHistory | undefined) {
+    this.id = device.id;
+    this.path = device.path;
+    this.isAligned = device.isAligned;
+    this.alteredAt = device.alteredAt;
+    this.history = history;
+    this.#series = device.captureSeries();
+  }
+
+  get series(): readonly Series[] {
+    return this.#series();
+  }
+}
+
 /** Holds the in-memory part of a replica's state. It changes only when entries are applied. */
 export class ReplicaState {
   readonly schema: Schema;
@@ -227,7 +249,7 @@ export class ReplicaState {
   #memtable: Memtable;
   #flushIndex: number;
   /** The devices whose schema changed since the last FLUSH. */
-  #changedDevices = new Set<Device>();
+  #changedDevices: Device[] = [];
   #addedDeletions: Deletion[] = [];
   #compactions: Compaction[] = [];
   #replacements: FileReplacement[] = [];
@@ -245,7 +267,7 @@ export class ReplicaState {
   /** Yields to the event loop, because a running node opens a replica after a snapshot or a split. */
   static async restore(strategy: SlotStrategy, stored: StoredState, pacer: Pacer): Promise<ReplicaState> {
     const state = new ReplicaState(strategy, stored);
-    for (const { id, path, series, isAligned, alteredAt, history } of stored.devices) {
+    for await (const { id, path, series, isAligned, alteredAt, history } of stored.devices) {
       state.schema.restore(id, path, series, isAligned, alteredAt, history);
       if (pacer.isDue) await pacer.pace();
     }
@@ -267,8 +289,8 @@ export class ReplicaState {
 
   /** True if nothing has happened to the device since the last FLUSH, and removing it would lose no property. */
   mayExpire(device: Device): boolean {
-    if (this.#changedDevices.has(device) || this.#memtable.sourcesOf(device.id).length > 0) return false;
-    return !hasProperties(device);
+    if (device.isChanged || device.hasProperties || device.template !== undefined) return false;
+    return this.#memtable.sourcesOf(device.id).length === 0;
   }
 
   /** Applies the feed update of the FLUSH at `index`, both to this group's feeds and to its import origins. */
@@ -279,13 +301,13 @@ export class ReplicaState {
 
   /** Creates the planned series. Returns their number. */
   create(creations: Creations): number {
-    const created = creations.commit();
-    for (const series of created) {
-      const device = this.schema.device(series.device);
-      if (device !== undefined) this.#changedDevices.add(device);
-    }
-    return created.length;
+    return creations.commit(this.#noteChanged);
   }
+
+  readonly #noteChanged = (device: Device): void => {
+    if (!device.isChanged) this.#changedDevices.push(device);
+    device.isChanged = true;
+  };
 
   /** Replaces all properties of a series. With `isTracked`, the previous ones are recorded for sync. */
   changeSeries(device: Device, series: Series, properties: SeriesProperties, isTracked = false): void {
@@ -301,7 +323,7 @@ export class ReplicaState {
 
   /** `before` is the series before the change, if the change is tracked. */
   #noteAltered(device: Device, before?: Series): void {
-    this.#changedDevices.add(device);
+    this.#noteChanged(device);
     // A consumer that has received nothing yet will get all series anyway.
     if (!this.feeds.keepsDeletions) return;
     const history = device.history ?? { untrackedAt: device.alteredAt, bySeries: new Map() };
@@ -312,7 +334,7 @@ export class ReplicaState {
 
   deleteSeries(device: Device, ids: SeriesIds): void {
     this.schema.remove(device, ids);
-    this.#changedDevices.add(device);
+    this.#noteChanged(device);
   }
 
   deletePoints(device: Device, points: Omit<Deletion, "nth">): void {
@@ -345,12 +367,12 @@ export class ReplicaState {
   }
 
   /** Applies the FLUSH at `index`: returns all changes since the last one and starts a new memtable. */
-  capture(encoderVersion: EncoderVersion, index = 0): Captured {
+  capture(encoderVersion: EncoderVersion, index: number): Captured {
     const captured: Captured = {
       memtable: this.#memtable,
       encoderVersion,
       nextIds: this.schema.nextIds,
-      devices: Array.from(this.#changedDevices, (device) => this.#changeOf(device)),
+      devices: this.#changedDevices.map((device) => this.#changeOf(device)),
       addedDeletions: this.#addedDeletions,
       compactions: this.#compactions,
       replacements: this.#replacements,
@@ -360,7 +382,7 @@ export class ReplicaState {
     };
     this.#memtable = new Memtable(encoderVersion);
     this.#flushIndex = index;
-    this.#changedDevices = new Set();
+    this.#changedDevices = [];
     this.#addedDeletions = [];
     this.#compactions = [];
     this.#replacements = [];
@@ -368,13 +390,12 @@ export class ReplicaState {
   }
 
   #changeOf(device: Device): DeviceChange {
-    const { id, path, isAligned, alteredAt, isGone } = device;
+    const { id, isGone } = device;
+    device.isChanged = false;
     if (isGone) return { id, isGone };
-    const series = seriesOf(device);
-    if (device.history === undefined) return { id, path, series, isAligned, alteredAt };
-    const history = pruned(device.history, series, this.feeds.seriesBorders);
+    const history = device.history && pruned(device.history, device.series(), this.feeds.seriesBorders);
     // The record is written later, and must not see later changes.
-    device.history = { ...history, bySeries: new Map(history.bySeries) };
-    return { id, path, series, isAligned, alteredAt, history };
+    device.history = history && { ...history, bySeries: new Map(history.bySeries) };
+    return new CapturedDevice(device, history);
   }
 }

@@ -1,7 +1,7 @@
-import { RingtideError } from "@ringtide/common";
+import { RingtideError, splitPath, splitSeries } from "@ringtide/common";
 import { DataType } from "@ringtide/tsfile";
-import type { Series, SeriesDefinition } from "../api.ts";
-import type { NewSeries, Schema } from "./schema.ts";
+import type { SeriesDefinition } from "../api.ts";
+import type { Device, NewSeries, Schema } from "./schema.ts";
 
 /** The encodings that SHOW TIMESERIES reports for a series created without one. Blocks choose their own encodings. */
 const DEFAULT_ENCODINGS: Record<DataType, string> = {
@@ -14,7 +14,6 @@ const DEFAULT_ENCODINGS: Record<DataType, string> = {
   [DataType.BLOB]: "PLAIN",
 };
 const DEFAULT_COMPRESSION = "SNAPPY";
-const NONE: readonly Series[] = [];
 
 /** An empty or missing encoding or compression means the default. */
 type Wanted = Pick<SeriesDefinition, "type"> & Partial<Omit<SeriesDefinition, "path">>;
@@ -43,9 +42,10 @@ export interface NamingRules {
 export class Creations {
   readonly #schema: Schema;
   readonly #rules: NamingRules;
-  /** The planned series, by path. */
-  readonly #planned = new Map<string, NewSeries & Wanted>();
-  readonly #devices = new Set<string>();
+  /** The planned series, in order. */
+  readonly #planned: (NewSeries & Wanted)[] = [];
+  /** The types of the planned series, by device and measurement. */
+  #types: Map<string, Map<string, DataType>> | undefined;
   /** The measurements that get an alias, by the alias's full path. */
   #aliases: Map<string, string> | undefined;
   /** The planned templates, by device. */
@@ -58,9 +58,7 @@ export class Creations {
 
   /** The type of an existing or planned series. */
   typeOf(device: string, measurement: string): DataType | undefined {
-    const existing = this.#schema.find(device, measurement);
-    if (existing !== undefined) return existing.type;
-    return this.#planned.size === 0 ? undefined : this.#planned.get(`${device}.${measurement}`)?.type;
+    return this.#schema.find(device, measurement)?.type ?? this.#types?.get(device)?.get(measurement);
   }
 
   /** Returns the existing or planned template of a device. */
@@ -75,19 +73,38 @@ export class Creations {
    * nodes, including older releases, matches them (iotdb/src/apply-errors.ts).
    */
   plan(device: string, measurement: string, wanted: Wanted): void {
-    const path = `${device}.${measurement}`;
-    const { alias, template } = wanted;
-    if (this.typeOf(device, measurement) !== undefined) throw seriesExists(path, path);
-    if (!this.#rules.pathsNest) this.#refuseNesting(device, path);
+    const { type, meaning, alias, tags, attributes, settings, template, isAligned } = wanted;
+    const path = () => `${device}.${measurement}`;
+    if (this.typeOf(device, measurement) !== undefined) throw seriesExists(path(), path());
+    if (!this.#rules.pathsNest) this.#refuseNesting(device, path());
     if (this.#rules.takesAliases !== true && this.#isAlias(device, measurement))
-      throw new RingtideError("SERIES_EXISTS", `${path} exists as an alias`, { details: { path } });
+      throw new RingtideError("SERIES_EXISTS", `${path()} exists as an alias`, { details: { path: path() } });
     if (alias !== undefined) {
       if (alias === measurement || this.typeOf(device, alias) !== undefined || this.#isAlias(device, alias))
-        throw aliasExists(path, alias);
+        throw aliasExists(path(), alias);
       this.#aliases = (this.#aliases ?? new Map<string, string>()).set(`${device}.${alias}`, measurement);
     }
     if (template !== undefined) this.#planTemplate(device, template);
-    this.#planned.set(path, { ...wanted, device, measurement, ...shownFormat(wanted) });
+    this.#types ??= new Map();
+    const types = this.#types.get(device);
+    if (types === undefined) this.#types.set(device, new Map<string, DataType>().set(measurement, type));
+    else types.set(measurement, type);
+    const { encoding, compression } = shownFormat(wanted);
+    // Spreading objects here would take longer than all the rest of creating a series.
+    this.#planned.push({
+      device,
+      measurement,
+      type,
+      meaning,
+      encoding,
+      compression,
+      template,
+      alias,
+      tags,
+      attributes,
+      settings,
+      isAligned,
+    });
   }
 
   #isAlias(device: string, name: string): boolean {
@@ -106,23 +123,22 @@ export class Creations {
 
   /** Throws SERIES_EXISTS if the new series' path is a device, or its device's path is a series. */
   #refuseNesting(device: string, path: string): void {
-    if (this.#devices.has(path) || this.#schema.device(path) !== undefined) throw seriesExists(path, path);
-    if (this.#devices.has(device)) return;
-    if (this.#planned.has(device) || this.#schema.isSeries(device)) throw seriesExists(device, path);
-    this.#devices.add(device);
+    if (this.#types?.has(path) || this.#schema.device(path) !== undefined) throw seriesExists(path, path);
+    if (this.#types?.has(device) || this.#schema.device(device) !== undefined || splitPath(device).length < 3) return;
+    const above = splitSeries(device);
+    if (this.typeOf(above.device, above.measurement) !== undefined) throw seriesExists(device, path);
   }
 
-  /** Creates the planned series in the order of planning. */
-  commit(): readonly Series[] {
-    if (this.#planned.size === 0) return NONE;
+  /** Creates the planned series in the order of planning, and returns their number. */
+  commit(onChange: (device: Device) => void): number {
     const schema = this.#schema;
-    return Array.from(this.#planned.values(), (series) => {
-      const device = schema.device(series.device);
-      const namesake = device?.byAlias?.get(series.measurement);
-      if (device !== undefined && namesake !== undefined)
-        schema.change(device, namesake, { ...namesake, alias: undefined });
-      return schema.add(series, series.isAligned);
-    });
+    for (const series of this.#planned) {
+      const namesake = schema.hasAliases ? schema.findByAlias(series.device, series.measurement) : undefined;
+      const device = schema.add(series, series.isAligned);
+      if (namesake !== undefined) schema.change(device, namesake, { ...namesake, alias: undefined });
+      onChange(device);
+    }
+    return this.#planned.length;
   }
 }
 

@@ -1,8 +1,8 @@
 import { isWildcard, type PathPattern } from "@ringtide/common";
+import { seriesIdsOf, unionOf } from "../sources/series-ids.ts";
 import type { SeriesIds } from "../sources/source.ts";
-import { type Device, idsOf, nodesOf, seriesOf } from "./devices.ts";
+import { type Device, nodesOf } from "./device.ts";
 import type { Schema } from "./schema.ts";
-import { seriesIdsOf, unionOf } from "./series-ids.ts";
 
 /** Some series of one device. */
 export interface Match {
@@ -50,14 +50,14 @@ function matchRun(schema: Schema, { prefix, patterns }: Run): readonly Match[] {
   const own = pattern.isExact ? matchOwn(schema, pattern) : [];
   if (pattern.isExact && pattern.hasFixedDepth) return own;
   const devices = schema.devicesBelow(prefix);
-  if (pattern.takesAllBelow) return own.concat(devices.map((device) => ({ device, ids: idsOf(device) })));
+  if (pattern.takesAllBelow) return own.concat(devices.map((device) => ({ device, ids: device.seriesIds })));
   return matchEach(devices, patterns);
 }
 
 /** The series whose path is the pattern. */
 function matchOwn(schema: Schema, { nodes }: PathPattern): Match[] {
   const device = schema.device(nodes.slice(0, -1).join("."));
-  const series = device?.byName.get(nodes.at(-1) ?? "");
+  const series = device?.find(nodes.at(-1) ?? "");
   return device === undefined || series === undefined ? [] : [{ device, ids: seriesIdsOf([series.id]) }];
 }
 
@@ -78,7 +78,7 @@ function matchEach(devices: readonly Device[], patterns: readonly PathPattern[])
     }
     if (first < 0) continue;
     const some = seriesIdsOf(areDistinct ? ids.slice() : Array.from(new Set(ids)));
-    const all = hasAll && (ids.length === 0 ? idsOf(device) : unionOf(some, idsOf(device)));
+    const all = hasAll && (ids.length === 0 ? device.seriesIds : unionOf(some, device.seriesIds));
     byPattern[first]?.push({ device, ids: all || some });
   }
   return byPattern.reduce((all, some) => all.concat(some));
@@ -106,15 +106,16 @@ function finderOf(pattern: PathPattern): Finder {
     if (takesAny) return matches(path, name);
     if (!pattern.hasFixedDepth && (!isNamed || path.includes(name)) && pattern.matchesPrefixOf(path)) return true;
     if (isNamed) {
-      const series = device.byName.get(name);
+      const series = device.find(name);
       if (series !== undefined && matches(path, name)) ids.push(series.id);
       return false;
     }
     let isMatch: boolean | undefined;
-    for (const { id, measurement } of seriesOf(device)) {
+    for (let position = 0; position < device.seriesCount; position++) {
+      const measurement = device.nameAt(position);
       if (!pattern.matchesNode(last, measurement)) continue;
       isMatch ??= matches(path, measurement);
-      if (isMatch) ids.push(id);
+      if (isMatch) ids.push(device.idAt(position));
     }
     return false;
   };

@@ -1,54 +1,57 @@
-import { type RowLayout, seriesTypeOf } from "@ringtide/tsfile";
+import type { RowLayout } from "@ringtide/tsfile";
 import type { Series } from "../api.ts";
-import { type Device, seriesOf } from "./devices.ts";
-
-/** The row fields of a device that has had no row, or whose series have changed since. */
-export const NO_LAYOUT = 0;
-export const NO_SERIES: readonly Series[] = [];
+import type { Device } from "./device.ts";
 
 /** Caches the series of each device's last unencoded row. The next row usually has the same: one lookup suffices. */
 export class RowTargets {
   readonly #devices: ReadonlyMap<string, Device>;
-  /** Devices refer to layouts by number, so that they do not keep them in memory. */
+  /** Devices refer to layouts by number, from 1 up, so that they do not keep them in memory. */
   readonly #numbers = new WeakMap<RowLayout, number>();
-  #lastNumber = NO_LAYOUT;
+  #count = 0;
+  #lastLayout: RowLayout | undefined;
+  #lastNumber = 0;
 
   constructor(devices: ReadonlyMap<string, Device>) {
     this.#devices = devices;
   }
 
   /**
-   * Returns the device, with the layout's series in `rowSeries` until the next call. Returns undefined unless all series
-   * of the layout exist with matching types.
+   * Returns the device, with the ids of the layout's series in `rowIds` until the next call. Returns undefined unless
+   * all series of the layout exist with matching types.
    */
   find(path: string, layout: RowLayout): Device | undefined {
     const device = this.#devices.get(path);
     if (device === undefined) return undefined;
-    const number = this.#numberOf(layout);
+    const number = layout === this.#lastLayout ? this.#lastNumber : this.#numberOf(layout);
     if (device.rowLayout === number) return device;
-    const series = resolve(device, layout);
-    if (series === undefined) return undefined;
-    device.rowSeries = series;
-    const ids = series.map(({ id }) => id);
-    const [first = 0] = ids;
-    device.rowIds = ids.every((id, i) => id === first + i) ? first : ids;
+    const ids = idsOf(device, layout);
+    if (ids === undefined) return undefined;
+    device.rowIds = ids;
+    device.rowSeries = layout.measurements.map((name, i) => device.find(name, i) as Series);
     device.rowLayout = number;
     return device;
   }
 
   #numberOf(layout: RowLayout): number {
-    const known = this.#numbers.get(layout);
-    if (known !== undefined) return known;
-    this.#numbers.set(layout, ++this.#lastNumber);
-    return this.#lastNumber;
+    const number = this.#numbers.get(layout) ?? ++this.#count;
+    if (number === this.#count) this.#numbers.set(layout, number);
+    this.#lastLayout = layout;
+    this.#lastNumber = number;
+    return number;
   }
 }
 
-function resolve(device: Device, { measurements, types }: RowLayout): readonly Series[] | undefined {
-  const series = measurements.map((measurement) => device.byName.get(measurement));
-  if (!series.every((one, i): one is Series => one !== undefined && seriesTypeOf(one) === types[i])) return undefined;
-  if (series.length < device.byName.size) return series;
-  // Most rows have all series in creation order, and can share the device's list.
-  const all = seriesOf(device);
-  return all.every((one, i) => one === series[i]) ? all : series;
+function idsOf(device: Device, { measurements, types }: RowLayout): Device["rowIds"] | undefined {
+  let first = 0;
+  let listed: number[] | undefined;
+  let position = -1;
+  for (let i = 0; i < measurements.length; i++) {
+    position = device.positionOf(measurements[i] as string, position + 1);
+    if (position < 0 || device.formatAt(position).seriesType !== types[i]) return undefined;
+    const id = device.idAt(position);
+    if (i === 0) first = id;
+    if (listed === undefined && id !== first + i) listed = measurements.map((_, at) => first + at);
+    if (listed !== undefined) listed[i] = id;
+  }
+  return listed ?? first;
 }

@@ -1,11 +1,12 @@
-import { type PathPattern, type SlotStrategy, slotOf, splitPath, splitSeries } from "@ringtide/common";
-import type { DeviceFacts, OwnSchema, Pairs, Series, SeriesProperties, TagFilter } from "../api.ts";
+import { type PathPattern, type SlotStrategy, slotOf, splitPath } from "@ringtide/common";
+import type { DeviceFacts, OwnSchema, Series, SeriesProperties, TagFilter } from "../api.ts";
 import type { PropertyHistory } from "../property-history.ts";
 import type { SeriesIds } from "../sources/source.ts";
-import { afterNode, type Device, DeviceOrder, inPathOrder, nodesOf, seriesOf } from "./devices.ts";
+import { Device, nodesOf } from "./device.ts";
+import { afterNode, DeviceOrder, inPathOrder } from "./device-order.ts";
+import { Layouts } from "./layouts.ts";
 import { SharedPairs } from "./pairs.ts";
-import { NO_LAYOUT, NO_SERIES, RowTargets } from "./row-targets.ts";
-import { NO_IDS, withNextId } from "./series-ids.ts";
+import { RowTargets } from "./row-targets.ts";
 import { hasTag, TagIndex } from "./tag-index.ts";
 import { SchemaVersions } from "./versions.ts";
 
@@ -17,35 +18,16 @@ export type NewSeries = Omit<Series, "id">;
 /** If more series have a tag, a streaming scan filters them instead: sorting them would block the event loop. */
 const MAX_SORTED = 50_000;
 
-/** Approximate memory of a device and of a series. */
-const DEVICE_BYTES = 500;
-const SERIES_BYTES = 130;
-
-/** The pool is cleared at this size, as unique names would make it grow forever. Some strings are then stored twice. */
-const MAX_TEXTS = 4096;
-
-/** Interns strings, because devices of the same model have the same measurement names. */
-class SharedTexts {
-  readonly #texts = new Map<string, string>();
-
-  share(text: string): string {
-    const known = this.#texts.get(text);
-    if (known !== undefined) return known;
-    if (this.#texts.size === MAX_TEXTS) this.#texts.clear();
-    this.#texts.set(text, text);
-    return text;
-  }
-}
-
 /** Holds the devices and series of one replica in memory, and assigns their ids. */
 export class Schema implements OwnSchema {
   readonly #strategy: SlotStrategy;
   readonly #devices = new Map<string, Device>();
   readonly rowTargets = new RowTargets(this.#devices);
   readonly #order = new DeviceOrder();
-  readonly #texts = new SharedTexts();
+  readonly #layouts = new Layouts();
   readonly #pairs = new SharedPairs();
-  readonly #tags = new TagIndex((series) => this.find(series.device, series.measurement) === series);
+  readonly #tags = new TagIndex();
+  #deviceBytes = 0;
   #aliasCount = 0;
   #nextDeviceId = 1;
   #nextSeriesId = 1;
@@ -77,7 +59,7 @@ export class Schema implements OwnSchema {
   }
 
   get sizeBytes(): number {
-    return this.#devices.size * DEVICE_BYTES + this.#seriesCount * SERIES_BYTES;
+    return this.#deviceBytes + this.#layouts.sizeBytes + this.#tags.sizeBytes;
   }
 
   get hasAliases(): boolean {
@@ -97,11 +79,11 @@ export class Schema implements OwnSchema {
   }
 
   find(device: string, measurement: string): Series | undefined {
-    return this.#devices.get(device)?.byName.get(measurement);
+    return this.#devices.get(device)?.find(measurement);
   }
 
   findByAlias(device: string, alias: string): Series | undefined {
-    return this.#devices.get(device)?.byAlias?.get(alias);
+    return this.#devices.get(device)?.findByAlias(alias);
   }
 
   factsOf(device: string): DeviceFacts | undefined {
@@ -110,22 +92,24 @@ export class Schema implements OwnSchema {
   }
 
   ofDevice(device: string): readonly Series[] {
-    const found = this.#devices.get(device);
-    return found === undefined ? NO_SERIES : seriesOf(found);
+    return this.#devices.get(device)?.series() ?? [];
   }
 
-  /** True when a series has the path `device`, and no device has it yet. */
-  isSeries(device: string): boolean {
-    if (this.#devices.has(device) || splitPath(device).length < 3) return false;
-    const above = splitSeries(device);
-    return this.find(above.device, above.measurement) !== undefined;
+  shapeOf(device: string): object | undefined {
+    const found = this.#devices.get(device);
+    return found === undefined || found.hasProperties ? undefined : found.layout.shapeOf(found.seriesCount);
+  }
+
+  devicePaths(): Iterable<string> {
+    return this.#devices.keys();
   }
 
   /** Adds a new series, and its device if needed. `isAligned` applies only to a new device. */
-  add(series: NewSeries, isAligned = false): Series {
+  add(series: NewSeries, isAligned = false): Device {
     const path = series.device;
     const device = this.#devices.get(path) ?? this.#newDevice(this.#nextDeviceId++, path, isAligned);
-    return this.#append(device, this.#nextSeriesId++, series);
+    this.#append(device, this.#nextSeriesId++, series);
+    return device;
   }
 
   /** Restores a stored device and its series with their ids. */
@@ -140,17 +124,18 @@ export class Schema implements OwnSchema {
     const device = this.#newDevice(id, path, isAligned);
     device.alteredAt = alteredAt;
     device.history = history;
-    device.series = series.map((one) => this.#append(device, one.id, one));
+    for (const one of series) this.#append(device, one.id, one);
   }
 
   /** Replaces all properties of a series. */
-  change(device: Device, old: Series, { alias, tags, attributes, settings }: SeriesProperties): void {
-    // Overwriting preserves the creation order, and lets the tag index see that the old object is stale.
-    const series = { ...old, alias, tags, attributes, settings };
-    device.byName.set(old.measurement, series);
-    this.#forget(device, 1);
-    this.#unlink(device, old);
-    this.#link(device, old.id, series);
+  change(device: Device, { measurement }: Series, properties: SeriesProperties): void {
+    const position = device.positionOf(measurement);
+    const old = device.propertiesAt(position);
+    this.#count(device, -1);
+    device.setProperties(position, this.#share(device, position, properties));
+    this.#count(device, 1);
+    this.#tags.removed(old?.tags);
+    this.#versions.changed();
   }
 
   /** Consumes a series id to mark the alteration, so that change ranges detect it the way they detect new series. */
@@ -165,116 +150,60 @@ export class Schema implements OwnSchema {
   }
 
   #newDevice(id: number, path: string, isAligned: boolean): Device {
-    const device: Device = {
-      id,
-      path,
-      slot: slotOf(path, this.#strategy),
-      byName: new Map(),
-      byAlias: undefined,
-      alteredAt: undefined,
-      history: undefined,
-      isAligned,
-      template: undefined,
-      templateSeries: 0,
-      series: undefined,
-      seriesIds: NO_IDS,
-      rowSeries: NO_SERIES,
-      rowIds: 0,
-      rowLayout: NO_LAYOUT,
-      mayHaveExtras: false,
-      deletedAt: 0,
-      isGone: false,
-    };
+    const device = new Device(id, path, slotOf(path, this.#strategy), isAligned);
     this.#devices.set(path, device);
     this.#order.add(device);
     return device;
   }
 
-  #append(device: Device, id: number, given: NewSeries): Series {
-    device.seriesIds = withNextId(device.seriesIds, id);
-    return this.#link(device, id, given);
-  }
-
-  #link(device: Device, id: number, given: NewSeries): Series {
-    const series = this.#tags.add(given.tags, (tags) => this.#compact(id, device.path, given, tags));
-    device.byName.set(series.measurement, series);
-    device.series = undefined;
-    device.mayHaveExtras ||= (series.tags ?? series.alias ?? series.template) !== undefined;
+  #append(device: Device, id: number, series: NewSeries): void {
+    const position = device.seriesCount;
+    this.#count(device, -1);
+    device.append(this.#layouts, id, series.measurement, series);
+    const properties = this.#share(device, position, series);
+    if (properties !== undefined) device.setProperties(position, properties);
+    this.#count(device, 1);
     this.#versions.grew(device.path);
-    this.#seriesCount++;
-    if (series.alias !== undefined) {
-      device.byAlias = (device.byAlias ?? new Map<string, Series>()).set(series.alias, series);
-      this.#aliasCount++;
-    }
-    if (series.template !== undefined) {
-      device.template = series.template;
-      device.templateSeries++;
-    }
-    return series;
   }
 
-  /** Each field uses memory even when undefined, so the common kinds of series get only the fields that they need. */
-  #compact(id: number, device: string, given: NewSeries, tags: Pairs | undefined): Series {
-    const texts = this.#texts;
-    const { type, meaning } = given;
-    const measurement = texts.share(given.measurement);
-    const encoding = texts.share(given.encoding);
-    const compression = texts.share(given.compression);
-    const alias = given.alias && texts.share(given.alias);
-    const template = given.template && texts.share(given.template);
+  /** Takes a device out of the totals before it changes, and adds it again afterward. */
+  #count(device: Device, sign: 1 | -1): void {
+    if (device.isGone) return;
+    this.#seriesCount += sign * device.seriesCount;
+    this.#aliasCount += sign * device.aliasCount;
+    this.#deviceBytes += sign * device.sizeBytes;
+  }
+
+  /** Interns the properties of a series, and adds it to the tag index. Returns undefined if it has none. */
+  #share(device: Device, position: number, given: SeriesProperties): SeriesProperties | undefined {
+    const { alias } = given;
+    const tags = this.#tags.add(given.tags, device);
     const attributes = this.#pairs.share(given.attributes);
     const settings = this.#pairs.share(given.settings);
-    if ((alias ?? attributes ?? settings ?? meaning ?? template) !== undefined)
-      return {
-        id,
-        device,
-        measurement,
-        type,
-        encoding,
-        compression,
-        tags,
-        alias,
-        attributes,
-        settings,
-        meaning,
-        template,
-      };
-    if (tags !== undefined) return { id, device, measurement, type, encoding, compression, tags };
-    return { id, device, measurement, type, encoding, compression };
-  }
-
-  /** Call it when `count` series of the device are replaced or removed. */
-  #forget(device: Device, count: number): void {
-    device.series = undefined;
-    device.rowSeries = NO_SERIES;
-    device.rowLayout = NO_LAYOUT;
-    this.#versions.changed();
-    this.#seriesCount -= count;
-  }
-
-  /** Call it once `byName` no longer has this object. */
-  #unlink(device: Device, series: Series): void {
-    this.#tags.removed(series);
-    if (series.alias !== undefined && device.byAlias?.delete(series.alias)) this.#aliasCount--;
-    if (series.template !== undefined && --device.templateSeries === 0) device.template = undefined;
+    if (alias !== undefined) return { alias, tags, attributes, settings };
+    if ((tags ?? attributes ?? settings) === undefined) return undefined;
+    const before = position > 0 ? device.propertiesAt(position - 1) : undefined;
+    const isSame = before?.tags === tags && before?.attributes === attributes && before?.settings === settings;
+    return isSame && before?.alias === undefined ? before : { alias, tags, attributes, settings };
   }
 
   /** Removes series, and their device if it has no others. The device must have all of them. */
   remove(device: Device, ids: SeriesIds): void {
-    const isWhole = ids.size === device.byName.size;
     // One entry may remove a whole fleet, so its series are not even looked at unless that is needed.
-    const all = isWhole && !device.mayHaveExtras ? NO_SERIES : seriesOf(device);
-    if (isWhole) device.byName.clear();
-    for (const series of all) {
-      if (!ids.has(series.id)) continue;
-      device.byName.delete(series.measurement);
-      this.#unlink(device, series);
+    const all = ids.size === device.seriesCount && !device.hasProperties ? [] : device.series();
+    const properties = all.map((_, position) => device.propertiesAt(position));
+    this.#count(device, -1);
+    device.clear(this.#layouts);
+    for (const [position, series] of all.entries()) {
+      if (ids.has(series.id)) continue;
+      device.append(this.#layouts, series.id, series.measurement, series);
+      if (properties[position] !== undefined) device.setProperties(device.seriesCount - 1, properties[position]);
     }
-    this.#forget(device, ids.size);
-    device.seriesIds = undefined;
-    if (!isWhole) return;
+    this.#count(device, 1);
+    for (const { id, tags } of all) if (ids.has(id)) this.#tags.removed(tags);
+    this.#versions.changed();
+    if (!device.isGone) return;
     this.#devices.delete(device.path);
-    device.isGone = true;
     this.#order.removed();
   }
 

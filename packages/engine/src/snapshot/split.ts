@@ -51,7 +51,8 @@ export async function splitReplica(options: SplitOptions): Promise<void> {
   // Link concurrently: writes are waiting, and each sync is slow on a busy disk.
   await allEnded(places.map((place) => linkFiles(parent, place, stored)));
   const batch: KvChange[] = [];
-  const slotOfDevice = new Map(stored.devices.map(({ id, path }) => [id, slotOf(path, slotStrategy)]));
+  const slotOfDevice = new Map<number, number>();
+  for await (const { id, path } of stored.devices) slotOfDevice.set(id, slotOf(path, slotStrategy));
   let count = 0;
   for await (const entry of store.entries()) {
     const device = deviceOf(entry);

@@ -2,6 +2,7 @@ import { ByteReader, ByteWriter } from "@ringtide/common";
 import { type DataType, type EncoderVersion, knownEncoderVersion } from "@ringtide/tsfile";
 import type { Series, SlotRun } from "../api.ts";
 import type { PropertyHistory } from "../property-history.ts";
+import { seriesIdsOf } from "../sources/series-ids.ts";
 import type { Deletion } from "../sources/source.ts";
 import { hasExtras, readExtras, writeExtras } from "./extras.ts";
 
@@ -277,9 +278,7 @@ export function decodeDeletion(key: Pick<Deletion, "index" | "deviceId" | "nth">
   const reader = open(bytes, `deletion ${key.index} of device ${key.deviceId}`);
   const from = reader.i64();
   const to = reader.i64();
-  const count = reader.count(8);
-  const seriesIds = new Set<number>();
-  for (let i = 0; i < count; i++) seriesIds.add(reader.u53());
+  const seriesIds = seriesIdsOf(Array.from({ length: reader.count(8) }, () => reader.u53()));
   reader.end();
   return { ...key, seriesIds, from, to };
 }

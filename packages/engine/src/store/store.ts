@@ -6,7 +6,6 @@ import {
   type Kv,
   type KvChange,
   type KvRange,
-  Pacer,
   RingtideError,
   yieldTurn,
 } from "@ringtide/common";
@@ -115,8 +114,11 @@ export class Keys {
 
   /** The number at position `at` of a key. */
   number(key: Uint8Array, at: number): number {
-    const view = new DataView(key.buffer, key.byteOffset + this.#prefix.length + 1 + at * 8, 8);
-    return view.getUint32(0) * 4294967296 + view.getUint32(4);
+    const start = this.#prefix.length + 1 + at * 8;
+    assert(start + 8 <= key.length, "a key has the numbers of its kind");
+    let number = 0;
+    for (let i = start; i < start + 8; i++) number = number * 256 + (key[i] as number);
+    return number;
   }
 }
 
@@ -134,7 +136,8 @@ export interface StoredState {
   readonly checkpoint: Checkpoint;
   /** The `groupState` passed to `flushMemtable` for the checkpoint. Empty if an early version wrote the checkpoint. */
   readonly groupState: Uint8Array;
-  readonly devices: readonly StoredDevice[];
+  /** Read as they are iterated, so that a fleet is never in memory twice. The store must not change meanwhile. */
+  readonly devices: AsyncIterable<StoredDevice>;
   /** Oldest first. */
   readonly files: readonly FileRecord[];
   /** The pending compactions, by ascending index. */
@@ -206,7 +209,7 @@ export class Store {
       return {
         checkpoint: await this.#loadCheckpoint(),
         groupState: await this.#loadGroupState(),
-        devices: await this.#loadDevices(),
+        devices: this.#loadDevices(),
         files: await this.#loadFiles(),
         compactions: await this.#loadAll(KeyTag.compaction, (key, value) =>
           decodeCompaction(this.#keys.number(key, 0), value),
@@ -225,8 +228,7 @@ export class Store {
         })),
       };
     } catch (error) {
-      if (!hasCode(error, "FRAME_MALFORMED")) throw error;
-      throw new RingtideError("DISK_CORRUPT", `key-value store: ${error.message}`, { cause: error });
+      throw asDamage(error);
     }
   }
 
@@ -262,21 +264,27 @@ export class Store {
     return all;
   }
 
-  async #loadDevices(): Promise<StoredDevice[]> {
-    const parts = new Map<number, Uint8Array[]>();
-    for await (const [key, value] of this.#kv.entries(this.#keys.range(KeyTag.device))) {
-      const id = this.#keys.number(key, 0);
-      const known = parts.get(id);
-      if (known === undefined) parts.set(id, [value]);
-      else this.#deviceParts.set(id, known.push(value));
+  async *#loadDevices(): AsyncGenerator<StoredDevice> {
+    let id = 0;
+    let parts: Uint8Array[] = [];
+    const decode = (): StoredDevice => {
+      if (parts.length > 1) this.#deviceParts.set(id, parts.length);
+      return decodeDevice(id, parts.length > 1 ? concatBytes(parts) : (parts[0] as Uint8Array));
+    };
+    try {
+      for await (const [key, value] of this.#kv.entries(this.#keys.range(KeyTag.device))) {
+        const next = this.#keys.number(key, 0);
+        if (next !== id && parts.length > 0) {
+          yield decode();
+          parts = [];
+        }
+        id = next;
+        parts.push(value);
+      }
+      if (parts.length > 0) yield decode();
+    } catch (error) {
+      throw asDamage(error);
     }
-    const devices: StoredDevice[] = [];
-    const pacer = new Pacer(this.#clock);
-    for (const [id, values] of parts) {
-      devices.push(decodeDevice(id, concatBytes(values)));
-      if (pacer.isDue) await pacer.pace();
-    }
-    return devices;
   }
 
   async #loadRequests(): Promise<Uint8Array | undefined> {
@@ -418,4 +426,10 @@ export class Store {
     }
     return parts;
   }
+}
+
+/** A malformed record means that the store is damaged. */
+function asDamage(error: unknown): unknown {
+  if (!hasCode(error, "FRAME_MALFORMED")) return error;
+  return new RingtideError("DISK_CORRUPT", `key-value store: ${error.message}`, { cause: error });
 }

@@ -1,4 +1,4 @@
-import type { SeriesIds } from "../sources/source.ts";
+import type { SeriesIds } from "./source.ts";
 
 /** Up to this many ids are searched one by one. */
 const FEW = 32;
@@ -25,7 +25,7 @@ class FewIds implements SeriesIds {
 }
 
 /** Consecutive ids, as a device has whose series were created together. */
-class IdRange implements SeriesIds {
+export class IdRange implements SeriesIds {
   readonly first: number;
   readonly size: number;
 
@@ -43,16 +43,10 @@ class IdRange implements SeriesIds {
   }
 }
 
-export const NO_IDS: SeriesIds = new IdRange(0, 0);
-
-/** Returns the ids with one more, if that takes constant time. */
-export function withNextId(ids: SeriesIds | undefined, id: number): SeriesIds | undefined {
-  if (!(ids instanceof IdRange)) return undefined;
-  return ids.size === 0 || id === ids.first + ids.size ? new IdRange(id - ids.size, ids.size + 1) : undefined;
-}
-
 /** Keeps the order of the ids, which is stored. They must be distinct, and the array must not change afterward. */
 export function seriesIdsOf(ids: readonly number[]): SeriesIds {
+  const [first = 0] = ids;
+  if (ids.every((id, i) => id === first + i)) return new IdRange(first, ids.length);
   return ids.length <= FEW ? new FewIds(ids) : new Set(ids);
 }
 

@@ -1,70 +1,12 @@
-import { splitPath } from "@ringtide/common";
-import type { DeviceFacts, Series } from "../api.ts";
-import type { PropertyHistory } from "../property-history.ts";
-import type { SeriesIds } from "../sources/source.ts";
-import { seriesIdsOf } from "./series-ids.ts";
-
-/** A device of the group. The group never reuses its id or the ids of its series. */
-export interface Device extends DeviceFacts {
-  readonly id: number;
-  readonly path: string;
-  readonly slot: number;
-  /** In creation order. */
-  readonly byName: Map<string, Series>;
-  /** The series by alias. The map is created when the first series gets one. */
-  byAlias: Map<string, Series> | undefined;
-  isAligned: boolean;
-  /** See StoredDevice. */
-  alteredAt: number | undefined;
-  /** See StoredDevice. */
-  history: PropertyHistory | undefined;
-  template: string | undefined;
-  /** The number of its series that came from the template. */
-  templateSeries: number;
-  /** The values of `byName`, rebuilt lazily after a change; see `seriesOf`. */
-  series: readonly Series[] | undefined;
-  /** The ids of all its series, or undefined until `idsOf` rebuilds them. Deletions of the whole device share them. */
-  seriesIds: SeriesIds | undefined;
-  /** The series of its last unencoded row, and the number of that row's layout; see `RowTargets`. */
-  rowSeries: readonly Series[];
-  /** The ids of those series in the row's order, or the first one if they are consecutive. A list is never changed. */
-  rowIds: number | readonly number[];
-  rowLayout: number;
-  /** False if none of its series has ever had a tag, an alias or a template. */
-  mayHaveExtras: boolean;
-  /** The log position of its last deletion since the replica was opened, or 0. */
-  deletedAt: number;
-  /** True once its last series was removed. */
-  isGone: boolean;
-}
-
-/** The series of a device in creation order. Later changes do not affect the list. */
-export function seriesOf(device: Device): readonly Series[] {
-  device.series ??= Array.from(device.byName.values());
-  return device.series;
-}
-
-export function idsOf(device: Device): SeriesIds {
-  device.seriesIds ??= seriesIdsOf(seriesOf(device).map(({ id }) => id));
-  return device.seriesIds;
-}
-
-/** True if a series of the device has a template, an alias, tags, attributes or settings. */
-export function hasProperties(device: Device): boolean {
-  return seriesOf(device).some(
-    ({ template, alias, tags, attributes, settings }) =>
-      (template ?? alias ?? tags ?? attributes ?? settings) !== undefined,
-  );
-}
-
-/** Splits the path of a device, which is known to be valid. */
-export function nodesOf({ path }: Device): string[] {
-  return path.includes('"') ? splitPath(path) : path.split(".");
-}
+import type { Series } from "../api.ts";
+import { type Device, nodesOf } from "./device.ts";
 
 /** New devices are sorted in when there are this many, plus a share of the others, so that no reader sorts a fleet. */
 const MAX_UNSORTED = 2048;
 const UNSORTED_SHARE = 1 / 64;
+
+/** Removed devices are taken out of the list, and so freed, when they are this share of it. */
+const GONE_SHARE = 1 / 4;
 
 const DOT = 46;
 
@@ -83,15 +25,21 @@ function isBefore(a: string, b: string): boolean {
 export class DeviceOrder {
   #sorted: readonly Device[] = [];
   #added: Device[] = [];
-  #hasGone = false;
+  #gone = 0;
 
   add(device: Device): void {
     if (this.#added.push(device) >= MAX_UNSORTED + this.#sorted.length * UNSORTED_SHARE) this.#current();
   }
 
-  /** Call it after `isGone` was set for a device. */
+  /** Call it after a device has lost its last series. */
   removed(): void {
-    this.#hasGone = true;
+    if (++this.#gone >= (this.#sorted.length + this.#added.length) * GONE_SHARE) this.#dropGone();
+  }
+
+  #dropGone(): void {
+    this.#sorted = this.#sorted.filter(({ isGone }) => !isGone);
+    this.#added = this.#added.filter(({ isGone }) => !isGone);
+    this.#gone = 0;
   }
 
   /** The device with this path and all devices below it. All devices for "". */
@@ -107,15 +55,13 @@ export class DeviceOrder {
   }
 
   #current(): readonly Device[] {
-    if (this.#added.length === 0 && !this.#hasGone) return this.#sorted;
-    const isThere = ({ isGone }: Device) => !isGone;
-    const kept = this.#hasGone ? this.#sorted.filter(isThere) : this.#sorted;
+    if (this.#gone > 0) this.#dropGone();
+    if (this.#added.length === 0) return this.#sorted;
     this.#sorted = merge(
-      kept,
-      this.#added.filter(isThere).sort((a, b) => (isBefore(a.path, b.path) ? -1 : 1)),
+      this.#sorted,
+      this.#added.sort((a, b) => (isBefore(a.path, b.path) ? -1 : 1)),
     );
     this.#added = [];
-    this.#hasGone = false;
     return this.#sorted;
   }
 }
@@ -159,6 +105,8 @@ function firstNot(list: readonly Device[], start: number, end: number, isEarly: 
 interface OpenDevice {
   readonly device: Device;
   readonly names: readonly string[];
+  /** The positions in `names`, sorted by name. */
+  readonly sorted: readonly number[];
   at: number;
 }
 
@@ -178,7 +126,8 @@ export function* inPathOrder(devices: readonly Device[]): Generator<readonly Ser
       yield seriesBefore(above, undefined);
       open.pop();
     }
-    open.push({ device, names: Array.from(device.byName.keys()).sort(), at: 0 });
+    const { layout, seriesCount } = device;
+    open.push({ device, names: layout.names, sorted: layout.sortedPositions(seriesCount), at: 0 });
   }
   for (const one of open.reverse()) yield seriesBefore(one, undefined);
 }
@@ -186,10 +135,11 @@ export function* inPathOrder(devices: readonly Device[]): Generator<readonly Ser
 /** Returns a device's next series whose names sort before `end`. Skips series that were removed meanwhile. */
 function seriesBefore(open: OpenDevice, end: string | undefined): Series[] {
   const found: Series[] = [];
-  for (; open.at < open.names.length; open.at++) {
-    const name = open.names[open.at] as string;
+  for (; open.at < open.sorted.length; open.at++) {
+    const position = open.sorted[open.at] as number;
+    const name = open.names[position] as string;
     if (end !== undefined && name >= end) break;
-    const series = open.device.byName.get(name);
+    const series = open.device.find(name, position);
     if (series !== undefined) found.push(series);
   }
   return found;

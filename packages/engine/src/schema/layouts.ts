@@ -1,0 +1,203 @@
+import { type DataType, type Meaning, type SeriesType, seriesTypeOf } from "@ringtide/tsfile";
+
+/** What a series has besides its names and properties. It never changes. */
+export interface Format {
+  readonly type: DataType;
+  readonly meaning?: Meaning | undefined;
+  readonly encoding: string;
+  readonly compression: string;
+  readonly template?: string | undefined;
+}
+
+export interface SharedFormat extends Format {
+  readonly seriesType: SeriesType;
+}
+
+/** Up to this many names are searched one by one. */
+const FEW_NAMES = 16;
+/** Approximate memory of a layout, and of a series in it without the characters of its name. */
+const LAYOUT_BYTES = 600;
+const COLUMN_BYTES = 100;
+/** The pool of formats is cleared at this size. Some are then stored twice. */
+const MAX_FORMATS = 1024;
+
+/**
+ * The names and formats of a list of series, in creation order. A device has the first n series of a layout. So devices
+ * of the same model share one even while they get their series one at a time, and adding a series copies nothing.
+ * `Layouts` makes all changes.
+ */
+export class Layout {
+  /** These two lists only grow. They are replaced when the layout shrinks, so a caller may keep them. */
+  names: string[] = [];
+  formats: SharedFormat[] = [];
+  /** The position of the first series that came from a template, or -1. */
+  templateAt = -1;
+  /** The hash under which `Layouts` finds it. */
+  readonly key: number;
+  /** For each n: a hash of the first n series, and the number of devices that have exactly these. */
+  readonly hashes: number[] = [0];
+  readonly users: number[] = [0];
+  #positions: Map<string, number> | undefined;
+  #sorted: readonly number[] | undefined;
+  #shapes: Map<number, object> | undefined;
+
+  constructor(key: number) {
+    this.key = key;
+  }
+
+  /** Returns -1 if the name is missing. Names usually come in creation order, so position `guess` is tried first. */
+  positionOf(name: string, guess = 0): number {
+    const { names } = this;
+    if (guess < names.length && names[guess] === name) return guess;
+    if (names.length <= FEW_NAMES) return names.indexOf(name);
+    this.#positions ??= new Map(names.map((one, position) => [one, position]));
+    return this.#positions.get(name) ?? -1;
+  }
+
+  /** The positions of the first `count` series in the order of their names. */
+  sortedPositions(count: number): readonly number[] {
+    if (this.#sorted?.length === count) return this.#sorted;
+    const { names } = this;
+    this.#sorted = Array.from({ length: count }, (_, position) => position).sort((a, b) =>
+      (names[a] as string) < (names[b] as string) ? -1 : 1,
+    );
+    return this.#sorted;
+  }
+
+  /** An object that stands for the first `count` series while a device has exactly these. */
+  shapeOf(count: number): object {
+    this.#shapes ??= new Map();
+    if (!this.#shapes.has(count)) this.#shapes.set(count, {});
+    return this.#shapes.get(count) as object;
+  }
+
+  has(position: number, name: string, format: Format): boolean {
+    if (position >= this.names.length || this.names[position] !== name) return false;
+    return isSameFormat(this.formats[position] as Format, format);
+  }
+
+  push(name: string, format: SharedFormat, hash: number): void {
+    if (format.template !== undefined && this.templateAt < 0) this.templateAt = this.names.length;
+    this.#positions?.set(name, this.names.length);
+    this.names.push(name);
+    this.formats.push(format);
+    this.hashes.push(hash);
+    this.users.push(0);
+  }
+
+  addUser(count: number): void {
+    this.users[count] = (this.users[count] as number) + 1;
+  }
+
+  removeUser(count: number): void {
+    this.users[count] = (this.users[count] as number) - 1;
+    if (this.users[count] === 0) this.#shapes?.delete(count);
+  }
+
+  truncate(count: number): void {
+    this.names = this.names.slice(0, count);
+    this.formats = this.formats.slice(0, count);
+    this.hashes.length = count + 1;
+    this.users.length = count + 1;
+    if (this.templateAt >= count) this.templateAt = -1;
+    this.#positions = undefined;
+    this.#sorted = undefined;
+  }
+}
+
+/** The layout of a device without series. */
+export const NO_SERIES = new Layout(0);
+
+/** The layouts of one schema. Each is exactly as long as its longest device, and is freed with its last one. */
+export class Layouts {
+  /** Each layout, by the hash of its series up to the one for which it was created. A collision only costs a copy. */
+  readonly #byKey = new Map<number, Layout>();
+  readonly #formats = new Map<string, SharedFormat>();
+  #sizeBytes = 0;
+
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
+  /** Moves a device with `count` series of `layout` to a layout that has one more, and returns that. */
+  extend(layout: Layout, count: number, name: string, format: Format): Layout {
+    const next = layout.has(count, name, format) ? layout : this.#find(layout, count, name, format);
+    next.addUser(count + 1);
+    this.release(layout, count);
+    return next;
+  }
+
+  /** Call it when a device no longer has `count` series of the layout. */
+  release(layout: Layout, count: number): void {
+    if (count === 0) return;
+    layout.removeUser(count);
+    const { names, users } = layout;
+    let length = names.length;
+    for (; length > 0 && users[length] === 0; length--) this.#sizeBytes -= bytesOf(names[length - 1] as string);
+    if (length < names.length) layout.truncate(length);
+    if (length > 0) return;
+    this.#sizeBytes -= LAYOUT_BYTES;
+    if (this.#byKey.get(layout.key) === layout) this.#byKey.delete(layout.key);
+  }
+
+  #find(layout: Layout, count: number, name: string, format: Format): Layout {
+    const hash = hashOf(layout.hashes[count] as number, name, format);
+    const known = this.#byKey.get(hash);
+    if (known?.has(count, name, format) && beginAlike(known, layout, count)) return known;
+    const next = count > 0 && count === layout.names.length ? layout : this.#copy(layout, count, hash);
+    this.#push(next, name, this.#share(format, layout.formats[count - 1]), hash);
+    return next;
+  }
+
+  #copy({ names, formats, hashes }: Layout, count: number, key: number): Layout {
+    const copy = new Layout(key);
+    this.#byKey.set(key, copy);
+    this.#sizeBytes += LAYOUT_BYTES;
+    for (let at = 0; at < count; at++)
+      this.#push(copy, names[at] as string, formats[at] as SharedFormat, hashes[at + 1] as number);
+    return copy;
+  }
+
+  #push(layout: Layout, name: string, format: SharedFormat, hash: number): void {
+    layout.push(name, format, hash);
+    this.#sizeBytes += bytesOf(name);
+  }
+
+  #share(format: Format, neighbor: SharedFormat | undefined): SharedFormat {
+    if (neighbor !== undefined && isSameFormat(neighbor, format)) return neighbor;
+    const { type, meaning, encoding, compression, template } = format;
+    const key = JSON.stringify([type, meaning, encoding, compression, template]);
+    const known = this.#formats.get(key);
+    if (known !== undefined) return known;
+    if (this.#formats.size === MAX_FORMATS) this.#formats.clear();
+    const shared = { type, meaning, encoding, compression, template, seriesType: seriesTypeOf(format) };
+    this.#formats.set(key, shared);
+    return shared;
+  }
+}
+
+function bytesOf(name: string): number {
+  return COLUMN_BYTES + name.length;
+}
+
+function isSameFormat(a: Format, b: Format): boolean {
+  if (a.type !== b.type || a.meaning !== b.meaning || a.template !== b.template) return false;
+  return a.encoding === b.encoding && a.compression === b.compression;
+}
+
+function beginAlike(a: Layout, { names, formats }: Layout, count: number): boolean {
+  for (let at = 0; at < count; at++) if (!a.has(at, names[at] as string, formats[at] as Format)) return false;
+  return true;
+}
+
+/** Extends a hash by one series. The result has 30 bits, so that it needs no heap number. */
+function hashOf(before: number, name: string, { type, meaning, encoding, compression, template }: Format): number {
+  const named = mix(mix(before ^ type, name), encoding);
+  return mix(mix(mix(named, compression), meaning), template) >>> 2;
+}
+
+function mix(before: number, text = ""): number {
+  let hash = Math.imul(before ^ text.length, 0x9e3779b1);
+  for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
+  return hash ^ (hash >>> 15);
+}
