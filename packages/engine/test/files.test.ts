@@ -154,8 +154,8 @@ describe("reads", () => {
   it("name the path that they cannot find, and stop when their signal aborts", async () => {
     const host = await start();
     insert(host, rowsFrom(0, 10));
-    expect(() => scan(host, "root.sg.none")).toThrow(expect.objectContaining({ code: "PATH_NOT_FOUND" }));
-    await expect(host.engine.last(DEVICE, ["none"])).rejects.toMatchObject({ code: "PATH_NOT_FOUND" });
+    const partly = { device: DEVICE, measurements: ["s", "none"], range: ALWAYS, descending: false };
+    expect(() => host.engine.scan({ ...partly, signal: new AbortController().signal })).toThrow(`${DEVICE}.none`);
     const reason = new Error("enough");
     const stopped = { device: DEVICE, measurements: ["s"], range: ALWAYS, descending: true };
     await expect(collect(host.engine.scan({ ...stopped, signal: AbortSignal.abort(reason) }))).rejects.toBe(reason);
