@@ -38,11 +38,13 @@ it("opening a replica, and searching it for expired points, yield as they go thr
   const host = await startHost({ clock });
   insert(host, ...range(0, 200).map((device) => rowsFrom(0, 1, pathOf(device))));
   await host.flushMemtable();
-  for (const work of [() => host.restart(), () => host.engine.findExpired([{ path: "root.other", from: 5n }])]) {
-    clock.turns = 0;
-    await work();
-    expect(clock.turns).toBeGreaterThan(75);
-  }
+  clock.turns = 0;
+  await host.restart();
+  // One pass over the devices takes 200 ms, in turns of 4 ms.
+  expect(clock.turns).toBeGreaterThanOrEqual(50);
+  clock.turns = 0;
+  await host.engine.findExpired([{ path: "root.other", from: 5n }]);
+  expect(clock.turns).toBeGreaterThan(75);
 });
 
 it("finds a file in which the rows of very many devices are deleted, and compacts it", async () => {
