@@ -127,9 +127,9 @@ export class Usage {
       const newFrom = hasOnlyGrown && tally === known ? before.nextId : 0;
       tally.devices = devices.length;
       tally.series = 0;
-      for (const { id, byName } of devices) {
+      for (const { id, seriesCount } of devices) {
         if (++steps % DEVICES_PER_STEP === 0) await pacer.pace();
-        tally.series += byName.size;
+        tally.series += seriesCount;
         if (id >= newFrom) ofDevice.set(id, tally);
       }
       tallies.set(name, tally);

@@ -71,7 +71,7 @@ export class Salvager implements FileSalvage {
     const ids: number[] = [];
     const owners: Device[] = [];
     for (const device of schema.devices()) {
-      for (const { id } of device.byName.values()) {
+      for (const id of device.seriesIds) {
         ids.push(id);
         owners.push(device);
       }
@@ -93,7 +93,7 @@ export class Salvager implements FileSalvage {
   ): Promise<readonly FileLoss[]> {
     const device = devices.get(deviceId);
     if (device === undefined) return [];
-    const series = Array.from(device.byName.values()).filter(({ id }) => known?.seriesIds.includes(id) ?? true);
+    const series = device.series().filter(({ id }) => known?.seriesIds.includes(id) ?? true);
     if (series.length === 0) return [];
     const ids = new Set(series.map(({ id }) => id));
     const showsOlder = await this.#hasOlder(file, deviceId, ids, known);
