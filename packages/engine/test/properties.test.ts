@@ -81,7 +81,8 @@ it("shares equal tags, and finds them also when most series have them", () => {
       ["__proto__", "x"],
     ] as const;
     const tags = new Map(i % 2 === 0 ? pairs : pairs.toReversed());
-    return schema.add({ ...PLAIN, device: `root.a.d${i % 100}`, measurement: `s${i}`, tags });
+    const device = schema.add({ ...PLAIN, device: `root.a.d${i % 100}`, measurement: `s${i}`, tags });
+    return device.seriesAt(device.seriesCount - 1);
   });
   expect(new Set(made.map(({ tags }) => tags)).size).toBe(2);
   const found = (value: string) =>
