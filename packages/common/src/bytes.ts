@@ -1,10 +1,10 @@
 import { crc32c as nativeCrc32c } from "@node-rs/crc32";
 import { RingtideError } from "./errors.ts";
 
-/** A power of 2. */
-const SLOTS = 4096;
+/** A power of 2. The devices of one insert should fit, because a node reads their names more than once. */
+const SLOTS = 16_384;
 /** Longer strings are not cached. */
-const MAX_LENGTH = 64;
+const MAX_LENGTH = 128;
 
 /**
  * Caches short decoded ASCII strings. Device and series names repeat in every write and response. A cached name needs
@@ -12,26 +12,37 @@ const MAX_LENGTH = 64;
  */
 class NameCache {
   readonly #kept: string[] = new Array(SLOTS).fill("");
+  readonly #hashes = new Int32Array(SLOTS);
+  /** An argument list of each length for `String.fromCharCode`, which is faster than a decoder for short strings. */
+  readonly #units: number[][] = Array.from({ length: MAX_LENGTH + 1 }, (_, length) => new Array(length).fill(0));
 
-  /** Returns the string for these bytes, calling `decode` on a cache miss. */
-  text(bytes: Uint8Array, decode: (bytes: Uint8Array) => string): string {
-    const { length } = bytes;
-    if (length > MAX_LENGTH) return decode(bytes);
+  /** Returns the string for `length` bytes of UTF-8. Throws FRAME_MALFORMED for invalid bytes. */
+  text(bytes: Uint8Array, at: number, length: number): string {
+    const units = this.#units[length];
+    if (units === undefined) return utf8Text(bytes.subarray(at, at + length));
     let hash = length;
-    for (let i = 0; i < length; i++) hash = (Math.imul(hash, 31) + (bytes[i] as number)) | 0;
-    const slot = (hash ^ (hash >>> 12)) & (SLOTS - 1);
-    const kept = this.#kept[slot] as string;
-    if (isTextOf(kept, bytes)) return kept;
-    const text = decode(bytes);
-    // Cache only ASCII strings, which have one UTF-16 unit per byte.
-    if (text.length === length) this.#kept[slot] = text;
+    let bits = 0;
+    for (let i = 0; i < length; i++) {
+      const byte = bytes[at + i] as number;
+      hash = Math.imul(hash ^ byte, 0x01000193);
+      bits |= byte;
+    }
+    if (bits > 0x7f) return utf8Text(bytes.subarray(at, at + length));
+    const slot = (hash ^ (hash >>> 15)) & (SLOTS - 1);
+    // Comparing the hashes first saves reading a string that is probably not in the CPU's cache.
+    if (this.#hashes[slot] === hash && isTextOf(this.#kept[slot] as string, bytes, at, length))
+      return this.#kept[slot] as string;
+    for (let i = 0; i < length; i++) units[i] = bytes[at + i] as number;
+    const text = String.fromCharCode.apply(undefined, units);
+    this.#kept[slot] = text;
+    this.#hashes[slot] = hash;
     return text;
   }
 }
 
-function isTextOf(text: string, bytes: Uint8Array): boolean {
-  if (text.length !== bytes.length) return false;
-  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== bytes[i]) return false;
+function isTextOf(text: string, bytes: Uint8Array, at: number, length: number): boolean {
+  if (text.length !== length) return false;
+  for (let i = 0; i < length; i++) if (text.charCodeAt(i) !== bytes[at + i]) return false;
   return true;
 }
 
@@ -86,6 +97,26 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
     at += part.length;
   }
   return out;
+}
+
+/** Up to this length, a loop is faster than creating two views. */
+const LOOP_BYTES = 512;
+
+/** Copies the bytes [start, end) of `source` to position `at` of `target`. */
+export function copyRange(source: DataView, start: number, end: number, target: DataView, at: number): void {
+  const length = end - start;
+  if (length > LOOP_BYTES) {
+    bytesIn(target, at, length).set(bytesIn(source, start, length));
+    return;
+  }
+  let i = 0;
+  for (; i + 4 <= length; i += 4) target.setInt32(at + i, source.getInt32(start + i, true), true);
+  for (; i < length; i++) target.setUint8(at + i, source.getUint8(start + i));
+}
+
+/** Returns `length` bytes of a view, without copying them. */
+export function bytesIn(view: DataView, at: number, length: number): Uint8Array {
+  return new Uint8Array(view.buffer, view.byteOffset + at, length);
 }
 
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
@@ -144,6 +175,11 @@ export class ByteWriter {
     return this.#length;
   }
 
+  /** The buffer that has the bytes written so far. A later write may move on to a larger one. */
+  get memory(): DataView {
+    return this.#view;
+  }
+
   /** Reserves space. This may replace `#bytes` and `#view`, so read them only afterward. */
   #reserve(extra: number): number {
     const at = this.#length;
@@ -200,6 +236,12 @@ export class ByteWriter {
     this.#bytes.set(bytes, at);
     return this;
   }
+  /** Appends the bytes [start, end) of `source`. */
+  copy(source: DataView, start: number, end: number): this {
+    const at = this.#reserve(end - start);
+    copyRange(source, start, end, this.#view, at);
+    return this;
+  }
   /** u32 length, then the bytes. */
   bytes(bytes: Uint8Array): this {
     return this.u32(bytes.length).raw(bytes);
@@ -250,6 +292,10 @@ export class ByteReader {
   get offset(): number {
     return this.#at;
   }
+  /** All bytes of the message. */
+  get memory(): DataView {
+    return this.#view;
+  }
   get remaining(): number {
     return this.#bytes.length - this.#at;
   }
@@ -292,6 +338,9 @@ export class ByteReader {
   f64(): number {
     return this.#view.getFloat64(this.#take(8), true);
   }
+  skip(count: number): void {
+    this.#take(count);
+  }
   /** A view of the next `count` bytes. */
   raw(count: number): Uint8Array {
     const at = this.#take(count);
@@ -302,7 +351,7 @@ export class ByteReader {
   }
   text(): string {
     const length = this.u32();
-    return length === 0 ? "" : names.text(this.raw(length), utf8Text);
+    return length === 0 ? "" : names.text(this.#bytes, this.#take(length), length);
   }
   /**
    * Reads a u32 count of items of at least `minBytesEach` bytes each. Throws if the remaining bytes cannot hold that

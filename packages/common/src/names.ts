@@ -8,7 +8,7 @@ import { knows } from "./features.ts";
 export function murmur3(text: string, seed: number): number {
   const isShort = 3 * text.length <= scratch.length;
   const bytes = isShort ? scratch : utf8.encode(text);
-  const length = isShort ? utf8.encodeInto(text, scratch).written : bytes.length;
+  const length = isShort ? encodeShort(text) : bytes.length;
   const blocks = length & ~3;
   let h = seed | 0;
   for (let i = 0; i < blocks; i += 4) {
@@ -30,6 +30,16 @@ export function murmur3(text: string, seed: number): number {
 const utf8 = new TextEncoder();
 /** A reusable buffer for UTF-8 bytes (at most three per UTF-16 unit). Allocating would cost more than the hash. */
 const scratch = new Uint8Array(1024);
+
+/** Writes the text to `scratch`, and returns the number of bytes. For ASCII, a loop is faster than the encoder. */
+function encodeShort(text: string): number {
+  for (let i = 0; i < text.length; i++) {
+    const unit = text.charCodeAt(i);
+    if (unit > 0x7f) return utf8.encodeInto(text, scratch).written;
+    scratch[i] = unit;
+  }
+  return text.length;
+}
 
 function byteAt(bytes: Uint8Array, i: number): number {
   return bytes[i] as number;

@@ -2,23 +2,53 @@ import { ByteReader, ByteWriter, utf8Text } from "@ringtide/common";
 import { columnFromValues, valueAt } from "./columns.ts";
 import { isDate } from "./dates.ts";
 import { isReadBack, layoutOf, type RowLayout, readLayout } from "./row-layout.ts";
-import { SeriesType } from "./series-types.ts";
+import { type PackedValues, packedValueAt, packedWidth, packValues } from "./row-values.ts";
+import { SeriesType, storedType } from "./series-types.ts";
 import { timeAt, timesFromBigints } from "./times.ts";
 import type { ColumnBatch, Value } from "./types.ts";
+
+export * from "./row-values.ts";
 
 /*
  * The unencoded wire format for single rows ("plain rows"). A one-row block would need a column and statistics for each
  * value. A plain row has only:
  *   text device, u32 length and bytes of its layout (length 0: same as the previous row), i64 time, the values.
- * A BOOLEAN is a u8, a number is as wide as its type, a text has a u32 length. A list of rows begins with a u32 count.
+ * row-values.ts describes the values. A list of rows begins with a u32 count.
  */
 
-/** One row of a device, with a value for each measurement. A row with a null, NaN or BLOB is sent as a block. */
-export interface PlainRow {
+/**
+ * One row of a device, with a value for each measurement. A row with a null, NaN or BLOB is sent as a block. The values
+ * stay in the message that they came in, and are copied as bytes to the log entry and from there to the memtable.
+ */
+export class PlainRow implements PackedValues {
   readonly device: string;
   readonly time: bigint;
   readonly layout: RowLayout;
-  readonly values: readonly Value[];
+  readonly memory: DataView;
+  readonly start: number;
+  readonly end: number;
+  readonly textUnits: number;
+
+  /** The values must be valid. `plainRow` checks them. */
+  constructor(device: string, time: bigint, layout: RowLayout, { memory, start, end, textUnits }: PackedValues) {
+    this.device = device;
+    this.time = time;
+    this.layout = layout;
+    this.memory = memory;
+    this.start = start;
+    this.end = end;
+    this.textUnits = textUnits;
+  }
+
+  /** Decodes the values. */
+  get values(): readonly Value[] {
+    let next = this.start;
+    return this.layout.types.map((seriesType) => {
+      const [type, at] = [storedType(seriesType), next];
+      next += packedWidth(type, this.memory, at);
+      return packedValueAt(type, this.memory, at);
+    });
+  }
 }
 
 /** A larger row is sent as a block, because the unencoded format no longer saves anything. */
@@ -37,15 +67,25 @@ const UTF8_BYTES_PER_UNIT = 3;
 /** Returns an upper bound on the encoded size of the rows. */
 export function plainBytes(rows: readonly PlainRow[]): number {
   let bytes = 0;
-  for (const { device, layout, values } of rows) {
-    bytes += FIXED_BYTES + UTF8_BYTES_PER_UNIT * device.length + layout.bytes.length + VALUE_BYTES * values.length;
-    // An iterator is several times slower here, because the arrays hold different kinds of values.
-    for (let i = 0; i < values.length; i++) {
-      const value = values[i];
-      if (typeof value === "string") bytes += UTF8_BYTES_PER_UNIT * value.length;
-    }
-  }
+  for (const row of rows) bytes += rowBytes(row);
   return bytes;
+}
+
+function rowBytes({ device, layout, textUnits }: PlainRow): number {
+  const units = device.length + textUnits;
+  return FIXED_BYTES + UTF8_BYTES_PER_UNIT * units + layout.bytes.length + VALUE_BYTES * layout.types.length;
+}
+
+/** The size of the encoded list, if its device names are ASCII. */
+export function plainListBytes(rows: readonly PlainRow[]): number {
+  let bytes = 4;
+  let known: RowLayout | undefined;
+  for (const { device, layout, start, end } of rows) {
+    bytes += FIXED_BYTES + device.length + (layout === known ? 0 : layout.bytes.length) + end - start;
+    known = layout;
+  }
+  // A writer reserves space for the worst case before it encodes a name.
+  return bytes + UTF8_BYTES_PER_UNIT * (rows.at(-1)?.device.length ?? 0);
 }
 
 /** A row's size as a block is less than this multiple of its plain size. */
@@ -69,14 +109,19 @@ export interface RowNames {
 export function plainRow(names: RowNames, time: bigint, values: readonly (Value | null)[]): PlainRow | undefined {
   const { device, measurements, types } = names;
   const layout = layoutOf(measurements, types);
-  if (layout === undefined || values.length !== types.length || !isReadBack(device)) return undefined;
+  if (layout === undefined || values.length !== types.length) return undefined;
   if (!values.every((value, i): value is Value => isPlain(value, types[i] as SeriesType))) return undefined;
-  const row = { device, time, layout, values };
-  return plainBytes([row]) <= MAX_ROW_BYTES ? row : undefined;
+  return packedRow(device, time, layout, packValues(types, values));
+}
+
+/** Like `plainRow`, for packed values that are known to be valid. */
+export function packedRow(device: string, time: bigint, layout: RowLayout, values: PackedValues): PlainRow | undefined {
+  const row = new PlainRow(device, time, layout, values);
+  return isReadBack(device) && rowBytes(row) <= MAX_ROW_BYTES ? row : undefined;
 }
 
 function isPlain(value: Value | null, type: SeriesType): boolean {
-  if (typeof value === "string") return isReadBack(value);
+  if (typeof value === "string") return value.length <= MAX_ROW_BYTES && isReadBack(value);
   // A JavaScript number need not keep the bits of a NaN.
   if (typeof value === "number") return type === SeriesType.DATE ? isDate(value) : !Number.isNaN(value);
   return value !== null;
@@ -96,7 +141,7 @@ export function batchOfRow({ time, layout, values }: PlainRow): ColumnBatch {
 }
 
 export function encodePlainRows(rows: readonly PlainRow[]): Uint8Array {
-  const writer = new ByteWriter(4 + plainBytes(rows));
+  const writer = new ByteWriter(plainListBytes(rows));
   writePlainRows(writer, rows, undefined);
   return writer.view();
 }
@@ -117,23 +162,13 @@ export function decodePlainRows(bytes: Uint8Array): readonly PlainRow[] {
 export function writePlainRows(writer: ByteWriter, rows: readonly PlainRow[], before: PlainRow | undefined): void {
   writer.u32(rows.length);
   let known = before?.layout;
-  for (const { device, time, layout, values } of rows) {
+  for (const { device, time, layout, memory, start, end } of rows) {
     writer.text(device);
     if (layout === known) writer.u32(0);
     else writer.bytes(layout.bytes);
     known = layout;
-    writer.i64(time);
-    for (let i = 0; i < values.length; i++) writeValue(writer, layout.types[i] as SeriesType, values[i] as Value);
+    writer.i64(time).copy(memory, start, end);
   }
-}
-
-function writeValue(writer: ByteWriter, type: SeriesType, value: Value): void {
-  if (typeof value === "string") writer.text(value);
-  else if (typeof value === "bigint") writer.i64(value);
-  else if (typeof value === "boolean") writer.u8(value ? 1 : 0);
-  else if (type === SeriesType.DOUBLE) writer.f64(value);
-  else if (type === SeriesType.FLOAT) writer.f32(value);
-  else writer.u32(value);
 }
 
 /** `before` is the row that was read last. A list has at least one row. */
@@ -148,43 +183,62 @@ export function readPlainRows(reader: ByteReader, before: PlainRow | undefined):
     if (layoutBytes > 0) layout = readLayout(reader.raw(layoutBytes));
     if (layout === undefined) reader.fail("the first row has no layout");
     const time = reader.i64();
-    const values = layout.types.map((type) => readValue(reader, type));
-    rows.push({ device, time, layout, values });
+    const start = reader.offset;
+    const textUnits = checkValues(reader, layout.types);
+    rows.push(new PlainRow(device, time, layout, { memory: reader.memory, start, end: reader.offset, textUnits }));
   }
   return rows;
 }
 
-function readValue(reader: ByteReader, type: SeriesType): Value {
+/** Validates and skips the values of a row. Returns the length of its texts in UTF-16 units. */
+function checkValues(reader: ByteReader, types: readonly SeriesType[]): number {
+  let textUnits = 0;
+  for (let i = 0; i < types.length; i++) {
+    const type = types[i] as SeriesType;
+    if (type === SeriesType.DOUBLE) {
+      if (Number.isNaN(reader.f64())) reader.fail(NAN_PROBLEM);
+    } else if (type === SeriesType.TEXT || type === SeriesType.STRING) textUnits += checkText(reader);
+    else checkValue(reader, type);
+  }
+  return textUnits;
+}
+
+const NAN_PROBLEM = "a NaN must be sent in a block";
+
+function checkValue(reader: ByteReader, type: SeriesType): void {
   switch (type) {
-    case SeriesType.DOUBLE:
-    case SeriesType.FLOAT: {
-      const value = type === SeriesType.DOUBLE ? reader.f64() : reader.f32();
-      return Number.isNaN(value) ? reader.fail("a NaN must be sent in a block") : value;
-    }
+    case SeriesType.FLOAT:
+      if (Number.isNaN(reader.f32())) reader.fail(NAN_PROBLEM);
+      break;
     case SeriesType.INT32:
-      return reader.u32() | 0;
-    case SeriesType.DATE: {
-      const value = reader.u32() | 0;
-      return isDate(value) ? value : reader.fail(`invalid date ${value}`);
-    }
+      reader.skip(4);
+      break;
     case SeriesType.INT64:
     case SeriesType.TIMESTAMP:
-      return reader.i64();
+      reader.skip(8);
+      break;
+    case SeriesType.DATE: {
+      const value = reader.u32() | 0;
+      if (!isDate(value)) reader.fail(`invalid date ${value}`);
+      break;
+    }
     case SeriesType.BOOLEAN: {
       const value = reader.u8();
-      return value <= 1 ? value === 1 : reader.fail(`invalid boolean ${value}`);
+      if (value > 1) reader.fail(`invalid boolean ${value}`);
+      break;
     }
-    case SeriesType.TEXT:
-    case SeriesType.STRING:
-      return readText(reader);
-    case SeriesType.BLOB:
-      return reader.fail("a BLOB must be sent in a block");
+    default:
+      reader.fail("a BLOB must be sent in a block");
   }
 }
 
-function readText(reader: ByteReader): string {
+/** Returns the length of the text in UTF-16 units. */
+function checkText(reader: ByteReader): number {
   const bytes = reader.bytes();
+  let bits = 0;
+  for (let i = 0; i < bytes.length; i++) bits |= bytes[i] as number;
+  if (bits <= 0x7f) return bytes.length;
   if (bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf)
     reader.fail("a text with a byte order mark must be sent in a block");
-  return utf8Text(bytes);
+  return utf8Text(bytes).length;
 }

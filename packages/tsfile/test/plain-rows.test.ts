@@ -7,7 +7,8 @@ import {
   encodeBlock,
   encodePlainRows,
   onlyRowOf,
-  type PlainRow,
+  PlainRow,
+  packValues,
   plainBytes,
   plainRow,
   SeriesType,
@@ -46,13 +47,32 @@ const row = fc
   .map((parts) => rowOf(...parts) as PlainRow);
 const rows = fc.array(row, { minLength: 1 });
 
+const contentOf = ({ device, time, layout, values, textUnits }: PlainRow) => ({
+  device,
+  time,
+  layout,
+  values,
+  textUnits,
+});
+
+it("a row returns the values that it was made of", () => {
+  fc.assert(
+    fc.property(fc.array(cell, { minLength: 1 }), (cells) => {
+      expect(rowOf("root.a", 1n, cells)?.values).toEqual(cells.map(([, value]) => value));
+    }),
+  );
+});
+
 it("rows of all types round-trip through bytes and through a batch", () => {
   fc.assert(
     fc.property(rows, (sent) => {
       const bytes = encodePlainRows(sent);
-      expect(decodePlainRows(bytes)).toEqual(sent);
+      expect(decodePlainRows(bytes).map(contentOf)).toEqual(sent.map(contentOf));
       expect(bytes.length).toBeLessThanOrEqual(4 + plainBytes(sent));
-      for (const one of sent) expect(onlyRowOf({ device: one.device, ...one.layout }, batchOfRow(one))).toEqual(one);
+      for (const one of sent) {
+        const back = onlyRowOf({ device: one.device, ...one.layout }, batchOfRow(one)) as PlainRow;
+        expect(contentOf(back)).toEqual(contentOf(one));
+      }
     }),
   );
 });
@@ -127,8 +147,9 @@ it.each([
 it("a list within the limits can be read without the previous row, which the leader may omit", () => {
   const names = ["s".repeat(16_000)];
   const small = rowOf("root.a", 1n, [[TEXT, ""]], names) as PlainRow;
-  const [, large] = decodePlainRows(encodePlainRows([small, { ...small, values: ["a".repeat(65_000)] }]));
-  expect(decodePlainRows(encodePlainRows([large as PlainRow]))).toEqual([large]);
+  const long = new PlainRow(small.device, 1n, small.layout, packValues([TEXT], ["a".repeat(65_000)]));
+  const [, large] = decodePlainRows(encodePlainRows([small, long]));
+  expect(decodePlainRows(encodePlainRows([large as PlainRow])).map(contentOf)).toEqual([contentOf(long)]);
 });
 
 it("changed bytes are refused, or are rows that can be encoded as a block", () => {

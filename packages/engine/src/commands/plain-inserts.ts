@@ -1,4 +1,4 @@
-import { assert, hasCode } from "@ringtide/common";
+import { hasCode } from "@ringtide/common";
 import {
   batchOfRow,
   type EncoderVersion,
@@ -12,7 +12,9 @@ import {
   typedAs,
 } from "@ringtide/tsfile";
 import type { ApplyOutcome, DeviceBlock, LooseValue, NumberRules, OwnSchema, PlainInsert, WrittenRow } from "../api.ts";
+import type { RowIds } from "../memory/row-pages.ts";
 import type { ReplicaState } from "../memory/state.ts";
+import type { Device, Schema } from "../schema/schema.ts";
 import { castLoose, fitExactly, fitLoose } from "./values.ts";
 
 /*
@@ -26,22 +28,38 @@ export function hasSeriesOf({ rowTargets }: OwnSchema, { device, layout }: Plain
   return rowTargets.find(device, layout) !== undefined;
 }
 
+/** The device and the series of each row. */
+interface Targets {
+  readonly devices: Device[];
+  readonly ids: RowIds[];
+}
+
+/** Returns undefined unless all series exist with matching types. */
+function targetsOf({ rowTargets }: Schema, rows: readonly PlainRow[]): Targets | undefined {
+  const targets: Targets = { devices: [], ids: [] };
+  for (const { device: path, layout } of rows) {
+    const device = rowTargets.find(path, layout);
+    if (device === undefined) return undefined;
+    targets.devices.push(device);
+    targets.ids.push(device.rowIds);
+  }
+  return targets;
+}
+
 /** Applies each insert independently. A duplicate counts as accepted if its first attempt was. */
 export function insertPlain(state: ReplicaState, index: number, inserts: readonly PlainInsert[]): ApplyOutcome {
   const { schema, requests, memtable } = state;
   const declined: number[] = [];
   let affected = 0;
-  const add = (rows: readonly PlainRow[]): ApplyOutcome => {
-    for (const { device: path, time, layout, values } of rows) {
-      const device = schema.rowTargets.find(path, layout);
-      assert(device !== undefined, "the series of a plain row were found before");
-      memtable.addRow(device, index, { time, series: device.rowSeries, values });
-    }
-    affected += rows.length;
-    return { ok: true, affected: rows.length };
-  };
   for (const [i, { request, rows }] of inserts.entries()) {
-    const isTaken = rows.every((row) => hasSeriesOf(schema, row)) && requests.once(request, () => add(rows)).ok;
+    const targets = targetsOf(schema, rows);
+    const add = ({ devices, ids }: Targets): ApplyOutcome => {
+      for (let at = 0; at < rows.length; at++)
+        memtable.addPlainRow(devices[at] as Device, index, rows[at] as PlainRow, ids[at] as RowIds);
+      affected += rows.length;
+      return { ok: true, affected: rows.length };
+    };
+    const isTaken = targets !== undefined && requests.once(request, () => add(targets)).ok;
     if (!isTaken) declined.push(i);
   }
   return { ok: true, affected, declined };

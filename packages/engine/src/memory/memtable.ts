@@ -1,24 +1,21 @@
-import { type BlockView, type EncoderVersion, encodeBlock, eraOf, openBlock } from "@ringtide/tsfile";
+import {
+  type BlockView,
+  type EncoderVersion,
+  encodeBlock,
+  openBlock,
+  type PackedValues,
+  type PlainRow,
+  packValues,
+  type SeriesType,
+} from "@ringtide/tsfile";
 import type { Device } from "../schema/schema.ts";
 import { type BlockSource, blockSource, type Source } from "../sources/source.ts";
-import { type Row, RowBuffer } from "./row-buffer.ts";
+import type { BufferedRows } from "./buffered-rows.ts";
+import { type Row, RowBuffers } from "./row-buffer.ts";
+import { type RowIds, rowIdsOf } from "./row-pages.ts";
 
-/** Holds one device's data in a memtable: encoded blocks, oldest first, and buffered rows newer than all of them. */
-class DeviceData {
-  readonly id: number;
-  readonly slot: number;
-  readonly blocks: BlockSource[] = [];
-  rows: RowBuffer | undefined;
-  /** Log position of the newest row in `rows`. */
-  rowsIndex = 0;
-  /** The number of values that were added, including those that were overwritten or deleted since. */
-  points = 0;
-
-  constructor({ id, slot }: Device) {
-    this.id = id;
-    this.slot = slot;
-  }
-}
+/** What a memtable needs to know of a device. */
+type WrittenDevice = Pick<Device, "id" | "slot" | "deletedAt">;
 
 /** The data of one device when its memtable is written to a file. */
 export interface SealedDevice {
@@ -32,28 +29,30 @@ export interface SealedDevice {
 
 /** Approximate memory of a block on top of its bytes: header view, source and list entry. */
 const BLOCK_OVERHEAD_BYTES = 1536;
-/** Data files store a device id in 32 bits. */
-const ID_SPAN = 2 ** 32;
+/** Approximate memory of a device's list of blocks. */
+const LIST_BYTES = 256;
+const NO_BLOCKS: readonly BlockSource[] = [];
 
 /**
- * Holds the writes since the last FLUSH, by device. The next FLUSH freezes the memtable, which keeps serving reads
- * until its file is durable.
+ * Holds the writes since the last FLUSH, by device: encoded blocks, oldest first, and buffered rows that are newer than
+ * all of them. The next FLUSH freezes the memtable, which keeps serving reads until its file is durable.
  */
 export class Memtable {
-  readonly #devices = new Map<number, DeviceData>();
+  /** Has a buffer for every device, even if it is empty. */
+  readonly #buffers = new RowBuffers();
+  /** By buffer number. */
+  readonly #blocks = new Map<number, BlockSource[]>();
   readonly #encoderVersion: EncoderVersion;
   #blockBytes = 0;
-  /** Memory of the rows that are not encoded yet. */
-  #rowBytes = 0;
   #minTime: bigint | undefined;
 
   constructor(encoderVersion: EncoderVersion) {
     this.#encoderVersion = encoderVersion;
   }
 
-  /** Estimated memory of the memtable. */
+  /** The memory of the memtable. It decides when the leader flushes, and never where a block ends. */
   get sizeBytes(): number {
-    return this.#blockBytes + this.#rowBytes;
+    return this.#blockBytes + LIST_BYTES * this.#blocks.size + this.#buffers.sizeBytes;
   }
 
   /** The time of the oldest point, or undefined if the memtable is empty. */
@@ -62,95 +61,108 @@ export class Memtable {
   }
 
   /** Adds an encoded block without copying it. Column i is the series `seriesIds[i]`. */
-  addBlock(device: Device, index: number, seriesIds: readonly number[], view: BlockView, bytes: Uint8Array): void {
-    const data = this.#data(device);
+  addBlock(
+    device: WrittenDevice,
+    index: number,
+    seriesIds: readonly number[],
+    view: BlockView,
+    bytes: Uint8Array,
+  ): void {
+    const buffer = this.#buffers.open(device);
     this.#noteTime(view.base + BigInt(view.firstTime));
-    for (let column = 0; column < view.columnCount; column++) data.points += view.count(column);
-    this.#sealRows(data);
-    this.#push(data, blockSource(index, seriesIds, view, bytes));
+    for (let column = 0; column < view.columnCount; column++) this.#buffers.countPoints(buffer, view.count(column));
+    this.#sealRows(buffer);
+    this.#push(buffer, blockSource(index, seriesIds, view, bytes));
   }
 
-  addRow(device: Device, index: number, row: Row): void {
-    const data = this.#data(device);
-    this.#noteTime(row.time);
+  addRow(device: WrittenDevice, index: number, { time, series, values }: Row): void {
+    const types = series.map(({ type }) => type);
+    this.#add(device, index, time, types, rowIdsOf(series.map(({ id }) => id)), packValues(types, values));
+  }
+
+  /** Like `addRow`, but copies the values as bytes. */
+  addPlainRow(device: WrittenDevice, index: number, row: PlainRow, ids: RowIds): void {
+    this.#add(device, index, row.time, row.layout.types, ids, row);
+  }
+
+  #add(
+    device: WrittenDevice,
+    index: number,
+    time: bigint,
+    types: readonly SeriesType[],
+    ids: RowIds,
+    values: PackedValues,
+  ): void {
+    const buffers = this.#buffers;
+    const buffer = buffers.open(device);
+    const row = buffers.prepare(time, types, ids, values);
+    this.#noteTime(time);
     // A deletion applies to the buffered rows, but not to this one. It leaves them alone, as it may cover all devices.
-    if (device.deletedAt > data.rowsIndex) this.#sealRows(data);
-    if (data.rows !== undefined && !data.rows.accepts(row)) this.#sealRows(data);
-    data.rows ??= new RowBuffer(eraOf(row.time));
-    const before = data.rows.sizeBytes;
-    data.rows.add(row);
-    data.points += row.values.length;
-    data.rowsIndex = index;
-    this.#rowBytes += data.rows.sizeBytes - before;
-    if (data.rows.isFull) this.#sealRows(data);
+    if (device.deletedAt > buffers.indexOf(buffer) || !buffers.accepts(buffer, row)) this.#sealRows(buffer);
+    buffers.add(buffer, index, row);
+    if (buffers.isFull(buffer)) this.#sealRows(buffer);
   }
 
   /** Yields all devices by slot and id. The memtable must be frozen. */
   *sealedDevices(): Generator<SealedDevice> {
-    const keys = new Float64Array(this.#devices.size);
-    let count = 0;
-    // Sorting plain numbers needs no callback.
-    for (const { id, slot } of this.#devices.values()) keys[count++] = slot * ID_SPAN + id;
-    for (const key of keys.sort()) {
-      const data = this.#devices.get(key % ID_SPAN) as DeviceData;
-      const { id, slot, blocks, rows, rowsIndex } = data;
-      const onlyRows = blocks.length === 0 ? rows?.toSource(rowsIndex) : undefined;
-      yield { id, slot, onlyRows, blocks: () => this.#allBlocks(data) };
+    for (const { id, slot, buffer } of this.#buffers.inFileOrder()) {
+      const stored = this.#blocks.get(buffer) ?? NO_BLOCKS;
+      const rows = this.#buffers.rowsOf(buffer);
+      const blocks = () => (rows === undefined ? stored : [...stored, this.#blockOf(rows)]);
+      yield { id, slot, onlyRows: stored.length === 0 ? rows : undefined, blocks };
     }
   }
 
-  /** The block of the buffered rows replaces them only if it is smaller: for few rows it is not. */
-  #allBlocks(data: DeviceData): readonly BlockSource[] {
-    const { blocks, rows, rowsIndex } = data;
-    if (rows === undefined) return blocks;
-    const block = this.#blockOf(rows, rowsIndex);
-    const all = [...blocks, block];
-    if (block.bytes.length + BLOCK_OVERHEAD_BYTES < rows.sizeBytes) this.#sealRows(data, block);
-    return all;
-  }
-
+  /** `points` is the number of values that were added, including those that were overwritten or deleted since. */
   devices(): Iterable<{ readonly id: number; readonly points: number }> {
-    return this.#devices.values();
+    return this.#buffers.devices();
   }
 
-  /** The current sources of a device, oldest first. Later writes do not change the list. */
+  has(deviceId: number): boolean {
+    return this.#buffers.find(deviceId) !== undefined;
+  }
+
+  /**
+   * The current sources of a device, oldest first. Later writes do not change the list. Buffered rows keep the rows of
+   * all devices in memory, so a read that lasts as long as its client likes needs `copiedSourcesOf`.
+   */
   sourcesOf(deviceId: number): Source[] {
-    const data = this.#devices.get(deviceId);
-    if (data === undefined) return [];
-    const { blocks, rows, rowsIndex } = data;
+    const buffer = this.#buffers.find(deviceId);
+    return buffer === undefined ? [] : this.#sources(buffer, this.#buffers.rowsOf(buffer));
+  }
+
+  /** Like `sourcesOf`, with a copy of the buffered rows. */
+  copiedSourcesOf(deviceId: number): Source[] {
+    const buffer = this.#buffers.find(deviceId);
+    return buffer === undefined ? [] : this.#sources(buffer, this.#buffers.rowsOf(buffer)?.copy());
+  }
+
+  #sources(buffer: number, rows: Source | undefined): Source[] {
+    const blocks = this.#blocks.get(buffer) ?? NO_BLOCKS;
     if (rows === undefined) return blocks.slice();
-    return blocks.length === 0 ? [rows.toSource(rowsIndex)] : [...blocks, rows.toSource(rowsIndex)];
+    return blocks.length === 0 ? [rows] : [...blocks, rows];
   }
 
   #noteTime(time: bigint): void {
     if (this.#minTime === undefined || time < this.#minTime) this.#minTime = time;
   }
 
-  #data(device: Device): DeviceData {
-    let data = this.#devices.get(device.id);
-    if (data === undefined) {
-      data = new DeviceData(device);
-      this.#devices.set(device.id, data);
-    }
-    return data;
-  }
-
-  #sealRows(data: DeviceData, block?: BlockSource): void {
-    const { rows } = data;
+  #sealRows(buffer: number): void {
+    const rows = this.#buffers.rowsOf(buffer);
     if (rows === undefined) return;
-    data.rows = undefined;
-    this.#rowBytes -= rows.sizeBytes;
-    this.#push(data, block ?? this.#blockOf(rows, data.rowsIndex));
+    this.#push(buffer, this.#blockOf(rows));
+    this.#buffers.clear(buffer);
   }
 
-  #blockOf(rows: RowBuffer, index: number): BlockSource {
+  #blockOf(rows: BufferedRows): BlockSource {
     const bytes = encodeBlock(rows.toBatch(), this.#encoderVersion);
-    const seriesIds = rows.series.map(({ id }) => id);
-    return blockSource(index, seriesIds, openBlock(bytes), bytes);
+    return blockSource(rows.index, rows.seriesIds, openBlock(bytes), bytes);
   }
 
-  #push(data: DeviceData, block: BlockSource): void {
-    data.blocks.push(block);
+  #push(buffer: number, block: BlockSource): void {
+    const blocks = this.#blocks.get(buffer);
+    if (blocks === undefined) this.#blocks.set(buffer, [block]);
+    else blocks.push(block);
     this.#blockBytes += block.bytes.length + BLOCK_OVERHEAD_BYTES;
   }
 }

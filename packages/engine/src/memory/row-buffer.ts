@@ -1,19 +1,26 @@
-import { assert } from "@ringtide/common";
 import {
-  type Column,
-  type ColumnBatch,
-  columnFromValues,
-  DataType,
+  type DataType,
   ERA_SPAN,
   MAX_BLOCK_COLUMNS,
   MAX_INSERT_DECODED_BYTES,
-  pooledValues,
-  sharedMemory,
-  sortBatchByTime,
+  type PackedValues,
+  type SeriesType,
   type Value,
-  valueAt,
 } from "@ringtide/tsfile";
-import type { Source, Wanted } from "../sources/source.ts";
+import type { Wanted } from "../sources/source.ts";
+import { BufferedRows, MAX_BUFFERED_ROWS } from "./buffered-rows.ts";
+import { type RowFormat, RowFormats } from "./row-format.ts";
+import {
+  continuesRun,
+  formatNumberOf,
+  idAt,
+  type NewRow,
+  pageOf,
+  type RowIds,
+  RowPages,
+  seriesIdOf,
+  startOf,
+} from "./row-pages.ts";
 
 /** One row: its series, each once, and a value for each. */
 export interface Row {
@@ -22,250 +29,245 @@ export interface Row {
   readonly values: readonly Value[];
 }
 
-/** Consecutive rows with values of the same series. */
-interface Run {
-  readonly firstRow: number;
-  readonly series: readonly Wanted[];
-  /** The position of each series in `series`, by id. Built only when a read of a wide run requests another order. */
-  columns?: ReadonlyMap<number, number>;
-  /** The values in row-major order. An array per row would use more memory than its values. */
-  readonly values: Value[];
-}
-
-const FEW_SERIES = 32;
-const MAX_ROWS = 1024;
-const MAX_BYTES = 2 * 1024 * 1024;
+/*
+ * A buffer's weight decides where its block ends, and so is part of the format: every release must cut the same log into
+ * the same blocks. These numbers must never change. They were the first release's estimate of memory, in bytes.
+ */
+const MAX_WEIGHT = 2 * 1024 * 1024;
+const ROW_WEIGHT = 32;
+const RUN_WEIGHT = 128;
+const VALUE_WEIGHT = 16;
+const TEXT_UNIT_WEIGHT = 2;
 /** The maximum number of cells, including empty ones, in the block that is encoded from the rows. */
 const MAX_CELLS = MAX_INSERT_DECODED_BYTES / 8;
-/** Approximate memory of a row, a run and a value, excluding text characters. */
-const ROW_BYTES = 32;
-const RUN_BYTES = 128;
-const VALUE_BYTES = 16;
-const TEXT_UNIT_BYTES = 2;
 
-/** Collects single rows of one device and one era, in the order of arrival, until they are encoded as a block. */
-export class RowBuffer {
-  readonly #base: bigint;
-  readonly #end: bigint;
-  /** Times, as offsets from the start of the era. */
-  #offsets: number[] = [];
-  #first = Number.POSITIVE_INFINITY;
-  #last = Number.NEGATIVE_INFINITY;
-  /** The most recently added row whose time is `#last`. */
-  #latestRow = 0;
-  #runs: Run[] = [];
-  /** All series by id, in order of first use. Undefined while the first run has all of them. */
-  #series: Map<number, Wanted> | undefined;
-  #sizeBytes = 0;
+/* The fields of a buffer. Its number is the position of the first one in the table. */
+/** The device's slot times ID_SPAN, plus its id. */
+const KEY = 0;
+const POINTS = 1;
+/** Log position of the newest row. */
+const INDEX = 2;
+const ROWS = 3;
+const WEIGHT = 4;
+const ERA = 5;
+/** The least and greatest time, as offsets from the start of the era. */
+const FIRST = 6;
+const LAST = 7;
+/** The addresses of the newest row, of the newest one whose time is LAST, and of the first one of the newest run. */
+const NEWEST = 8;
+const LATEST = 9;
+const RUN = 10;
+const FIELDS = 11;
 
-  /** `base` is the start of the era. */
-  constructor(base: bigint) {
-    this.#base = base;
-    this.#end = base + ERA_SPAN;
-  }
+/** Data files store a device id in 32 bits. */
+const ID_SPAN = 2 ** 32;
+const TABLE_GROWTH = 1.25;
+/** Approximate memory of a map, and of an entry with its share of the unused capacity. */
+const MAP_BYTES = 192;
+const ENTRY_BYTES = 40;
 
-  /** Estimated memory of the buffer. */
+const timeCell = new BigInt64Array(1);
+const timeHalves = new Int32Array(timeCell.buffer);
+
+/**
+ * Collects single rows until they are encoded as blocks. Each device has a buffer, with rows of one era in the order of
+ * arrival. A buffer is a few numbers in a table, and its rows are in shared pages, so that the garbage collector has
+ * no objects to trace for a fleet.
+ */
+export class RowBuffers {
+  readonly #pages = new RowPages();
+  readonly #formats = new RowFormats();
+  /** Buffer numbers by device id. */
+  readonly #numbers = new Map<number, number>();
+  #table = new Float64Array(0);
+  /** For buffers with several runs: the types of all series by id, in order of first use. */
+  readonly #mixed = new Map<number, Map<number, DataType>>();
+  #mixedSeries = 0;
+  #era = 0;
+  #base = 0n;
+
+  /** The memory of all buffers. */
   get sizeBytes(): number {
-    return this.#sizeBytes;
+    const maps = ENTRY_BYTES * (this.#numbers.size + this.#mixedSeries) + MAP_BYTES * this.#mixed.size;
+    return this.#pages.sizeBytes + this.#formats.sizeBytes + this.#table.byteLength + maps;
   }
 
-  /** The series of the columns of `toBatch`, in order of first use. */
-  get series(): readonly Wanted[] {
-    return this.#series === undefined ? (this.#runs[0]?.series ?? []) : Array.from(this.#series.values());
+  find(deviceId: number): number | undefined {
+    return this.#numbers.get(deviceId);
   }
 
-  get isFull(): boolean {
-    return this.#offsets.length >= MAX_ROWS || this.#sizeBytes >= MAX_BYTES;
+  /** Returns the number of a device's buffer, and creates it if necessary. */
+  open({ id, slot }: { readonly id: number; readonly slot: number }): number {
+    const known = this.#numbers.get(id);
+    if (known !== undefined) return known;
+    const buffer = FIELDS * this.#numbers.size;
+    if (buffer === this.#table.length) {
+      const table = new Float64Array(FIELDS * Math.ceil(TABLE_GROWTH * (this.#numbers.size + 1)));
+      table.set(this.#table);
+      this.#table = table;
+    }
+    this.#numbers.set(id, buffer);
+    this.#table[buffer + KEY] = slot * ID_SPAN + id;
+    return buffer;
+  }
+
+  #get(buffer: number, field: number): number {
+    return this.#table[buffer + field] as number;
+  }
+
+  /** Log position of the newest row. */
+  indexOf(buffer: number): number {
+    return this.#get(buffer, INDEX);
+  }
+
+  countPoints(buffer: number, points: number): void {
+    this.#table[buffer + POINTS] = this.#get(buffer, POINTS) + points;
+  }
+
+  prepare(time: bigint, types: readonly SeriesType[], ids: RowIds, values: PackedValues): NewRow {
+    // Arithmetic on the halves of the time creates no bigint.
+    timeCell[0] = time;
+    const upper = timeHalves[1] as number;
+    const offset = (upper & 0xfffff) * 2 ** 32 + ((timeHalves[0] as number) >>> 0);
+    return { era: upper >> 20, offset, format: this.#formats.of(types), ids, values };
+  }
+
+  isFull(buffer: number): boolean {
+    return this.#get(buffer, ROWS) >= MAX_BUFFERED_ROWS || this.#get(buffer, WEIGHT) >= MAX_WEIGHT;
   }
 
   /**
-   * False when the row needs a new buffer: it is in another era, is too large, or would add too many columns or cells
+   * False when the row needs an empty buffer: it is in another era, is too large, or would add too many columns or cells
    * (even empty ones) for a block.
    */
-  accepts(row: Row): boolean {
-    if (row.time < this.#base || row.time >= this.#end || this.#sizeBytes + rowBytes(row) > MAX_BYTES) return false;
-    const known = this.#series?.size ?? this.#runs[0]?.series.length ?? 0;
-    if (this.#fits(known + row.series.length)) return true;
-    const ids = new Set(this.series.map(({ id }) => id));
-    for (const { id } of row.series) ids.add(id);
-    return this.#fits(ids.size);
+  accepts(buffer: number, row: NewRow): boolean {
+    const rows = this.#get(buffer, ROWS);
+    if (rows === 0) return true;
+    if (row.era !== this.#get(buffer, ERA) || this.#get(buffer, WEIGHT) + weightOf(row) > MAX_WEIGHT) return false;
+    const width = row.format.types.length;
+    const mixed = this.#mixed.get(buffer);
+    const known = mixed?.size ?? this.#runFormat(buffer).types.length;
+    if (fits(known + width, rows)) return true;
+    if (mixed === undefined && this.#continuesRun(buffer, row)) return fits(known, rows);
+    const ids = mixed ?? new Set(this.#runIds(buffer));
+    let columns = known;
+    for (let column = 0; column < width; column++) if (!ids.has(idAt(row.ids, column))) columns++;
+    return fits(columns, rows);
   }
 
-  #fits(columns: number): boolean {
-    return columns <= MAX_BLOCK_COLUMNS && columns * (this.#offsets.length + 1) <= MAX_CELLS;
-  }
-
-  add(row: Row): void {
-    const { time, series, values } = row;
-    const offset = Number(time - this.#base);
-    this.#first = Math.min(this.#first, offset);
-    if (offset >= this.#last) this.#latestRow = this.#offsets.length;
-    this.#last = Math.max(this.#last, offset);
-    this.#sizeBytes += rowBytes(row);
-    const run = this.#runs.at(-1);
-    if (run === undefined) {
-      // An array literal has no unused capacity. That saves memory, because many devices have a single row.
-      this.#offsets = [offset];
-      this.#runs = [{ firstRow: 0, series, values: values.slice() }];
-      return;
+  add(buffer: number, index: number, row: NewRow): void {
+    const table = this.#table;
+    const rows = this.#get(buffer, ROWS);
+    const isRunStart = rows === 0 || !this.#continuesRun(buffer, row);
+    const isMixing = isRunStart && rows > 0;
+    if (isMixing) this.#addSeries(buffer, row);
+    const address = this.#pages.append(this.#get(buffer, NEWEST), row, isRunStart);
+    if (rows === 0 || row.offset < this.#get(buffer, FIRST)) table[buffer + FIRST] = row.offset;
+    if (rows === 0 || row.offset >= this.#get(buffer, LAST)) {
+      table[buffer + LAST] = row.offset;
+      table[buffer + LATEST] = address;
     }
-    const firstRow = this.#offsets.push(offset) - 1;
-    if (hasSameSeries(run, series)) for (const value of values) run.values.push(value);
-    else this.#begin({ firstRow, series, values: values.slice() });
+    if (isRunStart) table[buffer + RUN] = address;
+    table[buffer + NEWEST] = address;
+    table[buffer + ERA] = row.era;
+    table[buffer + INDEX] = index;
+    table[buffer + ROWS] = rows + 1;
+    table[buffer + WEIGHT] = this.#get(buffer, WEIGHT) + weightOf(row) + (isMixing ? RUN_WEIGHT : 0);
+    this.countPoints(buffer, row.format.types.length);
   }
 
-  /** Starts a new run, for rows whose series differ from the previous row's. */
-  #begin(run: Run): void {
-    this.#series ??= new Map(this.series.map((each) => [each.id, each]));
-    for (const each of run.series) if (!this.#series.has(each.id)) this.#series.set(each.id, each);
-    this.#runs.push(run);
-    this.#sizeBytes += RUN_BYTES;
-  }
-
-  /**
-   * The current rows as a source for reads. A read decodes only the columns that it asks for. `index` is the log
-   * position of the newest row.
-   */
-  toSource(index: number): Source {
-    const times = { base: this.#base, first: this.#first, last: this.#last };
-    return new BufferedRows(this, index, this.#offsets.length, this.#latestRow, times);
-  }
-
-  /** Returns the value as an encoded column would return it, or undefined if the row has none. */
-  valueIn(row: number, { id, type }: Wanted, guess: number): Value | undefined {
-    const runs = this.#runs;
-    const run = (runs.length === 1 ? runs[0] : runs.findLast(({ firstRow }) => firstRow <= row)) as Run;
-    const column = columnIn(run, id, guess);
-    const value = column === undefined ? undefined : run.values[(row - run.firstRow) * run.series.length + column];
-    if (type === DataType.DOUBLE && typeof value === "number") return value;
-    return valueAt(columnFromValues(type, [value]), 0) ?? undefined;
-  }
-
-  /** All rows in ascending order of time, one per time, with the columns of `series`. */
-  toBatch(): ColumnBatch {
-    return this.batchOf(this.#offsets.length, this.series);
-  }
-
-  /** A batch of the first `count` rows. */
-  batchOf(count: number, series: readonly Wanted[], pooled?: typeof pooledValues): ColumnBatch {
-    assert(count > 0, "a row buffer has rows");
-    const allocate =
-      pooled ??
-      sharedMemory(
-        series.map(({ type }) => type),
-        count,
-      );
-    const columns = series.map(
-      ({ id, type }, guess): Column =>
-        (type === DataType.DOUBLE ? this.#doublesOf(id, guess, count, allocate) : undefined) ??
-        columnFromValues(type, this.#valuesOf(id, guess, count), allocate),
-    );
-    const offsets = (pooled?.(DataType.DOUBLE, count).values as Float64Array | undefined) ?? new Float64Array(count);
-    for (let row = 0; row < count; row++) offsets[row] = this.#offsets[row] as number;
-    return sortBatchByTime({ rows: count, times: { base: this.#base, offsets }, columns });
-  }
-
-  /** The fast path of `batchOf`. Undefined unless the first run has all `count` rows and the series. */
-  #doublesOf(id: number, guess: number, count: number, allocate: typeof pooledValues): Column | undefined {
-    const run = this.#runs[0] as Run;
-    const width = run.series.length;
-    const column = run.values.length < count * width ? undefined : columnIn(run, id, guess);
-    if (column === undefined) return undefined;
-    const values = allocate(DataType.DOUBLE, count).values as Float64Array;
-    for (let row = 0; row < count; row++) values[row] = run.values[row * width + column] as number;
-    return { type: DataType.DOUBLE, values, present: undefined };
-  }
-
-  /**
-   * The values of one series in the first `count` rows; undefined where a row has none. `guess` is the likely position
-   * of the series within a run.
-   */
-  #valuesOf(id: number, guess: number, count: number): (Value | undefined)[] {
-    const found: (Value | undefined)[] = new Array(count).fill(undefined);
-    for (const run of this.#runs) {
-      const { firstRow, series, values } = run;
-      if (firstRow >= count) break;
-      const column = columnIn(run, id, guess);
-      if (column === undefined) continue;
-      for (let row = firstRow, i = column; row < count && i < values.length; row++, i += series.length)
-        found[row] = values[i];
+  /** Records the series of a row that differ from those of the previous row. */
+  #addSeries(buffer: number, { format, ids }: NewRow): void {
+    let mixed = this.#mixed.get(buffer);
+    const before = mixed?.size ?? 0;
+    if (mixed === undefined) {
+      const { types } = this.#runFormat(buffer);
+      mixed = new Map(this.#runIds(buffer).map((id, column) => [id, types[column] as DataType]));
+      this.#mixed.set(buffer, mixed);
     }
-    return found;
+    for (const [column, type] of format.types.entries()) mixed.set(idAt(ids, column), type);
+    this.#mixedSeries += mixed.size - before;
+  }
+
+  #continuesRun(buffer: number, row: NewRow): boolean {
+    const run = this.#get(buffer, RUN);
+    return continuesRun(pageOf(this.#pages.list, run), startOf(run), row);
+  }
+
+  /** The format of the newest run. */
+  #runFormat(buffer: number): RowFormat {
+    const run = this.#get(buffer, RUN);
+    return this.#formats.list[formatNumberOf(pageOf(this.#pages.list, run), startOf(run))] as RowFormat;
+  }
+
+  /** The series of the newest run. */
+  #runIds(buffer: number): number[] {
+    const run = this.#get(buffer, RUN);
+    const page = pageOf(this.#pages.list, run);
+    const at = startOf(run);
+    return this.#runFormat(buffer).types.map((_, column) => seriesIdOf(page, at, column));
+  }
+
+  /** The current rows as a source, or undefined if there are none. Later changes do not affect it. */
+  rowsOf(buffer: number): BufferedRows | undefined {
+    const rows = this.#get(buffer, ROWS);
+    if (rows === 0) return undefined;
+    const mixed = this.#mixed.get(buffer);
+    const format = this.#runFormat(buffer);
+    const types = mixed === undefined ? format.types : Array.from(mixed.values());
+    return new BufferedRows({
+      index: this.#get(buffer, INDEX),
+      seriesIds: mixed === undefined ? this.#runIds(buffer) : Array.from(mixed.keys()),
+      rows,
+      base: this.#baseOf(this.#get(buffer, ERA)),
+      first: this.#get(buffer, FIRST),
+      last: this.#get(buffer, LAST),
+      types,
+      pages: this.#pages.list,
+      formats: this.#formats.list,
+      newest: this.#get(buffer, NEWEST),
+      latest: this.#get(buffer, LATEST),
+      onlyFormat: mixed === undefined ? format : undefined,
+      columnBytes: Math.max(rows * VALUE_WEIGHT, this.#get(buffer, WEIGHT) / types.length),
+    });
+  }
+
+  /** Nearly all buffers are in the same era, and can share its bigint. */
+  #baseOf(era: number): bigint {
+    if (era !== this.#era) [this.#era, this.#base] = [era, BigInt(era) * ERA_SPAN];
+    return this.#base;
+  }
+
+  /** Removes the rows of a buffer. */
+  clear(buffer: number): void {
+    this.#pages.release(this.#get(buffer, NEWEST), this.#get(buffer, ROWS));
+    this.#table[buffer + ROWS] = 0;
+    this.#table[buffer + WEIGHT] = 0;
+    this.#mixedSeries -= this.#mixed.get(buffer)?.size ?? 0;
+    this.#mixed.delete(buffer);
+  }
+
+  *devices(): Generator<{ readonly id: number; readonly points: number }> {
+    for (const [id, buffer] of this.#numbers) yield { id, points: this.#get(buffer, POINTS) };
+  }
+
+  /** Yields the buffers by slot and device id. */
+  *inFileOrder(): Generator<{ readonly id: number; readonly slot: number; readonly buffer: number }> {
+    // Sorting plain numbers needs no callback.
+    const keys = new Float64Array(this.#numbers.size);
+    for (let i = 0; i < keys.length; i++) keys[i] = this.#get(FIELDS * i, KEY);
+    for (const key of keys.sort()) {
+      const id = key >>> 0;
+      yield { id, slot: Math.floor(key / ID_SPAN), buffer: this.#numbers.get(id) as number };
+    }
   }
 }
 
-/** The rows that a buffer had when a read began. It is a class because a fleet query creates one per device. */
-class BufferedRows implements Source {
-  readonly index: number;
-  readonly seriesIds: readonly number[];
-  readonly rows: number;
-  readonly base: bigint;
-  readonly first: number;
-  readonly last: number;
-  readonly #buffer: RowBuffer;
-  readonly #series: readonly Wanted[];
-  readonly #latestRow: number;
-
-  constructor(buffer: RowBuffer, index: number, rows: number, latestRow: number, times: Times) {
-    this.#buffer = buffer;
-    this.#series = buffer.series;
-    this.#latestRow = latestRow;
-    this.index = index;
-    this.seriesIds = this.#series.map(({ id }) => id);
-    this.rows = rows;
-    this.base = times.base;
-    this.first = times.first;
-    this.last = times.last;
-  }
-
-  statistics(): undefined {
-    return undefined;
-  }
-
-  valueAtLast(column: number): Value | undefined {
-    return this.#buffer.valueIn(this.#latestRow, this.#series[column] as Wanted, column);
-  }
-
-  decodedBytes(): number {
-    return Math.max(this.rows * VALUE_BYTES, this.#buffer.sizeBytes / this.#series.length);
-  }
-
-  load(columns: readonly number[]): Promise<ColumnBatch> {
-    return Promise.resolve(this.#batchOf(columns));
-  }
-
-  decode(columns: readonly number[]): ColumnBatch {
-    return this.#batchOf(columns, pooledValues);
-  }
-
-  #batchOf(columns: readonly number[], pooled?: typeof pooledValues): ColumnBatch {
-    const series = columns.map((column) => this.#series[column] as Wanted);
-    return this.#buffer.batchOf(this.rows, series, pooled);
-  }
+/** True if a buffer with `rows` rows can take one more, and then have this many columns. */
+function fits(columns: number, rows: number): boolean {
+  return columns <= MAX_BLOCK_COLUMNS && columns * (rows + 1) <= MAX_CELLS;
 }
 
-type Times = Pick<Source, "base" | "first" | "last">;
-
-function columnIn(run: Run, id: number, guess: number): number | undefined {
-  if (run.series[guess]?.id === id) return guess;
-  // A map would stay in memory for each device that a query has read.
-  if (run.series.length <= FEW_SERIES) {
-    const column = run.series.findIndex((each) => each.id === id);
-    return column < 0 ? undefined : column;
-  }
-  run.columns ??= new Map(run.series.map((each, i) => [each.id, i]));
-  return run.columns.get(id);
-}
-
-function hasSameSeries(run: Run, series: readonly Wanted[]): boolean {
-  if (run.series === series) return true;
-  if (run.series.length !== series.length) return false;
-  for (let i = 0; i < series.length; i++) if (run.series[i]?.id !== series[i]?.id) return false;
-  return true;
-}
-
-function rowBytes({ values }: Row): number {
-  let bytes = ROW_BYTES + values.length * VALUE_BYTES;
-  for (const value of values) if (typeof value === "string") bytes += value.length * TEXT_UNIT_BYTES;
-  return bytes;
+function weightOf({ format, values }: NewRow): number {
+  return ROW_WEIGHT + format.types.length * VALUE_WEIGHT + values.textUnits * TEXT_UNIT_WEIGHT;
 }

@@ -21,8 +21,8 @@ export const APPLY_MUTATIONS: readonly Mutation[] = [
   {
     name: "plain-row-not-remembered",
     file: `${SRC}/commands/plain-inserts.ts`,
-    pattern: "requests.once(request, () => add(rows))",
-    replacement: "requests.once(undefined, () => add(rows))",
+    pattern: "requests.once(request, () => add(targets))",
+    replacement: "requests.once(undefined, () => add(targets))",
     what: "batched single rows bypass the request table, so a retry is applied again",
   },
   {

@@ -1,0 +1,175 @@
+import { crc32c } from "@ringtide/common";
+import { seeds } from "@ringtide/testkit/testing";
+import {
+  DataType,
+  decodePlainRows,
+  ERA_SPAN,
+  encodePlainRows,
+  MIN_TIME,
+  type PlainRow,
+  plainRow,
+  type Value,
+  valueAt,
+  valuesIn,
+} from "@ringtide/tsfile";
+import { describe, expect, it } from "vitest";
+import { Memtable } from "../src/memory/memtable.ts";
+import type { Row } from "../src/memory/row-buffer.ts";
+import { rowIdsOf } from "../src/memory/row-pages.ts";
+import { decodeInMemory, type Source, type Wanted } from "../src/sources/source.ts";
+import { SeededRandom } from "./support/random.ts";
+import { type CutBlock, ReleasedBuffer } from "./support/released-buffer.ts";
+
+/** The encoder version of release 0.3.0. */
+const VERSION = 2;
+const { BOOLEAN, INT32, INT64, FLOAT, DOUBLE, TEXT, BLOB } = DataType;
+const TYPES = [DOUBLE, TEXT, BOOLEAN, INT64, BLOB, FLOAT, INT32] as const;
+
+const deviceOf = (id: number) => ({ id, slot: id % 3, deletedAt: 0 });
+const range = (length: number, from = 0) => Array.from({ length }, (_, i) => from + i);
+const doubles = (ids: readonly number[]): Wanted[] => ids.map((id) => ({ id, type: DOUBLE }));
+const counting = (time: number, series: readonly Wanted[]): Row => ({
+  time: BigInt(time),
+  series,
+  values: series.map(({ id }) => time + id),
+});
+
+/** Adds the row as a node gets it from the log: as a plain row if it can be one. */
+function addPlain(memtable: Memtable, device: ReturnType<typeof deviceOf>, index: number, row: Row): void {
+  const { time, series, values } = row;
+  const names = {
+    device: "root.d",
+    measurements: series.map((_, i) => `s${i}`),
+    types: series.map(({ type }) => type),
+  };
+  const sent = plainRow(names, time, values);
+  if (sent === undefined) memtable.addRow(device, index, row);
+  else {
+    const received = decodePlainRows(encodePlainRows([sent]))[0] as PlainRow;
+    memtable.addPlainRow(device, index, received, rowIdsOf(series.map(({ id }) => id)));
+  }
+}
+
+function randomValue(random: SeededRandom, type: DataType): Value {
+  const n = random.below(2000) - 1000;
+  if (type === TEXT)
+    return random.pick(["", "a", "ä€😀", "\uFEFFb", "x".repeat(n + 1000), "y".repeat(n > 900 ? 70_000 : 3)]);
+  if (type === BLOB) return `0x${"fe".repeat(random.below(5))}`;
+  if (type === BOOLEAN) return n > 0;
+  if (type === INT64) return BigInt(n) << 50n;
+  return type === INT32 ? n : random.pick([n / 4, -0, Number.POSITIVE_INFINITY, n > 900 ? Number.NaN : n]);
+}
+
+function randomRow(random: SeededRandom, deviceId: number): Row {
+  const columns = random.pick([range(7), range(7), range(3, 2), [6, 0, 3], [random.below(7)], range(40).reverse()]);
+  const series = columns.map((column) => ({ id: 100 * deviceId + column, type: TYPES[column % 7] as DataType }));
+  const base = random.below(50) === 0 ? random.pick([MIN_TIME, -ERA_SPAN, ERA_SPAN - 20n, 2n ** 40n]) : 0n;
+  return { time: base + BigInt(random.below(40)), series, values: series.map(({ type }) => randomValue(random, type)) };
+}
+
+const summaryOf = ({ index, seriesIds, bytes }: CutBlock) => [index, seriesIds.join(), bytes.length, crc32c(bytes)];
+
+function contentOf(source: Source) {
+  const batch = decodeInMemory(source, range(source.seriesIds.length));
+  return { times: Array.from(batch.times?.offsets ?? []), columns: batch.columns.map(valuesIn) };
+}
+
+describe("single rows are cut into the same blocks as in release 0.3.0", () => {
+  const text = (time: number, value: string): Row => ({
+    time: BigInt(time),
+    series: [{ id: 1, type: TEXT }],
+    values: [value],
+  });
+  it.each<[string, number, (i: number) => Row]>([
+    ["by their number", 2100, (i) => counting(i, doubles([1, 2]))],
+    ["by the weight of values", 300, (i) => counting(i, doubles(range(500)))],
+    ["by the weight of texts, in UTF-16 units", 700, (i) => text(i, "€😀a".repeat(500))],
+    ["by the weight of changing series", 1020, (i) => counting(i, doubles(range(120, i % 2)))],
+    ["by their columns", 12, (i) => counting(i, doubles(range(512, 512 * i)))],
+    ["by their empty cells", 800, (i) => counting(i, doubles([i]))],
+    ["around a row that is too large by itself", 3, (i) => text(i, "a".repeat(i === 1 ? 1_100_000 : 1))],
+  ])("%s", (_, count, rowAt) => {
+    const [memtable, released] = [new Memtable(VERSION), new ReleasedBuffer(VERSION)];
+    for (const i of range(count)) {
+      const row = rowAt(i);
+      if (i % 8 === 0) addPlain(memtable, deviceOf(1), i + 1, row);
+      else memtable.addRow(deviceOf(1), i + 1, row);
+      released.add(i + 1, row, 0);
+    }
+    released.seal();
+    expect(released.blocks.length).toBeGreaterThan(1);
+    const [device] = memtable.sealedDevices();
+    expect(device?.blocks().map(summaryOf)).toEqual(released.blocks.map(summaryOf));
+  });
+
+  it.each(seeds(2))("with random rows and deletions, seed %i", (seed) => {
+    const random = new SeededRandom(seed);
+    const memtable = new Memtable(VERSION);
+    const devices = [3, 1, 2].map((id) => ({ ...deviceOf(id), released: new ReleasedBuffer(VERSION) }));
+    for (const index of range(400, 1)) {
+      const device = random.pick(devices);
+      if (random.below(40) === 0) device.deletedAt = index;
+      else {
+        const row = randomRow(random, device.id);
+        if (random.below(2) === 0) addPlain(memtable, device, index, row);
+        else memtable.addRow(device, index, row);
+        device.released.add(index, row, device.deletedAt);
+      }
+    }
+    for (const { released } of devices) released.seal();
+    expect(Array.from(memtable.sealedDevices(), ({ id, slot, blocks }) => [id, slot, blocks().map(summaryOf)])).toEqual(
+      devices.map(({ id, slot, released }) => [id, slot, released.blocks.map(summaryOf)]),
+    );
+  });
+});
+
+it.each(seeds(2))("a copy has the same rows, and a last value is the one in the last row, seed %i", (seed) => {
+  const random = new SeededRandom(seed);
+  const memtable = new Memtable(VERSION);
+  for (const index of range(60, 1)) {
+    const id = 1 + random.below(6);
+    memtable.addRow(deviceOf(id), index, randomRow(random, id));
+    const [rows, copy] = [memtable.sourcesOf(id).at(-1), memtable.copiedSourcesOf(id).at(-1)] as [Source, Source];
+    expect(contentOf(copy)).toEqual(contentOf(rows));
+    const batch = decodeInMemory(rows, range(rows.seriesIds.length));
+    for (const [i, column] of batch.columns.entries()) {
+      const last = rows.valueAtLast?.(i);
+      expect(copy.valueAtLast?.(i)).toBe(last);
+      if (last !== undefined) expect(last).toBe(valueAt(column, batch.rows - 1));
+    }
+    expect(rows.seriesIds.some((_, i) => rows.valueAtLast?.(i) !== undefined)).toBe(true);
+  }
+});
+
+it("a read keeps its rows after they were encoded and their pages were dropped", () => {
+  const memtable = new Memtable(VERSION);
+  const series = doubles(range(10));
+  for (const time of range(1000)) memtable.addRow(deviceOf(1), 1, counting(time, series));
+  const [held] = memtable.sourcesOf(1) as [Source];
+  const before = contentOf(held);
+  for (const time of range(3000, 1000)) memtable.addRow(deviceOf(1), 2, counting(time, series));
+  expect(contentOf(held)).toEqual(before);
+  expect(before.columns[3]).toEqual(range(1000, 3));
+});
+
+it("the memory of rows is freed when they are encoded", () => {
+  const memtable = new Memtable(VERSION);
+  const series = doubles(range(10));
+  for (const time of range(10 * 1024)) memtable.addRow(deviceOf(1), 1, counting(time, series));
+  expect(memtable.sizeBytes).toBeLessThan(10 * 1024 * 12);
+});
+
+it("a fleet takes under 100 bytes for a row of ten doubles, and under 170 for a device", () => {
+  const memtable = new Memtable(VERSION);
+  expect(memtable.sizeBytes).toBe(0);
+  const devices = 4000;
+  const sizes = range(5).map((time) => {
+    for (const id of range(devices)) memtable.addRow(deviceOf(id), 1, counting(time, doubles(range(10, 10 * id))));
+    return memtable.sizeBytes / devices;
+  });
+  const rowBytes = ((sizes[4] as number) - (sizes[0] as number)) / 4;
+  expect(rowBytes).toBeGreaterThan(88);
+  expect(rowBytes).toBeLessThan(100);
+  expect((sizes[0] as number) - rowBytes).toBeGreaterThan(120);
+  expect((sizes[0] as number) - rowBytes).toBeLessThan(170);
+});
