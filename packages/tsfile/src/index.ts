@@ -60,9 +60,11 @@ export {
   SMALLEST_BLOCK_BYTES,
 } from "./file/digest-tasks.ts";
 export type { BlockRef } from "./file/file-reader.ts";
-export { type BlockRequest, FileReader, readAt } from "./file/file-reader.ts";
+export { type BlockRequest, FileReader, readAt, readBlocks } from "./file/file-reader.ts";
 export { FileWriter, type FinishedFile } from "./file/file-writer.ts";
-export { corrupt, type DevicePlace, type FileContent, type FileMeta, type Range } from "./file/format.ts";
+export { corrupt, type DevicePlace, type FileContent, type FileMeta, hasPacks, type Range } from "./file/format.ts";
+export { isPackEntry, Pack, PackRows } from "./file/pack.ts";
+export { type BatchRows, bytesOfRows, MAX_PACK_COLUMNS, PackBuilder } from "./file/pack-builder.ts";
 export { type LostRows, SALVAGE_FILE, type Salvaged, salvageFile } from "./file/salvage.ts";
 export type { SeriesOwners } from "./file/salvaged-directory.ts";
 export { type LargeText, longestText, writeTooLarge } from "./large-writes.ts";
@@ -70,7 +72,7 @@ export * from "./last-points.ts";
 export { mergeBatches } from "./merging.ts";
 export * from "./plain-rows.ts";
 export { layoutOf, type RowLayout } from "./row-layout.ts";
-export { concatBatches, filterRows, reverseBatch, sliceBatch, takeRows } from "./rows.ts";
+export { concatBatches, filterRows, reverseBatch, sliceBatch, takeColumn, takeRows } from "./rows.ts";
 export * from "./series-types.ts";
 export {
   addSums,

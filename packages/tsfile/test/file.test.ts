@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { type Disk, type DiskFile, hasCode } from "@ringtide/common";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
+import type { Range } from "../src/file/format.ts";
 import {
   type BlockRef,
   type ColumnBatch,
@@ -17,6 +18,7 @@ import {
   selectColumns,
   timesFromBigints,
 } from "../src/index.ts";
+import { ownBlocks } from "./own-blocks.ts";
 
 const META = { group: 16, index: 1234, encoderVersion: 1 } as const;
 const disk = unsyncedDisk();
@@ -73,7 +75,7 @@ describe("a data file", () => {
     const reader = await FileReader.open(disk, join(directory, "a"));
     expect(reader.meta).toEqual(META);
     expect(Array.from(reader.devices(), ({ id }) => id)).toEqual([9, 12, 2]);
-    const blocks = await reader.blocks(9);
+    const blocks = await ownBlocks(reader, 9);
     expect(await Promise.all(blocks.map((ref) => reader.read(ref)))).toEqual(FIRST_BLOCKS);
     for (const [i, ref] of blocks.entries()) {
       const original = FIRST_BLOCKS[i] as Uint8Array;
@@ -82,13 +84,14 @@ describe("a data file", () => {
       expect(await reader.readColumns(ref, [2, 0])).toEqual(selectColumns(original, [2, 0]));
       expect(await reader.readColumns(ref, [0, 1, 2])).toEqual(original);
     }
-    expect((await reader.blocks(12)).map((ref) => ref.columnCount)).toEqual([3, 1]);
-    expect(await reader.blocks(77)).toEqual([]);
-    const inOrder = reader.blocksInOrder();
+    expect((await ownBlocks(reader, 12)).map((ref) => ref.columnCount)).toEqual([3, 1]);
+    expect(await ownBlocks(reader, 77)).toEqual([]);
+    const inOrder = reader.indexesInOrder();
     const all: BlockRef[] = [];
     for (const id of [9, 12, 2]) {
-      expect(await inOrder(id)).toEqual(await reader.blocks(id));
-      all.push(...(await reader.blocks(id)));
+      const range = reader.indexOf(id) as Range;
+      expect(await inOrder(range)).toEqual(await reader.readIndex(range));
+      all.push(...(await ownBlocks(reader, id)));
     }
     const points = all.reduce((sum, ref) => sum + pointsOf(ref), 0);
     expect(finished.points).toBe(points);
@@ -103,7 +106,7 @@ describe("a data file", () => {
     const { sizeBytes } = await writer.finish();
     const calls: string[] = [];
     const reader = await FileReader.open(crashingDisk(Number.POSITIVE_INFINITY, calls), join(directory, "long"));
-    const next = reader.readsInOrder(await reader.blocks(1));
+    const next = reader.readsInOrder(await ownBlocks(reader, 1));
     calls.length = 0;
     // As when some were copied before, and some are merged with others.
     for (let b = 7; b < blocks.length; b += b % 50 === 0 ? 30 : 1)
@@ -178,7 +181,7 @@ describe("a data file", () => {
     await writer.finish();
     const reader = await FileReader.open(disk, join(directory, "wide"));
     expect([...reader.devices()].length).toBe(334);
-    expect((await reader.blocks(333)).length).toBe(10);
+    expect((await ownBlocks(reader, 333)).length).toBe(10);
     await reader.close();
   });
 });
@@ -200,7 +203,7 @@ async function readAll(path: string, digest: string): Promise<void> {
   const reader = await FileReader.open(disk, path);
   try {
     for (const { id } of reader.devices())
-      for (const ref of await reader.blocks(id)) openBlock(await reader.read(ref)).batch();
+      for (const ref of await ownBlocks(reader, id)) openBlock(await reader.read(ref)).batch();
     expect((await digestFile(disk, path, async () => {})).digest).toBe(digest);
   } finally {
     await reader.close();

@@ -15,6 +15,7 @@ import {
   salvageFile,
   timesFromBigints,
 } from "../src/index.ts";
+import { ownBlocks } from "./own-blocks.ts";
 
 const META = { group: 16, index: 1234, encoderVersion: 1 } as const;
 const TYPES = [DataType.DOUBLE, DataType.INT64];
@@ -86,7 +87,7 @@ async function columnsIn(path: string): Promise<ReadonlySet<string>> {
   const columns = new Set<string>();
   const reader = await FileReader.open(disk, path);
   for (const { id, slot } of reader.devices())
-    for (const ref of await reader.blocks(id))
+    for (const ref of await ownBlocks(reader, id))
       for (const [c, series] of ref.seriesIds.entries()) {
         const column = Buffer.from(await reader.readColumns(ref, [c])).toString("base64");
         columns.add(`${slot}/${id}/${series} ${ref.base + BigInt(ref.firstTime)} ${column}`);

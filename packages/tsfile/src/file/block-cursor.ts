@@ -91,6 +91,7 @@ export class BlockCursor {
     if (at + ENTRY_HEAD_BYTES > this.#end) throw malformed("an index entry is truncated");
     this.#nextBodyOffset = view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
     this.#blocksLeft = view.getUint32(at + 8, true);
+    if (this.#blocksLeft === 0) throw malformed("an index entry has no blocks");
     this.#columnCount = view.getUint32(at + 12, true);
     this.#idsAt = at + ENTRY_HEAD_BYTES;
     this.#at = this.#idsAt + 4 * this.#columnCount;

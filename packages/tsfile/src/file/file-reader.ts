@@ -1,6 +1,7 @@
 import { asRingtideError, assert, ByteReader, crc32c, type Disk, type DiskFile, hasCode } from "@ringtide/common";
 import { BlockPart } from "../block/block-batch.ts";
 import { type BlockFacts, BlockHeader, HeaderFacts } from "../block/header.ts";
+import { malformed } from "../types.ts";
 import {
   corrupt,
   type DevicePlace,
@@ -13,6 +14,7 @@ import {
   readTrailer,
   TRAILER_BYTES,
 } from "./format.ts";
+import { isPackEntry, Pack, PackRows } from "./pack.ts";
 
 /**
  * Fills `into` with the bytes from `offset` on. Throws DISK_CORRUPT with file and offset if bytes are missing or
@@ -92,6 +94,7 @@ export function readBlocks(bytes: Uint8Array, deviceId: number, path: string, { 
 function readEntry(reader: ByteReader, bytes: Uint8Array, deviceId: number, blocks: FileBlock[]): void {
   let bodyOffset = reader.u53();
   const count = reader.u32();
+  if (count === 0) throw malformed("an entry has no blocks");
   const seriesIds = new Uint32Array(reader.count(4));
   for (let s = 0; s < seriesIds.length; s++) seriesIds[s] = reader.u32();
   for (let b = 0; b < count; b++) {
@@ -148,7 +151,7 @@ export class FileReader {
   readonly content: FileContent;
   readonly sizeBytes: number;
   readonly deviceCount: number;
-  readonly #path: string;
+  readonly path: string;
   readonly #file: DiskFile;
   readonly #directory: FileDirectory;
 
@@ -160,7 +163,7 @@ export class FileReader {
     content: FileContent,
     directory: FileDirectory,
   ) {
-    this.#path = path;
+    this.path = path;
     this.#file = file;
     this.sizeBytes = sizeBytes;
     this.meta = meta;
@@ -203,28 +206,32 @@ export class FileReader {
 
   /** Reads raw bytes. The caller must verify their checksums. */
   readInto(offset: number, into: Uint8Array): Promise<void> {
-    return readInto(this.#file, this.#path, offset, into);
+    return readInto(this.#file, this.path, offset, into);
   }
 
   /**
-   * The blocks of a device. The blocks of one `addDevice` call are in time order, and the calls are in their
-   * original order. Each call reads the index from the disk.
+   * The pack of which a device is a member, or else its blocks. The blocks of one `addDevice` call are in time order,
+   * and the calls are in their original order. Each call reads the index from the disk.
    */
-  async blocks(deviceId: number): Promise<readonly BlockRef[]> {
-    return this.#blocks(deviceId, (range) => this.readIndex(range));
+  async contentOf(deviceId: number): Promise<Pack | readonly BlockRef[]> {
+    const range = this.#directory.rangeOf(deviceId);
+    if (range === undefined) return [];
+    const bytes = await this.readIndex(range);
+    return isPackEntry(bytes)
+      ? Pack.read(bytes, this.path, range.start)
+      : readBlocks(bytes, deviceId, this.path, range);
+  }
+
+  /** Reads the body of a pack. Its columns are verified when they are decoded. */
+  async readPack(pack: Pack): Promise<PackRows> {
+    return new PackRows(pack, await readAt(this.#file, this.path, pack.bodyOffset, pack.header.bodyBytes), this.path);
   }
 
   /** Reads and verifies the index of a device. `range` comes from `indexOf`. */
   async readIndex({ start, length, crc }: Range): Promise<Uint8Array> {
-    const bytes = await readAt(this.#file, this.#path, start, length);
+    const bytes = await readAt(this.#file, this.path, start, length);
     this.#check(bytes, crc, start);
     return bytes;
-  }
-
-  /** Like `blocks`, for callers that request devices in file order. Reads the index in large steps. */
-  blocksInOrder(): (deviceId: number) => Promise<readonly BlockRef[]> {
-    const read = this.indexesInOrder();
-    return (deviceId) => this.#blocks(deviceId, read);
   }
 
   /** Like `readIndex`, for callers that request devices in file order. */
@@ -236,7 +243,7 @@ export class FileReader {
         from = start;
         step = await readAt(
           this.#file,
-          this.#path,
+          this.path,
           start,
           Math.min(Math.max(length, INDEX_STEP_BYTES), this.sizeBytes - start),
         );
@@ -247,16 +254,11 @@ export class FileReader {
     };
   }
 
-  async #blocks(deviceId: number, read: (range: Range) => Promise<Uint8Array>): Promise<readonly BlockRef[]> {
-    const range = this.#directory.rangeOf(deviceId);
-    return range === undefined ? [] : readBlocks(await read(range), deviceId, this.#path, range);
-  }
-
   /** The bytes of a block, as they were added. Checks all checksums. */
   async read(ref: BlockRef): Promise<Uint8Array> {
     const { header, bodyOffset } = asFileBlock(ref);
     const block = new Uint8Array(header.sizeBytes + header.bodyBytes);
-    await readInto(this.#file, this.#path, bodyOffset, block.subarray(header.sizeBytes));
+    await readInto(this.#file, this.path, bodyOffset, block.subarray(header.sizeBytes));
     return this.#withHeader(ref, block);
   }
 
@@ -269,7 +271,7 @@ export class FileReader {
     return runsOf(refs).flatMap((run) =>
       run.refs.map((ref) => async () => {
         if (run.refs.length === 1) return this.read(ref);
-        if (last?.run !== run) last = { run, bytes: readAt(this.#file, this.#path, run.start, run.end - run.start) };
+        if (last?.run !== run) last = { run, bytes: readAt(this.#file, this.path, run.start, run.end - run.start) };
         const bytes = await last.bytes;
         const { header, bodyOffset } = asFileBlock(ref);
         const block = new Uint8Array(header.sizeBytes + header.bodyBytes);
@@ -336,7 +338,7 @@ export class FileReader {
     const found = new Map<Range, Uint8Array>();
     await Promise.all(
       spans.map(async ({ start, end, ranges: inSpan }) => {
-        const bytes = await readAt(this.#file, this.#path, start, end - start);
+        const bytes = await readAt(this.#file, this.path, start, end - start);
         for (const range of inSpan)
           found.set(range, bytes.subarray(range.start - start, range.start - start + range.length));
       }),
@@ -345,7 +347,7 @@ export class FileReader {
   }
 
   #check(bytes: Uint8Array, crc: number, offset: number): void {
-    if (crc32c(bytes) !== crc) throw corrupt(this.#path, offset, `checksum mismatch in ${bytes.length} bytes`);
+    if (crc32c(bytes) !== crc) throw corrupt(this.path, offset, `checksum mismatch in ${bytes.length} bytes`);
   }
 
   async close(): Promise<void> {

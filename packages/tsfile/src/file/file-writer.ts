@@ -3,6 +3,7 @@ import { BlockHeader } from "../block/header.ts";
 import type { DataType } from "../types.ts";
 import { createDigest, type Digest } from "./digest.ts";
 import {
+  type DevicePlace,
   type DirectoryEntry,
   type FileContent,
   type FileMeta,
@@ -10,6 +11,7 @@ import {
   writeHeader,
   writeTrailer,
 } from "./format.ts";
+import type { EncodedPack } from "./pack-builder.ts";
 
 const PIECE_BYTES = 512 * 1024;
 
@@ -43,6 +45,8 @@ export class FileWriter {
   readonly #entries: DirectoryEntry[] = [];
   /** The device that was added last, with its position in `#index`. It has no entry yet. */
   #device: Pick<DirectoryEntry, "id" | "slot" | "start"> | undefined;
+  /** The last device with blocks of its own. */
+  #before: DevicePlace | undefined;
   #points = 0;
   #minTime: bigint | undefined;
   #maxTime: bigint | undefined;
@@ -96,14 +100,15 @@ export class FileWriter {
     types: readonly DataType[],
     blocks: readonly Uint8Array[],
   ): Promise<void> {
-    const before = this.#device;
-    const isAgain = before?.id === deviceId && before.slot === slot;
+    const before = this.#before;
+    const isAgain = this.#device?.id === deviceId && this.#device.slot === slot;
     const isNext = before === undefined || slot > before.slot || (slot === before.slot && deviceId > before.id);
     assert(isAgain || isNext, "devices must be ordered by slot and id");
     assert(blocks.length > 0, "a device must have blocks");
     if (isNext) {
       this.#endDevice();
       this.#device = { id: deviceId, slot, start: this.#index.length };
+      this.#before = this.#device;
     }
     this.#index.u53(this.#position).u32(blocks.length).u32(seriesIds.length);
     for (const id of seriesIds) this.#index.u32(id);
@@ -117,6 +122,18 @@ export class FileWriter {
       await this.#write(block.subarray(header.sizeBytes));
       last = header;
     }
+  }
+
+  /** Adds a pack between two devices. Its members must have nothing else in the file. */
+  async addPack({ members, base, table, values, firstTime, lastTime }: EncodedPack): Promise<void> {
+    this.#endDevice();
+    const header = new BlockHeader(values, true);
+    const start = this.#index.length;
+    this.#index.u53(this.#position).u32(0).i64(base).bytes(table).raw(values.subarray(0, header.sizeBytes));
+    this.#endEntries(start, members);
+    for (let c = 1; c < header.columnCount; c++) this.#points += header.count(c);
+    this.#include(base + BigInt(firstTime), base + BigInt(lastTime));
+    await this.#write(values.subarray(header.sizeBytes));
   }
 
   #addHeader(header: BlockHeader, block: Uint8Array): void {
@@ -155,9 +172,15 @@ export class FileWriter {
 
   #endDevice(): void {
     if (this.#device === undefined) return;
-    const { id, slot, start } = this.#device;
-    const bytes = this.#index.view().subarray(start);
-    this.#entries.push({ id, slot, start: this.#indexPartsBytes + start, length: bytes.length, crc: crc32c(bytes) });
+    this.#endEntries(this.#device.start, [this.#device]);
+    this.#device = undefined;
+  }
+
+  /** Lists the devices in the directory, with the index from `from` to its end. */
+  #endEntries(from: number, devices: readonly DevicePlace[]): void {
+    const bytes = this.#index.view().subarray(from);
+    const [start, length, crc] = [this.#indexPartsBytes + from, bytes.length, crc32c(bytes)];
+    for (const { id, slot } of devices) this.#entries.push({ id, slot, start, length, crc });
     if (this.#index.length < PIECE_BYTES) return;
     this.#indexParts.push(this.#index.finish());
     this.#indexPartsBytes += this.#index.length;

@@ -129,7 +129,8 @@ export class FileDirectory {
  */
 const HEADER_MAGIC = 0x46445452; // "RTDF"
 const TRAILER_MAGIC = 0x45445452; // "RTDE"
-const FILE_VERSION = 2;
+/** File version 3 adds packs. It goes with encoder version 3. */
+const FILE_VERSIONS: readonly number[] = [2, 3];
 export const HEADER_BYTES = 28;
 export const TRAILER_BYTES = 48;
 
@@ -159,9 +160,15 @@ export function corrupt(path: string, offset: number, problem: string, cause?: u
   });
 }
 
+/** True if the files of this encoder version put devices with few rows into packs. */
+export function hasPacks(encoderVersion: EncoderVersion): boolean {
+  return encoderVersion >= 3;
+}
+
 export function writeHeader(meta: FileMeta): Uint8Array {
   const writer = new ByteWriter(HEADER_BYTES);
-  writer.u32(HEADER_MAGIC).u16(FILE_VERSION).u16(0).u32(meta.group).u53(meta.index).u32(meta.encoderVersion);
+  const version = hasPacks(meta.encoderVersion) ? 3 : 2;
+  writer.u32(HEADER_MAGIC).u16(version).u16(0).u32(meta.group).u53(meta.index).u32(meta.encoderVersion);
   return writer.u32(crc32c(writer.view())).finish();
 }
 
@@ -171,7 +178,7 @@ export function readHeader(bytes: Uint8Array, path: string): FileMeta {
   if (reader.u32() !== HEADER_MAGIC) throw corrupt(path, 0, "not a data file: wrong magic number");
   checkEnd(bytes, HEADER_BYTES - 4, path, 0);
   const version = reader.u16();
-  if (version !== FILE_VERSION)
+  if (!FILE_VERSIONS.includes(version))
     throw new RingtideError("FORMAT_UNKNOWN", `${path}: unknown data file version ${version}`);
   reader.u16();
   return { group: reader.u32(), index: reader.u53(), encoderVersion: knownEncoderVersion(reader.u32()) };

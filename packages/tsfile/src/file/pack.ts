@@ -1,0 +1,299 @@
+import { asRingtideError, ByteReader, crc32c } from "@ringtide/common";
+import { columnIn, openHeader } from "../block/block.ts";
+import { BlockHeader } from "../block/header.ts";
+import { Source } from "../encoding/streams.ts";
+import { ERA_SPAN } from "../times.ts";
+import { type Column, type ColumnBatch, DataType, malformed } from "../types.ts";
+import { corrupt } from "./format.ts";
+
+/*
+ * A pack holds the rows of several devices, its members, that have too few rows for blocks of their own. It consists of
+ * two blocks without times: the table has a row per member, and the values have the members' rows one after another.
+ * docs/internals/file-format.md has the layout.
+ */
+
+/** The table's first columns: device id, rows, first time, and the distance from the first to the last time. */
+const TABLE_TYPES: readonly DataType[] = [DataType.INT32, DataType.INT32, DataType.DOUBLE, DataType.DOUBLE];
+/** The position in an index entry of the number of its blocks. It is 0 only for a pack. */
+const BLOCK_COUNT_AT = 8;
+const ERA_TICKS = Number(ERA_SPAN);
+/** Approximate memory of the objects of a pack, and of those of each column. */
+const PACK_BYTES = 2500;
+const COLUMN_BYTES = 250;
+
+/** True if this part of a file's index is the entry of a pack, instead of the entries of one device. */
+export function isPackEntry(index: Uint8Array, at = 0): boolean {
+  for (let i = at + BLOCK_COUNT_AT; i < at + BLOCK_COUNT_AT + 4; i++) if (index[i] !== 0) return false;
+  return true;
+}
+
+/** The step of evenly spaced times. A pack stores how far each time is from these, which is 0 for regular rows. */
+export function evenStep(first: number, last: number, rows: number): number {
+  return rows < 2 ? 0 : Math.floor((last - first) / (rows - 1));
+}
+
+/** The series ids of a column are `ids[member] + shift`. Columns share `ids` if series were created together. */
+interface SeriesColumn {
+  readonly ids: Uint32Array;
+  readonly shift: number;
+}
+
+/** The index entry of a pack, decoded and validated. Members and columns are numbered from 0. */
+export class Pack {
+  /** Start of the era of all times. */
+  readonly base: bigint;
+  readonly members: number;
+  readonly types: readonly DataType[];
+  readonly deviceIds: Uint32Array;
+  /** Member m has the rows [starts[m], starts[m + 1]). */
+  readonly starts: Uint32Array;
+  /** Offsets from `base`. */
+  readonly firstTimes: Float64Array;
+  readonly lastTimes: Float64Array;
+  /** True if the times of every member are evenly spaced, so that the table determines them. */
+  readonly hasRegularTimes: boolean;
+  /** The position of the index entry in the file. It identifies the pack. */
+  readonly start: number;
+  readonly bodyOffset: number;
+  /** The header of the values. Its column 0 has the times, and its statistics are of all members together. */
+  readonly header: BlockHeader;
+  /** Approximate memory. */
+  readonly sizeBytes: number;
+  readonly #series: readonly SeriesColumn[];
+
+  /** `entry` must have passed its checksum, and is not kept. Throws DISK_CORRUPT if it is not a valid pack. */
+  static read(entry: Uint8Array, path: string, start: number): Pack {
+    try {
+      return new Pack(new ByteReader(entry, path), start);
+    } catch (error) {
+      throw corrupt(path, start, `damaged pack: ${asRingtideError(error).message}`, error);
+    }
+  }
+
+  private constructor(reader: ByteReader, start: number) {
+    this.start = start;
+    this.bodyOffset = reader.u53();
+    reader.u32();
+    this.base = reader.i64();
+    const table = openHeader(reader.bytes());
+    const headerBytes = Uint8Array.from(reader.raw(reader.remaining));
+    const header = new BlockHeader(headerBytes, false);
+    this.header = header;
+    this.members = table.rows;
+    this.types = Array.from({ length: header.columnCount - 1 }, (_, column) => header.type(column + 1));
+    if (this.base % ERA_SPAN !== 0n) throw malformed(`base time ${this.base} is not a multiple of 2^52`);
+    if (header.sizeBytes !== headerBytes.length || !isValuesHeader(header)) throw malformed("invalid values");
+    if (!isTableHeader(table.header, this.types.length)) throw malformed("invalid table");
+    this.deviceIds = unsigned(table.column(0));
+    this.starts = startsOf(unsigned(table.column(1)), header.rows);
+    this.firstTimes = table.column(2).values as Float64Array;
+    this.lastTimes = lastTimesOf(this.firstTimes, table.column(3).values as Float64Array, this.starts);
+    this.hasRegularTimes = isZero(header, 0);
+    const series: SeriesColumn[] = [];
+    for (let c = TABLE_TYPES.length; c < table.columnCount; c++) {
+      const before = series.at(-1);
+      const { min, max } = table.statistics(c);
+      const isShifted = before !== undefined && min === max;
+      series.push(isShifted ? { ids: before.ids, shift: before.shift + Number(min) } : sumOf(before, table.column(c)));
+    }
+    this.#series = series;
+    const lists = new Set(series.map(({ ids }) => ids)).size;
+    this.sizeBytes = PACK_BYTES + COLUMN_BYTES * series.length + headerBytes.length + this.members * (24 + 4 * lists);
+  }
+
+  /** Returns the member that a device is, or -1. `guess` is tried first. */
+  memberOf(deviceId: number, guess = 0): number {
+    return this.deviceIds[guess] === deviceId ? guess : this.deviceIds.indexOf(deviceId);
+  }
+
+  rowsOf(member: number): number {
+    return (this.starts[member + 1] as number) - (this.starts[member] as number);
+  }
+
+  seriesId(member: number, column: number): number {
+    const { ids, shift } = this.#series[column] as SeriesColumn;
+    return ((ids[member] as number) + shift) >>> 0;
+  }
+
+  seriesIdsOf(member: number): number[] {
+    const ids: number[] = [];
+    for (let column = 0; column < this.#series.length; column++) ids.push(this.seriesId(member, column));
+    return ids;
+  }
+
+  /** Returns the column in which a member has a series, or -1. `guess` is tried first. */
+  columnOf(member: number, seriesId: number, guess: number): number {
+    const count = this.#series.length;
+    if (guess < count && this.seriesId(member, guess) === seriesId) return guess;
+    for (let column = 0; column < count; column++) if (this.seriesId(member, column) === seriesId) return column;
+    return -1;
+  }
+
+  /** The number of values of a column, over all members. */
+  count(column: number): number {
+    return this.header.count(column + 1);
+  }
+
+  /** A member's share of the memory that a column takes when decoded. It is an estimate for texts. */
+  decodedBytes(member: number, column: number): number {
+    return Math.ceil((this.header.decodedColumnBytes(column + 1) * this.rowsOf(member)) / this.header.rows);
+  }
+}
+
+function isValuesHeader(header: BlockHeader): boolean {
+  const { hasTimes, columnCount, rows } = header;
+  return !hasTimes && columnCount > 1 && header.type(0) === DataType.DOUBLE && header.count(0) === rows;
+}
+
+function isTableHeader(header: BlockHeader, valueColumns: number): boolean {
+  const { hasTimes, columnCount, rows } = header;
+  if (hasTimes || rows === 0 || columnCount !== TABLE_TYPES.length + valueColumns) return false;
+  for (let c = 0; c < columnCount; c++)
+    if (header.type(c) !== (TABLE_TYPES[c] ?? DataType.INT32) || header.count(c) !== rows) return false;
+  return true;
+}
+
+function isZero(header: BlockHeader, column: number): boolean {
+  const { min, max } = header.statistics(column);
+  return min === 0 && max === 0;
+}
+
+function unsigned({ values }: Column): Uint32Array {
+  const { buffer, byteOffset, length } = values as Int32Array;
+  return new Uint32Array(buffer, byteOffset, length);
+}
+
+function startsOf(rows: Uint32Array, allRows: number): Uint32Array {
+  const starts = new Uint32Array(rows.length + 1);
+  let end = 0;
+  for (let member = 0; member < rows.length; member++) {
+    if (rows[member] === 0) throw malformed(`member ${member} has no rows`);
+    end += rows[member] as number;
+    starts[member + 1] = end;
+  }
+  if (end !== allRows) throw malformed(`its members have ${end} rows, but its values ${allRows}`);
+  return starts;
+}
+
+/** Overwrites `spans`. */
+function lastTimesOf(firstTimes: Float64Array, spans: Float64Array, starts: Uint32Array): Float64Array {
+  for (let member = 0; member < spans.length; member++) {
+    const first = firstTimes[member] as number;
+    const span = spans[member] as number;
+    const steps = (starts[member + 1] as number) - (starts[member] as number) - 1;
+    const areWhole = Number.isInteger(first) && Number.isInteger(span);
+    if (!areWhole || first < 0 || first + span >= ERA_TICKS || (steps === 0 ? span !== 0 : span < steps))
+      throw malformed(`member ${member} cannot have ${steps + 1} rows from ${first} to ${first + span}`);
+    spans[member] = first + span;
+  }
+  return spans;
+}
+
+/** The table stores each series id as the difference from the column before it, modulo 2^32. */
+function sumOf(before: SeriesColumn | undefined, differences: Column): SeriesColumn {
+  const ids = unsigned(differences);
+  if (before !== undefined)
+    for (let m = 0; m < ids.length; m++) ids[m] = (ids[m] as number) + (before.ids[m] as number) + before.shift;
+  return { ids, shift: 0 };
+}
+
+/**
+ * The rows of a pack. Each column is verified and decoded on first use, and then stays in memory. Throws DISK_CORRUPT
+ * for a damaged column; the others stay readable.
+ */
+export class PackRows {
+  readonly pack: Pack;
+  readonly body: Uint8Array;
+  readonly #path: string;
+  readonly #columns: (Column | undefined)[] = [];
+  #times: Float64Array | undefined;
+  #all: ColumnBatch | undefined;
+  #decodedBytes = 0;
+
+  /** `body` is kept. `path` is for errors. */
+  constructor(pack: Pack, body: Uint8Array, path: string) {
+    this.pack = pack;
+    this.body = body;
+    this.#path = path;
+  }
+
+  /** The memory of the body and of what has been decoded so far. */
+  get sizeBytes(): number {
+    return this.body.length + this.#decodedBytes;
+  }
+
+  /** The times of all rows, as offsets from the pack's `base`. They ascend within each member. */
+  times(): Float64Array {
+    if (this.#times !== undefined) return this.#times;
+    const { members, starts, header, hasRegularTimes } = this.pack;
+    const times = hasRegularTimes ? new Float64Array(header.rows) : (this.#decode(0).values as Float64Array);
+    for (let member = 0; member < members; member++) this.#addEvenTimes(member, times, starts[member] as number);
+    this.#times = times;
+    this.#decodedBytes += times.byteLength + COLUMN_BYTES;
+    return times;
+  }
+
+  /** The times of one member, in memory of their own. */
+  timesOf(member: number): Float64Array {
+    const { starts, hasRegularTimes } = this.pack;
+    if (!hasRegularTimes) return this.times().slice(starts[member], starts[member + 1]);
+    const times = new Float64Array(this.pack.rowsOf(member));
+    this.#addEvenTimes(member, times, 0);
+    return times;
+  }
+
+  /** The values of all members. */
+  column(column: number): Column {
+    const known = this.#columns[column];
+    if (known !== undefined) return known;
+    const decoded = this.#decode(column + 1);
+    this.#columns[column] = decoded;
+    this.#decodedBytes += this.pack.header.decodedColumnBytes(column + 1) + COLUMN_BYTES;
+    return decoded;
+  }
+
+  /** All rows. Unlike in other batches, the times begin again with each member. */
+  all(): ColumnBatch {
+    const { header, base, types } = this.pack;
+    this.#all ??= {
+      rows: header.rows,
+      times: { base, offsets: this.times() },
+      columns: types.map((_, column) => this.column(column)),
+    };
+    return this.#all;
+  }
+
+  /** Turns a member's stored differences, which begin at `times[at]`, into its times. */
+  #addEvenTimes(member: number, times: Float64Array, at: number): void {
+    const { pack } = this;
+    const first = pack.firstTimes[member] as number;
+    const last = pack.lastTimes[member] as number;
+    const rows = pack.rowsOf(member);
+    const step = evenStep(first, last, rows);
+    let before = -1;
+    let isValid = true;
+    for (let row = 0; row < rows; row++) {
+      const time = (times[at + row] as number) + (first + row * step);
+      isValid &&= time > before && Math.floor(time) === time;
+      times[at + row] = time;
+      before = time;
+    }
+    if (!isValid || times[at] !== first || before !== last)
+      throw corrupt(this.#path, pack.bodyOffset, `the times of device ${pack.deviceIds[member]} do not match its pack`);
+  }
+
+  /** `stored` is a column of the values block. */
+  #decode(stored: number): Column {
+    const { header, bodyOffset } = this.pack;
+    const start = header.columnStart(stored);
+    const end = start + header.columnBytes(stored);
+    if (crc32c(this.body.subarray(start, end)) !== header.columnCrc(stored))
+      throw corrupt(this.#path, bodyOffset + start, `checksum mismatch in ${end - start} bytes`);
+    try {
+      const source = new Source(this.body).open(start, end, () => header.columnName(stored));
+      return columnIn(source, header, stored);
+    } catch (error) {
+      throw corrupt(this.#path, bodyOffset + start, `damaged pack: ${asRingtideError(error).message}`, error);
+    }
+  }
+}
