@@ -3,7 +3,7 @@ import { systemClock } from "@ringtide/common/node";
 import { columnFromValues, DataType, encodeBlock, openBlock } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { blockSource } from "../src/sources/source.ts";
-import { blocksForFile } from "../src/writing/blocks-for-file.ts";
+import { entriesOf, mergedBlocks } from "../src/writing/blocks-for-file.ts";
 
 /**
  * Builds a block of two rows, each with a value of one series only. Returns the blocks written after deleting series 1.
@@ -23,7 +23,8 @@ async function fileBlocks(isDeleted: boolean) {
     encoderVersion: 2,
   } as const;
   const entries = [];
-  for await (const entry of blocksForFile(input, new Pacer(systemClock))) entries.push(entry);
+  const pacer = new Pacer(systemClock);
+  for await (const entry of entriesOf(mergedBlocks(input, pacer), pacer)) entries.push(entry);
   return entries.flatMap(({ seriesIds, blocks }) => blocks.map((one) => ({ seriesIds, rows: openBlock(one).rows })));
 }
 

@@ -14,7 +14,7 @@ import {
 import { describe, expect, it } from "vitest";
 import { mergeSources, partsNeeded } from "../src/sources/merge.ts";
 import { blockSource, type StoredBlock } from "../src/sources/source.ts";
-import { blocksForFile } from "../src/writing/blocks-for-file.ts";
+import { entriesOf, mergedBlocks } from "../src/writing/blocks-for-file.ts";
 import { range } from "./support/blocks.ts";
 
 const MIB = 1024 * 1024;
@@ -89,7 +89,10 @@ it("series that were written in separate blocks are merged in batches of some hu
 describe("a file", () => {
   async function fileBlocksOf(blocks: readonly StoredBlock[], blockRows = 4096) {
     const found = [];
-    for await (const entry of blocksForFile({ blocks, deletions: [], blockRows, encoderVersion: 2 }, pacer))
+    for await (const entry of entriesOf(
+      mergedBlocks({ blocks, deletions: [], blockRows, encoderVersion: 2 }, pacer),
+      pacer,
+    ))
       found.push(...entry.blocks.map((bytes) => ({ seriesIds: entry.seriesIds, view: openBlock(bytes) })));
     return found;
   }

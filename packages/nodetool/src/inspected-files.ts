@@ -3,7 +3,7 @@ import { basename, join } from "node:path";
 import { asRingtideError, bytesText, groupName, hasCode, Pacer, printable, RingtideError } from "@ringtide/common";
 import { createDisk, systemClock } from "@ringtide/common/node";
 import { isDataFileName } from "@ringtide/engine";
-import { digestFile, FileReader } from "@ringtide/tsfile";
+import { corrupt, digestFile, FileReader, Pack } from "@ringtide/tsfile";
 import type { LongAnswer } from "./command.ts";
 import { logLines } from "./log-entries.ts";
 import { countText } from "./text.ts";
@@ -17,6 +17,8 @@ interface InspectedDevice {
   /** The time range, in ticks. */
   readonly from: string;
   readonly to: string;
+  /** The position in the file of the pack that the device shares with others. Absent if it has its own blocks. */
+  readonly pack?: number;
   /** Why some of the rows cannot be read. */
   readonly damage?: string;
 }
@@ -79,8 +81,11 @@ async function inspectFile(path: string): Promise<InspectedFile> {
   const reader = await FileReader.open(disk, path);
   try {
     const devices: InspectedDevice[] = [];
-    for (const { id, slot } of reader.devices())
-      devices.push({ device: id, slot, ...(await inspectDevice(reader, id)) });
+    const members = new Map<number, DeviceFacts>();
+    for (const { id, slot } of reader.devices()) {
+      devices.push({ device: id, slot, ...(members.get(id) ?? (await inspectDevice(reader, id, members))) });
+      members.delete(id);
+    }
     const { sizeBytes, digest } = await digestFile(disk, path, () => pacer.pace());
     const { group, index } = reader.meta;
     const damage = devices.find((device) => device.damage !== undefined)?.damage;
@@ -92,14 +97,41 @@ async function inspectFile(path: string): Promise<InspectedFile> {
   }
 }
 
-/** Reads all blocks of a device, which verifies their checksums. */
-async function inspectDevice(reader: FileReader, id: number): Promise<Omit<InspectedDevice, "device" | "slot">> {
+type DeviceFacts = Omit<InspectedDevice, "device" | "slot">;
+
+/** Decodes a pack, which verifies it, and adds all its members to `members`. */
+async function inspectPack(reader: FileReader, pack: Pack, members: Map<number, DeviceFacts>): Promise<void> {
+  let damage: string | undefined;
+  try {
+    (await reader.readPack(pack)).all();
+  } catch (error) {
+    if (!hasCode(error, "DISK_CORRUPT")) throw error;
+    damage = asRingtideError(error).message;
+  }
+  const timeAt = (times: Float64Array, member: number) => String(pack.base + BigInt(times[member] as number));
+  for (const [member, id] of pack.deviceIds.entries())
+    members.set(id, {
+      ...{ series: pack.types.length, rows: pack.rowsOf(member) },
+      ...{ from: timeAt(pack.firstTimes, member), to: timeAt(pack.lastTimes, member) },
+      ...{ pack: pack.start, ...(damage === undefined ? {} : { damage }) },
+    });
+}
+
+/** Reads all rows of a device, which verifies their checksums. The other members of its pack go to `members`. */
+async function inspectDevice(reader: FileReader, id: number, members: Map<number, DeviceFacts>): Promise<DeviceFacts> {
   const series = new Set<number>();
   let rows = 0;
   let [from, to] = [2n ** 63n, -(2n ** 63n)];
   let damage: string | undefined;
   try {
-    for (const block of await reader.blocks(id)) {
+    const content = await reader.contentOf(id);
+    if (content instanceof Pack) {
+      await inspectPack(reader, content, members);
+      const facts = members.get(id);
+      if (facts === undefined) throw corrupt(reader.path, content.start, `damaged pack: device ${id} is missing`);
+      return facts;
+    }
+    for (const block of content) {
       for (const one of block.seriesIds) series.add(one);
       rows += block.rows;
       const [first, last] = [block.base + BigInt(block.firstTime), block.base + BigInt(block.lastTime)];
@@ -126,6 +158,6 @@ function* textOf(file: InspectedFile | Pick<InspectedFile, "file" | "damage">): 
   }
   const { group, index, sizeBytes, points, digest, devices } = file;
   yield `${printable(file.file)}: ${group} up to entry ${index}, ${bytesText(sizeBytes)}, ${countText(points, "point")}, digest ${digest}, ${state}`;
-  for (const { device, slot, series, rows, from, to, damage } of devices)
-    yield `  device ${device} in slot ${slot}: ${countText(rows, "row")} of ${series} series, from ${from} to ${to}${damage === undefined ? "" : ", DAMAGED"}`;
+  for (const { device, slot, series, rows, from, to, pack, damage } of devices)
+    yield `  device ${device} in slot ${slot}: ${countText(rows, "row")} of ${series} series, from ${from} to ${to}${pack === undefined ? "" : `, in the pack at byte ${pack}`}${damage === undefined ? "" : ", DAMAGED"}`;
 }

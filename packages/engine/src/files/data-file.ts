@@ -6,16 +6,27 @@ import {
   DeviceIndex,
   type DevicePlace,
   FileReader,
+  isPackEntry,
   MAX_TIME,
   MIN_TIME,
+  Pack,
+  PackRows,
   partBatch,
   type Range,
 } from "@ringtide/tsfile";
 import type { FileIdentity, TimeRange } from "../api.ts";
+import { memberIn, type PackHolder, PackMember } from "../sources/pack-member.ts";
 import type { Remainder, Source, SourcePlace, SourceRequest } from "../sources/source.ts";
 import type { FileRecord } from "../store/records.ts";
 import { nameOf } from "./directory.ts";
-import { type BlockHolder, FileBlocks, type FileSource, textBytes } from "./file-blocks.ts";
+import {
+  type BlockHolder,
+  type FileBlocks,
+  type FileSource,
+  memberBlocks,
+  OwnBlocks,
+  textBytes,
+} from "./file-blocks.ts";
 import type { CachePart, IndexCache } from "./index-cache.ts";
 
 /** The directory of a group's data files, and what these files share. */
@@ -49,11 +60,14 @@ export class DataFile implements SourcePlace {
   /** The open reader. Undefined if the file could not be opened or is closed. */
   #reader: FileReader | undefined;
   /** Each opened file gets a new cache partition, so it never sees entries of the copy that it replaced. */
-  readonly #cache: CachePart<FileBlocks>;
-  readonly #holder: BlockHolder;
+  readonly #cache: CachePart<OwnBlocks>;
+  readonly #holder: BlockHolder & PackHolder;
+  /** Tables and decoded rows of packs, by `Pack.start`. */
+  readonly #packs: CachePart<Pack>;
+  readonly #packRows: CachePart<PackRows>;
   /** Cached single-column batches. Whatever a read has decoded stays decoded. */
   readonly #columns: CachePart<ColumnBatch>;
-  /** Raw bytes that small scans have read, by their offset. */
+  /** Raw bytes that small scans have read, and the bodies of packs, by their offset. */
   readonly #ranges: CachePart<Uint8Array>;
   /** Cached with the indexes, so that the columns from which they are computed do not evict them. */
   readonly #remainders: CachePart<Remainder>;
@@ -74,7 +88,13 @@ export class DataFile implements SourcePlace {
     this.#columns = place.indexCache.columnPart();
     this.#ranges = place.indexCache.columnPart();
     this.#remainders = place.indexCache.part();
-    this.#holder = { index: record.index, place: this, onGrowth: (blocks) => this.#keep(blocks) };
+    this.#packs = place.indexCache.part();
+    this.#packRows = place.indexCache.packPart();
+    this.#holder = {
+      ...{ index: record.index, path: this.path, place: this },
+      onGrowth: (blocks) => this.#keep(blocks),
+      withRows: (pack, use) => this.withRows(pack, use),
+    };
   }
 
   /**
@@ -143,30 +163,99 @@ export class DataFile implements SourcePlace {
 
   /** Returns a device's index from the cache or the disk. Undefined if the file does not contain the device. */
   async blocksOf(deviceId: number): Promise<FileBlocks | undefined> {
-    if (!this.#readable.has(deviceId)) return undefined;
-    const known = this.#cache.get(deviceId);
-    if (known !== undefined) return known;
-    const blocks = await this.#readBlocks(deviceId, (range) => this.#readable.readIndex(range));
-    if (blocks !== undefined) this.#keep(blocks);
-    return blocks;
+    const range = this.indexOf(deviceId);
+    if (range === undefined) return undefined;
+    const known = this.#cache.get(deviceId) ?? this.cachedPack(range.start);
+    const found = known ?? (await this.#readEntry(deviceId, range, (one) => this.#readable.readIndex(one)));
+    if (known === undefined) this.#keep(found);
+    return this.#blocksIn(found, deviceId);
   }
 
-  #keep(blocks: FileBlocks): void {
-    if (!this.#isClosing) this.#cache.put(blocks.deviceId, blocks, blocks.sizeBytes);
+  #keep(found: OwnBlocks | Pack): void {
+    if (this.#isClosing) return;
+    if (found instanceof Pack) this.#packs.put(found.start, found, found.sizeBytes);
+    else this.#cache.put(found.deviceId, found, found.sizeBytes);
   }
 
-  #readBlocks(deviceId: number, read: (range: Range) => Promise<Uint8Array>): Promise<FileBlocks | undefined> {
-    return this.#use(async (reader) => {
-      const range = reader.indexOf(deviceId);
-      if (range === undefined) return undefined;
-      return new FileBlocks(this.#holder, deviceId, new DeviceIndex(await read(range), deviceId, this.path, range));
+  #readEntry(deviceId: number, range: Range, read: (range: Range) => Promise<Uint8Array>): Promise<OwnBlocks | Pack> {
+    return this.#use(async () => {
+      const bytes = await read(range);
+      if (isPackEntry(bytes)) return Pack.read(bytes, this.path, range.start);
+      return new OwnBlocks(this.#holder, deviceId, new DeviceIndex(bytes, deviceId, this.path, range));
     });
   }
 
-  /** Like `sources`, for callers that iterate over the devices in file order. Bypasses the index cache. */
+  #blocksIn(found: OwnBlocks | Pack, deviceId: number): FileBlocks {
+    return found instanceof Pack
+      ? memberBlocks(new PackMember(this.#holder, found, this.memberIn(found, deviceId)))
+      : found;
+  }
+
+  /** Like `sources`, for callers that iterate over the devices in file order. Only packs enter the index cache. */
   sourcesInOrder(): (deviceId: number) => Promise<readonly Source[]> {
     const read = this.#readable.indexesInOrder();
-    return async (deviceId) => (await this.#readBlocks(deviceId, read))?.sources(ALWAYS) ?? NO_SOURCES;
+    let last: Pack | undefined;
+    return async (deviceId) => {
+      const range = this.indexOf(deviceId);
+      if (range === undefined) return NO_SOURCES;
+      const known = last?.start === range.start ? last : this.cachedPack(range.start);
+      const found = known ?? (await this.#readEntry(deviceId, range, read));
+      if (found instanceof Pack) {
+        if (known === undefined) this.#keep(found);
+        last = found;
+      }
+      return this.#blocksIn(found, deviceId).sources(ALWAYS);
+    };
+  }
+
+  /** The pack whose index entry is at `start`, if it is in the cache. */
+  cachedPack(start: number): Pack | undefined {
+    return this.#packs.get(start);
+  }
+
+  /** Parses and caches the entry of a pack, which has passed its checksum. `start` is its position in the file. */
+  packOf(entry: Uint8Array, start: number): Pack {
+    try {
+      const pack = Pack.read(entry, this.path, start);
+      this.#keep(pack);
+      return pack;
+    } catch (error) {
+      throw this.failureOf(error);
+    }
+  }
+
+  /** The member that a device is in the pack that `indexOf` has led to. `guess` is tried first. */
+  memberIn(pack: Pack, deviceId: number, guess?: number): number {
+    try {
+      return memberIn(pack, deviceId, this.path, guess);
+    } catch (error) {
+      throw this.failureOf(error);
+    }
+  }
+
+  /** Calls `use` with the rows of a pack. Its body, and the columns that `use` decodes, are cached. */
+  async withRows<T>(pack: Pack, use: (rows: PackRows) => T): Promise<T> {
+    const { path } = this.#readable;
+    const known = this.#isDamaged ? undefined : this.#packRows.get(pack.start);
+    const rows = known ?? new PackRows(pack, await this.#bodyOf(pack), path);
+    const before = known?.sizeBytes;
+    try {
+      return use(rows);
+    } catch (error) {
+      throw this.failureOf(error);
+    } finally {
+      if (rows.sizeBytes !== before && !this.#isClosing)
+        this.#packRows.put(pack.start, rows, rows.sizeBytes + pack.sizeBytes);
+    }
+  }
+
+  /** A body is a tenth of its decoded rows, so it stays cached for longer. */
+  async #bodyOf(pack: Pack): Promise<Uint8Array> {
+    const known = this.#isDamaged ? undefined : this.#ranges.get(pack.bodyOffset);
+    if (known !== undefined && known.length >= pack.header.bodyBytes) return known;
+    const { body } = await this.#use((reader) => reader.readPack(pack));
+    if (!this.#isClosing) this.#ranges.put(pack.bodyOffset, body, body.length + CACHED_RANGE_BYTES);
+    return body;
   }
 
   /** False only if the file certainly has no data for the device. True if the file's directory cannot be read. */
@@ -323,6 +412,8 @@ export class DataFile implements SourcePlace {
     this.#columns.clear();
     this.#ranges.clear();
     this.#remainders.clear();
+    this.#packs.clear();
+    this.#packRows.clear();
   }
 
   /** Closes the file after another copy has replaced it. Reads that still use it fail and can be retried. */

@@ -19,7 +19,7 @@ export interface BlockHolder {
   readonly index: number;
   readonly place: SourcePlace;
   /** Called when a summary has increased `sizeBytes`. */
-  readonly onGrowth: (blocks: FileBlocks) => void;
+  readonly onGrowth: (blocks: OwnBlocks) => void;
 }
 
 /** A block in a file. It is created for one read, and finds its statistics in the index on demand. */
@@ -81,8 +81,27 @@ const ENTRY_BYTES = 200;
 const SUMMARY_BYTES = 700;
 const STATISTICS_BYTES = 300;
 
-/** The blocks of one device in one file. This is what the index cache holds. */
-export class FileBlocks {
+/** What one file has of one device. */
+export interface FileBlocks {
+  /** The blocks that overlap the range. Those that share a series are in time order. */
+  sources(range: TimeRange): Source[];
+  /**
+   * Like `sources`, but if all blocks of an era lie within the range, one summary replaces them. A summary has only
+   * statistics and cannot load rows. It lets an aggregate over all time cost one step per file instead of one per block.
+   */
+  summaries(range: TimeRange): Source[];
+}
+
+/** The rows of a device in a pack. */
+export function memberBlocks(member: Source): FileBlocks {
+  const { base, first, last } = member;
+  const sources = ({ from, to }: TimeRange) =>
+    first <= clampedOffset(base, to) && last >= clampedOffset(base, from) ? [member] : [];
+  return { sources, summaries: sources };
+}
+
+/** The blocks that a device has for itself in one file. This is what the index cache holds. */
+export class OwnBlocks implements FileBlocks {
   readonly deviceId: number;
   readonly #holder: BlockHolder;
   readonly #index: DeviceIndex;
@@ -101,17 +120,12 @@ export class FileBlocks {
     return this.#sizeBytes;
   }
 
-  /** The blocks that overlap the range. Those that share a series are in time order. */
   sources(range: TimeRange): Source[] {
     const sources: Source[] = [];
     for (const run of this.#index.runs) this.#addBlocks(sources, run, range);
     return sources;
   }
 
-  /**
-   * Like `sources`, but if all blocks of an era lie within the range, one summary replaces them. A summary has only
-   * statistics and cannot load rows. It lets an aggregate over all time cost one step per file instead of one per block.
-   */
   summaries(range: TimeRange): Source[] {
     const { runs } = this.#index;
     const sources: Source[] = [];

@@ -9,6 +9,8 @@ export interface CachePart<T> {
 
 /** Columns may use at most a quarter of the cache. */
 const COLUMN_PART = 4;
+/** Decoded packs may use an eighth, even if indexes have to go: without them, each member would decode its whole pack. */
+const PACK_PART = 8;
 
 /**
  * An LRU cache of the devices' data file indexes, shared by all groups of a node. It saves a read the disk access that
@@ -18,6 +20,7 @@ export class IndexCache {
   readonly #maxBytes: number;
   readonly #indexes = new UseOrder();
   readonly #columns = new UseOrder();
+  readonly #packs = new UseOrder();
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
@@ -33,6 +36,11 @@ export class IndexCache {
     return this.#part(this.#columns);
   }
 
+  /** Like `part`, for the decoded rows of packs. */
+  packPart<T>(): CachePart<T> {
+    return this.#part(this.#packs);
+  }
+
   #part<T>(order: UseOrder): CachePart<T> {
     const entries = new RecentlyUsed<T, number>(order);
     return {
@@ -40,8 +48,10 @@ export class IndexCache {
       clear: () => entries.clear(),
       put: (key, value, sizeBytes) => {
         entries.put(key, value, sizeBytes);
-        this.#indexes.shrinkTo(this.#maxBytes);
-        this.#columns.shrinkTo(Math.min(this.#maxBytes / COLUMN_PART, this.#maxBytes - this.#indexes.usedBytes));
+        this.#packs.shrinkTo(this.#maxBytes / PACK_PART);
+        const room = this.#maxBytes - this.#packs.usedBytes;
+        this.#indexes.shrinkTo(room);
+        this.#columns.shrinkTo(Math.min(this.#maxBytes / COLUMN_PART, room - this.#indexes.usedBytes));
       },
     };
   }
@@ -49,5 +59,6 @@ export class IndexCache {
   clear(): void {
     this.#indexes.clear();
     this.#columns.clear();
+    this.#packs.clear();
   }
 }

@@ -1,5 +1,13 @@
-import { type Clock, crc32c, hasCode, Pacer, RingtideError } from "@ringtide/common";
-import { BlockCursor, type DevicePlace, type Range } from "@ringtide/tsfile";
+import { type Clock, crc32c, hasCode, Pacer } from "@ringtide/common";
+import {
+  BlockCursor,
+  corrupt,
+  countBits,
+  type DevicePlace,
+  isPackEntry,
+  type Pack,
+  type Range,
+} from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { DataFiles } from "../files/data-files.ts";
 import type { Memtable } from "../memory/memtable.ts";
@@ -161,22 +169,34 @@ export class Usage {
     const cursor = new BlockCursor();
     let index = new Uint8Array(0);
     let from = 0;
+    let pack: Pack | undefined;
     for (const { id } of devices) {
       if (pacer.isDue) await pacer.pace();
       const tally = this.#ofDevice.get(id);
       if (tally === undefined) continue;
       const { start, length, crc } = file.indexOf(id) as Range;
-      if (start < from || start + length > from + index.length) {
+      const share = usage.get(tally) ?? { points: 0, bytes: 0 };
+      usage.set(tally, share);
+      if (pack?.start !== start) pack = file.cachedPack(start);
+      if (pack === undefined && (start < from || start + length > from + index.length)) {
         this.#parts.signal.throwIfAborted();
         from = start;
         index = new Uint8Array(Math.min(Math.max(length, INDEX_STEP_BYTES), file.record.sizeBytes - start));
         await file.readInto(from, index);
         cursor.useIndex(index);
       }
-      if (crc32c(index.subarray(start - from, start - from + length)) !== crc)
-        throw new RingtideError("DISK_CORRUPT", `${file.path}: checksum mismatch in ${length} bytes at byte ${start}`);
-      const share = usage.get(tally) ?? { points: 0, bytes: 0 };
-      usage.set(tally, share);
+      if (pack === undefined) {
+        const entry = index.subarray(start - from, start - from + length);
+        if (crc32c(entry) !== crc) throw corrupt(file.path, start, `checksum mismatch in ${length} bytes`);
+        if (isPackEntry(entry)) pack = file.packOf(entry, start);
+      }
+      if (pack !== undefined) {
+        const member = file.memberIn(pack, id);
+        share.points += await pointsOfMember(file, pack, member);
+        const rowShare = pack.rowsOf(member) / pack.header.rows;
+        share.bytes += DIRECTORY_ENTRY_BYTES + Math.round((length + pack.header.bodyBytes) * rowShare);
+        continue;
+      }
       share.bytes += DIRECTORY_ENTRY_BYTES + length;
       for (cursor.open(start - from, length, file.path); cursor.next(); ) {
         share.points += cursor.points;
@@ -185,4 +205,18 @@ export class Usage {
     }
     return usage;
   }
+}
+
+/** Reads the pack's rows only if some of its columns have gaps. */
+function pointsOfMember(file: DataFile, pack: Pack, member: number): number | Promise<number> {
+  const { types, header, starts } = pack;
+  const rows = pack.rowsOf(member);
+  if (types.every((_, column) => pack.count(column) === header.rows)) return rows * types.length;
+  const from = starts[member] as number;
+  return file.withRows(pack, (all) =>
+    types.reduce<number>((points, _, column) => {
+      const present = pack.count(column) === header.rows ? undefined : all.column(column).present;
+      return points + (present === undefined ? rows : countBits(present, from, from + rows));
+    }, 0),
+  );
 }

@@ -211,7 +211,7 @@ export interface Source {
   /** Like `load`, but synchronous. Only sources in memory have it. */
   decode?(columns: readonly number[]): ColumnBatch;
   /** The file of the source. Sources of the same file can be read together. Undefined for sources in memory. */
-  readonly place?: SourcePlace;
+  readonly place?: SourcePlace | undefined;
 }
 
 /** Some columns of a source. */
@@ -332,13 +332,13 @@ export function columnOfSeries(source: Source, seriesId: number, guess: number):
   return source.seriesIds[guess] === seriesId ? guess : source.seriesIds.indexOf(seriesId);
 }
 
-/** A source that is a whole encoded block. Its bytes can be copied to another file. */
+/** A source from which files are written: a whole encoded block, or the member of a pack. */
 export interface StoredBlock extends Source {
   type(column: number): DataType;
   /** The block's size in its data file. Undefined for a block in memory. */
   readonly storedBytes?: number;
-  /** The bytes of the whole block, as it was encoded. */
-  read(): Promise<Uint8Array>;
+  /** The bytes of the whole block, as it was encoded. The member of a pack has none. */
+  readonly read?: (() => Promise<Uint8Array>) | undefined;
 }
 
 /** A block in memory. */
@@ -388,6 +388,7 @@ export function describeBlock(
 
 /** A view of the block with only these columns, in this order. */
 export function selectedBlock(block: StoredBlock, columns: readonly number[]): StoredBlock {
+  const { read } = block;
   const ofBlock = (column: number) => columns[column] as number;
   return {
     index: block.index,
@@ -400,7 +401,7 @@ export function selectedBlock(block: StoredBlock, columns: readonly number[]): S
     decodedBytes: (column) => block.decodedBytes(ofBlock(column)),
     type: (column) => block.type(ofBlock(column)),
     load: (wanted) => block.load(wanted.map(ofBlock)),
-    read: async () => selectColumns(await block.read(), columns),
+    read: read && (async () => selectColumns(await read(), columns)),
   };
 }
 

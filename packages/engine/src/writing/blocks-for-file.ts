@@ -17,6 +17,7 @@ import {
   coveringDeletions,
   type Deletion,
   deletionsOf,
+  type Source,
   type StoredBlock,
   selectedBlock,
   type Wanted,
@@ -24,20 +25,23 @@ import {
 } from "../sources/source.ts";
 
 /** Blocks of one device with the same series, in order of time. They make one entry in the file's index. */
-interface FileEntry {
+export interface FileEntry {
   readonly seriesIds: readonly number[];
   readonly types: readonly DataType[];
   readonly blocks: Uint8Array[];
 }
 
-/** One block of a device. */
-interface MadeBlock {
+/** One block of a device. It is not read or encoded until that is necessary. */
+export interface MadeBlock {
   readonly seriesIds: readonly number[];
   readonly types: readonly DataType[];
+  readonly rows: number;
+  /** The approximate memory of its rows. */
+  readonly memoryBytes: number;
   /** The size for progress reports only, or 0 if unknown. */
   readonly sizeBytes: number;
-  /** A block that is copied unchanged is not read until this is called. */
   readonly read: () => Uint8Array | Promise<Uint8Array>;
+  readonly load: () => ColumnBatch | Promise<ColumnBatch>;
 }
 
 /** Encoded blocks are written out whenever they reach this size, because a device's data may not fit in memory. */
@@ -51,10 +55,21 @@ function blocksOfRows(
 ): readonly MadeBlock[] {
   const { rows, times, columns } = batch;
   const part = (ids: readonly number[], some: ColumnBatch) => blocksOfRows(ids, some, encoderVersion);
-  const isSmall = decodedBytesOf(batch) <= MAX_INSERT_DECODED_BYTES;
-  if (isSmall || (rows === 1 && columns.length === 1)) {
-    const block = encodeBlock(batch, encoderVersion);
-    return [{ seriesIds, types: columns.map(({ type }) => type), sizeBytes: block.length, read: () => block }];
+  const memoryBytes = decodedBytesOf(batch);
+  if (memoryBytes <= MAX_INSERT_DECODED_BYTES || (rows === 1 && columns.length === 1)) {
+    let block: Uint8Array | undefined;
+    const read = () => {
+      block ??= encodeBlock(batch, encoderVersion);
+      return block;
+    };
+    return [
+      {
+        ...{ seriesIds, types: columns.map(({ type }) => type), rows, memoryBytes, read, load: () => batch },
+        get sizeBytes() {
+          return read().length;
+        },
+      },
+    ];
   }
   if (rows > 1)
     return [
@@ -78,21 +93,30 @@ export interface FileInput {
   readonly blockRows: number;
   /** The encoder for merged blocks. Other blocks are copied unchanged. */
   readonly encoderVersion: EncoderVersion;
+  /** True for a compaction from encoder version 3 on. It runs in a worker thread, and can do more for a small file. */
+  readonly isThorough?: boolean;
 }
 
 /**
- * A block that overlaps no other is copied unchanged if it has at least 1/8 of the rows or of the memory of a merged
- * block. Smaller blocks are joined with their neighbors.
+ * A block is large if it has at least 1/8 of the rows or of the memory of a merged block. A large block that overlaps no
+ * other is copied unchanged. Smaller blocks are joined with their neighbors.
  */
-const SMALL_SHARE = 8;
+const LARGE_SHARE = 8;
+/** A thorough merge copies only blocks of half that size. Otherwise a fleet's blocks would stop growing at an eighth. */
+const THOROUGH_SHARE = 2;
 /** The columns per block for a device that has more series than fit in one block. */
 const SPLIT_COLUMNS = 1024;
 
-/** The blocks of a file for one device, as entries of its index: see `mergedBlocks`. */
-export async function* blocksForFile(input: FileInput, pacer: Pacer): AsyncGenerator<FileEntry> {
+/** `targetRows` is the number of rows of a merged block with as many columns. */
+export function isLarge(rows: number, memoryBytes: number, targetRows: number, share = LARGE_SHARE): boolean {
+  return rows * share >= targetRows || memoryBytes * share >= MAX_INSERT_DECODED_BYTES;
+}
+
+/** Groups the output of `mergedBlocks` into entries of a file's index. */
+export async function* entriesOf(blocks: AsyncIterable<readonly MadeBlock[]>, pacer: Pacer): AsyncGenerator<FileEntry> {
   let entries = new Map<string, FileEntry>();
   let bytes = 0;
-  for await (const made of mergedBlocks(input, pacer)) {
+  for await (const made of blocks) {
     for (const { seriesIds, types, read } of made) {
       const block = await read();
       bytes += block.length;
@@ -184,7 +208,7 @@ function seriesOf(blocks: readonly StoredBlock[]): Wanted[] {
 async function* blocksOfComponent(
   blocks: readonly StoredBlock[],
   wanted: readonly Wanted[],
-  { deletions, blockRows, encoderVersion }: FileInput,
+  { deletions, blockRows, encoderVersion, isThorough }: FileInput,
   pacer: Pacer,
 ): AsyncGenerator<readonly MadeBlock[]> {
   const seriesIds = wanted.map(({ id }) => id);
@@ -193,13 +217,15 @@ async function* blocksOfComponent(
   const isWhole = (block: StoredBlock) =>
     areSameSeries(block.seriesIds, seriesIds) &&
     !deletionsOf(block, deletions).some((one) => seriesIds.some((id) => one.seriesIds.has(id)));
-  const isLarge = (block: StoredBlock) =>
-    block.rows * SMALL_SHARE >= targetRows || memoryOf(block) * SMALL_SHARE >= MAX_INSERT_DECODED_BYTES;
+  const isKept = (block: StoredBlock) =>
+    isLarge(block.rows, memoryOf(block), targetRows, isThorough ? THOROUGH_SHARE : LARGE_SHARE);
   for (const era of erasOf(blocks)) {
-    for (const part of partsOf(era, (block) => isLarge(block) && isWhole(block))) {
-      const [only] = part;
-      if (part.length === 1 && only !== undefined && (isLarge(only) || hasNoEmptyRow(only)) && isWhole(only)) {
-        yield [{ seriesIds, types, sizeBytes: only.storedBytes ?? 0, read: () => only.read() }];
+    for (const part of partsOf(era, (block) => isKept(block) && isWhole(block))) {
+      const only = part.length === 1 ? part[0] : undefined;
+      if (only?.read !== undefined && (isKept(only) || hasNoEmptyRow(only)) && isWhole(only)) {
+        const { rows, read, storedBytes: sizeBytes = 0 } = only;
+        const load = () => only.load(seriesIds.map((_, column) => column));
+        yield [{ seriesIds, types, rows, memoryBytes: memoryOf(only), sizeBytes, read, load }];
         continue;
       }
       const merged = mergeSources({ ...WHOLE_ERA, sources: part, wanted, deletions, targetRows, pacer });
@@ -209,7 +235,7 @@ async function* blocksOfComponent(
 }
 
 /** Returns the memory that the block uses when all its columns are decoded. */
-export function memoryOf(block: StoredBlock): number {
+export function memoryOf(block: Source): number {
   return block.seriesIds.reduce((bytes, _, column) => bytes + block.decodedBytes(column), 0);
 }
 

@@ -1,20 +1,14 @@
-import type { Disk } from "@ringtide/common";
-import { blockBatch, type DevicePlace, FileReader } from "@ringtide/tsfile";
+import { type Disk, RecentlyUsed, UseOrder } from "@ringtide/common";
+import { type DevicePlace, FileReader } from "@ringtide/tsfile";
 import type { SlotRun } from "../api.ts";
-import { type Deletion, describeBlock, type StoredBlock } from "../sources/source.ts";
+import type { Deletion, StoredBlock } from "../sources/source.ts";
 import { ownsSlot } from "../store/records.ts";
+import { StoredFile } from "./stored-file.ts";
 import type { FileDevice } from "./write-file.ts";
 
-interface StoredFile {
-  readonly index: number;
-  readonly reader: FileReader;
-  readonly blocksOf: ReturnType<FileReader["blocksInOrder"]>;
-  /** The file offset at which the last requested device starts. */
-  position: number;
-  /** The file offset at which it ends. */
-  end: number;
-}
-
+/** The limit for the decoded packs of all files together. */
+const MAX_PACK_BYTES = 64 * 1024 * 1024;
+const NO_DELETIONS: readonly Deletion[] = [];
 const SLOT_STEP = 2 ** 32;
 
 /** Returns a device's sort key. Files store their devices in this order: by slot, then by id. */
@@ -37,6 +31,7 @@ interface DevicesRequest {
 export class StoredFiles {
   readonly #disk: Disk;
   readonly #files: StoredFile[] = [];
+  readonly #packs = new UseOrder();
 
   constructor(disk: Disk) {
     this.#disk = disk;
@@ -45,7 +40,8 @@ export class StoredFiles {
   /** Opens the next file; call it for the oldest first. Throws DISK_CORRUPT if the file is damaged. */
   async open(index: number, path: string): Promise<void> {
     const reader = await FileReader.open(this.#disk, path);
-    this.#files.push({ index, reader, blocksOf: reader.blocksInOrder(), position: 0, end: 0 });
+    const packs = this.#packs;
+    this.#files.push(new StoredFile(index, reader, new RecentlyUsed(packs), () => packs.shrinkTo(MAX_PACK_BYTES)));
   }
 
   /** The devices of all files, by slot and id. Call it once. */
@@ -55,8 +51,11 @@ export class StoredFiles {
     for (const order of this.#orders()) {
       const [slot, id] = [Math.floor(order / SLOT_STEP), order % SLOT_STEP];
       if (order < from || (slots !== undefined && !ownsSlot(slots, slot))) continue;
-      const blocks = (await Promise.all(this.#files.map((file) => storedBlocks(file, id)))).flat();
-      yield { id, slot, blocks, deletions: deletions.get(id) ?? [] };
+      const found = this.#files.map((file) => file.blocksOf(id));
+      const blocks: StoredBlock[] = [];
+      for (const ofFile of areAllRead(found) ? found : await Promise.all(found))
+        for (const block of ofFile) blocks.push(block);
+      yield { id, slot, blocks, deletions: deletions.get(id) ?? NO_DELETIONS };
       onDevice?.();
     }
   }
@@ -90,19 +89,9 @@ function concatOrders(parts: readonly Float64Array[]): Float64Array {
 /** Counts the devices before `order` as passed. */
 async function skipTo(file: StoredFile, order: number): Promise<void> {
   const last = file.reader.devices().findLast((device) => orderOf(device) < order);
-  if (last !== undefined) await storedBlocks(file, last.id);
+  if (last !== undefined) await file.skipTo(last.id);
 }
 
-async function storedBlocks(file: StoredFile, deviceId: number): Promise<StoredBlock[]> {
-  const { index, reader, blocksOf } = file;
-  const refs = await blocksOf(deviceId);
-  file.position = refs[0]?.bodyOffset ?? file.end;
-  file.end = refs.reduce((end, { bodyOffset, sizeBytes }) => Math.max(end, bodyOffset + sizeBytes), file.end);
-  const reads = reader.readsInOrder(refs);
-  return refs.map((ref, i) => ({
-    ...describeBlock(index, Array.from(ref.seriesIds), ref),
-    storedBytes: ref.sizeBytes,
-    load: async (columns) => blockBatch(await reader.readColumns(ref, columns)),
-    read: reads[i] as () => Promise<Uint8Array>,
-  }));
+function areAllRead<T>(found: readonly (T | Promise<T>)[]): found is readonly T[] {
+  return !found.some((one) => one instanceof Promise);
 }

@@ -4,7 +4,7 @@ import { fileName } from "../files/directory.ts";
 import type { Deletions } from "../sources/source.ts";
 import type { FileRecord } from "../store/records.ts";
 import type { Store } from "../store/store.ts";
-import { blocksForFile, type FileInput } from "./blocks-for-file.ts";
+import { entriesOf, type FileInput, mergedBlocks } from "./blocks-for-file.ts";
 
 /** The options that the flusher and the compactor have in common. */
 export interface WritingOptions {
@@ -51,7 +51,7 @@ export async function writeFile(
   let writer: FileWriter | undefined;
   try {
     for await (const { id, slot, blocks, deletions } of devices) {
-      const entries = blocksForFile({ blocks, deletions, blockRows, encoderVersion }, pacer);
+      const entries = entriesOf(mergedBlocks({ blocks, deletions, blockRows, encoderVersion }, pacer), pacer);
       for await (const { seriesIds, types, blocks: written } of entries) {
         const meta = { group, index, encoderVersion };
         writer ??= await FileWriter.create(disk, directory, fileName(group, index), meta, pause);

@@ -1,0 +1,90 @@
+import { assert } from "@ringtide/common";
+import {
+  type BatchRows,
+  type ColumnBatch,
+  corrupt,
+  type DataType,
+  type Pack,
+  type PackRows,
+  takeColumn,
+} from "@ringtide/tsfile";
+import type { SourcePlace, StoredBlock } from "./source.ts";
+
+/** What the members of packs need from their file. */
+export interface PackHolder {
+  /** The log position of the file. */
+  readonly index: number;
+  readonly path: string;
+  readonly place?: SourcePlace;
+  /** Calls `use` with the rows of a pack, which it reads if necessary. */
+  withRows<T>(pack: Pack, use: (rows: PackRows) => T): Promise<T>;
+}
+
+/** Returns the member that a device is. Throws DISK_CORRUPT if the file's directory has named the wrong pack. */
+export function memberIn(pack: Pack, deviceId: number, path: string, guess?: number): number {
+  const member = pack.memberOf(deviceId, guess);
+  if (member < 0) throw corrupt(path, pack.start, `damaged pack: device ${deviceId} is missing`);
+  return member;
+}
+
+/** The rows of one device in a pack. They have no statistics: those of a pack are of all its members. */
+export class PackMember implements StoredBlock {
+  readonly index: number;
+  readonly seriesIds: readonly number[];
+  readonly rows: number;
+  readonly base: bigint;
+  readonly first: number;
+  readonly last: number;
+  readonly hasRegularTimes: boolean;
+  readonly place: SourcePlace | undefined;
+  readonly pack: Pack;
+  readonly member: number;
+  readonly #holder: PackHolder;
+
+  constructor(holder: PackHolder, pack: Pack, member: number) {
+    this.index = holder.index;
+    this.seriesIds = pack.seriesIdsOf(member);
+    this.rows = pack.rowsOf(member);
+    this.base = pack.base;
+    this.first = pack.firstTimes[member] as number;
+    this.last = pack.lastTimes[member] as number;
+    this.hasRegularTimes = pack.hasRegularTimes;
+    this.place = holder.place;
+    this.pack = pack;
+    this.member = member;
+    this.#holder = holder;
+  }
+
+  statistics(): undefined {
+    return undefined;
+  }
+
+  decodedBytes(column: number): number {
+    return this.pack.decodedBytes(this.member, column);
+  }
+
+  type(column: number): DataType {
+    const type = this.pack.types[column];
+    assert(type !== undefined, "the column exists in the pack");
+    return type;
+  }
+
+  /** The batch is a copy. A view would keep the rows of all members in memory, unseen by the budget of a query. */
+  load(columns: readonly number[]): Promise<ColumnBatch> {
+    const { base, rows, pack, member } = this;
+    const own = new Uint32Array(rows);
+    for (let row = 0; row < rows; row++) own[row] = (pack.starts[member] as number) + row;
+    return this.#holder.withRows(pack, (all) => ({
+      rows,
+      times: { base, offsets: all.timesOf(member) },
+      columns: columns.map((column) => takeColumn(all.column(column), own)),
+    }));
+  }
+
+  /** All columns, without a copy. */
+  view(): Promise<BatchRows> {
+    const { pack, member } = this;
+    const from = pack.starts[member] as number;
+    return this.#holder.withRows(pack, (rows) => ({ batch: rows.all(), from, to: from + this.rows }));
+  }
+}
