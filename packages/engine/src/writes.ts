@@ -12,6 +12,8 @@ export interface DeviceBlock {
   readonly block: Uint8Array;
   /** The logical type of each column, for series that the block creates. Existing series keep theirs. */
   readonly meanings?: readonly (Meaning | undefined)[] | undefined;
+  /** The block's only row, if that is still unencoded. Reading `block` then encodes it; see row-blocks.ts. */
+  readonly row?: PlainRow | undefined;
 }
 
 /**

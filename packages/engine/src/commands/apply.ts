@@ -27,6 +27,7 @@ import { keptRecords } from "../feeds/kept-deletions.ts";
 import type { VisibleRows } from "../feeds/visible-rows.ts";
 import type { Memtable } from "../memory/memtable.ts";
 import type { Row } from "../memory/row-buffer.ts";
+import { rowIdsOf } from "../memory/row-pages.ts";
 import type { ReplicaState } from "../memory/state.ts";
 import { Creations, type NamingRules } from "../schema/creations.ts";
 import { type Match, matchByDevice } from "../schema/matched-series.ts";
@@ -37,6 +38,7 @@ import { alterSeries, createSeries, ensureSeries } from "./apply-schema.ts";
 import { missingOf } from "./import.ts";
 import { mergeSeries } from "./merge-series.ts";
 import { insertPlain } from "./plain-inserts.ts";
+import { type BlockFacts, RowFacts } from "./row-blocks.ts";
 import { castLoose, inferredType, typeMismatch } from "./values.ts";
 
 /**
@@ -79,11 +81,18 @@ function insertBlocks(
   const views = blocks.map((block) => judgeBlock(creations, block, rules));
   state.create(creations);
   let rows = 0;
-  blocks.forEach(({ device: path, measurements, block }, i) => {
+  blocks.forEach((given, i) => {
+    const { device: path, measurements, row } = given;
     const device = state.schema.device(path);
-    const view = views[i] as BlockView;
     assert(device !== undefined, `device ${path} of an insert exists`);
     const series = measurements.map((measurement, column) => existing(device, measurement, column));
+    if (row !== undefined) {
+      state.memtable.addPlainRow(device, index, row, rowIdsOf(series.map(({ id }) => id)));
+      rows++;
+      return;
+    }
+    const { block } = given;
+    const view = views[i] as BlockView;
     const isSmall = view.rows <= MAX_GATHERED_ROWS && view.decodedBytes <= MAX_GATHERED_BYTES;
     if (!isSmall || !gather(state.memtable, device, index, series, view)) {
       const seriesIds = series.map(({ id }) => id);
@@ -160,12 +169,9 @@ function rowsOf({ rows, times, columns }: ColumnBatch): Cells[] {
   }));
 }
 
-function judgeBlock(
-  creations: Creations,
-  { device, measurements, block, meanings }: DeviceBlock,
-  { autoCreate, isAligned }: CreationRules,
-): BlockView {
-  const view = openBlock(block);
+function judgeBlock(creations: Creations, given: DeviceBlock, { autoCreate, isAligned }: CreationRules): BlockFacts {
+  const { device, measurements, meanings, row } = given;
+  const view = row === undefined ? openBlock(given.block) : new RowFacts(row);
   assert(
     view.columnCount === measurements.length && view.rows > 0 && view.hasTimes && measurements.length > 0,
     "blocks in the log were checked",

@@ -11,7 +11,6 @@ import {
   splitSeries,
 } from "@ringtide/common";
 import {
-  type BlockView,
   checkBlock,
   DataType,
   type EncoderVersion,
@@ -41,6 +40,7 @@ import { decodeWrite, encodeCommand } from "./commands.ts";
 import { checkDefinition } from "./definitions.ts";
 import { checkMeaning, noDate } from "./meanings.ts";
 import { checkAlias } from "./properties.ts";
+import { type BlockFacts, RowFacts } from "./row-blocks.ts";
 import { castLoose, fitLoose, refusalOf, typeMismatch } from "./values.ts";
 
 /** The largest timestamp: the end of the year 9999, or for ns the 64-bit maximum. */
@@ -95,13 +95,20 @@ export interface CheckOptions {
 /** Throws for a value that is incompatible with its series' type. `false` disables type checks. */
 type TypeCheck = false | ((value: LooseValue, type: SeriesType, path: string) => unknown);
 
+interface NamedBlock {
+  readonly measurements: readonly string[];
+  readonly view: BlockFacts;
+}
+
 /** The findings of a check so far; see `CheckedWrite`. */
 interface Found {
   readonly spans: DeviceSpan[];
   readonly creates: Set<string>;
   readonly deletes: PathPattern[];
-  /** The types of the series that the blocks create, by path. */
-  readonly types: Map<string, DataType>;
+  /** By device: the types of the series that the blocks create, or its only such block so far. */
+  readonly types: Map<string, Map<string, DataType> | NamedBlock>;
+  /** The last list of measurements that was valid. The rows of a fleet share one list. */
+  validNames?: readonly string[];
   /** One error for each column whose type does not match its series. */
   readonly mismatches: RingtideError[];
   hasBlobs: boolean;
@@ -258,21 +265,19 @@ function* checkBlocks(
   refuseMismatches(found.mismatches);
 }
 
-function checkDeviceBlock(
-  { device, measurements, block, meanings }: DeviceBlock,
-  schema: KnownSeries,
-  checkType: TypeCheck,
-  found: Found,
-): BlockView {
-  const known = checkNames(device, measurements, schema);
-  const view = checkBlock(block);
-  if (known.includes(undefined)) found.creates.add(device);
+function checkDeviceBlock(given: DeviceBlock, schema: KnownSeries, checkType: TypeCheck, found: Found): BlockFacts {
+  const { device, measurements, meanings, row } = given;
+  const known = checkNames(device, measurements, schema, found);
+  const view = row === undefined ? checkBlock(given.block) : new RowFacts(row);
+  const isCreating = known.includes(undefined);
+  if (isCreating) found.creates.add(device);
   found.spans.push({ device, from: view.base + BigInt(view.firstTime), to: view.base + BigInt(view.lastTime) });
   if (view.columnCount !== measurements.length)
     throw new RingtideError(
       "TABLET_SHAPE",
       `block of ${device}: ${measurements.length} measurements but ${view.columnCount} columns`,
     );
+  const created = isCreating && checkType ? createdTypes(found, device, { measurements, view }) : undefined;
   known.forEach((series, i) => {
     const have = view.type(i);
     const meaning = meanings?.[i];
@@ -282,13 +287,21 @@ function checkDeviceBlock(
       (series === undefined ? meaning : series.meaning) === "DATE" ? firstNonDate(view.column(i)) : undefined;
     if (other !== undefined) found.mismatches.push(noDate(`${device}.${measurements[i]}`, other));
     if (!checkType || series?.type === have) return;
-    const path = `${device}.${measurements[i]}`;
-    const want = series?.type ?? found.types.get(path) ?? have;
-    if (want !== have)
-      found.mismatches.push(typeMismatch(path, typeName(have), series === undefined ? want : seriesTypeOf(series)));
-    else found.types.set(path, have);
+    const measurement = measurements[i] as string;
+    const want = series === undefined ? (created?.get(measurement) ?? have) : seriesTypeOf(series);
+    if (want !== have) found.mismatches.push(typeMismatch(`${device}.${measurement}`, typeName(have), want));
+    else created?.set(measurement, have);
   });
   return view;
+}
+
+/** Returns the types in the device's earlier blocks with new series. Most devices have none, and need no map. */
+function createdTypes({ types }: Found, device: string, block: NamedBlock): Map<string, DataType> | undefined {
+  const earlier = types.get(device);
+  if (earlier instanceof Map) return earlier;
+  const created = earlier && new Map(earlier.measurements.map((name, i) => [name, earlier.view.type(i)]));
+  types.set(device, created ?? block);
+  return created;
 }
 
 /** Throws the first error. If there are several, its details list all affected series. */
@@ -324,7 +337,7 @@ function checkRow(
       "TABLET_TOO_LARGE",
       `a row of ${device} has ${textLength} characters of text; the limit is ${MAX_ROW_TEXT}`,
     );
-  const known = checkNames(device, measurements, schema);
+  const known = checkNames(device, measurements, schema, found);
   if (time !== undefined) found.spans.push({ device, from: time, to: time });
   if (!checkType) return;
   known.forEach((series, i) => {
@@ -338,24 +351,26 @@ function checkNames(
   device: string,
   measurements: readonly string[],
   schema: KnownSeries,
+  found: Found,
 ): readonly (Series | undefined)[] {
   if (measurements.length === 0) throw new RingtideError("TABLET_SHAPE", `a write to ${device} has no measurements`);
   const known = measurements.map((measurement) => schema.find(device, measurement));
+  const areValid = measurements === found.validNames;
   let isNewDevice = true;
   measurements.forEach((measurement, i) => {
     if (known[i] !== undefined) return;
-    const path = `${device}.${measurement}`;
-    if (path.length > MAX_PATH_LENGTH || !isNode(measurement))
+    if (device.length + 1 + measurement.length > MAX_PATH_LENGTH || !(areValid || isNode(measurement)))
       throw new RingtideError(
         "PATH_INVALID",
         `'${measurement}' is not a valid measurement name: it must be a single path node`,
       );
     // All measurements have the same device, so the full path is checked once.
-    if (isNewDevice) splitSeries(path);
+    if (isNewDevice) splitSeries(`${device}.${measurement}`);
     isNewDevice = false;
   });
-  if (new Set(measurements).size !== measurements.length)
+  if (!areValid && new Set(measurements).size !== measurements.length)
     throw new RingtideError("TABLET_SHAPE", `a write to ${device} names a measurement twice`);
+  found.validNames = measurements;
   return known;
 }
 
@@ -371,7 +386,7 @@ export async function recoded(payload: Uint8Array, encoderVersion: EncoderVersio
   const changed = new Map<Uint8Array, Uint8Array>();
   let decodedBytes = 0;
   for (const item of given) {
-    if (!("block" in item)) continue;
+    if (!("block" in item) || item.row !== undefined) continue;
     const view = openBlock(item.block);
     decodedBytes += view.decodedBytes;
     if (decodedBytes > MAX_DECODED_BYTES) throw takesTooMuch();

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, concatBytes, type RequestId, RingtideError } from "@ringtide/common";
-import { plainBytes, readPlainRows, writePlainRows } from "@ringtide/tsfile";
+import { decodePlainRows, plainBytes, plainListBytes, readPlainRows, writePlainRows } from "@ringtide/tsfile";
 import type {
   Command,
   DecodedCommand,
@@ -14,6 +14,7 @@ import { readVisibleRows, type VisibleRows, writeVisibleRows } from "../feeds/vi
 import { readExtras, writeExtras } from "../store/extras.ts";
 import { isExtended, readAlteration, readDefinition, writeAlteration, writeDefinition } from "./definitions.ts";
 import { readImport, writeImport } from "./import.ts";
+import { plainRowsOf, unencodedBlockOf } from "./row-blocks.ts";
 import { readRow, readWrittenRow, writeRow, writeTime, writeWrittenRow } from "./row-bytes.ts";
 
 /*
@@ -58,6 +59,8 @@ const KIND_CODES = {
 const CREATE_EXTENDED = 13;
 /** `insertBlocks` with each block followed by the logical types (`Meaning`) of its columns. */
 const BLOCKS_WITH_MEANINGS = 20;
+/** `insertBlocks` as a list of plain rows, one for each block. Requires cluster version 4. */
+const ROWS_AS_BLOCKS = 23;
 /** The kinds of rows that are sent to a leader, by number rules. These kinds never appear in the log. */
 const WRITTEN_ROWS = { exact: 7, float: 8, double: 9 } as const satisfies Record<NumberRules, number>;
 
@@ -69,9 +72,11 @@ const ITEM_OVERHEAD_BYTES = 32;
  * TIME_OUT_OF_RANGE or VALUE_OUT_OF_RANGE if a time or an integer does not fit in signed 64 bits.
  */
 export function encodeCommand(request: RequestId | undefined, command: Command, epoch = 0): Uint8Array {
-  const writer = new ByteWriter(estimateBytes(command));
+  const rows = command.kind === "insertBlocks" ? plainRowsOf(command.blocks) : undefined;
+  const writer = new ByteWriter(rows === undefined ? estimateBytes(command) : HEAD_BYTES + plainListBytes(rows));
   writeHead(writer, request, epoch, "isAligned" in command && command.isAligned === true);
-  if (command.kind === "createSeries" && command.series.some(isExtended))
+  if (rows !== undefined) writePlainRows(writer.u8(ROWS_AS_BLOCKS), rows, undefined);
+  else if (command.kind === "createSeries" && command.series.some(isExtended))
     writeDefinitions(writer.u8(CREATE_EXTENDED), command.series, true);
   else if (command.kind === "insertBlocks" && command.blocks.some(hasMeanings))
     writeBlocks(writer.u8(BLOCKS_WITH_MEANINGS), command.blocks, true);
@@ -111,7 +116,8 @@ function writeRequest(writer: ByteWriter, { session, sequence, acknowledged }: R
 function estimateBytes(command: Command): number {
   if (command.kind === "insertRows") return estimateRowBytes(command.rows);
   let bytes = HEAD_BYTES;
-  if (command.kind === "insertPlain") return command.inserts.reduce((sum, one) => sum + plainInsertBytes(one), bytes);
+  if (command.kind === "insertPlain")
+    return command.inserts.reduce((sum, { rows }) => sum + 1 + REQUEST_BYTES + plainListBytes(rows), bytes);
   const items = command.kind === "insertBlocks" ? command.blocks : command.kind === "import" ? command.items : [];
   for (const item of items) {
     bytes += ("block" in item ? item.block.length : 0) + item.device.length + 2 * ITEM_OVERHEAD_BYTES;
@@ -221,6 +227,7 @@ export function addsRows(payload: Uint8Array): boolean {
   return (
     kind === KIND_CODES.insertBlocks ||
     kind === BLOCKS_WITH_MEANINGS ||
+    kind === ROWS_AS_BLOCKS ||
     kind === KIND_CODES.insertRows ||
     kind === KIND_CODES.insertPlain ||
     kind === KIND_CODES.import ||
@@ -331,6 +338,8 @@ function readBody(reader: ByteReader, kind: number): Command {
       return { kind: "insertBlocks", blocks: readList(reader, 12, readDeviceBlock) };
     case BLOCKS_WITH_MEANINGS:
       return { kind: "insertBlocks", blocks: readList(reader, 12, readBlockWithMeanings) };
+    case ROWS_AS_BLOCKS:
+      return { kind: "insertBlocks", blocks: decodePlainRows(reader.raw(reader.remaining)).map(unencodedBlockOf) };
     case KIND_CODES.insertRows:
       return { kind: "insertRows", rows: readList(reader, 16, readRow) };
     case KIND_CODES.insertPlain:
