@@ -24,6 +24,7 @@ interface PlainWritesParts {
 /** The rows of a write that belong to one group. */
 interface Part {
   readonly group: GroupNumber;
+  readonly schema: OwnSchema | undefined;
   readonly rows: PlainRow[];
   /** The positions of the rows in the write. */
   readonly places: number[];
@@ -59,17 +60,26 @@ export class PlainWrites {
     const { metaState } = this.#parts;
     const { table, formation } = metaState;
     const parts: Part[] = [];
-    for (const [place, { device }] of what.rows.entries()) {
-      if (metaState.storageGroupOf(device) === undefined) return undefined;
-      const group = table.groupOfSlot(slotOf(device, formation.slotStrategy));
-      const row = plainRowAt(what, place, this.#parts.schemaOf(group));
-      if (row === undefined || row.time > LAST_TICKS[formation.precision]) return undefined;
-      const part = parts.find((one) => one.group === group);
-      if (part === undefined) parts.push({ group, rows: [row], places: [place] });
-      else {
-        part.rows.push(row);
-        part.places.push(place);
+    const lastTime = LAST_TICKS[formation.precision];
+    // Consecutive rows are usually in the same storage group. A dot follows its path.
+    let prefix: string | undefined;
+    for (let place = 0; place < what.rows.length; place++) {
+      const { device } = what.rows[place] as RowsWrite["rows"][number];
+      if (prefix === undefined || !device.startsWith(prefix)) {
+        const storageGroup = metaState.storageGroupOf(device);
+        if (storageGroup === undefined) return undefined;
+        prefix = `${storageGroup}.`;
       }
+      const group = table.groupOfSlot(slotOf(device, formation.slotStrategy));
+      let part = parts.find((one) => one.group === group);
+      if (part === undefined) {
+        part = { group, schema: this.#parts.schemaOf(group), rows: [], places: [] };
+        parts.push(part);
+      }
+      const row = plainRowAt(what, place, part.schema);
+      if (row === undefined || row.time > lastTime) return undefined;
+      part.rows.push(row);
+      part.places.push(place);
     }
     return parts;
   }
