@@ -1,5 +1,5 @@
 import { type Clock, Pacer, RingtideError } from "@ringtide/common";
-import { type ColumnBatch, EMPTY_STATISTICS, type Point, reverseBatch, sliceBatch } from "@ringtide/tsfile";
+import { type ColumnBatch, DataType, EMPTY_STATISTICS, type Point, reverseBatch, sliceBatch } from "@ringtide/tsfile";
 import type { PieceRequest, ScanRequest, SeriesPiece, SeriesStatistics, StatisticsRequest, TimeRange } from "../api.ts";
 import type { ReadableReplica } from "../scanning/device-queue.ts";
 import { lastOfDevices } from "../scanning/last-of-devices.ts";
@@ -159,7 +159,8 @@ export class Reader {
     const { device: path, measurements, range, descending, signal, skipsDamaged = false } = request;
     const { limits, clock } = this.#options;
     const device = this.#device(path);
-    const wanted = measurements.map((measurement) => seriesOf(device, measurement));
+    const wanted = measurements.map((measurement, i) => seriesOf(device, measurement, i));
+    refuseIncomplete(request, wanted);
     const snapshot = this.#snapshot(device);
     const files = skipsDamaged ? snapshot.files.filter((file) => !file.isDamaged) : snapshot.files;
     const scan = { wanted, range, descending, signal, needsBlock: request.needsBlock, blocks: request.blocks };
@@ -175,13 +176,13 @@ export class Reader {
 
   async statistics(request: StatisticsRequest): Promise<readonly (readonly SeriesStatistics[] | undefined)[]> {
     const device = this.#device(request.device);
-    const wanted = request.measurements.map((measurement) => seriesOf(device, measurement));
+    const wanted = request.measurements.map((measurement, i) => seriesOf(device, measurement, i));
     return statisticsOf(this.#snapshot(device), wanted, request);
   }
 
   async last(path: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]> {
     const device = this.#device(path);
-    const wanted = measurements.map((measurement) => seriesOf(device, measurement));
+    const wanted = measurements.map((measurement, i) => seriesOf(device, measurement, i));
     return this.#options.lastValues.of(this.#snapshot(device), wanted);
   }
 
@@ -193,15 +194,14 @@ export class Reader {
     return lastOfDevices(this.#options, request, visitor, new Pacer(this.#options.clock));
   }
 
-  #device(path: string): Device {
-    const device = this.#options.state.schema.device(path);
-    if (device === undefined)
-      throw new RingtideError("PATH_NOT_FOUND", `device ${path} does not exist`, { details: { path } });
-    return device;
+  #device(path: string): Device | undefined {
+    return this.#options.state.schema.device(path);
   }
 
   /** Captures the state that a read of the device sees. Memory has the newest versions, files have older ones. */
-  #snapshot({ id }: Device): DeviceSnapshot {
+  #snapshot(device: Device | undefined): DeviceSnapshot {
+    if (device === undefined) return NO_DEVICE;
+    const { id } = device;
     const { state, files, flushing } = this.#options;
     return {
       deviceId: id,
@@ -212,9 +212,17 @@ export class Reader {
   }
 }
 
-function seriesOf(device: Device, measurement: string) {
-  const series = device.byName.get(measurement);
-  if (series !== undefined) return series;
-  const path = `${device.path}.${measurement}`;
+/** A device may expire while a query runs, so a read takes what does not exist as empty. Ids start at 1. */
+const NO_DEVICE: DeviceSnapshot = { deviceId: 0, files: [], inMemory: [], deletions: [] };
+const NO_SERIES: Wanted = { id: 0, type: DataType.DOUBLE };
+
+function seriesOf(device: Device | undefined, measurement: string, guess = 0): Wanted {
+  return device?.find(measurement, guess) ?? NO_SERIES;
+}
+
+/** A scan that returns rows needs the type of every column. */
+function refuseIncomplete({ device, measurements }: ScanRequest, wanted: readonly Wanted[]): void {
+  if (!wanted.includes(NO_SERIES) || wanted.every((one) => one === NO_SERIES)) return;
+  const path = `${device}.${measurements[wanted.indexOf(NO_SERIES)]}`;
   throw new RingtideError("PATH_NOT_FOUND", `series ${path} does not exist`, { details: { path } });
 }
