@@ -12,7 +12,8 @@ import { countOf, onlyOf } from "../support/flags.ts";
 import { Fleet, MINUTE_MS, START_MS } from "../support/fleet/data.ts";
 import { influxPeer, measureHostLists, ownInfluxSystems } from "../support/fleet/influxql.ts";
 import { compareLineLoad } from "../support/fleet/line-load.ts";
-import { askerOf, type Load, measureLoad, measureQuery, type Outcome } from "../support/fleet/measure.ts";
+import { type Load, measureLoad, printFleetLoads, printPeerLoads, type SystemLoad } from "../support/fleet/load.ts";
+import { askerOf, measureQuery, type Outcome } from "../support/fleet/measure.ts";
 import { ownSystem } from "../support/fleet/own-system.ts";
 import { fleetPeers, peerSystem } from "../support/fleet/peer-systems.ts";
 import { type FleetQuery, queriesOf } from "../support/fleet/queries.ts";
@@ -65,35 +66,35 @@ const chosen = flags.peers === "none" ? [] : chosenNames(known, flags.peers);
 const installed = findInstalled(known.filter(({ name }) => chosen.includes(name)));
 const peers = installed.map(({ peer }) => peer);
 
-const loadText = ({ cpuNsPerPoint, rssMb }: Load): string =>
-  `${short(cpuNsPerPoint)} ns of CPU per point, ${rssMb} MB resident`;
-
 /**
- * Starts a system in `directory`, and loads it unless an earlier run has completed the load there. `load` returns its
- * figures as text.
+ * Starts a system in `directory`, and loads it unless an earlier run has completed the load there. Adds the figures of
+ * the load to `loads`.
  */
 async function open(
   directory: string,
   start: () => Promise<System>,
-  load: (system: System) => Promise<string>,
+  load: (system: System) => Promise<Load>,
+  loads: SystemLoad[],
 ): Promise<System> {
-  const marker = join(directory, "loaded.txt");
+  const marker = join(directory, "loaded.json");
   const isLoaded = existsSync(marker);
   if (!isLoaded) rmSync(directory, { recursive: true, force: true });
   const system = await start();
   if (isLoaded) await settle(system);
-  else writeFileSync(marker, await load(system));
-  console.log(`${system.title}, load${isLoaded ? " of an earlier run" : ""}: ${readFileSync(marker, "utf8")}`);
+  else writeFileSync(marker, JSON.stringify(await load(system)));
+  loads.push({ ...JSON.parse(readFileSync(marker, "utf8")), title: system.title });
+  console.log(`${system.title}: loaded${isLoaded ? " by an earlier run" : ""}`);
   return system;
 }
 
-async function loadWatched(cluster: WatchedCluster, system: System, fleet: Fleet): Promise<string> {
-  let text = "";
+async function loadWatched(cluster: WatchedCluster, load: () => Promise<Load>): Promise<Load> {
+  let figures: Load | undefined;
   const pauses = await cluster.watch("pauses", async () => {
-    text = loadText(await measureLoad(system, fleet));
+    figures = await load();
   });
   const longest = (key: "realMs" | "cpuMs") => short(Math.max(...pauses.map((pause) => pause[key])));
-  return `${text}, longest event loop pause ${longest("realMs")} ms (in CPU time ${longest("cpuMs")} ms)`;
+  console.log(`longest event loop pause of the load: ${longest("realMs")} ms (in CPU time ${longest("cpuMs")} ms)`);
+  return figures as Load;
 }
 
 /** The median CPU time. For a peer, also the median of Ringtide's time divided by the peer's in each round. */
@@ -131,6 +132,9 @@ async function compare(
   printColumns(rows);
 }
 
+/** Ringtide's load at each size. */
+const ownLoads: SystemLoad[] = [];
+
 async function runSize({ hosts, minutes, queries }: (typeof sizes)[number]): Promise<void> {
   const fleet = new Fleet(hosts, minutes);
   console.log(`\n${hosts} hosts, ${minutes} minutes, ${fleet.points / 1e6} M points, machine load ${loadAverage()}`);
@@ -151,10 +155,10 @@ async function runSize({ hosts, minutes, queries }: (typeof sizes)[number]): Pro
       inSql.push(...others);
       return first;
     };
-    const systems: [System, ...System[]] = [
-      await open(directory, startOurs, (system) => loadWatched(cluster, system, fleet)),
-      ...inSql,
-    ];
+    const loads: SystemLoad[] = [];
+    const loadOurs = (system: System) => loadWatched(cluster, () => measureLoad(system, fleet, directory));
+    const systems: [System, ...System[]] = [await open(directory, startOurs, loadOurs, loads), ...inSql];
+    ownLoads.push({ ...(loads[0] as SystemLoad), title: `${hosts} hosts` });
     for (const peer of queried.filter((each) => peers.includes(each))) {
       const processes = new ServerProcesses();
       ends.push(() => processes.end("SIGTERM"));
@@ -163,8 +167,10 @@ async function runSize({ hosts, minutes, queries }: (typeof sizes)[number]): Pro
         ends.push(() => database.close());
         return peerSystem(peer, database, processes.pids, fleet);
       };
-      systems.push(await open(join(parent, peer.name), start, (system) => measureLoad(system, fleet).then(loadText)));
+      const own = join(parent, peer.name);
+      systems.push(await open(own, start, (system) => measureLoad(system, fleet, own), loads));
     }
+    printPeerLoads(loads);
     await measureHostLists(systems, fleet);
     await compare(cluster, systems, fleet, queries);
   };
@@ -178,3 +184,4 @@ const own = `Ringtide${flags.project === undefined ? "" : ` of ${flags.project}`
 console.log([own, ...installed.map(({ peer, version }) => `${peer.title} ${version}`)].join(", "));
 console.log(`medians of ${effort.turns} round(s); in parentheses, Ringtide's figure divided by the peer's`);
 for (const size of sizes) await runSize(size);
+printFleetLoads(ownLoads);
