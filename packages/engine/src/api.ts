@@ -72,6 +72,27 @@ export interface ExpiredDevices {
   readonly to: bigint;
 }
 
+/** A file that is worth rewriting because of its deleted or expired points. */
+export interface DeadFile {
+  readonly index: number;
+  /** The estimated size of the rewritten file. */
+  readonly liveBytes: number;
+}
+
+/** Files that are worth rewriting once the points of `toDelete` have been deleted. */
+export interface ExpiredFiles {
+  readonly files: readonly DeadFile[];
+  readonly toDelete: readonly ExpiredDevices[];
+}
+
+/** Adjacent files whose compaction would let aggregates use the statistics of their blocks again. */
+export interface SlowFiles {
+  readonly cause: "late_rows" | "deletions";
+  readonly inputs: readonly number[];
+  /** The log position of the newest rows or deletion concerned. It grows while more of them arrive. */
+  readonly causedAt: number;
+}
+
 /** The read interface of a replica. Each read sees the state at the time of its call. */
 export interface EngineReader {
   readonly group: GroupNumber;
@@ -291,10 +312,15 @@ export interface ReplicaStorage extends EngineReader {
   readonly needsFlush: boolean;
   /** Counts what the replica has of each storage group. Pass all of them, because the results for files are cached. */
   usage(storageGroups: readonly string[]): Promise<ReplicaUsage>;
-  /** Returns the index of the oldest file that is at least half deleted, so worth rewriting. Reads only indexes. */
-  findGarbage(): Promise<number | undefined>;
-  /** Finds expired data whose deletion makes a file worth rewriting. Empty while there is no such file. */
-  findExpired(expired: readonly Expired[]): Promise<readonly ExpiredDevices[]>;
+  /** Returns the files that are worth rewriting because of deleted points. Like the next two, it reads only samples. */
+  findGarbage(): Promise<readonly DeadFile[]>;
+  /** Returns the files that are worth rewriting because of expired and deleted points. */
+  findExpired(expired: readonly Expired[]): Promise<ExpiredFiles>;
+  /**
+   * Returns the files in which late rows overlap, or deletions touch, many blocks. Several files are returned together
+   * only if they are in the same of the `stretches` of adjacent files, and have at most `maxBytes`.
+   */
+  findSlowFiles(stretches: readonly (readonly number[])[], maxBytes: number): Promise<readonly SlowFiles[]>;
   /**
    * Finds the devices that `expireDevices` may remove: those with no point from their cutoff on, and none in a file that
    * a feed lacks. A batch is up to date at the moment when it is yielded. The search ends if a file is damaged.

@@ -12,14 +12,16 @@ import type {
   ApplyOutcome,
   CheckedWrite,
   ContentDigest,
+  DeadFile,
   Expired,
-  ExpiredDevices,
+  ExpiredFiles,
   FileIdentity,
   FlushOrder,
   ImportCommand,
   OwnSchema,
   ReplicaStorage,
   SlotRun,
+  SlowFiles,
   SnapshotManifest,
   StateDigest,
   WriteRules,
@@ -54,10 +56,13 @@ import { Activities } from "./writing/background.ts";
 import { CleaningTurns } from "./writing/cleaning-turns.ts";
 import { Compactor } from "./writing/compactor.ts";
 import { ContentDigests } from "./writing/content-digests.ts";
+import { findExpired, findGarbage } from "./writing/dead-files.ts";
+import type { Search } from "./writing/file-sample.ts";
 import { FilesToClean } from "./writing/files-to-clean.ts";
 import { Flusher, type PendingFlush } from "./writing/flusher.ts";
-import { findExpired, findGarbage, oldestTimeAfter } from "./writing/garbage.ts";
+import { oldestTimeAfter } from "./writing/garbage.ts";
 import { Salvager } from "./writing/salvager.ts";
+import { findOverlapping, findTouchedByDeletions } from "./writing/slow-files.ts";
 
 /** The storage engine of one replica of a data group. `ReplicaStorage` documents each call. */
 export class Engine implements ReplicaStorage {
@@ -340,13 +345,28 @@ export class Engine implements ReplicaStorage {
     await this.#flusher.settled();
   }
 
-  findGarbage(): Promise<number | undefined> {
-    return this.#activities.run(() => findGarbage(this.#files.list, this.#state.deletions, this.#pacer()));
+  findGarbage(): Promise<readonly DeadFile[]> {
+    return this.#search((files, search) => findGarbage(files, this.#state.deletions, search));
   }
 
-  findExpired(expired: readonly Expired[]): Promise<readonly ExpiredDevices[]> {
+  findExpired(expired: readonly Expired[]): Promise<ExpiredFiles> {
     const { schema, deletions } = this.#state;
-    return this.#activities.run(() => findExpired(this.#files.list, schema, deletions, expired, this.#pacer()));
+    return this.#search((files, search) => findExpired(files, expired, { ...search, schema, deletions }));
+  }
+
+  findSlowFiles(stretches: readonly (readonly number[])[], maxBytes: number): Promise<readonly SlowFiles[]> {
+    return this.#search(async (files, search) => {
+      const divided = stretches.map((some) => files.filter(({ record }) => some.includes(record.index)));
+      const overlapping = await findOverlapping(divided, maxBytes, search);
+      const others = files.filter(({ record }) => !overlapping.some(({ inputs }) => inputs.includes(record.index)));
+      return [...overlapping, ...(await findTouchedByDeletions(others, this.#state.deletions, search))];
+    });
+  }
+
+  /** Runs a search over the current files, which stay open even if a compaction replaces them. */
+  #search<T>(work: (files: readonly DataFile[], search: Search) => Promise<T>): Promise<T> {
+    const search = { pacer: new Pacer(this.#options.clock), signal: this.#activities.signal };
+    return this.#activities.run(() => work(this.#files.list, search).finally(this.#files.hold()));
   }
 
   async compacted({ mayUseReserve = false } = {}): Promise<void> {
@@ -422,10 +442,6 @@ export class Engine implements ReplicaStorage {
   readonly last: Reader["last"] = (device, measurements) => this.#reader.last(device, measurements);
   readonly scanDevices: Reader["scanDevices"] = (request, visitor) => this.#reader.scanDevices(request, visitor);
   readonly lastOfDevices: Reader["lastOfDevices"] = (request, visitor) => this.#reader.lastOfDevices(request, visitor);
-
-  #pacer(): Pacer {
-    return new Pacer(this.#options.clock);
-  }
 
   rest(): Promise<void> {
     const parts = [this.#flusher, this.#compactor, this.#activities];

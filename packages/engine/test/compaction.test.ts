@@ -80,46 +80,6 @@ describe("a compaction", () => {
     expect(await rows(host)).toEqual([...expectedRows(0, 50), ...expectedRows(250, 50)]);
   });
 
-  it("is proposed for a file of which half is deleted", async () => {
-    const host = await withFiles(3);
-    const [, second = 0] = indexes(host);
-    expect(await host.engine.findGarbage()).toBeUndefined();
-    host.apply({ kind: "deleteData", patterns: ["root.**"], from: 10n, to: 150n });
-    expect(await host.engine.findGarbage()).toBeUndefined();
-    host.apply({ kind: "deleteData", patterns: ["root.**"], from: 100n, to: 199n });
-    expect(await host.engine.findGarbage()).toBe(second);
-    await host.compact([second]);
-    expect(await host.engine.findGarbage()).toBeUndefined();
-    expect(await rows(host)).toEqual([...expectedRows(0, 10), ...expectedRows(200, 100)]);
-  });
-
-  it("is proposed for a file that many deletions cover together", async () => {
-    const host = await withFiles(3);
-    const [, second = 0] = indexes(host);
-    const remove = (from: bigint, to: bigint) =>
-      host.apply({ kind: "deleteData", patterns: [`${DEVICE}.s`], from, to });
-    remove(150n, 180n);
-    remove(100n, 148n);
-    remove(110n, 120n);
-    remove(181n, 210n);
-    expect(await host.engine.findGarbage()).toBeUndefined();
-    remove(149n, 149n);
-    expect(await host.engine.findGarbage()).toBe(second);
-  });
-
-  it("is prepared by deletions in a file of which half has expired, and in no other", async () => {
-    const host = await withFiles(3);
-    const expiredBy = (from: bigint) => host.engine.findExpired([{ path: "root.sg", from }]);
-    expect(await host.engine.findExpired([])).toEqual([]);
-    expect(await host.engine.findExpired([{ path: "root.other", from: 1000n }])).toEqual([]);
-    expect(await expiredBy(99n)).toEqual([]);
-    const found = await expiredBy(100n);
-    expect(found).toEqual([{ devices: expect.arrayContaining([DEVICE, OTHER]), to: 99n }]);
-    for (const { devices, to } of found) host.apply({ kind: "deleteData", patterns: devices, from: MIN_TIME, to });
-    expect(await expiredBy(100n)).toEqual([]);
-    expect(await host.engine.findGarbage()).toBe(indexes(host)[0]);
-  });
-
   it("knows the oldest point written after an entry, in files and in memory", async () => {
     const host = await withFiles(3);
     const [first = 0, , third = 0] = indexes(host);

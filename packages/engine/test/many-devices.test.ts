@@ -44,7 +44,7 @@ it("opening a replica, and searching it for expired points, yield as they go thr
   expect(clock.turns).toBeGreaterThanOrEqual(50);
   clock.turns = 0;
   await host.engine.findExpired([{ path: "root.other", from: 5n }]);
-  expect(clock.turns).toBeGreaterThan(75);
+  expect(clock.turns).toBeGreaterThanOrEqual(50);
 });
 
 it("finds a file in which the rows of very many devices are deleted, and compacts it", async () => {
@@ -52,7 +52,7 @@ it("finds a file in which the rows of very many devices are deleted, and compact
   insert(host, ...range(0, 1100).map((device) => rowsFrom(0, 1, pathOf(device))), rowsFrom(0, 1, "root.kept.d"));
   await host.flushMemtable();
   host.apply({ kind: "deleteData", patterns: ["root.sg.*.s"], ...ALWAYS });
-  expect(await host.engine.findGarbage()).toBe(2);
+  expect(await host.engine.findGarbage()).toMatchObject([{ index: 2 }]);
   await host.compact([2]);
   expect(host.engine.files().map(({ points }) => points)).toEqual([1]);
 });

@@ -6,6 +6,9 @@ import type { SessionServiceOptions } from "@ringtide/session";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import type { NodeOptions } from "./node-options.ts";
 
+/** Long enough to bridge the pauses of a backfill or of a script that deletes rows. */
+const COMPACTION_QUIET_MS = 600_000;
+
 const DAY_MS = 86_400_000;
 
 /** Rejects settings that this version would parse but not honor. The configuration schema rejects the others. */
@@ -64,6 +67,7 @@ export function clusterOptions(
     logCloseBytes: config.logCloseBytes,
     compactionFiles: config.compactionFiles,
     compactionMaxBytes: config.compactionMaxBytes,
+    compactionQuietMs: Math.min(COMPACTION_QUIET_MS, config.expiryIntervalMs),
     indexCacheBytes: Math.floor(config.memoryBudgetBytes * (config.cacheMemoryPercent / 100)),
     compactionBytesPerSecond: config.compactionBytesPerSecond,
     expiryIntervalMs: config.expiryIntervalMs,

@@ -95,6 +95,8 @@ export interface ClusterOptions {
   /** The number of similarly sized files that are compacted into one. */
   readonly compactionFiles: number;
   readonly compactionMaxBytes: number;
+  /** Late rows and deletions cause a compaction once no more have arrived for this long. */
+  readonly compactionQuietMs: number;
   readonly compactionBytesPerSecond: number;
   /** How often expired points are deleted from the disk. */
   readonly expiryIntervalMs: number;

@@ -7,6 +7,7 @@ import {
   knows,
   type NodeId,
   RingtideError,
+  type Ttl,
   within,
 } from "@ringtide/common";
 import {
@@ -60,6 +61,7 @@ interface Agreed {
   readonly clusterVersion: number;
   readonly writeRules: WriteRules;
   readonly isReadOnly: boolean;
+  readonly ttls: readonly Ttl[];
   readonly exports: AgreedExports;
   readonly templates: KnownTemplates;
   /** The log index of a group's last split; 0 when it has never split. */

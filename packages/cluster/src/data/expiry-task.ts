@@ -7,7 +7,15 @@ import {
   type Logger,
   PathPattern,
 } from "@ringtide/common";
-import { type Command, type Expired, type ExpiredDevices, encodeCommand, type ReplicaStorage } from "@ringtide/engine";
+import {
+  type Command,
+  type DeadFile,
+  type Expired,
+  type ExpiredDevices,
+  type ExpiredFiles,
+  encodeCommand,
+  type ReplicaStorage,
+} from "@ringtide/engine";
 import type { CopyFeed, ExportTask } from "@ringtide/proto";
 import { MIN_TIME } from "@ringtide/tsfile";
 
@@ -33,10 +41,12 @@ interface ExpiryTaskParts {
    */
   readonly expired: (hasRoom: boolean) => Promise<readonly Expired[]>;
   readonly write: (payload: Uint8Array) => Promise<unknown>;
+  /** Called with the files to rewrite, once their expired points are deleted. */
+  readonly rewrite: (files: readonly DeadFile[]) => void;
 }
 
-/** One deletion names at most this many devices. */
-const DEVICES_A_COMMAND = 4096;
+/** One deletion names at most this many devices, because applying it cannot yield. */
+const DEVICES_A_COMMAND = 1024;
 /**
  * When disk space is low, expired points are deleted even if sync targets are missing them: first the oldest eighth of
  * their time range, and larger fractions only if that is too little to justify rewriting a file.
@@ -53,20 +63,27 @@ export class ExpiryTask {
   readonly #parts: ExpiryTaskParts;
   #lastMs: number;
   #running = false;
+  #looksAgain = false;
 
   constructor(parts: ExpiryTaskParts) {
     this.#parts = parts;
     this.#lastMs = parts.clock.monotonicMs();
   }
 
+  /** Starts another round soon. It spares the points that sync targets lack: the last round may have freed enough. */
+  lookAgain(): void {
+    this.#looksAgain = true;
+  }
+
   tick(): void {
     const { clock, intervalMs, group, logger } = this.#parts;
     const passedMs = clock.monotonicMs() - this.#lastMs;
-    if (this.#running || passedMs < Math.min(intervalMs, HURRIED_INTERVAL_MS)) return;
-    if (passedMs < intervalMs && !this.#isHurried()) return;
-    this.#lastMs = clock.monotonicMs();
+    const isDue = passedMs >= intervalMs || (passedMs >= HURRIED_INTERVAL_MS && this.#isHurried());
+    if (this.#running || !(isDue || this.#looksAgain)) return;
+    if (isDue) this.#lastMs = clock.monotonicMs();
+    this.#looksAgain = false;
     this.#running = true;
-    this.#round()
+    this.#round(isDue)
       .catch((error: unknown) => {
         logger.warn("deleting expired points failed; retrying later", {
           group: groupName(group),
@@ -84,9 +101,10 @@ export class ExpiryTask {
     return agreed.feeds.some(isSync) && !hasRoom();
   }
 
-  async #round(): Promise<void> {
-    const { storage, expired, write, agreed, hasRoom } = this.#parts;
-    for (const { devices, to } of await this.#find(await expired(hasRoom()))) {
+  async #round(mayLose: boolean): Promise<void> {
+    const { storage, expired, write, rewrite, agreed, hasRoom } = this.#parts;
+    const { files, toDelete } = await this.#find(await expired(hasRoom()), mayLose);
+    for (const { devices, to } of toDelete) {
       const lacked = this.#lackedBefore({ devices, to });
       for (let at = 0; at < devices.length; at += DEVICES_A_COMMAND) {
         const some = devices.slice(at, at + DEVICES_A_COMMAND);
@@ -96,10 +114,11 @@ export class ExpiryTask {
         await write(encodeCommand(undefined, command, storage().epoch));
       }
     }
+    rewrite(files);
   }
 
-  /** Chooses what to delete. */
-  async #find(expired: readonly Expired[]): Promise<readonly ExpiredDevices[]> {
+  /** Chooses what to delete. With `mayLose`, that can be points that a sync target lacks, if disk space is low. */
+  async #find(expired: readonly Expired[], mayLose: boolean): Promise<ExpiredFiles> {
     const { storage, agreed, hasRoom } = this.#parts;
     const waiting = agreed.feeds.filter(isSync);
     const oldest = earliest(waiting.map(({ id }) => lackedFrom(storage(), id)));
@@ -108,14 +127,14 @@ export class ExpiryTask {
     const upTo = (share: (time: bigint) => bigint) =>
       expired.map((one) => (one.from <= oldest ? one : { ...one, from: oldest + share(one.from - oldest) }));
     const found = await storage().findExpired(upTo(() => 0n));
-    if (found.length > 0 || hasRoom()) return found;
+    if (found.files.length > 0 || hasRoom() || !mayLose) return found;
     // Earlier deletions may not have freed their space yet.
-    if (storage().pendingCompactions > 0 || (await storage().findGarbage()) !== undefined) return [];
+    if (storage().pendingCompactions > 0 || (await storage().findGarbage()).length > 0) return found;
     for (const part of PARTS_OF_LACKED) {
       const some = await storage().findExpired(upTo((time) => time / part));
-      if (some.length > 0) return some;
+      if (some.files.length > 0) return some;
     }
-    return [];
+    return found;
   }
 
   /** Returns the feeds that have not delivered some of these points, and the time of the oldest such point. */

@@ -1,13 +1,16 @@
 import {
   asRingtideError,
   type Clock,
+  type Counter,
   Deadline,
   type GroupNumber,
   groupName,
   knows,
   type Logger,
+  type Metrics,
   RingtideError,
   sleep,
+  type Ttl,
   within,
 } from "@ringtide/common";
 import {
@@ -28,16 +31,15 @@ import type { RaftGroup } from "../group/raft-group.ts";
 import { confirmHere } from "../group/read-barrier.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Peers } from "../health/peers.ts";
-import { Cleaning } from "./cleaning.ts";
+import { CompactionPlanner, type PlannedCompaction, type PlannerPolicy } from "./compaction-planner.ts";
 import { type AgreedExports, ExpiryTask } from "./expiry-task.ts";
-import { type CompactionPolicy, filesToCompact, runsOfAll, stretchesOf } from "./files-to-compact.ts";
+import { sizeOf } from "./files-to-compact.ts";
 import { agreedDigestVersion, encodeFlush } from "./flush-entry.ts";
 
 /** The settings that determine when the leader flushes, compacts and deletes expired points. */
-export interface FilePolicy extends CompactionPolicy {
+export interface FilePolicy extends PlannerPolicy {
   readonly logCloseBytes: number;
   readonly expiryIntervalMs: number;
-  readonly diskLowWaterBytes: number;
 }
 
 export interface FileUpkeepParts {
@@ -53,19 +55,19 @@ export interface FileUpkeepParts {
     readonly encoderVersion: EncoderVersion;
     readonly clusterVersion: number;
     readonly isSplitting: boolean;
+    readonly ttls: readonly Ttl[];
     readonly feeds: readonly CopyFeed[];
     readonly exports: AgreedExports;
     partsOf(group: GroupNumber): readonly unknown[] | undefined;
   };
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly metrics: Metrics;
   readonly writeTimeoutMs: number;
   /** Returns the expiry cutoffs from a meta state that a majority has confirmed. */
   readonly expired: (hasRoom: boolean) => Promise<readonly Expired[]>;
 }
 
-/** How often the files are searched for one that consists mostly of deleted points. */
-const GARBAGE_INTERVAL_MS = 60_000;
 /**
  * An early flush causes extra compaction work. A group with more than this in its memtable therefore rarely flushes for
  * a comparison, however often one is requested.
@@ -86,7 +88,9 @@ export class FileUpkeep {
   readonly #parts: FileUpkeepParts;
   readonly #flushLimit: LogFlushLimit;
   readonly #expiry: ExpiryTask;
-  readonly #cleaning: Cleaning;
+  readonly #planner: CompactionPlanner;
+  readonly #compactions: Counter;
+  readonly #compactedBytes: Counter;
   #flushProposed = false;
   #nextComparisonMs = 0;
   /** The number of callers that are waiting for a comparison. The next regular flush includes one. */
@@ -94,16 +98,26 @@ export class FileUpkeep {
   /** The last FLUSH at which replicas are compared. */
   #lastComparison: Promise<Applied> | undefined;
   #compacting: Promise<unknown> = Promise.resolve();
-  /** Index of a file that consists mostly of deleted points. */
-  #garbage: number | undefined;
-  #nextGarbageMs = 0;
-  #isSearching = false;
 
   constructor(parts: FileUpkeepParts) {
     const { raft, policy, diskWatch, peers, clock, logger, writeTimeoutMs, expired } = parts;
     const { group } = raft;
     this.#parts = parts;
-    this.#cleaning = new Cleaning(parts);
+    const hasRoom = () => {
+      const isLow = diskWatch.freeBytes <= PLENTY * policy.diskLowWaterBytes;
+      return !isLow && raft.status().peers.every(({ id }) => peers.diskLevelOf(id) === 0);
+    };
+    this.#planner = new CompactionPlanner({ ...parts, group, hasRoom, onExpiredGone: () => this.#expiry.lookAgain() });
+    this.#compactions = parts.metrics.counter({
+      name: "ringtide_compactions_started_total",
+      help: "Compactions that this node has started as a group's leader, by reason",
+      labels: ["reason"],
+    });
+    this.#compactedBytes = parts.metrics.counter({
+      name: "ringtide_compaction_input_bytes_total",
+      help: "Size of the input files of the compactions that this node has started as a group's leader, by reason",
+      labels: ["reason"],
+    });
     this.#flushLimit = new LogFlushLimit({ logCloseBytes: policy.logCloseBytes, diskWatch, peers, clock });
     this.#expiry = new ExpiryTask({
       group,
@@ -112,15 +126,10 @@ export class FileUpkeep {
       expired,
       storage: parts.storage,
       agreed: parts.agreed,
-      hasRoom: () => {
-        const isLow = diskWatch.freeBytes <= PLENTY * policy.diskLowWaterBytes;
-        return !isLow && raft.status().peers.every(({ id }) => peers.diskLevelOf(id) === 0);
-      },
+      hasRoom,
       intervalMs: policy.expiryIntervalMs,
-      write: async (payload) => {
-        await this.#propose(EntryKind.PHYSICAL_PLAN, payload, writeTimeoutMs);
-        this.#nextGarbageMs = 0;
-      },
+      write: (payload) => this.#propose(EntryKind.PHYSICAL_PLAN, payload, writeTimeoutMs),
+      rewrite: (files) => this.#planner.noteExpired(files),
     });
   }
 
@@ -128,7 +137,7 @@ export class FileUpkeep {
   tick(): void {
     if (!this.#parts.raft.status().leaderReady) return;
     this.#expiry.tick();
-    this.#findGarbage();
+    this.#planner.tick();
     this.#flushWhenFull();
   }
 
@@ -143,11 +152,12 @@ export class FileUpkeep {
     const logBytes = log.bytesFrom(raft.group, storage.checkpointIndex + 1);
     const limitBytes = this.#flushLimit.bytes(raft.status().peers);
     const isFull = storage.memtableBytes >= shares.memtableCloseBytes || logBytes >= limitBytes;
-    // A compaction takes effect with the next flush, but does not justify flushing a small memtable, except after a
-    // split. On a nearly full disk, only single-file compactions are started, because they free space.
-    const mayCompact = isFull || storage.memtableBytes === 0 || storage.filesToClean().length > 0;
-    const runs = mayCompact ? this.#dueRuns() : [];
-    const isDue = runs.length > 0 && (diskWatch.level === 0 || runs.every((files) => files.length === 1));
+    // A compaction takes effect with the next flush. A full tier does not justify flushing a small memtable, but the
+    // other reasons do. On a nearly full disk, only single-file compactions are started, because they free space.
+    const due = this.#planner.due();
+    const mayCompact = isFull || storage.memtableBytes === 0 || due.some(({ reason }) => reason !== "tier");
+    const isDue =
+      mayCompact && due.length > 0 && (diskWatch.level === 0 || due.every(({ inputs }) => inputs.length === 1));
     // An earlier leader may have proposed a compaction, but not the flush that starts it.
     if (!isFull && !isDue && !storage.needsFlush) return;
     this.#flushProposed = true;
@@ -166,34 +176,6 @@ export class FileUpkeep {
       })
       .finally(() => {
         this.#flushProposed = false;
-      });
-  }
-
-  #findGarbage(): void {
-    const { clock, storage, logger, raft } = this.#parts;
-    // A deletion of old points affects many files. Once one has been rewritten, look for the next immediately.
-    if (this.#garbage !== undefined && !this.#hasFile(this.#garbage)) {
-      this.#garbage = undefined;
-      this.#nextGarbageMs = 0;
-    }
-    if (this.#isSearching || clock.monotonicMs() < this.#nextGarbageMs) return;
-    this.#nextGarbageMs = clock.monotonicMs() + GARBAGE_INTERVAL_MS;
-    this.#isSearching = true;
-    storage()
-      .findGarbage()
-      .then(
-        (found) => {
-          this.#garbage = found;
-        },
-        (error: unknown) => {
-          logger.warn("searching the data files for deleted points failed", {
-            group: groupName(raft.group),
-            reason: String(error),
-          });
-        },
-      )
-      .finally(() => {
-        this.#isSearching = false;
       });
   }
 
@@ -289,40 +271,30 @@ export class FileUpkeep {
       const done = this.flushMemtable(deadline.leftMs).then(() => storage.compacted());
       await within(done, clock, deadline.leftMs, late);
     }
-    const { policy, agreed } = this.#parts;
-    const borders = bordersOf(storage.feeds());
-    const due = all
-      ? stretchesOf(storage.files(), borders).flatMap((files) => runsOfAll(files, policy))
-      : this.#dueRuns();
-    const common = { encoderVersion: agreed.encoderVersion, border: borders.at(-1) ?? 0 };
-    for (const inputs of due)
-      await this.#propose(EntryKind.COMPACT, encodeCompaction({ inputs, ...common }), deadline.leftMs);
+    const due = all ? this.#planner.all() : this.#planner.due();
+    // A feed position that is added after the choice must void the compaction.
+    const border = bordersOf(storage.feeds()).at(-1) ?? 0;
+    for (const compaction of due) await this.#proposeCompaction(compaction, border, deadline.leftMs);
     return due.length > 0;
   }
 
-  /**
-   * Returns the next compactions, as lists of file indexes. Files with data of groups that split off come first, one
-   * per compaction. Next is a file that consists mostly of deleted points.
-   */
-  #dueRuns(): readonly (readonly number[])[] {
-    const { storage: current, agreed, raft, policy } = this.#parts;
-    const storage = current();
-    // A planned split waits for compactions, so start no new ones.
-    if (storage.pendingCompactions > 0 || agreed.partsOf(raft.group) !== undefined) return [];
-    const unclean = storage.filesToClean();
-    const toClean = this.#cleaning.due(unclean);
-    if (unclean.length > 0) return toClean.map((index) => [index]);
-    const files = storage.files();
-    if (this.#garbage !== undefined && this.#hasFile(this.#garbage)) return [[this.#garbage]];
-    const due = stretchesOf(files, bordersOf(storage.feeds())).map((some) => filesToCompact(some, policy));
-    return due.filter((run) => run.length > 0).slice(0, 1);
-  }
-
-  #hasFile(index: number): boolean {
-    return this.#parts
-      .storage()
-      .files()
-      .some((file) => file.index === index);
+  async #proposeCompaction(compaction: PlannedCompaction, border: number, timeoutMs: number): Promise<void> {
+    const { storage, agreed, logger, raft } = this.#parts;
+    const { reason, inputs } = compaction;
+    const files = storage().files();
+    const sizeBytes = sizeOf(files.filter((file) => inputs.includes(file.index)));
+    const payload = encodeCompaction({ inputs, encoderVersion: agreed.encoderVersion, border });
+    const { index } = await this.#propose(EntryKind.COMPACT, payload, timeoutMs);
+    this.#planner.proposed(compaction, sizeBytes);
+    this.#compactions.add(1, { reason });
+    this.#compactedBytes.add(sizeBytes, { reason });
+    logger.info("compaction scheduled", {
+      group: groupName(raft.group),
+      index,
+      reason,
+      files: inputs.length,
+      sizeBytes,
+    });
   }
 
   #propose(kind: EntryKind, payload: Uint8Array, timeoutMs: number): Promise<Applied> {

@@ -176,6 +176,7 @@ export async function openDataGroup(host: DataGroupHost, group: GroupNumber): Pr
     },
     directory: installOptions(options, host.kv, group).directory,
     policy: options,
+    metrics: options.ports.metrics,
     writeTimeoutMs: options.writeTimeoutMs,
     createsSeries: options.autoCreateSchema,
     leadership: new Leadership({ ...parts, raft, home: () => agreed.homeOf(group) }),

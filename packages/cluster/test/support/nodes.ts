@@ -52,6 +52,7 @@ export function nodeOptions(
     memtableBudgetBytes: 768 * 1024 * 1024,
     logCloseBytes: 64 * 1024 * 1024,
     compactionFiles: 8,
+    compactionQuietMs: 600_000,
     compactionMaxBytes: 1024 * 1024 * 1024,
     indexCacheBytes: 1024 * 1024,
     compactionBytesPerSecond: 64 * 1024 * 1024,

@@ -13,12 +13,14 @@ import type { FinishedFile } from "@ringtide/tsfile";
 import type { SlotRun } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
 import type { DataFiles } from "../files/data-files.ts";
+import type { Deletion } from "../sources/source.ts";
 import { type Compaction, type FileRecord, ownsSlot } from "../store/records.ts";
 import { Backlog } from "./background.ts";
 import type { CleaningPart, CleaningTurns } from "./cleaning-turns.ts";
 import { COMPACT_FILES, packDeletions } from "./compact-task.ts";
 import { coveredDeletions } from "./covered.ts";
-import { findGarbage, forgetDeletions, needlessDeletions } from "./garbage.ts";
+import { deletedShare, WORTH_REWRITING } from "./dead-files.ts";
+import { forgetDeletions, needlessDeletions } from "./garbage.ts";
 import { recordOf, type WritingOptions } from "./write-file.ts";
 
 export interface CompactorOptions extends WritingOptions {
@@ -175,7 +177,7 @@ export class Compactor {
     try {
       // A compaction proposed by an earlier leader may have replaced some inputs. That is the same on every replica.
       const isVoid = inputs.length < compaction.inputs.length;
-      if (!isVoid && !(await this.#hasRoomFor(inputs))) return false;
+      if (!isVoid && !(await this.#hasRoomFor(inputs, signal))) return false;
       const finished = isVoid ? undefined : await this.#compact(compaction, inputs, signal);
       await this.#replaceFiles(compaction, isVoid ? [] : inputs, finished);
       if (isVoid) return true;
@@ -208,10 +210,10 @@ export class Compactor {
 
   /**
    * Checks the disk space. The output is about as large as the inputs, which are removed only afterward. Rewriting a
-   * file that is mostly deleted or contains other groups' data frees space in the end, so it may use part of the
+   * file that has many deleted points or contains other groups' data frees space in the end, so it may use part of the
    * reserve. A splitting group may use half of the reserve, because its replicas can then move to other disks.
    */
-  async #hasRoomFor(inputs: readonly DataFile[]): Promise<boolean> {
+  async #hasRoomFor(inputs: readonly DataFile[], signal: AbortSignal): Promise<boolean> {
     const { disk, directory, keepFreeBytes, deletions, clock, slots, cleaningTurns } = this.#options;
     const sizeBytes = sizeOf(inputs);
     const { freeBytes } = await disk.space(directory);
@@ -221,8 +223,9 @@ export class Compactor {
     if (isSingle && hasForeignData(file, slots))
       return cleaningTurns.take(this.#cleaning, file.name, freeBytes - keepFreeBytes / 2, clock.monotonicMs());
     if (this.#reserveUsers > 0 && freeBytes >= sizeBytes + keepFreeBytes / 2) return true;
-    if (!isSingle || freeBytes < (sizeBytes + keepFreeBytes) / 2) return false;
-    return (await findGarbage(inputs, deletions, new Pacer(clock))) !== undefined;
+    if (!isSingle || freeBytes < keepFreeBytes / 2) return false;
+    const share = await deletedShare(file, deletions, { pacer: new Pacer(clock), signal });
+    return share >= WORTH_REWRITING && freeBytes >= (1 - share) * sizeBytes + keepFreeBytes / 2;
   }
 
   async #compact(
@@ -231,13 +234,20 @@ export class Compactor {
     signal: AbortSignal,
   ): Promise<FinishedFile | undefined> {
     const { group, directory, compute, deletions, blockRows, bytesPerSecond, clock } = this.#options;
+    const pacer = new Pacer(clock);
+    // Under a TTL every device has a deletion, which concerns only the oldest files.
+    const relevant: Deletion[] = [];
+    for (const one of deletions.all()) {
+      if (inputs.some((file) => file.mayHaveTimes(one))) relevant.push(one);
+      if (pacer.isDue) await pacer.pace();
+    }
     const input = {
       group,
       directory,
       index,
       inputs: inputs.map(({ record, name }) => ({ index: record.index, name })),
       slots: this.#options.slots,
-      deletions: await packDeletions(deletions.all(), index, new Pacer(clock)),
+      deletions: await packDeletions(relevant, index, pacer),
       blockRows,
       encoderVersion,
       bytesPerSecond,

@@ -1,0 +1,188 @@
+import { type Clock, FOREVER_MS, type GroupNumber, groupName, hasCode, type Logger, type Ttl } from "@ringtide/common";
+import { bordersOf, type DeadFile, type ReplicaStorage, type SlowFiles } from "@ringtide/engine";
+import type { DiskWatch } from "../health/disk-watch.ts";
+import { Cleaning } from "./cleaning.ts";
+import { type CompactionPolicy, filesToCompact, limitOf, runsOfAll, sizeOf, stretchesOf } from "./files-to-compact.ts";
+import { SlowFileQueue } from "./slow-file-queue.ts";
+
+/** Why a compaction runs. These names appear in the log and as labels of a metric. */
+export type CompactionReason = "tier" | "full_merge" | "split" | "expired" | "deleted" | SlowFiles["cause"];
+
+export interface PlannedCompaction {
+  readonly reason: CompactionReason;
+  /** The files, by index. */
+  readonly inputs: readonly number[];
+}
+
+export interface PlannerPolicy extends CompactionPolicy {
+  readonly compactionQuietMs: number;
+  readonly diskLowWaterBytes: number;
+}
+
+export interface CompactionPlannerParts {
+  readonly group: GroupNumber;
+  readonly storage: () => ReplicaStorage;
+  readonly policy: PlannerPolicy;
+  readonly agreed: {
+    readonly ttls: readonly Ttl[];
+    readonly isSplitting: boolean;
+    partsOf(group: GroupNumber): readonly unknown[] | undefined;
+  };
+  readonly diskWatch: Pick<DiskWatch, "level" | "freeBytes">;
+  /** True while all replicas have plenty of disk space. */
+  readonly hasRoom: () => boolean;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Called when files with expired points have been rewritten. Other files may be due then. */
+  readonly onExpiredGone: () => void;
+}
+
+/** How often the files are searched for deleted points. */
+const GARBAGE_INTERVAL_MS = 60_000;
+/** Dead files are rewritten together, because each round needs a flush. A round rewrites at most about one full file. */
+const DEAD_FILES_AT_ONCE = 64;
+
+/** Decides on a group's leader which files to compact next, and why. */
+export class CompactionPlanner {
+  readonly #parts: CompactionPlannerParts;
+  readonly #cleaning: Cleaning;
+  readonly #slow: SlowFileQueue;
+  /** The results of the last searches. They stay here until their files are gone. */
+  readonly #dead: Record<"expired" | "deleted", readonly DeadFile[]> = { expired: [], deleted: [] };
+  #nextGarbageMs = 0;
+  #nextSlowMs: number;
+  #isSearching = false;
+
+  constructor(parts: CompactionPlannerParts) {
+    this.#parts = parts;
+    this.#cleaning = new Cleaning(parts);
+    this.#slow = new SlowFileQueue(parts.clock);
+    this.#nextSlowMs = parts.clock.monotonicMs() + parts.policy.compactionQuietMs;
+  }
+
+  /** Call it with the files that are worth rewriting now that their expired points are deleted. */
+  noteExpired(files: readonly DeadFile[]): void {
+    this.#dead.expired = files;
+  }
+
+  /** Called periodically while this replica leads. Starts the searches that are due. */
+  tick(): void {
+    const { clock, storage, policy, onExpiredGone } = this.#parts;
+    if (this.#isSearching) return;
+    if (this.#forgetIfGone("expired")) onExpiredGone();
+    if (this.#forgetIfGone("deleted")) this.#nextGarbageMs = 0;
+    const nowMs = clock.monotonicMs();
+    if (nowMs >= this.#nextGarbageMs) {
+      this.#nextGarbageMs = nowMs + GARBAGE_INTERVAL_MS;
+      this.#search(async () => {
+        this.#dead.deleted = await storage().findGarbage();
+      });
+    } else if (nowMs >= this.#nextSlowMs) {
+      this.#nextSlowMs = nowMs + policy.compactionQuietMs;
+      const stretches = this.#stretches().map((files) => files.map(({ index }) => index));
+      const groupBytes = sizeOf(storage().files());
+      this.#search(async () => this.#slow.found(await storage().findSlowFiles(stretches, this.#limit()), groupBytes));
+    }
+  }
+
+  /** Returns true once, when the last of the files that a search found has been replaced. */
+  #forgetIfGone(reason: "expired" | "deleted"): boolean {
+    const found = this.#dead[reason];
+    if (found.length === 0 || this.#existing(found).length > 0) return false;
+    this.#dead[reason] = [];
+    return true;
+  }
+
+  #existing(found: readonly DeadFile[]): readonly DeadFile[] {
+    const files = this.#parts.storage().files();
+    return found.filter(({ index }) => files.some((file) => file.index === index));
+  }
+
+  #search(search: () => Promise<void>): void {
+    const { logger, group } = this.#parts;
+    this.#isSearching = true;
+    search()
+      .catch((error: unknown) => {
+        if (hasCode(error, "SHUTTING_DOWN")) return;
+        logger.warn("searching for data files to compact failed", { group: groupName(group), reason: String(error) });
+      })
+      .finally(() => {
+        this.#isSearching = false;
+      });
+  }
+
+  /**
+   * Returns the next compactions. Files with data of groups that split off come first, then files with dead points,
+   * then slow ones. A full tier is compacted along with the last two, because their flushes add small files.
+   */
+  due(): readonly PlannedCompaction[] {
+    const { storage: current, agreed, group, diskWatch } = this.#parts;
+    const storage = current();
+    // A planned split waits for compactions, so start no new ones.
+    if (storage.pendingCompactions > 0 || agreed.partsOf(group) !== undefined) return [];
+    const unclean = storage.filesToClean();
+    const toClean = this.#cleaning.due(unclean);
+    if (unclean.length > 0) return toClean.map((index) => ({ reason: "split", inputs: [index] }));
+    const rewrites = this.#rewrites();
+    if (rewrites.length > 0 && diskWatch.level > 0) return rewrites;
+    const taken = new Set(rewrites.flatMap(({ inputs }) => inputs));
+    return [...rewrites, ...this.#fullTier().filter(({ inputs }) => !inputs.some((index) => taken.has(index)))];
+  }
+
+  #rewrites(): readonly PlannedCompaction[] {
+    const { storage, hasRoom } = this.#parts;
+    for (const reason of ["expired", "deleted"] as const) {
+      const dead = this.#oneRound(this.#existing(this.#dead[reason]));
+      if (dead.length > 0) return dead.map(({ index }) => ({ reason, inputs: [index] }));
+    }
+    const slow = this.#slow.next(storage().files());
+    return slow !== undefined && hasRoom() ? [{ reason: slow.cause, inputs: slow.inputs }] : [];
+  }
+
+  /** Leaves out files that the disk has no room for: they would hold up the compactions that free space. */
+  #oneRound(dead: readonly DeadFile[]): readonly DeadFile[] {
+    const { diskWatch, policy } = this.#parts;
+    const roomBytes = Math.max(0, diskWatch.freeBytes - policy.diskLowWaterBytes / 2);
+    const round: DeadFile[] = [];
+    let bytes = 0;
+    for (const file of dead) {
+      if (round.length === DEAD_FILES_AT_ONCE || bytes >= policy.compactionMaxBytes) break;
+      if (file.liveBytes > roomBytes) continue;
+      round.push(file);
+      bytes += file.liveBytes;
+    }
+    return round;
+  }
+
+  #fullTier(): readonly PlannedCompaction[] {
+    const limitBytes = this.#limit();
+    const runs = this.#stretches().map((files) =>
+      filesToCompact(files, this.#parts.policy.compactionFiles, limitBytes),
+    );
+    const inputs = runs.find((run) => run.length > 0);
+    return inputs === undefined ? [] : [{ reason: "tier", inputs }];
+  }
+
+  /** Returns the compactions of FULL MERGE. */
+  all(): readonly PlannedCompaction[] {
+    const limitBytes = this.#limit();
+    const runs = this.#stretches().flatMap((files) => runsOfAll(files, this.#parts.policy, limitBytes));
+    return runs.map((inputs) => ({ reason: "full_merge", inputs }));
+  }
+
+  /** Call it when a compaction is in the log. */
+  proposed({ reason, inputs }: PlannedCompaction, sizeBytes: number): void {
+    if (reason === "late_rows" || reason === "deletions") this.#slow.started(inputs, sizeBytes);
+  }
+
+  #stretches(): readonly ReturnType<ReplicaStorage["files"]>[] {
+    const storage = this.#parts.storage();
+    return stretchesOf(storage.files(), bordersOf(storage.feeds()));
+  }
+
+  #limit(): number {
+    const { storage, policy, agreed } = this.#parts;
+    const hasTtl = agreed.ttls.some(({ ttlMs }) => ttlMs !== FOREVER_MS);
+    return limitOf(storage().files(), policy, hasTtl);
+  }
+}

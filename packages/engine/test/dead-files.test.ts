@@ -1,0 +1,118 @@
+import { DataType } from "@ringtide/tsfile";
+import { describe, expect, it } from "vitest";
+import type { DeviceBlock, Expired } from "../src/api.ts";
+import { encodeCommand } from "../src/commands/commands.ts";
+import { block, range } from "./support/blocks.ts";
+import { ALWAYS, DEVICE, expectedRows, insert, noise, rows, rowsFrom, useHosts } from "./support/fixtures.ts";
+import type { Host } from "./support/host.ts";
+
+const start = useHosts();
+
+/** Writes one file for each list of blocks, and returns the host with the files' indexes. */
+async function withFiles(...files: readonly (readonly DeviceBlock[])[]) {
+  const host = await start();
+  for (const blocks of files) {
+    insert(host, ...blocks);
+    await host.flushMemtable();
+  }
+  return { host, indexes: host.engine.files().map(({ index }) => index) };
+}
+
+/** Files of `length` rows each, with consecutive times. */
+const inOrder = (count: number, length = 1000) => range(0, count).map((i) => [rowsFrom(i * length, length)]);
+const garbage = async (host: Host) => (await host.engine.findGarbage()).map(({ index }) => index);
+const before = (from: number, path = "root.sg"): Expired => ({ path, from: BigInt(from) });
+const expired = async (host: Host, ...ttls: readonly Expired[]) =>
+  (await host.engine.findExpired(ttls)).files.map(({ index }) => index);
+
+function remove(host: Host, from: number, to: number, pattern = DEVICE): void {
+  host.apply({ kind: "deleteData", patterns: [pattern], from: BigInt(from), to: BigInt(to) });
+}
+
+async function deleteExpired(host: Host, ...ttls: readonly Expired[]): Promise<void> {
+  for (const { devices, to } of (await host.engine.findExpired(ttls)).toDelete)
+    host.append(encodeCommand(undefined, { kind: "expireData", devices, to, from: to, lackedBy: [] }));
+}
+
+describe("a file is worth rewriting", () => {
+  it.each([100, 1000])("when deletions together cover half of its %d rows", async (length) => {
+    const { host, indexes } = await withFiles(...inOrder(8, length));
+    expect(await garbage(host)).toEqual([]);
+    remove(host, 1.3 * length, 1.5 * length);
+    remove(host, Math.round(1.1 * length), 1.4 * length);
+    remove(host, 1.5 * length + 1, 1.6 * length - 2);
+    expect(await garbage(host)).toEqual([]);
+    remove(host, 2 * length - 1, 2 * length + 5);
+    expect(await garbage(host)).toEqual([indexes[1]]);
+    await host.compact(indexes.slice(1, 2));
+    expect(await garbage(host)).toEqual([]);
+    expect(await rows(host)).toHaveLength(7.5 * length - 6);
+  });
+
+  it("when 99% of it has expired, and the deletions for that do not reach into the next file", async () => {
+    const { host, indexes } = await withFiles(...inOrder(20));
+    expect(await expired(host)).toEqual([]);
+    expect(await expired(host, before(5000, "root.other"))).toEqual([]);
+    expect(await expired(host, before(989))).toEqual([]);
+    expect(await expired(host, before(991))).toEqual([indexes[0]]);
+    expect(await host.engine.findExpired([before(2700)])).toEqual({
+      files: indexes.slice(0, 2).map((index) => ({ index, liveBytes: 0 })),
+      toDelete: [{ devices: [DEVICE], to: 1999n }],
+    });
+    await deleteExpired(host, before(2700));
+    expect(await garbage(host)).toEqual(indexes.slice(0, 2));
+  });
+
+  it("when a tenth of the group is dead, and it has the greatest share and at least a quarter", async () => {
+    const both = (a: number, i: number) => [
+      rowsFrom(i * 2000, a, "root.sg.a", noise()),
+      rowsFrom(i * 2000, 2000 - a, "root.sg.b", noise()),
+    ];
+    const { host, indexes } = await withFiles(...[400, 800, 600, 400, 400, 400].map(both));
+    expect(await expired(host, before(400, "root.sg.a"))).toEqual([]);
+    expect(await expired(host, before(2600, "root.sg.a"))).toEqual([]);
+    expect(await expired(host, before(5000, "root.sg.a"))).toEqual([indexes[1]]);
+    const { host: single } = await withFiles(...inOrder(1));
+    expect(await expired(single, before(240))).toEqual([]);
+    expect(await expired(single, before(260))).toHaveLength(1);
+  });
+
+  it("for a new leader too, which deletes nothing again", async () => {
+    const { host, indexes } = await withFiles(...inOrder(2));
+    await deleteExpired(host, before(300));
+    await host.restart();
+    expect(await host.engine.findExpired([before(300)])).toMatchObject({
+      files: [{ index: indexes[0] }],
+      toDelete: [],
+    });
+    await host.compact(indexes.slice(0, 1));
+    expect(await expired(host, before(300))).toEqual([]);
+    expect(await rows(host)).toEqual(expectedRows(300, 1700));
+  });
+
+  it("by its rows, not by its time range", async () => {
+    const at = (times: readonly number[]) => [block(DEVICE, times.map(BigInt), ["s", DataType.DOUBLE, times])];
+    const late = await withFiles(at([0, ...range(1_000_000, 999)]));
+    expect(await expired(late.host, before(999_000))).toEqual([]);
+    const ahead = await withFiles(at([...range(0, 999), 1e12]));
+    expect(await expired(ahead.host, before(1000))).toEqual(ahead.indexes);
+  });
+
+  it("because of one large device among many small ones", async () => {
+    const small = range(0, 300).map((i) => rowsFrom(0, 1, `root.sg.small${i}`));
+    const large = range(0, 40).map((i) => rowsFrom(i * 1000, 1000, DEVICE, noise()));
+    const { host, indexes } = await withFiles([...small, ...large]);
+    host.apply({ kind: "deleteData", patterns: ["root.sg.small*"], ...ALWAYS });
+    expect(await garbage(host)).toEqual([]);
+    host.apply({ kind: "deleteSeries", patterns: [`${DEVICE}.s`] });
+    expect(await garbage(host)).toEqual(indexes);
+  });
+});
+
+it("each device's points are deleted up to its own cutoff", async () => {
+  const paths = ["root.sg.a", "root.sg.a.below", "root.sg.b", "root.kept.d"];
+  const { host, indexes } = await withFiles(paths.map((path) => rowsFrom(0, 100, path)));
+  await deleteExpired(host, before(80), before(20, "root.sg.a.**"));
+  await host.compact(indexes);
+  expect(await Promise.all(paths.map(async (path) => (await rows(host, path)).length))).toEqual([20, 80, 20, 100]);
+});

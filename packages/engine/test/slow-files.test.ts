@@ -1,0 +1,73 @@
+import { DataType, MIN_TIME } from "@ringtide/tsfile";
+import { describe, expect, it } from "vitest";
+import type { DeviceBlock } from "../src/api.ts";
+import { block, range } from "./support/blocks.ts";
+import { DEVICE, insert, rowsFrom, useHosts } from "./support/fixtures.ts";
+import type { Host } from "./support/host.ts";
+
+const start = useHosts();
+/** Enough rows for a block of its own. */
+const ROWS = 600;
+
+async function withFiles(...files: readonly (readonly DeviceBlock[])[]) {
+  const host = await start();
+  for (const blocks of files) {
+    insert(host, ...blocks);
+    await host.flushMemtable();
+  }
+  return { host, indexes: host.engine.files().map(({ index }) => index) };
+}
+
+const blocksFrom = (first: number, count: number, device = DEVICE) =>
+  range(first, count).map((i) => rowsFrom(i * ROWS, ROWS, device));
+const late = (times: readonly number[], name = "s") => [
+  block(DEVICE, times.map(BigInt), [name, DataType.DOUBLE, times]),
+];
+
+function find(host: Host, maxBytes = Number.POSITIVE_INFINITY) {
+  return host.engine.findSlowFiles([host.engine.files().map(({ index }) => index)], maxBytes);
+}
+
+describe("late rows", () => {
+  const history = [blocksFrom(0, 2), blocksFrom(2, 2), blocksFrom(4, 2)];
+
+  it("make a run from the oldest file that they overlap, until it is compacted", async () => {
+    const { host, indexes } = await withFiles(...history, late([2 * ROWS + 5]), blocksFrom(6, 2));
+    const inputs = indexes.slice(1, 4);
+    expect(await find(host)).toEqual([{ cause: "late_rows", inputs, causedAt: indexes[3] }]);
+    await host.compact(inputs);
+    expect(await find(host)).toEqual([]);
+  });
+
+  it("make no run across a feed position, or above the size limit", async () => {
+    const { host, indexes } = await withFiles(...history, late([5, 4 * ROWS + 5]));
+    expect(await host.engine.findSlowFiles([indexes.slice(0, 3), indexes.slice(3)], 1e9)).toEqual([]);
+    const [, , third = 0, fourth = 0] = host.engine.files().map(({ sizeBytes }) => sizeBytes);
+    expect(await find(host, third + fourth)).toMatchObject([{ inputs: indexes.slice(2) }]);
+    expect(await find(host, third + fourth - 1)).toEqual([]);
+  });
+
+  it("do not count for other series or devices, or in less than a 64th of the group", async () => {
+    const others = await withFiles(...history, late([5], "other"), blocksFrom(0, 2, "root.sg.e"));
+    expect(await find(others.host)).toEqual([]);
+    const { host } = await withFiles(blocksFrom(0, 100), late([5]));
+    expect(await find(host)).toEqual([]);
+    insert(host, ...late([ROWS + 5]));
+    await host.flushMemtable();
+    expect(await find(host)).toHaveLength(1);
+  });
+});
+
+it("deletions count when they touch a 64th of a file, unless they start at the beginning of time", async () => {
+  const { host, indexes } = await withFiles(blocksFrom(0, 100), blocksFrom(100, 1));
+  const remove = (from: bigint, to: number) =>
+    host.apply({ kind: "deleteData", patterns: [DEVICE], from, to: BigInt(to) });
+  remove(MIN_TIME, 10 * ROWS);
+  remove(BigInt(20 * ROWS), 20 * ROWS + 1);
+  expect(await find(host)).toEqual([]);
+  remove(BigInt(30 * ROWS), 30 * ROWS + 1);
+  const inputs = indexes.slice(0, 1);
+  expect(await find(host)).toEqual([{ cause: "deletions", inputs, causedAt: host.log.length }]);
+  await host.compact(inputs);
+  expect(await find(host)).toEqual([]);
+});
