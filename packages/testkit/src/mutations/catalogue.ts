@@ -4,6 +4,7 @@ import { CLUSTER_MUTATIONS } from "./catalogue/cluster.ts";
 import { CONTINUOUS_MUTATIONS } from "./catalogue/continuous.ts";
 import { ELASTIC_MUTATIONS } from "./catalogue/elastic.ts";
 import { APPLY_MUTATIONS, FLUSH_MUTATIONS } from "./catalogue/engine.ts";
+import { EXPIRY_MUTATIONS } from "./catalogue/expiry.ts";
 import { EXPORT_MUTATIONS } from "./catalogue/export.ts";
 import { MEMBERSHIP_MUTATIONS, SNAPSHOT_MUTATIONS } from "./catalogue/membership.ts";
 import { ONE_NODE_MUTATIONS } from "./catalogue/one-node.ts";
@@ -35,6 +36,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...BACKUP_MUTATIONS,
   ...CONTINUOUS_MUTATIONS,
   ...FALLBACK_MUTATIONS,
+  ...EXPIRY_MUTATIONS,
 ];
 
 export const ALL_MUTATIONS: readonly Mutation[] = [...MUTATIONS, ...QUERY_MUTATIONS, ...ONE_NODE_MUTATIONS];

@@ -145,6 +145,18 @@ export const READS_FLOORS: Floors = {
   "fallback with the write within reach": 1400,
 };
 
+/** The minimums for `--expiry`. */
+export const EXPIRY_FLOORS: Floors = {
+  "series compared": 2000,
+  "aggregates compared": 600,
+  "TTL changed": 500,
+  "compaction: tier": 200,
+  "compaction: expired": 200,
+  "compaction: deleted": 10,
+  "compaction: late_rows": 50,
+  "compaction: deletions": 20,
+};
+
 /** With fewer seeds, the counts depend too much on chance. */
 const SEEDS_FOR_FLOORS = 100;
 

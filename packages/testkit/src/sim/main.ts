@@ -2,7 +2,15 @@ import { availableParallelism } from "node:os";
 import yargs from "yargs";
 import { MUTATIONS, mutationNamed } from "../mutations/catalogue.ts";
 import { runMain } from "../run-main.ts";
-import { BACKUP_FLOORS, CONTINUOUS_FLOORS, Coverage, EXPORT_FLOORS, READS_FLOORS, SYNC_FLOORS } from "./coverage.ts";
+import {
+  BACKUP_FLOORS,
+  CONTINUOUS_FLOORS,
+  Coverage,
+  EXPIRY_FLOORS,
+  EXPORT_FLOORS,
+  READS_FLOORS,
+  SYNC_FLOORS,
+} from "./coverage.ts";
 import type { SeedFailure, SeedResult } from "./run-seed.ts";
 import { runSeeds } from "./seed-pool.ts";
 
@@ -16,6 +24,7 @@ const FLOORS_BY_FLAG = {
   backup: BACKUP_FLOORS,
   continuous: CONTINUOUS_FLOORS,
   reads: READS_FLOORS,
+  expiry: EXPIRY_FLOORS,
   compare: undefined,
 };
 
@@ -32,6 +41,8 @@ const args = yargs(process.argv.slice(2))
   .option("backup", { type: "boolean", describe: "simulate creating, pruning and restoring backups" })
   .option("continuous", { type: "boolean", describe: "simulate continuous queries" })
   .option("reads", { type: "boolean", describe: "simulate reads at the default consistency level" })
+  .option("expiry", { type: "boolean", describe: "simulate late rows, deletions and changing TTLs" })
+  .conflicts("expiry", ["sync", "compare", "export", "backup", "continuous", "reads"])
   .conflicts("reads", ["sync", "compare", "export", "backup", "continuous"])
   .conflicts({ sync: ["compare", "export", "backup"], compare: ["export", "backup"], export: "backup" })
   .conflicts("continuous", ["sync", "compare", "export", "backup"])
@@ -54,7 +65,7 @@ const args = yargs(process.argv.slice(2))
   })
   .parseSync();
 
-const flagged = (["sync", "compare", "export", "backup", "continuous", "reads"] as const).find(
+const flagged = (["sync", "compare", "export", "backup", "continuous", "reads", "expiry"] as const).find(
   (name) => args[name] === true,
 );
 

@@ -2,6 +2,7 @@ import { createDigest } from "@ringtide/tsfile";
 import { exitUnlessApplied } from "../mutations/register.ts";
 import { runBackupSeed } from "./backup/run-backup-seed.ts";
 import { runContinuousSeed } from "./continuous/run-continuous-seed.ts";
+import { runExpirySeed } from "./expiry/run-expiry-seed.ts";
 import { runExportSeed } from "./export/run-export-seed.ts";
 import { dropLeftListeners, rememberListeners } from "./left-listeners.ts";
 import { runReadsSeed } from "./reads/run-reads-seed.ts";
@@ -17,6 +18,7 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) 
   backup: runBackupSeed,
   continuous: runContinuousSeed,
   reads: runReadsSeed,
+  expiry: runExpirySeed,
 };
 
 const isTraced = process.argv.includes("--trace");
