@@ -26,7 +26,8 @@ export {
   MAX_GUARDED_SERIES,
 } from "./commands/import.ts";
 export { conflictsOf } from "./commands/merge-series.ts";
-export { asPlainRow, blockOfRow, hasSeriesOf } from "./commands/plain-inserts.ts";
+export { asPlainRow, hasSeriesOf } from "./commands/plain-inserts.ts";
+export { blockOfRow, unencodedBlockOf } from "./commands/row-blocks.ts";
 export { type Selection, selectionOf } from "./commands/selection.ts";
 export { fitRows, newType } from "./commands/values.ts";
 export { Engine } from "./engine.ts";

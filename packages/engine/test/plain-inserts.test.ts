@@ -12,7 +12,8 @@ import {
 import { describe, expect, it } from "vitest";
 import type { Command, LooseValue, PlainInsert } from "../src/api.ts";
 import { encodeCommand } from "../src/commands/commands.ts";
-import { asPlainRow, blockOfRow } from "../src/commands/plain-inserts.ts";
+import { asPlainRow } from "../src/commands/plain-inserts.ts";
+import { blockOfRow } from "../src/commands/row-blocks.ts";
 import { castLoose, fitRows } from "../src/commands/values.ts";
 import { collect, rowsOf } from "./support/blocks.ts";
 import { ALWAYS, useHosts } from "./support/fixtures.ts";

@@ -1,17 +1,6 @@
 import { hasCode } from "@ringtide/common";
-import {
-  batchOfRow,
-  type EncoderVersion,
-  encodeBlock,
-  MAX_TIME,
-  MIN_TIME,
-  type PlainRow,
-  plainRow,
-  type SeriesType,
-  seriesTypeOf,
-  typedAs,
-} from "@ringtide/tsfile";
-import type { ApplyOutcome, DeviceBlock, LooseValue, NumberRules, OwnSchema, PlainInsert, WrittenRow } from "../api.ts";
+import { MAX_TIME, MIN_TIME, type PlainRow, plainRow, type SeriesType, seriesTypeOf } from "@ringtide/tsfile";
+import type { ApplyOutcome, LooseValue, NumberRules, OwnSchema, PlainInsert, WrittenRow } from "../api.ts";
 import type { RowIds } from "../memory/row-pages.ts";
 import type { ReplicaState } from "../memory/state.ts";
 import type { Device, Schema } from "../schema/schema.ts";
@@ -92,10 +81,4 @@ export function asPlainRow(row: WrittenRow, schema: OwnSchema, numbers: NumberRu
 
 function isInt64(value: bigint): boolean {
   return value >= MIN_TIME && value <= MAX_TIME;
-}
-
-export function blockOfRow(row: PlainRow, encoderVersion: EncoderVersion): DeviceBlock {
-  const { device, layout } = row;
-  const meanings = layout.types.map((type) => typedAs(type).meaning);
-  return { device, measurements: layout.measurements, meanings, block: encodeBlock(batchOfRow(row), encoderVersion) };
 }
