@@ -1,27 +1,8 @@
 import { cpuMsPerCall } from "../cpu-per-call.ts";
-import { settle } from "../peers/side.ts";
-import { cpuSecondsOfAll, rssMb } from "../usage.ts";
 import type { Fleet } from "./data.ts";
 import { expectedOf } from "./digest.ts";
 import { type FleetQuery, questionsOf } from "./queries.ts";
 import type { System } from "./system.ts";
-
-export interface Load {
-  /** Includes the flushes and compactions that follow the load. */
-  readonly cpuNsPerPoint: number;
-  /** Of the largest process. */
-  readonly rssMb: number;
-}
-
-/** Writes all rows, with one request in flight. */
-export async function measureLoad(system: System, fleet: Fleet): Promise<Load> {
-  await system.prepare?.();
-  const before = cpuSecondsOfAll(system.pids);
-  for (const insert of fleet.inserts()) await system.write(insert);
-  await settle(system);
-  const cpuNsPerPoint = ((cpuSecondsOfAll(system.pids) - before) * 1e9) / fleet.points;
-  return { cpuNsPerPoint, rssMb: Math.max(...system.pids.map(rssMb)) };
-}
 
 /** Returns a function that runs the query. It checks each result for a few hosts, and the first for all hosts. */
 export function askerOf(system: System, fleet: Fleet, query: FleetQuery): () => Promise<void> {
