@@ -1,3 +1,4 @@
+import { getEventListeners } from "node:events";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -66,6 +67,14 @@ describe("the worker pool", () => {
     const after = compute.run(task("pid"), 0);
     await expect(dying).rejects.toThrow(/the worker thread that ran die ended/);
     expect(await after).toBe(process.pid);
+    await compute.close();
+  });
+
+  it("leaves no listener on a signal that outlives a task, which would keep the input in memory", async () => {
+    const compute = createCompute({ threads: 1 });
+    const { signal } = new AbortController();
+    await Promise.all([1, 2].map(() => compute.run(task("pid"), 0, { signal })));
+    expect(getEventListeners(signal, "abort")).toEqual([]);
     await compute.close();
   });
 

@@ -20,6 +20,8 @@ interface Job {
   readonly transfer: readonly ArrayBuffer[];
   readonly resolve: (output: unknown) => void;
   readonly reject: (error: RingtideError) => void;
+  /** Removes the abort listener. A signal that outlives the job would otherwise keep its input in memory. */
+  readonly onStart: () => void;
 }
 
 /** Runs tasks on worker threads. If a thread dies, its task fails and a new thread replaces it. */
@@ -50,9 +52,11 @@ class WorkerPool implements Compute {
       if (this.#queue.length >= this.#maxQueued)
         throw new RingtideError("OVERLOADED", `${this.#maxQueued} tasks are already waiting for a worker thread`);
       const request: WorkerRequest = { module: task.module, name: task.name, input };
-      const job = { request, transfer, resolve: (output: unknown) => resolve(output as Out), reject };
+      const takeBack = (): void => this.#takeBack(job, signal?.reason);
+      const onStart = () => signal?.removeEventListener("abort", takeBack);
+      const job = { request, transfer, resolve: (output: unknown) => resolve(output as Out), reject, onStart };
       this.#queue.push(job);
-      signal?.addEventListener("abort", () => this.#takeBack(job, signal.reason), { once: true });
+      signal?.addEventListener("abort", takeBack, { once: true });
       this.#dispatch();
     });
   }
@@ -133,6 +137,7 @@ class Thread {
 
   take(job: Job): void {
     this.#job = job;
+    job.onStart();
     this.#worker.ref();
     try {
       this.#worker.postMessage(job.request, job.transfer);
