@@ -13,7 +13,8 @@ const SEAL_BYTES = 4;
 
 /** Appends the checksum to a value. */
 function sealValue(key: Uint8Array, value: Uint8Array): Uint8Array {
-  const stored = new Uint8Array(value.length + SEAL_BYTES);
+  // Small Buffers come from a pool, which is much faster for a batch of many changes. Every byte is overwritten.
+  const stored = Buffer.allocUnsafe(value.length + SEAL_BYTES);
   stored.set(value);
   const seal = crc32c(value, crc32c(key));
   for (let i = 0; i < SEAL_BYTES; i++) stored[value.length + i] = seal >>> (8 * i);
@@ -171,7 +172,7 @@ function toOperation(change: KvChange): StoreOperation {
 
 /** The key under which a user's key is stored. */
 function withPrefix(key: Bytes): Bytes {
-  const stored = new Uint8Array(key.length + 1);
+  const stored = Buffer.allocUnsafe(key.length + 1);
   stored[0] = USER_PREFIX;
   stored.set(key, 1);
   return stored;

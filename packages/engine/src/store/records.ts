@@ -39,6 +39,17 @@ function withEncoderVersion(writer: ByteWriter, encoderVersion: EncoderVersion):
   return encoderVersion === 1 ? writer : writer.u8(encoderVersion);
 }
 
+/** Records of which a checkpoint may have one for each device share buffers: allocating one costs more than filling it. */
+const SHARED_BYTES = 64 * 1024;
+let shared = new ByteWriter(SHARED_BYTES);
+
+/** Returns what was written to `shared` from `start` on. */
+function sharedFrom(start: number): Uint8Array {
+  const bytes = shared.view().subarray(start);
+  if (shared.length > SHARED_BYTES - 4096) shared = new ByteWriter(SHARED_BYTES);
+  return bytes;
+}
+
 export interface StoredDevice {
   readonly id: number;
   readonly path: string;
@@ -61,7 +72,7 @@ const IS_ALTERED = 2;
 const HAS_HISTORY = 4;
 
 export function encodeDevice({ path, series, isAligned, alteredAt, history }: StoredDevice): Uint8Array {
-  const writer = new ByteWriter(64 + path.length + series.length * 48);
+  const [writer, start] = [shared, shared.length];
   const flags =
     (isAligned ? IS_ALIGNED : 0) |
     (alteredAt === undefined ? 0 : IS_ALTERED) |
@@ -76,7 +87,7 @@ export function encodeDevice({ path, series, isAligned, alteredAt, history }: St
     if (!isPlain) writeExtras(writer, one);
   }
   if (history !== undefined) writeHistory(writer, history);
-  return writer.finish();
+  return sharedFrom(start);
 }
 
 /** Series ids start at 1, so 0 means that there is no untracked change. */
@@ -268,10 +279,10 @@ export function decodeCompaction(index: number, bytes: Uint8Array): Compaction {
 }
 
 export function encodeDeletion({ seriesIds, from, to }: Deletion): Uint8Array {
-  const writer = new ByteWriter(32 + seriesIds.size * 8);
+  const [writer, start] = [shared, shared.length];
   writer.u8(VERSION).i64(from).i64(to).u32(seriesIds.size);
   for (const id of seriesIds) writer.u53(id);
-  return writer.finish();
+  return sharedFrom(start);
 }
 
 export function decodeDeletion(key: Pick<Deletion, "index" | "deviceId" | "nth">, bytes: Uint8Array): Deletion {
