@@ -37,7 +37,7 @@ export interface ReplicaUsage {
 
 export interface ScanRequest {
   readonly device: string;
-  /** The result columns, in order. The scan fails with PATH_NOT_FOUND if one does not exist. */
+  /** The result columns, in order. The scan is empty if none exists, and fails with PATH_NOT_FOUND if only some do. */
   readonly measurements: readonly string[];
   readonly range: TimeRange;
   readonly descending: boolean;

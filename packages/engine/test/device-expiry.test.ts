@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import type { EmptyDevices, SeriesDefinition } from "../src/api.ts";
 import { encodeCommand } from "../src/commands/commands.ts";
 import { collect, range } from "./support/blocks.ts";
-import { expectedRows, insert, rows, rowsFrom, useHosts } from "./support/fixtures.ts";
+import { ALWAYS, expectedRows, insert, rows, rowsFrom, useHosts } from "./support/fixtures.ts";
 import type { Host } from "./support/host.ts";
 
 const start = useHosts();
@@ -119,6 +119,22 @@ describe("expireDevices", () => {
     host.apply({ kind: "alterSeries", path: "root.sg.d1.s", alteration: { kind: "drop", keys: ["k"] } });
     await host.flushMemtable();
     expect(await emptyPaths(host)).toEqual(["root.sg.d1", OLD]);
+  });
+
+  it("leaves a device that reads take as empty, also once it is back with other series", async () => {
+    const host = await start();
+    insert(host, rowsFrom(0, 5, OLD));
+    await host.flushMemtable();
+    expire(host, [OLD]);
+    const { engine } = host;
+    const asked = { device: OLD, range: ALWAYS, signal: new AbortController().signal };
+    for (const prepare of [() => undefined, () => create(host, `${OLD}.other`)]) {
+      prepare();
+      expect(await rows(host, OLD)).toEqual([]);
+      expect(await collect(engine.pieces({ ...asked, measurement: "s" }))).toEqual([]);
+      expect(await engine.statistics({ ...asked, measurements: ["s"] })).toEqual([[]]);
+      expect(await engine.last(OLD, ["s"])).toEqual([undefined]);
+    }
   });
 
   it("is not retained for feeds", async () => {

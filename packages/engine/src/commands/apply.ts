@@ -85,12 +85,16 @@ function insertBlocks(
     const { device: path, measurements, row } = given;
     const device = state.schema.device(path);
     assert(device !== undefined, `device ${path} of an insert exists`);
-    const series = measurements.map((measurement, column) => existing(device, measurement, column));
     if (row !== undefined) {
-      state.memtable.addPlainRow(device, index, row, rowIdsOf(series.map(({ id }) => id)));
+      // The lookup fails only if a series has another logical type. It also prepares the device for its next row.
+      const ids =
+        state.schema.rowTargets.find(path, row.layout)?.rowIds ??
+        rowIdsOf(measurements.map((measurement, column) => existing(device, measurement, column).id));
+      state.memtable.addPlainRow(device, index, row, ids);
       rows++;
       return;
     }
+    const series = measurements.map((measurement, column) => existing(device, measurement, column));
     const { block } = given;
     const view = views[i] as BlockView;
     const isSmall = view.rows <= MAX_GATHERED_ROWS && view.decodedBytes <= MAX_GATHERED_BYTES;
@@ -176,6 +180,7 @@ function judgeBlock(creations: Creations, given: DeviceBlock, { autoCreate, isAl
     view.columnCount === measurements.length && view.rows > 0 && view.hasTimes && measurements.length > 0,
     "blocks in the log were checked",
   );
+  if (autoCreate && creations.planDevice(given, view, isAligned)) return view;
   for (let i = 0; i < measurements.length; i++) {
     const measurement = measurements[i] as string;
     const have = view.type(i);

@@ -61,7 +61,7 @@ function deliveredIndex({ feeds: { list } }: ReplicaState, { feeds }: EmptyDevic
 /** True if the device has no rows in memory, and `apply` would remove it now. */
 function isIdle({ state, flushing }: Replica, device: Device): boolean {
   if (device.isGone || !state.mayExpire(device)) return false;
-  return flushing().every((memtable) => memtable.sourcesOf(device.id).length === 0);
+  return flushing().every((memtable) => !memtable.has(device.id));
 }
 
 /** Returns the devices that cannot be ruled out without a read, in the order of the files. */

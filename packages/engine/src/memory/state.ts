@@ -290,7 +290,7 @@ export class ReplicaState {
   /** True if nothing has happened to the device since the last FLUSH, and removing it would lose no property. */
   mayExpire(device: Device): boolean {
     if (device.isChanged || device.hasProperties || device.template !== undefined) return false;
-    return this.#memtable.sourcesOf(device.id).length === 0;
+    return !this.#memtable.has(device.id);
   }
 
   /** Applies the feed update of the FLUSH at `index`, both to this group's feeds and to its import origins. */

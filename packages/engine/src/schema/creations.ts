@@ -1,6 +1,6 @@
 import { RingtideError, splitPath, splitSeries } from "@ringtide/common";
-import { DataType } from "@ringtide/tsfile";
-import type { SeriesDefinition } from "../api.ts";
+import { DataType, type Meaning } from "@ringtide/tsfile";
+import type { DeviceBlock, SeriesDefinition } from "../api.ts";
 import type { Device, NewSeries, Schema } from "./schema.ts";
 
 /** The encodings that SHOW TIMESERIES reports for a series created without one. Blocks choose their own encodings. */
@@ -35,6 +35,20 @@ export interface NamingRules {
   readonly takesAliases?: boolean;
 }
 
+/** The columns of a block. */
+interface Columns {
+  readonly measurements: readonly string[];
+  readonly types: readonly DataType[];
+  readonly meanings: readonly (Meaning | undefined)[] | undefined;
+}
+
+/** A new device with a series for each column. Consecutive ones with equal columns share that object. */
+interface NewDevice {
+  readonly device: string;
+  readonly columns: Columns;
+  readonly isAligned: boolean | undefined;
+}
+
 /**
  * Collects the series that one command will create. They are created only after the whole command was checked, so a
  * refused command creates nothing.
@@ -42,10 +56,11 @@ export interface NamingRules {
 export class Creations {
   readonly #schema: Schema;
   readonly #rules: NamingRules;
-  /** The planned series, in order. */
-  readonly #planned: (NewSeries & Wanted)[] = [];
-  /** The types of the planned series, by device and measurement. */
-  #types: Map<string, Map<string, DataType>> | undefined;
+  /** The planned series and whole devices, in order. */
+  readonly #planned: ((NewSeries & Wanted) | NewDevice)[] = [];
+  /** The types of the planned series, by device. Columns become a map at the first lookup. */
+  #types: Map<string, Map<string, DataType> | Columns> | undefined;
+  #lastColumns: Columns | undefined;
   /** The measurements that get an alias, by the alias's full path. */
   #aliases: Map<string, string> | undefined;
   /** The planned templates, by device. */
@@ -58,7 +73,40 @@ export class Creations {
 
   /** The type of an existing or planned series. */
   typeOf(device: string, measurement: string): DataType | undefined {
-    return this.#schema.find(device, measurement)?.type ?? this.#types?.get(device)?.get(measurement);
+    return this.#schema.find(device, measurement)?.type ?? this.#typesOf(device)?.get(measurement);
+  }
+
+  #typesOf(device: string): Map<string, DataType> | undefined {
+    const known = this.#types?.get(device);
+    if (known === undefined || known instanceof Map) return known;
+    const types = new Map(known.measurements.map((name, i) => [name, known.types[i] as DataType]));
+    this.#types?.set(device, types);
+    return types;
+  }
+
+  /**
+   * Has the effect of `plan` for each of the distinct measurements, but is much faster for a fleet. Returns false, and
+   * plans nothing, unless the device is new and none of its series can be refused.
+   */
+  planDevice(
+    { device, measurements, meanings }: Pick<DeviceBlock, "device" | "measurements" | "meanings">,
+    block: { type(column: number): DataType },
+    isAligned: boolean | undefined,
+  ): boolean {
+    if (!this.#rules.pathsNest || this.#schema.device(device) !== undefined || this.#types?.has(device)) return false;
+    const last = this.#lastColumns;
+    const isSame =
+      last?.measurements.length === measurements.length &&
+      measurements.every(
+        (name, i) =>
+          name === last.measurements[i] && block.type(i) === last.types[i] && meanings?.[i] === last.meanings?.[i],
+      );
+    const columns = isSame ? last : { measurements, types: measurements.map((_, i) => block.type(i)), meanings };
+    this.#lastColumns = columns;
+    this.#types ??= new Map();
+    this.#types.set(device, columns);
+    this.#planned.push({ device, columns, isAligned });
+    return true;
   }
 
   /** Returns the existing or planned template of a device. */
@@ -86,7 +134,7 @@ export class Creations {
     }
     if (template !== undefined) this.#planTemplate(device, template);
     this.#types ??= new Map();
-    const types = this.#types.get(device);
+    const types = this.#typesOf(device);
     if (types === undefined) this.#types.set(device, new Map<string, DataType>().set(measurement, type));
     else types.set(measurement, type);
     const { encoding, compression } = shownFormat(wanted);
@@ -132,13 +180,40 @@ export class Creations {
   /** Creates the planned series in the order of planning, and returns their number. */
   commit(onChange: (device: Device) => void): number {
     const schema = this.#schema;
-    for (const series of this.#planned) {
-      const namesake = schema.hasAliases ? schema.findByAlias(series.device, series.measurement) : undefined;
-      const device = schema.add(series, series.isAligned);
-      if (namesake !== undefined) schema.change(device, namesake, { ...namesake, alias: undefined });
-      onChange(device);
+    const before = schema.seriesCount;
+    /** The device that was created last, while it has exactly the series of `modelColumns`. */
+    let model: Device | undefined;
+    let modelColumns: Columns | undefined;
+    for (const one of this.#planned) {
+      const columns = "columns" in one ? one.columns : undefined;
+      if (!("columns" in one)) model = this.#add(one);
+      else if (model !== undefined && columns === modelColumns)
+        model = schema.addLike(model, one.device, one.isAligned);
+      else model = this.#addDevice(one);
+      modelColumns = columns;
+      onChange(model);
     }
-    return this.#planned.length;
+    return schema.seriesCount - before;
+  }
+
+  #add(series: NewSeries & Wanted): Device {
+    const schema = this.#schema;
+    const namesake = schema.hasAliases ? schema.findByAlias(series.device, series.measurement) : undefined;
+    const device = schema.add(series, series.isAligned);
+    if (namesake !== undefined) schema.change(device, namesake, { ...namesake, alias: undefined });
+    return device;
+  }
+
+  #addDevice({ device, columns: { measurements, types, meanings }, isAligned }: NewDevice): Device {
+    for (const [i, measurement] of measurements.entries()) {
+      const type = types[i] as DataType;
+      const encoding = DEFAULT_ENCODINGS[type];
+      this.#schema.add(
+        { device, measurement, type, meaning: meanings?.[i], encoding, compression: DEFAULT_COMPRESSION },
+        isAligned,
+      );
+    }
+    return this.#schema.device(device) as Device;
   }
 }
 

@@ -46,7 +46,6 @@ export class Device implements DeviceFacts {
   history: PropertyHistory | undefined = undefined;
   /** The series ids of its last unencoded row, or the first one if they are consecutive. A list is never changed. */
   rowIds: number | readonly number[] = 0;
-  rowSeries: readonly Series[] = [];
   /** The number of that row's layout; see `RowTargets`. */
   rowLayout = NO_ROW_LAYOUT;
   /** The log position of its last deletion since the replica was opened, or 0. */
@@ -182,6 +181,14 @@ export class Device implements DeviceFacts {
     this.#layout = layouts.extend(this.#layout, count, measurement, format);
     this.#count++;
     this.#seriesIds = undefined;
+  }
+
+  /** Gives a new device the same series as `model`, without properties, and with consecutive ids. */
+  copySeries(model: Device, firstId: number): void {
+    this.#layout = model.#layout;
+    this.#count = model.#count;
+    this.#ids = firstId;
+    this.#layout.addUser(this.#count);
   }
 
   setProperties(position: number, given: SeriesProperties | undefined): void {

@@ -1,5 +1,4 @@
 import type { RowLayout } from "@ringtide/tsfile";
-import type { Series } from "../api.ts";
 import type { Device } from "./device.ts";
 
 /** Caches the series of each device's last unencoded row. The next row usually has the same: one lookup suffices. */
@@ -27,7 +26,6 @@ export class RowTargets {
     const ids = idsOf(device, layout);
     if (ids === undefined) return undefined;
     device.rowIds = ids;
-    device.rowSeries = layout.measurements.map((name, i) => device.find(name, i) as Series);
     device.rowLayout = number;
     return device;
   }

@@ -112,6 +112,16 @@ export class Schema implements OwnSchema {
     return device;
   }
 
+  /** Adds a new device with the same series as `model`, which must have no properties. */
+  addLike(model: Device, path: string, isAligned = false): Device {
+    const device = this.#newDevice(this.#nextDeviceId++, path, isAligned);
+    device.copySeries(model, this.#nextSeriesId);
+    this.#nextSeriesId += device.seriesCount;
+    this.#count(device, 1);
+    this.#versions.grew(path);
+    return device;
+  }
+
   /** Restores a stored device and its series with their ids. */
   restore(
     id: number,
