@@ -79,6 +79,10 @@ export const BENCH: Script = {
     rpc: { file: "bench/parts/rpc.ts", description: "cost of a message and of a call" },
     engine: { file: "bench/parts/engine.ts", description: "the storage engine of one replica" },
     tsfile: { file: "bench/parts/tsfile.ts", description: "size and speed of the encodings, by kind of data" },
+    series: {
+      file: "bench/parts/series.ts",
+      description: "memory and CPU time of a million series, until they expire",
+    },
     tags: { file: "bench/parts/tags.ts", description: "memory and lookup time of the tag index" },
     writer: { file: "bench/parts/row-writer.ts", description: "cost of a row in the client library's writer" },
     peers: { file: "bench/peers/peers.ts", description: "Ringtide compared with other installed databases" },
