@@ -69,11 +69,6 @@ export interface SchemaView {
   findByAlias(device: string, alias: string): Series | undefined;
   /** The series of a device in creation order. Empty when there is no such device. */
   ofDevice(device: string): readonly Series[];
-  /**
-   * An object that stands for the names, types and order of a device's series: devices with the same object have the
-   * same. Undefined if there is no such device, or if one of its series has properties.
-   */
-  shapeOf?(device: string): object | undefined;
   /** Describes a device, or returns undefined if it does not exist. */
   factsOf(device: string): DeviceFacts | undefined;
   /** The matching series in order of path, by code units. With `prefix`, a pattern also matches all series below it. */

@@ -84,9 +84,9 @@ describe("devices that share layouts", () => {
     for (const i of range(0, 30)) for (const device of paths) add(schema, device, `s${i}`);
     removeAll(schema, [first]);
     for (const i of range(0, 30)) add(schema, "root.late", `s${i}`);
-    expect(new Set([...paths, "root.late"].map((device) => schema.shapeOf(device))).size).toBe(1);
+    expect(new Set([...paths, "root.late"].map((device) => schema.device(device)?.layout)).size).toBe(1);
     add(schema, "root.late", "more");
-    expect(schema.shapeOf("root.late")).not.toBe(schema.shapeOf("root.d0"));
+    expect(schema.find("root.d0", "more")).toBeUndefined();
   });
 
   it("copy nothing while a wide device grows, and free its names with it", () => {

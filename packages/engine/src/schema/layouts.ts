@@ -39,7 +39,6 @@ export class Layout {
   readonly users: number[] = [0];
   #positions: Map<string, number> | undefined;
   #sorted: readonly number[] | undefined;
-  #shapes: Map<number, object> | undefined;
 
   constructor(key: number) {
     this.key = key;
@@ -64,13 +63,6 @@ export class Layout {
     return this.#sorted;
   }
 
-  /** An object that stands for the first `count` series while a device has exactly these. */
-  shapeOf(count: number): object {
-    this.#shapes ??= new Map();
-    if (!this.#shapes.has(count)) this.#shapes.set(count, {});
-    return this.#shapes.get(count) as object;
-  }
-
   has(position: number, name: string, format: Format): boolean {
     if (position >= this.names.length || this.names[position] !== name) return false;
     return isSameFormat(this.formats[position] as Format, format);
@@ -91,7 +83,6 @@ export class Layout {
 
   removeUser(count: number): void {
     this.users[count] = (this.users[count] as number) - 1;
-    if (this.users[count] === 0) this.#shapes?.delete(count);
   }
 
   truncate(count: number): void {

@@ -95,11 +95,6 @@ export class Schema implements OwnSchema {
     return this.#devices.get(device)?.series() ?? [];
   }
 
-  shapeOf(device: string): object | undefined {
-    const found = this.#devices.get(device);
-    return found === undefined || found.hasProperties ? undefined : found.layout.shapeOf(found.seriesCount);
-  }
-
   devicePaths(): Iterable<string> {
     return this.#devices.keys();
   }
