@@ -12,6 +12,7 @@ import { QUERY_MUTATIONS } from "./catalogue/queries.ts";
 import { ELECTION_MUTATIONS, REPLICATION_MUTATIONS } from "./catalogue/raft.ts";
 import { RAFTLOG_MUTATIONS } from "./catalogue/raftlog.ts";
 import { FALLBACK_MUTATIONS, LEASE_MUTATIONS, READ_MUTATIONS } from "./catalogue/reads.ts";
+import { ROW_MUTATIONS } from "./catalogue/rows.ts";
 import { STRANGER_MUTATIONS } from "./catalogue/strangers.ts";
 import { SYNC_MUTATIONS } from "./catalogue/sync.ts";
 import type { Mutation } from "./mutation.ts";
@@ -39,7 +40,12 @@ export const MUTATIONS: readonly Mutation[] = [
   ...EXPIRY_MUTATIONS,
 ];
 
-export const ALL_MUTATIONS: readonly Mutation[] = [...MUTATIONS, ...QUERY_MUTATIONS, ...ONE_NODE_MUTATIONS];
+export const ALL_MUTATIONS: readonly Mutation[] = [
+  ...MUTATIONS,
+  ...QUERY_MUTATIONS,
+  ...ONE_NODE_MUTATIONS,
+  ...ROW_MUTATIONS,
+];
 
 /** Throws an error with all names when the mutation does not exist. */
 export function mutationNamed(name: string): Mutation {
