@@ -2,6 +2,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
@@ -43,8 +44,10 @@ function open(): Promise<Engine> {
 
 let engine = await open();
 
-function usedBytes(): number {
+async function usedBytes(): Promise<number> {
   collectGarbage();
+  // Finalizers and finished calls release their buffers in a later turn.
+  await setTimeout(100);
   collectGarbage();
   const { heapUsed, arrayBuffers } = process.memoryUsage();
   return heapUsed + arrayBuffers;
@@ -113,19 +116,21 @@ inserts(DEVICES_PER_INSERT).forEach(apply);
 flush();
 await engine.settled();
 await expire();
-const emptyBytes = usedBytes();
+const emptyBytes = await usedBytes();
 await create();
 await engine.close();
 await timed("open the replica", async () => {
   engine = await open();
 });
-const fullBytes = usedBytes() - emptyBytes;
+const fullBytes = (await usedBytes()) - emptyBytes;
 const perSeries = (bytes: number) => (bytes / (DEVICES * SERIES)).toFixed(1);
 console.log(
   `memory: ${perSeries(fullBytes)} bytes per series; the schema estimates ${perSeries(engine.schema.sizeBytes)}`,
 );
 await timed("expire all devices, and compact", expire);
-console.log(`memory afterward: ${((usedBytes() - emptyBytes) / fullBytes).toFixed(3)} of that (target: at most 0.05)`);
+console.log(
+  `memory afterward: ${(((await usedBytes()) - emptyBytes) / fullBytes).toFixed(3)} of that (target: at most 0.05)`,
+);
 inserts(DEVICES).forEach(apply);
 flush();
 await engine.settled();
