@@ -24,6 +24,11 @@ export interface DevicesRequest {
  * it gets the device's data in time order, merged and without deleted points.
  */
 export interface DeviceVisitor {
+  /**
+   * Allows batches that also have rows of other devices. Their times ascend only within each device, and consecutive
+   * devices get the same batch object. Without it, `rows` gets whole batches.
+   */
+  readonly takesSharedRows?: boolean;
   /** Returns true if statistics can replace the rows of a block with this time span. Offsets count from `base`. */
   takesStatistics?(device: number, base: bigint, first: number, last: number): boolean;
   /** Returns false for a block that may be skipped. See `ScanRequest.needsBlock`. */
@@ -31,8 +36,11 @@ export interface DeviceVisitor {
   begin(device: number): void;
   /** `series` is a position in `seriesOf(device)`. */
   statistics?(series: number, base: bigint, statistics: ColumnStatistics): void;
-  /** The batch has a column for each series, and no row without a value. The scan waits for a returned promise. */
-  rows(batch: ColumnBatch): Promise<void> | undefined;
+  /**
+   * Passes the rows [from, to) of a batch with a column for each series. None of them is without a value. The scan waits
+   * for a returned promise.
+   */
+  rows(batch: ColumnBatch, from: number, to: number): Promise<void> | undefined;
   /** Returns false to stop the scan. */
   end(device: number): boolean;
   /** Called instead of all other methods for a device with much data, which the caller must then read by itself. */

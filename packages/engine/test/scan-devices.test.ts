@@ -129,8 +129,8 @@ it("sees each device at one moment while rows are deleted, flushed and compacted
   };
   await host.engine.scanDevices(requestOf(devices), {
     ...visitor,
-    rows: (batch) => {
-      void visitor.rows(batch);
+    rows: (batch, from, to) => {
+      void visitor.rows(batch, from, to);
       changed ??= change();
       return changed;
     },

@@ -119,7 +119,7 @@ async function visitAll(
     visitor.begin(plan.device.at);
     blocks.open(plan);
     for (let batch: ColumnBatch | undefined = blocks.next(); batch !== undefined; batch = blocks.next()) {
-      const working = visitor.rows(batch);
+      const working = visitor.rows(batch, 0, batch.rows);
       if (working !== undefined) await working;
     }
     if (!visitor.end(plan.device.at)) return false;

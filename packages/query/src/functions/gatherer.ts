@@ -4,6 +4,7 @@ import type { Gathered, PointsPart } from "./aggregates.ts";
 import type { RunOfRows } from "./collector.ts";
 import { DistinctValues } from "./distinct-values.ts";
 import { withExtreme } from "./extreme-points.ts";
+import { NumberSummary, plainNumbers } from "./number-summary.ts";
 import { toDoubles } from "./numbers.ts";
 import { RankedValues } from "./ranked-values.ts";
 import { joinSpreads, spreadOf } from "./spread.ts";
@@ -69,6 +70,8 @@ const NO_PARTS: ReadonlySet<PointsPart> = new Set();
  * The overhead of a run is per window, not per point.
  */
 export class Gatherer {
+  /** True when statistics are enough for all functions. */
+  readonly takesStatistics: boolean;
   readonly #points: KeptPoints;
   readonly #parts: ReadonlySet<PointsPart>;
   /** The most recent column, cached as DOUBLE. */
@@ -78,14 +81,23 @@ export class Gatherer {
   constructor(points: KeptPoints, parts: ReadonlySet<PointsPart> = NO_PARTS) {
     this.#points = points;
     this.#parts = parts;
+    this.takesStatistics = parts.size === 0;
   }
 
-  /** True when statistics are enough for all functions. */
-  get takesStatistics(): boolean {
-    return this.#parts.size === 0;
+  /** May change `before`. */
+  withRows(before: Gathered | undefined, column: Column, run: RunOfRows): Gathered | undefined {
+    const { times, from, to } = run;
+    const numbers = this.takesStatistics && from < to ? plainNumbers(column, to - from) : undefined;
+    if (numbers === undefined) return this.#withAnyRows(before, column, run);
+    let summary: NumberSummary;
+    if (before === undefined)
+      summary = new NumberSummary(times.base, times.offsets[from] as number, numbers[from] as number);
+    else summary = before instanceof NumberSummary ? before : NumberSummary.after(before);
+    summary.add(numbers, times, from, to);
+    return summary;
   }
 
-  withRows(before: Gathered | undefined, column: Column, { times, from, to }: RunOfRows): Gathered | undefined {
+  #withAnyRows(before: Gathered | undefined, column: Column, { times, from, to }: RunOfRows): Gathered | undefined {
     let gathered = before;
     for (let at = from; at < to; at += SUMMED_ROWS) {
       const end = Math.min(to, at + SUMMED_ROWS);

@@ -23,9 +23,9 @@ export class CollectedWindows implements WindowValues {
     const { times } = batch;
     if (times === undefined) return;
     const inputs = this.#call.inputs.map((at) => columnAt(batch, at));
-    this.#chunk.cut(times, (window, from, to) => {
+    this.#chunk.cut(times, 0, batch.rows, (window, run) => {
       const collector = this.#collectors[window] ?? this.#begin(window);
-      collector.add(inputs, { times, from, to });
+      collector.add(inputs, run);
     });
   }
 

@@ -25,7 +25,7 @@ export function judgeOf(
     return (batch) => parts.mask(batch, judge);
   }
   const { kind, operands } = predicate;
-  if (!hasExpression(predicate) && countTests(predicate) <= TESTS_AT_ONCE) return compilePredicate(predicate, find);
+  if (isSimple(predicate)) return compilePredicate(predicate, find);
   const judges = operands.map((operand) => judgeOf(operand, find, pacer));
   return async (batch) => {
     const out = new Uint8Array(batch.rows).fill(kind === "and" ? 1 : 0);
@@ -36,6 +36,11 @@ export function judgeOf(
     }
     return out;
   };
+}
+
+/** True for a few comparisons. They are cheap, cannot fail, and do not depend on the order of the rows. */
+export function isSimple(predicate: Predicate): boolean {
+  return !hasExpression(predicate) && countTests(predicate) <= TESTS_AT_ONCE;
 }
 
 function hasExpression(predicate: Predicate): boolean {

@@ -14,7 +14,8 @@ import {
   type TimeVector,
   type Value,
 } from "@ringtide/tsfile";
-import { aggregateOf, type Gathered, madeFrom, type PointsPart } from "../functions/aggregates.ts";
+import { type Aggregate, aggregateOf, type Gathered, madeFrom, type PointsPart } from "../functions/aggregates.ts";
+import type { RunOfRows } from "../functions/collector.ts";
 import { Gatherer, type KeptPoints } from "../functions/gatherer.ts";
 import { isRankedByRows } from "../functions/text-extremes.ts";
 import type { AggregateColumn, AggregateItem, ResolvedSeries } from "../model.ts";
@@ -64,17 +65,19 @@ export class WindowChunk {
     return low > high || ((firsts[high] as number) <= first && (lasts[low] as number) >= last);
   }
 
-  /** Calls `add` for each window that contains rows, with its index in the chunk and its rows [from, to). */
-  cut({ base, offsets }: TimeVector, add: (window: number, from: number, to: number) => void): void {
+  /** Calls `add` for each window that contains some of the rows [from, end), with its index in the chunk and its rows. */
+  cut(times: TimeVector, from: number, end: number, add: (window: number, run: RunOfRows) => void): void {
+    const { base, offsets } = times;
     const { at, firsts, lasts } = this.edgesIn(base);
-    let row = 0;
-    for (let i = 0; row < offsets.length; i++) {
-      i = lowerBoundNear(lasts, offsets[row] as number, i);
+    let row = from;
+    for (let i = 0; row < end; i++) {
+      i = lowerBoundNear(lasts, offsets[row] as number, i, lasts.length);
       if (i >= lasts.length) return;
       // `row` does not advance to the window's end, because overlapping windows need the same rows again.
-      row = lowerBoundNear(offsets, firsts[i] as number, row);
-      const to = lowerBoundNear(offsets, (lasts[i] as number) + 1, row);
-      if (to > row) add(at + i, row, to);
+      row = lowerBoundNear(offsets, firsts[i] as number, row, end);
+      const last = lasts[i] as number;
+      const to = (offsets[end - 1] as number) <= last ? end : lowerBoundNear(offsets, last + 1, row, end);
+      if (to > row) add(at + i, { times, from: row, to });
     }
   }
 }
@@ -195,9 +198,18 @@ export class WindowState {
   }
 
   addRows(times: TimeVector, column: Column): void {
-    this.#chunk.cut(times, (at, from, to) => {
-      this.#gathered[at] = this.#gatherer.withRows(this.#gathered[at], column, { times, from, to });
-    });
+    this.#chunk.cut(times, 0, times.offsets.length, (window, run) => this.addRun(window, column, run));
+  }
+
+  /** Adds rows that `WindowChunk.cut` has assigned to a window. */
+  addRun(window: number, column: Column, run: RunOfRows): void {
+    this.#gathered[window] = this.#gatherer.withRows(this.#gathered[window], column, run);
+  }
+
+  /** Forgets all points, so that the state can serve the same series of another device. */
+  clear(): void {
+    const gathered = this.#gathered;
+    for (let window = 0; window < gathered.length; window++) gathered[window] = undefined;
   }
 
   /** Returns the function's values for windows [from, to) of the grid. */
@@ -212,8 +224,7 @@ export class WindowState {
   }
 
   /** Returns the function's value in one window, which is numbered within the chunk. */
-  value(name: AggregateName, window: number): Value | undefined {
-    const aggregate = aggregateOf(name);
+  value(aggregate: Aggregate, window: number): Value | undefined {
     const gathered = this.#gathered[window];
     return gathered === undefined ? aggregate.withoutPoints : aggregate.value(gathered);
   }
@@ -254,14 +265,14 @@ export async function gatherRows(
   for await (const batch of batches) for (const [at, state] of states.entries()) state.addBatch(batch, at);
 }
 
-/** Like `lowerBound` from `from`, but uses exponential search, because the position is usually near. */
-function lowerBoundNear(offsets: Float64Array, bound: number, from: number): number {
-  if (from >= offsets.length || (offsets[from] as number) >= bound) return from;
+/** Like `lowerBound`, but uses exponential search, because the position is usually near. */
+function lowerBoundNear(offsets: Float64Array, bound: number, from: number, end: number): number {
+  if (from >= end || (offsets[from] as number) >= bound) return from;
   let low = from;
   let step = 1;
-  while (low + step < offsets.length && (offsets[low + step] as number) < bound) {
+  while (low + step < end && (offsets[low + step] as number) < bound) {
     low += step;
     step *= 2;
   }
-  return lowerBound(offsets, bound, low + 1, Math.min(low + step, offsets.length));
+  return lowerBound(offsets, bound, low + 1, Math.min(low + step, end));
 }

@@ -105,17 +105,19 @@ export async function gatherDevice(
   }
 }
 
-/** Aggregates the devices of a list in any order. `done` gets a state for each series of a device. */
+/** Aggregates the devices of a list in any order. See `gatheringVisitor`. */
 export async function gatherDevices(
   context: ReplicaContext,
   chunk: WindowChunk,
   list: DeviceList,
   done: (device: number, states: readonly WindowState[]) => void,
+  keepsStates = false,
 ): Promise<void> {
-  const visitor = gatheringVisitor(chunk, itemsOf(context.fragment), list, (device, states) => {
+  const goOn = (device: number, states: readonly WindowState[]) => {
     done(device, states);
     return true;
-  });
+  };
+  const visitor = gatheringVisitor(chunk, itemsOf(context.fragment), list, goOn, keepsStates);
   const range = rangeOfChunk(context, chunk);
   const windows = { grid: chunk.grid, range, canTakeWhole: chunk.canTakeWhole.bind(chunk) };
   for (const at of await scanList(context, list, range, visitor)) {
@@ -222,9 +224,10 @@ export async function* windowBatches(
   const list = { paths: Array.from(devices.keys()), kinds };
   for (const chunk of windowChunks(context, grid, columns.length, used.size)) {
     const states: WindowState[] = new Array(series.length);
-    await gatherDevices(context, chunk, list, (device, gathered) => {
+    const keep = (device: number, gathered: readonly WindowState[]) => {
       for (const [i, at] of (positions[device] as number[]).entries()) states[at] = gathered[i] as WindowState;
-    });
+    };
+    await gatherDevices(context, chunk, list, keep, true);
     yield* assembleWindows(grid, chunk.from, chunk.to, columns, (at) => states[at], fragment.descending);
   }
 }

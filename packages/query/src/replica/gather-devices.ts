@@ -1,5 +1,6 @@
 import type { DeviceVisitor, TimeRange } from "@ringtide/engine";
-import type { ColumnBatch, ColumnStatistics } from "@ringtide/tsfile";
+import { type ColumnBatch, type ColumnStatistics, columnAt, sliceBatch, type TimeVector } from "@ringtide/tsfile";
+import type { RunOfRows } from "../functions/collector.ts";
 import type { AggregateItem } from "../model.ts";
 import { partsOfSeries, type WindowChunk, WindowState } from "../operators/windows.ts";
 import { intersectRanges } from "../ranges.ts";
@@ -27,27 +28,39 @@ export async function scanList(
 
 /**
  * Returns a visitor that aggregates each device in the windows of a chunk. `done` gets a state for each selected series,
- * and returns false to stop the scan.
+ * and returns false to stop the scan. Unless `keepsStates` is set, the next device reuses these states.
  */
 export function gatheringVisitor(
   chunk: WindowChunk,
   items: readonly AggregateItem[],
   { kinds }: DeviceList,
   done: (device: number, states: readonly WindowState[]) => boolean,
+  keepsStates = false,
 ): Omit<DeviceVisitor, "skipped" | "needsBlock"> {
   const partsOf = perKind(({ series, selected }) => partsOfSeries(series.slice(0, selected), items));
   const takesStatistics = perKind((kind) => partsOf(kind).every((parts) => (parts?.size ?? 0) === 0));
+  let kind: DeviceKind | undefined;
   let states: readonly WindowState[] = [];
+  let current: ColumnBatch;
+  const add = (window: number, run: RunOfRows) => {
+    for (let at = 0; at < states.length; at++) (states[at] as WindowState).addRun(window, columnAt(current, at), run);
+  };
   return {
+    takesSharedRows: true,
     takesStatistics: (device, base, first, last) =>
       takesStatistics(kinds[device] as DeviceKind) && chunk.canTakeWhole(base, first, last),
     begin: (device) => {
-      states = partsOf(kinds[device] as DeviceKind).map((parts) => new WindowState(chunk, parts));
+      if (kinds[device] === kind && !keepsStates) for (const state of states) state.clear();
+      else states = partsOf(kinds[device] as DeviceKind).map((parts) => new WindowState(chunk, parts));
+      kind = kinds[device];
     },
     statistics: (series: number, base: bigint, statistics: ColumnStatistics) =>
       states[series]?.addStatistics(base, statistics),
-    rows: (batch: ColumnBatch) => {
-      for (let at = 0; at < states.length; at++) states[at]?.addBatch(batch, at);
+    rows: (batch, from, to) => {
+      // The other functions may convert a whole column.
+      const isCut = !takesStatistics(kind as DeviceKind);
+      current = isCut ? sliceBatch(batch, from, to) : batch;
+      chunk.cut(current.times as TimeVector, isCut ? 0 : from, isCut ? to - from : to, add);
       return undefined;
     },
     end: (device) => done(device, states),
@@ -57,12 +70,17 @@ export function gatheringVisitor(
 /** Caches a function of a kind for one query. */
 export function perKind<T>(make: (kind: DeviceKind) => T): (kind: DeviceKind) => T {
   const made = new WeakMap<DeviceKind, T>();
+  let lastKind: DeviceKind | undefined;
+  let last: T | undefined;
   return (kind) => {
+    if (kind === lastKind) return last as T;
     let value = made.get(kind);
     if (value === undefined) {
       value = make(kind);
       made.set(kind, value);
     }
+    lastKind = kind;
+    last = value;
     return value;
   };
 }

@@ -1,4 +1,12 @@
-import { type ColumnBatch, columnFromValues, type SeriesType, type Value, valueAt } from "@ringtide/tsfile";
+import {
+  type Column,
+  type ColumnBatch,
+  columnFromValues,
+  DataType,
+  type SeriesType,
+  type TimeVector,
+  valueAt,
+} from "@ringtide/tsfile";
 import type { MemoryBudget } from "../budget.ts";
 import { MAX_ROWS } from "../operators/merge.ts";
 import { HeldValues } from "./held-values.ts";
@@ -57,19 +65,29 @@ export class HeldDevices {
       this.readAlone(device);
       return false;
     }
-    if (!this.#bases.includes(base)) this.#bases.push(base);
-    this.#eras[device] = this.#bases.indexOf(base);
+    const era = this.#bases[0] === base ? 0 : this.#bases.indexOf(base);
+    this.#eras[device] = era < 0 ? this.#bases.push(base) - 1 : era;
     this.#rows[device] = known + rows;
     return true;
   }
 
-  /** Adds the first `columns` columns of the rows whose mask byte is 1, or of all rows. */
-  addBatch({ rows, times, columns: all }: ColumnBatch, columns: number, mask?: Uint8Array, kept = rows): void {
-    if (times === undefined || !this.addRows(times.base, kept)) return;
-    for (let row = 0; row < rows; row++) {
-      if (mask?.[row] === 0) continue;
-      this.values.push(times.offsets[row]);
-      for (let at = 0; at < columns; at++) this.values.push(valueAt(all[at] as (typeof all)[number], row));
+  /** Adds the first `columns` columns of the rows [from, to). With a mask, only of those whose byte is 1. */
+  addRange(batch: ColumnBatch, columns: number, from: number, to: number, mask?: Uint8Array): void {
+    const { base, offsets } = batch.times as TimeVector;
+    let kept = to - from;
+    if (mask !== undefined) for (let row = from; row < to; row++) kept -= 1 - (mask[row] as number);
+    if (!this.addRows(base, kept)) return;
+    const { values } = this;
+    const all = batch.columns;
+    for (let row = from; row < to; row++) {
+      if (mask !== undefined && mask[row] === 0) continue;
+      values.pushNumber(offsets[row] as number);
+      for (let at = 0; at < columns; at++) {
+        const column = all[at] as Column;
+        if (column.type === DataType.DOUBLE && column.present === undefined)
+          values.pushNumber(column.values[row] as number);
+        else values.push(valueAt(column, row));
+      }
     }
   }
 
@@ -102,9 +120,16 @@ export class HeldDevices {
 
   /** Builds a batch from the rows at these positions. */
   batchOf(positions: readonly number[], base: bigint, types: readonly SeriesType[]): ColumnBatch {
-    const cells = (shift: number): (Value | undefined)[] => positions.map((at) => this.values.at(at + shift));
-    const times = { base, offsets: new Float64Array(cells(0) as number[]) };
-    return { rows: positions.length, times, columns: types.map((type, at) => columnFromValues(type, cells(at + 1))) };
+    const times = { base, offsets: this.values.numbersAt(positions, 0) as Float64Array };
+    const columns = types.map((type, at): Column => {
+      const values = type === DataType.DOUBLE ? this.values.numbersAt(positions, at + 1) : undefined;
+      if (values !== undefined) return { type: DataType.DOUBLE, values, present: undefined };
+      return columnFromValues(
+        type,
+        positions.map((position) => this.values.at(position + at + 1)),
+      );
+    });
+    return { rows: positions.length, times, columns };
   }
 
   release(): void {

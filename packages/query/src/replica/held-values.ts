@@ -23,7 +23,18 @@ export class HeldValues {
     return this.length * CELL_BYTES + this.#listedBytes;
   }
 
+  pushNumber(value: number): void {
+    if (this.length === this.#types.length) this.#grow();
+    this.#types[this.length] = NUMBER;
+    this.#numbers[this.length++] = value;
+  }
+
   push(value: Value | null | undefined): void {
+    if (typeof value === "number") this.pushNumber(value);
+    else this.#pushOther(value);
+  }
+
+  #pushOther(value: Exclude<Value, number> | null | undefined): void {
     if (this.length === this.#types.length) this.#grow();
     const at = this.length++;
     if (value === null || value === undefined) return;
@@ -34,7 +45,7 @@ export class HeldValues {
       this.#listedBytes += LISTED_BYTES + (typeof value === "string" ? 2 * value.length : 0);
       return;
     }
-    this.#types[at] = typeof value === "number" ? NUMBER : typeof value === "bigint" ? INTEGER : BOOLEAN;
+    this.#types[at] = typeof value === "bigint" ? INTEGER : BOOLEAN;
     this.#numbers[at] = number;
   }
 
@@ -45,6 +56,17 @@ export class HeldValues {
     if (type === NULL) return undefined;
     if (type === BOOLEAN) return number === 1;
     return type === INTEGER ? BigInt(number) : this.#listed[number];
+  }
+
+  /** Returns the value that is `shift` after each position, or undefined unless all of them are numbers. */
+  numbersAt(positions: readonly number[], shift: number): Float64Array | undefined {
+    const numbers = new Float64Array(positions.length);
+    for (let i = 0; i < numbers.length; i++) {
+      const at = (positions[i] as number) + shift;
+      if (this.#types[at] !== NUMBER) return undefined;
+      numbers[i] = this.#numbers[at] as number;
+    }
+    return numbers;
   }
 
   #grow(): void {

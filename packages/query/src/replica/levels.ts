@@ -1,9 +1,7 @@
 import { assert, RingtideError } from "@ringtide/common";
-import type { AggregateName } from "@ringtide/sql";
 import { type ColumnBatch, columnFromValues } from "@ringtide/tsfile";
 import type { MemoryBudget } from "../budget.ts";
-import { keepRows } from "../columns.ts";
-import { foldingOf, gathersTogether } from "../functions/aggregates.ts";
+import { type Aggregate, aggregateOf, foldingOf, gathersTogether } from "../functions/aggregates.ts";
 import type { Fold } from "../functions/folds.ts";
 import type { AggregateColumn, ResolvedSeries } from "../model.ts";
 import { aggregateColumns, columnKey, keyedColumns, levelOfDevice } from "../operators/aggregate-columns.ts";
@@ -28,8 +26,8 @@ import {
   keptPoints,
   windowChunks,
 } from "./aggregate.ts";
+import { addPassingTo, filtering } from "./device-filter.ts";
 import { type DeviceKind, seriesOfDevice } from "./device-kinds.ts";
-import { filtering } from "./device-results.ts";
 import { deviceLists, type FoundDevices } from "./found-devices.ts";
 import { gatheringVisitor, perKind, rangeOfChunk, scanList } from "./gather-devices.ts";
 import type { ReplicaContext } from "./resolve.ts";
@@ -106,7 +104,7 @@ function passingGatherer({ items }: LevelOperation): typeof gatherDevices {
       done(device, states);
       return true;
     });
-    const passing = filtering(context)(list, all, (batch, mask, kept) => void all.rows(keepRows(batch, mask, kept)));
+    const passing = filtering(context)(list, all, addPassingTo(all));
     const ascending = { ...context, fragment: { ...context.fragment, range, descending: false } };
     for (const at of await scanList(context, list, range, passing)) {
       await context.pacer.pace();
@@ -132,8 +130,8 @@ function chunksOf(context: ReplicaContext, grid: WindowGrid, columns: number): I
 /** One function of one series of a device, and the column that it is folded into. */
 interface FoldInput {
   readonly series: number;
-  readonly name: AggregateName;
-  readonly using: readonly AggregateName[];
+  readonly aggregate: Aggregate;
+  readonly using: readonly Aggregate[];
   readonly column: number;
 }
 
@@ -147,7 +145,10 @@ function foldInputs(
   const place = levelOfDevice(series[0]?.device ?? "root", levels);
   return aggregateColumns(items, series, true).flatMap(({ item, name, series: at, type }) => {
     const column = places.get(columnKey(item, name, `${series[at]?.tags ?? place}.${series[at]?.measurement}`)) ?? -1;
-    return folded[column]?.type === type ? [{ series: at, name, using: foldingOf(name).using ?? [], column }] : [];
+    if (folded[column]?.type !== type) return [];
+    return [
+      { series: at, aggregate: aggregateOf(name), using: (foldingOf(name).using ?? []).map(aggregateOf), column },
+    ];
   });
 }
 
@@ -167,15 +168,17 @@ class Folds {
   /** Folds the series of one device. */
   add(inputs: readonly FoldInput[], states: readonly (WindowState | undefined)[]): void {
     let textBytes = 0;
-    for (const { series, name, using, column } of inputs) {
-      const [state, fold] = [states[series], this.all[column] as Fold];
+    for (const { series, aggregate, using, column } of inputs) {
+      const state = states[series];
+      const fold = this.all[column] as Fold;
       assert(state !== undefined, "every series of a column was read");
-      const [other, another] = using;
+      const other = using[0];
+      const another = using[1];
       textBytes -= 2 * fold.textLength;
       for (let window = 0; window < this.#windows; window++)
         fold.add(
           window,
-          state.value(name, window),
+          state.value(aggregate, window),
           other && state.value(other, window),
           another && state.value(another, window),
         );

@@ -6,10 +6,12 @@ import {
   type ColumnStatistics,
   columnAt,
   lowerBound,
+  sliceBatch,
   type TimeVector,
 } from "@ringtide/tsfile";
 import { keepRows } from "../../columns.ts";
 import { aggregateOf, type Gathered, returnPoints } from "../../functions/aggregates.ts";
+import type { RunOfRows } from "../../functions/collector.ts";
 import { Gatherer, KeptPoints } from "../../functions/gatherer.ts";
 import type { AggregateItem } from "../../model.ts";
 import { countMask } from "../../operators/filter.ts";
@@ -143,14 +145,23 @@ export class AggregateMaker implements RowMaker {
 
   add(all: ColumnBatch, mask: Uint8Array | undefined): boolean {
     const batch = mask === undefined ? all : keepRows(all, mask, countMask(mask));
-    const times = batch.times as TimeVector;
+    this.#addRange(batch, 0, batch.rows);
+    return true;
+  }
+
+  /** Adds the rows [from, to) of a batch that may have rows of other members. */
+  addShared(batch: ColumnBatch, from: number, to: number): void {
+    // The other functions may convert a whole column.
+    if (this.#kind.takesStatistics) this.#addRange(batch, from, to);
+    else this.add(sliceBatch(batch, from, to), undefined);
+  }
+
+  #addRange(batch: ColumnBatch, from: number, to: number): void {
     const { gatherers } = this.#kind;
-    this.#cut(times, (summaries, from, to) => {
-      const run = { times, from, to };
+    this.#cut({ times: batch.times as TimeVector, from, to }, (summaries, run) => {
       for (let at = 0; at < gatherers.length; at++)
         summaries[at] = (gatherers[at] as Gatherer).withRows(summaries[at], columnAt(batch, at), run);
     });
-    return true;
   }
 
   /** Adds a span for which `takesStatistics` was true. */
@@ -174,8 +185,8 @@ export class AggregateMaker implements RowMaker {
       takesStatistics: gatherer.takesStatistics,
       addStatistics: (base: bigint, statistics: ColumnStatistics) => this.addStatistics(at, base, statistics),
       addRows: (times: TimeVector, column: Column) =>
-        this.#cut(times, (summaries, from, to) => {
-          summaries[at] = gatherer.withRows(summaries[at], column, { times, from, to });
+        this.#cut({ times, from: 0, to: times.offsets.length }, (summaries, run) => {
+          summaries[at] = gatherer.withRows(summaries[at], column, run);
         }),
     }));
     const { grid, canTakeWhole } = this.windows;
@@ -199,19 +210,17 @@ export class AggregateMaker implements RowMaker {
     held.account();
   }
 
-  /** Calls `add` for each window that contains some of the ascending times, with its rows [from, to). */
-  #cut(
-    { base, offsets }: TimeVector,
-    add: (summaries: (Gathered | undefined)[], from: number, to: number) => void,
-  ): void {
-    const windows = this.windows.inEra(base);
-    for (let row = 0, at = 0; row < offsets.length; at++) {
+  /** Calls `add` for each window that contains some of the rows, whose times must ascend. */
+  #cut({ times, from, to: end }: RunOfRows, add: (summaries: (Gathered | undefined)[], run: RunOfRows) => void): void {
+    const { offsets } = times;
+    const windows = this.windows.inEra(times.base);
+    for (let row = from, at = 0; row < end; at++) {
       at = Math.max(at, windows.from(offsets[row] as number));
       if (at >= windows.end) return;
       // `row` does not advance to the window's end, because overlapping windows need the same rows again.
-      row = lowerBound(offsets, windows.first(at), row);
-      const to = lowerBound(offsets, windows.last(at) + 1, row);
-      if (to > row && !this.#held.isBeyond(this.#member, 0, at)) add(this.#summariesOf(at), row, to);
+      row = lowerBound(offsets, windows.first(at), row, end);
+      const to = lowerBound(offsets, windows.last(at) + 1, row, end);
+      if (to > row && !this.#held.isBeyond(this.#member, 0, at)) add(this.#summariesOf(at), { times, from: row, to });
     }
   }
 

@@ -1,5 +1,5 @@
 import type { DeviceVisitor, TimeRange } from "@ringtide/engine";
-import { type ColumnBatch, eraOf, type Value } from "@ringtide/tsfile";
+import { type ColumnBatch, eraOf, sliceBatch, type Value } from "@ringtide/tsfile";
 import type { AggregateItem, SetsOperation } from "../../model.ts";
 import type { ColumnInput, SetLayout } from "../../operators/set-layout.ts";
 import { type WindowGrid, wholeRange, windowGrid } from "../../operators/window-grid.ts";
@@ -96,13 +96,14 @@ export class SetReader {
     const isRead = new Uint8Array(members.length);
     let [member, visited, rows] = [0, 0, 0];
     const visitor: Omit<DeviceVisitor, "skipped"> = {
+      takesSharedRows: true,
       begin: (at) => {
         member = members[at] as number;
         maker.begin(held, member);
       },
-      rows: (batch) => {
-        rows += batch.rows;
-        const added = held.wants(member) && this.#add(held, member, batch);
+      rows: (batch, from, to) => {
+        rows += to - from;
+        const added = held.wants(member) && this.#addRange(held, member, batch, from, to);
         return typeof added === "boolean" ? undefined : added.then(() => undefined);
       },
       end: (at) => {
@@ -122,6 +123,15 @@ export class SetReader {
         held.wants(members[at] as number) && filterOf(members[at] as number).needsBlock(statisticsOf);
     await scanList(this.#context, list, range, visitor);
     return members.filter((_, at) => isRead[at] === 0);
+  }
+
+  #addRange(held: HeldSets, member: number, batch: ColumnBatch, from: number, to: number): boolean | Promise<boolean> {
+    const maker = this.#maker;
+    if (maker instanceof AggregateMaker && this.#filterOf === undefined && !held.isNearlyFull) {
+      maker.addShared(batch, from, to);
+      return true;
+    }
+    return this.#add(held, member, sliceBatch(batch, from, to));
   }
 
   /** Returns what `RowMaker.add` returns. */
