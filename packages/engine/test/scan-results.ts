@@ -1,5 +1,5 @@
 import { assert } from "@ringtide/common";
-import type { ColumnBatch, ColumnStatistics, Point } from "@ringtide/tsfile";
+import { type ColumnBatch, type ColumnStatistics, type Point, sliceBatch } from "@ringtide/tsfile";
 import type { EngineReader } from "../src/api.ts";
 import type { DevicesRequest, DeviceVisitor } from "../src/scans.ts";
 import { rowsOf } from "./support/blocks.ts";
@@ -26,7 +26,9 @@ export function visitorOf(devices: number): { visitor: DeviceVisitor; found: (Sc
       current = add(device, false);
     },
     statistics: (series, base, statistics) => void current.pieces.push({ series, base, statistics }),
-    rows: (batch) => {
+    takesSharedRows: true,
+    rows: (shared, from, to) => {
+      const batch = sliceBatch(shared, from, to);
       current.pieces.push(batch);
       current.rows.push(...rowsOf([batch]));
       return undefined;

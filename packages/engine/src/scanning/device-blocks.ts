@@ -5,7 +5,9 @@ import {
   concatBatches,
   EMPTY_STATISTICS,
   emptyColumn,
+  hasFullColumn,
   lowerBound,
+  type Pack,
   sliceBatch,
   sortBatchByTime,
   type TimeVector,
@@ -23,6 +25,7 @@ import {
 } from "../sources/source.ts";
 import type { DeviceIndexes } from "./device-indexes.ts";
 import type { CapturedDevice } from "./device-queue.ts";
+import { PackBatches, type PackView } from "./pack-batches.ts";
 import { RangeReads } from "./range-reads.ts";
 
 /** What happens to a block in a file. A block that is decoded has the number of its range in `RangeReads` instead. */
@@ -30,9 +33,13 @@ const IGNORED = -1;
 const NOT_NEEDED = -2;
 const STATISTICS = -3;
 const DECODED = -4;
+/** The device's rows in a pack. */
+const MEMBER = -5;
 
 /** A device that needs more memory than this for its bodies or its decoded rows is skipped. */
 const MAX_DEVICE_BYTES = 1024 * 1024;
+/** So is a device whose packs need more than this. */
+const MAX_PACKS_BYTES = 16 * 1024 * 1024;
 const VALUE_BYTES = 8;
 
 export interface PlannedDevice {
@@ -40,6 +47,7 @@ export interface PlannedDevice {
   readonly firstIndex: number;
   readonly endIndex: number;
   readonly firstBlock: number;
+  readonly firstMember: number;
   /** The sources in memory that have wanted rows. */
   readonly inMemory: readonly Source[];
   /** True if each block begins after the one before it, so that none needs a merge. */
@@ -51,14 +59,22 @@ export interface PlannedDevice {
  * them all, and `open` and `next` pass the data of one device to the visitor.
  */
 export class DeviceBlocks {
+  /** The device's rows [from, to) in the batch that `next` has returned. */
+  from = 0;
+  to = 0;
   readonly #indexes: DeviceIndexes;
   readonly #request: DevicesRequest;
   readonly #visitor: DeviceVisitor;
   readonly #bodies: RangeReads;
   /** One entry per block of all planned devices. */
   readonly #actions: number[] = [];
-  /** For each block of the device being planned: its index, the range of its body, and its decoded size. */
+  /** For each own block of the device being planned: its number, its index, the range of its body, and its decoded size. */
   readonly #costs: number[] = [];
+  readonly #packs = new PackBatches();
+  /** One entry per action MEMBER. */
+  readonly #views: PackView[] = [];
+  readonly #members: number[] = [];
+  #firstPackBytes = 0;
 
   /** The requested time range, as offsets in the era `#base`. */
   #base: bigint | undefined;
@@ -76,7 +92,10 @@ export class DeviceBlocks {
   #cursor: BlockCursor | undefined;
   #index = 0;
   #block = 0;
+  #member = 0;
   #source = 0;
+  /** True if the last block is a batch that the device shares with others. */
+  #isShared = false;
   #merged: ColumnBatch[] | undefined;
 
   constructor(indexes: DeviceIndexes, request: DevicesRequest, visitor: DeviceVisitor) {
@@ -90,18 +109,29 @@ export class DeviceBlocks {
     return this.#bodies.wantedBytes;
   }
 
+  /** The memory of the packs, without those of the first device, which the following ones usually share. */
+  get addedPackBytes(): number {
+    return this.#packs.sizeBytes - this.#firstPackBytes;
+  }
+
   clear(): void {
     this.#bodies.clear();
-    this.#actions.length = 0;
+    this.#packs.clear();
+    this.#actions.length = this.#views.length = this.#members.length = this.#firstPackBytes = 0;
   }
 
   /** Returns undefined if the device has too much data. */
   plan(device: CapturedDevice, firstIndex: number, endIndex: number): PlannedDevice | undefined {
     const firstBlock = this.#actions.length;
-    this.#costs.length = 0;
+    const firstMember = this.#views.length;
     this.#endBase = undefined;
     this.#isInOrder = true;
     for (let index = firstIndex; index < endIndex; index++) {
+      const pack = this.#indexes.packOf(index);
+      if (pack !== undefined) {
+        this.#planMember(device, pack, index);
+        continue;
+      }
       try {
         for (const cursor = this.#indexes.open(index); cursor.next(); ) this.#planBlock(device, cursor, index);
       } catch (error) {
@@ -109,7 +139,7 @@ export class DeviceBlocks {
       }
     }
     let inMemoryBytes = 0;
-    const inMemory = device.inMemory.filter((source) => {
+    const isWanted = (source: Source) => {
       const { base, first, last, rows } = source;
       const columns = this.#isInRange(device, base, first, last) ? columnsOfWanted(source, device.wanted) : [];
       if (columns.length === 0) return false;
@@ -117,9 +147,39 @@ export class DeviceBlocks {
       inMemoryBytes += rows * VALUE_BYTES * (device.wanted.length - columns.length + 1);
       for (const column of columns) inMemoryBytes += source.decodedBytes(column);
       return true;
-    });
-    if (!this.#addBodies(firstBlock, inMemoryBytes)) return undefined;
-    return { device, firstIndex, endIndex, firstBlock, inMemory, isInOrder: this.#isInOrder };
+    };
+    const inMemory = device.inMemory.length === 0 ? device.inMemory : device.inMemory.filter(isWanted);
+    let packBytes = 0;
+    for (let at = firstMember; at < this.#views.length; at++) {
+      const { pack, sizeBytes } = this.#views[at] as PackView;
+      packBytes += sizeBytes;
+      inMemoryBytes += pack.rowsOf(this.#members[at] as number) * VALUE_BYTES * (device.wanted.length + 1);
+    }
+    const fits = packBytes <= MAX_PACKS_BYTES && this.#addBodies(inMemoryBytes);
+    if (this.#costs.length > 0) this.#costs.length = 0;
+    if (!fits) {
+      this.#views.length = this.#members.length = firstMember;
+      return undefined;
+    }
+    for (let at = firstMember; at < this.#views.length; at++) this.#packs.add(this.#views[at] as PackView);
+    this.#firstPackBytes ||= packBytes;
+    return { device, firstIndex, endIndex, firstBlock, firstMember, inMemory, isInOrder: this.#isInOrder };
+  }
+
+  /** A member has no statistics, so its rows are always read. */
+  #planMember(device: CapturedDevice, pack: Pack, index: number): void {
+    const member = this.#indexes.memberOf(index, device.id);
+    const first = pack.firstTimes[member] as number;
+    const last = pack.lastTimes[member] as number;
+    const view = this.#isInRange(device, pack.base, first, last)
+      ? this.#packs.viewOf(this.#indexes.fileOf(index), pack, member, device.wanted)
+      : undefined;
+    const isRead = view !== undefined && view.found > 0;
+    this.#actions.push(isRead ? MEMBER : IGNORED);
+    if (!isRead) return;
+    this.#follow(pack.base, first, last);
+    this.#views.push(view);
+    this.#members.push(member);
   }
 
   #planBlock(device: CapturedDevice, cursor: BlockCursor, index: number): void {
@@ -134,7 +194,7 @@ export class DeviceBlocks {
         bodyBytes = Math.max(bodyBytes, cursor.endOf(column));
         decodedBytes += cursor.textBytes(column);
       }
-    this.#costs.push(index, cursor.bodyOffset, bodyBytes, decodedBytes);
+    this.#costs.push(this.#actions.length, index, cursor.bodyOffset, bodyBytes, decodedBytes);
     if (bodyBytes >= 0) this.#follow(base, firstTime, lastTime);
     this.#actions.push(bodyBytes < 0 ? IGNORED : this.#actionFor(device, cursor, this.#indexes.fileOf(index)));
   }
@@ -172,17 +232,19 @@ export class DeviceBlocks {
   }
 
   /** Requests the bodies of the device just planned. Returns false, and requests none, if the device is too large. */
-  #addBodies(firstBlock: number, inMemoryBytes: number): boolean {
+  #addBodies(inMemoryBytes: number): boolean {
     const actions = this.#actions;
     const costs = this.#costs;
     let sizeBytes = inMemoryBytes;
-    for (let block = firstBlock, at = 0; block < actions.length; block++, at += 4) {
+    for (let at = 1; at < costs.length; at += 5) {
+      const block = costs[at - 1] as number;
       // Overlapping blocks may hide each other's values, so none can be left out or replaced by its statistics.
       if (!this.#isInOrder && actions[block] !== IGNORED) actions[block] = DECODED;
       if (actions[block] === DECODED) sizeBytes += (costs[at + 2] as number) + (costs[at + 3] as number);
     }
     if (sizeBytes > MAX_DEVICE_BYTES) return false;
-    for (let block = firstBlock, at = 0; block < actions.length; block++, at += 4) {
+    for (let at = 1; at < costs.length; at += 5) {
+      const block = costs[at - 1] as number;
       if (actions[block] !== DECODED) continue;
       const file = this.#indexes.fileOf(costs[at] as number);
       actions[block] = this.#bodies.add(file, costs[at + 1] as number, costs[at + 2] as number);
@@ -192,6 +254,7 @@ export class DeviceBlocks {
 
   async load(): Promise<void> {
     await this.#bodies.load();
+    await this.#packs.load();
     this.#indexes.useBodies(this.#bodies.bytes);
   }
 
@@ -200,6 +263,7 @@ export class DeviceBlocks {
     this.#cursor = undefined;
     this.#index = plan.firstIndex;
     this.#block = plan.firstBlock;
+    this.#member = plan.firstMember;
     this.#source = 0;
     this.#merged = plan.isInOrder ? undefined : this.#mergeAll();
   }
@@ -209,7 +273,13 @@ export class DeviceBlocks {
     for (;;) {
       const batch = this.#merged === undefined ? this.#nextBlock() : this.#merged.pop();
       if (batch === undefined) return undefined;
+      if (this.#isShared) {
+        this.#isShared = false;
+        return batch;
+      }
       const rows = withoutEmptyRows(batch);
+      this.from = 0;
+      this.to = rows.rows;
       if (rows.rows > 0) return rows;
     }
   }
@@ -226,6 +296,12 @@ export class DeviceBlocks {
   #nextBlock(): ColumnBatch | undefined {
     const { device, endIndex, inMemory } = this.#plan;
     for (; this.#index < endIndex; this.#index++, this.#cursor = undefined) {
+      if (this.#indexes.packOf(this.#index) !== undefined) {
+        const batch = this.#actions[this.#block++] === MEMBER ? this.#readMember(device) : undefined;
+        if (batch === undefined) continue;
+        this.#index++;
+        return batch;
+      }
       const file = this.#indexes.fileOf(this.#index);
       try {
         this.#cursor ??= this.#indexes.open(this.#index);
@@ -241,9 +317,33 @@ export class DeviceBlocks {
     return source && this.#visible(device, source.index, wantedIn(source, device.wanted));
   }
 
+  /** Returns the pack's whole batch if the visitor can use it as it is. Otherwise returns a slice. */
+  #readMember(device: CapturedDevice): ColumnBatch | undefined {
+    const { file, pack, batch, found } = this.#views[this.#member] as PackView;
+    const member = this.#members[this.#member++] as number;
+    const start = pack.starts[member] as number;
+    const end = pack.starts[member + 1] as number;
+    if (this.#request.blocks !== undefined) this.#count(found, end - start, file, true);
+    const { base, offsets } = batch.times as TimeVector;
+    const first = offsets[start] as number;
+    const last = offsets[end - 1] as number;
+    const { deletions } = device;
+    const isTouched =
+      deletions.length > 0 &&
+      deletionsOver(deletions, file.record.index, base + BigInt(first), base + BigInt(last)).length > 0;
+    if (isTouched || this.#visitor.takesSharedRows !== true || !this.#plan.isInOrder || !hasFullColumn(batch))
+      return this.#visible(device, file.record.index, sliceBatch(batch, start, end));
+    this.#isInRange(device, base, first, last);
+    this.from = first >= this.#from ? start : lowerBound(offsets, this.#from, start, end);
+    this.to = last <= this.#to ? end : lowerBound(offsets, this.#to + 1, start, end);
+    this.#isShared = this.from < this.to;
+    return this.#isShared ? batch : undefined;
+  }
+
   #readBlock({ wanted }: CapturedDevice, cursor: BlockCursor, file: DataFile, action: number): ColumnBatch | undefined {
     if (action === IGNORED) return undefined;
-    if (this.#request.blocks !== undefined) this.#count(wanted, cursor, file, action >= 0);
+    if (this.#request.blocks !== undefined)
+      this.#count(wanted.filter(({ id }, i) => cursor.columnOf(id, i) >= 0).length, cursor.rows, file, action >= 0);
     if (action === NOT_NEEDED) return undefined;
     let column = -1;
     if (action === STATISTICS) {
@@ -263,13 +363,13 @@ export class DeviceBlocks {
   }
 
   /** Like reads of single devices, it counts a block once for rows, and once per series for aggregates. */
-  #count(wanted: readonly Wanted[], cursor: BlockCursor, file: DataFile, isDecoded: boolean): void {
+  #count(series: number, rows: number, file: DataFile, isDecoded: boolean): void {
     const { blocks } = this.#request;
     if (blocks === undefined) return;
     const isPerSeries = this.#visitor.statistics !== undefined;
-    const count = isPerSeries ? wanted.filter(({ id }, i) => cursor.columnOf(id, i) >= 0).length : 1;
+    const count = isPerSeries ? series : 1;
     blocks.inRange += count;
-    blocks.rows += count * cursor.rows;
+    blocks.rows += count * rows;
     if (isDecoded) blocks.decoded += count;
     blocks.files.add(file);
   }

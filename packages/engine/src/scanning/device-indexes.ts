@@ -1,43 +1,80 @@
 import { crc32c } from "@ringtide/common";
-import { BlockCursor, corrupt, type Range } from "@ringtide/tsfile";
+import { BlockCursor, corrupt, isPackEntry, type Pack, type Range } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { DevicesRequest } from "../scans.ts";
 import { RangeReads } from "./range-reads.ts";
 
-/** Holds the file indexes of some devices as bytes, and opens a cursor on each. */
+/** A part of a file's index: the blocks of one device, or a pack, which its members share. */
+interface Entry {
+  readonly file: DataFile;
+  readonly range: Range;
+  /** The number of the range in `RangeReads`, or -1 for a pack that was cached. */
+  readonly read: number;
+  pack: Pack | undefined;
+  /** The member that was looked up last. Devices come in the order of the members. */
+  member: number;
+}
+
+/** Holds the file indexes of some devices. Each is either bytes, on which it opens a cursor, or a pack. */
 export class DeviceIndexes {
   readonly #cursor = new BlockCursor();
   readonly #reads: RangeReads;
-  readonly #files: DataFile[] = [];
-  /** The checksum of each index. Undefined once it has been verified. */
-  readonly #crcs: (number | undefined)[] = [];
-  readonly #starts: number[] = [];
-  readonly #lengths: number[] = [];
+  readonly #entries: Entry[] = [];
+  /** The distinct entries of each file, by their position in it. */
+  readonly #byStart = new Map<DataFile, Map<number, Entry>>();
+  readonly #unread: Entry[] = [];
+  #packBytes = 0;
 
   constructor(request: DevicesRequest) {
     this.#reads = new RangeReads(request);
   }
 
   get count(): number {
-    return this.#files.length;
+    return this.#entries.length;
   }
 
   get sizeBytes(): number {
-    return this.#reads.wantedBytes;
+    return this.#reads.wantedBytes + this.#packBytes;
+  }
+
+  /** True if the range is known to be the entry of a pack. Its size then says nothing about the device. */
+  isShared(file: DataFile, { start }: Range): boolean {
+    return this.#byStart.get(file)?.has(start) === true || file.cachedPack(start) !== undefined;
   }
 
   /** Adds one device's index in one file. Indexes are numbered from 0. */
-  add(file: DataFile, { start, length, crc }: Range): void {
-    this.#reads.add(file, start, length);
-    this.#files.push(file);
-    this.#crcs.push(crc);
-    this.#starts.push(start);
-    this.#lengths.push(length);
+  add(file: DataFile, range: Range): void {
+    let known = this.#byStart.get(file);
+    if (known === undefined) {
+      known = new Map();
+      this.#byStart.set(file, known);
+    }
+    let entry = known.get(range.start);
+    if (entry === undefined) {
+      const pack = file.isDamaged ? undefined : file.cachedPack(range.start);
+      const read = pack === undefined ? this.#reads.add(file, range.start, range.length) : -1;
+      entry = { file, range, read, pack, member: -1 };
+      known.set(range.start, entry);
+      if (pack === undefined) this.#unread.push(entry);
+      else this.#packBytes += range.length;
+    }
+    this.#entries.push(entry);
   }
 
+  /** Reads and verifies the indexes. */
   async load(): Promise<void> {
+    if (this.#unread.length === 0) return;
     await this.#reads.load();
-    this.#cursor.useIndex(this.#reads.bytes);
+    const { bytes } = this.#reads;
+    this.#cursor.useIndex(bytes);
+    for (const entry of this.#unread) {
+      const { file, range } = entry;
+      const at = this.#reads.positionOf(entry.read);
+      const own = bytes.subarray(at, at + range.length);
+      if (crc32c(own) !== range.crc)
+        throw file.failureOf(corrupt(file.path, range.start, `checksum mismatch in ${range.length} bytes`));
+      if (isPackEntry(own)) entry.pack = file.packOf(own, range.start);
+    }
   }
 
   useBodies(bytes: Uint8Array): void {
@@ -45,24 +82,31 @@ export class DeviceIndexes {
   }
 
   fileOf(index: number): DataFile {
-    return this.#files[index] as DataFile;
+    return (this.#entries[index] as Entry).file;
   }
 
-  /** Returns the shared cursor, positioned before the first block of an index. */
+  /** Undefined if the device has blocks of its own. */
+  packOf(index: number): Pack | undefined {
+    return (this.#entries[index] as Entry).pack;
+  }
+
+  /** The member that a device is in the pack of its index. */
+  memberOf(index: number, deviceId: number): number {
+    const entry = this.#entries[index] as Entry;
+    entry.member = entry.file.memberIn(entry.pack as Pack, deviceId, entry.member + 1);
+    return entry.member;
+  }
+
+  /** Returns the shared cursor, positioned before the first block of an index that is not a pack. */
   open(index: number): BlockCursor {
-    const at = this.#reads.positionOf(index);
-    const length = this.#lengths[index] as number;
-    const { path } = this.fileOf(index);
-    const crc = this.#crcs[index];
-    if (crc !== undefined && crc32c(this.#reads.bytes.subarray(at, at + length)) !== crc)
-      throw corrupt(path, this.#starts[index] as number, `checksum mismatch in ${length} bytes`);
-    this.#crcs[index] = undefined;
-    this.#cursor.open(at, length, path);
+    const { file, range, read } = this.#entries[index] as Entry;
+    this.#cursor.open(this.#reads.positionOf(read), range.length, file.path);
     return this.#cursor;
   }
 
   clear(): void {
     this.#reads.clear();
-    this.#files.length = this.#crcs.length = this.#starts.length = this.#lengths.length = 0;
+    this.#byStart.clear();
+    this.#entries.length = this.#unread.length = this.#packBytes = 0;
   }
 }

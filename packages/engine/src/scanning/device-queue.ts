@@ -1,5 +1,5 @@
 import type { Pacer } from "@ringtide/common";
-import { lowerBound, seriesTypeOf, storedType } from "@ringtide/tsfile";
+import { lowerBound, storedType } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { Memtable } from "../memory/memtable.ts";
 import type { ReplicaState } from "../memory/state.ts";
@@ -107,8 +107,9 @@ export class DeviceQueue {
 }
 
 function idOf(device: Device | undefined, { measurement, type }: ScannedSeries): number {
-  const series = device?.byName.get(measurement);
-  return series !== undefined && seriesTypeOf(series) === type ? series.id : NO_ID;
+  if (device === undefined) return NO_ID;
+  const position = device.positionOf(measurement, 0);
+  return position >= 0 && device.formatAt(position).seriesType === type ? device.idAt(position) : NO_ID;
 }
 
 async function idsOf(

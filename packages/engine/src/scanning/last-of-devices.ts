@@ -1,5 +1,15 @@
 import type { Pacer } from "@ringtide/common";
-import { type BlockCursor, type Column, type ColumnStatistics, computeStatistics, type Value } from "@ringtide/tsfile";
+import {
+  type BlockCursor,
+  type Column,
+  type ColumnStatistics,
+  computeStatistics,
+  isPresent,
+  type Pack,
+  type PackRows,
+  type Value,
+  valueAt,
+} from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { DevicesRequest, LastVisitor } from "../scans.ts";
 import { columnOfSeries, decodeInMemory, deletionsOver, type Source, type Wanted } from "../sources/source.ts";
@@ -65,7 +75,7 @@ class Search {
 
 /**
  * Finds the last points of many devices: first in memory, then in the files from the latest back, until no file can
- * have a later point. It reads only indexes. See `EngineReader.lastOfDevices`.
+ * have a later point. It reads only indexes and packs. See `EngineReader.lastOfDevices`.
  */
 export async function lastOfDevices(
   replica: ReadableReplica,
@@ -91,7 +101,7 @@ export async function lastOfDevices(
       if (pacer.isDue) await pacer.pace();
       const { maxTime } = file;
       const open = run.filter((search) => search.needs(maxTime, version));
-      if (open.length > 0) await searchFile(open, file, version, indexes);
+      if (open.length > 0) await searchFile(open, file, version, indexes, pacer);
     }
     for (const search of run) report(search, visitor);
   }
@@ -132,6 +142,7 @@ async function searchFile(
   file: DataFile,
   version: number,
   indexes: DeviceIndexes,
+  pacer: Pacer,
 ): Promise<void> {
   for (let next = 0; next < searches.length; ) {
     const found: Search[] = [];
@@ -140,17 +151,67 @@ async function searchFile(
       const search = searches[next] as Search;
       const range = file.indexOf(search.device.id);
       if (range === undefined) continue;
-      search.isSkipped = range.length > MAX_INDEX_BYTES;
+      // Only the entry of a pack is shared by two devices.
+      search.isSkipped =
+        range.length > MAX_INDEX_BYTES &&
+        !indexes.isShared(file, range) &&
+        file.indexOf(searches[next + 1]?.device.id ?? 0)?.start !== range.start;
       if (search.isSkipped) continue;
       indexes.add(file, range);
       found.push(search);
     }
     await indexes.load();
-    try {
-      for (const [index, search] of found.entries()) searchBlocks(search, indexes.open(index), version, file);
-    } catch (error) {
-      throw file.failureOf(error);
+    const packs = new Map<Pack, number[]>();
+    for (let index = 0; index < found.length; index++) {
+      const pack = indexes.packOf(index);
+      if (pack !== undefined) {
+        if (packs.get(pack)?.push(index) === undefined) packs.set(pack, [index]);
+        continue;
+      }
+      try {
+        searchBlocks(found[index] as Search, indexes.open(index), version, file);
+      } catch (error) {
+        throw file.failureOf(error);
+      }
     }
+    for (const [pack, ofPack] of packs) {
+      if (pacer.isDue) await pacer.pace();
+      await file.withRows(pack, (rows) => {
+        const guesses: number[] = [];
+        for (const index of ofPack) {
+          const search = found[index] as Search;
+          searchMember(search, rows, indexes.memberOf(index, search.device.id), guesses, version, file);
+        }
+      });
+    }
+  }
+}
+
+/** `guesses` has the column of each series in the previous member, and is updated. */
+function searchMember(
+  search: Search,
+  rows: PackRows,
+  member: number,
+  guesses: number[],
+  version: number,
+  { record }: DataFile,
+): void {
+  const { pack } = rows;
+  const { wanted } = search.device;
+  const start = pack.starts[member] as number;
+  const last = (pack.starts[member + 1] as number) - 1;
+  const end = pack.base + BigInt(pack.lastTimes[member] as number);
+  for (let i = 0; i < wanted.length; i++) {
+    const at = pack.columnOf(member, (wanted[i] as Wanted).id, guesses[i] ?? i);
+    guesses[i] = Math.max(0, at);
+    if (at < 0 || !search.isLater(i, end, version)) continue;
+    const column = rows.column(at);
+    let row = last;
+    while (row >= start && !isPresent(column, row)) row--;
+    if (row < start) continue;
+    const time = row === last ? end : pack.base + BigInt(rows.times()[row] as number);
+    if (row === last || search.isLater(i, time, version))
+      search.set(i, time, valueAt(column, row) as Value, version, record.index);
   }
 }
 

@@ -15,7 +15,7 @@ const MAX_GAP_BYTES = 32 * 1024;
 /** The total size of the gaps that are read. */
 const MAX_GAPS_BYTES = 4 * 1024 * 1024;
 /** The thread pool also serves the log, so a scan must not fill it. */
-const CONCURRENT_READS = 4;
+export const CONCURRENT_READS = 4;
 /** Dashboards read the same few devices repeatedly. A larger scan would evict everything else from the cache. */
 const MAX_CACHED_DEVICES = 256;
 

@@ -12,6 +12,8 @@ const RUN_DEVICES = 512;
 const RUN_LOOKUPS = 32_768;
 const RUN_INDEX_BYTES = 1024 * 1024;
 const RUN_BODY_BYTES = 1024 * 1024;
+/** Decoded packs. Each serves many devices. */
+const RUN_PACK_BYTES = 8 * 1024 * 1024;
 
 /** A device with more than this is skipped: reading it by itself then adds little, and keeps memory bounded. */
 const MAX_INDEX_BYTES = 128 * 1024;
@@ -58,6 +60,7 @@ export async function scanDevices(
       const planned: PlannedDevice[] = [];
       blocks.clear();
       for (; next < run.length && blocks.bodyBytes < RUN_BODY_BYTES; next++) {
+        if (blocks.addedPackBytes >= RUN_PACK_BYTES) break;
         const { device, firstIndex, endIndex } = run[next] as RunDevice;
         const plan = blocks.plan(device, firstIndex, endIndex);
         if (plan === undefined) visitor.skipped(device.at);
@@ -92,6 +95,9 @@ function nextRun(
     let indexBytes = 0;
     let rows = 0;
     for (const range of ranges) indexBytes += range?.length ?? 0;
+    if (indexBytes > MAX_INDEX_BYTES)
+      for (const [i, range] of ranges.entries())
+        if (range !== undefined && indexes.isShared(files[i] as DataFile, range)) indexBytes -= range.length;
     for (const source of device.inMemory) rows += source.rows;
     if (indexBytes > MAX_INDEX_BYTES || rows > MAX_ROWS_IN_MEMORY) {
       visitor.skipped(device.at);
@@ -119,7 +125,7 @@ async function visitAll(
     visitor.begin(plan.device.at);
     blocks.open(plan);
     for (let batch: ColumnBatch | undefined = blocks.next(); batch !== undefined; batch = blocks.next()) {
-      const working = visitor.rows(batch, 0, batch.rows);
+      const working = visitor.rows(batch, blocks.from, blocks.to);
       if (working !== undefined) await working;
     }
     if (!visitor.end(plan.device.at)) return false;
