@@ -161,7 +161,7 @@ export class Reader {
     const device = this.#device(path);
     const wanted = measurements.map((measurement, i) => seriesOf(device, measurement, i));
     refuseIncomplete(request, wanted);
-    const snapshot = this.#snapshot(device);
+    const snapshot = this.#snapshot(device, true);
     const files = skipsDamaged ? snapshot.files.filter((file) => !file.isDamaged) : snapshot.files;
     const scan = { wanted, range, descending, signal, needsBlock: request.needsBlock, blocks: request.blocks };
     return scanDevice({ ...snapshot, files }, scan, limits, new Pacer(clock));
@@ -171,7 +171,7 @@ export class Reader {
     const { limits, clock } = this.#options;
     const device = this.#device(request.device);
     const series = seriesOf(device, request.measurement);
-    return seriesPieces(this.#snapshot(device), series, request, limits, new Pacer(clock));
+    return seriesPieces(this.#snapshot(device, true), series, request, limits, new Pacer(clock));
   }
 
   async statistics(request: StatisticsRequest): Promise<readonly (readonly SeriesStatistics[] | undefined)[]> {
@@ -198,15 +198,20 @@ export class Reader {
     return this.#options.state.schema.device(path);
   }
 
-  /** Captures the state that a read of the device sees. Memory has the newest versions, files have older ones. */
-  #snapshot(device: Device | undefined): DeviceSnapshot {
+  /**
+   * Captures the state that a read of the device sees. Memory has the newest versions, files have older ones. A read that
+   * lasts as long as its client likes copies the buffered rows, which would otherwise keep those of all devices in memory.
+   */
+  #snapshot(device: Device | undefined, isLong = false): DeviceSnapshot {
     if (device === undefined) return NO_DEVICE;
     const { id } = device;
     const { state, files, flushing } = this.#options;
     return {
       deviceId: id,
       files: files(),
-      inMemory: [...flushing(), state.memtable].flatMap((memtable) => memtable.sourcesOf(id)),
+      inMemory: [...flushing(), state.memtable].flatMap((memtable) =>
+        isLong ? memtable.copiedSourcesOf(id) : memtable.sourcesOf(id),
+      ),
       deletions: state.deletions.of(id),
     };
   }
