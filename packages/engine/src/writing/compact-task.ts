@@ -53,7 +53,7 @@ export async function compactFiles(input: CompactionInput, ports: TaskPorts): Pr
       await rate.passed(bytes);
       giveUpWhenStopped(input.stop);
     };
-    const file = { ...input, disk: syncOften(ports.disk), pause };
+    const file = { ...input, disk: syncOften(ports.disk), pause, isCompaction: true };
     const deletions = unpackDeletions(input.deletions);
     const devices = files.devices({ ...input, deletions, onDevice: () => giveUpWhenStopped(input.stop) });
     return await writeFile(file, devices, new Pacer(ports.clock));

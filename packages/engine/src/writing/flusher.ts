@@ -2,9 +2,9 @@ import { type Clock, type Histogram, hasCode, Pacer, RoomWait, sleep, yieldTurn 
 import type { ContentVersion, DigestVersion, StateDigest } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
 import type { DataFiles } from "../files/data-files.ts";
-import type { Memtable } from "../memory/memtable.ts";
+import type { Memtable, SealedDevice } from "../memory/memtable.ts";
 import type { Captured } from "../memory/state.ts";
-import type { Deletion } from "../sources/source.ts";
+import type { Deletion, Source, StoredBlock } from "../sources/source.ts";
 import type { Checkpoint, Compaction, FileRecord } from "../store/records.ts";
 import { Backlog } from "./background.ts";
 import { coveredDeletions } from "./covered.ts";
@@ -110,6 +110,29 @@ export interface FlusherOptions extends WritingOptions {
   readonly onDone: (flushing: PendingFlush, file: DataFile | undefined) => void;
   /** The checkpoint that the replica was opened with. */
   readonly stored: Checkpoint;
+}
+
+/** Encodes the buffered rows of a device only if the file needs them as a block. */
+class FlushedDevice implements FileDevice {
+  readonly id: number;
+  readonly slot: number;
+  readonly buffered: Source | undefined;
+  readonly deletions: readonly Deletion[];
+  readonly #device: SealedDevice;
+  #blocks: readonly StoredBlock[] | undefined;
+
+  constructor(device: SealedDevice, deletions: readonly Deletion[]) {
+    this.id = device.id;
+    this.slot = device.slot;
+    this.buffered = device.onlyRows;
+    this.deletions = deletions;
+    this.#device = device;
+  }
+
+  get blocks(): readonly StoredBlock[] {
+    this.#blocks ??= this.#device.blocks();
+    return this.#blocks;
+  }
 }
 
 /** The number of digests to keep. Replicas that compare them are rarely further apart. */
@@ -318,9 +341,9 @@ export class Flusher {
   /** The devices of a memtable, each with the deletions before `index`. */
   *#devicesOf(memtable: Memtable, index: number): Generator<FileDevice> {
     const { deletions } = this.#options;
-    for (const { id, slot, blocks } of memtable.sealedDevices()) {
-      const earlier = deletions.of(id).filter((one) => one.index < index);
-      yield { id, slot, blocks: blocks(), deletions: earlier };
+    for (const device of memtable.sealedDevices()) {
+      const all = deletions.of(device.id);
+      yield new FlushedDevice(device, all.length === 0 ? all : all.filter((one) => one.index < index));
     }
   }
 
