@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { type Clock, RingtideError, wrapDisk, wrapFile } from "@ringtide/common";
-import { DataType } from "@ringtide/tsfile";
+import { type ColumnBatch, DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import type { DevicesRequest } from "../src/scans.ts";
@@ -16,6 +16,9 @@ import { overriding } from "./support/overriding.ts";
 const start = useHosts();
 const { signal } = new AbortController();
 const S = [{ measurement: "s", type: DataType.DOUBLE }];
+
+/** Encoder version 2 writes no packs, so each device has blocks of its own. */
+const OWN_BLOCKS: HostOptions = { encoderVersionAt: () => 2 };
 
 const devicesOf = (count: number) => range(0, count).map((at) => `root.sg.d${at}`);
 
@@ -38,7 +41,7 @@ async function fleet(devices: readonly string[], files: number, options: HostOpt
 }
 
 describe("disk reads", () => {
-  async function readsOf(count: number): Promise<Record<string, number>> {
+  async function readsOf(count: number, options: HostOptions): Promise<Record<string, number>> {
     let reads = 0;
     const real = unsyncedDisk();
     const disk = wrapDisk(real, {
@@ -52,7 +55,7 @@ describe("disk reads", () => {
       },
     });
     const devices = devicesOf(count);
-    const { engine } = await fleet(devices, 3, { disk });
+    const { engine } = await fleet(devices, 3, { ...options, disk });
     const counted = async (read: () => Promise<unknown>, isCold = true) => {
       if (isCold) engine.clearCache();
       reads = 0;
@@ -73,7 +76,18 @@ describe("disk reads", () => {
     [20, 0],
     [300, 6],
   ])("are two per needed file for %i devices, and %i in all when repeated", async (count, again) => {
-    expect(await readsOf(count)).toEqual({ rows: 6, again, statistics: 3, unneeded: 3, recent: 2, last: 1 });
+    expect(await readsOf(count, OWN_BLOCKS)).toEqual({
+      rows: 6,
+      again,
+      statistics: 3,
+      unneeded: 3,
+      recent: 2,
+      last: 1,
+    });
+  });
+
+  it.each([20, 300])("are two per needed pack for %i devices, and none when repeated", async (count) => {
+    expect(await readsOf(count, {})).toEqual({ rows: 6, again: 0, statistics: 6, unneeded: 6, recent: 2, last: 2 });
   });
 });
 
@@ -83,7 +97,7 @@ describe("a damaged file", () => {
   it.each(["header", "blocks", "index", "directory", "trailer"] as const)(
     "fails the reads that need its %s, and is marked for repair",
     async (region) => {
-      const host = await fleet(devices, 2);
+      const host = await fleet(devices, 2, OWN_BLOCKS);
       const name = host.engine.files()[1]?.name ?? "";
       const path = join(host.filesDirectory, name);
       const [from, to] = regionsOf(path)[region];
@@ -103,6 +117,19 @@ describe("a damaged file", () => {
       }
     },
   );
+
+  it.each(["blocks", "index"] as const)("fails the reads that need the %s of a pack", async (region) => {
+    const host = await fleet(devices, 2);
+    const name = host.engine.files()[1]?.name ?? "";
+    const path = join(host.filesDirectory, name);
+    flipByte(path, regionsOf(path)[region][1] - 1);
+    for (const read of [scanned, lastOf]) {
+      await host.restart();
+      const corrupt = { code: "DISK_CORRUPT", details: { file: name } };
+      await expect(read(host.engine, requestOf(devices))).rejects.toMatchObject(corrupt);
+      expect(host.engine.damagedFiles().map((file) => file.name)).toEqual([name]);
+    }
+  });
 
   it("that could not be opened is not skipped by time", async () => {
     const host = await fleet(devices, 1);
@@ -139,6 +166,24 @@ it("sees each device at one moment while rows are deleted, flushed and compacted
   expect(host.engine.files()).toHaveLength(1);
   const states = new Set(found.map((one) => one?.rows.join(" ")));
   expect(states).toEqual(new Set([expectedRows(0, 6).join(" "), "0,0 1,1 4,4 5,5"]));
+});
+
+it("passes the members of a pack as ranges of one batch, but only to a visitor that accepts them", async () => {
+  const devices = devicesOf(5);
+  const { engine } = await fleet(devices, 1);
+  const seenBy = async (takesSharedRows: boolean) => {
+    const batches = new Set<ColumnBatch>();
+    const ranges: string[] = [];
+    const rows = (batch: ColumnBatch, from: number, to: number) => {
+      batches.add(batch);
+      ranges.push(`${from}-${to}/${batch.rows}`);
+      return undefined;
+    };
+    await scanned(engine, requestOf(devices, { range: { from: 1n, to: 9n } }), { takesSharedRows, rows });
+    return { batches: batches.size, ranges: ranges.join(" ") };
+  };
+  expect(await seenBy(true)).toEqual({ batches: 1, ranges: "1-3/15 4-6/15 7-9/15 10-12/15 13-15/15" });
+  expect(await seenBy(false)).toEqual({ batches: 5, ranges: "0-2/2 0-2/2 0-2/2 0-2/2 0-2/2" });
 });
 
 it("finds no rows of a missing device, a missing series, or a series with another type", async () => {
