@@ -90,6 +90,8 @@ export const FEATURES = {
   continuousOutput: 4,
   /** Log entries record for sync which rows a deletion hit and which properties changed. Imports merge properties. */
   syncedChanges: 4,
+  /** An insert can carry unencoded rows in place of blocks of one row. */
+  rowsAsBlocks: 4,
   /** Templates with nested series, such as `GPS.lat`. */
   nestedTemplates: 4,
   /** With ALIGN BY DEVICE, replicas name only one device of each kind, and send many devices per message. */

@@ -13,7 +13,6 @@ import {
   utf8Bytes,
 } from "@ringtide/common";
 import {
-  blockOfRow,
   type Command,
   checkPayload,
   type DeviceBlock,
@@ -25,7 +24,7 @@ import {
   isExtended,
   type OwnSchema,
 } from "@ringtide/engine";
-import { type LargeText, longestText, MIN_TIME, type PlainRow, writeTooLarge } from "@ringtide/tsfile";
+import { type LargeText, longestText, MIN_TIME, writeTooLarge } from "@ringtide/tsfile";
 import { requireFeature } from "../base/older-nodes.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { requireWritable } from "../base/writable.ts";
@@ -33,6 +32,7 @@ import type { ClusterTime } from "../health/cluster-time.ts";
 import type { PartitionTable } from "../meta/partition-table.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { StorageGroupChange } from "../meta/storage-groups.ts";
+import { blocksOfRows } from "./blocks-of-rows.ts";
 import type { Coordinator } from "./coordinator.ts";
 import type { ByAlias, DeviceWrite, InsertOptions, PatternDeletion, Written } from "./device-write.ts";
 import { blockHasBlobs, hasLaterType, rowHasBlobs, withoutMeanings, withoutTicks } from "./earlier-types.ts";
@@ -143,7 +143,7 @@ export class DataRouter {
     requireWritable(metaState);
     const given: CommandWrite =
       sent.kind === "plain"
-        ? { ...sent, kind: "blocks", blocks: await inTurns(clock, this.#blocksOf(sent.rows)) }
+        ? { ...sent, kind: "blocks", blocks: await inTurns(clock, blocksOfRows(sent.rows, metaState)) }
         : sent;
     const what = knows(metaState, "laterTypes") ? given : await this.#withEarlierTypes(given);
     switch (what.kind) {
@@ -183,15 +183,6 @@ export class DataRouter {
           creates: ({ kind }) => kind === "series" || kind === "rows",
         });
     }
-  }
-
-  *#blocksOf(rows: readonly PlainRow[]): Generator<void, readonly DeviceBlock[]> {
-    const blocks: DeviceBlock[] = [];
-    for (const row of rows) {
-      blocks.push(blockOfRow(row, this.#parts.metaState.encoderVersion));
-      yield;
-    }
-    return blocks;
   }
 
   /**

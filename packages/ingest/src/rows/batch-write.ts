@@ -66,6 +66,11 @@ interface Part {
   readonly what: Encoded;
 }
 
+interface PlainPart extends Part {
+  readonly what: { readonly kind: "plain"; readonly rows: PlainRow[] };
+  bytes: number;
+}
+
 /**
  * One write of a batch. Values that can never be written are refused one by one, and all others are written. Every row
  * has a time, so sending it again after a partial failure changes nothing.
@@ -164,10 +169,11 @@ export class BatchWrite {
     const blocks: DeviceBlock[] = [];
     const encoded: Part = { devices: [], what: { kind: "blocks", blocks } };
     const parts = [encoded];
-    let rows: PlainRow[] = [];
-    let bytes = Number.POSITIVE_INFINITY;
+    /** The last plain insert of devices with all their series, and that of devices with new ones. */
+    const open = new Map<boolean, PlainPart>();
     for (const [i, values] of devices.entries()) {
-      const plain = this.#settle(values) && values.rows.length <= FEW_ROWS ? values.asPlainRows() : undefined;
+      const isKnown = this.#settle(values);
+      const plain = values.rows.length <= FEW_ROWS ? values.asPlainRows() : undefined;
       if (plain === undefined) {
         for (const { device, measurements, times, columns } of values.asTablets())
           for (const tablet of tabletBatches(times, columns)) {
@@ -182,14 +188,19 @@ export class BatchWrite {
         continue;
       }
       const ownBytes = plainBytes(plain);
-      if (bytes + ownBytes > maxBytes || rows.length + plain.length > MAX_PLAIN_ROWS) {
-        rows = [];
-        bytes = 0;
-        parts.push({ devices: [], what: { kind: "plain", rows } });
+      let part = open.get(isKnown);
+      if (
+        part === undefined ||
+        part.bytes + ownBytes > maxBytes ||
+        part.what.rows.length + plain.length > MAX_PLAIN_ROWS
+      ) {
+        part = { devices: [], what: { kind: "plain", rows: [] }, bytes: 0 };
+        open.set(isKnown, part);
+        parts.push(part);
       }
-      parts.at(-1)?.devices.push(values);
-      rows.push(...plain);
-      bytes += ownBytes;
+      part.devices.push(values);
+      for (const row of plain) part.what.rows.push(row);
+      part.bytes += ownBytes;
       if (i % 64 === 63 && this.#pacer.isDue) await this.#pacer.pace();
     }
     return parts;

@@ -8,7 +8,9 @@ import {
   layoutOf,
   MAX_BLOCK_COLUMNS,
   type PlainRow,
+  packedRow,
   plainRow,
+  type RowLayout,
   type SeriesType,
   storedType,
   typeName,
@@ -132,8 +134,7 @@ export class DeviceValues {
   /** The usual case of `settle`, with one lookup: all series exist and have the types of their values. */
   settleIfExact(targets: OwnSchema["rowTargets"]): boolean {
     if (this.#judged !== undefined || this.#layouts.length !== 1) return false;
-    const { measurements, types } = this.#layouts[0] as Layout;
-    const layout = layoutOf(measurements, types);
+    const layout = rowLayoutOf(this.#layouts[0] as Layout);
     if (layout === undefined || targets.find(this.device, layout) === undefined) return false;
     this.#verdicts = undefined;
     return true;
@@ -197,6 +198,13 @@ export class DeviceValues {
     const plain: PlainRow[] = [];
     for (const row of this.rows) {
       const layout = batch.layouts[row] as Layout;
+      const packed = this.#verdicts === undefined ? batch.packedValuesOf(row) : undefined;
+      const rowLayout = packed && rowLayoutOf(layout);
+      const direct = packed && rowLayout && packedRow(this.device, batch.timeOf(row), rowLayout, packed);
+      if (direct !== undefined) {
+        plain.push(direct);
+        continue;
+      }
       const start = batch.starts[row] as number;
       const values = layout.types.map((_, i) => batch.valueAt(start + i));
       const sent = this.#verdicts === undefined ? undefined : fitting(layout, values, this.#verdicts);
@@ -293,6 +301,17 @@ export class DeviceValues {
     const message = `${this.device}.${measurement} is ${typeName(type)}, but the value is ${shown}`;
     return { code: "TYPE_MISMATCH", message };
   }
+}
+
+const rowLayouts = new WeakMap<Layout, RowLayout | undefined>();
+
+/** Returns the layout of a plain row with these fields, or undefined if they need a block. */
+function rowLayoutOf(layout: Layout): RowLayout | undefined {
+  const known = rowLayouts.get(layout);
+  if (known !== undefined) return known;
+  const made = layoutOf(layout.measurements, layout.types);
+  rowLayouts.set(layout, made);
+  return made;
 }
 
 /** Converts the values of a row, and leaves out those that are refused. */

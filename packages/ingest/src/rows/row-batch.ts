@@ -1,5 +1,13 @@
 import { assert, ByteCache, utf8Bytes } from "@ringtide/common";
-import { type Column, DataType, pooledValues, presenceBytes, setBit, type Value } from "@ringtide/tsfile";
+import {
+  type Column,
+  DataType,
+  type PackedValues,
+  pooledValues,
+  presenceBytes,
+  setBit,
+  type Value,
+} from "@ringtide/tsfile";
 
 /** The types that foreign protocols have. */
 export type FieldType = (typeof DataType)["BOOLEAN" | "INT64" | "DOUBLE" | "TEXT"];
@@ -47,6 +55,7 @@ export class RowBatch {
   #integers = new BigInt64Array(this.#doubles.buffer);
   /** Two per cell, low half first. For a text, they are its start and end in `#texts`. */
   #words = new Int32Array(this.#doubles.buffer);
+  #memory = new DataView(this.#doubles.buffer);
   #texts = new Uint8Array(0);
   #textBytes = 0;
   #cells = 0;
@@ -149,6 +158,7 @@ export class RowBatch {
     this.#words = words;
     this.#doubles = new Float64Array(words.buffer);
     this.#integers = new BigInt64Array(words.buffer);
+    this.#memory = new DataView(words.buffer);
   }
 
   timeCellOf(row: number): number {
@@ -169,6 +179,17 @@ export class RowBatch {
     if (type === DataType.INT64) return this.#integers[cell] as bigint;
     if (type === DataType.BOOLEAN) return this.#words[2 * cell] === 1;
     return utf8.decode(this.#texts.subarray(this.#words[2 * cell], this.#words[2 * cell + 1]));
+  }
+
+  /** Returns the cells of a row without copying them, if a plain row would have the same bytes: all are numbers. */
+  packedValuesOf(row: number): PackedValues | undefined {
+    const start = this.starts[row] as number;
+    const end = this.timeCellOf(row);
+    for (let cell = start; cell < end; cell++) {
+      const type = this.#types[cell];
+      if (type === DataType.DOUBLE ? Number.isNaN(this.#doubles[cell]) : type !== DataType.INT64) return undefined;
+    }
+    return { memory: this.#memory, start: 8 * start, end: 8 * end, textUnits: 0 };
   }
 
   /** Gathers the values at `offset` from each cell, which are of one type. -1 stands for a row without a value. */
