@@ -4,6 +4,7 @@
  */
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { Session } from "@ringtide/client";
 import { cpuMsPerCall } from "../support/cpu-per-call.ts";
@@ -23,12 +24,26 @@ interface Case {
   change?(history: History, session: Session): Promise<PointsAt>;
 }
 
+/** Shortens the wait for more late rows and deletions, after which their files are compacted. */
+const QUIET_MS = 1000;
+const SOON_COMPACTED = { expiry_interval_ms: String(QUIET_MS) };
+
 const PLAIN: Case = { name: "plain" };
 const CASES: readonly Case[] = [
   PLAIN,
   { name: "half-cache", settings: { cache_memory_percent: "10" } },
   { name: "late-rows", change: (history, session) => history.writeLateRows(session) },
   { name: "deletions", change: (history, session) => history.deleteRanges(session) },
+  {
+    name: "late-rows-compacted",
+    settings: SOON_COMPACTED,
+    change: (history, session) => history.writeLateRows(session),
+  },
+  {
+    name: "deletions-compacted",
+    settings: SOON_COMPACTED,
+    change: (history, session) => history.deleteRanges(session),
+  },
   { name: "ttl", change: (history, session) => history.setTtl(session) },
 ];
 
@@ -78,6 +93,10 @@ async function runCase(cluster: WatchedCluster, history: History, { name, settin
   await cluster.start();
   const pointsAt = (await change?.(history, cluster.session)) ?? (() => history.points);
   await settle(cluster);
+  if (settings === SOON_COMPACTED) {
+    await setTimeout(3 * QUIET_MS);
+    await settle(cluster);
+  }
   const times = [
     await measure(cluster, `${history.points}-${name}-last-hour`, history.lastHour()),
     await measure(cluster, `${history.points}-${name}-count`, countOfAll(pointsAt)),

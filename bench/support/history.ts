@@ -112,6 +112,13 @@ export class History {
     return (nowMs) => this.points - SERIES * Math.ceil((nowMs - ttlMs - this.#startMs) / STEP_MS);
   }
 
+  /** Sets a TTL under which this share of the rows has expired, for all devices or for the first `devices`. */
+  async expire(session: Session, share: number, devices: number): Promise<void> {
+    const ttlMs = Date.now() - this.#timeOf(Math.round(this.#rows * share) + 0.5);
+    const paths = devices === DEVICES.length ? [GROUP] : DEVICES.slice(0, devices).map((d) => `${GROUP}.d${d}`);
+    for (const path of paths) await session.execute(`SET TTL TO ${path} ${ttlMs}`);
+  }
+
   lastHour(): Query {
     const first = this.#rows - ROWS_PER_HOUR;
     let expected = 0;
