@@ -46,4 +46,6 @@ export interface NodeOptions {
   readonly clusterVersion?: ClusterVersion;
   /** How often the node's generation increases, for tests. Default: every hour. */
   readonly ageIntervalMs?: number;
+  /** The rows of a merged block, for tests. All nodes of a cluster need the same value. */
+  readonly blockRows?: number | undefined;
 }
