@@ -80,6 +80,7 @@ export function clusterOptions(
     leaseReads: config.leaseReads,
     encoderVersion,
     clusterVersion,
+    blockRows: others.blockRows,
     shutdownGraceMs: config.shutdownGraceMs,
     runFragment: (fragment, reader, signal, progress) => runFragment(fragment, reader, signal, host, progress),
     onFatal,

@@ -119,6 +119,8 @@ export interface ClusterOptions {
   readonly shutdownGraceMs: number;
   /** For tests: how often the generation of a running node increases. The default is one hour. */
   readonly ageIntervalMs?: number;
+  /** For tests: the rows of a merged block. Data files depend on it, so all nodes need the same value. */
+  readonly blockRows?: number | undefined;
 
   /** Runs a query fragment on a replica. The query package implements this function, and sets `heldBytes`. */
   readonly runFragment: (

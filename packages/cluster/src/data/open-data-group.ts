@@ -109,6 +109,7 @@ function engineOptions(
     slotStrategy: options.slotStrategy,
     autoCreateSeries: options.autoCreateSchema,
     maxEntryBytes: options.maxEntryBytes,
+    ...(options.blockRows !== undefined && { blockRows: options.blockRows }),
     timeLimit: options.allowLateTimes ? undefined : options.precision,
     compactionBytesPerSecond: options.compactionBytesPerSecond,
     compactionTurn: Math.max(0, agreed.membersOf(group).indexOf(self)),
