@@ -45,6 +45,18 @@ export class Copies {
     return undefined;
   }
 
+  /**
+   * Verifies a range of `body`, which was read at `bodyOffset`, and repairs it from another copy if it is damaged.
+   * Returns false if no copy has it intact.
+   */
+  async repair(body: Uint8Array, bodyOffset: number, { start, length, crc }: Range): Promise<boolean> {
+    const bytes = body.subarray(start, start + length);
+    if (crc32c(bytes) === crc) return true;
+    const other = await this.proven({ start: bodyOffset + start, length, crc });
+    if (other !== undefined) bytes.set(other);
+    return other !== undefined;
+  }
+
   /** Returns a range from one copy without verifying it. Missing and unreadable bytes are 0. */
   async unproven(nth: number, start: number, length: number): Promise<Uint8Array> {
     const copy = this.#copies[nth] as Copy;
