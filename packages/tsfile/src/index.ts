@@ -59,6 +59,7 @@ export {
   repairBlockBytes,
   SMALLEST_BLOCK_BYTES,
 } from "./file/digest-tasks.ts";
+export { DeviceLocator, type IndexRanges } from "./file/directory.ts";
 export type { BlockRef } from "./file/file-reader.ts";
 export { type BlockRequest, FileReader, readAt, readBlocks } from "./file/file-reader.ts";
 export { FileWriter, type FinishedFile } from "./file/file-writer.ts";

@@ -132,7 +132,8 @@ export class BackupLinks {
       file.name,
       FileReader.open(this.#options.disk, `${directory}/${file.name}`),
     );
-    const { content, deviceCount: devices } = reader;
+    const { content } = reader;
+    const devices = reader.directory.devices.size;
     await reader.close();
     return { ...file, points: content.points, devices, from: String(content.minTime), to: String(content.maxTime) };
   }

@@ -4,7 +4,7 @@ import {
   type BlockRequest,
   type ColumnBatch,
   DeviceIndex,
-  type DevicePlace,
+  type DeviceLocator,
   FileReader,
   isPackEntry,
   MAX_TIME,
@@ -19,6 +19,7 @@ import { memberIn, type PackHolder, PackMember } from "../sources/pack-member.ts
 import type { Remainder, Source, SourcePlace, SourceRequest } from "../sources/source.ts";
 import type { FileRecord } from "../store/records.ts";
 import { nameOf } from "./directory.ts";
+import { DirectoryCache } from "./directory-cache.ts";
 import {
   type BlockHolder,
   type FileBlocks,
@@ -59,6 +60,7 @@ export class DataFile implements SourcePlace {
   readonly #place: FilePlace;
   /** The open reader. Undefined if the file could not be opened or is closed. */
   #reader: FileReader | undefined;
+  readonly #directory: DirectoryCache | undefined;
   /** Each opened file gets a new cache partition, so it never sees entries of the copy that it replaced. */
   readonly #cache: CachePart<OwnBlocks>;
   readonly #holder: BlockHolder & PackHolder;
@@ -84,6 +86,7 @@ export class DataFile implements SourcePlace {
     this.name = nameOf(place.group, record);
     this.path = `${place.directory}/${this.name}`;
     this.#reader = reader;
+    this.#directory = reader && new DirectoryCache(reader, place.indexCache.part());
     this.#cache = place.indexCache.part();
     this.#columns = place.indexCache.columnPart();
     this.#ranges = place.indexCache.columnPart();
@@ -163,9 +166,11 @@ export class DataFile implements SourcePlace {
 
   /** Returns a device's index from the cache or the disk. Undefined if the file does not contain the device. */
   async blocksOf(deviceId: number): Promise<FileBlocks | undefined> {
-    const range = this.indexOf(deviceId);
-    if (range === undefined) return undefined;
-    const known = this.#cache.get(deviceId) ?? this.cachedPack(range.start);
+    if (!this.#readable.has(deviceId)) return undefined;
+    const own = this.#cache.get(deviceId);
+    if (own !== undefined) return own;
+    const range = (await this.locate([deviceId])).indexOf(deviceId) as Range;
+    const known = this.cachedPack(range.start);
     const found = known ?? (await this.#readEntry(deviceId, range, (one) => this.#readable.readIndex(one)));
     if (known === undefined) this.#keep(found);
     return this.#blocksIn(found, deviceId);
@@ -195,8 +200,10 @@ export class DataFile implements SourcePlace {
   sourcesInOrder(): (deviceId: number) => Promise<readonly Source[]> {
     const read = this.#readable.indexesInOrder();
     let last: Pack | undefined;
+    let locator: DeviceLocator | undefined;
     return async (deviceId) => {
-      const range = this.indexOf(deviceId);
+      locator ??= await this.locate();
+      const range = locator.indexOf(deviceId);
       if (range === undefined) return NO_SOURCES;
       const known = last?.start === range.start ? last : this.cachedPack(range.start);
       const found = known ?? (await this.#readEntry(deviceId, range, read));
@@ -224,7 +231,7 @@ export class DataFile implements SourcePlace {
     }
   }
 
-  /** The member that a device is in the pack that `indexOf` has led to. `guess` is tried first. */
+  /** The member that a device is in the pack that the directory has led to. `guess` is tried first. */
   memberIn(pack: Pack, deviceId: number, guess?: number): number {
     try {
       return memberIn(pack, deviceId, this.path, guess);
@@ -263,9 +270,25 @@ export class DataFile implements SourcePlace {
     return this.#refusal !== undefined || this.#readable.has(deviceId);
   }
 
-  /** The devices in this file, in the order of the file. */
-  devices(): readonly DevicePlace[] {
-    return this.#readable.devices();
+  /**
+   * Returns what finds these devices in the file, or all devices. It takes 20 bytes for each device of the directory's
+   * pages that it needs. The result is a promise only if some of them have to be read.
+   */
+  locate(deviceIds?: Iterable<number>): DeviceLocator | Promise<DeviceLocator> {
+    const { path } = this.#readable;
+    assert(this.#directory !== undefined, `${path} is open`);
+    const found = this.#directory.locate(deviceIds);
+    return found instanceof Promise ? this.#use(() => found) : found;
+  }
+
+  /** In ascending order. */
+  deviceIds(): Uint32Array {
+    return this.#readable.directory.devices.ids();
+  }
+
+  /** The slots of evenly chosen devices; of all, if there are few. */
+  get slotSample(): Uint32Array {
+    return this.#readable.directory.slotSample;
   }
 
   /** Marks the file for repair. Its intact parts stay readable. */
@@ -342,13 +365,8 @@ export class DataFile implements SourcePlace {
 
   /** The average over the file's devices. */
   get pointsPerDevice(): number {
-    const { content, deviceCount } = this.#readable;
-    return content.points / Math.max(1, deviceCount);
-  }
-
-  /** The location of a device's index. Undefined if the file does not contain the device. */
-  indexOf(deviceId: number): Range | undefined {
-    return this.#readable.indexOf(deviceId);
+    const { content, directory } = this.#readable;
+    return content.points / Math.max(1, directory.devices.size);
   }
 
   /** Reads raw bytes. The caller must verify their checksums, and pass any error to `failureOf`. */
@@ -408,6 +426,7 @@ export class DataFile implements SourcePlace {
       });
     await this.#reader?.close();
     this.#reader = undefined;
+    this.#directory?.clear();
     this.#cache.clear();
     this.#columns.clear();
     this.#ranges.clear();

@@ -1,13 +1,5 @@
 import { type Clock, crc32c, hasCode, Pacer } from "@ringtide/common";
-import {
-  BlockCursor,
-  corrupt,
-  countBits,
-  type DevicePlace,
-  isPackEntry,
-  type Pack,
-  type Range,
-} from "@ringtide/tsfile";
+import { BlockCursor, corrupt, countBits, isPackEntry, type Pack, type Range } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { DataFiles } from "../files/data-files.ts";
 import type { Memtable } from "../memory/memtable.ts";
@@ -148,12 +140,12 @@ export class Usage {
   /** Returns undefined if the file is damaged. */
   async #measure(file: DataFile, pacer: Pacer): Promise<FileUsage | undefined> {
     try {
-      const devices = file.devices();
+      const devices = file.deviceIds();
       await pacer.pace();
-      const first = this.#ofDevice.get(devices[0]?.id ?? 0);
+      const first = this.#ofDevice.get(devices[0] ?? 0);
       const { points, sizeBytes: bytes } = file.record;
-      const hasOne = first !== undefined && devices.every(({ id }) => this.#ofDevice.get(id) === first);
-      const usage = hasOne ? new Map([[first, { points, bytes }]]) : await this.#readIndex(file, devices, pacer);
+      const hasOne = first !== undefined && devices.every((id) => this.#ofDevice.get(id) === first);
+      const usage = hasOne ? new Map([[first, { points, bytes }]]) : await this.#readIndex(file, pacer);
       this.#ofFile.set(file, usage);
       return usage;
     } catch (error) {
@@ -164,17 +156,18 @@ export class Usage {
   }
 
   /** Reads the index in the order of the file, and bypasses the index cache. */
-  async #readIndex(file: DataFile, devices: readonly DevicePlace[], pacer: Pacer): Promise<FileUsage> {
+  async #readIndex(file: DataFile, pacer: Pacer): Promise<FileUsage> {
+    const locator = await file.locate();
     const usage = new Map<Tally, { points: number; bytes: number }>();
     const cursor = new BlockCursor();
     let index = new Uint8Array(0);
     let from = 0;
     let pack: Pack | undefined;
-    for (const { id } of devices) {
+    for (const { id } of locator.devices()) {
       if (pacer.isDue) await pacer.pace();
       const tally = this.#ofDevice.get(id);
       if (tally === undefined) continue;
-      const { start, length, crc } = file.indexOf(id) as Range;
+      const { start, length, crc } = locator.indexOf(id) as Range;
       const share = usage.get(tally) ?? { points: 0, bytes: 0 };
       usage.set(tally, share);
       if (pack?.start !== start) pack = file.cachedPack(start);

@@ -20,6 +20,8 @@ export interface ReadableReplica {
 export interface CapturedDevice {
   /** The position in the request. */
   readonly at: number;
+  /** The position in the scan. */
+  readonly position: number;
   readonly id: number;
   readonly wanted: readonly Wanted[];
   readonly inMemory: readonly Source[];
@@ -39,6 +41,7 @@ interface Ids {
   readonly version: symbol;
   /** The position of each device in the request. */
   readonly order: Uint32Array;
+  readonly deviceIds: Uint32Array;
   /** For each device, its id and then the ids of its series. Undefined until the list is scanned a second time. */
   ids: Uint32Array | undefined;
 }
@@ -71,10 +74,20 @@ export class DeviceQueue {
     let known = KNOWN_IDS.get(request.devices);
     if (known?.version === version) known.ids ??= await idsOf(schema, request, known.order, pacer);
     else {
-      known = { version, order: await fileOrder(schema, request.devices, pacer), ids: undefined };
+      known = { version, ...(await fileOrder(schema, request.devices, pacer)), ids: undefined };
       KNOWN_IDS.set(request.devices, known);
     }
     return new DeviceQueue(replica, request, known);
+  }
+
+  /** The ids that the devices had when the scan began, in its order. */
+  get deviceIds(): Uint32Array {
+    return this.#known.deviceIds;
+  }
+
+  /** The position in the scan of the next device. */
+  get position(): number {
+    return this.#next;
   }
 
   get isEmpty(): boolean {
@@ -88,7 +101,8 @@ export class DeviceQueue {
   take(): CapturedDevice {
     const { state, flushing } = this.#replica;
     const { devices, seriesOf, range, floorOf } = this.#request;
-    const at = this.#known.order[this.#next++] as number;
+    const position = this.#next++;
+    const at = this.#known.order[position] as number;
     const path = devices[at] as string;
     const ids = this.#known.version === state.schema.version ? this.#ids : undefined;
     const device = ids === undefined ? state.schema.device(path) : undefined;
@@ -102,7 +116,7 @@ export class DeviceQueue {
     inMemory = inMemory.length === 0 ? newest : inMemory.concat(newest);
     const floor = floorOf?.(path);
     const from = floor !== undefined && floor > range.from ? floor : range.from;
-    return { at, id, wanted, inMemory, deletions: state.deletions.of(id), from };
+    return { at, position, id, wanted, inMemory, deletions: state.deletions.of(id), from };
   }
 }
 
@@ -133,7 +147,11 @@ async function idsOf(
   return ids;
 }
 
-async function fileOrder(schema: Schema, devices: readonly string[], pacer: Pacer): Promise<Uint32Array> {
+async function fileOrder(
+  schema: Schema,
+  devices: readonly string[],
+  pacer: Pacer,
+): Promise<Pick<Ids, "order" | "deviceIds">> {
   // A key has the slot in its high bits and the id in its low ones. Sorting plain numbers needs no callback.
   const keys = new Float64Array(devices.length);
   for (let at = 0; at < devices.length; at++) {
@@ -141,7 +159,8 @@ async function fileOrder(schema: Schema, devices: readonly string[], pacer: Pace
     const device = schema.device(devices[at] as string);
     keys[at] = device === undefined ? -1 - at : device.slot * 2 ** 32 + device.id;
   }
-  return await positionsInOrder(keys, pacer);
+  const order = await positionsInOrder(keys, pacer);
+  return { order, deviceIds: order.map((at) => Math.max(NO_ID, keys[at] as number) % 2 ** 32) };
 }
 
 /** Returns the positions of the keys in ascending order of the keys. Equal keys keep their order. */

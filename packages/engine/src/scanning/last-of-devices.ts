@@ -7,6 +7,7 @@ import {
   isPresent,
   type Pack,
   type PackRows,
+  type Range,
   type Value,
   valueAt,
 } from "@ringtide/tsfile";
@@ -15,6 +16,7 @@ import type { DevicesRequest, LastVisitor } from "../scans.ts";
 import { columnOfSeries, decodeInMemory, deletionsOver, type Source, type Wanted } from "../sources/source.ts";
 import { DeviceIndexes } from "./device-indexes.ts";
 import { type CapturedDevice, DeviceQueue, type ReadableReplica } from "./device-queue.ts";
+import { IndexLocations } from "./index-locations.ts";
 
 /** The series whose last points are searched together. */
 const RUN_SERIES = 4096;
@@ -85,13 +87,16 @@ export async function lastOfDevices(
 ): Promise<void> {
   const queue = await DeviceQueue.of(replica, request, pacer);
   const indexes = new DeviceIndexes(request);
+  const locations = new IndexLocations(queue.deviceIds);
   while (!queue.isEmpty) {
     if (pacer.isDue) await pacer.pace();
     request.signal.throwIfAborted();
     const files = replica.files();
     const run: Search[] = [];
-    for (let series = 0; series < RUN_SERIES && !queue.isEmpty; ) {
+    locations.moveTo(queue.position, files.length);
+    for (let series = 0; series < RUN_SERIES && !queue.isEmpty && queue.position < locations.end; ) {
       const search = new Search(queue.take());
+      search.isSkipped = !locations.knows(search.device);
       searchMemory(search, files.length);
       run.push(search);
       series += search.times.length + 1;
@@ -101,7 +106,9 @@ export async function lastOfDevices(
       if (pacer.isDue) await pacer.pace();
       const { maxTime } = file;
       const open = run.filter((search) => search.needs(maxTime, version));
-      if (open.length > 0) await searchFile(open, file, version, indexes, pacer);
+      if (open.length === 0) continue;
+      if (!locations.has(file)) await locations.load([file], pacer);
+      await searchFile(open, file, locations.in(file), version, indexes, pacer);
     }
     for (const search of run) report(search, visitor);
   }
@@ -140,6 +147,7 @@ function statisticsOfRows(source: Source, column: number): ColumnStatistics {
 async function searchFile(
   searches: readonly Search[],
   file: DataFile,
+  rangeOf: (position: number) => Range | undefined,
   version: number,
   indexes: DeviceIndexes,
   pacer: Pacer,
@@ -149,13 +157,13 @@ async function searchFile(
     indexes.clear();
     for (; next < searches.length && indexes.sizeBytes < RUN_INDEX_BYTES; next++) {
       const search = searches[next] as Search;
-      const range = file.indexOf(search.device.id);
+      const range = rangeOf(search.device.position);
       if (range === undefined) continue;
       // Only the entry of a pack is shared by two devices.
       search.isSkipped =
         range.length > MAX_INDEX_BYTES &&
         !indexes.isShared(file, range) &&
-        file.indexOf(searches[next + 1]?.device.id ?? 0)?.start !== range.start;
+        rangeOf(searches[next + 1]?.device.position ?? -1)?.start !== range.start;
       if (search.isSkipped) continue;
       indexes.add(file, range);
       found.push(search);

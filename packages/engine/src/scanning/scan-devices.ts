@@ -5,6 +5,7 @@ import type { DevicesRequest, DeviceVisitor } from "../scans.ts";
 import { DeviceBlocks, type PlannedDevice } from "./device-blocks.ts";
 import { DeviceIndexes } from "./device-indexes.ts";
 import { type CapturedDevice, DeviceQueue, type ReadableReplica } from "./device-queue.ts";
+import { IndexLocations } from "./index-locations.ts";
 
 /** A run is a number of consecutive devices whose indexes are read together. These limit its memory and its pauses. */
 const RUN_DEVICES = 512;
@@ -50,11 +51,18 @@ export async function scanDevices(
   const queue = await DeviceQueue.of(replica, request, pacer);
   const indexes = new DeviceIndexes(request);
   const blocks = new DeviceBlocks(indexes, request, visitor);
+  const locations = new IndexLocations(queue.deviceIds);
   while (!queue.isEmpty) {
     if (pacer.isDue) await pacer.pace();
     request.signal.throwIfAborted();
     const files = replica.files().filter((file) => file.mayHaveTimes(request.range));
-    const run = nextRun(queue, files, indexes, visitor);
+    locations.moveTo(queue.position, files.length);
+    if (!files.every((file) => locations.has(file))) {
+      // The list of files may change meanwhile.
+      await locations.load(files, pacer);
+      continue;
+    }
+    const run = nextRun(queue, files, locations, indexes, visitor);
     await indexes.load();
     for (let next = 0; next < run.length; ) {
       const planned: PlannedDevice[] = [];
@@ -82,16 +90,18 @@ function isForCache(replica: ReadableReplica, { devices, range }: DevicesRequest
 function nextRun(
   queue: DeviceQueue,
   files: readonly DataFile[],
+  locations: IndexLocations,
   indexes: DeviceIndexes,
   visitor: DeviceVisitor,
 ): RunDevice[] {
   const run: RunDevice[] = [];
+  const rangesIn = files.map((file) => locations.in(file));
   indexes.clear();
   for (let taken = 0, lookups = 0; !queue.isEmpty && taken < RUN_DEVICES; taken++) {
-    if (lookups >= RUN_LOOKUPS || indexes.sizeBytes >= RUN_INDEX_BYTES) break;
+    if (lookups >= RUN_LOOKUPS || indexes.sizeBytes >= RUN_INDEX_BYTES || queue.position === locations.end) break;
     const device = queue.take();
     lookups += device.wanted.length + files.length;
-    const ranges = files.map((file) => file.indexOf(device.id));
+    const ranges = rangesIn.map((rangeOf) => rangeOf(device.position));
     let indexBytes = 0;
     let rows = 0;
     for (const range of ranges) indexBytes += range?.length ?? 0;
@@ -99,7 +109,7 @@ function nextRun(
       for (const [i, range] of ranges.entries())
         if (range !== undefined && indexes.isShared(files[i] as DataFile, range)) indexBytes -= range.length;
     for (const source of device.inMemory) rows += source.rows;
-    if (indexBytes > MAX_INDEX_BYTES || rows > MAX_ROWS_IN_MEMORY) {
+    if (indexBytes > MAX_INDEX_BYTES || rows > MAX_ROWS_IN_MEMORY || !locations.knows(device)) {
       visitor.skipped(device.at);
       continue;
     }

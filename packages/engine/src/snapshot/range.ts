@@ -42,7 +42,8 @@ function selectRange(all: readonly DataFile[], { id, done, end }: Feed, last: nu
   const isWithin = (index: number) => index > first && index <= last;
   const files = all.filter(({ record }) => isWithin(record.order));
   const hasNewSeries = done?.nextSeriesId !== end?.nextSeriesId;
-  const devices = new Set(files.flatMap((file) => file.devices().map(({ id }) => id)));
+  const devices = new Set<number>();
+  for (const file of files) for (const id of file.deviceIds()) devices.add(id);
   const takesEntry = ([key, value]: StoreEntry): boolean => {
     const number = (at: number) => STATE_KEYS.number(key, at);
     switch (key[0]) {

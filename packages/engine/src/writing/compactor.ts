@@ -333,8 +333,8 @@ const OWN_SHARES = new WeakMap<DataFile, number>();
 function ownShare(file: DataFile, slots: readonly SlotRun[]): number {
   const known = OWN_SHARES.get(file);
   if (known !== undefined) return known;
-  const devices = file.devices();
-  const share = devices.filter(({ slot }) => ownsSlot(slots, slot)).length / devices.length;
+  const { slotSample } = file;
+  const share = slotSample.filter((slot) => ownsSlot(slots, slot)).length / slotSample.length;
   OWN_SHARES.set(file, share);
   return share;
 }

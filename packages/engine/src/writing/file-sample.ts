@@ -1,4 +1,5 @@
 import { hasCode, type Pacer } from "@ringtide/common";
+import type { DeviceLocator } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { Source } from "../sources/source.ts";
 
@@ -31,9 +32,10 @@ export async function sampleOf(file: DataFile, { pacer }: Search): Promise<reado
 }
 
 async function draw(file: DataFile, pacer: Pacer): Promise<readonly SampledDevice[]> {
-  const ids = file.devices().map(({ id }) => id);
+  const locator = await file.locate();
+  const ids = Array.from(locator.keys(), (key) => key >>> 0);
   if (ids.length <= SAMPLED_DEVICES) return ids.map((id) => ({ id, weight: 1 }));
-  const sizes = await indexSizes(file, ids, pacer);
+  const sizes = await indexSizes(locator, ids, pacer);
   const step = sizes.reduce((sum, size) => sum + size, 0) / SAMPLED_DEVICES;
   const sample: SampledDevice[] = [];
   // Devices are in the order of their hashed slots, so equal steps are as good as random ones.
@@ -47,12 +49,12 @@ async function draw(file: DataFile, pacer: Pacer): Promise<readonly SampledDevic
 }
 
 /** The members of a pack share one index entry, so each gets an equal part of it. */
-async function indexSizes(file: DataFile, ids: readonly number[], pacer: Pacer): Promise<Float64Array> {
+async function indexSizes(locator: DeviceLocator, ids: readonly number[], pacer: Pacer): Promise<Float64Array> {
   const starts = new Float64Array(ids.length);
   const lengths = new Float64Array(ids.length);
   const members = new Map<number, number>();
   for (let i = 0; i < ids.length; i++) {
-    const { start = 0, length = 0 } = file.indexOf(ids[i] as number) ?? {};
+    const { start = 0, length = 0 } = locator.indexOf(ids[i] as number) ?? {};
     starts[i] = start;
     lengths[i] = length;
     members.set(start, (members.get(start) ?? 0) + 1);

@@ -67,7 +67,7 @@ export class StoredFiles {
 
   /** Returns the sort keys of all devices, as a typed array because there may be millions. */
   #orders(): Float64Array {
-    const all = concatOrders(this.#files.map(({ reader }) => Float64Array.from(reader.devices(), orderOf))).sort();
+    const all = concatOrders(this.#files.map(({ reader }) => reader.locator.keys())).sort();
     return all.filter((order, i) => order !== all[i - 1]);
   }
 

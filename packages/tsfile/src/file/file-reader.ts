@@ -2,11 +2,11 @@ import { asRingtideError, assert, ByteReader, crc32c, type Disk, type DiskFile, 
 import { BlockPart } from "../block/block-batch.ts";
 import { type BlockFacts, BlockHeader, HeaderFacts } from "../block/header.ts";
 import { malformed } from "../types.ts";
+import { DeviceLocator, FileDirectory } from "./directory.ts";
 import {
   corrupt,
   type DevicePlace,
   type FileContent,
-  FileDirectory,
   type FileMeta,
   HEADER_BYTES,
   type Range,
@@ -143,17 +143,19 @@ export interface BlockRequest {
 }
 
 /**
- * Reads one immutable data file. Opening it loads only the directory of the index, which stays in memory. Damage is
+ * Reads one immutable data file. Opening it loads only the directory of the index. Damage is
  * reported as DISK_CORRUPT with file and offset. Reads may run concurrently, but not during `close`.
  */
 export class FileReader {
   readonly meta: FileMeta;
   readonly content: FileContent;
   readonly sizeBytes: number;
-  readonly deviceCount: number;
+  readonly directory: FileDirectory;
   readonly path: string;
   readonly #file: DiskFile;
-  readonly #directory: FileDirectory;
+  /** Undefined after `takeDirectoryPages`. */
+  #pages: readonly DataView[] | undefined;
+  #locator: DeviceLocator | undefined;
 
   private constructor(
     path: string,
@@ -162,14 +164,15 @@ export class FileReader {
     meta: FileMeta,
     content: FileContent,
     directory: FileDirectory,
+    pages: readonly DataView[],
   ) {
     this.path = path;
     this.#file = file;
     this.sizeBytes = sizeBytes;
     this.meta = meta;
     this.content = content;
-    this.deviceCount = directory.deviceCount;
-    this.#directory = directory;
+    this.directory = directory;
+    this.#pages = pages;
   }
 
   static async open(disk: Disk, path: string): Promise<FileReader> {
@@ -179,29 +182,62 @@ export class FileReader {
       if (sizeBytes < HEADER_BYTES + TRAILER_BYTES) throw corrupt(path, sizeBytes, "too short for a data file");
       const meta = readHeader(await readAt(file, path, 0, HEADER_BYTES), path);
       const trailerAt = sizeBytes - TRAILER_BYTES;
-      const { directory, content } = readTrailer(await readAt(file, path, trailerAt, TRAILER_BYTES), path, trailerAt);
-      const { start, length, crc } = directory;
+      const { directory: range, content } = readTrailer(
+        await readAt(file, path, trailerAt, TRAILER_BYTES),
+        path,
+        trailerAt,
+      );
+      const { start, length, crc } = range;
       const bytes = await readAt(file, path, start, length);
       if (crc32c(bytes) !== crc) throw corrupt(path, start, "checksum mismatch in the directory");
-      return new FileReader(path, file, sizeBytes, meta, content, new FileDirectory(bytes, path, start));
+      const directory = new FileDirectory(bytes, path, start);
+      const pages = Array.from({ length: directory.pageCount }, (_, page) => ownView(directory.pageIn(bytes, page)));
+      return new FileReader(path, file, sizeBytes, meta, content, directory, pages);
     } catch (error) {
       await file.close();
       throw error;
     }
   }
 
+  /** Finds all devices of the file. */
+  get locator(): DeviceLocator {
+    assert(this.#pages !== undefined, "the reader still has its directory");
+    this.#locator ??= new DeviceLocator(this.directory, this.#pages);
+    return this.#locator;
+  }
+
   /** The devices in the order of the file: by slot, then by id. */
   devices(): readonly DevicePlace[] {
-    return this.#directory.devices();
+    return this.locator.devices();
   }
 
   has(deviceId: number): boolean {
-    return this.#directory.has(deviceId);
+    return this.directory.devices.placeOf(deviceId) >= 0;
   }
 
   /** The location of a device's index, for a `BlockCursor`. Undefined if the file does not contain the device. */
   indexOf(deviceId: number): Range | undefined {
-    return this.#directory.rangeOf(deviceId);
+    return this.locator.indexOf(deviceId);
+  }
+
+  /** Hands the directory's pages to a caller that keeps the file open for long. The reader then locates no devices. */
+  takeDirectoryPages(): readonly DataView[] {
+    const pages = this.#pages;
+    assert(pages !== undefined, "the reader still has its directory");
+    this.#pages = undefined;
+    this.#locator = undefined;
+    return pages;
+  }
+
+  /** Reads and verifies the pages [from, to) of the directory. */
+  async readDirectoryPages(from: number, to: number): Promise<readonly DataView[]> {
+    const ranges = Array.from({ length: to - from }, (_, i) => this.directory.rangeOfPage(from + i));
+    const bytesOf = await this.#readRanges(ranges);
+    return ranges.map((range) => {
+      const bytes = bytesOf(range);
+      this.#check(bytes, range.crc, range.start);
+      return ownView(bytes);
+    });
   }
 
   /** Reads raw bytes. The caller must verify their checksums. */
@@ -214,7 +250,7 @@ export class FileReader {
    * and the calls are in their original order. Each call reads the index from the disk.
    */
   async contentOf(deviceId: number): Promise<Pack | readonly BlockRef[]> {
-    const range = this.#directory.rangeOf(deviceId);
+    const range = this.indexOf(deviceId);
     if (range === undefined) return [];
     const bytes = await this.readIndex(range);
     return isPackEntry(bytes)
@@ -365,6 +401,11 @@ function rangesOf({ header, bodyOffset }: FileBlock, columns: readonly number[])
       crc: header.columnCrc(c),
     });
   return ranges;
+}
+
+/** A copy, so that a cached page does not keep the others in memory. */
+function ownView(bytes: Uint8Array): DataView {
+  return new DataView(bytes.slice().buffer);
 }
 
 function asFileBlock(ref: BlockRef): FileBlock {

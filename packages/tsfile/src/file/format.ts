@@ -22,7 +22,6 @@ export interface DirectoryEntry extends DevicePlace, Range {}
 const HEAD_BYTES = 12;
 /** Then, for each device, five u32: id, slot, start, length, CRC. */
 const ENTRY_BYTES = 20;
-const ID_SPAN = 2 ** 32;
 
 /** Encodes the directory, sorted by device id. */
 export function writeDirectory(indexOffset: number, entries: readonly DirectoryEntry[]): Uint8Array {
@@ -62,65 +61,6 @@ export function directoryEntries(bytes: Uint8Array): DirectoryEntry[] {
     ...{ id: field(entry, 0), slot: field(entry, 1) },
     ...{ start: field(entry, 2), length: field(entry, 3), crc: field(entry, 4) },
   }));
-}
-
-/** Finds a device's part of the index. This directory stays in memory and takes 20 bytes per device. */
-export class FileDirectory {
-  readonly #view: DataView;
-  readonly #indexOffset: number;
-  readonly deviceCount: number;
-
-  /** `bytes` must have passed their checksum. `offset` is their position in the file, for errors. */
-  constructor(bytes: Uint8Array, path: string, offset: number) {
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    const fits = bytes.length >= HEAD_BYTES && (bytes.length - HEAD_BYTES) % ENTRY_BYTES === 0;
-    this.deviceCount = fits ? this.#view.getUint32(8, true) : -1;
-    if (HEAD_BYTES + this.deviceCount * ENTRY_BYTES !== bytes.length)
-      throw corrupt(path, offset, "damaged directory: its length does not match its device count");
-    this.#indexOffset = Number(this.#view.getBigUint64(0, true));
-  }
-
-  /** Field 0 to 4 of an entry. `place` is the entry's position in the order of device ids. */
-  #field(place: number, field: number): number {
-    return this.#view.getUint32(HEAD_BYTES + place * ENTRY_BYTES + field * 4, true);
-  }
-
-  /** All devices in the order of the index, which is the fastest order to read them: by slot, then by id. */
-  devices(): DevicePlace[] {
-    const keys = new Float64Array(this.deviceCount);
-    for (let place = 0; place < keys.length; place++)
-      keys[place] = this.#field(place, 1) * ID_SPAN + this.#field(place, 0);
-    const devices: DevicePlace[] = [];
-    for (const key of keys.sort()) devices.push({ id: key >>> 0, slot: (key / ID_SPAN) >>> 0 });
-    return devices;
-  }
-
-  /** Returns the position of a device's entry, or −1 if the file does not contain the device. */
-  #find(deviceId: number): number {
-    let low = 0;
-    let high = this.deviceCount;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#field(middle, 0) < deviceId) low = middle + 1;
-      else high = middle;
-    }
-    return low < this.deviceCount && this.#field(low, 0) === deviceId ? low : -1;
-  }
-
-  has(deviceId: number): boolean {
-    return this.#find(deviceId) >= 0;
-  }
-
-  /** The range of a device's part of the index. Undefined when the file does not contain the device. */
-  rangeOf(deviceId: number): Range | undefined {
-    const place = this.#find(deviceId);
-    if (place < 0) return undefined;
-    return {
-      start: this.#indexOffset + this.#field(place, 2),
-      length: this.#field(place, 3),
-      crc: this.#field(place, 4),
-    };
-  }
 }
 
 /*
