@@ -12,16 +12,12 @@ import type {
   ApplyOutcome,
   CheckedWrite,
   ContentDigest,
-  DeadFile,
-  Expired,
-  ExpiredFiles,
   FileIdentity,
   FlushOrder,
   ImportCommand,
   OwnSchema,
   ReplicaStorage,
   SlotRun,
-  SlowFiles,
   SnapshotManifest,
   StateDigest,
   WriteRules,
@@ -56,13 +52,11 @@ import { Activities } from "./writing/background.ts";
 import { CleaningTurns } from "./writing/cleaning-turns.ts";
 import { Compactor } from "./writing/compactor.ts";
 import { ContentDigests } from "./writing/content-digests.ts";
-import { findExpired, findGarbage } from "./writing/dead-files.ts";
-import type { Search } from "./writing/file-sample.ts";
+import { FileSearches } from "./writing/file-searches.ts";
 import { FilesToClean } from "./writing/files-to-clean.ts";
 import { Flusher, type PendingFlush } from "./writing/flusher.ts";
 import { oldestTimeAfter } from "./writing/garbage.ts";
 import { Salvager } from "./writing/salvager.ts";
-import { findOverlapping, findTouchedByDeletions } from "./writing/slow-files.ts";
 
 /** The storage engine of one replica of a data group. `ReplicaStorage` documents each call. */
 export class Engine implements ReplicaStorage {
@@ -73,6 +67,7 @@ export class Engine implements ReplicaStorage {
   readonly #flusher: Flusher;
   readonly #compactor: Compactor;
   readonly #contents: ContentDigests;
+  readonly #searches: FileSearches;
   readonly #store: Store;
   readonly #files: DataFiles;
   readonly #reader: Reader;
@@ -137,6 +132,7 @@ export class Engine implements ReplicaStorage {
     });
     this.#compactor.add(stored.compactions);
     this.#contents = new ContentDigests({ ...shared, compactor: this.#compactor, activities: this.#activities });
+    this.#searches = new FileSearches({ state, files, clock, activities: this.#activities });
     this.salvager = new Salvager({ ...shared, files, compute: options.compute, schema: this.#state.schema });
     const flushing = () => this.#flusher.queue.map(({ captured }) => captured.memtable);
     const memtables = () => [state.memtable, ...flushing()];
@@ -345,29 +341,9 @@ export class Engine implements ReplicaStorage {
     await this.#flusher.settled();
   }
 
-  findGarbage(): Promise<readonly DeadFile[]> {
-    return this.#search((files, search) => findGarbage(files, this.#state.deletions, search));
-  }
-
-  findExpired(expired: readonly Expired[]): Promise<ExpiredFiles> {
-    const { schema, deletions } = this.#state;
-    return this.#search((files, search) => findExpired(files, expired, { ...search, schema, deletions }));
-  }
-
-  findSlowFiles(stretches: readonly (readonly number[])[], maxBytes: number): Promise<readonly SlowFiles[]> {
-    return this.#search(async (files, search) => {
-      const divided = stretches.map((some) => files.filter(({ record }) => some.includes(record.index)));
-      const overlapping = await findOverlapping(divided, maxBytes, search);
-      const others = files.filter(({ record }) => !overlapping.some(({ inputs }) => inputs.includes(record.index)));
-      return [...overlapping, ...(await findTouchedByDeletions(others, this.#state.deletions, search))];
-    });
-  }
-
-  /** Runs a search over the current files, which stay open even if a compaction replaces them. */
-  #search<T>(work: (files: readonly DataFile[], search: Search) => Promise<T>): Promise<T> {
-    const search = { pacer: new Pacer(this.#options.clock), signal: this.#activities.signal };
-    return this.#activities.run(() => work(this.#files.list, search).finally(this.#files.hold()));
-  }
+  readonly findGarbage: FileSearches["findGarbage"] = () => this.#searches.findGarbage();
+  readonly findExpired: FileSearches["findExpired"] = (expired) => this.#searches.findExpired(expired);
+  readonly findSlowFiles: FileSearches["findSlowFiles"] = (...request) => this.#searches.findSlowFiles(...request);
 
   async compacted({ mayUseReserve = false } = {}): Promise<void> {
     await this.#compactor.settled(mayUseReserve);

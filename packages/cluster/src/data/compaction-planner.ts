@@ -6,7 +6,7 @@ import { type CompactionPolicy, filesToCompact, limitOf, runsOfAll, sizeOf, stre
 import { SlowFileQueue } from "./slow-file-queue.ts";
 
 /** Why a compaction runs. These names appear in the log and as labels of a metric. */
-export type CompactionReason = "tier" | "full_merge" | "split" | "expired" | "deleted" | SlowFiles["cause"];
+type CompactionReason = "tier" | "full_merge" | "split" | "expired" | "deleted" | SlowFiles["cause"];
 
 export interface PlannedCompaction {
   readonly reason: CompactionReason;
