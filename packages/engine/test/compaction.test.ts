@@ -17,6 +17,8 @@ const start = useHosts();
 const directory = useDirectories();
 const OTHER = "root.sg.e";
 
+type Region = readonly [from: number, to: number];
+
 /** Writes files of 100 rows each, with consecutive time ranges. */
 async function withFiles(count: number, options: HostOptions = {}): Promise<Host> {
   const host = await start({ blockRows: 1000, ...options });
@@ -122,23 +124,29 @@ describe("a compaction", () => {
     expect(await rows(host)).toEqual(expectedRows(0, 300));
   });
 
-  it("waits for the repair of a damaged file", async () => {
-    const whole = await withFiles(2);
-    const host = await withFiles(2, { clock: new HastyClock() });
+  // With blocks of 800 rows, the 100 rows of DEVICE are a block of their own, and the only pack has those of OTHER.
+  it.each([
+    { part: "block", offsetIn: ([from]: Region) => from + 5, damaged: DEVICE, intact: OTHER, intactRows: 20 },
+    { part: "pack", offsetIn: ([, to]: Region) => to - 1, damaged: OTHER, intact: DEVICE, intactRows: 200 },
+  ])("waits for the repair of a file with a damaged $part", async ({ offsetIn, damaged, intact, intactRows }) => {
+    const whole = await withFiles(2, { blockRows: 800 });
+    const host = await withFiles(2, { blockRows: 800, clock: new HastyClock() });
     const { name = "" } = host.engine.files()[0] ?? {};
     const path = join(host.filesDirectory, name);
-    flipByte(path, regionsOf(path).blocks[0] + 5);
+    flipByte(path, offsetIn(regionsOf(path).blocks));
     const found = new Promise((resolve) => host.engine.onDamage(resolve));
     host.append({ compact: indexes(host) });
     await host.flushMemtable();
     expect(await found).toMatchObject({ name });
     expect(host.engine.pendingCompactions).toBe(1);
     // Reads fail only where they need the damaged part.
-    expect(await rows(host, OTHER)).toEqual(expectedRows(0, 20));
+    expect(await rows(host, intact)).toEqual(expectedRows(0, intactRows));
+    await expect(rows(host, damaged)).rejects.toMatchObject({ code: "DISK_CORRUPT" });
     await host.engine.replaceFile(name, join(whole.filesDirectory, name));
     await host.engine.compacted();
     expect(host.engine.files()).toMatchObject([{ points: 220 }]);
     expect(await rows(host)).toEqual(expectedRows(0, 200));
+    expect(await rows(host, OTHER)).toEqual(expectedRows(0, 20));
   });
 
   it("removes an old file also if it was repaired during the compaction", async () => {
@@ -236,7 +244,7 @@ describe("a deletion that a later one covers", () => {
     const path = join(host.filesDirectory, name);
     const copy = join(directory(), name);
     copyFileSync(path, copy);
-    flipByte(path, regionsOf(path).blocks[0] + 5);
+    flipByte(path, regionsOf(path).blocks[1] - 1);
     const both = [whole, host];
     deleteUpTo(4n, ...both);
     for (const one of both) one.append({ compact: indexes(one) });

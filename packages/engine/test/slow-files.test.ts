@@ -58,6 +58,21 @@ describe("late rows", () => {
   });
 });
 
+describe("the members of packs", () => {
+  const fleet = (from: number, rowsEach: number) => range(0, 100).map((i) => rowsFrom(from, rowsEach, `root.sg.d${i}`));
+
+  it("count as late rows for the blocks that they overlap", async () => {
+    const { host, indexes } = await withFiles(fleet(0, ROWS), fleet(5, 1));
+    expect(await find(host)).toEqual([{ cause: "late_rows", inputs: indexes, causedAt: indexes[1] }]);
+  });
+
+  it("are not slowed by late rows or deletions, because they have no statistics", async () => {
+    const { host } = await withFiles(fleet(0, 20), fleet(5, 1));
+    host.apply({ kind: "deleteData", patterns: ["root.sg.*"], from: 7n, to: 8n });
+    expect(await find(host)).toEqual([]);
+  });
+});
+
 it("deletions count when they touch a 64th of a file, unless they start at the beginning of time", async () => {
   const { host, indexes } = await withFiles(blocksFrom(0, 100), blocksFrom(100, 1));
   const remove = (from: bigint, to: number) =>
