@@ -175,6 +175,25 @@ groups:
             ringtide_memory_used_bytes shows which memory pool is full. If it is the memtables, the disks are too slow
             for the write rate. If it is the queries, too many run at once, or clients are not reading their results.
 
+      - alert: RingtideSeriesLimit
+        expr: ringtide_series >= ringtide_series_limit
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Node {{ $labels.instance }} has reached max_series, so new series are rejected"
+          description: >-
+            Existing series still accept writes. nodetool doctor names the tag with the most values. Correct its sender
+            and delete those series, or raise max_series.
+
+      - alert: RingtideSeriesNearLimit
+        expr: ringtide_series >= 0.8 * ringtide_series_limit and ringtide_series < ringtide_series_limit
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.instance }} holds 80% of max_series"
+          description: >-
+            At the limit, new series are rejected. nodetool doctor names the tag with the most values.
+
       - alert: RingtideInternalErrors
         expr: sum by (job, instance) (increase(ringtide_failed_calls_total{code="INTERNAL"}[10m])) > 0
         labels: { severity: warning }

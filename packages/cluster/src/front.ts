@@ -27,8 +27,8 @@ export interface ClusterData {
   localSchemaOf(device: string): OwnSchema | undefined;
   /** Returns 1. Throws STORAGE_GROUP_EXISTS if a storage group exists at, above or below the path. */
   createStorageGroup(path: string, request: RequestId | undefined, change?: StorageGroupChange): Promise<number>;
-  /** Creates the storage group for a device that is in none, as an insert would. */
-  createStorageGroupFor(device: string): Promise<void>;
+  /** Creates the storage group for a device that is in none, as an insert would, optionally with EXPIRE_SERIES. */
+  createStorageGroupFor(device: string, expiresSeries?: boolean): Promise<void>;
   flush(): Promise<void>;
   /** Starts compacting data files: those that are due, or all. */
   compactFiles(all: boolean): Promise<void>;
@@ -46,7 +46,7 @@ export interface ClusterFront {
   >;
   readonly metaFreshness: Pick<MetaFreshness, "pending" | "hearsMajority">;
   readonly time: Pick<ClusterTime, "nowTicks" | "known" | "agreedMs" | "isSure">;
-  readonly expiry: { readonly defaultTtlMs: number | undefined };
+  readonly expiry: { readonly defaultTtlMs: number | undefined; readonly createsSeries: boolean };
   readonly queries: NodeQueries;
   readonly self: NodeId;
   readonly record: FormationRecord;

@@ -8,7 +8,7 @@ export {
   type NodeRecord,
 } from "./base/members.ts";
 export { requireFeature } from "./base/older-nodes.ts";
-export type { ClusterOptions, Ports, SeedWait } from "./base/options.ts";
+export type { ClusterLimits, ClusterOptions, Ports, SeedWait } from "./base/options.ts";
 export type { ContinuousProgress, ProgressNote } from "./base/progress.ts";
 export { type Applied, type GroupRequest, RequestKind } from "./base/request.ts";
 export { differenceText, type StateDifference, standingOf, stateDifference } from "./base/state-difference.ts";
@@ -32,6 +32,7 @@ export type { Coordinator } from "./coordinator/coordinator.ts";
 export type { ExpiredRows, Written } from "./coordinator/device-write.ts";
 export type { Consistency, OnServed, Served } from "./coordinator/group-reader.ts";
 export type { ListedQuery, OwnQueries, QueriesQuestion } from "./coordinator/node-queries.ts";
+export type { NewSeries } from "./data/series-limit.ts";
 export type { RestorePlan } from "./formation/restored.ts";
 export type { ClusterFront } from "./front.ts";
 export { type GroupBudgets, groupShares } from "./group/group-host.ts";
@@ -40,6 +41,7 @@ export { RaftGroup } from "./group/raft-group.ts";
 export { TurnQueue } from "./group/turn-queue.ts";
 export { DiskWatch } from "./health/disk-watch.ts";
 export { NodeHealth } from "./health/node-health.ts";
+export { NEAR_MAX_SERIES } from "./health/node-series.ts";
 export { Peers } from "./health/peers.ts";
 export { Access, type GrantedPath, ROOT_USER } from "./meta/access.ts";
 export type { AccessCommand, PrivilegeChange } from "./meta/access-command.ts";

@@ -165,6 +165,11 @@ export const ERRORS = {
     303,
     "There are too many templates or paths with a template, or a template is too large.",
   ),
+  SERIES_LIMIT: wrongData(
+    2050,
+    303,
+    "A node has reached max_series, so new series are rejected. Existing series still accept writes. Delete series or raise the limit. See docs/series-limit.md.",
+  ),
 
   NOT_LEADER: spec(3001, 702, "This replica is not the group's leader. The error names the leader, if known.", {
     retryable: true,

@@ -104,6 +104,8 @@ export const FEATURES = {
   usage: 4,
   /** Replicas search series by several words and tags: TIMESERIES CONTAINS ALL. */
   searchTerms: 4,
+  /** The storage group setting EXPIRE_SERIES, and the command that removes devices whose points have all expired. */
+  seriesExpiry: 4,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -19,6 +19,8 @@ export interface NodeOptions {
   /** Directory against which relative paths of the configuration are resolved. */
   readonly home: string;
   readonly ports: Ports;
+  /** The limit of the JavaScript heap, from which the default of max_series follows. Default: 2 GiB. */
+  readonly heapLimitBytes?: number;
   /** The threads that parse long statements while clients wait. Default: the compaction threads. */
   readonly parsing?: Compute;
   /** The codec for data from other clusters. Default: native zstd. */

@@ -9,7 +9,7 @@ import { setFirstPassword } from "./first-password.ts";
 import { NodeMetrics } from "./monitoring/node-metrics.ts";
 import { NameWait } from "./name-wait.ts";
 import type { NodeOptions } from "./node-options.ts";
-import { clusterOptions, clusterTimeouts, queryShareBytes, refuseUnbuilt, sessionLimits } from "./options.ts";
+import { clusterLimits, clusterOptions, queryShareBytes, refuseUnbuilt, sessionLimits } from "./options.ts";
 import { Readiness } from "./readiness.ts";
 
 /** A complete node. This class wires together the cluster, the sessions and the listeners. */
@@ -67,7 +67,7 @@ export class Node {
       names.end();
       readiness.waitsFor(undefined);
       await setFirstPassword(cluster, options, readiness);
-      reload?.follow((now) => cluster.changeTimeouts(clusterTimeouts(now)));
+      reload?.follow((now) => cluster.changeLimits(clusterLimits(now, options.heapLimitBytes)));
       sessions = openSessions(options, cluster);
       readiness.serves({ ...ports, cluster: node.cluster, sessions, config, settings: () => reload?.settings ?? [] });
       await doors.open("clients");

@@ -1,4 +1,10 @@
-import { type ClusterOptions, type GroupBudgets, NEWEST_CLUSTER_VERSION, type NodeAddresses } from "@ringtide/cluster";
+import {
+  type ClusterLimits,
+  type ClusterOptions,
+  type GroupBudgets,
+  NEWEST_CLUSTER_VERSION,
+  type NodeAddresses,
+} from "@ringtide/cluster";
 import type { Config } from "@ringtide/common";
 import { agreementKeys, bindHostOf, RingtideError } from "@ringtide/common";
 import { type FragmentMemory, runFragment } from "@ringtide/query";
@@ -10,6 +16,9 @@ import type { NodeOptions } from "./node-options.ts";
 const COMPACTION_QUIET_MS = 600_000;
 
 const DAY_MS = 86_400_000;
+/** A series that has a device to itself takes about half of this. The rest of the heap is for writes and queries. */
+const HEAP_BYTES_PER_SERIES = 1024;
+const DEFAULT_HEAP_BYTES = 2 ** 31;
 
 /** Rejects settings that this version would parse but not honor. The configuration schema rejects the others. */
 export function refuseUnbuilt(config: Config): void {
@@ -57,7 +66,7 @@ export function clusterOptions(
     electionMaxMs: config.electionTimeoutMaxMs,
     diskStallLimitMs: config.diskStallLimitMs,
     loopStallLimitMs: config.loopStallLimitMs,
-    ...clusterTimeouts(config),
+    ...clusterLimits(config, others.heapLimitBytes),
     diskLowWaterBytes: config.diskLowWaterBytes,
     maxConnections: config.maxConcurrentClientNum,
     segmentBytes: config.maxRaftLogPersistDataSizePerFile,
@@ -88,11 +97,10 @@ export function clusterOptions(
   };
 }
 
-/** The timeouts that LOAD CONFIGURATION can change. */
-export function clusterTimeouts(
-  config: Config,
-): Pick<ClusterOptions, "connectTimeoutMs" | "writeTimeoutMs" | "readTimeoutMs"> {
+/** The timeouts and limits that LOAD CONFIGURATION can change. */
+export function clusterLimits(config: Config, heapLimitBytes = DEFAULT_HEAP_BYTES): ClusterLimits {
   return {
+    maxSeries: config.maxSeries || Math.floor(heapLimitBytes / HEAP_BYTES_PER_SERIES / 1000) * 1000,
     connectTimeoutMs: config.connectionTimeoutMs,
     writeTimeoutMs: config.writeOperationTimeoutMs,
     readTimeoutMs: config.readOperationTimeoutMs,

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { flushCompileCache } from "node:module";
 import { resolve } from "node:path";
+import { getHeapStatistics } from "node:v8";
 import type { Ports } from "@ringtide/cluster";
 import {
   asRingtideError,
@@ -100,6 +101,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     home: args.home,
     ports: wrap({ ...MACHINE, net, compute: createCompute({ threads: 1 }), logger, metrics }),
     parsing: createCompute({ threads: 1, isUrgent: true }),
+    heapLimitBytes: getHeapStatistics().heap_size_limit,
     ownerKey,
     ...firstPassword,
     ...accessOptions(args.home, config, logger),

@@ -70,7 +70,7 @@ export async function writeColumns(
     const rejectedColumns = new RejectedColumns(series, cast);
     const left = all.flatMap((one) => rejectedColumns.takeFrom(one));
     if (!rejectedColumns.wereFound) return all;
-    refused.push(...rejectedColumns.refused);
+    for (const one of rejectedColumns.refused) refused.push(one);
     return left.length === 0 ? undefined : left;
   };
   const { result } = await writePartially(

@@ -1,10 +1,11 @@
-import type { ExpiredRows } from "@ringtide/cluster";
+import type { ExpiredRows, NewSeries } from "@ringtide/cluster";
 import { type ErrorCode, hasCode, type RequestId, RingtideError, splitSeries } from "@ringtide/common";
 import type { WrittenRow } from "@ringtide/engine";
 
 /** A series that rejected its values, while the rest of the write succeeded. */
 export interface RefusedSeries {
   readonly path: string;
+  readonly code: ErrorCode;
   readonly message: string;
   /** The type of the values and the type of the series, if known. */
   readonly have: string | undefined;
@@ -38,7 +39,7 @@ export async function writePartially<Part extends object, Result>(
     try {
       return { result: await write(part, request), refused, error: first };
     } catch (error) {
-      if (!hasCode(error, "TYPE_MISMATCH", "VALUE_OUT_OF_RANGE")) throw error;
+      if (!hasCode(error, "TYPE_MISMATCH", "VALUE_OUT_OF_RANGE", "SERIES_LIMIT")) throw error;
       const series = refusedSeries(error);
       if (series.length === 0) {
         // The series was created concurrently, and the next error will name it. The group remembers this outcome, so
@@ -50,7 +51,7 @@ export async function writePartially<Part extends object, Result>(
       }
       const left = without(part, series);
       if (left === part) throw error;
-      refused.push(...series);
+      for (const one of series) refused.push(one);
       first ??= error;
       part = left;
     }
@@ -59,7 +60,8 @@ export async function writePartially<Part extends object, Result>(
 }
 
 /** Returns the series that a write error lists. If the list was truncated, the next round reports the rest. */
-export function refusedSeries({ message, details }: RingtideError): readonly RefusedSeries[] {
+export function refusedSeries({ code, message, details }: RingtideError): readonly RefusedSeries[] {
+  if (code === "SERIES_LIMIT") return seriesOverLimit(details);
   const { path, refused = path === undefined ? [] : [{ ...details, message }] } = details;
   if (!Array.isArray(refused)) return [];
   return refused.flatMap((series: Readonly<Record<string, unknown>>) =>
@@ -67,11 +69,23 @@ export function refusedSeries({ message, details }: RingtideError): readonly Ref
       ? []
       : {
           path: series["path"],
+          code,
           message: String(series["message"]),
           have: typeof series["have"] === "string" ? series["have"] : undefined,
           want: typeof series["want"] === "string" ? series["want"] : undefined,
           times: Array.isArray(series["times"]) ? new Set(series["times"].map(String)) : undefined,
         },
+  );
+}
+
+function seriesOverLimit({ newSeries, reason }: RingtideError["details"]): readonly RefusedSeries[] {
+  if (!Array.isArray(newSeries)) return [];
+  return (newSeries as readonly NewSeries[]).flatMap(([device, measurements]) =>
+    measurements.map((measurement): RefusedSeries => {
+      const path = `${device}.${measurement}`;
+      const message = `cannot create ${path}: ${reason}`;
+      return { path, code: "SERIES_LIMIT", message, have: undefined, want: undefined, times: undefined };
+    }),
   );
 }
 
@@ -114,7 +128,7 @@ class PartlyRefused extends RingtideError {
 /** Builds the error for a partly rejected write, with the first rejection's `code`. The text is IoTDB's: keep it. */
 export function partlyRefused(
   refused: readonly RefusedSeries[],
-  code: ErrorCode = "TYPE_MISMATCH",
+  code: ErrorCode = refused[0]?.code === "SERIES_LIMIT" ? "SERIES_LIMIT" : "TYPE_MISMATCH",
   expired?: ExpiredRows,
 ): RingtideError {
   const names = new Set(refused.map(({ path }) => splitSeries(path).measurement));

@@ -22,7 +22,7 @@ import type { TemplateChanges } from "./templates/changes.ts";
 import { onlyPaths, requireListed, showTemplates } from "./templates/listings.ts";
 import { devicesUsing } from "./templates/search.ts";
 import { killQueries, showAllQueries } from "./upkeep/all-queries.ts";
-import { showCluster, showRegions, showSession, withSettings } from "./upkeep/cluster-shows.ts";
+import { showCluster, showRegions, showSession, withExpiry, withSettings } from "./upkeep/cluster-shows.ts";
 import { setMode } from "./upkeep/mode.ts";
 import { showUsage } from "./upkeep/usage.ts";
 import { type Writes, writtenRows } from "./writes.ts";
@@ -184,11 +184,14 @@ async function changeTtl(
 }
 
 async function changeGroup(
-  { path, ttlMs }: StatementOf<"createStorageGroup" | "alterStorageGroup">,
+  { path, ttlMs, settings }: StatementOf<"createStorageGroup" | "alterStorageGroup">,
   execution: Execution,
   run: () => Promise<number>,
 ): Promise<Changed> {
-  return ttlMs === undefined ? { affected: await run() } : changeTtl({ path, reach: "all", ttlMs }, execution, run);
+  const changed =
+    ttlMs === undefined ? { affected: await run() } : await changeTtl({ path, reach: "all", ttlMs }, execution, run);
+  const note = settings?.["EXPIRE_SERIES"] === 1 ? execution.storageGroups.noteOnSeriesExpiry(path) : undefined;
+  return note === undefined ? changed : { ...changed, notes: [...(changed.notes ?? []), note] };
 }
 
 const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>> } = {
@@ -197,6 +200,8 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
   explain: query,
   showStorageGroup: async (statement, execution) => {
     const result = await query(statement, execution);
+    if (result.kind === "rows" && statement.hasSettings)
+      return { ...result, rows: await withExpiry(result.rows, execution.cluster) };
     const hasDetails = statement.hasDetails === true;
     if (result.kind !== "rows" || !(hasDetails || execution.session.dialect.lists.isLater)) return result;
     return { ...result, rows: await withSettings(result.rows, execution.cluster, hasDetails) };

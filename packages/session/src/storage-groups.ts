@@ -9,6 +9,7 @@ import {
   splitPath,
   type Ttl,
   ttlFinder,
+  ttlsFor,
   ttlTopOf,
 } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
@@ -42,14 +43,29 @@ export class StorageGroupStatements {
     request: RequestId | undefined,
     { kind: _, path, ...change }: StatementOf<"createStorageGroup">,
   ): Promise<number> {
+    await this.#requireSeriesExpiry(change);
     if (change.settings !== undefined) await requireFeature(this.#cluster, "ttlOfPaths", "databases can have settings");
     const isTtlChosen = change.ttlMs !== undefined && knows(this.#cluster.metaState, "ttlOfPaths");
     return this.#cluster.data.createStorageGroup(path, request, { ...change, ...(isTtlChosen && { isTtlChosen }) });
   }
 
   async alter(request: RequestId | undefined, statement: StatementOf<"alterStorageGroup">): Promise<number> {
+    await this.#requireSeriesExpiry(statement);
     await requireFeature(this.#cluster, "ttlOfPaths", "databases can be altered");
     return (await this.#cluster.coordinator.writeMeta(request, { ...statement, kind: "alterStorageGroup" })).affected;
+  }
+
+  async #requireSeriesExpiry({ settings }: Pick<StatementOf<"alterStorageGroup">, "settings">): Promise<void> {
+    if (settings?.["EXPIRE_SERIES"] !== undefined)
+      await requireFeature(this.#cluster, "seriesExpiry", "series can expire");
+  }
+
+  /** Says why EXPIRE_SERIES has no effect on a storage group, if it has none. */
+  noteOnSeriesExpiry(path: string): string | undefined {
+    const { metaState, expiry } = this.#cluster;
+    if (!expiry.createsSeries) return "EXPIRE_SERIES has no effect while enable_auto_create_schema is off";
+    if (ttlsFor(metaState.ttls, path).length > 0) return undefined;
+    return `EXPIRE_SERIES has no effect until ${path} has a TTL, such as: SET TTL TO ${path} 30d`;
   }
 
   async setTtl(request: RequestId | undefined, { path, reach, ttlMs }: StatementOf<"setTtl">): Promise<number> {

@@ -300,7 +300,7 @@ export type Statement =
       readonly kind: "createStorageGroup" | "alterStorageGroup";
       readonly path: string;
       readonly ttlMs?: number;
-      /** The other settings after WITH, by upper-case name. */
+      /** The other settings after WITH, by upper-case name. True and false are 1 and 0. */
       readonly settings?: Readonly<Record<string, number>>;
     }
   | { readonly kind: "deleteStorageGroup"; readonly paths: readonly PathText[] }
@@ -311,6 +311,8 @@ export type Statement =
       /** Name of the result's column. SHOW DATABASES uses the name that IoTDB gives it. */
       readonly column: "storage group" | "Database";
       readonly hasDetails?: true;
+      /** Set by the keyword SETTINGS: the result has the settings that have an effect. */
+      readonly hasSettings?: true;
     }
   | {
       readonly kind: "showTimeseries";

@@ -55,13 +55,15 @@ export class ShowRules extends SearchRules {
   private readonly showStorageGroups: ParserMethod<[], Statement> = this.RULE("showStorageGroups", (): Statement => {
     const word = this.LA(1);
     this.OR([{ ALT: () => this.SUBRULE(this.storageGroup) }, { ALT: () => this.CONSUME(K.DATABASES) }]);
-    const details = this.OPTION(() => this.CONSUME(K.DETAILS));
+    const more = this.OPTION(() =>
+      this.OR1([{ ALT: () => this.CONSUME(K.DETAILS) }, { ALT: () => this.CONSUME(K.SETTINGS) }]),
+    );
     const column = word.tokenType === K.DATABASES ? "Database" : "storage group";
     return {
       kind: "showStorageGroup",
       path: this.SUBRULE(this.optionalPath),
       column,
-      ...(details && { hasDetails: true }),
+      ...(more && (more.tokenType === K.DETAILS ? { hasDetails: true } : { hasSettings: true })),
     };
   });
 

@@ -12,6 +12,7 @@ type TtlTarget = Pick<Extract<Statement, { kind: "setTtl" }>, "path" | "reach">;
 
 const SETTINGS = [
   "TTL",
+  "EXPIRE_SERIES",
   "SCHEMA_REPLICATION_FACTOR",
   "DATA_REPLICATION_FACTOR",
   "TIME_PARTITION_INTERVAL",
@@ -72,7 +73,11 @@ export class StorageGroupRules extends ContinuousRules {
     (values: Map<string, number>) => {
       const key = this.CONSUME(Word);
       this.CONSUME(Equal);
-      const value = this.SUBRULE(this.amount);
+      const value: Amount = this.OR([
+        { ALT: () => this.SUBRULE(this.amount) },
+        { ALT: () => amountOf(this.CONSUME(K.TRUE)) },
+        { ALT: () => amountOf(this.CONSUME(K.FALSE)) },
+      ]);
       this.ACTION(() => values.set(key.image.toUpperCase(), settingOf(key, value)));
     },
   );
@@ -145,6 +150,11 @@ function settingOf(key: IToken, value: Amount): number {
   if (!SETTINGS.includes(name)) {
     const message = `a database has no setting ${quote(key.image)}: use one of ${SETTINGS.join(", ")}`;
     throw new Fault("SQL_SEMANTIC", placeOf(key), message, SETTINGS);
+  }
+  if (name === "EXPIRE_SERIES") {
+    const number = ["false", "true"].indexOf(value.text.toLowerCase());
+    if (number >= 0) return number;
+    throw new Fault("SQL_SEMANTIC", value.place, `${name} takes true or false`);
   }
   const most = name === "TIME_PARTITION_INTERVAL" ? Number.MAX_SAFE_INTEGER : MAX_INT32;
   const number = /^\+?\d+$/.test(value.text) ? Number(value.text) : Number.NaN;

@@ -89,6 +89,8 @@ export interface ClusterOptions {
   readonly memtableCloseBytes: number;
   /** Memory for all memtables of the node together. */
   readonly memtableBudgetBytes: number;
+  /** New series are rejected while the node's replicas hold this many. */
+  readonly maxSeries: number;
   readonly logCloseBytes: number;
   /** Memory for the indexes of data files. */
   readonly indexCacheBytes: number;
@@ -138,6 +140,9 @@ export interface ClusterOptions {
   /** Called when the node cannot continue, for example after a disk failure. The process must exit. */
   readonly onFatal: (error: Error) => void;
 }
+
+/** The options that can change while the node runs. */
+export type ClusterLimits = Pick<ClusterOptions, "connectTimeoutMs" | "readTimeoutMs" | "writeTimeoutMs" | "maxSeries">;
 
 /** The seeds that a node has heard from while it forms a cluster, and those it still waits for. */
 export interface SeedWait {

@@ -17,6 +17,8 @@ export interface ProofOfLife {
   readonly drains: boolean;
   /** The sender's unfit replicas, each with the sum of its `UnfitReason` values. Absent if all are fit. */
   readonly unfitReasons?: ReadonlyMap<GroupNumber, number>;
+  /** The sender's max_series, if it has reached that limit. */
+  readonly reachedMaxSeries?: number | undefined;
 }
 
 /**

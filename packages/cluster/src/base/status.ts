@@ -167,6 +167,22 @@ export interface ExportProgramsStatus {
   readonly tools: readonly (ToolProgress & { readonly tokenDigest: string; readonly silentMs: number })[];
 }
 
+/** The part of the series' paths that varies most: a tag, a path level, or the measurements of one device. */
+export interface MostValues {
+  readonly storageGroup: string;
+  /** For example: `the tag id in root.db has the most values (5,000 on node 1)`. */
+  readonly text: string;
+}
+
+/** The series in all replicas of a node. */
+export interface SeriesStatus {
+  readonly count: number;
+  /** max_series */
+  readonly limit: number;
+  /** Present only near the limit. */
+  readonly mostValues?: MostValues;
+}
+
 /** A node's report on itself. Older nodes may omit the optional fields. */
 export interface NodeStatus extends DoorsStatus {
   readonly node: NodeId;
@@ -185,6 +201,8 @@ export interface NodeStatus extends DoorsStatus {
   /** The node is draining: it transfers its leaderships to other nodes and accepts none. */
   readonly drains?: boolean;
   readonly settings?: NodeSettings;
+  /** Nodes of 0.3 and earlier do not send it. */
+  readonly series?: SeriesStatus;
   readonly doors?: DoorAddresses;
   /** The address of the IoTDB port. Nodes of 0.2 use this field, because they do not know `doors`. */
   readonly iotdb?: Address;

@@ -310,8 +310,8 @@ export class DataRouter {
     return this.#storageGroups.create(path, request, change);
   }
 
-  createStorageGroupFor(device: string): Promise<void> {
-    return this.#storageGroups.createFor(device);
+  createStorageGroupFor(device: string, expiresSeries = false): Promise<void> {
+    return this.#storageGroups.createFor(device, expiresSeries);
   }
 
   /** Sends one write to each group that owns devices of `items`. */

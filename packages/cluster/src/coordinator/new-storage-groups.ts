@@ -1,4 +1,4 @@
-import { hasCode, isPrefixPath, type RequestId, RingtideError, splitPath } from "@ringtide/common";
+import { hasCode, isPrefixPath, knows, type RequestId, RingtideError, splitPath } from "@ringtide/common";
 import type { ClusterOptions } from "../base/options.ts";
 import { requireWritable } from "../base/writable.ts";
 import type { MetaState } from "../meta/state.ts";
@@ -10,7 +10,7 @@ const AUTO_LEVEL = 2;
 
 interface NewStorageGroupsParts {
   readonly options: Pick<ClusterOptions, "autoCreateSchema" | "defaultTtlMs">;
-  readonly metaState: Pick<MetaState, "storageGroups" | "isReadOnly">;
+  readonly metaState: Pick<MetaState, "storageGroups" | "isReadOnly" | "clusterVersion">;
   readonly coordinator: Pick<Coordinator, "writeMeta" | "catchUpMetaForWrite">;
 }
 
@@ -34,9 +34,10 @@ export class NewStorageGroups {
 
   /**
    * Creates the storage group for a device that is in none. Throws STORAGE_GROUP_NOT_FOUND if automatic creation is
-   * off, and STORAGE_GROUP_EXISTS if another storage group is below the new one.
+   * off, and STORAGE_GROUP_EXISTS if another storage group is below the new one. `expiresSeries` is ignored until all
+   * nodes support that setting.
    */
-  async createFor(device: string): Promise<void> {
+  async createFor(device: string, expiresSeries = false): Promise<void> {
     const nodes = splitPath(device);
     if (!this.#parts.options.autoCreateSchema) {
       throw new RingtideError(
@@ -50,14 +51,16 @@ export class NewStorageGroups {
     this.#refuseAbove(device, path);
     const pending = this.#creating.get(path);
     if (pending !== undefined) return pending;
-    const creation = this.#createOnce(device, path).finally(() => this.#creating.delete(path));
+    const expires = expiresSeries && knows(this.#parts.metaState, "seriesExpiry");
+    const change = expires ? { settings: { EXPIRE_SERIES: 1 } } : {};
+    const creation = this.#createOnce(device, path, change).finally(() => this.#creating.delete(path));
     this.#creating.set(path, creation);
     return creation;
   }
 
-  async #createOnce(device: string, path: string): Promise<void> {
+  async #createOnce(device: string, path: string, change: StorageGroupChange): Promise<void> {
     try {
-      await this.create(path, undefined);
+      await this.create(path, undefined, change);
     } catch (error) {
       if (!hasCode(error, "STORAGE_GROUP_EXISTS")) throw error;
       // Another node may have created the same group, which is fine, or a group below it.

@@ -51,6 +51,7 @@ import { type FilePolicy, FileUpkeep, type FileUpkeepParts } from "./file-upkeep
 import type { KnownTemplates } from "./first-use.ts";
 import { LeaderWrites, type LeaderWritesParts } from "./leader-writes.ts";
 import { siftPlain } from "./plain-inserts.ts";
+import { SeriesExpiry, type SeriesExpiryParts } from "./series-expiry.ts";
 import { SplitProposer } from "./split-proposer.ts";
 import { type OpenedStorage, type SplitHost, Splitting } from "./splitting.ts";
 import type { SyncedWritesParts } from "./synced-writes.ts";
@@ -100,7 +101,9 @@ export interface DataGroupParts extends Omit<FileUpkeepParts, "storage"> {
   readonly self: NodeId;
   readonly leadership: Leadership;
   readonly fitness: Fitness;
-  readonly agreed: Agreed & SyncedWritesParts["agreed"];
+  readonly agreed: Agreed & LeaderWritesParts["agreed"] & SeriesExpiryParts["agreed"];
+  readonly series: LeaderWritesParts["series"];
+  readonly metrics: SeriesExpiryParts["metrics"];
   readonly options: SyncedWritesParts["options"];
   readonly createsSeries: boolean;
   readonly catchUpMeta: () => Promise<unknown>;
@@ -127,6 +130,7 @@ export class DataGroup implements GroupReplica {
   readonly #files: FileUpkeep;
   readonly #feeds: FeedRanges;
   readonly #writes: LeaderWrites;
+  readonly #seriesExpiry: SeriesExpiry;
   readonly #splitting: Splitting;
   readonly #splitProposer: SplitProposer;
   readonly #forgetDisk: () => void;
@@ -160,6 +164,14 @@ export class DataGroup implements GroupReplica {
       ...parts,
       storage: () => this.storage,
       requireLeader: () => this.#requireLeader(),
+    });
+    this.#seriesExpiry = new SeriesExpiry({
+      ...parts,
+      group: raft.group,
+      intervalMs: policy.expiryIntervalMs,
+      storage: () => this.storage,
+      flush: () => this.#flushMemtable(parts.writeTimeoutMs),
+      remove: (payload, devices) => this.#writes.proposeExpiry(payload, devices, parts.writeTimeoutMs),
     });
     this.#splitting = new Splitting({
       ...parts,
@@ -337,7 +349,10 @@ export class DataGroup implements GroupReplica {
     this.#truncatePrefix();
     if (this.#isDamaged) this.#noteDamage();
     this.#parts.leadership.tick();
-    if (this.raft.status().role !== "leader" || this.#machine.isSplitting) return;
+    const { role, leaderReady } = this.raft.status();
+    if (role !== "leader") this.#seriesExpiry.forget();
+    if (role !== "leader" || this.#machine.isSplitting) return;
+    if (leaderReady) this.#seriesExpiry.tick();
     this.#files.tick();
     this.#feeds.tick();
     this.#splitProposer.tick();

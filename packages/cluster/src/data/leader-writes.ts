@@ -3,11 +3,9 @@ import {
   groupName,
   hasCode,
   inTurns,
-  isPrefixPath,
   knows,
-  type PathPattern,
+  PathPattern,
   RingtideError,
-  splitPath,
   splitSeries,
   yieldTurn,
 } from "@ringtide/common";
@@ -31,9 +29,12 @@ import { type ColumnBatch, DataType, MAX_TIME, timeAt } from "@ringtide/tsfile";
 import type { Applied, GroupRequest } from "../base/request.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
+import type { NodeSeries } from "../health/node-series.ts";
 import { growingDevices, type KnownTemplates, missingSeries, seriesElsewhere, templatesOf } from "./first-use.ts";
 import { FreeTimes } from "./free-times.ts";
 import type { Sifted } from "./plain-inserts.ts";
+import { type Effects, type LogPlace, SchemaChanges } from "./schema-changes.ts";
+import { fullNodeReason, MAX_SERIES_ID, newSeriesOf, seriesLimitError, usedUpIdsReason } from "./series-limit.ts";
 import { SyncedWrites, type SyncedWritesParts } from "./synced-writes.ts";
 
 export interface LeaderWritesParts extends SyncedWritesParts {
@@ -42,7 +43,9 @@ export interface LeaderWritesParts extends SyncedWritesParts {
   readonly agreed: SyncedWritesParts["agreed"] & {
     readonly writeRules: WriteRules;
     readonly templates: KnownTemplates;
+    storageGroupOf(path: string): string | undefined;
   };
+  readonly series: Pick<NodeSeries, "firstFull" | "mostValues">;
   /** Creates the missing series, in whichever groups they belong to. */
   readonly ensureSeries: (series: readonly SeriesDefinition[]) => Promise<unknown>;
   /** False if only CREATE statements create series. */
@@ -54,9 +57,6 @@ export interface LeaderWritesParts extends SyncedWritesParts {
 type Wait = (deadline: Deadline) => Promise<unknown>;
 
 type Sent = Pick<GroupRequest, "session" | "sequence" | "payload">;
-
-/** The effects of a pending write that later writes must take into account. */
-type Effects = Pick<CheckedWrite, "spans" | "creates" | "deletes">;
 
 /** A write that waits for an entry checks this often whether the replica still leads. */
 const LOOK_AGAIN_MS = 500;
@@ -85,7 +85,13 @@ export class LeaderWrites {
 
   async propose(request: GroupRequest, checked: CheckedWrite, timeoutMs: number): Promise<Applied> {
     const { clock, agreed, storage } = this.#parts;
-    const { term } = this.#requireLeader();
+    const status = this.#requireLeader();
+    const { term } = status;
+    let isFull = this.#isFull(status);
+    if (isFull && (checked.rows !== undefined || checked.creates.size > 0)) {
+      await this.#refuseNewSeries(request.payload, checked, new Deadline(clock, timeoutMs));
+      isFull = this.#isFull(this.#requireLeader());
+    }
     const synced = this.#synced.commandOf(request.payload, checked);
     if (synced !== undefined && !this.#isRepeat(checked)) {
       const drain = (deadline: Deadline) => this.#drain(term, deadline);
@@ -95,8 +101,9 @@ export class LeaderWrites {
       };
       return this.#synced.propose(request.payload, synced, { drain, append }, timeoutMs);
     }
-    // An import from another cluster carries its own series.
-    const heedsTemplates = !agreed.templates.isEmpty && addsRows(request.payload) && !isImport(request.payload);
+    // An import from another cluster carries its own series. In a full group, a later insert activates the template.
+    const heedsTemplates =
+      !isFull && !agreed.templates.isEmpty && addsRows(request.payload) && !isImport(request.payload);
     if (checked.rows === undefined && !heedsTemplates) return this.#append(request, checked, timeoutMs);
     const deadline = new Deadline(clock, timeoutMs);
     let write = checked;
@@ -120,11 +127,43 @@ export class LeaderWrites {
     }
   }
 
+  /** True if the group may get no new series. */
+  #isFull({ peers }: RaftStatus): boolean {
+    const { series, storage } = this.#parts;
+    return series.firstFull(peers) !== undefined || storage().schema.nextSeriesId >= MAX_SERIES_ID;
+  }
+
+  /** Throws SERIES_LIMIT if the write would create a series. */
+  async #refuseNewSeries(payload: Uint8Array, checked: CheckedWrite, deadline: Deadline): Promise<void> {
+    const { clock, agreed, storage, series, createsSeries, raft } = this.#parts;
+    // Without automatic creation, PATH_NOT_FOUND is the better error. Only a template could add the series.
+    if (!createsSeries && addsRows(payload) && !isImport(payload) && templatesOf(checked, agreed.templates).size === 0)
+      return;
+    if ((await inTurns(clock, newSeriesOf(payload, storage()))).length === 0) return;
+    const storageGroupOf = (path: string) => agreed.storageGroupOf(path);
+    const most = await series.mostValues(storageGroupOf);
+    // An entry in the log may create the series, delete others, or be an earlier attempt of this write.
+    await this.#drain(this.#requireLeader().term, deadline);
+    const newSeries = await inTurns(clock, newSeriesOf(payload, storage()));
+    const status = this.#requireLeader();
+    if (newSeries[0] === undefined || this.#isRepeat(checked) || !this.#isFull(status)) return;
+    const full = series.firstFull(status.peers);
+    const reason = full ? fullNodeReason(full, most, storageGroupOf(newSeries[0][0])) : usedUpIdsReason(raft.group);
+    throw seriesLimitError(newSeries, reason, full);
+  }
+
   /** Plain inserts never wait: if an earlier entry changes their series, they are declined. */
   proposePlain({ taken, payload }: Sifted, timeoutMs: number): Promise<Applied> {
     this.#requireLeader();
     const spans = taken.flatMap(({ rows }) => rows.map(({ device, time }) => ({ device, from: time, to: time })));
     return this.#append({ session: 0, sequence: 0, payload }, { spans, creates: new Set(), deletes: [] }, timeoutMs);
+  }
+
+  /** Proposes `expireDevices`. Later rows wait for it, because it may change the types of their series. */
+  proposeExpiry(payload: Uint8Array, devices: readonly string[], timeoutMs: number): Promise<Applied> {
+    this.#requireLeader();
+    const deletes = devices.map((device) => new PathPattern(device));
+    return this.#append({ session: 0, sequence: 0, payload }, { spans: [], creates: new Set(), deletes }, timeoutMs);
   }
 
   /** Returns the next step needed before the insert's devices have their template series, if any. */
@@ -364,69 +403,4 @@ function countWithoutTime(rows: readonly WrittenRow[]): Map<string, number> {
 async function* timesOf(batches: AsyncIterable<ColumnBatch>): AsyncGenerator<bigint> {
   for await (const { rows, times } of batches)
     for (let row = 0; times !== undefined && row < rows; row++) yield timeAt(times, row);
-}
-
-/** A proposal's log index: Infinity until it is appended, and that of the previous proposal if it is rejected. */
-interface LogPlace {
-  index: number;
-}
-
-/** Tracks schema changes that are proposed but not yet applied. */
-class SchemaChanges {
-  /** The last creation per path, in log order. The path is a series, or a device of which any series may be created. */
-  readonly #creations = new Map<string, LogPlace>();
-  /** In log order. */
-  #deletions: { readonly patterns: readonly PathPattern[]; readonly place: LogPlace }[] = [];
-
-  add({ creates, spans, deletes }: Effects, place: LogPlace, applied: number): void {
-    for (const [path, { index }] of this.#creations) {
-      if (index > applied) break;
-      this.#creations.delete(path);
-    }
-    if (this.#deletions.length > 0) this.#deletions = this.#deletions.filter((one) => one.place.index > applied);
-    if (deletes.length > 0) this.#deletions.push({ patterns: deletes, place });
-    for (const path of creates) this.#addCreation(path, place);
-    // A pending deletion may remove a series that exists now, and this write would then recreate it.
-    if (this.#deletions.length > 0) for (const { device } of spans) this.#addCreation(device, place);
-  }
-
-  #addCreation(path: string, place: LogPlace): void {
-    this.#creations.delete(path);
-    this.#creations.set(path, place);
-  }
-
-  /** Returns the last pending deletion that may affect any series of these devices. */
-  deletionNear(devices: readonly string[], applied: number): LogPlace | undefined {
-    const isNear = ({ exactPrefix }: PathPattern) => {
-      const prefix = exactPrefix.join(".") || "root";
-      return devices.some((device) => isPrefixPath(prefix, device) || isPrefixPath(device, prefix));
-    };
-    return this.#deletions.findLast(({ patterns, place }) => place.index > applied && patterns.some(isNear))?.place;
-  }
-
-  /** Returns the last pending deletion that affects a series of these rows, if there is one. */
-  deletion(rows: readonly Pick<WrittenRow, "device" | "measurements">[], applied: number): LogPlace | undefined {
-    if (!this.#deletions.some(({ place }) => place.index > applied)) return undefined;
-    const series = new Set(
-      rows.flatMap(({ device, measurements }) => measurements.map((measurement) => `${device}.${measurement}`)),
-    );
-    const paths = Array.from(series, splitPath);
-    const isHit = (pattern: PathPattern) => paths.some((path) => pattern.matchesPrefixOf(path));
-    return this.#deletions.findLast(({ patterns, place }) => place.index > applied && patterns.some(isHit))?.place;
-  }
-
-  /** Returns the pending entry that may create this missing series, if there is one. */
-  creation(device: string, measurement: string, applied: number): LogPlace | undefined {
-    if (this.#creations.size === 0) return undefined;
-    for (const path of [device, `${device}.${measurement}`]) {
-      const place = this.#creations.get(path);
-      if (place !== undefined && place.index > applied) return place;
-    }
-    return undefined;
-  }
-
-  clear(): void {
-    this.#creations.clear();
-    this.#deletions = [];
-  }
 }

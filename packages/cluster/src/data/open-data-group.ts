@@ -26,7 +26,15 @@ export interface DataGroupHost
   extends GroupHost,
     Pick<
       DataGroupParts,
-      "agreed" | "time" | "expired" | "knownFeeds" | "catchUpMeta" | "metaFreshness" | "ensureSeries" | "requestRepair"
+      | "agreed"
+      | "series"
+      | "time"
+      | "expired"
+      | "knownFeeds"
+      | "catchUpMeta"
+      | "metaFreshness"
+      | "ensureSeries"
+      | "requestRepair"
     > {
   readonly indexCache: IndexCache;
   readonly cleaningTurns: CleaningTurns;

@@ -81,15 +81,22 @@ export type GroupBudgets = Pick<
   "maxEntryBytes" | "memtableCloseBytes" | "memtableBudgetBytes" | "diskReserveBytes"
 >;
 
-/** Returns a live view of a data group's shares, which shrink when the node gets more replicas. */
-export function currentShares(budgets: GroupBudgets, groups: () => number): GroupShares {
+/** Series take at most this part of the memtable budget. More would make flushes too small. */
+const MAX_SERIES_SHARE = 1 / 2;
+
+/** Returns a live view of a data group's shares, which shrink when the node gets more replicas or series. */
+export function currentShares(budgets: GroupBudgets, groups: () => number, seriesBytes: () => number): GroupShares {
   let count = 0;
+  let taken = 0;
   let shares = groupShares(budgets, 1);
   // Cached, because the shares are read for every entry and message.
   const now = () => {
-    if (groups() !== count) {
+    if (groups() !== count || seriesBytes() !== taken) {
       count = groups();
-      shares = groupShares(budgets, Math.max(1, count));
+      taken = seriesBytes();
+      const whole = budgets.memtableBudgetBytes;
+      const memtableBudgetBytes = whole - Math.min(taken, whole * MAX_SERIES_SHARE);
+      shares = groupShares({ ...budgets, memtableBudgetBytes }, Math.max(1, count));
     }
     return shares;
   };

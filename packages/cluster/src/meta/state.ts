@@ -226,6 +226,14 @@ export class MetaState {
     return this.#parts.storageGroups.ttls;
   }
 
+  get hasSeriesExpiry(): boolean {
+    return this.#parts.storageGroups.hasSeriesExpiry;
+  }
+
+  expiresSeries(path: string): boolean {
+    return this.#parts.storageGroups.expiresSeries(path);
+  }
+
   settingsOf(storageGroup: string): StorageGroupSettings {
     return this.#parts.storageGroups.settingsOf(storageGroup);
   }

@@ -4,7 +4,8 @@ import type { CommandFields, MetaPart } from "./part.ts";
 import { TTL_REACHES, type TtlReach, Ttls } from "./ttls.ts";
 
 /**
- * The settings of `CREATE DATABASE … WITH` other than the TTL, by upper-case name. They are stored but have no effect.
+ * The settings of `CREATE DATABASE … WITH` other than the TTL, by upper-case name. Only EXPIRE_SERIES (1 or 0) has an
+ * effect, and it requires the feature `seriesExpiry`.
  */
 export type StorageGroupSettings = Readonly<Record<string, number>>;
 
@@ -135,6 +136,15 @@ export class StorageGroups implements MetaPart<StorageGroupCommand, StoredStorag
 
   settingsOf(storageGroup: string): StorageGroupSettings {
     return this.#settings.get(storageGroup) ?? {};
+  }
+
+  get hasSeriesExpiry(): boolean {
+    return Array.from(this.#settings.values()).some((settings) => settings["EXPIRE_SERIES"] === 1);
+  }
+
+  /** True if the storage group that contains the path has EXPIRE_SERIES. */
+  expiresSeries(path: string): boolean {
+    return this.#settings.get(this.groupOf(path) ?? "")?.["EXPIRE_SERIES"] === 1;
   }
 
   /** The deletions in progress, oldest first. */

@@ -11,6 +11,7 @@ import type { DiskWatch, SyncWatch } from "../health/disk-watch.ts";
 import { ExportPrograms } from "../health/export-programs.ts";
 import { Fitness } from "../health/fitness.ts";
 import { NodeHealth } from "../health/node-health.ts";
+import { NodeSeries } from "../health/node-series.ts";
 import { Peers } from "../health/peers.ts";
 import { SenderTroubles } from "../health/sender-troubles.ts";
 import { SourceContacts } from "../health/source-contacts.ts";
@@ -44,6 +45,7 @@ export function createServices(
   const peers = new Peers({ ...options, ...ports, self });
   const fitness = new Fitness(self, peers);
   const replicas = new Replicas(self, peers);
+  const series = new NodeSeries({ ...ports, self, options, peers, replicas });
   const transport = new Transport({
     ...options,
     ...ports,
@@ -55,7 +57,7 @@ export function createServices(
     maxMessageBytes: MAX_MESSAGE_BYTES,
     maxQueuedBytesPerPeer: maxEntryBytes * 4,
     peers,
-    proofOfLife: () => ({ ...health.proof(), unfitReasons: fitness.own }),
+    proofOfLife: () => ({ ...health.proof(), unfitReasons: fitness.own, reachedMaxSeries: series.reachedLimit }),
     onWallTime: (peer, wallMs) => time.heard(peer, wallMs),
     ages: agesOfPeers(ages, membership),
     onMessage: (message) => replicas.deliver(message),
@@ -69,7 +71,7 @@ export function createServices(
   const sourceContacts = new SourceContacts(ports.clock);
   const senderTroubles = new SenderTroubles();
   return {
-    ...{ membership, health, time, peers, fitness, replicas, transport, files, turns },
+    ...{ membership, health, time, peers, fitness, replicas, series, transport, files, turns },
     ...{ sourceContacts, senderTroubles, exportPrograms: new ExportPrograms(ports.clock) },
   };
 }

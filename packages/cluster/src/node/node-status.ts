@@ -50,6 +50,7 @@ export class NodeStatuses {
       logBytes: log.sizeBytes(),
       wallMs: options.ports.clock.wallMs(),
       settings: settingsOf(options),
+      series: this.#services.series.status,
       ...(doors.iotdb !== undefined && { iotdb: doors.iotdb }),
       doors,
       ...options.doorsStatus?.(),

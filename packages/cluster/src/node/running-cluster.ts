@@ -2,7 +2,7 @@ import { type GroupNumber, groupName, type NodeId, RingtideError } from "@ringti
 import { CleaningTurns, IndexCache } from "@ringtide/engine";
 import { encodeMessage, ForceRequest } from "@ringtide/proto";
 import { type FormationRecord, memberOf, type NodeRecord } from "../base/members.ts";
-import type { ClusterOptions } from "../base/options.ts";
+import type { ClusterLimits } from "../base/options.ts";
 import type { NodeHistory, NodeStatus } from "../base/status.ts";
 import { Coordinator } from "../coordinator/coordinator.ts";
 import { DataRouter } from "../coordinator/data-router.ts";
@@ -173,11 +173,12 @@ export class RunningCluster implements ClusterFront {
 
   #dataGroupHost(start: ClusterStart, services: NodeServices, suspects: SuspectReplicas): DataGroupHost {
     const { options } = start;
-    const { replicas, time, files } = services;
+    const { replicas, time, files, series } = services;
     const { metaState, coordinator } = this;
     return {
       ...groupHost(start, services),
       time,
+      series,
       requestRepair: (group) => files.fileRepair.request(group),
       agreed: metaState,
       metaFreshness: this.metaFreshness,
@@ -190,7 +191,11 @@ export class RunningCluster implements ClusterFront {
       ensureSeries: (series) => this.data.write({ kind: "ensureSeries", series, existing: "keep" }, undefined),
       indexCache: new IndexCache(options.indexCacheBytes),
       cleaningTurns: new CleaningTurns(),
-      shares: currentShares(options, () => replicas.dataGroups),
+      shares: currentShares(
+        options,
+        () => replicas.dataGroups,
+        () => series.sizeBytes,
+      ),
       holds: (group) => this.#follower.held.includes(group),
       onSplit: (parts, origin, index) => {
         void suspects.inherit(parts, origin, index);
@@ -269,6 +274,7 @@ export class RunningCluster implements ClusterFront {
     this.time.tick();
     this.metaFreshness.tick();
     this.expiry.tick();
+    this.#services.series.tick((device) => this.metaState.storageGroupOf(device));
     this.#services.files.tick();
     this.#follower.tick();
     this.#members.tick();
@@ -284,9 +290,9 @@ export class RunningCluster implements ClusterFront {
     if (this.#meta.raft.status().leaderReady) for (const task of this.#tasks) task.tick();
   }
 
-  /** Sets the timeouts for calls that start from now on. */
-  changeTimeouts(timeouts: Pick<ClusterOptions, "connectTimeoutMs" | "readTimeoutMs" | "writeTimeoutMs">): void {
-    Object.assign(this.#start.options, timeouts);
+  /** Sets the timeouts and limits for calls that start from now on. */
+  changeLimits(limits: ClusterLimits): void {
+    Object.assign(this.#start.options, limits);
   }
 
   /** This node's replica of a data group or of the meta group. */
@@ -322,6 +328,11 @@ export class RunningCluster implements ClusterFront {
 
   get logBytes(): number {
     return this.#start.log.sizeBytes();
+  }
+
+  /** The estimated memory of the series in this node's replicas. */
+  get seriesBytes(): number {
+    return this.#services.series.sizeBytes;
   }
 
   clearCaches(): void {

@@ -47,6 +47,11 @@ export class Expiry {
     return this.#parts.options.defaultTtlMs;
   }
 
+  /** False if inserts create no series. Series do not expire then. */
+  get createsSeries(): boolean {
+    return this.#parts.options.autoCreateSchema;
+  }
+
   /** The time that reads use to hide expired points. Undefined while it is unknown. */
   get nowMs(): number | undefined {
     const { options, time, metaState } = this.#parts;

@@ -247,6 +247,7 @@ export class Transport {
       encoderVersion: proof.encoderVersion,
       clusterVersion: proof.clusterVersion,
       drains: proof.drains,
+      reachedMaxSeries: proof.reachedMaxSeries ?? 0,
       flaws: Array.from(proof.unfitReasons ?? [], ([group, flaws]) => ({ group, flaws })),
       wallMs: Math.max(0, this.#options.clock.wallMs()),
       age: ages.own,
@@ -282,6 +283,7 @@ export class Transport {
         encoderVersion,
         clusterVersion,
         drains,
+        reachedMaxSeries: batch.reachedMaxSeries || undefined,
         unfitReasons: new Map(batch.flaws.map(({ group, flaws }) => [group, flaws])),
       });
       if (batch.wallMs > 0) onWallTime(from, batch.wallMs);

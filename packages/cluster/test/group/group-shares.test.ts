@@ -11,7 +11,11 @@ const BUDGETS: GroupBudgets = {
 
 it("shrinks the shares of open groups after a split, so that all shares still fit the budget", () => {
   let groups = 3;
-  const shares = currentShares(BUDGETS, () => groups);
+  const shares = currentShares(
+    BUDGETS,
+    () => groups,
+    () => 0,
+  );
   const all = (name: keyof GroupShares) => shares[name] * groups;
   // Before and after a split of 3 groups, on a node that has lost its neighbors, and with one group left.
   for (groups of [3, 12, 192, 1]) {
@@ -21,4 +25,18 @@ it("shrinks the shares of open groups after a split, so that all shares still fi
     expect(all("refusalGraceBytes"), `${groups} groups`).toBeLessThanOrEqual(BUDGETS.diskReserveBytes);
     expect(shares.memtableCloseBytes * 2).toBeLessThanOrEqual(shares.memtableLimitBytes);
   }
+});
+
+it("takes the memory of series from the memtables' budget, up to half of it", () => {
+  let seriesBytes = 0;
+  const shares = currentShares(
+    BUDGETS,
+    () => 4,
+    () => seriesBytes,
+  );
+  const limitWith = (bytes: number) => {
+    seriesBytes = bytes;
+    return shares.memtableLimitBytes * 4;
+  };
+  expect([0, 100 * MIB, 400 * MIB, 0].map(limitWith)).toEqual([512 * MIB, 412 * MIB, 256 * MIB, 512 * MIB]);
 });

@@ -67,7 +67,7 @@ const FILES = {
   ),
   expiry_interval_ms: integer(3_600_000, ANY_DELAY, {
     unit: "ms",
-    help: "Interval at which points that expired at least this long ago are deleted from disk. Reads ignore expired points immediately.",
+    help: "Interval at which points that expired at least this long ago are deleted from disk. Reads ignore expired points immediately. With EXPIRE_SERIES, devices without points are removed at the same interval.",
   }),
   scrub_days: integer(
     14,
@@ -101,12 +101,12 @@ const MEMORY = {
     { min: 64 * MIB, max: Number.MAX_SAFE_INTEGER },
     {
       unit: "bytes",
-      help: "Memory shared by memtables, caches and queries. The process needs about 200 MiB more.",
+      help: "Memory shared by series, memtables, caches and queries. The process needs about 200 MiB more.",
     },
   ),
   memtable_memory_percent: integer(50, PERCENT, {
     unit: "%",
-    help: "Share of the budget for memtables (unflushed rows).",
+    help: "Share of the budget for memtables (unflushed rows). The names and types of series take up to half of it.",
   }),
   cache_memory_percent: integer(20, PERCENT, {
     unit: "%",
@@ -115,6 +115,10 @@ const MEMORY = {
   query_memory_percent: integer(30, PERCENT, {
     unit: "%",
     help: "Share of the budget for all queries. Divided by query_memory_bytes, it limits query concurrency. Queries waiting for their clients use part of it.",
+  }),
+  max_series: integer(0, ANY_SIZE, {
+    unit: "series",
+    help: "When a node holds this many series in all its replicas, its groups reject new series with SERIES_LIMIT. Existing series still accept writes. 0: one series per KiB of the Node.js heap limit, usually 2 to 4 million.",
   }),
   memtable_close_bytes: integer(64 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes",

@@ -46,6 +46,7 @@ export const LIVE_KEYS: ReadonlySet<string> = new Set([
   "query_timeout_ms",
   "slow_query_ms",
   "max_query_concurrency",
+  "max_series",
   "log_level",
 ] satisfies (keyof AllKeys)[]);
 

@@ -30,7 +30,7 @@ async function create(path: string, host: DoorHost, { principal, node }: Caller,
   const mayInsert = sessions.mayInsert(principal, path);
   if (mayInsert && cluster.metaState.storageGroupOf(path) !== undefined) return;
   try {
-    if (mayInsert && host.config.enableAutoCreateSchema) await cluster.data.createStorageGroupFor(path);
+    if (mayInsert && host.config.enableAutoCreateSchema) await cluster.data.createStorageGroupFor(path, true);
     else {
       const session = sessions.requestSession({ session: 0, principal, zone: "" });
       const how = { statementId: 1, numbering: undefined, timeoutMs: 0, consistency: undefined, signal };

@@ -152,7 +152,7 @@ export class BatchWrite {
     const { metaState, data } = this.#parts.caller.node.cluster;
     for (const values of devices) {
       if (metaState.storageGroupOf(values.device) !== undefined || values.isRefused) continue;
-      await data.createStorageGroupFor(values.device).catch((error: unknown) => values.refuseAll(lasting(error)));
+      await data.createStorageGroupFor(values.device, true).catch((error: unknown) => values.refuseAll(lasting(error)));
       await this.#pacer.pace();
     }
   }
@@ -244,7 +244,12 @@ export class BatchWrite {
       // An error that names no series means that one was created concurrently. The next attempt names it.
       if (this.#learn(devices, error) || round === 0) return this.#write(devices, round + 1);
     }
-    const rest = code === "PATH_NOT_FOUND" ? await this.#withoutMissing(devices) : undefined;
+    const rest =
+      code === "PATH_NOT_FOUND"
+        ? await this.#withoutMissing(devices)
+        : code === "SERIES_LIMIT"
+          ? await this.#withoutNew(devices, error)
+          : undefined;
     if (rest !== undefined) return allEnded(rest.map((some) => this.#write(some, round)));
     const halves = halvesOf(devices);
     if (halves !== undefined) return allEnded(halves.map((half) => this.#write(half, 0)));
@@ -273,6 +278,25 @@ export class BatchWrite {
       learned.put(device, entry, 256 + entry.types.size * (64 + 2 * measurement.length));
     }
     return isNew;
+  }
+
+  /**
+   * Refuses the series that a full group has listed. Returns the parts to write again, or undefined if it listed none
+   * of them. An error is about one group, so each group gets a part of its own.
+   */
+  async #withoutNew(
+    devices: readonly DeviceValues[],
+    error: RingtideError,
+  ): Promise<readonly (readonly DeviceValues[])[] | undefined> {
+    const { data } = this.#parts.caller.node.cluster;
+    const byDevice = new Map(devices.map((values) => [values.device, values]));
+    let isNew = false;
+    for (const series of refusedSeries(error)) {
+      const { device, measurement } = splitSeries(series.path);
+      isNew = byDevice.get(device)?.judge(measurement, series) === true || isNew;
+      if (this.#pacer.isDue) await this.#pacer.pace();
+    }
+    return isNew ? Array.from(Map.groupBy(devices, ({ device }) => data.placeOf(device).group).values()) : undefined;
   }
 
   /**

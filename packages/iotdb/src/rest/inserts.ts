@@ -71,9 +71,14 @@ async function writePlain(
     return { result, points: rows.reduce((sum, { values }) => sum + values.length, 0) };
   } catch (error) {
     // Other groups may have written their rows. Writing those again changes nothing.
-    if (hasCode(error, "TYPE_MISMATCH", "VALUE_OUT_OF_RANGE")) return undefined;
+    if (hasCode(error, "TYPE_MISMATCH", "VALUE_OUT_OF_RANGE", "SERIES_LIMIT")) return undefined;
     throw error;
   }
+}
+
+/** IoTDB does not distinguish a value that is out of range from one of the wrong type. */
+function reportedCodeOf({ code }: { readonly code: string }): "SERIES_LIMIT" | "TYPE_MISMATCH" {
+  return code === "SERIES_LIMIT" ? code : "TYPE_MISMATCH";
 }
 
 /** Returns the number of points that were written, and adds the others to `rejected`. */
@@ -86,7 +91,7 @@ function countPoints(lot: readonly SentRows[], refused: ColumnsWritten["refused"
       const candidates = byPath.size > 0 ? byPath.get(`${device}.${measurements[i]}`) : undefined;
       const series = candidates?.find(({ have }) => have === undefined || have === typeName(type));
       if (series === undefined) points += count;
-      else rejected.add("TYPE_MISMATCH", count, () => series.message);
+      else rejected.add(reportedCodeOf(series), count, () => series.message);
     }
   return points;
 }
@@ -102,8 +107,8 @@ export function insertStatement(call: Call, statement: InsertStatement, sql: str
     } catch (error) {
       const refused = refusedIn(error);
       if (refused === undefined) throw error;
-      for (const { message, times } of refused)
-        rejected.add("TYPE_MISMATCH", times?.size ?? rows.length, () => message);
+      for (const series of refused)
+        rejected.add(reportedCodeOf(series), series.times?.size ?? rows.length, () => series.message);
       outcome.expired = expiredIn(error);
     }
     const sent = rows.reduce((sum, { values }) => sum + values.filter(({ kind }) => kind !== "null").length, 0);

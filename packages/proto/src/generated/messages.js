@@ -4067,6 +4067,7 @@ export const ringtide = $root.ringtide = (() => {
             BeatBatch.prototype.heardAge = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             BeatBatch.prototype.receiver = 0;
             BeatBatch.prototype.flaws = $util.emptyArray;
+            BeatBatch.prototype.reachedMaxSeries = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
             BeatBatch.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -4101,6 +4102,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(88).uint64(message.heardAge);
                 if (message.receiver != null && $Object.hasOwnProperty.call(message, "receiver") && message.receiver !== 0)
                     writer.uint32(96).uint32(message.receiver);
+                if (message.reachedMaxSeries != null && $Object.hasOwnProperty.call(message, "reachedMaxSeries") && (typeof message.reachedMaxSeries === "object" ? message.reachedMaxSeries.low || message.reachedMaxSeries.high : message.reachedMaxSeries !== 0))
+                    writer.uint32(104).uint64(message.reachedMaxSeries);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -4238,6 +4241,15 @@ export const ringtide = $root.ringtide = (() => {
                             if (!(message.flaws && message.flaws.length))
                                 message.flaws = [];
                             message.flaws.push($root.ringtide.v1.UnfitReplica.decode(reader, reader.size(), $undefined, _depth + 1));
+                            continue;
+                        }
+                    case 13: {
+                            if (wireType !== 0)
+                                break;
+                            if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                                message.reachedMaxSeries = value;
+                            else
+                                delete message.reachedMaxSeries;
                             continue;
                         }
                     }

@@ -383,6 +383,8 @@ export interface BeatBatch {
   readonly receiver: number;
   /** The sender's replicas that should neither lead nor serve reads while others can. */
   readonly flaws: readonly UnfitReplica[];
+  /** The sender's max_series if it has reached that limit, otherwise 0. */
+  readonly reachedMaxSeries: number;
 }
 export const BeatBatch: MessageType<BeatBatch> = messageType("BeatBatch", ringtide.v1["BeatBatch"] as never);
 

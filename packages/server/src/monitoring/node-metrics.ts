@@ -25,7 +25,8 @@ class ServingMetrics {
   read({ cluster, sessions }: Serving): void {
     const { clock, queryMemory } = this.#parts;
     const gauges = this.#gauges;
-    const { diskLevel, diskFreeBytes, oldestPendingSyncMs, replicas, statesAside, olderCopies } = cluster.localStatus();
+    const { diskLevel, diskFreeBytes, oldestPendingSyncMs, replicas, statesAside, olderCopies, series } =
+      cluster.localStatus();
     gauges.sessions.set(sessions.sessionCount);
     if (diskFreeBytes === null) gauges.diskFreeBytes.clear();
     else gauges.diskFreeBytes.set(diskFreeBytes);
@@ -42,6 +43,9 @@ class ServingMetrics {
       { part: "memtables" },
     );
     gauges.memory.set(queryMemory.usedBytes, { part: "queries" });
+    gauges.memory.set(cluster.seriesBytes, { part: "series" });
+    gauges.series.set(series?.count ?? 0);
+    gauges.seriesLimit.set(series?.limit ?? 0);
     const { counts } = cluster.snapshots;
     gauges.snapshots.set(counts.out, { direction: "out" });
     gauges.snapshots.set(counts.in, { direction: "in" });
@@ -74,6 +78,8 @@ function servingGaugesIn(metrics: Metrics) {
       "1 if the wall clocks of all nodes agree. While it is 0, expired points are not deleted from disk",
     ),
     memory: gauge("memory_used_bytes", "Memory in use, by part of memory_budget_bytes", ["part"]),
+    series: gauge("series", "Series in all replicas of the node"),
+    seriesLimit: gauge("series_limit", "Number of series at which the node's groups reject new ones (max_series)"),
     snapshots: gauge(
       "snapshots",
       "Snapshot transfers in progress, by direction: out to replicas that are catching up, in to this node",

@@ -1,4 +1,4 @@
-import type { NodeRecord, NodeStatus } from "@ringtide/cluster";
+import { NEAR_MAX_SERIES, type NodeRecord, type NodeStatus } from "@ringtide/cluster";
 import type { Problem } from "@ringtide/proto";
 import { nodetool, onHost, startCommand } from "./commands.ts";
 import { hasOlderCopy } from "./damage-problems.ts";
@@ -52,6 +52,20 @@ const CHECKS: readonly Check[] = [
           advice,
           commands,
         };
+  },
+  ({ series }, { id }, evidence) => {
+    if (series === undefined || series.count < series.limit * NEAR_MAX_SERIES) return undefined;
+    const { count, limit, mostValues } = series;
+    const held = `node ${id} holds ${count.toLocaleString("en-US")} series, and its max_series is ${limit.toLocaleString("en-US")}`;
+    const cause = mostValues === undefined ? "" : `; ${mostValues.text}`;
+    const common = {
+      advice:
+        "make senders put values that keep changing into fields, not into tags or path levels. Then delete the unwanted series with DELETE TIMESERIES, or let them expire with a TTL and EXPIRE_SERIES. If you need them all, raise max_series or add nodes. See docs/series-limit.md",
+      commands: [nodetool(evidence, "usage"), "SHOW DATABASES SETTINGS"],
+    };
+    return count < limit
+      ? { problem: "series-near-limit", text: `${held}${cause}`, ...common }
+      : { problem: "series-limit", text: `${held}: its groups reject new series${cause}`, ...common };
   },
   ({ oldestPendingSyncMs }, { id }, evidence) => {
     if (oldestPendingSyncMs < SLOW_SYNC_MS) return undefined;

@@ -6,7 +6,7 @@ import {
   type NodeStatus,
   replicaIn,
 } from "@ringtide/cluster";
-import { bytesText, META_GROUP, PathPattern, splitPath } from "@ringtide/common";
+import { bytesText, FOREVER_MS, META_GROUP, PathPattern, splitPath, ttlFinder, ttlText } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
 import type { Statement } from "@ringtide/sql";
 import { columnAt, DataType, type Value, valuesIn } from "@ringtide/tsfile";
@@ -195,10 +195,27 @@ export async function showSession(
   }
 }
 
-/** Adds their settings to a list of storage groups. Unset ones show the cluster's value. */
-export async function withSettings(list: ResultSet, cluster: ClusterFront, hasDetails: boolean): Promise<ResultSet> {
+async function namesIn(list: ResultSet): Promise<readonly string[]> {
   const names: string[] = [];
   for await (const batch of list.batches) for (const name of valuesIn(columnAt(batch, 0))) names.push(String(name));
+  return names;
+}
+
+/** Adds TTL and EXPIRE_SERIES to a list of storage groups, as ALTER DATABASE accepts them. */
+export async function withExpiry(list: ResultSet, { metaState }: ClusterFront): Promise<ResultSet> {
+  const ttlMsOf = ttlFinder(metaState.ttls);
+  const rows = table(
+    await namesIn(list),
+    ["Database", TEXT, (name) => name],
+    ["TTL", TEXT, (name) => ttlText(ttlMsOf(`${name}.*`) ?? FOREVER_MS)],
+    ["EXPIRE_SERIES", DataType.BOOLEAN, (name) => metaState.expiresSeries(name)],
+  );
+  return { ...rows, notes: list.notes ?? [] };
+}
+
+/** Adds their settings to a list of storage groups. Unset ones show the cluster's value. */
+export async function withSettings(list: ResultSet, cluster: ClusterFront, hasDetails: boolean): Promise<ResultSet> {
+  const names = await namesIn(list);
   const { metaState } = cluster;
   const setting = (key: string, otherwise?: number) => (name: string) => metaState.settingsOf(name)[key] ?? otherwise;
   const groups = metaState.table.groups.length;

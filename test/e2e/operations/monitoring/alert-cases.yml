@@ -168,3 +168,19 @@ tests:
             value: 1
           - labels: 'ALERTS{alertname="RingtideNodeStale", alertstate="firing", job="ringtide", severity="critical"}'
             value: 1
+
+  - name: one node is near max_series, one has reached it, and one is far below
+    interval: 1m
+    input_series:
+      - { series: 'ringtide_series{job="ringtide", instance="a"}', values: "800x20" }
+      - { series: 'ringtide_series{job="ringtide", instance="b"}', values: "1003x20" }
+      - { series: 'ringtide_series{job="ringtide", instance="c"}', values: "799x20" }
+      - { series: 'ringtide_series_limit{job="ringtide", instance="a"}', values: "1000x20" }
+      - { series: 'ringtide_series_limit{job="ringtide", instance="b"}', values: "1000x20" }
+      - { series: 'ringtide_series_limit{job="ringtide", instance="c"}', values: "1000x20" }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="RingtideSeriesNearLimit", instance="a"}', value: 1 }
+          - { labels: '{alertname="RingtideSeriesLimit", instance="b"}', value: 1 }
