@@ -1,10 +1,19 @@
-import { type ComputeTask, crc32c, hasCode, readInSteps, syncOften, type TaskPorts } from "@ringtide/common";
+import { type ComputeTask, readInSteps, syncOften, type TaskPorts } from "@ringtide/common";
 import { selectColumns } from "../block/block-batch.ts";
 import { Copies } from "./copies.ts";
 import { type FileBlock, readBlocks } from "./file-reader.ts";
 import { FileWriter, type FinishedFile } from "./file-writer.ts";
-import { type DevicePlace, type FileMeta, HEADER_BYTES, readHeader } from "./format.ts";
+import {
+  type DevicePlace,
+  type DirectoryEntry,
+  type FileMeta,
+  HEADER_BYTES,
+  type Range,
+  readHeader,
+} from "./format.ts";
+import { isPackEntry, Pack } from "./pack.ts";
 import { type SeriesOwners, salvageDirectory } from "./salvaged-directory.ts";
+import { PACK_ENCODER_VERSION, type SalvagedPack, salvagePack, unlessCorrupt } from "./salvaged-pack.ts";
 
 export interface SalvageInput {
   /** Copies of one file, all of them damaged. */
@@ -25,6 +34,7 @@ export interface LostRows {
     /** Both are inclusive. */
     readonly from: bigint;
     readonly to: bigint;
+    /** An upper bound for the member of a pack, if the lost column has nulls: its null map is lost with it. */
     readonly points: number;
   };
 }
@@ -49,33 +59,63 @@ const RUN_BYTES = 4 * 1024 * 1024;
 export async function salvageFile(input: SalvageInput, ports: TaskPorts): Promise<Salvaged> {
   const { paths, sizeBytes, owners, target } = input;
   const copies = await Copies.open(readInSteps(ports.disk), paths);
-  const made = new SalvagedFile(ports, target && { ...target, meta: await metaOf(copies, target.meta) });
   try {
-    const directory = await salvageDirectory(copies, sizeBytes, owners);
-    const { indexOffset = 0, entries = [] } = directory ?? {};
-    for (const entry of entries) {
-      const range = { ...entry, start: indexOffset + entry.start };
-      const index = await copies.proven(range);
-      if (index === undefined) made.lose({ deviceId: entry.id });
-      else for (const block of readBlocks(index, entry.id, paths[0] ?? "", range)) await made.add(copies, entry, block);
+    const { indexOffset = 0, entries = [] } = (await salvageDirectory(copies, sizeBytes, owners)) ?? {};
+    const parts = indexParts(indexOffset, entries);
+    const made = new SalvagedFile(ports, target && { ...target, meta: await metaOf(copies, parts, target.meta) });
+    try {
+      for (const part of parts) await addPart(made, copies, part);
+      return await made.finish();
+    } catch (error) {
+      await made.abort();
+      throw error;
     }
-    return await made.finish();
-  } catch (error) {
-    await made.abort();
-    throw error;
   } finally {
     await copies.close();
   }
 }
 
-/** Returns the metadata from the first copy with an intact header, or `otherwise`. */
-async function metaOf(copies: Copies, otherwise: FileMeta): Promise<FileMeta> {
+/** A part of the index with its devices: one device with blocks of its own, or the members of a pack. */
+interface IndexPart {
+  readonly range: Range;
+  readonly devices: readonly DevicePlace[];
+}
+
+/** The parts are in the order of their first devices. */
+function indexParts(indexOffset: number, entries: readonly DirectoryEntry[]): readonly IndexPart[] {
+  return Array.from(Map.groupBy(entries, ({ start }) => start).values(), (devices) => {
+    const { start, length, crc } = devices[0] as DirectoryEntry;
+    return { range: { start: indexOffset + start, length, crc }, devices };
+  });
+}
+
+async function addPart(made: SalvagedFile, copies: Copies, { range, devices }: IndexPart): Promise<void> {
+  const index = await copies.proven(range);
+  const device = devices[0] as DevicePlace;
+  if (index !== undefined && isPackEntry(index)) {
+    const pack = unlessCorrupt(() => Pack.read(index, "", range.start));
+    if (pack !== undefined) return made.addPack(await salvagePack(copies, pack, devices));
+  } else if (index !== undefined && devices.length === 1) {
+    const blocks = unlessCorrupt(() => readBlocks(index, device.id, "", range));
+    for (const block of blocks ?? []) await made.add(copies, device, block);
+    if (blocks !== undefined) return;
+  }
+  for (const { id } of devices) made.lose({ deviceId: id });
+}
+
+/**
+ * Returns the metadata from the first copy with an intact header, or `otherwise`. In that case a pack raises the
+ * version, so that a release without packs refuses the file instead of reporting it as damaged.
+ */
+async function metaOf(copies: Copies, parts: readonly IndexPart[], otherwise: FileMeta): Promise<FileMeta> {
   for (let nth = 0; nth < copies.count; nth++) {
-    try {
-      return readHeader(await copies.unproven(nth, 0, HEADER_BYTES), "");
-    } catch (error) {
-      if (!hasCode(error, "DISK_CORRUPT")) throw error;
-    }
+    const header = await copies.unproven(nth, 0, HEADER_BYTES);
+    const meta = unlessCorrupt(() => readHeader(header, ""));
+    if (meta !== undefined) return meta;
+  }
+  for (const { range } of parts) {
+    const index = await copies.proven(range);
+    if (index !== undefined && isPackEntry(index)) return { ...otherwise, encoderVersion: PACK_ENCODER_VERSION };
   }
   return otherwise;
 }
@@ -114,14 +154,8 @@ class SalvagedFile {
     const { header } = block;
     const all = Array.from({ length: header.columnCount }, (_, column) => column);
     const body = await copies.unproven(0, block.bodyOffset, header.bodyBytes);
-    /** Verifies a range of `body`, and repairs it from another copy if it is damaged. */
-    const isWhole = async (start: number, length: number, crc: number) => {
-      const bytes = body.subarray(start, start + length);
-      if (crc32c(bytes) === crc) return true;
-      const other = await copies.proven({ start: block.bodyOffset + start, length, crc });
-      if (other !== undefined) bytes.set(other);
-      return other !== undefined;
-    };
+    const isWhole = (start: number, length: number, crc: number) =>
+      copies.repair(body, block.bodyOffset, { start, length, crc });
     const columns: number[] = [];
     if (await isWhole(0, header.timeBytes, header.timeCrc))
       for (const c of all)
@@ -134,6 +168,14 @@ class SalvagedFile {
     this.#before = block;
     for (const c of columns) this.#points += header.count(c);
     if (columns.length > 0 && this.#target !== undefined) await this.#write(place, block, columns, body);
+  }
+
+  async addPack({ points, lost, encoded }: SalvagedPack): Promise<void> {
+    this.#points += points;
+    for (const rows of lost) this.lose(rows);
+    if (encoded === undefined || this.#target === undefined) return;
+    await this.#writeRun();
+    await (await this.#open(this.#target)).addPack(encoded);
   }
 
   #loseColumns(block: FileBlock, columns: readonly number[]): void {
@@ -173,10 +215,9 @@ class SalvagedFile {
   async #writeRun(): Promise<void> {
     if (this.#run === undefined || this.#target === undefined) return;
     const { place, block, columns, blocks } = this.#run;
-    const { directory, name, meta } = this.#target;
-    this.#writer ??= await FileWriter.create(syncOften(this.#ports.disk), directory, name, meta);
+    const writer = await this.#open(this.#target);
     const seriesIds = columns.map((c) => block.seriesIds[c] as number);
-    await this.#writer.addDevice(
+    await writer.addDevice(
       place.slot,
       place.id,
       seriesIds,
@@ -184,6 +225,11 @@ class SalvagedFile {
       blocks,
     );
     this.#run = undefined;
+  }
+
+  async #open({ directory, name, meta }: NonNullable<SalvageInput["target"]>): Promise<FileWriter> {
+    this.#writer ??= await FileWriter.create(syncOften(this.#ports.disk), directory, name, meta);
+    return this.#writer;
   }
 
   async finish(): Promise<Salvaged> {

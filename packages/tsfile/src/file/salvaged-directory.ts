@@ -13,6 +13,8 @@ import {
   TRAILER_BYTES,
   writeDirectory,
 } from "./format.ts";
+import { isPackEntry, Pack } from "./pack.ts";
+import { unlessCorrupt } from "./salvaged-pack.ts";
 
 /** Maps each series to its device and slot. The series ids ascend. */
 export interface SeriesOwners {
@@ -32,6 +34,8 @@ export interface SalvagedDirectory {
 interface ProvenEntry extends DirectoryEntry {
   /** False when all its series were deleted, or belong to a group that has split off. */
   readonly isOwned: boolean;
+  /** The device's position in its pack; 0 for a device with blocks of its own. */
+  readonly member: number;
 }
 
 /** Without a trailer, this many bytes at the end are searched for the directory: enough for 3 million devices. */
@@ -55,7 +59,7 @@ export async function salvageDirectory(
   const known = await findTrailer(copies, end);
   const whole = known === undefined ? undefined : await copies.proven(known);
   if (whole !== undefined) return inOrder(directoryHead(whole).indexOffset, directoryEntries(whole));
-  const found = new Map<number, ProvenEntry>();
+  const found = new Map<string, ProvenEntry>();
   let indexOffset: number | undefined;
   for (let nth = 0; nth < copies.count; nth++) {
     const start = known?.start ?? (await searchDirectory(copies, nth, end));
@@ -63,7 +67,7 @@ export async function salvageDirectory(
     const bytes = await copies.unproven(nth, start, end - start);
     for (const [offset, entry] of await provenEntries(copies, bytes, start, owners)) {
       indexOffset ??= offset;
-      if (offset === indexOffset) found.set(entry.start, entry);
+      if (offset === indexOffset) found.set(`${entry.start}:${entry.member}`, entry);
     }
   }
   if (indexOffset === undefined) return undefined;
@@ -102,21 +106,25 @@ async function provenEntries(
   start: number,
   owners: SeriesOwners,
 ): Promise<readonly (readonly [indexOffset: number, entry: ProvenEntry])[]> {
-  const read = directoryEntries(bytes).filter(({ length }) => length > SERIES_AT && length < start);
+  const listed = directoryEntries(bytes);
+  const slots = new Map(listed.map(({ id, slot }) => [id, slot]));
+  // The members of a pack share one part of the index, which is read only once.
+  const distinct = new Map(listed.map((entry) => [`${entry.start}:${entry.length}:${entry.crc}`, entry]));
+  const read = Array.from(distinct.values()).filter(({ length }) => length > SERIES_AT && length < start);
   const prove = async (indexOffset: number, entry: DirectoryEntry) => {
     const range = { ...entry, start: indexOffset + entry.start };
     if (range.start < HEADER_BYTES || range.start + range.length > start) return [];
     const index = await copies.proven(range);
     if (index === undefined) return [];
-    // No checksum covers the entry's device id, so derive it from the series, which belong to only one device.
-    const seriesIds = new Set(readBlocks(index, entry.id, "", range).flatMap((block) => Array.from(block.seriesIds)));
-    const owner = ownerOf(seriesIds, owners);
-    return [[indexOffset, { ...entry, ...owner, isOwned: owner !== undefined }] as const];
+    const entries = unlessCorrupt(() =>
+      isPackEntry(index) ? membersOf(index, entry, owners, slots) : [deviceOf(index, entry, owners)],
+    );
+    return (entries ?? []).map((proven) => [indexOffset, proven] as const);
   };
   const proveAll = async (indexOffset: number) => {
     const proven = [];
-    for (const entry of read) proven.push(...(await prove(indexOffset, entry)));
-    return proven;
+    for (const entry of read) proven.push(await prove(indexOffset, entry));
+    return proven.flat();
   };
   const proven = await proveAll(directoryHead(bytes).indexOffset);
   if (proven.length > 0) return proven;
@@ -128,8 +136,32 @@ async function provenEntries(
   return [];
 }
 
+/** No checksum covers the entry's device id, so it is derived from the series, which belong to only one device. */
+function deviceOf(index: Uint8Array, entry: DirectoryEntry, owners: SeriesOwners): ProvenEntry {
+  const seriesIds = new Set(readBlocks(index, entry.id, "", entry).flatMap((block) => Array.from(block.seriesIds)));
+  const owner = ownerOf(seriesIds, owners);
+  return { ...entry, ...owner, isOwned: owner !== undefined, member: 0 };
+}
+
 /**
- * Reconstructs an entry for each gap between the verified parts of the index. They are all correct if the entire
+ * The table of a pack names all members, so one intact entry is enough to restore the others. `slots` has the
+ * unverified slots of the directory, for devices that are no longer in the schema.
+ */
+function membersOf(
+  index: Uint8Array,
+  { start, length, crc }: Range,
+  owners: SeriesOwners,
+  slots?: ReadonlyMap<number, number>,
+): readonly ProvenEntry[] {
+  const pack = Pack.read(index, "", start);
+  return Array.from(pack.deviceIds, (id, member) => {
+    const owner = ownerOf(pack.seriesIdsOf(member), owners);
+    return { id, slot: owner?.slot ?? slots?.get(id) ?? 0, start, length, crc, isOwned: owner !== undefined, member };
+  });
+}
+
+/**
+ * Reconstructs the entries for each gap between the verified parts of the index. They are all correct if the entire
  * directory then matches its checksum.
  */
 async function complete(
@@ -146,9 +178,7 @@ async function complete(
       const length = (entry?.start ?? directory.start - indexOffset) - at;
       if (length > 0) {
         const bytes = await copies.unproven(nth, indexOffset + at, length);
-        const owner = ownerOf(firstSeries(bytes), owners);
-        if (owner === undefined) break;
-        all.push({ ...owner, start: at, length, crc: crc32c(bytes) });
+        for (const one of entriesOfGap(bytes, { start: at, length, crc: crc32c(bytes) }, owners)) all.push(one);
       }
       if (entry === undefined) break;
       all.push(entry);
@@ -157,6 +187,13 @@ async function complete(
     if (crc32c(writeDirectory(indexOffset, all)) === directory.crc) return all;
   }
   return undefined;
+}
+
+/** Guesses the entries of a part of the index, which may be damaged. */
+function entriesOfGap(index: Uint8Array, range: Range, owners: SeriesOwners): readonly DirectoryEntry[] {
+  if (isPackEntry(index)) return unlessCorrupt(() => membersOf(index, range, owners)) ?? [];
+  const owner = ownerOf(firstSeries(index), owners);
+  return owner === undefined ? [] : [{ ...owner, ...range }];
 }
 
 /** Returns the series ids of the first entry in a part of the index, which may be damaged. */
