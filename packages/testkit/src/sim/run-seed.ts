@@ -9,11 +9,12 @@ import { KeySpace } from "../workload/key-space.ts";
 import type { WorkloadSession } from "../workload/points.ts";
 import { prepareWorkload, runWorkload } from "../workload/workload.ts";
 import { writeBursts } from "./bursts.ts";
-import { checkSlotOwners } from "./checks/slot-check.ts";
+import { checkFileSlots, checkSlotOwners } from "./checks/slot-check.ts";
 import { Violation } from "./checks/violation.ts";
 import { compareConstantly } from "./comparisons.ts";
 import { CountedRows } from "./counted-rows.ts";
 import { Coverage } from "./coverage.ts";
+import { loseRows } from "./lost-rows.ts";
 import { PinnedSession } from "./pinned-session.ts";
 import { splitsToCome } from "./placement.ts";
 import { compareReplicas, restsEvenly, whatIsMissing } from "./quiet-point.ts";
@@ -43,6 +44,8 @@ const FREE_CLIENTS = 2;
 const PINNED_CLIENTS = 2;
 /** Share of the seeds in which replicas are compared continuously. That causes many more flushes. */
 const COMPARISONS_CHANCE = 0.3;
+/** Share of the seeds that end with a data file that is damaged on all replicas. */
+const LOSS_CHANCE = 0.5;
 /** Client number for the reads at the end. */
 const FINAL_CLIENT = 99;
 const MIN_OPERATIONS = 200;
@@ -253,7 +256,9 @@ async function finale(
     );
   await cluster.runFor(compareReplicas(cluster), 60_000);
   checkSlotOwners(cluster);
+  await cluster.runFor(checkFileSlots(cluster), 60_000);
   simulation.checkRequests();
+  if (simulation.scene.random.chance(LOSS_CHANCE)) await loseRows(simulation.scene);
   const leftMs = SEED_MS - world.nowMs;
   if (leftMs > 0) await cluster.run(leftMs);
 }

@@ -28,6 +28,8 @@ export interface SimClusterOptions extends WorldOptions {
   readonly flags?: Readonly<Record<string, string>>;
   /** Configuration overrides that bypass validation. Default: SMALL_SIZES. */
   readonly changes?: Partial<Config>;
+  /** The rows of a merged block. Default: that of real nodes. */
+  readonly blockRows?: number | undefined;
   /** Disk and clock of each node's machine. `position` counts from 0. */
   readonly machine?: (position: number) => MachineOptions;
 }
@@ -75,9 +77,9 @@ export class SimCluster {
   }
 
   #makeNode(host: string, position: number): SimNode {
-    const { flags, changes = SMALL_SIZES, machine } = this.#options;
+    const { flags, changes = SMALL_SIZES, machine, blockRows } = this.#options;
     const config = simConfig(host, this.#seeds, flags, changes);
-    const node = new SimNode(this.world.addMachine(host, machine?.(position)), config);
+    const node = new SimNode(this.world.addMachine(host, machine?.(position)), config, blockRows);
     node.runningNodes = () => this.nodes.filter(({ state }) => state === "runs").map(({ name }) => name);
     this.merges.watch(node);
     return node;

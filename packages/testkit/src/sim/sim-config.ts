@@ -1,4 +1,5 @@
 import { type Config, loadConfig } from "@ringtide/common";
+import { SeededRandom } from "../random/seeded-random.ts";
 
 const KIB = 1024;
 const META_PORT = 9003;
@@ -19,6 +20,17 @@ export const SMALL_SIZES: Partial<Config> = {
   maxNumOfLogsInMem: 40,
   minGroupsPerNode: 1,
 };
+
+/** Every n-th seed has the default block size. */
+const DEFAULT_BLOCKS_EVERY = 5;
+
+/**
+ * Chooses the rows of a merged block for a seed. A device gets blocks of its own from an eighth of that many rows on.
+ * Simulated clients write few rows, so only small blocks make devices move between packs and blocks of their own.
+ */
+export function drawBlockRows(seed: number, choices: readonly number[] = [16, 32, 64, 256]): number | undefined {
+  return seed % DEFAULT_BLOCKS_EVERY === 0 ? undefined : new SeededRandom(seed ^ 0x0b10c5).pick(choices);
+}
 
 export function clientAddress(host: string): string {
   return `${host}:${CLIENT_PORT}`;

@@ -50,16 +50,18 @@ export class SimNode {
   join: NodeOptions["join"];
   /** Returns the nodes that a joining node contacts, as its operator would list them. */
   runningNodes: () => readonly string[] = () => [];
+  readonly #blockRows: number | undefined;
   #isRemoved = false;
   #state: NodeState = "off";
   #node: Node | undefined;
   #failure: RingtideError | undefined;
   #stop = new AbortController();
 
-  constructor(machine: Machine, config: Config) {
+  constructor(machine: Machine, config: Config, blockRows?: number) {
     this.name = machine.name;
     this.machine = machine;
     this.config = config;
+    this.#blockRows = blockRows;
   }
 
   get state(): NodeState {
@@ -113,6 +115,7 @@ export class SimNode {
       ownerKey: OWNER_KEY,
       audit: () => undefined,
       ageIntervalMs: AGE_INTERVAL_MS,
+      blockRows: this.#blockRows,
     };
     Node.start({ config, home: "/", ports, onFatal: fail, signal, ...how }).then((node) => {
       if (this.machine.process !== process) return;

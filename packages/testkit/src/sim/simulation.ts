@@ -23,7 +23,7 @@ import { Troubles } from "./faults/troubles.ts";
 import { countLogLine } from "./log-events.ts";
 import { findDifferences, isSettled } from "./quiet-point.ts";
 import { SimCluster } from "./sim-cluster.ts";
-import { SMALL_SIZES } from "./sim-config.ts";
+import { drawBlockRows, SMALL_SIZES } from "./sim-config.ts";
 import type { SimNode } from "./sim-node.ts";
 
 const KIB = 1024;
@@ -176,6 +176,7 @@ export class Simulation {
       nodes,
       flags: drawFlags(random),
       changes: drawSizes(random),
+      blockRows: drawBlockRows(seed),
       machine: (position) => ({
         clockRate: rates[position] ?? 1,
         wallOffsetMs: random.between(-500, 500),

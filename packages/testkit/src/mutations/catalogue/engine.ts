@@ -117,8 +117,8 @@ export const FLUSH_MUTATIONS: readonly Mutation[] = [
   {
     name: "data-file-checksum-ignored",
     file: "packages/tsfile/src/file/file-reader.ts",
-    pattern: "if (crc32c(bytes) !== crc) throw corrupt(this.#path, offset,",
-    replacement: "if (crc < 0) throw corrupt(this.#path, offset,",
+    pattern: "if (crc32c(bytes) !== crc) throw corrupt(this.path, offset,",
+    replacement: "if (crc < 0) throw corrupt(this.path, offset,",
     what: "data file checksums are not verified, so corruption is never repaired",
   },
   {
@@ -131,7 +131,7 @@ export const FLUSH_MUTATIONS: readonly Mutation[] = [
   {
     name: "merge-forgets-deletions",
     file: `${SRC}/writing/stored-files.ts`,
-    pattern: "deletions: deletions.get(id) ?? []",
+    pattern: "deletions: deletions.get(id) ?? NO_DELETIONS",
     replacement: "deletions: []",
     what: "compaction ignores deletions, so deleted points reappear",
   },

@@ -15,6 +15,7 @@ import {
 } from "../plain-cluster.ts";
 import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import type { SimClient } from "../sim-cluster.ts";
+import { drawBlockRows } from "../sim-config.ts";
 import { drawFlags, drawSizes } from "../simulation.ts";
 import { BackupPrograms } from "./backup-programs.ts";
 import { BackupSite } from "./backup-site.ts";
@@ -38,7 +39,12 @@ const ELASTIC_EVERY = 2;
 export async function runBackupSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
   const random = new SeededRandom(seed);
   const coverage = new Coverage();
-  const site = new BackupSite({ seed, flags: drawFlags(random), changes: drawSizes(random) });
+  const site = new BackupSite({
+    seed,
+    flags: drawFlags(random),
+    changes: drawSizes(random),
+    blockRows: drawBlockRows(seed),
+  });
   site.key = random.chance(0.5) ? random.bytes(32) : undefined;
   traceWorld(site.cluster, options.trace);
   const say = (line: string) => options.trace?.(`--- ${line}`);

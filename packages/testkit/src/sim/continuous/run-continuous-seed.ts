@@ -17,6 +17,7 @@ import {
 } from "../plain-cluster.ts";
 import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
+import { drawBlockRows } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
 import { RunnerFaults } from "./runner-faults.ts";
 import { DEVICES, SourceModel, WINDOW_MS, windowAt } from "./source-model.ts";
@@ -53,7 +54,7 @@ const knownValue = (start: number, device: string) => (start - EPOCH_MS) / WINDO
 export async function runContinuousSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
   const random = new SeededRandom(seed);
   const coverage = new Coverage();
-  const cluster = new SimCluster({ seed });
+  const cluster = new SimCluster({ seed, blockRows: drawBlockRows(seed) });
   for (const node of cluster.nodes) supervise(cluster, node);
   traceWorld(cluster, options.trace);
   const say = (line: string) => options.trace?.(`--- ${line}`);

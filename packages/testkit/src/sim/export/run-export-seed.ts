@@ -6,6 +6,7 @@ import { Violation } from "../checks/violation.ts";
 import { Coverage } from "../coverage.ts";
 import { RECOVERY_LIMIT_MS, requireEqualReplicas, settle, splitGroups, traceWorld } from "../plain-cluster.ts";
 import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import { drawBlockRows } from "../sim-config.ts";
 import { drawFlags, drawSizes } from "../simulation.ts";
 import { ExportFaults } from "./export-faults.ts";
 import { ExportSite, LAKE, rowsOfCluster } from "./export-site.ts";
@@ -31,7 +32,12 @@ const TIMES = 300;
 export async function runExportSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
   const random = new SeededRandom(seed);
   const coverage = new Coverage();
-  const site = new ExportSite({ seed, flags: drawFlags(random), changes: drawSizes(random) });
+  const site = new ExportSite({
+    seed,
+    flags: drawFlags(random),
+    changes: drawSizes(random),
+    blockRows: drawBlockRows(seed),
+  });
   // With small commits, a change range arrives in several slot batches.
   site.settings = { commitIntervalMs: random.pick([1000, 4000]), commitBytes: random.pick([100, 1024 * 1024]) };
   traceWorld(site.cluster, options.trace);

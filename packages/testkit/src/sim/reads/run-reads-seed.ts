@@ -7,7 +7,7 @@ import { Coverage } from "../coverage.ts";
 import { traceWorld } from "../plain-cluster.ts";
 import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import { type SimClient, SimCluster } from "../sim-cluster.ts";
-import { clientAddress } from "../sim-config.ts";
+import { clientAddress, drawBlockRows } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
 import { NOTICED_MS, Outages } from "./outages.ts";
 import { SUBJECTS, type Subject } from "./subjects.ts";
@@ -35,7 +35,12 @@ export async function runReadsSeed(seed: number, options: SeedOptions = {}): Pro
   const random = new SeededRandom(seed);
   const coverage = new Coverage();
   const nodes = seed % FIVE_EVERY === 0 ? 5 : 3;
-  const cluster = new SimCluster({ seed, nodes, flags: { default_replica_num: String(nodes) } });
+  const cluster = new SimCluster({
+    seed,
+    nodes,
+    flags: { default_replica_num: String(nodes) },
+    blockRows: drawBlockRows(seed),
+  });
   traceWorld(cluster, options.trace);
   const outages = new Outages(cluster, random.fork(), coverage, (line) => options.trace?.(`--- ${line}`));
   const story = new Story(cluster, outages, coverage);

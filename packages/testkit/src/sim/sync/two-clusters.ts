@@ -6,6 +6,7 @@ import type { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
 import { supervise } from "../plain-cluster.ts";
 import { SimCluster, type SimClusterOptions, TASK_MODULES } from "../sim-cluster.ts";
+import { drawBlockRows } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
 import { DEVICES } from "./edge-writer.ts";
 import { SimSender, type SimSenderSettings } from "./sim-sender.ts";
@@ -35,7 +36,7 @@ export class TwoClusters {
   constructor({ seed, random, isElastic, flags, changes, onRound }: TwoClustersOptions) {
     const world = new World(seed, { taskModules: TASK_MODULES });
     this.world = world;
-    const common = { seed, world, changes };
+    const common = { seed, world, changes, blockRows: drawBlockRows(seed) };
     // A machine whose node was removed needs other nodes to rejoin through.
     const nodes = isElastic ? 3 : random.pick([1, 3]);
     const replicas = { default_replica_num: String(nodes), expiry_interval_ms: "5000" };
