@@ -18,6 +18,10 @@ const ROWS = [1, 20, 600, 600] as const;
 const ROW_STEPS_MS = [5, 10, 25, 50] as const;
 /** How far the time that the nodes agree on may be ahead. */
 const CLOCK_SLACK_MS = 1000;
+/** This share of the writes starts where the last one did, and so overwrites the first point of its block. */
+const REPEATED_STARTS = 0.3;
+const BALLAST_ROWS = 125_000;
+const DAY_MS = 86_400_000;
 const THINK_MS = 250;
 const AGGREGATES = "count(s), sum(s), first_value(s), last_value(s), min_value(s), max_value(s)";
 
@@ -25,6 +29,8 @@ interface Subject {
   readonly series: AgingSeries;
   readonly ttl: TtlHistory;
   readonly ttlsMs: readonly number[];
+  /** The first time of the last write. */
+  lastStart?: number;
 }
 
 export interface AgingClientOptions {
@@ -55,12 +61,25 @@ export class AgingClient {
     for (const { series } of this.#subjects) await session.execute(`CREATE TIMESERIES ${series.device}.s DOUBLE`);
   }
 
+  /**
+   * Gives each device without a TTL a second, long series, whose time range includes all others. Only in files with
+   * large devices do aggregates combine the statistics of a block with late rows.
+   */
+  async addBallast(): Promise<void> {
+    const { session, clock } = this.#options;
+    const times = Float64Array.from({ length: BALLAST_ROWS }, (_, i) => i).fill(clock.wallMs() + DAY_MS, -1);
+    const columns = [{ name: "ballast", type: "DOUBLE" as const, values: new Float64Array(BALLAST_ROWS) }];
+    for (const { series, ttlsMs } of this.#subjects)
+      if (ttlsMs === TTLS_MS.kept) await session.insert(tabletFromArrays({ device: series.device, times, columns }));
+    await session.execute("FLUSH");
+  }
+
   async run(stop: AbortSignal): Promise<void> {
     const { random, clock, session } = this.#options;
     while (!stop.aborted) {
       const subject = random.pick(this.#subjects);
       const kind = random.unit();
-      if (kind < 0.4) await this.#write(subject.series);
+      if (kind < 0.4) await this.#write(subject);
       else if (kind < 0.65) await isAnswered(() => session.execute("FLUSH"));
       else if (kind < 0.72) await this.#delete(subject.series);
       else if (kind < 0.8) await this.#setTtl(subject.ttl, random.pick(subject.ttlsMs));
@@ -82,9 +101,12 @@ export class AgingClient {
     return Math.floor((clock.wallMs() - random.between(0, LATE_MS)) / START_STEP_MS) * START_STEP_MS;
   }
 
-  async #write(series: AgingSeries): Promise<void> {
+  async #write(subject: Subject): Promise<void> {
     const { random, session } = this.#options;
-    const [first, stepMs, version] = [this.#lateTime(), random.pick(ROW_STEPS_MS), ++this.#version];
+    const { series, lastStart } = subject;
+    const first = lastStart !== undefined && random.unit() < REPEATED_STARTS ? lastStart : this.#lateTime();
+    subject.lastStart = first;
+    const [stepMs, version] = [random.pick(ROW_STEPS_MS), ++this.#version];
     const nextValue = (): number => version * 1000 + random.below(1000);
     const rows = Array.from({ length: random.pick(ROWS) }, (_, i): Row => [first + i * stepMs, nextValue()]);
     const tablet = tabletFromArrays({
@@ -112,31 +134,36 @@ export class AgingClient {
   }
 
   /** Compares the rows with the model, and the aggregates with the rows. */
-  async #compare({ series, ttl }: Subject, expiredBefore: (nowMs: number) => number): Promise<void> {
+  async #compare({ series, ttl, lastStart = 0 }: Subject, expiredBefore: (nowMs: number) => number): Promise<void> {
     const { coverage, clock } = this.#options;
-    const { device } = series;
-    const rowsOf = async () =>
-      (await this.#select("s", device)).map(({ time, values }): Row => [Number(time), Number(values[0])]);
-    const rows = await rowsOf();
+    const rows = await this.#rowsOf(series.device);
     series.judge(rows, expiredBefore(clock.wallMs() + CLOCK_SLACK_MS));
     coverage.add("series compared");
     // While a TTL comes and goes, two reads need not see the same rows.
-    if (ttl.shortestMs !== NEVER || rows.length === 0) return;
-    const found = (await this.#select(AGGREGATES, device))[0]?.values.join();
-    const values = rows.map(([, value]) => value);
+    if (ttl.shortestMs !== NEVER) return;
+    for (const from of [0, lastStart]) await this.#compareAggregates(series.device, rows, from);
+  }
+
+  async #compareAggregates(device: string, rows: readonly Row[], from: number): Promise<void> {
+    const values = rows.filter(([time]) => time >= from).map(([, value]) => value);
+    if (values.length === 0) return;
+    const sql = `SELECT ${AGGREGATES} FROM ${device} WHERE time >= ${from}`;
+    const found = (await this.#select(sql))[0]?.values.join();
     const sum = values.reduce((total, value) => total + value, 0);
     const expected = [values.length, sum, values[0], values.at(-1), Math.min(...values), Math.max(...values)].join();
     // A request without an answer may have taken effect between the reads.
-    if (found !== expected && (await rowsOf()).join() === rows.join())
-      throw new Violation(
-        "aggregates equal those of the rows",
-        `${AGGREGATES} of ${device}: ${found}, not ${expected}`,
-      );
-    coverage.add("aggregates compared");
+    if (found !== expected && (await this.#rowsOf(device)).join() === rows.join())
+      throw new Violation("aggregates equal those of the rows", `${sql}: ${found}, not ${expected}`);
+    this.#options.coverage.add("aggregates compared");
   }
 
-  async #select(items: string, device: string) {
-    return (await this.#options.session.execute(`SELECT ${items} FROM ${device}`, { consistency: "strong" })).toArray();
+  async #rowsOf(device: string): Promise<readonly Row[]> {
+    const rows = await this.#select(`SELECT s FROM ${device}`);
+    return rows.map(({ time, values }): Row => [Number(time), Number(values[0])]);
+  }
+
+  async #select(sql: string) {
+    return (await this.#options.session.execute(sql, { consistency: "strong" })).toArray();
   }
 }
 

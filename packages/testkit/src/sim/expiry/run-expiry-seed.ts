@@ -20,6 +20,8 @@ const KIB = 1024;
 const FAULTS_MS = 90_000;
 /** Nodes join and leave in every n-th seed. */
 const ELASTIC_EVERY = 4;
+/** Ballast outweighs the dead points and late rows of its groups, which then cause no compactions. */
+const BALLAST_SHARE = 0.5;
 const KINDS: readonly FaultKind[] = ["kill", "power loss", "power loss of all", "partition", "leader transfer"];
 
 /**
@@ -70,6 +72,7 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
   const { session, process } = await cluster.runFor(cluster.connect(), RECOVERY_LIMIT_MS);
   const client = new AgingClient({ session, clock: process.clock, random: random.fork(), coverage });
   await cluster.runFor(client.prepare(), RECOVERY_LIMIT_MS);
+  if (random.unit() < BALLAST_SHARE) await cluster.runFor(client.addBallast(), RECOVERY_LIMIT_MS);
   const stop = new AbortController();
   const work = client.run(stop.signal);
   work.catch(() => undefined); // its errors are handled below
