@@ -13,6 +13,7 @@ import {
 } from "../plain-cluster.ts";
 import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
+import { drawBlockRows } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
 import { AgingClient } from "./aging-client.ts";
 
@@ -33,6 +34,7 @@ export async function runExpirySeed(seed: number, options: SeedOptions = {}): Pr
   const coverage = new Coverage();
   const cluster = new SimCluster({
     seed,
+    blockRows: drawBlockRows(seed, [128, 1024]),
     flags: { expiry_interval_ms: String(random.pick([1000, 1000, 5000])) },
     changes: {
       minGroupsPerNode: 1,
