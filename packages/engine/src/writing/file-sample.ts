@@ -1,6 +1,7 @@
 import { hasCode, type Pacer } from "@ringtide/common";
 import type { DeviceLocator } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
+import { PackMember } from "../sources/pack-member.ts";
 import type { Source } from "../sources/source.ts";
 
 /** What a search through the data files needs besides the files. */
@@ -45,7 +46,7 @@ async function draw(file: DataFile, pacer: Pacer): Promise<readonly SampledDevic
     if (hits > 0) sample.push({ id: ids[i] as number, weight: Math.max(1, step / size) });
     position += size;
   });
-  return sample;
+  return withMembersByRows(file, sample, pacer);
 }
 
 /** The members of a pack share one index entry, so each gets an equal part of it. */
@@ -63,8 +64,40 @@ async function indexSizes(locator: DeviceLocator, ids: readonly number[], pacer:
   return lengths.map((length, i) => length / (members.get(starts[i] as number) as number));
 }
 
-/** The points of one column. A member of a pack has no statistics, so all its cells count. */
+/**
+ * Draws the members of each sampled pack again, in proportion to their rows. The directory does not show these, and a
+ * few members may have most of them.
+ */
+async function withMembersByRows(
+  file: DataFile,
+  drawn: readonly SampledDevice[],
+  pacer: Pacer,
+): Promise<readonly SampledDevice[]> {
+  const sample: SampledDevice[] = [];
+  const packs = new Map<number, { readonly pack: PackMember["pack"]; readonly weights: number[] }>();
+  for (const device of drawn) {
+    const [source] = await file.sources(device.id);
+    if (source instanceof PackMember) {
+      const { pack } = source;
+      packs.set(pack.start, { pack, weights: [...(packs.get(pack.start)?.weights ?? []), device.weight] });
+    } else sample.push(device);
+    await pacer.pace();
+  }
+  for (const { pack, weights } of packs.values()) {
+    const packWeight = weights.reduce((sum, weight) => sum + weight, 0) / pack.members;
+    const step = pack.header.rows / weights.length;
+    const hitsBefore = (member: number) => Math.round((pack.starts[member] as number) / step);
+    pack.deviceIds.forEach((id, member) => {
+      if (hitsBefore(member + 1) > hitsBefore(member))
+        sample.push({ id, weight: packWeight * Math.max(1, step / pack.rowsOf(member)) });
+    });
+  }
+  return sample;
+}
+
+/** The points of one column. A member of a pack has no statistics, so its cells count as full as those of its pack. */
 export function pointsOfColumn(source: Source, column: number): number {
+  if (source instanceof PackMember) return (source.rows * source.pack.count(column)) / source.pack.header.rows;
   return source.statistics(column)?.count ?? source.rows;
 }
 
