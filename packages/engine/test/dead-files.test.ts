@@ -2,7 +2,7 @@ import { DataType } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import type { DeviceBlock, Expired } from "../src/api.ts";
 import { encodeCommand } from "../src/commands/commands.ts";
-import { block, range } from "./support/blocks.ts";
+import { block, range, type TestColumn } from "./support/blocks.ts";
 import { ALWAYS, DEVICE, expectedRows, insert, noise, rows, rowsFrom, useHosts } from "./support/fixtures.ts";
 import type { Host } from "./support/host.ts";
 
@@ -106,6 +106,43 @@ describe("a file is worth rewriting", () => {
     expect(await garbage(host)).toEqual([]);
     host.apply({ kind: "deleteSeries", patterns: [`${DEVICE}.s`] });
     expect(await garbage(host)).toEqual(indexes);
+  });
+});
+
+describe("the members of packs", () => {
+  const fleet = (name: string, devices: number, rowsEach: number, from = 0) =>
+    range(0, devices).map((i) => rowsFrom(from, rowsEach, `root.sg.${name}.d${i}`));
+  const liveShare = async (host: Host, ...ttls: readonly Expired[]) =>
+    ((await host.engine.findExpired(ttls)).files[0]?.liveBytes ?? Number.NaN) /
+    (host.engine.files()[0]?.sizeBytes ?? 0);
+
+  it("expire with their file, which then goes without a successor", async () => {
+    const { host, indexes } = await withFiles(...range(0, 12).map((i) => fleet("a", 100, 10, i * 10)));
+    expect(host.engine.files()[0]).toMatchObject({ points: 1000 });
+    expect(await expired(host, before(9))).toEqual([]);
+    expect(await expired(host, before(10))).toEqual([indexes[0]]);
+    await deleteExpired(host, before(10));
+    await host.compact(indexes.slice(0, 1));
+    expect(host.engine.files().map(({ index }) => index)).toEqual(indexes.slice(1));
+  });
+
+  it("count by their rows, even if a few have most of them", async () => {
+    const { host, indexes } = await withFiles([...fleet("small", 1000, 1), ...fleet("large", 6, 500)]);
+    expect(await liveShare(host, before(500, "root.sg.large"))).toBeCloseTo(0.25, 1);
+    host.apply({ kind: "deleteData", patterns: ["root.sg.large.*"], ...ALWAYS });
+    expect(await garbage(host)).toEqual(indexes);
+  });
+
+  it("do not count by their empty cells", async () => {
+    const times = range(0, 400);
+    const column = (c: number): TestColumn => [
+      `s${c}`,
+      DataType.DOUBLE,
+      times.map((t) => (t % 10 === c ? t : undefined)),
+    ];
+    const sparse = block("root.sg.sparse", times.map(BigInt), ...range(0, 10).map(column));
+    const { host } = await withFiles([sparse, rowsFrom(0, 1200)]);
+    expect(await liveShare(host, before(1200, DEVICE))).toBeCloseTo(0.25, 1);
   });
 });
 
