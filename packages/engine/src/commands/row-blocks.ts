@@ -30,17 +30,28 @@ export function blockOfRow(row: PlainRow, encoderVersion: EncoderVersion): Devic
 
 /** Like `blockOfRow`, but encodes the row only if something reads `block`. Requires the feature `rowsAsBlocks`. */
 export function unencodedBlockOf(row: PlainRow): DeviceBlock {
-  let encoded: Uint8Array | undefined;
-  return {
-    device: row.device,
-    measurements: row.layout.measurements,
-    meanings: meaningsOf(row),
-    row,
-    get block() {
-      encoded ??= encodeBlock(batchOfRow(row), ENCODER_VERSION);
-      return encoded;
-    },
-  };
+  return new UnencodedBlock(row);
+}
+
+/** A class, because an object literal with a getter is several times as slow to create. */
+class UnencodedBlock implements DeviceBlock {
+  readonly device: string;
+  readonly measurements: readonly string[];
+  readonly meanings: DeviceBlock["meanings"];
+  readonly row: PlainRow;
+  #encoded: Uint8Array | undefined;
+
+  constructor(row: PlainRow) {
+    this.device = row.device;
+    this.measurements = row.layout.measurements;
+    this.meanings = meaningsOf(row);
+    this.row = row;
+  }
+
+  get block(): Uint8Array {
+    this.#encoded ??= encodeBlock(batchOfRow(this.row), ENCODER_VERSION);
+    return this.#encoded;
+  }
 }
 
 function meaningsOf({ layout: { types } }: PlainRow): DeviceBlock["meanings"] {

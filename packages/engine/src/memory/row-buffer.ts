@@ -83,6 +83,8 @@ export class RowBuffers {
   /** For buffers with several runs: the types of all series by id, in order of first use. */
   readonly #mixed = new Map<number, Map<number, DataType>>();
   #mixedSeries = 0;
+  /** The buffer that `open` returned last. */
+  #opened = 0;
   #era = 0;
   #base = 0n;
 
@@ -98,8 +100,14 @@ export class RowBuffers {
 
   /** Returns the number of a device's buffer, and creates it if necessary. */
   open({ id, slot }: { readonly id: number; readonly slot: number }): number {
-    const known = this.#numbers.get(id);
-    if (known !== undefined) return known;
+    // Rows usually come in the order in which their buffers were created, and the table is then read sequentially.
+    const guess = this.#opened + FIELDS;
+    const isNext = guess < FIELDS * this.#numbers.size && this.#table[guess + KEY] === slot * ID_SPAN + id;
+    this.#opened = isNext ? guess : (this.#numbers.get(id) ?? this.#create(id, slot));
+    return this.#opened;
+  }
+
+  #create(id: number, slot: number): number {
     const buffer = FIELDS * this.#numbers.size;
     if (buffer === this.#table.length) {
       const table = new Float64Array(FIELDS * Math.ceil(TABLE_GROWTH * (this.#numbers.size + 1)));

@@ -48,6 +48,8 @@ export class Device implements DeviceFacts {
   rowIds: number | readonly number[] = 0;
   /** The number of that row's layout; see `RowTargets`. */
   rowLayout = NO_ROW_LAYOUT;
+  /** The device whose unencoded row last followed one of this device. It is only a guess for `RowTargets`. */
+  nextWritten: Device | undefined = undefined;
   /** The log position of its last deletion since the replica was opened, or 0. */
   deletedAt = 0;
   /** True if its record has changed since the last FLUSH. */
@@ -213,6 +215,7 @@ export class Device implements DeviceFacts {
     this.#properties = undefined;
     this.rowIds = 0;
     this.rowLayout = NO_ROW_LAYOUT;
+    this.nextWritten = undefined;
   }
 }
 

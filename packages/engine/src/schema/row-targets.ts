@@ -9,6 +9,7 @@ export class RowTargets {
   #count = 0;
   #lastLayout: RowLayout | undefined;
   #lastNumber = 0;
+  #previous: Device | undefined;
 
   constructor(devices: ReadonlyMap<string, Device>) {
     this.#devices = devices;
@@ -19,7 +20,7 @@ export class RowTargets {
    * all series of the layout exist with matching types.
    */
   find(path: string, layout: RowLayout): Device | undefined {
-    const device = this.#devices.get(path);
+    const device = this.#deviceAt(path);
     if (device === undefined) return undefined;
     const number = layout === this.#lastLayout ? this.#lastNumber : this.#numberOf(layout);
     if (device.rowLayout === number) return device;
@@ -27,6 +28,21 @@ export class RowTargets {
     if (ids === undefined) return undefined;
     device.rowIds = ids;
     device.rowLayout = number;
+    return device;
+  }
+
+  /**
+   * A fleet sends its rows in much the same order each time. Following that order reads memory sequentially, whereas a
+   * lookup in a large map misses the CPU's caches several times.
+   */
+  #deviceAt(path: string): Device | undefined {
+    const previous = this.#previous;
+    let device = previous?.nextWritten;
+    if (device === undefined || device.isGone || device.path !== path) {
+      device = this.#devices.get(path);
+      if (previous?.isGone === false && device !== previous) previous.nextWritten = device;
+    }
+    this.#previous = device;
     return device;
   }
 
