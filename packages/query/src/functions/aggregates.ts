@@ -39,6 +39,8 @@ export interface Aggregate {
   readonly withoutPoints?: Value;
   /** Set if the aggregate returns stored values, which may be long texts. */
   readonly returnsPoints?: true;
+  /** Set if neither the aggregate nor its partial aggregates use the least or the greatest value. */
+  readonly ignoresExtremes?: true;
   readonly byLevel: Folded | Composed;
 }
 
@@ -112,14 +114,17 @@ const AGGREGATES: Readonly<Record<Exclude<AggregateName, CollectedName>, Aggrega
   count: {
     value: ({ statistics }) => statistics.count,
     withoutPoints: 0,
+    ignoresExtremes: true,
     byLevel: { fold: pairwise(plus) },
   },
   sum: {
     value: ({ statistics }) => sumOf(statistics),
+    ignoresExtremes: true,
     byLevel: { fold: summed },
   },
   avg: {
     value: ({ statistics }) => sumOf(statistics) / statistics.count,
+    ignoresExtremes: true,
     byLevel: { parts: ["sum", "count"], compose: ([sum, count]) => Number(sum) / Number(count) },
   },
   min_value: {
@@ -143,11 +148,13 @@ const AGGREGATES: Readonly<Record<Exclude<AggregateName, CollectedName>, Aggrega
   first_value: {
     value: ({ statistics }) => statistics.first,
     returnsPoints: true,
+    ignoresExtremes: true,
     byLevel: { fold: outermost("earliest"), using: ["min_time"] },
   },
   last_value: {
     value: ({ statistics }) => statistics.last,
     returnsPoints: true,
+    ignoresExtremes: true,
     byLevel: { fold: outermost("latest"), using: ["max_time"] },
   },
   extreme: {
@@ -243,4 +250,9 @@ export function madeFrom(
 /** True if any of the functions returns stored values. */
 export function returnPoints(functions: readonly { readonly name: AggregateName }[]): boolean {
   return functions.some(({ name }) => !isCollected(name) && AGGREGATES[name].returnsPoints === true);
+}
+
+/** False if none of the functions uses the least or the greatest value. Finding those costs more than a sum. */
+export function needExtremes(functions: readonly { readonly name: AggregateName }[]): boolean {
+  return functions.some(({ name }) => isCollected(name) || AGGREGATES[name].ignoresExtremes !== true);
 }

@@ -21,12 +21,15 @@ const HOLDS_VALUES =
 export class KeptPoints {
   readonly #budget: MemoryBudget;
   readonly #keepsTexts: boolean;
+  /** False if no function needs the least or the greatest value of a window. */
+  readonly needsExtremes: boolean;
   heldBytes = 0;
 
   /** The first and last texts of windows are retained only for functions that return stored values. */
-  constructor(budget: MemoryBudget, keepsTexts: boolean) {
+  constructor(budget: MemoryBudget, keepsTexts: boolean, needsExtremes = true) {
     this.#budget = budget;
     this.#keepsTexts = keepsTexts;
+    this.needsExtremes = needsExtremes;
   }
 
   /**
@@ -74,6 +77,7 @@ export class Gatherer {
   readonly takesStatistics: boolean;
   readonly #points: KeptPoints;
   readonly #parts: ReadonlySet<PointsPart>;
+  readonly #spare: NumberSummary[] = [];
   /** The most recent column, cached as DOUBLE. */
   #doubles: { readonly of: Column; readonly column: Column } | undefined;
 
@@ -90,11 +94,17 @@ export class Gatherer {
     const numbers = this.takesStatistics && from < to ? plainNumbers(column, to - from) : undefined;
     if (numbers === undefined) return this.#withAnyRows(before, column, run);
     let summary: NumberSummary;
-    if (before === undefined)
-      summary = new NumberSummary(times.base, times.offsets[from] as number, numbers[from] as number);
-    else summary = before instanceof NumberSummary ? before : NumberSummary.after(before);
-    summary.add(numbers, times, from, to);
+    if (before === undefined) {
+      summary = this.#spare.pop() ?? new NumberSummary();
+      summary.begin(times.base, times.offsets[from] as number, numbers[from] as number);
+    } else summary = before instanceof NumberSummary ? before : NumberSummary.after(before);
+    summary.add(numbers, times, from, to, this.#points.needsExtremes);
     return summary;
+  }
+
+  /** Takes back a summary that is no longer used. Creating one costs as much as adding dozens of rows. */
+  recycle(gathered: Gathered | undefined): void {
+    if (gathered instanceof NumberSummary) this.#spare.push(gathered);
   }
 
   #withAnyRows(before: Gathered | undefined, column: Column, { times, from, to }: RunOfRows): Gathered | undefined {

@@ -17,28 +17,34 @@ export function plainNumbers({ type, values, present }: Column, rows: number): N
  * would cost several times as much as its values. The results equal those of `aggregateRange` and `joinStatistics`.
  */
 export class NumberSummary implements Gathered, ColumnStatistics {
-  readonly firstBase: bigint;
-  lastBase: bigint;
+  firstBase = 0n;
+  lastBase = 0n;
   count = 0;
-  readonly firstTime: number;
-  lastTime: number;
-  readonly first: number;
-  last: number;
+  firstTime = 0;
+  lastTime = 0;
+  first = 0;
+  last = 0;
   sum = 0;
   lost = 0;
   #min = Number.POSITIVE_INFINITY;
   #max = Number.NEGATIVE_INFINITY;
 
-  /** Takes the window's first point, which must also be added. */
-  constructor(base: bigint, time: number, value: number) {
-    this.firstBase = this.lastBase = base;
-    this.firstTime = this.lastTime = time;
-    this.first = this.last = value;
+  /** Starts again with a window's first point, which must also be added. */
+  begin(base: bigint, time: number, value: number): this {
+    this.firstBase = base;
+    this.firstTime = time;
+    this.first = value;
+    this.count = 0;
+    this.sum = 0;
+    this.lost = 0;
+    this.#min = Number.POSITIVE_INFINITY;
+    this.#max = Number.NEGATIVE_INFINITY;
+    return this;
   }
 
   /** Continues a summary of the same series. */
   static after({ firstBase, statistics }: Gathered): NumberSummary {
-    const summary = new NumberSummary(firstBase, statistics.firstTime, statistics.first as number);
+    const summary = new NumberSummary().begin(firstBase, statistics.firstTime, statistics.first as number);
     summary.count = statistics.count;
     summary.sum = statistics.sum;
     summary.lost = statistics.lost ?? 0;
@@ -60,20 +66,14 @@ export class NumberSummary implements Gathered, ColumnStatistics {
     return this.#min <= this.#max ? this.#max : undefined;
   }
 
-  /** Adds the rows [from, to), of which there is at least one. They must follow the rows added so far. */
-  add(values: Numbers, times: TimeVector, from: number, to: number): void {
-    let min = this.#min;
-    let max = this.#max;
+  /**
+   * Adds the rows [from, to), of which there is at least one. They must follow the rows added so far. Without
+   * `needsExtremes`, `min` and `max` ignore them.
+   */
+  add(values: Numbers, times: TimeVector, from: number, to: number, needsExtremes: boolean): void {
     let added = 0;
-    for (let row = from; row < to; row++) {
-      const value = values[row] as number;
-      added += value;
-      // NaN fails both comparisons. `Math` orders the two zeros.
-      if (value <= min) min = Math.min(min, value);
-      if (value >= max) max = Math.max(max, value);
-    }
-    this.#min = min;
-    this.#max = max;
+    for (let row = from; row < to; row++) added += values[row] as number;
+    if (needsExtremes) this.#addExtremes(values, from, to);
     // The same as `addSums`.
     const sum = this.sum + added;
     const part = sum - this.sum;
@@ -83,5 +83,18 @@ export class NumberSummary implements Gathered, ColumnStatistics {
     this.lastBase = times.base;
     this.lastTime = times.offsets[to - 1] as number;
     this.last = values[to - 1] as number;
+  }
+
+  #addExtremes(values: Numbers, from: number, to: number): void {
+    let min = this.#min;
+    let max = this.#max;
+    for (let row = from; row < to; row++) {
+      const value = values[row] as number;
+      // NaN fails both comparisons. `Math` orders the two zeros.
+      if (value <= min) min = value === 0 ? Math.min(min, value) : value;
+      if (value >= max) max = value === 0 ? Math.max(max, value) : value;
+    }
+    this.#min = min;
+    this.#max = max;
   }
 }

@@ -209,7 +209,10 @@ export class WindowState {
   /** Forgets all points, so that the state can serve the same series of another device. */
   clear(): void {
     const gathered = this.#gathered;
-    for (let window = 0; window < gathered.length; window++) gathered[window] = undefined;
+    for (let window = 0; window < gathered.length; window++) {
+      this.#gatherer.recycle(gathered[window]);
+      gathered[window] = undefined;
+    }
   }
 
   /** Returns the function's values for windows [from, to) of the grid. */

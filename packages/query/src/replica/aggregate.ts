@@ -1,7 +1,7 @@
 import type { EngineReader, TimeRange } from "@ringtide/engine";
 import { type ColumnBatch, columnAt, eraOf } from "@ringtide/tsfile";
 import { throwIfAborted } from "../budget.ts";
-import { returnPoints } from "../functions/aggregates.ts";
+import { needExtremes, returnPoints } from "../functions/aggregates.ts";
 import { KeptPoints } from "../functions/gatherer.ts";
 import type { AggregateColumn, AggregateItem, DeviceSeries, Fragment, ResolvedSeries } from "../model.ts";
 import { aggregateColumns } from "../operators/aggregate-columns.ts";
@@ -53,7 +53,7 @@ export function* windowChunks(
 }
 
 export function keptPoints({ fragment, budget }: ReplicaContext): KeptPoints {
-  return new KeptPoints(budget, returnPoints(itemsOf(fragment)));
+  return new KeptPoints(budget, returnPoints(itemsOf(fragment)), needExtremes(itemsOf(fragment)));
 }
 
 function itemsOf({ operation }: Fragment): readonly AggregateItem[] {

@@ -11,8 +11,8 @@ import type { MemoryBudget } from "../budget.ts";
 import { MAX_ROWS } from "../operators/merge.ts";
 import { HeldValues } from "./held-values.ts";
 
-/** The rows may take a quarter of the query's memory. */
-const MEMORY_PARTS = 4;
+/** The rows may take half of the query's memory. If they need more, each further scan decodes all packs again. */
+const MEMORY_PARTS = 2;
 const SAMPLED_DEVICES = 512;
 const IS_READ_ALONE = -1;
 
