@@ -1526,6 +1526,7 @@ export const ringtide = $root.ringtide = (() => {
             ExecuteResponse.prototype.batch = null;
             ExecuteResponse.prototype.done = null;
             ExecuteResponse.prototype.deviceRuns = $util.newBuffer([]);
+            ExecuteResponse.prototype.lastMeasurements = $util.newBuffer([]);
 
             let $oneOfFields;
 
@@ -1549,6 +1550,8 @@ export const ringtide = $root.ringtide = (() => {
                     $root.ringtide.v1.ExecuteDone.encode(message.done, writer.uint32(26).fork(), _depth + 1).ldelim();
                 if (message.deviceRuns != null && $Object.hasOwnProperty.call(message, "deviceRuns") && message.deviceRuns.length)
                     writer.uint32(34).bytes(message.deviceRuns);
+                if (message.lastMeasurements != null && $Object.hasOwnProperty.call(message, "lastMeasurements") && message.lastMeasurements.length)
+                    writer.uint32(42).bytes(message.lastMeasurements);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -1610,6 +1613,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.deviceRuns = value;
                             else
                                 delete message.deviceRuns;
+                            continue;
+                        }
+                    case 5: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.bytes()).length)
+                                message.lastMeasurements = value;
+                            else
+                                delete message.lastMeasurements;
                             continue;
                         }
                     }

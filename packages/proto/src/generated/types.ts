@@ -150,6 +150,8 @@ export interface ExecuteResponse {
   readonly done: ExecuteDone | null;
   /** If not empty, `batch` lacks the header's first column, Device. This block without times has a row for each run of consecutive rows with the same device: its name as TEXT, and the number of rows as INT32. The node decides for each batch, and only with `takes_device_runs`. If the columns span several messages, the first one has the runs. */
   readonly deviceRuns: Uint8Array;
+  /** If not empty, the message has rows of SELECT LAST. This block has the name and the type of their measurements as TEXT, and `device_runs` has their devices. `batch` has each row's position in this block as INT32, followed by its point (see `last_names`). The node decides for each batch, and only with both `takes_last_points` and `takes_device_runs`. */
+  readonly lastMeasurements: Uint8Array;
   /** The member of the oneof that is set. */
   readonly part: "header" | "batch" | "done" | undefined;
 }
