@@ -7,6 +7,7 @@ import {
   columnFromValues,
   DATES,
   DataType,
+  type EncoderVersion,
   encodeBlock,
   firstNonDate,
   onlyRowOf,
@@ -23,6 +24,12 @@ import {
   type Value,
 } from "@ringtide/tsfile";
 import { isDate, type Precision, type TimeInput, type TimeUnit, tabletTimes, ticksOf } from "./time.ts";
+
+/**
+ * A tablet is encoded before its cluster is known, and release 0.3.0 reads no newer version. Compactions apply the
+ * newer encodings later.
+ */
+const TABLET_ENCODER: EncoderVersion = 2;
 
 export type { Times };
 
@@ -76,12 +83,12 @@ export class Tablet {
     const isSingle = first !== undefined && second === undefined && types.length === measurements.length;
     this.plainRow = isSingle ? onlyRowOf({ device, measurements, types }, first) : undefined;
     // Encode now, because the caller owns the arrays and may modify them later.
-    if (this.plainRow === undefined) this.encoded = batches.map((batch) => encodeBlock(batch));
+    if (this.plainRow === undefined) this.encoded = batches.map((batch) => encodeBlock(batch, TABLET_ENCODER));
     this.rows = batches.reduce((sum, batch) => sum + batch.rows, 0);
   }
 
   get blocks(): readonly Uint8Array[] {
-    this.encoded ??= this.plainRow === undefined ? [] : [encodeBlock(batchOfRow(this.plainRow))];
+    this.encoded ??= this.plainRow === undefined ? [] : [encodeBlock(batchOfRow(this.plainRow), TABLET_ENCODER)];
     return this.encoded;
   }
 

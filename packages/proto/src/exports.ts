@@ -207,4 +207,6 @@ export interface RowsCall extends CollectorCall {
   readonly maxBytes: number;
   /** For each existing table, by storage group: the slots for which it already has this range. */
   readonly has: readonly (readonly [storageGroup: string, slots: Slots])[];
+  /** The newest encoder version whose blocks the caller reads. Release 0.3.0 omits it, and reads version 2. */
+  readonly encoderVersion?: number;
 }

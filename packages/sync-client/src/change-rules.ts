@@ -1,5 +1,6 @@
 import { type DeletionItem, type ImportItem, type RangeReader, type SeriesItem, shownFormat } from "@ringtide/engine";
 import type { CopyRefusal } from "@ringtide/proto";
+import { blockBatch, blockOf, type EncoderVersion } from "@ringtide/tsfile";
 import type { SenderSettings } from "./settings.ts";
 
 interface RuleParts extends Pick<SenderSettings, "sendsDeletions"> {
@@ -10,7 +11,10 @@ interface RuleParts extends Pick<SenderSettings, "sendsDeletions"> {
   readonly holdBack: (series: readonly CopyRefusal[]) => void;
 }
 
-/** Adapts the deletions and series of a range to `sync_deletes` and to the target's protocol. */
+/** The newest encoder version that a 0.3.0 target reads. */
+const RELEASE_3_ENCODER: EncoderVersion = 2;
+
+/** Adapts the items of a range to `sync_deletes` and to the target's protocol. */
 export class ChangeRules {
   readonly #parts: RuleParts;
   #withRows: Promise<ReadonlySet<number>> | undefined;
@@ -22,6 +26,8 @@ export class ChangeRules {
   /** Returns the item to send, or undefined to skip it. */
   apply(item: ImportItem): ImportItem | undefined | Promise<ImportItem | undefined> {
     if (item.kind === "deletion") return this.#deletion(item);
+    if (item.kind === "rows" && this.#parts.protocol < 2)
+      return { ...item, block: blockOf(blockBatch(item.block), RELEASE_3_ENCODER) };
     if (item.kind !== "series") return item;
     if (this.#parts.protocol < 2) return this.#seriesForRelease3(item);
     // The target merges each change with the previous properties, so only the main feed sends them, in order.

@@ -229,7 +229,7 @@ export class RangeTransfer {
     });
     for await (const item of items) {
       const part = selection === undefined ? item : selection.partOf(item);
-      const ruled = part === undefined || part.kind === "rows" ? part : await rules.apply(part);
+      const ruled = part && (await rules.apply(part));
       const there = ruled && this.#paths.there(ruled);
       if (there !== undefined) yield there;
     }

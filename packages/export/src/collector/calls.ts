@@ -29,7 +29,7 @@ export function readNextCall(bytes: Uint8Array): NextCall {
 export function readRowsCall(bytes: Uint8Array): RowsCall {
   return read(
     bytes,
-    ({ epoch, fromSlot, maxBytes, has }) =>
-      [epoch, fromSlot, maxBytes].every(isNumber) && Array.isArray(has) && has.every(isTable),
+    ({ epoch, fromSlot, maxBytes, has, encoderVersion = 0 }) =>
+      [epoch, fromSlot, maxBytes, encoderVersion].every(isNumber) && Array.isArray(has) && has.every(isTable),
   );
 }

@@ -1,7 +1,7 @@
 import { findPrefix, PathPattern, slotOf, splitPath } from "@ringtide/common";
 import { ownsSlot, type RangeReader, selectionOf } from "@ringtide/engine";
 import type { CopySource, ExportTask, RowsCall } from "@ringtide/proto";
-import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
+import { blockBatch, blockOf, commonEncoderVersion, MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import type { Entry } from "../packs.ts";
 import { seriesTableOf } from "../series-table.ts";
 import { seriesEntries } from "./series-entries.ts";
@@ -17,7 +17,9 @@ export async function* slotBatchOf(
   task: ExportTask,
   source: CopySource,
 ): AsyncGenerator<Entry> {
-  const { slotStrategy, encoderVersion } = source;
+  const { slotStrategy } = source;
+  const readable = commonEncoderVersion(call.encoderVersion ?? 2);
+  const encoderVersion = Math.min(source.encoderVersion, readable);
   const pattern = new PathPattern(task.path);
   const times = { from: task.from === undefined ? MIN_TIME : BigInt(task.from), to: MAX_TIME };
   const selection = selectionOf(pattern, times, encoderVersion);
@@ -40,10 +42,11 @@ export async function* slotBatchOf(
     lastSlot = slot;
     const [rows, table] = [selection.partOf(item), tableFor(item.device)];
     if (rows?.kind !== "rows" || table === undefined) continue;
-    const { device, measurements, block, meanings } = rows;
+    const { device, measurements, meanings } = rows;
+    const block = blockOf(blockBatch(rows.block), readable);
     yield { kind: "rows", table, device, measurements, block, meanings };
     entries++;
-    bytes += rows.block.length;
+    bytes += block.length;
   }
   const isWithin = (device: string) => {
     const slot = slotOf(device, slotStrategy);

@@ -8,6 +8,7 @@ import {
   type NextCall,
   type RowsCall,
 } from "@ringtide/proto";
+import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { type Entry, entriesOf, MAX_PACK_BYTES } from "../packs.ts";
 import type { SyncToolPorts } from "./ports.ts";
 
@@ -51,7 +52,7 @@ export class CollectorCalls {
 
   /** Streams a slot batch. The last entry is its end marker. */
   async *slotBatch(wanted: Omit<RowsCall, keyof CollectorCall>, signal: AbortSignal): AsyncGenerator<Entry> {
-    const request = jsonRequest({ ...this.#call, ...wanted });
+    const request = jsonRequest({ ...this.#call, ...wanted, encoderVersion: NEWEST_ENCODER_VERSION });
     const open = (signal: AbortSignal) =>
       this.#connection.serverStream("Rows", request, { timeoutMs: STREAM_LIMIT_MS, signal });
     const waiting = { clock: this.#ports.clock, timeoutMs: () => SILENCE_MS, what: "no rows arrived", signal };
