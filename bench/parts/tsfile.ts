@@ -1,10 +1,18 @@
 /**
- * Measures block size and codec speed for each kind of data: `npm run bench -- tsfile [--json]`.
+ * Measures block size and codec speed for each kind of data: `npm run bench -- tsfile [KIND...] [--json]`.
  *
  * A block has 1,000 rows and 10 columns, generated in advance. Rates are per CPU second of this process, because the
- * machine may be shared. Each rate is the best of five rounds of 200 ms.
+ * machine may be shared. Each rate is the best of five rounds of 200 ms. Sizes are given for encoder version 2, for
+ * the newest version, and after a compaction, which also compresses texts.
  */
-import { type ColumnBatch, checkBlock, encodeBlock, mergeBatches, openBlock } from "@ringtide/tsfile";
+import {
+  type ColumnBatch,
+  checkBlock,
+  encodeBlock,
+  mergeBatches,
+  NEWEST_ENCODER_VERSION,
+  openBlock,
+} from "@ringtide/tsfile";
 import { COLUMNS, makeBatches, ROWS } from "../support/batches.ts";
 import { KINDS } from "../support/data-kinds.ts";
 import { printHeader } from "../support/header.ts";
@@ -41,15 +49,23 @@ function measure(kind: string) {
   const batches = makeBatches(kind, BATCHES);
   const blocks = batches.map((batch) => encodeBlock(batch));
   const points = ROWS * COLUMNS;
-  const bytes = blocks.reduce((sum, block) => sum + block.length, 0);
+  const compact = (batch: ColumnBatch) => encodeBlock(batch, NEWEST_ENCODER_VERSION, { isThorough: true });
+  const compacted = batches.map(compact);
+  const perPoint = (some: readonly Uint8Array[]) =>
+    Math.round((1000 * some.reduce((sum, block) => sum + block.length, 0)) / (points * BATCHES)) / 1000;
   return {
     name: kind,
-    bytesPerPoint: Math.round((1000 * bytes) / (points * BATCHES)) / 1000,
+    bytesPerPoint: perPoint(blocks),
+    version2BytesPerPoint: perPoint(batches.map((batch) => encodeBlock(batch, 2))),
+    compactedBytesPerPoint: perPoint(compacted),
+    compactPerCpuSecond: rate(points, (i) => {
+      sink += compact(batches[i] as ColumnBatch).length;
+    }),
     encodePerCpuSecond: rate(points, (i) => {
       sink += encodeBlock(batches[i] as ColumnBatch).length;
     }),
     decodePerCpuSecond: rate(points, (i) => {
-      sink += openBlock(blocks[i] as Uint8Array).batch().rows;
+      sink += openBlock(compacted[i] as Uint8Array).batch().rows;
     }),
     checkPerCpuSecond: rate(points, (i) => {
       sink += checkBlock(blocks[i] as Uint8Array).rows;
@@ -70,14 +86,18 @@ function measureMerge(): number {
 }
 
 const header = printHeader();
-const results = Object.keys(KINDS).map(measure);
+const named = process.argv.slice(2).filter((argument) => argument in KINDS);
+const results = (named.length > 0 ? named : Object.keys(KINDS)).map(measure);
 const mergePerCpuSecond = measureMerge();
 const millions = (perSecond: number) => (perSecond / 1e6).toFixed(1).padStart(8);
-console.log("kind                      bytes/value   encode   decode    check   (M values per CPU second)");
-for (const row of results)
-  console.log(
-    `${row.name.padEnd(26)}${row.bytesPerPoint.toFixed(3).padStart(10)} ${millions(row.encodePerCpuSecond)} ${millions(row.decodePerCpuSecond)} ${millions(row.checkPerCpuSecond)}`,
-  );
+console.log("                             bytes per value            M values per CPU second");
+console.log("kind                 version 2    newest compacted   encode  compact   decode    check");
+for (const row of results) {
+  const sizes = [row.version2BytesPerPoint, row.bytesPerPoint, row.compactedBytesPerPoint];
+  const rates = [row.encodePerCpuSecond, row.compactPerCpuSecond, row.decodePerCpuSecond, row.checkPerCpuSecond];
+  const sizeColumns = sizes.map((size) => size.toFixed(3).padStart(10)).join("");
+  console.log(`${row.name.padEnd(20)}${sizeColumns} ${rates.map(millions).join(" ")}`);
+}
 console.log(`merge of two interleaved batches: ${millions(mergePerCpuSecond).trim()} M values per CPU second`);
 if (sink === 0) throw new Error("nothing was measured");
 if (process.argv.includes("--json")) console.log(JSON.stringify({ ...header, kinds: results, mergePerCpuSecond }));

@@ -78,6 +78,44 @@ function weather(random: Random): () => number {
   return () => Number(lines[at++ % lines.length]?.split(",")[field]);
 }
 
+/** The readings of a 12-bit converter, which move by about 20 steps at a time. */
+function readings(random: Random): () => number {
+  let at = 4095 * random();
+  return () => {
+    at = Math.min(4095, Math.abs(at + 20 * gaussian(random)));
+    return Math.round(at);
+  };
+}
+
+function mapped<T>(next: () => number, convert: (value: number) => T): () => T {
+  return () => convert(next());
+}
+
+/** Keeps a value for 100 rows on average. */
+function held<T>(random: Random, next: () => T): () => T {
+  let value = next();
+  return () => {
+    if (random() < 0.01) value = next();
+    return value;
+  };
+}
+
+function pick<T>(random: Random, choices: readonly T[]): T {
+  return choices[Math.floor(random() * choices.length)] as T;
+}
+
+function logLine(random: Random): () => string {
+  const below = (limit: number) => Math.floor(random() * limit);
+  const messages = [
+    () => `INFO GET /api/v1/${pick(random, ["orders", "users", "items"])}/${below(1e5)} 200 in ${below(900)} ms`,
+    () => `INFO connection from 10.0.${below(8)}.${below(256)}:${32_768 + below(28_000)} accepted`,
+    () => `WARN pump ${below(40)}: pressure ${(below(900) / 100).toFixed(2)} bar is above the limit`,
+    () => `ERROR job ${below(2 ** 32).toString(16)} failed: timeout after ${below(30)} s`,
+  ];
+  return () => pick(random, messages)();
+}
+
+const CODES = [0, 200, 404, 503, 65_535, -1];
 const WORDS = ["running", "stopped", "maintenance", "failed", "starting"];
 
 export const KINDS: Readonly<Record<string, DataKind>> = {
@@ -102,6 +140,18 @@ export const KINDS: Readonly<Record<string, DataKind>> = {
   booleans: { type: "BOOLEAN", maker: (random) => () => random() < 0.5 },
   words: { type: "TEXT", maker: (random) => () => WORDS[Math.floor(random() * WORDS.length)] ?? "" },
   texts: { type: "TEXT", maker: (random) => () => `event ${Math.floor(random() * 1e9)}` },
+  "floats-as-doubles": {
+    type: "DOUBLE",
+    maker: (random) => mapped(walk(random, 9), (value) => Math.fround(20 + value / 100)),
+  },
+  "noisy-floats": { type: "DOUBLE", maker: (random) => mapped(walk(random, 9), Math.fround) },
+  scaled: { type: "DOUBLE", maker: (random) => mapped(readings(random), (n) => (n * 3.3) / 4095) },
+  ratios: { type: "DOUBLE", maker: (random) => () => Math.floor(random() * 997) / 997 },
+  pages: { type: "INT64", maker: (random) => mapped(readings(random), (n) => BigInt(4096 * (1e6 + n))) },
+  codes: { type: "INT32", maker: (random) => () => pick(random, CODES) },
+  "set-point": { type: "DOUBLE", maker: (random) => held(random, walk(random, 1)) },
+  switch: { type: "BOOLEAN", maker: (random) => held(random, () => random() < 0.5) },
+  "log-lines": { type: "TEXT", maker: logLine },
 };
 
 export function kindNamed(name: string): DataKind {

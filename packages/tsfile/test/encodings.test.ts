@@ -6,6 +6,7 @@ import {
   type Column,
   columnFromValues,
   DataType,
+  type EncoderVersion,
   encodeBlock,
   hasBytes,
   openBlock,
@@ -24,9 +25,9 @@ function expectExact(column: Column): void {
 }
 
 /** The encoding and the encoded bytes of a single column. */
-function encodingOf(column: Column): { encoding: number; sizeBytes: number } {
+function encodingOf(column: Column, version?: EncoderVersion): { encoding: number; sizeBytes: number } {
   const rows = hasBytes(column) ? column.values.offsets.length - 1 : column.values.length;
-  const header = new BlockHeader(encodeBlock({ rows, times: undefined, columns: [column] }), true);
+  const header = new BlockHeader(encodeBlock({ rows, times: undefined, columns: [column] }, version), true);
   return { encoding: header.encoding(0), sizeBytes: header.columnBytes(0) };
 }
 
@@ -218,8 +219,10 @@ describe("typical data takes little space", () => {
 
   it("real numbers: the bits in which they differ", () => {
     const bytesPerValue = (type: DataType, make: (i: number) => number) => {
-      const { encoding, sizeBytes } = encodingOf(columnFromValues(type, ramp.map(make)));
+      const column = columnFromValues(type, ramp.map(make));
+      const { encoding, sizeBytes } = encodingOf(column, 2);
       expect(encoding).toBe(Encoding.PACKED);
+      expect(encodingOf(column).sizeBytes).toBeLessThanOrEqual(sizeBytes);
       return sizeBytes / rows;
     };
     const slow = (i: number) => 20 + Math.sin(i / 1000);

@@ -208,11 +208,7 @@ export function timesAscend(batch: ColumnBatch): boolean {
  * Returns the batch as a block of encoder version `newest` or older, encoding it only if necessary. Throws the same
  * errors as encodeBlock.
  */
-export function blockOf(
-  batch: ColumnBatch,
-  newest = NEWEST_ENCODER_VERSION,
-  effort?: Pick<Effort, "isReadOnce">,
-): Uint8Array {
+export function blockOf(batch: ColumnBatch, newest = NEWEST_ENCODER_VERSION, effort?: Effort): Uint8Array {
   const isKnown =
     batch instanceof BlockBatch && (newest === NEWEST_ENCODER_VERSION || batch.view.encoderVersion <= newest);
   return isKnown ? batch.bytes : encodeBlock(batch, newest, effort);

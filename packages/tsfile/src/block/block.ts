@@ -1,6 +1,6 @@
 import { assert, crc32c, RingtideError } from "@ringtide/common";
 import { allocateValues, rowsOf, sharedMemory, valuesOver, widthOf } from "../columns.ts";
-import { NEWEST_ENCODER_VERSION, Presence } from "../encoding/codes.ts";
+import { type EncoderVersion, NEWEST_ENCODER_VERSION, Presence } from "../encoding/codes.ts";
 import { decodeColumn, decodeTimes, type Effort, encodeColumn, encodeTimes } from "../encoding/columns.ts";
 import { Sink, Source } from "../encoding/streams.ts";
 import { textBytesOf } from "../rows.ts";
@@ -31,6 +31,8 @@ import {
   FIXED_BYTES,
   HAS_TIMES,
   HeaderFacts,
+  IS_FINAL,
+  isBulky,
 } from "./header.ts";
 import { writeStatistics } from "./stored-statistics.ts";
 
@@ -56,13 +58,9 @@ let bodyScratch = new Sink(SCRATCH_BYTES);
 /**
  * Encodes a batch as one block. The same batch and version give the same bytes on every machine. Throws TABLET_SHAPE if
  * the times do not strictly ascend, and TABLET_TOO_LARGE if the batch exceeds a block's row, column or byte limit:
- * split it first. `isReadOnce` favors speed over size.
+ * split it first.
  */
-export function encodeBlock(
-  batch: ColumnBatch,
-  version = NEWEST_ENCODER_VERSION,
-  { isReadOnce }: Pick<Effort, "isReadOnce"> = { isReadOnce: false },
-): Uint8Array {
+export function encodeBlock(batch: ColumnBatch, version = NEWEST_ENCODER_VERSION, effort: Effort = {}): Uint8Array {
   checkShape(batch);
   const head = headScratch;
   const body = bodyScratch;
@@ -70,7 +68,7 @@ export function encodeBlock(
   body.length = 0;
   head.reserve(FIXED_BYTES);
   writeFixed(head, body, batch);
-  for (const column of batch.columns) writeColumn(head, body, column, batch, { version, isReadOnce });
+  for (const column of batch.columns) writeColumn(head, body, column, batch, version, effort);
   head.view.setUint32(12, head.length - FIXED_BYTES, true);
   head.i32(crc32c(head.bytes.subarray(0, head.length)));
   const block = new Uint8Array(head.length + body.length);
@@ -115,19 +113,37 @@ function writeFixed(head: Sink, body: Sink, batch: ColumnBatch): void {
   view.setUint32(44, crc32c(body.bytes.subarray(0, body.length)), true);
 }
 
-function writeColumn(head: Sink, body: Sink, column: Column, batch: ColumnBatch, effort: Effort): void {
+function writeColumn(
+  head: Sink,
+  body: Sink,
+  column: Column,
+  batch: ColumnBatch,
+  version: EncoderVersion,
+  effort: Effort,
+): void {
   const start = body.length;
-  const { encoding, presence } = encodeColumn(body, column, effort);
+  const { encoding, presence } = encodeColumn(body, column, version, effort);
   const at = head.reserve(ENTRY_BYTES);
   head.view.setUint8(at, column.type);
   head.view.setUint8(at + 1, encoding);
   head.view.setUint8(at + 2, presence);
-  head.view.setUint8(at + 3, 0);
+  const isFinal = effort.isThorough === true && version >= 3 && isBulky(batch.rows, body.length - start);
+  head.view.setUint8(at + 3, isFinal ? IS_FINAL : 0);
   head.view.setUint32(at + 4, body.length - start, true);
   head.view.setUint32(at + 8, crc32c(body.bytes.subarray(start, body.length)), true);
   if (hasBytes(column)) head.i32(presence === Presence.NONE ? 0 : textBytesOf(column.values));
   if (presence !== Presence.NONE && batch.rows > 0)
     writeStatistics(head, column.type, presence === Presence.BITS, computeStatistics(column, batch.times));
+}
+
+/**
+ * Returns the block that a compaction stores instead of copying this one. A block with a bulky column is encoded again,
+ * but only by its first compaction: it may come from a client, which uses fewer encodings, and its texts are not
+ * compressed yet. Requires encoder version 3 or later.
+ */
+export function compactedBlock(bytes: Uint8Array, version: EncoderVersion): Uint8Array {
+  const block = openHeader(bytes);
+  return block.header.mayShrink ? encodeBlock(block.batch(), version, { isThorough: true }) : bytes;
 }
 
 /** A block whose header has been checked. Each call decodes the times or a column again. */

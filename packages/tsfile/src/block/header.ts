@@ -108,6 +108,17 @@ export const FIXED_BYTES = 48;
 /** Size of a directory entry without its statistics. Entries of TEXT and BLOB columns have 4 bytes more. */
 export const ENTRY_BYTES = 12;
 
+/** A flag of a directory entry: a compaction has encoded this bulky column, so encoding it again gains nothing. */
+export const IS_FINAL = 1;
+
+const MIN_BULKY_BYTES = 256;
+const MIN_BULKY_BYTES_PER_ROW = 1.5;
+
+/** True if an encoded column is so large that a compaction should try all encodings on it once. */
+export function isBulky(rows: number, sizeBytes: number): boolean {
+  return sizeBytes >= Math.max(MIN_BULKY_BYTES, MIN_BULKY_BYTES_PER_ROW * rows);
+}
+
 const ERA_TICKS = Number(ERA_SPAN);
 
 /** The statistics of the column whose checked directory entry is at `at`. */
@@ -229,7 +240,7 @@ export class BlockHeader implements BlockSpan {
     const type = this.#view.getUint8(at);
     if (!isDataType(type)) throw malformed(`column ${i} has the unknown type ${type}`);
     const presence = this.presence(i);
-    if (presence > Presence.NONE || this.#view.getUint8(at + 3) !== 0) throw malformed(`column ${i} has unknown flags`);
+    if (presence > Presence.NONE || this.#flags(i) > IS_FINAL) throw malformed(`column ${i} has unknown flags`);
     if (this.#statisticsAt(i) > end) throw malformed(`its directory ends within column ${i}`);
     if (presence === Presence.NONE && (this.columnBytes(i) !== 0 || this.textBytes(i) !== 0))
       throw malformed(`column ${i} has bytes but no value`);
@@ -237,6 +248,10 @@ export class BlockHeader implements BlockSpan {
 
   #statisticsAt(i: number): number {
     return (this.#entries[i] as number) + ENTRY_BYTES + (isBytesType(this.type(i)) ? 4 : 0);
+  }
+
+  #flags(i: number): number {
+    return this.#view.getUint8((this.#entries[i] as number) + 3);
   }
 
   #isPartial(i: number): boolean {
@@ -254,11 +269,20 @@ export class BlockHeader implements BlockSpan {
   }
   /** The oldest encoder version that could have written the block. */
   get encoderVersion(): EncoderVersion {
+    let version: EncoderVersion = 1;
     for (let i = 0; i < this.columnCount; i++) {
       const type = this.type(i);
-      if ((type === DataType.DOUBLE || type === DataType.FLOAT) && this.encoding(i) === Encoding.PACKED) return 2;
+      const encoding = this.encoding(i);
+      if (encoding >= Encoding.RUNS || this.#flags(i) !== 0) return 3;
+      if ((type === DataType.DOUBLE || type === DataType.FLOAT) && encoding === Encoding.PACKED) version = 2;
     }
-    return 1;
+    return version;
+  }
+  /** True if a column is bulky, and no compaction has encoded it yet. */
+  get mayShrink(): boolean {
+    for (let i = 0; i < this.columnCount; i++)
+      if (this.#flags(i) !== IS_FINAL && isBulky(this.rows, this.columnBytes(i))) return true;
+    return false;
   }
   /** Size of encoded column `i`. */
   columnBytes(i: number): number {

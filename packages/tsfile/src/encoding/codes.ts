@@ -6,7 +6,7 @@ import { RingtideError } from "@ringtide/common";
  *
  * - 1: FLOAT and DOUBLE are stored as decimals or plain.
  * - 2: FLOAT and DOUBLE that are not short decimals may also be packed, if that saves enough space.
- * - 3: version 3 of the data file. It requires cluster version 4.
+ * - 3: the encodings from RUNS on, and version 3 of the data file. It requires cluster version 4.
  */
 export type EncoderVersion = 1 | 2 | 3;
 
@@ -42,6 +42,18 @@ export const Encoding = {
   DECIMAL: 3,
   /** TEXT with repeated values. */
   DICTIONARY: 4,
+  /** Numbers and booleans that rarely change. This and the following encodings need encoder version 3. */
+  RUNS: 5,
+  /** DOUBLE values that are exact FLOAT values. */
+  FLOATS: 6,
+  /** INT32 and INT64 values whose differences have a common divisor. */
+  MULTIPLES: 7,
+  /** DOUBLE values that are multiples of a common step, apart from rounding. */
+  SCALED: 8,
+  /** Numbers with few distinct values. */
+  NUMBER_DICTIONARY: 9,
+  /** TEXT and BLOB, compressed with DEFLATE. */
+  COMPRESSED: 10,
 } as const;
 export type Encoding = (typeof Encoding)[keyof typeof Encoding];
 

@@ -10,6 +10,7 @@ import {
   type Order,
   pairsToDoubles,
 } from "./integers.ts";
+import { applyPatches, skipPatches, writePatches } from "./patches.ts";
 import type { Sink, Source } from "./streams.ts";
 
 /*
@@ -99,8 +100,7 @@ function cheapestExponent(size: number): number {
 
 /*
  * Layout of decimal numbers:
- *   u8 exponent e, u8 1 if the digits have 64 bits (else 0), u16 number of patches
- *   u16 position of each patched value, then the bits of each
+ *   u8 exponent e, u8 1 if the digits have 64 bits (else 0), patches
  *   the digits of all values, as integers: value = digits / 10^e, rounded to float32 for FLOAT
  * Patches hold the values that the division does not reproduce bit for bit: NaN, infinities, −0, and numbers that are
  * not short decimals.
@@ -120,8 +120,7 @@ export function encodeDecimals(sink: Sink, values: Float64Array | Float32Array):
   if (4 * patches > values.length * 3) return false;
   sink.u8(form.exponent);
   sink.u8(form.isWide ? 1 : 0);
-  sink.u16(patches);
-  if (patches > 0) writePatches(sink, wordsOf(values), values.BYTES_PER_ELEMENT, patches);
+  writePatches(sink, values, patches);
   if (form.isWide) {
     doublesToPairs(wideDigits, pairs, values.length);
     encodeInt64s(sink, pairs, values.length);
@@ -160,25 +159,18 @@ function findWideDigits(count: number, power: number): number {
   return patches;
 }
 
-/** Copies values as 32-bit words, which keeps the payload of a NaN. */
-function writePatches(sink: Sink, words: Int32Array, valueBytes: number, patches: number): void {
-  let at = sink.reserve(patches * (2 + valueBytes));
-  const { view } = sink;
-  for (let p = 0; p < patches; p++, at += 2) view.setUint16(at, positions[p] as number, true);
-  const perValue = valueBytes / 4;
-  for (let p = 0; p < patches; p++)
-    for (let w = 0; w < perValue; w++, at += 4)
-      view.setInt32(at, words[(positions[p] as number) * perValue + w] as number, true);
+/** The value of the last digit of the decimals that encodeDecimals wrote at `start`. */
+export function decimalUnitAt(sink: Sink, start: number): number {
+  return 1 / (POWERS[sink.bytes[start] as number] as number);
 }
 
 /** Reads what encodeDecimals wrote into the first `count` values. */
 export function decodeDecimals(source: Source, out: Float64Array | Float32Array, count: number): void {
   const exponent = source.u8();
   const wide = source.u8();
-  const patches = source.u16();
   const power = POWERS[exponent];
   if (power === undefined || wide > 1) throw source.malformed(`invalid exponent ${exponent} or width ${wide}`);
-  const at = source.take(patches * (2 + out.BYTES_PER_ELEMENT));
+  const patches = skipPatches(source, out);
   if (wide === 1) {
     decodeInt64s(source, pairs, count);
     pairsToDoubles(pairs, wideDigits, count);
@@ -188,25 +180,7 @@ export function decodeDecimals(source: Source, out: Float64Array | Float32Array,
     loops.divide(count, power);
     out.set(doubles.subarray(0, count)); // rounds FLOAT values
   }
-  readPatches(source, at, patches, out, count);
-}
-
-function readPatches(
-  source: Source,
-  start: number,
-  patches: number,
-  out: Float64Array | Float32Array,
-  count: number,
-): void {
-  const words = wordsOf(out);
-  const { view } = source;
-  const perValue = out.BYTES_PER_ELEMENT / 4;
-  let at = start + 2 * patches;
-  for (let p = 0; p < patches; p++) {
-    const i = view.getUint16(start + 2 * p, true);
-    if (i >= count) throw source.malformed(`patch for value ${i} of only ${count} values`);
-    for (let w = 0; w < perValue; w++, at += 4) words[i * perValue + w] = view.getInt32(at, true);
-  }
+  applyPatches(source, patches, out, count);
 }
 
 /*

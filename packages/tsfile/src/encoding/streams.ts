@@ -46,6 +46,10 @@ export class Sink {
     const at = this.reserve(4);
     this.view.setInt32(at, value, true);
   }
+  f64(value: number): void {
+    const at = this.reserve(8);
+    this.view.setFloat64(at, value, true);
+  }
   raw(bytes: Uint8Array): void {
     const at = this.reserve(bytes.length);
     this.bytes.set(bytes, at);
@@ -98,6 +102,9 @@ export class Source {
   i32(): number {
     return this.view.getInt32(this.take(4), true);
   }
+  f64(): number {
+    return this.view.getFloat64(this.take(8), true);
+  }
   /** A view of the next `count` bytes. */
   raw(count: number): Uint8Array {
     const at = this.take(count);
@@ -106,6 +113,13 @@ export class Source {
   /** Checks that the whole window has been read. */
   finish(): void {
     if (this.at !== this.end) throw this.malformed(`${this.end - this.at} trailing bytes`);
+  }
+  /** Returns a source for bytes that were decompressed from this window. */
+  decompressed(bytes: Uint8Array): Source {
+    return new Source(bytes).open(0, bytes.length, () => `${this.#nameOf()}, decompressed`);
+  }
+  unknownEncoding(encoding: number): Error {
+    return this.malformed(`unknown encoding ${encoding}`);
   }
   malformed(problem: string): Error {
     return malformed(`${this.#nameOf()}: ${problem} at byte ${this.at} of the body`);

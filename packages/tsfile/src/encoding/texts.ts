@@ -131,8 +131,14 @@ function writeDictionary(sink: Sink, values: TextVector, dictionary: Dictionary)
   }
 }
 
-/** Reads texts into the first `count` rows of `out`. They must fill `out.bytes` exactly. */
-export function decodePlainTexts(source: Source, out: TextVector, count: number): void {
+/** Reads what encodeTexts wrote into the first `count` rows of `out`. The texts must fill `out.bytes` exactly. */
+export function decodeTexts(source: Source, encoding: number, out: TextVector, count: number): void {
+  if (encoding === Encoding.PLAIN) decodePlainTexts(source, out, count);
+  else if (encoding === Encoding.DICTIONARY) decodeDictionaryTexts(source, out, count);
+  else throw source.unknownEncoding(encoding);
+}
+
+function decodePlainTexts(source: Source, out: TextVector, count: number): void {
   decodeInt32s(source, lengths, count);
   const total = readOffsets(source, out.offsets, count, out.bytes.length);
   if (total !== out.bytes.length) throw source.malformed("the strings are shorter than the block header declares");
@@ -152,7 +158,7 @@ function readOffsets(source: Source, offsets: Uint32Array, count: number, limit:
   return total;
 }
 
-export function decodeDictionaryTexts(source: Source, out: TextVector, count: number): void {
+function decodeDictionaryTexts(source: Source, out: TextVector, count: number): void {
   const entries = source.u16();
   decodeInt32s(source, lengths, entries);
   const starts = new Uint32Array(entries + 1);
