@@ -82,8 +82,8 @@ export const FLUSH_MUTATIONS: readonly Mutation[] = [
   {
     name: "flush-sees-later-deletions",
     file: `${SRC}/writing/flusher.ts`,
-    pattern: "const earlier = deletions.of(id).filter((one) => one.index < index);",
-    replacement: "const earlier = deletions.of(id);",
+    pattern: "all.length === 0 ? all : all.filter((one) => one.index < index)",
+    replacement: "all",
     what: "a flush applies later deletions, so replicas write different files",
   },
   {
