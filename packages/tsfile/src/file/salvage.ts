@@ -94,7 +94,9 @@ async function addPart(made: SalvagedFile, copies: Copies, { range, devices }: I
   const device = devices[0] as DevicePlace;
   if (index !== undefined && isPackEntry(index)) {
     const pack = unlessCorrupt(() => Pack.read(index, "", range.start));
-    if (pack !== undefined) return made.addPack(await salvagePack(copies, pack, devices));
+    // Bodies precede the index. Salvage fills missing bytes with zeros, so a wrong length could take gigabytes.
+    if (pack !== undefined && pack.bodyOffset + pack.header.bodyBytes <= range.start)
+      return made.addPack(await salvagePack(copies, pack, devices));
   } else if (index !== undefined && devices.length === 1) {
     const blocks = unlessCorrupt(() => readBlocks(index, device.id, "", range));
     for (const block of blocks ?? []) await made.add(copies, device, block);
