@@ -105,7 +105,8 @@ it("puts rows below the target path, and leaves out other storage groups and del
   edge.group.write("root.a.d", 10, 5);
   await sendOnce(chosen);
   expect(await centre.group.rows("root.f7.a.d")).toHaveLength(15);
-  await expect(centre.group.rows("root.f7.b.d")).rejects.toMatchObject({ code: "PATH_NOT_FOUND" });
+  const series = centre.group.engine.schema.match(new PathPattern("root"), { prefix: true });
+  expect(Array.from(series, ({ device }) => device)).toEqual(["root.f7.a.d"]);
   expect(centre.greetings.at(-1)).toMatchObject({ targetPath: "root.f7", storageGroups: ["root.f7.a"] });
 });
 

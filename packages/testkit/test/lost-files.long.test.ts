@@ -5,6 +5,8 @@ import { amount, isFull, SEED } from "../src/testing/index.ts";
 
 const DEVICES = Array.from({ length: 12 }, (_, i) => `root.g.d${i}`);
 const ROWS = 20;
+/** A byte of a data file that is in the first value column of its pack. */
+const IN_FIRST_SERIES = 60;
 /** The node dies after the n-th operation of a kind. */
 const STEPS = amount(1, 12);
 
@@ -15,7 +17,8 @@ async function withFiles(seed: number, count: number) {
   const { session } = await cluster.runFor(cluster.connect(), 10_000);
   const write = async (from: number) => {
     for (let row = from; row < from + ROWS; row++)
-      for (const device of DEVICES) await session.execute(`INSERT INTO ${device}(time, s) VALUES (${row}, ${row / 7})`);
+      for (const device of DEVICES)
+        await session.execute(`INSERT INTO ${device}(time, s, t) VALUES (${row}, ${row / 7}, ${row / 9})`);
     await session.execute("FLUSH");
   };
   for (let file = 0; file < count; file++) await cluster.runFor(write(file * ROWS), 120_000);
@@ -30,7 +33,7 @@ async function withFiles(seed: number, count: number) {
 /** A cluster in which a data file is damaged at the same place on all nodes. */
 async function withLoss(seed: number) {
   const { cluster, path, file } = await withFiles(seed, 1);
-  for (const { machine } of cluster.nodes) machine.disk.flipBit(path, 40);
+  for (const { machine } of cluster.nodes) machine.disk.flipBit(path, IN_FIRST_SERIES);
   return { cluster, file };
 }
 
@@ -71,12 +74,12 @@ async function expectRest(cluster: SimCluster, file: string, { groups }: Shown, 
   };
   await cluster.runUntil(areSame, 300_000, "all nodes have the same files");
   const lost = groups.flatMap(({ losses }) => losses.map(({ device }) => device));
-  expect(lost).toHaveLength(1);
+  expect(lost.length, "the members of the damaged pack").toBeGreaterThan(1);
   const { session } = await cluster.runFor(cluster.connect(), 20_000);
   for (const device of DEVICES) {
-    const result = await cluster.runFor(session.execute(`SELECT COUNT(s) FROM ${device}`), 30_000);
+    const result = await cluster.runFor(session.execute(`SELECT COUNT(s), COUNT(t) FROM ${device}`), 30_000);
     const [row] = await cluster.runFor(result.toArray(), 30_000);
-    expect([device, Number(row?.values[0])]).toEqual([device, lost.includes(device) ? rows - ROWS : rows]);
+    expect([device, row?.values.map(Number)]).toEqual([device, [lost.includes(device) ? rows - ROWS : rows, rows]]);
   }
 }
 
@@ -125,7 +128,7 @@ it("a node that compacted its intact copy before it learned of the loss gets the
   const last = cluster.node(2);
   last.losePower();
   for (const position of [0, 1]) {
-    cluster.node(position).machine.disk.flipBit(path, 40);
+    cluster.node(position).machine.disk.flipBit(path, IN_FIRST_SERIES);
     await cluster.runFor(storageOf(position)?.verify(new AbortController().signal) ?? Promise.reject(), 20_000);
   }
   // The damaged replicas must postpone the compaction. The third compacts, and dies before it can repair them.
