@@ -1,9 +1,18 @@
 import { asRingtideError, ByteReader, crc32c } from "@ringtide/common";
 import { columnIn, openHeader } from "../block/block.ts";
 import { BlockHeader } from "../block/header.ts";
+import { allocateValues, valuesOver, widthOf } from "../columns.ts";
 import { Source } from "../encoding/streams.ts";
 import { ERA_SPAN } from "../times.ts";
-import { type Column, type ColumnBatch, DataType, malformed } from "../types.ts";
+import {
+  type Column,
+  type ColumnBatch,
+  type ColumnValues,
+  DataType,
+  isBytesType,
+  MAX_BLOCK_ROWS,
+  malformed,
+} from "../types.ts";
 import { corrupt } from "./format.ts";
 
 /*
@@ -197,6 +206,14 @@ function sumOf(before: SeriesColumn | undefined, differences: Column): SeriesCol
   return { ids, shift: 0 };
 }
 
+const scratch = new Uint8Array(MAX_BLOCK_ROWS * 8);
+
+function intoScratch(type: DataType, rows: number, textBytes?: number): ColumnValues {
+  if (isBytesType(type)) return allocateValues(type, rows, textBytes);
+  scratch.fill(0, 0, rows * widthOf(type));
+  return valuesOver(type, scratch.buffer, rows);
+}
+
 /**
  * The rows of a pack. Each column is verified and decoded on first use, and then stays in memory. Throws DISK_CORRUPT
  * for a damaged column; the others stay readable.
@@ -233,12 +250,13 @@ export class PackRows {
     return times;
   }
 
-  /** The times of one member, in memory of their own. */
-  timesOf(member: number): Float64Array {
+  /** The times of the members [member, end), in memory of their own. */
+  timesOf(member: number, end = member + 1): Float64Array {
     const { starts, hasRegularTimes } = this.pack;
-    if (!hasRegularTimes) return this.times().slice(starts[member], starts[member + 1]);
-    const times = new Float64Array(this.pack.rowsOf(member));
-    this.#addEvenTimes(member, times, 0);
+    const first = starts[member] as number;
+    if (!hasRegularTimes) return this.times().slice(first, starts[end]);
+    const times = new Float64Array((starts[end] as number) - first);
+    for (let m = member; m < end; m++) this.#addEvenTimes(m, times, (starts[m] as number) - first);
     return times;
   }
 
@@ -250,6 +268,16 @@ export class PackRows {
     this.#columns[column] = decoded;
     this.#decodedBytes += this.pack.header.decodedColumnBytes(column + 1) + COLUMN_BYTES;
     return decoded;
+  }
+
+  /** Like `column`, but does not keep what it decodes. A scan would fill the cache with columns that it reads once. */
+  columnOnce(column: number): Column {
+    return this.#columns[column] ?? this.#decode(column + 1);
+  }
+
+  /** Like `columnOnce`, for a caller that needs few of the values. The next call for any pack overwrites them. */
+  borrowColumn(column: number): Column {
+    return this.#columns[column] ?? this.#decode(column + 1, intoScratch);
   }
 
   /** All rows. Unlike in other batches, the times begin again with each member. */
@@ -270,6 +298,10 @@ export class PackRows {
     const last = pack.lastTimes[member] as number;
     const rows = pack.rowsOf(member);
     const step = evenStep(first, last, rows);
+    if (pack.hasRegularTimes && first + (rows - 1) * step === last) {
+      for (let row = 0; row < rows; row++) times[at + row] = first + row * step;
+      return;
+    }
     let before = -1;
     let isValid = true;
     for (let row = 0; row < rows; row++) {
@@ -283,7 +315,7 @@ export class PackRows {
   }
 
   /** `stored` is a column of the values block. */
-  #decode(stored: number): Column {
+  #decode(stored: number, allocate?: typeof allocateValues): Column {
     const { header, bodyOffset } = this.pack;
     const start = header.columnStart(stored);
     const end = start + header.columnBytes(stored);
@@ -291,7 +323,7 @@ export class PackRows {
       throw corrupt(this.#path, bodyOffset + start, `checksum mismatch in ${end - start} bytes`);
     try {
       const source = new Source(this.body).open(start, end, () => header.columnName(stored));
-      return columnIn(source, header, stored);
+      return columnIn(source, header, stored, allocate);
     } catch (error) {
       throw corrupt(this.#path, bodyOffset + start, `damaged pack: ${asRingtideError(error).message}`, error);
     }
