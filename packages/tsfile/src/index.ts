@@ -1,5 +1,5 @@
 export * from "./blobs.ts";
-export { type BlockView, checkBlock, decodedBytesOf, encodeBlock, openBlock } from "./block/block.ts";
+export { type BlockView, checkBlock, compactedBlock, decodedBytesOf, encodeBlock, openBlock } from "./block/block.ts";
 export type { BlockPart } from "./block/block-batch.ts";
 export {
   areAllColumns,

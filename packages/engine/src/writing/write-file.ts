@@ -117,7 +117,7 @@ class FileOutput {
 
   async #writePacks(packs: readonly PackBuilder[]): Promise<void> {
     for (const pack of packs) {
-      await (await this.#open()).addPack(pack.finish(this.#file.encoderVersion));
+      await (await this.#open()).addPack(pack.finish(this.#file.encoderVersion, { isThorough: this.#isThorough }));
       await this.#pacer.pace();
     }
   }
