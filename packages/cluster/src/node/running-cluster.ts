@@ -291,7 +291,7 @@ export class RunningCluster implements ClusterFront {
   }
 
   /** Sets the timeouts and limits for calls that start from now on. */
-  changeLimits(limits: ClusterLimits): void {
+  changeLimits(limits: Partial<ClusterLimits>): void {
     Object.assign(this.#start.options, limits);
   }
 

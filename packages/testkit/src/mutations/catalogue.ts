@@ -13,6 +13,7 @@ import { ELECTION_MUTATIONS, REPLICATION_MUTATIONS } from "./catalogue/raft.ts";
 import { RAFTLOG_MUTATIONS } from "./catalogue/raftlog.ts";
 import { FALLBACK_MUTATIONS, LEASE_MUTATIONS, READ_MUTATIONS } from "./catalogue/reads.ts";
 import { ROW_MUTATIONS } from "./catalogue/rows.ts";
+import { SERIES_MUTATIONS } from "./catalogue/series.ts";
 import { STRANGER_MUTATIONS } from "./catalogue/strangers.ts";
 import { SYNC_MUTATIONS } from "./catalogue/sync.ts";
 import type { Mutation } from "./mutation.ts";
@@ -36,6 +37,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...EXPORT_MUTATIONS,
   ...BACKUP_MUTATIONS,
   ...CONTINUOUS_MUTATIONS,
+  ...SERIES_MUTATIONS,
   ...FALLBACK_MUTATIONS,
   ...EXPIRY_MUTATIONS,
 ];

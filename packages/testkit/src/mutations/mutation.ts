@@ -10,7 +10,7 @@ export interface Mutation {
   /** The bug, in one line. */
   readonly what: string;
   /** The simulator mode that is needed to expose the bug. */
-  readonly scenario?: "sync" | "export" | "backup" | "continuous" | "reads" | "expiry";
+  readonly scenario?: "sync" | "export" | "backup" | "continuous" | "reads" | "expiry" | "series";
 }
 
 /**

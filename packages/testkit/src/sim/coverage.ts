@@ -157,6 +157,13 @@ export const EXPIRY_FLOORS: Floors = {
   "compaction: deletions": 20,
 };
 
+/** The minimums for `--series`. */
+export const SERIES_FLOORS: Floors = {
+  "live row read": 2000,
+  "series expired": 1500,
+  "new series rejected": 300,
+};
+
 /** With fewer seeds, the counts depend too much on chance. */
 const SEEDS_FOR_FLOORS = 100;
 

@@ -9,6 +9,7 @@ import {
   EXPIRY_FLOORS,
   EXPORT_FLOORS,
   READS_FLOORS,
+  SERIES_FLOORS,
   SYNC_FLOORS,
 } from "./coverage.ts";
 import type { SeedFailure, SeedResult } from "./run-seed.ts";
@@ -25,6 +26,7 @@ const FLOORS_BY_FLAG = {
   continuous: CONTINUOUS_FLOORS,
   reads: READS_FLOORS,
   expiry: EXPIRY_FLOORS,
+  series: SERIES_FLOORS,
   compare: undefined,
 };
 
@@ -42,6 +44,8 @@ const args = yargs(process.argv.slice(2))
   .option("continuous", { type: "boolean", describe: "simulate continuous queries" })
   .option("reads", { type: "boolean", describe: "simulate reads at the default consistency level" })
   .option("expiry", { type: "boolean", describe: "simulate late rows, deletions and changing TTLs" })
+  .option("series", { type: "boolean", describe: "simulate series that expire, and max_series" })
+  .conflicts("series", ["sync", "compare", "export", "backup", "continuous", "reads", "expiry"])
   .conflicts("expiry", ["sync", "compare", "export", "backup", "continuous", "reads"])
   .conflicts("reads", ["sync", "compare", "export", "backup", "continuous"])
   .conflicts({ sync: ["compare", "export", "backup"], compare: ["export", "backup"], export: "backup" })
@@ -65,7 +69,7 @@ const args = yargs(process.argv.slice(2))
   })
   .parseSync();
 
-const flagged = (["sync", "compare", "export", "backup", "continuous", "reads", "expiry"] as const).find(
+const flagged = (["sync", "compare", "export", "backup", "continuous", "reads", "expiry", "series"] as const).find(
   (name) => args[name] === true,
 );
 

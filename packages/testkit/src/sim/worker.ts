@@ -8,6 +8,7 @@ import { dropLeftListeners, rememberListeners } from "./left-listeners.ts";
 import { runReadsSeed } from "./reads/run-reads-seed.ts";
 import { runSeed, type SeedOptions, type SeedResult } from "./run-seed.ts";
 import type { Scenario } from "./seed-pool.ts";
+import { runSeriesSeed } from "./series/run-series-seed.ts";
 import { runSyncSeed } from "./sync/run-sync-seed.ts";
 
 const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) => Promise<SeedResult>>> = {
@@ -19,6 +20,7 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) 
   continuous: runContinuousSeed,
   reads: runReadsSeed,
   expiry: runExpirySeed,
+  series: runSeriesSeed,
 };
 
 const isTraced = process.argv.includes("--trace");

@@ -1,0 +1,125 @@
+import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
+import type { RoundReport } from "@ringtide/sync-client";
+import { SeededRandom } from "../../random/seeded-random.ts";
+import { Violation } from "../checks/violation.ts";
+import { Coverage } from "../coverage.ts";
+import type { FaultKind } from "../faults/fault.ts";
+import { Troubles } from "../faults/troubles.ts";
+import {
+  type PlainFaultsOptions,
+  RECOVERY_LIMIT_MS,
+  requireEqualReplicas,
+  settle,
+  traceWorld,
+} from "../plain-cluster.ts";
+import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import type { SimCluster } from "../sim-cluster.ts";
+import { SMALL_SIZES } from "../sim-config.ts";
+import type { SimNode } from "../sim-node.ts";
+import { SyncFaults } from "../sync/sync-faults.ts";
+import { TwoClusters } from "../sync/two-clusters.ts";
+import { ChurningClient, DEVICE_COUNT } from "./churning-client.ts";
+
+const FAULTS_MS = 60_000;
+/** Sync clients wait up to a minute between attempts, and a device stays until the target has its rows. */
+const EXPIRED_LIMIT_MS = 180_000;
+/** Long enough for sync clients to send the deletions, if expiry had recorded any. */
+const SYNC_AFTER_MS = 10_000;
+/** Nodes join and leave in every n-th seed. */
+const ELASTIC_EVERY = 4;
+const KINDS: readonly FaultKind[] = ["kill", "power loss", "power loss of all", "partition", "leader transfer"];
+
+/**
+ * Runs a cluster under faults while its devices expire and return, and syncs it to a cluster without a TTL. In some
+ * seeds, a node of either cluster has too low a max_series. Never rejects: any error is returned as the failure.
+ */
+export async function runSeriesSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
+  const random = new SeededRandom(seed);
+  const coverage = new Coverage();
+  const onRound = ({ heldBack }: RoundReport) => coverage.add("deletion held back", heldBack ?? 0);
+  const changes = { ...SMALL_SIZES, expiryIntervalMs: 500 };
+  const clusters = new TwoClusters({ seed, random, isElastic: true, flags: {}, changes, onRound });
+  const { edge, centre, world } = clusters;
+  if (seed % 2 === 0) setMaxSeries(edge.node(0), DEVICE_COUNT - 4);
+  if (seed % 3 === 0) setMaxSeries(centre.node(0), DEVICE_COUNT / 2);
+  traceWorld(edge, options.trace);
+  const say = (line: string) => options.trace?.(`--- ${line}`);
+  const plan = { kinds: KINDS, meanGapMs: random.between(10_000, 30_000) };
+  let failure: SeedFailure | undefined;
+  try {
+    await story(clusters, random, { coverage, say, plan, isElastic: seed % ELASTIC_EVERY === 3 });
+  } catch (error) {
+    failure = failureOf(seed, error);
+  }
+  const { nowMs: virtualMs, eventCount: events, trace } = world.scheduler;
+  const operations = coverage.get("live row read");
+  return { seed, virtualMs, events, operations, traceHash: trace.text, failure, coverage: coverage.toJSON() };
+}
+
+/** Sets the limit of the running node, and of its later starts. */
+function setMaxSeries({ config, node }: SimNode, maxSeries: number): void {
+  Object.assign(config, { maxSeries });
+  node?.cluster.changeLimits({ maxSeries });
+}
+
+function countRemovals({ world: { logs } }: SimCluster, coverage: Coverage): void {
+  const trace = logs.onLine;
+  logs.onLine = (line) => {
+    if (line.message === "expired series removed") coverage.add("series expired", Number(line.fields["series"]));
+    trace?.(line);
+  };
+}
+
+/** Slow commits leave rows and flushes in the log that the leader has not seen when it proposes a removal. */
+function slowLinks(cluster: SimCluster, delayMs: number): void {
+  const troubles = new Troubles(cluster);
+  for (const from of cluster.nodes)
+    for (const to of cluster.nodes) if (from !== to) troubles.delay(from.name, to.name, delayMs);
+}
+
+async function story(clusters: TwoClusters, random: SeededRandom, options: PlainFaultsOptions): Promise<void> {
+  const { edge, centre } = clusters;
+  const { coverage } = options;
+  countRemovals(edge, coverage);
+  await clusters.form();
+  const isNew = ({ node }: SimNode) => node?.cluster.metaState.clusterVersion === NEWEST_CLUSTER_VERSION;
+  await edge.runUntil(() => edge.nodes.every(isNew), RECOVERY_LIMIT_MS, "the newest version is used");
+  const { session, process } = await edge.runFor(edge.connect(), RECOVERY_LIMIT_MS);
+  const client = new ChurningClient({ session, clock: process.clock, random: random.fork(), coverage });
+  await edge.runFor(client.prepare(), RECOVERY_LIMIT_MS);
+  clusters.startSenders();
+  const hasFeed = ({ node }: SimNode) => node?.cluster.metaState.feeds.length === 1;
+  await edge.runUntil(() => edge.nodes.every(hasFeed), RECOVERY_LIMIT_MS, "the sync target is registered");
+  slowLinks(edge, random.pick([20, 60, 100]));
+  const stop = new AbortController();
+  const work = client.run(stop.signal);
+  work.catch(() => undefined); // its errors are handled below
+  const faults = new SyncFaults(clusters, random.fork(), options);
+  faults.start();
+  await edge.run(FAULTS_MS);
+  faults.stop();
+  stop.abort();
+  for (const cluster of [edge, centre]) await settle(cluster);
+  await edge.runFor(work, RECOVERY_LIMIT_MS);
+  for (const node of centre.nodes) setMaxSeries(node, 2 * DEVICE_COUNT);
+  await awaitExpiry(clusters, client);
+  await edge.run(SYNC_AFTER_MS);
+  if (coverage.get("deletion held back") > 0)
+    throw new Violation("expiry of series is not synced", "a sync client had to hold back a deletion");
+  const target = await centre.runFor(centre.connect(), RECOVERY_LIMIT_MS);
+  await centre.runFor(client.checkCopy(target.session, clusters.targetPath), RECOVERY_LIMIT_MS);
+  for (const sender of clusters.senders) sender.kill();
+  await requireEqualReplicas(edge, session);
+}
+
+async function awaitExpiry(clusters: TwoClusters, client: ChurningClient): Promise<void> {
+  const { edge, world } = clusters;
+  const untilMs = world.nowMs + EXPIRED_LIMIT_MS;
+  for (;;) {
+    clusters.startSenders();
+    const remaining = await edge.runFor(client.remainingSeries(), RECOVERY_LIMIT_MS);
+    if (remaining === undefined) return;
+    if (world.nowMs > untilMs) throw new Violation("series without points expire", remaining);
+    await edge.run(2000);
+  }
+}
