@@ -91,7 +91,7 @@ it("line protocol stores the values of existing series, and rejects the others w
 
 it("MQTT rejects a message with a new series, and stores its other values", async () => {
   const address = parseAddress(node().mqtt ?? "");
-  expect(await publishAs(address, "root", "root", '{"v": 6, "w": 6}')).toBeGreaterThanOrEqual(0x80);
+  expect(await publishAs(address, "root", "root", '{"v": 6, "w": 6}')).toBe(0x99);
   expect(await rows("SELECT max_value(*) FROM root.mqtt.t")).toEqual(["6"]);
 });
 

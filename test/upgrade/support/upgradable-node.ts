@@ -61,7 +61,7 @@ export class UpgradableNode {
   }
 
   /** Starts the node and waits until it is ready. If it exits first, fails with its log. */
-  async start(version: Version): Promise<void> {
+  async start(version: Version, moreFlags: readonly string[] = []): Promise<void> {
     this.version = version;
     const program = version === "today" ? `${PROJECT}/packages/server/src/main.ts` : this.#programs.node;
     const out = openSync(this.#log, "w");
@@ -70,7 +70,7 @@ export class UpgradableNode {
       ...(knowsKeysOf("0.2.0") ? ["--http_port", `${this.#ports.rpc + 1}`] : []),
       ...(knowsKeysOf("0.3.0") ? ["--is_sync_enable", "true", "--sync_server_port", `${this.#ports.sync}`] : []),
     ];
-    const args = [program, ...(this.#joins ? ["add"] : []), ...this.#flags, ...laterFlags];
+    const args = [program, ...(this.#joins ? ["add"] : []), ...this.#flags, ...laterFlags, ...moreFlags];
     const child = spawn(process.execPath, ["--disable-warning=ExperimentalWarning", ...args], {
       stdio: ["ignore", out, out],
       env: { ...NODE_ENVIRONMENT, ...process.env },
