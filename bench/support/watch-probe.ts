@@ -17,6 +17,8 @@ export interface Watched {
   readonly pauses: { readonly realMs: number; readonly cpuMs: number };
   /** The largest growth of live memory, in bytes. */
   readonly memory: number;
+  /** The live memory at the end of the watch. */
+  readonly liveBytes: number;
   readonly profile: CpuProfile;
   readonly nothing: null;
 }
@@ -41,15 +43,18 @@ function watchPauses(): () => Watched["pauses"] {
   };
 }
 
-function watchMemory(): () => number {
+let collect: (() => void) | undefined;
+
+function liveBytes(): number {
   setFlagsFromString("--expose-gc");
-  const collect = runInNewContext("gc") as () => void;
-  const liveBytes = () => {
-    collect();
-    collect(); // waits until the buffers that the first collection found are freed
-    const { heapUsed, arrayBuffers } = process.memoryUsage();
-    return heapUsed + arrayBuffers;
-  };
+  collect ??= runInNewContext("gc") as () => void;
+  collect();
+  collect(); // waits until the buffers that the first collection found are freed
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return heapUsed + arrayBuffers;
+}
+
+function watchMemory(): () => number {
   const before = liveBytes();
   let peak = before;
   const sample = () => {
@@ -85,6 +90,7 @@ function watchProfile(): () => CpuProfile {
 const WATCHES: { readonly [Name in keyof Watched]: () => () => Watched[Name] } = {
   pauses: watchPauses,
   memory: watchMemory,
+  liveBytes: () => liveBytes,
   profile: watchProfile,
   nothing: () => () => null,
 };
