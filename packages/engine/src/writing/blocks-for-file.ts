@@ -1,6 +1,7 @@
 import type { Pacer } from "@ringtide/common";
 import {
   type ColumnBatch,
+  compactedBlock,
   concatBatches,
   type DataType,
   decodedBytesOf,
@@ -48,18 +49,15 @@ export interface MadeBlock {
 const LARGE_BYTES = 8 * 1024 * 1024;
 
 /** Encodes the rows as one block if they fit. Otherwise halves them recursively, and a single row by columns. */
-function blocksOfRows(
-  seriesIds: readonly number[],
-  batch: ColumnBatch,
-  encoderVersion: EncoderVersion,
-): readonly MadeBlock[] {
+function blocksOfRows(seriesIds: readonly number[], batch: ColumnBatch, input: FileInput): readonly MadeBlock[] {
+  const { encoderVersion, isThorough = false } = input;
   const { rows, times, columns } = batch;
-  const part = (ids: readonly number[], some: ColumnBatch) => blocksOfRows(ids, some, encoderVersion);
+  const part = (ids: readonly number[], some: ColumnBatch) => blocksOfRows(ids, some, input);
   const memoryBytes = decodedBytesOf(batch);
   if (memoryBytes <= MAX_INSERT_DECODED_BYTES || (rows === 1 && columns.length === 1)) {
     let block: Uint8Array | undefined;
     const read = () => {
-      block ??= encodeBlock(batch, encoderVersion);
+      block ??= encodeBlock(batch, encoderVersion, { isThorough });
       return block;
     };
     return [
@@ -91,9 +89,12 @@ export interface FileInput {
   readonly deletions: readonly Deletion[];
   /** Rows of a merged block. */
   readonly blockRows: number;
-  /** The encoder for merged blocks. Other blocks are copied unchanged. */
+  /** The encoder for merged blocks. Other blocks are copied unchanged, unless `isThorough` is set. */
   readonly encoderVersion: EncoderVersion;
-  /** True for a compaction from encoder version 3 on. It runs in a worker thread, and can do more for a small file. */
+  /**
+   * True for a compaction from encoder version 3 on. It runs in a worker thread, and can do more for a small file: it
+   * compresses texts, and encodes a bulky block once more instead of copying it.
+   */
   readonly isThorough?: boolean;
 }
 
@@ -208,9 +209,10 @@ function seriesOf(blocks: readonly StoredBlock[]): Wanted[] {
 async function* blocksOfComponent(
   blocks: readonly StoredBlock[],
   wanted: readonly Wanted[],
-  { deletions, blockRows, encoderVersion, isThorough }: FileInput,
+  input: FileInput,
   pacer: Pacer,
 ): AsyncGenerator<readonly MadeBlock[]> {
+  const { deletions, blockRows, encoderVersion, isThorough } = input;
   const seriesIds = wanted.map(({ id }) => id);
   const types = wanted.map(({ type }) => type);
   const targetRows = rowsOfWidth(blockRows, wanted.length);
@@ -223,13 +225,14 @@ async function* blocksOfComponent(
     for (const part of partsOf(era, (block) => isKept(block) && isWhole(block))) {
       const only = part.length === 1 ? part[0] : undefined;
       if (only?.read !== undefined && (isKept(only) || hasNoEmptyRow(only)) && isWhole(only)) {
-        const { rows, read, storedBytes: sizeBytes = 0 } = only;
+        const { rows, read: readStored, storedBytes: sizeBytes = 0 } = only;
+        const read = isThorough ? async () => compactedBlock(await readStored(), encoderVersion) : readStored;
         const load = () => only.load(seriesIds.map((_, column) => column));
         yield [{ seriesIds, types, rows, memoryBytes: memoryOf(only), sizeBytes, read, load }];
         continue;
       }
       const merged = mergeSources({ ...WHOLE_ERA, sources: part, wanted, deletions, targetRows, pacer });
-      for await (const batch of rechunked(merged, targetRows)) yield blocksOfRows(seriesIds, batch, encoderVersion);
+      for await (const batch of rechunked(merged, targetRows)) yield blocksOfRows(seriesIds, batch, input);
     }
   }
 }
