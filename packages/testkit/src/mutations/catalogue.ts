@@ -8,6 +8,7 @@ import { EXPIRY_MUTATIONS } from "./catalogue/expiry.ts";
 import { EXPORT_MUTATIONS } from "./catalogue/export.ts";
 import { MEMBERSHIP_MUTATIONS, SNAPSHOT_MUTATIONS } from "./catalogue/membership.ts";
 import { ONE_NODE_MUTATIONS } from "./catalogue/one-node.ts";
+import { PACK_MUTATIONS } from "./catalogue/packs.ts";
 import { QUERY_MUTATIONS } from "./catalogue/queries.ts";
 import { ELECTION_MUTATIONS, REPLICATION_MUTATIONS } from "./catalogue/raft.ts";
 import { RAFTLOG_MUTATIONS } from "./catalogue/raftlog.ts";
@@ -40,6 +41,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...SERIES_MUTATIONS,
   ...FALLBACK_MUTATIONS,
   ...EXPIRY_MUTATIONS,
+  ...PACK_MUTATIONS,
 ];
 
 export const ALL_MUTATIONS: readonly Mutation[] = [
