@@ -33,8 +33,17 @@ export function unencodedBlockOf(row: PlainRow): DeviceBlock {
   return new UnencodedBlock(row);
 }
 
-/** A class, because an object literal with a getter is several times as slow to create. */
+/** A class, because an object literal with a getter of its own is several times as slow to create. */
 class UnencodedBlock implements DeviceBlock {
+  /** A getter of the prototype would be lost when the block is copied with other names. */
+  static readonly #BLOCK: PropertyDescriptor = {
+    enumerable: true,
+    get(this: UnencodedBlock): Uint8Array {
+      this.#encoded ??= encodeBlock(batchOfRow(this.row), ENCODER_VERSION);
+      return this.#encoded;
+    },
+  };
+  declare readonly block: Uint8Array;
   readonly device: string;
   readonly measurements: readonly string[];
   readonly meanings: DeviceBlock["meanings"];
@@ -46,11 +55,7 @@ class UnencodedBlock implements DeviceBlock {
     this.measurements = row.layout.measurements;
     this.meanings = meaningsOf(row);
     this.row = row;
-  }
-
-  get block(): Uint8Array {
-    this.#encoded ??= encodeBlock(batchOfRow(this.row), ENCODER_VERSION);
-    return this.#encoded;
+    Object.defineProperty(this, "block", UnencodedBlock.#BLOCK);
   }
 }
 
