@@ -1,5 +1,6 @@
 import { copyRange } from "@ringtide/common";
 import {
+  type BatchRows,
   type Column,
   type ColumnBatch,
   type ColumnValues,
@@ -34,6 +35,8 @@ import {
 export const MAX_BUFFERED_ROWS = 1024;
 /** Series are searched one by one in a run with up to this many. */
 const FEW_SERIES = 32;
+/** Buffers up to this size are decoded together. */
+const SMALL_BUFFER_BYTES = 16 * 1024;
 
 /** The state of a device's buffer at one moment. */
 export interface BufferState extends Pick<Source, "index" | "seriesIds" | "rows" | "base" | "first" | "last"> {
@@ -142,6 +145,61 @@ export class BufferedRows implements Source {
     return new BufferedRows({ ...state, pages: own.list, newest, latest });
   }
 
+  /**
+   * Decodes all columns of many small buffers into a few batches, device after device. The result has no rows for a
+   * buffer that is large, has several runs, or is out of order. The batches are only for short-lived use.
+   */
+  static decodeTogether(all: readonly (BufferedRows | undefined)[]): readonly (BatchRows | undefined)[] {
+    const decoded = new Array<BatchRows | undefined>(all.length);
+    const groups = new Map<RowFormat, { readonly places: number[]; rows: number }>();
+    const decode = (places: readonly number[]) => {
+      const parts = BufferedRows.#decodeAll(places.map((place) => all[place] as BufferedRows));
+      for (let i = 0; i < places.length; i++) decoded[places[i] as number] = parts[i];
+    };
+    for (let place = 0; place < all.length; place++) {
+      const one = all[place];
+      if (one === undefined) continue;
+      const { onlyFormat: format, rows, columnBytes } = one.#state;
+      if (format === undefined || columnBytes * format.types.length > SMALL_BUFFER_BYTES) continue;
+      let group = groups.get(format);
+      if (group === undefined || group.rows + rows > MAX_BUFFERED_ROWS) {
+        if (group !== undefined) decode(group.places);
+        group = { places: [], rows: 0 };
+        groups.set(format, group);
+      }
+      group.places.push(place);
+      group.rows += rows;
+    }
+    for (const { places } of groups.values()) decode(places);
+    return decoded;
+  }
+
+  /** The buffers have one format and the same pages. */
+  static #decodeAll(all: readonly BufferedRows[]): (BatchRows | undefined)[] {
+    const states = all.map((one) => one.#state);
+    const { pages, onlyFormat, types } = states[0] as BufferState;
+    const format = onlyFormat as RowFormat;
+    const rows = readAddresses(states);
+    const offsets = offsetsAt(pages, rows, pooledValues);
+    const bodies = bodiesAt(pages, rows, types.length);
+    const columns = types.map((type, column) => {
+      for (let row = 0; row < rows; row++)
+        positions[row] = format.positionOf(pageOf(pages, addresses[row] as number), bodies[row] as number, column);
+      const values = isBytesType(type) ? textsAt(pages, rows) : numbersAt(pages, rows, pooledValues(type, rows));
+      return { type, values, present: undefined } as Column;
+    });
+    let batch: ColumnBatch | undefined;
+    let to = 0;
+    return states.map(({ rows: own, base }) => {
+      const from = to;
+      to += own;
+      for (let row = from + 1; row < to; row++)
+        if ((offsets[row] as number) <= (offsets[row - 1] as number)) return undefined;
+      if (batch?.times?.base !== base) batch = { rows, times: { base, offsets }, columns };
+      return { batch, from, to };
+    });
+  }
+
   /** A batch that shares no memory with others, so it may be kept. */
   #ownBatch(columns: readonly number[]): ColumnBatch {
     const types = [DataType.DOUBLE, ...columns.map((column) => this.type(column))];
@@ -151,11 +209,7 @@ export class BufferedRows implements Source {
   #batchOf(wanted: readonly number[], allocate: typeof pooledValues): ColumnBatch {
     const { rows, base, pages } = this.#state;
     const runs = this.#readRuns();
-    const offsets = allocate(DataType.DOUBLE, rows).values as Float64Array;
-    for (let row = 0; row < rows; row++) {
-      const address = addresses[row] as number;
-      offsets[row] = offsetOf(pageOf(pages, address), startOf(address));
-    }
+    const offsets = offsetsAt(pages, rows, allocate);
     const columns = wanted.map((column) => this.#column(runs, column, allocate));
     return sortBatchByTime({ rows, times: { base, offsets }, columns });
   }
@@ -226,7 +280,48 @@ export class BufferedRows implements Source {
   }
 }
 
+/**
+ * Fills `addresses` with the rows of several buffers, and returns their number. Nearly every row misses the CPU's
+ * caches. Following all chains side by side lets those misses overlap.
+ */
+function readAddresses(states: readonly BufferState[]): number {
+  const { pages } = states[0] as BufferState;
+  let [total, most] = [0, 0];
+  for (const { rows, newest } of states) {
+    total += rows;
+    addresses[total - 1] = newest;
+    most = Math.max(most, rows);
+  }
+  for (let step = 1; step < most; step++)
+    for (let i = 0, end = 0; i < states.length; i++) {
+      const { rows } = states[i] as BufferState;
+      end += rows;
+      if (step >= rows) continue;
+      const address = addresses[end - step] as number;
+      addresses[end - step - 1] = previousOf(pageOf(pages, address), startOf(address));
+    }
+  return total;
+}
+
 /* These functions read the values that `addresses` and `positions` point to. */
+
+function offsetsAt(pages: PageList, rows: number, allocate: typeof pooledValues): Float64Array {
+  const offsets = allocate(DataType.DOUBLE, rows).values as Float64Array;
+  for (let row = 0; row < rows; row++) {
+    const address = addresses[row] as number;
+    offsets[row] = offsetOf(pageOf(pages, address), startOf(address));
+  }
+  return offsets;
+}
+
+function bodiesAt(pages: PageList, rows: number, columns: number): Int32Array {
+  const bodies = pooledValues(DataType.INT32, rows).values as Int32Array;
+  for (let row = 0; row < rows; row++) {
+    const address = addresses[row] as number;
+    bodies[row] = bodyOf(pageOf(pages, address), startOf(address), columns);
+  }
+  return bodies;
+}
 
 function presenceOf(rows: number): Uint8Array {
   const present = new Uint8Array(presenceBytes(rows));

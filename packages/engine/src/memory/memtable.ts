@@ -1,4 +1,5 @@
 import {
+  type BatchRows,
   type BlockView,
   type EncoderVersion,
   encodeBlock,
@@ -10,7 +11,7 @@ import {
 } from "@ringtide/tsfile";
 import type { Device } from "../schema/schema.ts";
 import { type BlockSource, blockSource, type Source } from "../sources/source.ts";
-import type { BufferedRows } from "./buffered-rows.ts";
+import { BufferedRows } from "./buffered-rows.ts";
 import { type Row, RowBuffers } from "./row-buffer.ts";
 import { type RowIds, rowIdsOf } from "./row-pages.ts";
 
@@ -23,6 +24,8 @@ export interface SealedDevice {
   readonly slot: number;
   /** The buffered rows, if the device has no block. A flush that packs them does not need `blocks`. */
   readonly onlyRows: Source | undefined;
+  /** All columns of `onlyRows`, if they were decoded together with those of other devices. They have no nulls. */
+  readonly decodedRows: BatchRows | undefined;
   /** All rows in blocks, oldest first. Encodes the buffered rows. */
   blocks(): readonly BlockSource[];
 }
@@ -105,11 +108,15 @@ export class Memtable {
 
   /** Yields all devices by slot and id. The memtable must be frozen. */
   *sealedDevices(): Generator<SealedDevice> {
-    for (const { id, slot, buffer } of this.#buffers.inFileOrder()) {
-      const stored = this.#blocks.get(buffer) ?? NO_BLOCKS;
-      const rows = this.#buffers.rowsOf(buffer);
-      const blocks = () => (rows === undefined ? stored : [...stored, this.#blockOf(rows)]);
-      yield { id, slot, onlyRows: stored.length === 0 ? rows : undefined, blocks };
+    for (const some of this.#buffers.inFileOrder()) {
+      const only = some.map(({ buffer, rows }) => (this.#blocks.has(buffer) ? undefined : rows));
+      const decoded = BufferedRows.decodeTogether(only);
+      for (let i = 0; i < some.length; i++) {
+        const { id, slot, buffer, rows } = some[i] as (typeof some)[number];
+        const stored = this.#blocks.get(buffer) ?? NO_BLOCKS;
+        const blocks = () => (rows === undefined ? stored : [...stored, this.#blockOf(rows)]);
+        yield { id, slot, onlyRows: only[i], decodedRows: decoded[i], blocks };
+      }
     }
   }
 

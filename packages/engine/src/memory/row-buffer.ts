@@ -29,6 +29,14 @@ export interface Row {
   readonly values: readonly Value[];
 }
 
+/** A device's buffer, and its rows if it has any. */
+interface PlacedBuffer {
+  readonly id: number;
+  readonly slot: number;
+  readonly buffer: number;
+  readonly rows: BufferedRows | undefined;
+}
+
 /*
  * A buffer's weight decides where its block ends, and so is part of the format: every release must cut the same log into
  * the same blocks. These numbers must never change. They were the first release's estimate of memory, in bytes.
@@ -61,6 +69,7 @@ const FIELDS = 11;
 
 /** Data files store a device id in 32 bits. */
 const ID_SPAN = 2 ** 32;
+const STEP_BUFFERS = 128;
 const TABLE_GROWTH = 1.25;
 /** Approximate memory of a map, and of an entry with its share of the unused capacity. */
 const MAP_BYTES = 192;
@@ -218,10 +227,12 @@ export class RowBuffers {
 
   /** The current rows as a source, or undefined if there are none. Later changes do not affect it. */
   rowsOf(buffer: number): BufferedRows | undefined {
+    return this.#get(buffer, ROWS) === 0 ? undefined : this.#rowsOf(buffer, this.#runFormat(buffer));
+  }
+
+  #rowsOf(buffer: number, format: RowFormat): BufferedRows {
     const rows = this.#get(buffer, ROWS);
-    if (rows === 0) return undefined;
     const mixed = this.#mixed.get(buffer);
-    const format = this.#runFormat(buffer);
     const types = mixed === undefined ? format.types : Array.from(mixed.values());
     return new BufferedRows({
       index: this.#get(buffer, INDEX),
@@ -259,14 +270,21 @@ export class RowBuffers {
     for (const [id, buffer] of this.#numbers) yield { id, points: this.#get(buffer, POINTS) };
   }
 
-  /** Yields the buffers by slot and device id. */
-  *inFileOrder(): Generator<{ readonly id: number; readonly slot: number; readonly buffer: number }> {
+  /** Yields the buffers by slot and device id, a few at a time. */
+  *inFileOrder(): Generator<readonly PlacedBuffer[]> {
     // Sorting plain numbers needs no callback.
     const keys = new Float64Array(this.#numbers.size);
     for (let i = 0; i < keys.length; i++) keys[i] = this.#get(FIELDS * i, KEY);
-    for (const key of keys.sort()) {
-      const id = key >>> 0;
-      yield { id, slot: Math.floor(key / ID_SPAN), buffer: this.#numbers.get(id) as number };
+    keys.sort();
+    for (let from = 0; from < keys.length; from += STEP_BUFFERS) {
+      // This order is random in memory. In short loops, the cache misses of several buffers overlap.
+      const some = Array.from(keys.subarray(from, from + STEP_BUFFERS));
+      const buffers = some.map((key) => this.#numbers.get(key >>> 0) as number);
+      const formats = buffers.map((buffer) => (this.#get(buffer, ROWS) === 0 ? undefined : this.#runFormat(buffer)));
+      yield some.map((key, i) => {
+        const [buffer, format] = [buffers[i] as number, formats[i]];
+        return { id: key >>> 0, slot: Math.floor(key / ID_SPAN), buffer, rows: format && this.#rowsOf(buffer, format) };
+      });
     }
   }
 }

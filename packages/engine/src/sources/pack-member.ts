@@ -18,6 +18,8 @@ export interface PackHolder {
   readonly place?: SourcePlace;
   /** Calls `use` with the rows of a pack, which it reads if necessary. */
   withRows<T>(pack: Pack, use: (rows: PackRows) => T): Promise<T>;
+  /** The rows of a pack, if they can be decoded without `withRows`. */
+  rowsAtHand?(pack: Pack): PackRows | undefined;
 }
 
 /** Returns the member that a device is. Throws DISK_CORRUPT if the file's directory has named the wrong pack. */
@@ -81,10 +83,13 @@ export class PackMember implements StoredBlock {
     }));
   }
 
-  /** All columns, without a copy. */
-  view(): Promise<BatchRows> {
+  /** All columns, without a copy. The result is a promise only if the pack may have to be read. */
+  view(): BatchRows | Promise<BatchRows> {
     const { pack, member } = this;
     const from = pack.starts[member] as number;
-    return this.#holder.withRows(pack, (rows) => ({ batch: rows.all(), from, to: from + this.rows }));
+    const to = from + this.rows;
+    const known = this.#holder.rowsAtHand?.(pack);
+    if (known !== undefined) return { batch: known.all(), from, to };
+    return this.#holder.withRows(pack, (rows) => ({ batch: rows.all(), from, to }));
   }
 }

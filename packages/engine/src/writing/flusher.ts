@@ -1,4 +1,5 @@
 import { type Clock, type Histogram, hasCode, Pacer, RoomWait, sleep, yieldTurn } from "@ringtide/common";
+import type { BatchRows } from "@ringtide/tsfile";
 import type { ContentVersion, DigestVersion, StateDigest } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
 import type { DataFiles } from "../files/data-files.ts";
@@ -117,6 +118,7 @@ class FlushedDevice implements FileDevice {
   readonly id: number;
   readonly slot: number;
   readonly buffered: Source | undefined;
+  readonly decoded: BatchRows | undefined;
   readonly deletions: readonly Deletion[];
   readonly #device: SealedDevice;
   #blocks: readonly StoredBlock[] | undefined;
@@ -125,6 +127,7 @@ class FlushedDevice implements FileDevice {
     this.id = device.id;
     this.slot = device.slot;
     this.buffered = device.onlyRows;
+    this.decoded = device.decodedRows;
     this.deletions = deletions;
     this.#device = device;
   }

@@ -43,9 +43,14 @@ export async function memberOfBlock(block: MadeBlock, blockRows: number): Promis
 }
 
 /** For a device that has only buffered rows, and no deletion. */
-export function memberOfBuffered(source: Source, blockRows: number): MemberRows | undefined {
+export function memberOfBuffered(
+  source: Source,
+  decoded: BatchRows | undefined,
+  blockRows: number,
+): MemberRows | undefined {
   const { rows, seriesIds } = source;
   if (!mayBeMember(rows, seriesIds.length, blockRows)) return undefined;
+  if (decoded !== undefined) return memberOf(seriesIds, [decoded], blockRows);
   const batch = decodeInMemory(
     source,
     seriesIds.map((_, column) => column),
@@ -70,10 +75,11 @@ export async function memberOfBlocks(blocks: readonly Source[], blockRows: numbe
   const parts: BatchRows[] = [];
   for (const block of blocks) {
     // A pack has no row without a value.
-    const part =
+    const found =
       block instanceof PackMember
-        ? await block.view()
+        ? block.view()
         : allOf(withoutEmptyRows(await block.load(seriesIds.map((_, column) => column))));
+    const part = found instanceof Promise ? await found : found;
     if (part.to > part.from) parts.push(part);
   }
   return memberOf(seriesIds, parts, blockRows);

@@ -17,7 +17,8 @@ export interface OpenPack {
   readonly pack: Pack;
   /** The member after the one that was last requested. */
   next: number;
-  rows: Promise<PackRows> | undefined;
+  reading: Promise<PackRows> | undefined;
+  rows: PackRows | undefined;
 }
 
 const NONE: readonly StoredBlock[] = [];
@@ -74,7 +75,7 @@ export class StoredFile implements PackHolder {
   }
 
   #open(pack: Pack): OpenPack {
-    const open: OpenPack = { pack, next: 0, rows: undefined };
+    const open: OpenPack = { pack, next: 0, reading: undefined, rows: undefined };
     this.#packs.put(pack.start, open, pack.sizeBytes + pack.header.bodyBytes + pack.header.decodedBytes);
     this.#onPack();
     return open;
@@ -91,10 +92,15 @@ export class StoredFile implements PackHolder {
     return [new PackMember(this, pack, member)];
   }
 
-  withRows<T>(pack: Pack, use: (rows: PackRows) => T): Promise<T> {
+  async withRows<T>(pack: Pack, use: (rows: PackRows) => T): Promise<T> {
     const open = this.#last?.pack === pack ? this.#last : (this.#packs.get(pack.start) ?? this.#open(pack));
-    open.rows ??= this.reader.readPack(pack);
-    return open.rows.then(use);
+    open.reading ??= this.reader.readPack(pack);
+    open.rows = await open.reading;
+    return use(open.rows);
+  }
+
+  rowsAtHand(pack: Pack): PackRows | undefined {
+    return this.#last?.pack === pack ? this.#last.rows : undefined;
   }
 
   #blocks(refs: readonly BlockRef[]): readonly StoredBlock[] {

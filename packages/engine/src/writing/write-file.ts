@@ -1,5 +1,12 @@
 import type { Clock, Disk, Exclusive, Logger, Metrics, Pacer, RingtideError } from "@ringtide/common";
-import { type EncoderVersion, FileWriter, type FinishedFile, hasPacks, type PackBuilder } from "@ringtide/tsfile";
+import {
+  type BatchRows,
+  type EncoderVersion,
+  FileWriter,
+  type FinishedFile,
+  hasPacks,
+  type PackBuilder,
+} from "@ringtide/tsfile";
 import { fileName } from "../files/directory.ts";
 import type { Deletions, Source } from "../sources/source.ts";
 import type { FileRecord } from "../store/records.ts";
@@ -29,6 +36,8 @@ export interface FileDevice extends Pick<FileInput, "blocks" | "deletions"> {
   readonly slot: number;
   /** The same rows as `blocks`, if they are not encoded yet. Reading `blocks` then encodes them. */
   readonly buffered?: Source | undefined;
+  /** All columns of `buffered`, if they are decoded already. */
+  readonly decoded?: BatchRows | undefined;
 }
 
 /** The data file to write. */
@@ -55,11 +64,18 @@ export async function writeFile(
 ): Promise<FinishedFile | undefined> {
   const output = new FileOutput(file, pacer);
   try {
-    for await (const device of devices) {
-      const adding = output.add(device);
-      if (adding !== undefined) await adding;
-      if (pacer.isDue) await pacer.pace();
-    }
+    if (Symbol.iterator in devices) {
+      // `for await` would cost several promises for each device of a fleet's flush.
+      for (const device of devices) {
+        const adding = output.add(device);
+        if (adding !== undefined) await adding;
+        if (pacer.isDue) await pacer.pace();
+      }
+    } else
+      for await (const device of devices) {
+        await output.add(device);
+        if (pacer.isDue) await pacer.pace();
+      }
     return await output.finish();
   } catch (error) {
     await output.abort().catch((problem: unknown) => file.onLeftover?.(problem));
@@ -89,7 +105,7 @@ class FileOutput {
     const { buffered, deletions } = device;
     if (!this.#hasPacks || deletions.length > 0) return this.#addMerged(device);
     if (buffered === undefined) return this.#addBlocks(device);
-    const member = memberOfBuffered(buffered, this.#file.blockRows);
+    const member = memberOfBuffered(buffered, device.decoded, this.#file.blockRows);
     return member === undefined ? this.#addMerged(device) : this.#addMember(device, member);
   }
 
