@@ -1,13 +1,13 @@
 /** The disk space that expired points keep, and the bytes that are rewritten to free it, as a history expires. */
-import { readdirSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
+import { compactionsIn, filesIn } from "../support/compactions.ts";
 import { printColumns } from "../support/figures.ts";
 import { countOf, onlyOf } from "../support/flags.ts";
 import { printHeader } from "../support/header.ts";
 import { History } from "../support/history.ts";
-import { logLines } from "../support/node-log.ts";
 import { settle } from "../support/peers/side.ts";
 import { inRunDirectory } from "../support/run-directory.ts";
 import { WatchedCluster } from "../support/watched-cluster.ts";
@@ -42,19 +42,13 @@ const { values: flags } = parseArgs({
 });
 const steps = countOf("steps", flags.steps);
 
-function filesIn(directory: string, suffix: string): string[] {
-  const names = readdirSync(directory, { recursive: true, encoding: "utf8" });
-  return names.filter((name) => name.endsWith(suffix)).map((name) => join(directory, name));
-}
-
 function dataBytes(directory: string): number {
   const sizes = filesIn(directory, ".tsfile").map((path) => statSync(path, { throwIfNoEntry: false })?.size ?? 0);
   return sizes.reduce((bytes, size) => bytes + size, 0);
 }
 
 function compactedBytes(directory: string): number {
-  const lines = filesIn(directory, "node.log").flatMap((path) => logLines(path, "compaction finished"));
-  return lines.reduce((bytes, { sizeBytes }) => bytes + Number(sizeBytes), 0);
+  return compactionsIn(directory, "finished").reduce((bytes, { sizeBytes }) => bytes + Number(sizeBytes), 0);
 }
 
 async function measure(cluster: WatchedCluster, directory: string, { settings, devices }: Case): Promise<string[]> {

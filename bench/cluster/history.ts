@@ -4,9 +4,9 @@
  */
 import { cpSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import type { Session } from "@ringtide/client";
+import { untilCompacted } from "../support/compactions.ts";
 import { cpuMsPerCall } from "../support/cpu-per-call.ts";
 import { percentile, printColumns, short } from "../support/figures.ts";
 import { countOf, onlyOf } from "../support/flags.ts";
@@ -22,11 +22,12 @@ interface Case {
   /** Configuration keys of the nodes. */
   readonly settings?: Readonly<Record<string, string>>;
   change?(history: History, session: Session): Promise<PointsAt>;
+  /** The queries wait for the compactions with this reason. */
+  readonly compactedFor?: "late_rows" | "deletions";
 }
 
 /** Shortens the wait for more late rows and deletions, after which their files are compacted. */
-const QUIET_MS = 1000;
-const SOON_COMPACTED = { expiry_interval_ms: String(QUIET_MS) };
+const SOON_COMPACTED = { expiry_interval_ms: "1000" };
 
 const PLAIN: Case = { name: "plain" };
 const CASES: readonly Case[] = [
@@ -36,11 +37,13 @@ const CASES: readonly Case[] = [
   { name: "deletions", change: (history, session) => history.deleteRanges(session) },
   {
     name: "late-rows-compacted",
+    compactedFor: "late_rows",
     settings: SOON_COMPACTED,
     change: (history, session) => history.writeLateRows(session),
   },
   {
     name: "deletions-compacted",
+    compactedFor: "deletions",
     settings: SOON_COMPACTED,
     change: (history, session) => history.deleteRanges(session),
   },
@@ -88,13 +91,14 @@ async function load(cluster: WatchedCluster, history: History): Promise<void> {
 }
 
 /** Returns the CPU times of the last hour and of the count. */
-async function runCase(cluster: WatchedCluster, history: History, { name, settings, change }: Case): Promise<number[]> {
+async function runCase(cluster: WatchedCluster, directory: string, history: History, each: Case): Promise<number[]> {
+  const { name, settings, change, compactedFor } = each;
   if (settings !== undefined) cluster.configure(settings);
   await cluster.start();
   const pointsAt = (await change?.(history, cluster.session)) ?? (() => history.points);
   await settle(cluster);
-  if (settings === SOON_COMPACTED) {
-    await setTimeout(3 * QUIET_MS);
+  if (compactedFor !== undefined) {
+    await untilCompacted(directory, compactedFor);
     await settle(cluster);
   }
   const times = [
@@ -117,7 +121,7 @@ async function runSize(points: number): Promise<void> {
     renameSync(directory, loaded);
     for (const each of cases) {
       cpSync(loaded, directory, { recursive: true });
-      results.set(each, await runCase(cluster, history, each));
+      results.set(each, await runCase(cluster, directory, history, each));
       rmSync(directory, { recursive: true });
     }
   };
