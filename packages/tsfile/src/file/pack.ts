@@ -1,8 +1,10 @@
 import { asRingtideError, ByteReader, crc32c } from "@ringtide/common";
 import { columnIn, openHeader } from "../block/block.ts";
+import { decodeDecimalRange } from "../block/decimal-ranges.ts";
 import { BlockHeader } from "../block/header.ts";
 import { allocateValues, valuesOver, widthOf } from "../columns.ts";
 import { Source } from "../encoding/streams.ts";
+import { takeColumn } from "../rows.ts";
 import { ERA_SPAN } from "../times.ts";
 import {
   type Column,
@@ -223,6 +225,8 @@ export class PackRows {
   readonly body: Uint8Array;
   readonly #path: string;
   readonly #columns: (Column | undefined)[] = [];
+  /** 1 for each stored column that has passed its checksum. */
+  readonly #isVerified: Uint8Array;
   #times: Float64Array | undefined;
   #all: ColumnBatch | undefined;
   #decodedBytes = 0;
@@ -232,6 +236,7 @@ export class PackRows {
     this.pack = pack;
     this.body = body;
     this.#path = path;
+    this.#isVerified = new Uint8Array(pack.header.columnCount);
   }
 
   /** The memory of the body and of what has been decoded so far. */
@@ -280,6 +285,17 @@ export class PackRows {
     return this.#columns[column] ?? this.#decode(column + 1, intoScratch);
   }
 
+  /** The rows [from, to) of a column, in memory of their own. It keeps nothing, and decodes as little as it can. */
+  rangeOf(column: number, from: number, to: number): Column {
+    const { header } = this.pack;
+    if (this.#columns[column] === undefined) {
+      const range = this.#read(column + 1, (source) => decodeDecimalRange(source, header, column + 1, from, to));
+      if (range !== undefined) return range;
+    }
+    const rows = new Uint32Array(to - from).map((_, row) => from + row);
+    return takeColumn(this.borrowColumn(column), rows);
+  }
+
   /** All rows. Unlike in other batches, the times begin again with each member. */
   all(): ColumnBatch {
     const { header, base, types } = this.pack;
@@ -316,14 +332,18 @@ export class PackRows {
 
   /** `stored` is a column of the values block. */
   #decode(stored: number, allocate?: typeof allocateValues): Column {
+    return this.#read(stored, (source) => columnIn(source, this.pack.header, stored, allocate));
+  }
+
+  #read<T>(stored: number, decode: (source: Source) => T): T {
     const { header, bodyOffset } = this.pack;
     const start = header.columnStart(stored);
     const end = start + header.columnBytes(stored);
-    if (crc32c(this.body.subarray(start, end)) !== header.columnCrc(stored))
+    if (this.#isVerified[stored] === 0 && crc32c(this.body.subarray(start, end)) !== header.columnCrc(stored))
       throw corrupt(this.#path, bodyOffset + start, `checksum mismatch in ${end - start} bytes`);
+    this.#isVerified[stored] = 1;
     try {
-      const source = new Source(this.body).open(start, end, () => header.columnName(stored));
-      return columnIn(source, header, stored, allocate);
+      return decode(new Source(this.body).open(start, end, () => header.columnName(stored)));
     } catch (error) {
       throw corrupt(this.#path, bodyOffset + start, `damaged pack: ${asRingtideError(error).message}`, error);
     }
