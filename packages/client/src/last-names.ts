@@ -1,5 +1,5 @@
 import { ByteCache, RingtideError } from "@ringtide/common";
-import type { ExecuteHeader } from "@ringtide/proto";
+import type { ExecuteHeader, ExecuteResponse } from "@ringtide/proto";
 import {
   type Column,
   type ColumnBatch,
@@ -7,6 +7,7 @@ import {
   decodedBytesOf,
   type LastNames,
   lastNamesOf,
+  lastRowsByDevice,
   lastRowsOf,
   openBlock,
   withTimesOf,
@@ -58,6 +59,16 @@ export class KeptLastNames {
 export function lastBatches(names: LastNames, points: ColumnBatch): ColumnBatch[] {
   const [paths, values, types, times] = lastRowsOf(names, points).columns as [Column, Column, Column, Column];
   return withTimesOf(times.values as BigInt64Array, [copyOf(paths), values, copyOf(types)]);
+}
+
+/** Builds the rows of SELECT LAST from a message with `last_measurements`. */
+export function lastBatchesByDevice(
+  { deviceRuns, lastMeasurements }: Pick<ExecuteResponse, "deviceRuns" | "lastMeasurements">,
+  points: ColumnBatch,
+): ColumnBatch[] {
+  const [devices, measurements] = [openBlock(deviceRuns).batch(), openBlock(lastMeasurements).batch()];
+  const { columns } = lastRowsByDevice({ devices, measurements, points });
+  return withTimesOf((columns.at(-1) as Column).values as BigInt64Array, columns.slice(0, -1));
 }
 
 function withOwnMemory({ rows, times, columns }: ColumnBatch): ColumnBatch {

@@ -16,7 +16,7 @@ import {
   withTimesOf,
 } from "@ringtide/tsfile";
 import { deviceColumnOf } from "./device-runs.ts";
-import { type LastAsked, lastBatches } from "./last-names.ts";
+import { type LastAsked, lastBatches, lastBatchesByDevice } from "./last-names.ts";
 import { dateOf, jsTime, type Precision } from "./time.ts";
 
 export interface ResultColumn {
@@ -56,6 +56,8 @@ interface SentBlock {
   readonly bytes: Uint8Array;
   /** The Device column as runs. Empty if the block has all columns. */
   readonly deviceRuns: Uint8Array;
+  /** Empty unless the block has only the points of SELECT LAST, and `deviceRuns` their devices. */
+  readonly lastMeasurements: Uint8Array;
 }
 
 /** The header and first block of a result. */
@@ -132,6 +134,7 @@ export class Result implements AsyncIterable<Row> {
       while (block !== undefined) {
         const sent = openBlock(block.bytes).batch();
         if (this.#lastNames !== undefined) yield* lastBatches(this.#lastNames, sent);
+        else if (block.lastMeasurements.length > 0) yield* lastBatchesByDevice(block, sent);
         else {
           const batch = await this.#whole(sent, block.deviceRuns);
           if (this.hasTime && batch.times === undefined) yield* timesFromFront(batch);
@@ -274,7 +277,8 @@ export class ResultReader {
   async block(): Promise<SentBlock | undefined> {
     if (this.done !== undefined) return undefined;
     const message = await this.#next();
-    if (message.batch !== null) return { bytes: message.batch, deviceRuns: message.deviceRuns };
+    const { batch, deviceRuns, lastMeasurements } = message;
+    if (batch !== null) return { bytes: batch, deviceRuns, lastMeasurements };
     if (message.done === null)
       throw new RingtideError("FRAME_MALFORMED", "a result message contains neither rows nor the end marker");
     this.done = message.done;

@@ -17,6 +17,7 @@ import {
   type TextVector,
   takeRows,
 } from "@ringtide/tsfile";
+import { LastBatch } from "./last-batch.ts";
 
 /** Validates a received type code. Throws FRAME_MALFORMED if it is unknown. */
 export function dataTypeOf(code: number): DataType {
@@ -57,6 +58,7 @@ export function repeated(one: Uint8Array, rows: number): TextVector {
 export function batchBytes(batch: ColumnBatch): number {
   const ofBlock = decodedBytesOfBlock(batch);
   if (ofBlock !== undefined) return ofBlock;
+  if (batch instanceof LastBatch) return batch.sizeBytes;
   let bytes = 64 + (batch.times?.offsets.byteLength ?? 0);
   for (const column of batch.columns) {
     bytes += 48 + (column.present?.byteLength ?? 0);
@@ -140,50 +142,3 @@ function spreadText(text: TextVector, targets: Int32Array, rows: number): TextVe
   while (row <= rows) offsets[row++] = end;
   return { offsets, bytes: text.bytes };
 }
-
-/** Builds a TEXT column from pieces, without a string per row. */
-export class TextBuilder {
-  sizeBytes = 0;
-  #bytes = new Uint8Array(1024);
-  #offsets = [0];
-  /** The last text, and where its bytes are. Consecutive rows often begin with the same one. */
-  #text: string | undefined;
-  #textBytes: Uint8Array = new Uint8Array(256);
-  #textLength = 0;
-
-  addText(text: string): this {
-    if (text !== this.#text) {
-      if (3 * text.length > this.#textBytes.length) this.#textBytes = new Uint8Array(3 * text.length);
-      this.#textLength = encoder.encodeInto(text, this.#textBytes).written;
-      this.#text = text;
-    }
-    return this.addBytes(this.#textBytes, this.#textLength);
-  }
-
-  addBytes(piece: Uint8Array, length = piece.length): this {
-    const at = this.sizeBytes;
-    if (at + length > this.#bytes.length) {
-      const grown = new Uint8Array(2 * (at + length));
-      grown.set(this.#bytes);
-      this.#bytes = grown;
-    }
-    // For pieces as short as names, a loop is faster than `set`.
-    const bytes = this.#bytes;
-    for (let i = 0; i < length; i++) bytes[at + i] = piece[i] as number;
-    this.sizeBytes = at + length;
-    return this;
-  }
-
-  endRow(): void {
-    this.#offsets.push(this.sizeBytes);
-  }
-
-  /** Returns the column, and starts a new one. */
-  take(): Column {
-    const values = { offsets: new Uint32Array(this.#offsets), bytes: this.#bytes.slice(0, this.sizeBytes) };
-    [this.#offsets, this.sizeBytes] = [[0], 0];
-    return { type: DataType.TEXT, values, present: undefined };
-  }
-}
-
-const encoder = new TextEncoder();

@@ -130,7 +130,10 @@ export interface Fragment extends AskedProperties {
   /** Asks the replica to count the blocks that it reads. Supported from cluster version 3. */
   readonly countsBlocks: boolean;
   readonly takesPoints?: TakesPoints | undefined;
-  /** With `byDevice`, whether the replica sends `DevicesMessage`s. It then names only one device of each kind. */
+  /**
+   * With `byDevice`, whether the replica sends `DevicesMessage`s. It then names only one device of each kind. For SELECT
+   * LAST, whether it may send rows as `LastByDevice`.
+   */
   readonly streamsDevices?: boolean;
   /** Requires `hasProperties`. */
   readonly pathTags?: PathTags | undefined;

@@ -65,6 +65,9 @@ describe("streamed devices give the same result as listed series", () => {
     "SELECT sum(a), first_value(n) FROM root.g.** WHERE n > 0 GROUP BY ([0, 8), 4ms) ALIGN BY DEVICE",
     "SELECT count(a), last_value(n) FROM root.g.** GROUP BY ([0, 8), 4ms), LEVEL = 1",
     "SELECT LAST * FROM root.g.**",
+    "SELECT LAST a, n FROM root.g.** ORDER BY value DESC, timeseries LIMIT 30",
+    "SELECT LAST t FROM root.g.** ORDER BY timeseries DESC LIMIT 20 OFFSET 3",
+    "SELECT avg(a), count(n), first_value(a) FROM root.g.** GROUP BY ([0, 8), 2ms) ALIGN BY DEVICE",
     "SELECT LAST other, a, t FROM root.g.** WHERE time < 6",
   ])("%s", (sql) => expectSame(sql));
 

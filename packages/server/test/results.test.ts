@@ -19,7 +19,7 @@ async function sent(batch: ColumnBatch, takesDeviceRuns: boolean) {
     yield batch;
   })();
   const rows = { columns, hasTime: true, descending: false, timesOrdered: true, operation: "QUERY", batches } as const;
-  const request = { encoderVersion: 2, lastNamesDigest: "", takesDeviceRuns };
+  const request = { encoderVersion: 2, lastNamesDigest: "", takesDeviceRuns, takesLastPoints: false };
   const valuesOf = (block: Uint8Array) => (block.length === 0 ? [] : openBlock(block).batch().columns.map(valuesIn));
   const messages = [];
   for await (const bytes of sendRows({ kind: "rows", rows, served: () => "" }, request, () => {})) {

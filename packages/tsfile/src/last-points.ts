@@ -1,9 +1,16 @@
 import { RingtideError } from "@ringtide/common";
 import { columnFromValues, emptyColumn, valuesIn } from "./columns.ts";
-import { concatBatches, sliceBatch } from "./rows.ts";
+import { concatBatches, sliceBatch, takeRows } from "./rows.ts";
 import { type SeriesType, seriesTypeNamed } from "./series-types.ts";
 import { areInOneEra, eraOf, timesFromBigints } from "./times.ts";
-import { type Column, type ColumnBatch, DataType, type Point } from "./types.ts";
+import {
+  type Column,
+  type ColumnBatch,
+  DataType,
+  MAX_BLOCK_DECODED_BYTES,
+  type Point,
+  type TextVector,
+} from "./types.ts";
 import { valueNumber, valueText, valueTexts } from "./value-texts.ts";
 
 /*
@@ -92,4 +99,71 @@ export function withTimesOf(times: BigInt64Array, columns: readonly Column[]): C
     from = to;
   }
   return batches;
+}
+
+/** Rows of SELECT LAST that name each device and each measurement once. All three batches are without times. */
+export interface LastByDevice {
+  /** For each run of rows with the same device: its path as TEXT, and the number of rows as INT32. */
+  readonly devices: ColumnBatch;
+  /** The name and the type of each measurement, as TEXT. */
+  readonly measurements: ColumnBatch;
+  /** Each row's position in `measurements` as INT32, followed by the columns of `lastPointsOf`. */
+  readonly points: ColumnBatch;
+}
+
+const DOT = 0x2e;
+
+/** Returns the same columns as `lastRowsOf`. Throws FRAME_MALFORMED if the three parts do not match. */
+export function lastRowsByDevice({ devices, measurements, points }: LastByDevice): ColumnBatch {
+  const { rows } = points;
+  const [positions, ...columns] = points.columns;
+  const [paths, counts] = devices.columns;
+  if (positions?.type !== DataType.INT32 || paths?.type !== DataType.TEXT || counts?.type !== DataType.INT32)
+    throw new RingtideError("FRAME_MALFORMED", "last points are missing their devices or measurements");
+  const known = lastNamesOf(0n, measurements);
+  const types = new Uint8Array(rows);
+  for (let row = 0; row < rows; row++) {
+    const type = known.types[positions.values[row] as number];
+    if (type === undefined) throw new RingtideError("FRAME_MALFORMED", "a last point has an unknown measurement");
+    types[row] = type;
+  }
+  const [names, typeNames] = measurements.columns as [Column, Column];
+  const values = seriesPaths(paths.values, counts.values, names.values as TextVector, positions.values);
+  const ofRows = takeRows({ ...measurements, columns: [typeNames] }, new Uint32Array(positions.values));
+  const batch: ColumnBatch = {
+    ...ofRows,
+    columns: [{ type: DataType.TEXT, values, present: undefined }, ...ofRows.columns],
+  };
+  return lastRowsOf({ digest: 0n, batch, types }, { rows, times: undefined, columns });
+}
+
+function seriesPaths(devices: TextVector, counts: Int32Array, names: TextVector, positions: Int32Array): TextVector {
+  if (counts.some((count) => count < 1) || counts.reduce((sum, count) => sum + count, 0) !== positions.length)
+    throw new RingtideError("FRAME_MALFORMED", "last points do not match their devices");
+  const lengthOf = ({ offsets }: TextVector, at: number) => (offsets[at + 1] as number) - (offsets[at] as number);
+  const offsets = new Uint32Array(positions.length + 1);
+  let sizeBytes = 0;
+  for (let run = 0, row = 0; run < counts.length; run++)
+    for (const end = row + (counts[run] as number); row < end; row++) {
+      sizeBytes += lengthOf(devices, run) + 1 + lengthOf(names, positions[row] as number);
+      offsets[row + 1] = sizeBytes;
+    }
+  if (sizeBytes > MAX_BLOCK_DECODED_BYTES)
+    throw new RingtideError("FRAME_MALFORMED", `the paths of last points exceed ${MAX_BLOCK_DECODED_BYTES} bytes`);
+  const bytes = new Uint8Array(sizeBytes);
+  for (let run = 0, row = 0; run < counts.length; run++)
+    for (const end = row + (counts[run] as number); row < end; row++) {
+      const dot = copyText(devices, run, bytes, offsets[row] as number);
+      bytes[dot] = DOT;
+      copyText(names, positions[row] as number, bytes, dot + 1);
+    }
+  return { offsets, bytes };
+}
+
+/** Returns the end of the copy. For texts as short as names, a loop is faster than `set`. */
+function copyText({ offsets, bytes }: TextVector, row: number, into: Uint8Array, start: number): number {
+  let at = start;
+  for (let from = offsets[row] as number, end = offsets[row + 1] as number; from < end; from++)
+    into[at++] = bytes[from] as number;
+  return at;
 }

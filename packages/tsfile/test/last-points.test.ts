@@ -1,8 +1,10 @@
 import {
+  type Column,
   columnFromValues,
   DataType,
   lastNamesOf,
   lastPointsOf,
+  lastRowsByDevice,
   lastRowsOf,
   SeriesType,
   typeName,
@@ -58,4 +60,36 @@ it("points that do not match their names are refused", () => {
   const points = lastPointsOf([{ type: SeriesType.INT32 }], [{ time: 1n, value: 1 }]);
   expect(() => lastRowsOf(namesOf([SeriesType.INT32, SeriesType.INT32]), points)).toThrow(/do not match/);
   expect(() => lastNamesOf(0n, points)).toThrow(/missing paths/);
+});
+
+function byDevice(counts: readonly number[], positions: readonly number[]) {
+  const batchOf = (rows: number, ...columns: Column[]) => ({ rows, times: undefined, columns });
+  const texts = (...all: string[]) => columnFromValues(DataType.TEXT, all);
+  return lastRowsByDevice({
+    devices: batchOf(2, texts("root.a", "root.ü"), columnFromValues(DataType.INT32, counts)),
+    measurements: batchOf(2, texts("s", "on"), texts("DOUBLE", "BOOLEAN")),
+    points: batchOf(
+      3,
+      columnFromValues(DataType.INT32, positions),
+      columnFromValues(DataType.INT64, [7n, 8n, 9n]),
+      columnFromValues(DataType.DOUBLE, [1, 2, 0]),
+    ),
+  });
+}
+
+it("builds paths and texts from devices and measurements", () => {
+  expect(byDevice([2, 1], [1, 0, 1]).columns.map(valuesIn)).toEqual([
+    ["root.a.on", "root.a.s", "root.ü.on"],
+    ["true", "2.0", "false"],
+    ["BOOLEAN", "DOUBLE", "BOOLEAN"],
+    [7n, 8n, 9n],
+  ]);
+});
+
+it("rejects points that do not match their devices or measurements", () => {
+  const malformed = expect.objectContaining({ code: "FRAME_MALFORMED" });
+  expect(() => byDevice([2, 2], [0, 0, 0])).toThrow(malformed);
+  expect(() => byDevice([4, -1], [0, 0, 0])).toThrow(malformed);
+  expect(() => byDevice([2, 1], [0, 2, 0])).toThrow(malformed);
+  expect(() => byDevice([2, 1], [0, -1, 0])).toThrow(malformed);
 });

@@ -193,13 +193,14 @@ function streamsDevices({ cluster, options }: QueryRun, { source, merge, below }
 
 function fragmentFor(query: QueryRun, plan: RowsPlan, group: GroupNumber, last: LastMerge | undefined): Asked {
   const { source, merge, descending } = plan;
+  const isLast = plan.above.some(({ kind }) => kind === "last");
   return {
     patterns: source.patterns,
     range: rangeToRead(plan),
     byDevice: merge === "device",
     descending,
     maxMemoryBytes: query.options.maxMemoryBytes,
-    streamsDevices: streamsDevices(query, plan),
+    streamsDevices: streamsDevices(query, plan) || (isLast && knows(query.cluster, "streamedDevices")),
     tagKeys: source.tagKeys,
     pathTags: source.pathTags,
     takesPoints: last?.takesPoints(group),

@@ -1,5 +1,6 @@
 import { PathPattern, splitPath } from "@ringtide/common";
 import {
+  areInOneEra,
   type Column,
   type ColumnBatch,
   columnAt,
@@ -15,6 +16,7 @@ import {
 } from "@ringtide/tsfile";
 import type { SeriesOrder } from "../api.ts";
 import { batchBytes, textBytes, textColumn } from "../columns.ts";
+import { LastBatch } from "../last-batch.ts";
 import { type RowColumn, type Rows, type Source, type Step, WHOLE } from "../model.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { noRows } from "./columns.ts";
@@ -60,9 +62,8 @@ async function* withNames(names: LastNames, points: AsyncIterable<ColumnBatch>):
 /** Replaces aliases with real paths, which replicas send in a trailing TEXT column. */
 async function* withStoredPaths(batches: AsyncIterable<ColumnBatch>): AsyncGenerator<ColumnBatch> {
   for await (const batch of batches) {
-    const last = columnAt(batch, batch.columns.length - 1);
-    const hasAny = last.type === DataType.TEXT && textBytes(last.values.offsets) > 0;
-    if (!hasAny) {
+    const last = batch instanceof LastBatch ? undefined : columnAt(batch, batch.columns.length - 1);
+    if (last?.type !== DataType.TEXT || textBytes(last.values.offsets) === 0) {
       yield batch;
       continue;
     }
@@ -137,6 +138,10 @@ async function* withTimes(
   added: readonly ((batch: ColumnBatch) => Column)[],
 ): AsyncGenerator<ColumnBatch> {
   for await (const batch of batches) {
+    if (batch instanceof LastBatch && added.length === 0 && areInOneEra(batch.pointTimes)) {
+      yield new LastBatch(batch.source, "result");
+      continue;
+    }
     const times = columnAt(batch, TIME).values;
     if (!(times instanceof BigInt64Array)) continue;
     yield* withTimesOf(times, [...batch.columns.slice(0, TIME), ...added.map((make) => make(batch))]);

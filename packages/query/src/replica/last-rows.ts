@@ -1,25 +1,29 @@
-import { utf8Bytes } from "@ringtide/common";
 import {
   type Column,
+  type ColumnBatch,
   columnFromValues,
   DataType,
   emptyColumn,
+  type LastByDevice,
+  lastRowsByDevice,
   type Point,
-  type SeriesType,
+  rowsOf,
   typeName,
   type Value,
   valueNumber,
   valueText,
-  valueTexts,
 } from "@ringtide/tsfile";
-import { TextBuilder, textColumn } from "../columns.ts";
+import { textColumn } from "../columns.ts";
 import type { ResolvedSeries } from "../model.ts";
-import { encodeRows } from "../wire/rows.ts";
+import { encodePointsByDevice } from "../wire/message.ts";
+import { encodeRows, MAX_BATCH_BYTES } from "../wire/rows.ts";
 import type { DeviceKind } from "./device-kinds.ts";
-import { perKind } from "./gather-devices.ts";
 import type { ReplicaContext } from "./resolve.ts";
 
 const BATCH_ROWS = 8192;
+/** The arrays of a message grow by this factor, and then have room for BATCH_ROWS and one more device. */
+const GROWTH = 8;
+const FIRST_ROWS = 1100;
 const BATCH_BYTES = 1024 * 1024;
 /** The coordinator holds a message of each group, so one may take only this part of the query's memory. */
 const MEMORY_PARTS = 64;
@@ -34,55 +38,121 @@ interface Waiting extends Point {
   readonly series: number;
 }
 
+/** The rows of one message. */
+class Points {
+  rows = 0;
+  /** Approximately what the rows take with their paths and texts. */
+  sizeBytes = 0;
+  /** The series numbers, if the coordinator has asked for them. */
+  readonly ids: bigint[] = [];
+  /** The paths of series that were selected by alias. It is sparse. */
+  readonly storedPaths: (string | undefined)[] = [];
+  readonly #devices: string[] = [];
+  /** The first row of each device. */
+  readonly #starts: number[] = [];
+  readonly #measurements: ResolvedSeries[] = [];
+  /** For each series of a kind, its position in `#measurements`, or -1. */
+  readonly #positionsByKind = new Map<DeviceKind, Int32Array>();
+  #device: string | undefined;
+  #kindPositions: Int32Array = new Int32Array(0);
+  #positions = new Int32Array(FIRST_ROWS);
+  #times = new BigInt64Array(FIRST_ROWS);
+  #numbers = new Float64Array(FIRST_ROWS);
+  /** The values that are not numbers. It is sparse. */
+  readonly #texts: (string | undefined)[] = [];
+
+  add(device: string, kind: DeviceKind, series: number, time: bigint, value: Value): void {
+    if (device !== this.#device) this.#begin(device, kind);
+    if (this.rows === this.#times.length) this.#grow();
+    const one = kind.series[series] as ResolvedSeries;
+    const row = this.rows++;
+    if (this.#kindPositions[series] === -1) this.#kindPositions[series] = this.#measurements.push(one) - 1;
+    this.#positions[row] = this.#kindPositions[series] as number;
+    this.#times[row] = time;
+    const number = typeof value === "number" ? value : valueNumber(value);
+    this.#numbers[row] = number;
+    this.sizeBytes += ROW_BYTES + device.length + one.measurement.length;
+    if (!Number.isNaN(number)) return;
+    this.#texts[row] = valueText(one.type, value);
+    this.sizeBytes += this.#texts[row].length;
+  }
+
+  #begin(device: string, kind: DeviceKind): void {
+    this.#device = device;
+    this.#devices.push(device);
+    this.#starts.push(this.rows);
+    const known = this.#positionsByKind.get(kind);
+    this.#kindPositions = known ?? new Int32Array(kind.selected).fill(-1);
+    if (known === undefined) this.#positionsByKind.set(kind, this.#kindPositions);
+  }
+
+  #grow(): void {
+    const capacity = GROWTH * this.rows;
+    const [positions, times, numbers] = [this.#positions, this.#times, this.#numbers];
+    this.#positions = new Int32Array(capacity);
+    this.#times = new BigInt64Array(capacity);
+    this.#numbers = new Float64Array(capacity);
+    this.#positions.set(positions);
+    this.#times.set(times);
+    this.#numbers.set(numbers);
+  }
+
+  byDevice(): LastByDevice {
+    const { rows } = this;
+    const counts = new Int32Array(this.#starts.map((start, run) => (this.#starts[run + 1] ?? rows) - start));
+    return {
+      devices: batchOf(textColumn(this.#devices), { type: DataType.INT32, values: counts, present: undefined }),
+      measurements: batchOf(
+        textColumn(this.#measurements.map(({ measurement }) => measurement)),
+        textColumn(this.#measurements.map(({ type }) => typeName(type))),
+      ),
+      points: batchOf(
+        { type: DataType.INT32, values: this.#positions.subarray(0, rows), present: undefined },
+        { type: DataType.INT64, values: this.#times.subarray(0, rows), present: undefined },
+        { type: DataType.DOUBLE, values: this.#numbers.subarray(0, rows), present: undefined },
+        ...(this.#texts.length === 0 ? [] : [sparseTexts(this.#texts, rows)]),
+      ),
+    };
+  }
+}
+
+function batchOf(...columns: [Column, ...Column[]]): ColumnBatch {
+  return { rows: rowsOf(columns[0]), times: undefined, columns };
+}
+
+function sparseTexts(texts: readonly (string | undefined)[], rows: number): Column {
+  if (texts.length === 0) return emptyColumn(DataType.TEXT, rows);
+  return textColumn(Array.from({ length: rows }, (_, row) => texts[row]));
+}
+
 /**
- * Builds the rows of SELECT LAST from the points of devices in series order, without a string or an object per row. The
- * columns are those that `rowsOf` in last.ts describes.
+ * Builds the messages of SELECT LAST from the points of devices in series order, without a string or an object per row.
+ * If the coordinator needs ordinary rows, their columns are those that `rowsOf` in last.ts describes.
  */
 export class LastRows {
   readonly #context: ReplicaContext;
-  readonly #bytesOf = perKind(({ series }) =>
-    series.map(({ measurement, type }) => ({ name: utf8Bytes(`.${measurement}`), type: utf8Bytes(typeName(type)) })),
-  );
-  readonly #paths = new TextBuilder();
-  readonly #typeNames = new TextBuilder();
-  #types: SeriesType[] = [];
-  #numbers: number[] = [];
-  #times: bigint[] = [];
-  #ids: bigint[] = [];
-  /** The values that are not numbers, and the paths of series that were selected by alias. Both are sparse. */
-  #texts: (string | undefined)[] = [];
-  #storedPaths: (string | undefined)[] = [];
-  #textLength = 0;
+  readonly #maxBytes: number;
+  #points = new Points();
   /** In descending path order. */
   readonly #waiting: Waiting[] = [];
 
   constructor(context: ReplicaContext) {
     this.#context = context;
+    this.#maxBytes = Math.min(BATCH_BYTES, context.budget.maxBytes / MEMORY_PARTS);
   }
 
   get isFull(): boolean {
-    const rows = this.#times.length;
-    const maxBytes = Math.min(BATCH_BYTES, this.#context.budget.maxBytes / MEMORY_PARTS);
-    return rows >= BATCH_ROWS || rows * ROW_BYTES + this.#paths.sizeBytes + this.#textLength >= maxBytes;
+    return this.#points.rows >= BATCH_ROWS || this.#points.sizeBytes >= this.#maxBytes;
   }
 
   /** Adds a row. No waiting or later row may have a smaller path. */
   add(device: string, kind: DeviceKind, series: number, time: bigint, value: Value): void {
-    const { type, storedPath, measurement } = kind.series[series] as ResolvedSeries;
-    const bytes = this.#bytesOf(kind)[series] as { readonly name: Uint8Array; readonly type: Uint8Array };
-    const row = this.#times.push(time) - 1;
-    this.#paths.addText(device).addBytes(bytes.name).endRow();
-    this.#typeNames.addBytes(bytes.type).endRow();
-    this.#types.push(type);
-    const number = typeof value === "number" ? value : valueNumber(value);
-    this.#numbers.push(number);
-    if (Number.isNaN(number)) {
-      this.#texts[row] = valueText(type, value);
-      this.#textLength += this.#texts[row].length;
-    }
-    if (storedPath !== undefined) this.#storedPaths[row] = `${device}.${kind.stored[series]?.measurement}`;
+    const points = this.#points;
+    const { storedPath, measurement } = kind.series[series] as ResolvedSeries;
+    if (storedPath !== undefined) points.storedPaths[points.rows] = `${device}.${kind.stored[series]?.measurement}`;
     const { fragment, reader } = this.#context;
-    if (fragment.numbersSeries) this.#ids.push(BigInt(reader.schema.find(device, measurement)?.id ?? 0));
+    if (fragment.numbersSeries) points.ids.push(BigInt(reader.schema.find(device, measurement)?.id ?? 0));
+    points.add(device, kind, series, time, value);
   }
 
   /** Adds the points of the current device. They wait until a later device shows that nothing precedes them. */
@@ -114,25 +184,18 @@ export class LastRows {
   }
 
   take(): Iterable<Uint8Array> {
-    const rows = this.#times.length;
+    const points = this.#points;
+    const { rows, ids, storedPaths } = points;
     if (rows === 0) return [];
-    const { numbersSeries, hasProperties } = this.#context.fragment;
-    const sparse = (texts: readonly (string | undefined)[]) =>
-      texts.length === 0
-        ? emptyColumn(DataType.TEXT, rows)
-        : textColumn(Array.from({ length: rows }, (_, row) => texts[row]));
-    const texts = sparse(this.#texts);
-    const values = valueTexts(
-      new Uint8Array(this.#types),
-      new Float64Array(this.#numbers),
-      texts.type === DataType.TEXT ? texts.values : undefined,
-    );
-    const times: Column = { type: DataType.INT64, values: new BigInt64Array(this.#times), present: undefined };
-    const columns = [this.#paths.take(), values, this.#typeNames.take(), times];
-    if (numbersSeries) columns.push(columnFromValues(DataType.INT64, this.#ids));
-    if (hasProperties === true) columns.push(sparse(this.#storedPaths));
-    [this.#types, this.#numbers, this.#times, this.#ids, this.#texts, this.#storedPaths] = [[], [], [], [], [], []];
-    this.#textLength = 0;
+    this.#points = new Points();
+    const { numbersSeries, hasProperties, streamsDevices } = this.#context.fragment;
+    const byDevice = points.byDevice();
+    // The last device may have added any number of rows. Only ordinary rows can be split into several messages.
+    if (streamsDevices === true && !numbersSeries && storedPaths.length === 0 && points.sizeBytes <= MAX_BATCH_BYTES)
+      return [encodePointsByDevice(byDevice)];
+    const columns = [...lastRowsByDevice(byDevice).columns];
+    if (numbersSeries) columns.push(columnFromValues(DataType.INT64, ids));
+    if (hasProperties === true) columns.push(sparseTexts(storedPaths, rows));
     return encodeRows(0, { rows, times: undefined, columns });
   }
 }

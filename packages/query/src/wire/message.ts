@@ -1,8 +1,18 @@
 import { ByteReader, ByteWriter, RingtideError } from "@ringtide/common";
 import type { BlockCounts } from "@ringtide/engine";
-import { type Column, type ColumnBatch, digestOf, type LastNames, lastNamesOf, rowsOf } from "@ringtide/tsfile";
+import {
+  type Column,
+  type ColumnBatch,
+  DataType,
+  digestOf,
+  type LastByDevice,
+  type LastNames,
+  lastNamesOf,
+  rowsOf,
+} from "@ringtide/tsfile";
 import type { ReadBlocks } from "../api.ts";
 import { batchBytes, seriesTypeFrom } from "../columns.ts";
+import { LastBatch } from "../last-batch.ts";
 import type { SentNames } from "../last-points.ts";
 import type { DevicesMessage, ResolvedSeries, RowsMessage, SetsMessage } from "../model.ts";
 import { readBatch, writeBatch } from "./batch.ts";
@@ -31,6 +41,8 @@ const SERIES = 1;
 const COUNTS = 6;
 /** All last points of a group, with their names unless the coordinator has them cached. */
 const POINTS = 7;
+/** Rows of a large SELECT LAST as `LastByDevice` (cluster version 4). */
+const POINTS_BY_DEVICE = 10;
 /** The number of series to process before yielding to the event loop. */
 const SERIES_PER_MESSAGE = 1024;
 
@@ -95,6 +107,21 @@ function readPoints(input: ByteReader): Message {
   return { kind: "rows", device: 0, columns: undefined, named: { digest, names }, batch: readBatch(input) };
 }
 
+export function encodePointsByDevice({ devices, measurements, points }: LastByDevice): Uint8Array {
+  const batches = [devices, measurements, points];
+  const out = new ByteWriter(batches.reduce((bytes, batch) => bytes + batchBytes(batch), 0));
+  out.u8(MESSAGE_VERSION).u8(POINTS_BY_DEVICE);
+  // The measurements and devices come last, because `readBatch` allocates for all bytes that remain.
+  for (const batch of batches.reverse()) writeBatch(out, batch);
+  return out.view();
+}
+
+function readPointsByDevice(input: ByteReader): Message {
+  const source = { points: readBatch(input), measurements: readBatch(input), devices: readBatch(input) };
+  if (source.points.columns[1]?.type !== DataType.INT64) input.fail("last points without times");
+  return { kind: "rows", device: 0, columns: undefined, batch: new LastBatch(source, "replica") };
+}
+
 export function encodeCounts({ inRange, decoded, rows, files }: BlockCounts): Uint8Array {
   const out = new ByteWriter(40).u8(MESSAGE_VERSION).u8(COUNTS);
   return out.u53(inRange).u53(decoded).u53(rows).u53(files.size).finish();
@@ -153,4 +180,5 @@ const READERS: Readonly<Record<number, (input: ByteReader) => Message>> = {
     blocks: { inRange: input.u53(), decoded: input.u53(), rows: input.u53(), files: input.u53() },
   }),
   [POINTS]: readPoints,
+  [POINTS_BY_DEVICE]: readPointsByDevice,
 };

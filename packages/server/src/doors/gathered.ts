@@ -1,3 +1,4 @@
+import { LastBatch } from "@ringtide/query";
 import { type ColumnBatch, concatBatches, decodedBytesOf, isBlock } from "@ringtide/tsfile";
 
 /** The target number of rows per message. A larger batch is not split. */
@@ -9,7 +10,8 @@ const MOST_BYTES = 2 << 20;
 
 /**
  * Coalesces small batches, because the overhead of a block equals hundreds of rows. The first batch is sent
- * immediately. Later ones are held until they have as many rows as were sent so far. Encoded blocks pass unchanged.
+ * immediately. Later ones are held until they have as many rows as were sent so far. Encoded blocks pass unchanged,
+ * and so do the batches of a large SELECT LAST.
  */
 export async function* gathered(batches: AsyncIterable<ColumnBatch>): AsyncGenerator<ColumnBatch> {
   let held: ColumnBatch[] = [];
@@ -23,7 +25,7 @@ export async function* gathered(batches: AsyncIterable<ColumnBatch>): AsyncGener
     return joined;
   };
   for await (const batch of batches) {
-    if (isBlock(batch)) {
+    if (isBlock(batch) || batch instanceof LastBatch) {
       if (held.length > 0) yield join();
       sent += batch.rows;
       yield batch;

@@ -1,4 +1,5 @@
 import { type ExecuteRequest, ExecuteResponse, encodeMessage, type Init } from "@ringtide/proto";
+import { LastBatch } from "@ringtide/query";
 import type { StatementResult } from "@ringtide/session";
 import {
   blockOf,
@@ -7,6 +8,7 @@ import {
   commonEncoderVersion,
   DataType,
   type EncoderVersion,
+  type LastByDevice,
   type LastNames,
   MAX_BLOCK_COLUMNS,
   MAX_BLOCK_ROWS,
@@ -21,7 +23,7 @@ import { gathered } from "./gathered.ts";
 /** Yields the messages of a result: header, rows and summary. Calls `onFirst` when the first rows are available. */
 export async function* sendRows(
   result: Extract<StatementResult, { kind: "rows" }>,
-  request: Pick<ExecuteRequest, "encoderVersion" | "lastNamesDigest" | "takesDeviceRuns">,
+  request: Pick<ExecuteRequest, "encoderVersion" | "lastNamesDigest" | "takesDeviceRuns" | "takesLastPoints">,
   onFirst: () => void,
 ): AsyncGenerator<Uint8Array> {
   const { rows, served, expired } = result;
@@ -45,7 +47,11 @@ export async function* sendRows(
       if (isFirst) onFirst();
       isFirst = false;
       count += batch.rows;
-      for (const message of messagesOf(batch, newestEncoder, sendsRuns)) yield encodeMessage(ExecuteResponse, message);
+      const isByDevice = batch instanceof LastBatch && request.takesDeviceRuns && request.takesLastPoints;
+      const messages = isByDevice
+        ? [lastMessage(batch.source, newestEncoder)]
+        : messagesOf(batch, newestEncoder, sendsRuns);
+      for (const message of messages) yield encodeMessage(ExecuteResponse, message);
     }
     if (isFirst) onFirst();
     yield encodeMessage(ExecuteResponse, {
@@ -62,6 +68,14 @@ function sentNames(names: LastNames, request: Pick<ExecuteRequest, "lastNamesDig
   return digest === request.lastNamesDigest
     ? { digest }
     : { digest, block: blockOf(names.batch, newestEncoder, READ_ONCE) };
+}
+
+function lastMessage({ devices, measurements, points }: LastByDevice, encoder: EncoderVersion): Init<ExecuteResponse> {
+  return {
+    batch: blockOf(points, encoder, READ_ONCE),
+    deviceRuns: blockOf(devices, encoder, READ_ONCE),
+    lastMeasurements: blockOf(measurements, encoder, READ_ONCE),
+  };
 }
 
 /**
