@@ -243,8 +243,13 @@ export function madeFrom(
   functions: readonly { readonly name: AggregateName }[],
   isString: boolean,
 ): ReadonlySet<PointsPart> {
-  const aggregates = functions.flatMap(({ name }) => (isCollected(name) ? [] : [AGGREGATES[name]]));
-  return new Set(aggregates.flatMap((one) => one.madeFrom ?? (isString ? one.ofStrings : undefined) ?? []));
+  return new Set(functions.flatMap(({ name }) => pointsPartOf(name, isString) ?? []));
+}
+
+/** Like `madeFrom`, for one function. */
+export function pointsPartOf(name: AggregateName, isString: boolean): PointsPart | undefined {
+  if (isCollected(name)) return undefined;
+  return AGGREGATES[name].madeFrom ?? (isString ? AGGREGATES[name].ofStrings : undefined);
 }
 
 /** True if any of the functions returns stored values. */

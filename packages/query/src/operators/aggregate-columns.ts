@@ -7,7 +7,8 @@ import { type AggregateColumn, type AggregateItem, type KeyedColumn, type Resolv
 
 /** Returns a device's level name: `root` and the nodes at these levels are kept, and all others become `*`. */
 export function levelOfDevice(device: string, levels: readonly number[]): string {
-  return levelOfNodes(splitPath(device), levels);
+  // The path is known to be valid, and validating it again would take most of the time.
+  return levelOfNodes(device.includes('"') ? splitPath(device) : device.split("."), levels);
 }
 
 export function levelOfNodes(nodes: readonly string[], levels: readonly number[]): string {

@@ -14,7 +14,14 @@ import {
   type TimeVector,
   type Value,
 } from "@ringtide/tsfile";
-import { type Aggregate, aggregateOf, type Gathered, madeFrom, type PointsPart } from "../functions/aggregates.ts";
+import {
+  type Aggregate,
+  aggregateOf,
+  type Gathered,
+  madeFrom,
+  type PointsPart,
+  pointsPartOf,
+} from "../functions/aggregates.ts";
 import type { RunOfRows } from "../functions/collector.ts";
 import { Gatherer, type KeptPoints } from "../functions/gatherer.ts";
 import { isRankedByRows } from "../functions/text-extremes.ts";
@@ -252,7 +259,7 @@ export function partsOfSeries(
   items: readonly AggregateItem[],
 ): (ReadonlySet<PointsPart> | undefined)[] {
   const hasStrings = series.some(({ type }) => isRankedByRows(type));
-  const demanding = items.filter(({ name }) => madeFrom([{ name }], hasStrings).size > 0);
+  const demanding = items.filter(({ name }) => pointsPartOf(name, hasStrings) !== undefined);
   if (demanding.length === 0) return series.map(() => undefined);
   return series.map(({ patterns, type }) => {
     const own = demanding.filter(({ pattern }) => patterns.includes(pattern));

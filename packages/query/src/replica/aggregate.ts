@@ -20,7 +20,7 @@ import { isSelected } from "../series.ts";
 import { encodeRows } from "../wire/rows.ts";
 import { type DeviceKind, seriesOfDevice, storedSeries } from "./device-kinds.ts";
 import type { DeviceList } from "./found-devices.ts";
-import { gatheringVisitor, rangeOfChunk, scanList } from "./gather-devices.ts";
+import { gatheringVisitor, rangeOfChunk, type StateUse, scanList } from "./gather-devices.ts";
 import { isThere, type ReplicaContext, readTogether } from "./resolve.ts";
 import { readPassingRows } from "./source.ts";
 
@@ -111,16 +111,18 @@ export async function gatherDevices(
   chunk: WindowChunk,
   list: DeviceList,
   done: (device: number, states: readonly WindowState[]) => void,
-  keepsStates = false,
+  use: StateUse,
 ): Promise<void> {
   const goOn = (device: number, states: readonly WindowState[]) => {
     done(device, states);
     return true;
   };
-  const visitor = gatheringVisitor(chunk, itemsOf(context.fragment), list, goOn, keepsStates);
+  const visitor = gatheringVisitor(chunk, itemsOf(context.fragment), list, goOn, use);
   const range = rangeOfChunk(context, chunk);
   const windows = { grid: chunk.grid, range, canTakeWhole: chunk.canTakeWhole.bind(chunk) };
-  for (const at of await scanList(context, list, range, visitor)) {
+  const skipped = await scanList(context, list, range, visitor);
+  visitor.finish();
+  for (const at of skipped) {
     await context.pacer.pace();
     const device = list.paths[at] as string;
     const series = seriesOfDevice(list.kinds[at] as DeviceKind, device);
@@ -227,7 +229,7 @@ export async function* windowBatches(
     const keep = (device: number, gathered: readonly WindowState[]) => {
       for (const [i, at] of (positions[device] as number[]).entries()) states[at] = gathered[i] as WindowState;
     };
-    await gatherDevices(context, chunk, list, keep, true);
+    await gatherDevices(context, chunk, list, keep, "kept");
     yield* assembleWindows(grid, chunk.from, chunk.to, columns, (at) => states[at], fragment.descending);
   }
 }

@@ -9,49 +9,91 @@ import { isThere, type ReplicaContext } from "./resolve.ts";
 
 /** The points of one scan may take a quarter of the query's memory. Their texts may take as much again. */
 const MEMORY_PARTS = 4;
-/** A point's time, value and position. */
+/** A point's value, and its time if that differs from the other times of its device. */
 const POINT_BYTES = 32;
-const NO_POINT = -1;
 
-/** The last points of consecutive devices, by device and series. */
+/**
+ * The last points of consecutive devices. They are appended in the order of the scan, and a device has only one time if
+ * all its points do, so that a point touches little memory.
+ */
 class LastPoints implements LastVisitor {
-  /** The number of each device's first series. */
-  readonly starts: Uint32Array;
-  readonly times: BigInt64Array;
-  /** The position of each series' value in `values`, or NO_POINT. */
-  readonly positions: Int32Array;
-  readonly values = new HeldValues();
   /** 1 for a device that must be read by itself. */
   readonly isAlone: Uint8Array;
+  /** For each device, the position of its first series in `#values`, and the number of series up to its last point. */
+  readonly #spans: Uint32Array;
+  /** The time of each device's first point. */
+  readonly #times: BigInt64Array;
+  readonly #values = new HeldValues();
+  /** By position in `#values`, the times of devices that have several. Undefined until there is such a device. */
+  #otherTimes: BigInt64Array | undefined;
+  /** 1 for a device that has all its times in `#otherTimes`. */
+  readonly #hasOtherTimes: Uint8Array;
+  readonly #series: number;
   readonly #maxBytes: number;
-  readonly #passes: (time: bigint) => boolean;
+  readonly #passes: ((time: bigint) => boolean) | undefined;
+  #device = -1;
+  #start = 0;
+  #time = 0n;
 
-  constructor({ kinds }: DeviceList, maxBytes: number, isPassing: (time: bigint) => boolean) {
-    this.starts = new Uint32Array(kinds.length + 1);
-    for (const [at, { selected }] of kinds.entries()) this.starts[at + 1] = (this.starts[at] as number) + selected;
-    this.times = new BigInt64Array(this.starts[kinds.length] as number);
-    this.positions = new Int32Array(this.times.length).fill(NO_POINT);
+  /** Without `isPassing`, all times pass. */
+  constructor({ kinds }: DeviceList, maxBytes: number, isPassing: ((time: bigint) => boolean) | undefined) {
     this.isAlone = new Uint8Array(kinds.length);
+    this.#spans = new Uint32Array(2 * kinds.length);
+    this.#times = new BigInt64Array(kinds.length);
+    this.#hasOtherTimes = new Uint8Array(kinds.length);
+    this.#series = kinds.reduce((count, { stored }) => count + stored.length, 0);
     this.#maxBytes = maxBytes;
     this.#passes = isPassing;
   }
 
+  get sizeBytes(): number {
+    return this.#series * POINT_BYTES;
+  }
+
   point(device: number, series: number, time: bigint, value: Value): void {
+    const values = this.#values;
     if (
-      !this.#passes(time) ||
-      (typeof value === "string" && this.values.sizeBytes + 2 * value.length > this.#maxBytes)
+      this.#passes?.(time) === false ||
+      (typeof value === "string" && values.sizeBytes + 2 * value.length > this.#maxBytes)
     ) {
       this.skipped(device);
       return;
     }
-    const at = (this.starts[device] as number) + series;
-    this.times[at] = time;
-    this.positions[at] = this.values.length;
-    this.values.push(value);
+    if (device !== this.#device) {
+      this.#device = device;
+      this.#spans[2 * device] = this.#start = values.length;
+      this.#times[device] = this.#time = time;
+    }
+    while (values.length < this.#start + series) values.push(undefined);
+    if (time !== this.#time || this.#otherTimes !== undefined) this.#noteTime(device, time);
+    values.push(value);
+    this.#spans[2 * device + 1] = series + 1;
+  }
+
+  #noteTime(device: number, time: bigint): void {
+    this.#otherTimes ??= new BigInt64Array(this.#series);
+    const at = this.#values.length;
+    if (time !== this.#time && this.#hasOtherTimes[device] === 0) {
+      this.#hasOtherTimes[device] = 1;
+      this.#otherTimes.fill(this.#time, this.#start, at);
+    }
+    this.#otherTimes[at] = time;
   }
 
   skipped(device: number): void {
     this.isAlone[device] = 1;
+  }
+
+  /** Calls `use` with each point of a device. */
+  each(device: number, use: (series: number, time: bigint, value: Value) => void): void {
+    const start = this.#spans[2 * device] as number;
+    const count = this.#spans[2 * device + 1] as number;
+    const first = this.#times[device] as bigint;
+    const times = this.#hasOtherTimes[device] === 1 ? this.#otherTimes : undefined;
+    for (let series = 0; series < count; series++) {
+      const value = this.#values.at(start + series);
+      if (value !== undefined) use(series, times === undefined ? first : (times[start + series] as bigint), value);
+    }
   }
 }
 
@@ -66,7 +108,7 @@ export async function* fleetLast(context: ReplicaContext, found: FoundDevices): 
         series += (kinds[to] as DeviceKind).selected;
       const list = partOfList({ paths, kinds }, from, to);
       const points = await pointsOf(context, list);
-      const heldBytes = points.times.length * POINT_BYTES;
+      const heldBytes = points.sizeBytes;
       budget.reserve(heldBytes);
       for (let at = 0; at < list.paths.length; at++) {
         const [device, kind] = [list.paths[at] as string, list.kinds[at] as DeviceKind];
@@ -76,7 +118,7 @@ export async function* fleetLast(context: ReplicaContext, found: FoundDevices): 
         rows.begin(device);
         if (points.isAlone[at] === 1) rows.addPoints(device, kind, await readAlone(context, device, kind));
         else if (mayInterleave) rows.addPoints(device, kind, heldPoints(points, at));
-        else addDirectly(rows, device, kind, points, at);
+        else points.each(at, (series, time, value) => rows.add(device, kind, series, time, value));
         if (!rows.isFull) continue;
         yield* rows.take();
         await pacer.pace();
@@ -95,27 +137,19 @@ async function pointsOf(context: ReplicaContext, list: DeviceList): Promise<Last
   const points = new LastPoints(
     list,
     budget.maxBytes / MEMORY_PARTS,
-    (time) => passesAll || passes(time, range, judge),
+    passesAll ? undefined : (time) => passes(time, range, judge),
   );
   const seriesOf = (at: number) => (list.kinds[at] as DeviceKind).stored;
   await reader.lastOfDevices({ devices: list.paths, seriesOf, range, signal }, points);
   return points;
 }
 
-function addDirectly(rows: LastRows, device: string, kind: DeviceKind, points: LastPoints, at: number): void {
-  const start = points.starts[at] as number;
-  for (let series = 0; series < kind.selected; series++) {
-    const position = points.positions[start + series] as number;
-    if (position === NO_POINT) continue;
-    rows.add(device, kind, series, points.times[start + series] as bigint, points.values.at(position) as Value);
-  }
-}
-
-function heldPoints({ starts, times, positions, values }: LastPoints, at: number): (Point | undefined)[] {
-  const start = starts[at] as number;
-  return Array.from(positions.subarray(start, starts[at + 1]), (position, series) =>
-    position === NO_POINT ? undefined : { time: times[start + series] as bigint, value: values.at(position) as Value },
-  );
+function heldPoints(points: LastPoints, at: number): (Point | undefined)[] {
+  const held: (Point | undefined)[] = [];
+  points.each(at, (series, time, value) => {
+    held[series] = { time, value };
+  });
+  return held;
 }
 
 async function readAlone(context: ReplicaContext, device: string, kind: DeviceKind): Promise<(Point | undefined)[]> {

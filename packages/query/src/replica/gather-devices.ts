@@ -27,20 +27,35 @@ export async function scanList(
 }
 
 /**
+ * What happens to the states of a device:
+ * - reused: the next device overwrites them.
+ * - kept: they stay valid.
+ * - shared: following devices of the same kind add their points to them, and are not reported themselves. This is only for
+ *   functions whose result depends neither on the order of the points nor on their series.
+ */
+export type StateUse = "reused" | "kept" | "shared";
+
+/**
  * Returns a visitor that aggregates each device in the windows of a chunk. `done` gets a state for each selected series,
- * and returns false to stop the scan. Unless `keepsStates` is set, the next device reuses these states.
+ * and returns false to stop the scan. With shared states it cannot, and `finish` must be called after the scan.
  */
 export function gatheringVisitor(
   chunk: WindowChunk,
   items: readonly AggregateItem[],
   { kinds }: DeviceList,
   done: (device: number, states: readonly WindowState[]) => boolean,
-  keepsStates = false,
-): Omit<DeviceVisitor, "skipped" | "needsBlock"> {
+  use: StateUse = "reused",
+): Omit<DeviceVisitor, "skipped" | "needsBlock"> & { readonly finish: () => void } {
   const partsOf = perKind(({ series, selected }) => partsOfSeries(series.slice(0, selected), items));
   const takesStatistics = perKind((kind) => partsOf(kind).every((parts) => (parts?.size ?? 0) === 0));
   let kind: DeviceKind | undefined;
   let states: readonly WindowState[] = [];
+  /** The first device whose points are in shared states. */
+  let sharing: number | undefined;
+  const finish = () => {
+    if (sharing !== undefined) done(sharing, states);
+    sharing = undefined;
+  };
   let current: ColumnBatch;
   const add = (window: number, run: RunOfRows) => {
     for (let at = 0; at < states.length; at++) (states[at] as WindowState).addRun(window, columnAt(current, at), run);
@@ -50,9 +65,13 @@ export function gatheringVisitor(
     takesStatistics: (device, base, first, last) =>
       takesStatistics(kinds[device] as DeviceKind) && chunk.canTakeWhole(base, first, last),
     begin: (device) => {
-      if (kinds[device] === kind && !keepsStates) for (const state of states) state.clear();
-      else states = partsOf(kinds[device] as DeviceKind).map((parts) => new WindowState(chunk, parts));
-      kind = kinds[device];
+      const next = kinds[device] as DeviceKind;
+      if (next === kind && sharing !== undefined) return;
+      finish();
+      if (next === kind && use !== "kept") for (const state of states) state.clear();
+      else states = partsOf(next).map((parts) => new WindowState(chunk, parts));
+      kind = next;
+      if (use === "shared" && takesStatistics(next)) sharing = device;
     },
     statistics: (series: number, base: bigint, statistics: ColumnStatistics) =>
       states[series]?.addStatistics(base, statistics),
@@ -63,7 +82,8 @@ export function gatheringVisitor(
       chunk.cut(current.times as TimeVector, isCut ? 0 : from, isCut ? to - from : to, add);
       return undefined;
     },
-    end: (device) => done(device, states),
+    end: (device) => sharing !== undefined || done(device, states),
+    finish,
   };
 }
 

@@ -1,4 +1,5 @@
 import { assert, RingtideError } from "@ringtide/common";
+import type { AggregateName } from "@ringtide/sql";
 import { type ColumnBatch, columnFromValues } from "@ringtide/tsfile";
 import type { MemoryBudget } from "../budget.ts";
 import { type Aggregate, aggregateOf, foldingOf, gathersTogether } from "../functions/aggregates.ts";
@@ -34,6 +35,9 @@ import type { ReplicaContext } from "./resolve.ts";
 import { readPassingRows } from "./source.ts";
 
 export type LevelOperation = AggregateOperation & { readonly levels: readonly number[] };
+
+/** These are exactly the same whether the points of several series are aggregated together or folded afterward. */
+const OF_ANY_POINTS: ReadonlySet<AggregateName> = new Set(["count", "min_value", "max_value", "extreme"]);
 
 /**
  * Runs GROUP BY LEVEL: one row, or one per window, with a column for each function and level name. Each device is
@@ -71,14 +75,21 @@ async function* levelBatches(
   const inputsOf = (series: readonly ResolvedSeries[]) => foldInputs(operation, series, folded, places);
   const inputsOfKind = perKind(({ series }) => inputsOf(series));
   const gather = fragment.predicate === undefined ? gatherDevices : passingGatherer(operation);
+  const use = folded.every(({ aggregate }) => OF_ANY_POINTS.has(aggregate)) ? "shared" : "reused";
   for (const chunk of chunksOf(context, grid, columns.length)) {
     const folds = new Folds(folded, chunk.to - chunk.from, budget);
     if ("kinds" in read)
       for await (const list of deviceLists(context, read))
-        await gather(context, chunk, list, (device, states) => {
-          folds.add(inputsOfKind(list.kinds[device] as DeviceKind), states);
-          chunk.points.release();
-        });
+        await gather(
+          context,
+          chunk,
+          list,
+          (device, states) => {
+            folds.add(inputsOfKind(list.kinds[device] as DeviceKind), states);
+            chunk.points.release();
+          },
+          use,
+        );
     else {
       const filtered = await gatherFiltered(context, grid, read);
       let at = 0;
@@ -98,15 +109,23 @@ async function* levelBatches(
 
 /** Returns a variant of `gatherDevices` that aggregates only the rows of each device that satisfy the predicate. */
 function passingGatherer({ items }: LevelOperation): typeof gatherDevices {
-  return async (context, chunk, list, done) => {
+  return async (context, chunk, list, done, use) => {
     const range = rangeOfChunk(context, chunk);
-    const all = gatheringVisitor(chunk, items, list, (device, states) => {
-      done(device, states);
-      return true;
-    });
+    const all = gatheringVisitor(
+      chunk,
+      items,
+      list,
+      (device, states) => {
+        done(device, states);
+        return true;
+      },
+      use,
+    );
     const passing = filtering(context)(list, all, addPassingTo(all));
     const ascending = { ...context, fragment: { ...context.fragment, range, descending: false } };
-    for (const at of await scanList(context, list, range, passing)) {
+    const skipped = await scanList(context, list, range, passing);
+    all.finish();
+    for (const at of skipped) {
       await context.pacer.pace();
       const kind = list.kinds[at] as DeviceKind;
       const series = seriesOfDevice(kind, list.paths[at] as string);
@@ -143,7 +162,10 @@ function foldInputs(
   places: ReadonlyMap<string, number>,
 ): FoldInput[] {
   const place = levelOfDevice(series[0]?.device ?? "root", levels);
-  return aggregateColumns(items, series, true).flatMap(({ item, name, series: at, type }) => {
+  // A query that lists its devices has items for each of them.
+  const patterns = new Set(series.flatMap((one) => one.patterns));
+  const own = items.filter(({ pattern }) => patterns.has(pattern));
+  return aggregateColumns(own, series, true).flatMap(({ item, name, series: at, type }) => {
     const column = places.get(columnKey(item, name, `${series[at]?.tags ?? place}.${series[at]?.measurement}`)) ?? -1;
     if (folded[column]?.type !== type) return [];
     return [
