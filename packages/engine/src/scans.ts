@@ -49,7 +49,7 @@ export interface DeviceVisitor {
 
 /** Receives the results of `lastOfDevices`. */
 export interface LastVisitor {
-  /** Not called for a series without points. */
+  /** The points of a device come one after another, in the order of its series. A series without points is left out. */
   point(device: number, series: number, time: bigint, value: Value): void;
   /** Called instead of `point` for a device whose statistics are not enough. The caller must use `last` for it. */
   skipped(device: number): void;

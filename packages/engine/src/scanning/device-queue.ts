@@ -103,18 +103,23 @@ export class DeviceQueue {
     const { devices, seriesOf, range, floorOf } = this.#request;
     const position = this.#next++;
     const at = this.#known.order[position] as number;
-    const path = devices[at] as string;
     const ids = this.#known.version === state.schema.version ? this.#ids : undefined;
-    const device = ids === undefined ? state.schema.device(path) : undefined;
+    const device = ids === undefined ? state.schema.device(devices[at] as string) : undefined;
     const id = ids?.[this.#nextId++] ?? device?.id ?? NO_ID;
-    const wanted = seriesOf(at).map((series): Wanted => {
-      return { id: ids?.[this.#nextId++] ?? idOf(device, series), type: storedType(series.type) };
-    });
+    const series = seriesOf(at);
+    const wanted = new Array<Wanted>(series.length);
+    for (let i = 0; i < series.length; i++) {
+      const one = series[i] as ScannedSeries;
+      wanted[i] = {
+        id: ids === undefined ? idOf(device, one) : (ids[this.#nextId++] as number),
+        type: storedType(one.type),
+      };
+    }
     let inMemory = NO_SOURCES;
     for (const memtable of flushing()) inMemory = inMemory.concat(memtable.sourcesOf(id));
     const newest = state.memtable.sourcesOf(id);
     inMemory = inMemory.length === 0 ? newest : inMemory.concat(newest);
-    const floor = floorOf?.(path);
+    const floor = floorOf?.(devices[at] as string);
     const from = floor !== undefined && floor > range.from ? floor : range.from;
     return { at, position, id, wanted, inMemory, deletions: state.deletions.of(id), from };
   }

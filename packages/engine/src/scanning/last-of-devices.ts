@@ -4,9 +4,8 @@ import {
   type Column,
   type ColumnStatistics,
   computeStatistics,
-  isPresent,
+  MAX_TIME,
   type Pack,
-  type PackRows,
   type Range,
   type Value,
   valueAt,
@@ -17,6 +16,7 @@ import { columnOfSeries, decodeInMemory, deletionsOver, type Source, type Wanted
 import { DeviceIndexes } from "./device-indexes.ts";
 import { type CapturedDevice, DeviceQueue, type ReadableReplica } from "./device-queue.ts";
 import { IndexLocations } from "./index-locations.ts";
+import { type LastOfMembers, PackLasts } from "./pack-lasts.ts";
 
 /** The series whose last points are searched together. */
 const RUN_SERIES = 4096;
@@ -24,54 +24,89 @@ const RUN_INDEX_BYTES = 1024 * 1024;
 /** A device with a larger index in one file is skipped, because `last` caches its result. */
 const MAX_INDEX_BYTES = 32 * 1024;
 
-/** The latest points found so far for one device. */
-class Search {
-  readonly device: CapturedDevice;
+/** The latest points found so far for the series of a run. Arrays for each device would cost more than the search. */
+class Points {
   readonly times: bigint[];
   readonly values: (Value | undefined)[];
   /** The version of each point: the position of its file, or more for memory. */
-  readonly #versions: number[];
+  readonly versions: Int32Array;
   /** The log position of each point's source, which decides whether a deletion affects it. */
-  readonly #positions: number[];
+  readonly positions: Float64Array;
+
+  constructor(series: number, from: bigint) {
+    this.times = new Array(series).fill(from);
+    this.values = new Array(series).fill(undefined);
+    this.versions = new Int32Array(series).fill(-1);
+    this.positions = new Float64Array(series);
+  }
+
+  /** No file that ends before this time can have a later point. */
+  get earliest(): bigint {
+    const { times } = this;
+    let earliest = MAX_TIME;
+    for (let at = 0; at < times.length; at++) if ((times[at] as bigint) < earliest) earliest = times[at] as bigint;
+    return earliest;
+  }
+}
+
+/** One device's part of the points. */
+class Search {
+  readonly device: CapturedDevice;
+  readonly #points: Points;
+  readonly #start: number;
   isSkipped = false;
 
-  constructor(device: CapturedDevice) {
-    const { length } = device.wanted;
+  constructor(device: CapturedDevice, points: Points, start: number) {
     this.device = device;
-    this.times = new Array(length).fill(device.from);
-    this.values = new Array(length).fill(undefined);
-    this.#versions = new Array(length).fill(-1);
-    this.#positions = new Array(length).fill(0);
+    this.#points = points;
+    this.#start = start;
+    if (device.from !== points.times[start]) points.times.fill(device.from, start, start + device.wanted.length);
   }
 
   /** True if a point with this time and version would replace the one found so far. */
   isLater(series: number, time: bigint, version: number): boolean {
-    const known = this.times[series] as bigint;
-    return time > known || (time === known && version > (this.#versions[series] as number));
+    const at = this.#start + series;
+    const known = this.#points.times[at] as bigint;
+    return time > known || (time === known && version > (this.#points.versions[at] as number));
   }
 
   set(series: number, time: bigint, value: Value, version: number, position: number): void {
-    this.times[series] = time;
-    this.values[series] = value;
-    this.#versions[series] = version;
-    this.#positions[series] = position;
+    const at = this.#start + series;
+    const points = this.#points;
+    points.times[at] = time;
+    points.values[at] = value;
+    points.versions[at] = version;
+    points.positions[at] = position;
   }
 
   needs(maxTime: bigint, version: number): boolean {
     if (this.isSkipped) return false;
-    for (let i = 0; i < this.times.length; i++) if (this.isLater(i, maxTime, version)) return true;
+    for (let i = 0; i < this.device.wanted.length; i++) if (this.isLater(i, maxTime, version)) return true;
     return false;
   }
 
   /** Statistics do not tell which point comes before a deleted one. */
-  get hasDeletedPoint(): boolean {
+  get #hasDeletedPoint(): boolean {
     const { deletions, wanted } = this.device;
-    if (deletions.length === 0) return false;
+    const { times, values, positions } = this.#points;
     return wanted.some(({ id }, i) => {
-      const time = this.times[i] as bigint;
-      const touching = deletionsOver(deletions, this.#positions[i] as number, time, time);
-      return this.values[i] !== undefined && touching.some(({ seriesIds }) => seriesIds.has(id));
+      const at = this.#start + i;
+      const touching = deletionsOver(deletions, positions[at] as number, times[at] as bigint, times[at] as bigint);
+      return values[at] !== undefined && touching.some(({ seriesIds }) => seriesIds.has(id));
     });
+  }
+
+  report(visitor: LastVisitor): void {
+    const { at, wanted, deletions } = this.device;
+    if (this.isSkipped || (deletions.length > 0 && this.#hasDeletedPoint)) {
+      visitor.skipped(at);
+      return;
+    }
+    const { times, values } = this.#points;
+    for (let i = 0; i < wanted.length; i++) {
+      const value = values[this.#start + i];
+      if (value !== undefined) visitor.point(at, i, times[this.#start + i] as bigint, value);
+    }
   }
 }
 
@@ -87,30 +122,42 @@ export async function lastOfDevices(
 ): Promise<void> {
   const queue = await DeviceQueue.of(replica, request, pacer);
   const indexes = new DeviceIndexes(request);
+  const lasts = new PackLasts();
   const locations = new IndexLocations(queue.deviceIds);
   while (!queue.isEmpty) {
     if (pacer.isDue) await pacer.pace();
     request.signal.throwIfAborted();
     const files = replica.files();
-    const run: Search[] = [];
     locations.moveTo(queue.position, files.length);
-    for (let series = 0; series < RUN_SERIES && !queue.isEmpty && queue.position < locations.end; ) {
-      const search = new Search(queue.take());
-      search.isSkipped = !locations.knows(search.device);
-      searchMemory(search, files.length);
-      run.push(search);
-      series += search.times.length + 1;
+    const devices: CapturedDevice[] = [];
+    let series = 0;
+    while (series + devices.length < RUN_SERIES && !queue.isEmpty && queue.position < locations.end) {
+      const device = queue.take();
+      devices.push(device);
+      series += device.wanted.length;
     }
+    const points = new Points(series, request.range.from);
+    let start = 0;
+    const run = devices.map((device) => {
+      const search = new Search(device, points, start);
+      start += device.wanted.length;
+      search.isSkipped = !locations.knows(device);
+      searchMemory(search, files.length);
+      return search;
+    });
     const latestFirst = Array.from(files.entries()).sort(([, a], [, b]) => Number(b.maxTime - a.maxTime));
+    let { earliest } = points;
     for (const [version, file] of latestFirst) {
-      if (pacer.isDue) await pacer.pace();
       const { maxTime } = file;
+      if (maxTime < earliest) break;
+      if (pacer.isDue) await pacer.pace();
       const open = run.filter((search) => search.needs(maxTime, version));
       if (open.length === 0) continue;
       if (!locations.has(file)) await locations.load([file], pacer);
-      await searchFile(open, file, locations.in(file), version, indexes, pacer);
+      await searchFile(open, file, locations.in(file), version, { indexes, lasts, pacer });
+      ({ earliest } = points);
     }
-    for (const search of run) report(search, visitor);
+    for (const search of run) search.report(visitor);
   }
 }
 
@@ -149,8 +196,7 @@ async function searchFile(
   file: DataFile,
   rangeOf: (position: number) => Range | undefined,
   version: number,
-  indexes: DeviceIndexes,
-  pacer: Pacer,
+  { indexes, lasts, pacer }: { readonly indexes: DeviceIndexes; readonly lasts: PackLasts; readonly pacer: Pacer },
 ): Promise<void> {
   for (let next = 0; next < searches.length; ) {
     const found: Search[] = [];
@@ -186,9 +232,10 @@ async function searchFile(
       if (pacer.isDue) await pacer.pace();
       await file.withRows(pack, (rows) => {
         const guesses: number[] = [];
+        const lastsOf = lasts.of(rows);
         for (const index of ofPack) {
           const search = found[index] as Search;
-          searchMember(search, rows, indexes.memberOf(index, search.device.id), guesses, version, file);
+          searchMember(search, pack, lastsOf, indexes.memberOf(index, search.device.id), guesses, version, file);
         }
       });
     }
@@ -198,28 +245,24 @@ async function searchFile(
 /** `guesses` has the column of each series in the previous member, and is updated. */
 function searchMember(
   search: Search,
-  rows: PackRows,
+  pack: Pack,
+  lastsOf: (column: number) => LastOfMembers,
   member: number,
   guesses: number[],
   version: number,
   { record }: DataFile,
 ): void {
-  const { pack } = rows;
   const { wanted } = search.device;
-  const start = pack.starts[member] as number;
-  const last = (pack.starts[member + 1] as number) - 1;
   const end = pack.base + BigInt(pack.lastTimes[member] as number);
   for (let i = 0; i < wanted.length; i++) {
     const at = pack.columnOf(member, (wanted[i] as Wanted).id, guesses[i] ?? i);
     guesses[i] = Math.max(0, at);
     if (at < 0 || !search.isLater(i, end, version)) continue;
-    const column = rows.column(at);
-    let row = last;
-    while (row >= start && !isPresent(column, row)) row--;
-    if (row < start) continue;
-    const time = row === last ? end : pack.base + BigInt(rows.times()[row] as number);
-    if (row === last || search.isLater(i, time, version))
-      search.set(i, time, valueAt(column, row) as Value, version, record.index);
+    const { values, times } = lastsOf(at);
+    const value = valueAt(values, member);
+    if (value === null) continue;
+    const time = times === undefined ? end : pack.base + BigInt(times[member] as number);
+    if (times === undefined || search.isLater(i, time, version)) search.set(i, time, value, version, record.index);
   }
 }
 
@@ -234,17 +277,5 @@ function searchBlocks(search: Search, cursor: BlockCursor, version: number, { re
       const time = lastTime === cursor.lastTime ? end : cursor.base + BigInt(lastTime);
       if (search.isLater(i, time, version)) search.set(i, time, cursor.lastValueOf(column), version, record.index);
     }
-  }
-}
-
-function report(search: Search, visitor: LastVisitor): void {
-  const { device, times, values } = search;
-  if (search.isSkipped || search.hasDeletedPoint) {
-    visitor.skipped(device.at);
-    return;
-  }
-  for (let i = 0; i < values.length; i++) {
-    const value = values[i];
-    if (value !== undefined) visitor.point(device.at, i, times[i] as bigint, value);
   }
 }
