@@ -89,6 +89,35 @@ it("line protocol stores the values of existing series, and rejects the others w
   expect(await storedAt(5)).toEqual(["5"]);
 });
 
+it("a flood of new series, more than one error can list, does not keep out the other values", async () => {
+  const names = Array.from({ length: 6000 }, (_, i) => `r${"0".repeat(300)}${i}`);
+  const lines = [...names.map((name) => `http,request=${name} v=1 1`), "plain v=-1 -1"];
+  // On a slow machine the response is 503, and the write continues on the node.
+  const { status, text } = await write(lines);
+  if (status !== 503) expect(text).toContain("6000 lines have errors, 1 point");
+  await eventually("the existing series has its value", async () => (await storedAt(-1)).join() === "-1");
+  const columns = [{ name: "v", type: "DOUBLE", values: Float64Array.of(1) }] as const;
+  const tablets = names.map((name) =>
+    tabletFromArrays({ device: `root.db.${name}`, times: Float64Array.of(1), columns }),
+  );
+  expect(await refusal(session.insert(tablets))).toMatch(/^SERIES_LIMIT: cannot create/);
+});
+
+it("an insert into several groups, and SELECT INTO, name the limit too", async () => {
+  const columns = [{ name: "v", type: "DOUBLE", values: Float64Array.of(1) }] as const;
+  const devices = [...Array.from({ length: 12 }, (_, i) => `http.host:h0.request:r${2 * i}`), "new"];
+  const tablets = devices.map((name) =>
+    tabletFromArrays({ device: `root.db.${name}`, times: Float64Array.of(1), columns }),
+  );
+  for (const said of [
+    await refusal(session.insert(tablets)),
+    await refusal(session.execute("SELECT v INTO root.db.new(v) FROM root.db.plain")),
+  ]) {
+    expect(said).toContain("SERIES_LIMIT: cannot create root.db.new.v");
+    expect(said).toMatch(REASON);
+  }
+});
+
 it("MQTT rejects a message with a new series, and stores its other values", async () => {
   const address = parseAddress(node().mqtt ?? "");
   expect(await publishAs(address, "root", "root", '{"v": 6, "w": 6}')).toBe(0x99);
