@@ -5,7 +5,6 @@ import {
   concatBatches,
   EMPTY_STATISTICS,
   emptyColumn,
-  hasFullColumn,
   lowerBound,
   type Pack,
   sliceBatch,
@@ -15,6 +14,7 @@ import {
 import type { DataFile } from "../files/data-file.ts";
 import type { DevicesRequest, DeviceVisitor } from "../scans.ts";
 import {
+  columnOfSeries,
   columnsOfWanted,
   deletionsOver,
   type Source,
@@ -70,7 +70,7 @@ export class DeviceBlocks {
   readonly #actions: number[] = [];
   /** For each own block of the device being planned: its number, its index, the range of its body, and its decoded size. */
   readonly #costs: number[] = [];
-  readonly #packs = new PackBatches();
+  readonly #packs: PackBatches;
   /** One entry per action MEMBER. */
   readonly #views: PackView[] = [];
   readonly #members: number[] = [];
@@ -101,6 +101,7 @@ export class DeviceBlocks {
   constructor(indexes: DeviceIndexes, request: DevicesRequest, visitor: DeviceVisitor) {
     this.#indexes = indexes;
     this.#bodies = new RangeReads(request);
+    this.#packs = new PackBatches(request);
     this.#request = request;
     this.#visitor = visitor;
   }
@@ -138,17 +139,8 @@ export class DeviceBlocks {
         throw this.#indexes.fileOf(index).failureOf(error);
       }
     }
-    let inMemoryBytes = 0;
-    const isWanted = (source: Source) => {
-      const { base, first, last, rows } = source;
-      const columns = this.#isInRange(device, base, first, last) ? columnsOfWanted(source, device.wanted) : [];
-      if (columns.length === 0) return false;
-      this.#follow(base, first, last);
-      inMemoryBytes += rows * VALUE_BYTES * (device.wanted.length - columns.length + 1);
-      for (const column of columns) inMemoryBytes += source.decodedBytes(column);
-      return true;
-    };
-    const inMemory = device.inMemory.length === 0 ? device.inMemory : device.inMemory.filter(isWanted);
+    const inMemory = device.inMemory.length === 0 ? device.inMemory : this.#planMemory(device);
+    let inMemoryBytes = inMemory.length === 0 ? 0 : decodedBytesOf(inMemory, device.wanted);
     let packBytes = 0;
     for (let at = firstMember; at < this.#views.length; at++) {
       const { pack, sizeBytes } = this.#views[at] as PackView;
@@ -161,9 +153,22 @@ export class DeviceBlocks {
       this.#views.length = this.#members.length = firstMember;
       return undefined;
     }
-    for (let at = firstMember; at < this.#views.length; at++) this.#packs.add(this.#views[at] as PackView);
+    for (let at = firstMember; at < this.#views.length; at++)
+      this.#packs.add(this.#views[at] as PackView, this.#members[at] as number);
     this.#firstPackBytes ||= packBytes;
     return { device, firstIndex, endIndex, firstBlock, firstMember, inMemory, isInOrder: this.#isInOrder };
+  }
+
+  /** Returns the sources in memory that have wanted rows. */
+  #planMemory(device: CapturedDevice): readonly Source[] {
+    return device.inMemory.filter((source) => {
+      const { base, first, last } = source;
+      const isWanted =
+        this.#isInRange(device, base, first, last) &&
+        device.wanted.some(({ id }, i) => columnOfSeries(source, id, i) >= 0);
+      if (isWanted) this.#follow(base, first, last);
+      return isWanted;
+    });
   }
 
   /** A member has no statistics, so its rows are always read. */
@@ -317,12 +322,14 @@ export class DeviceBlocks {
     return source && this.#visible(device, source.index, wantedIn(source, device.wanted));
   }
 
-  /** Returns the pack's whole batch if the visitor can use it as it is. Otherwise returns a slice. */
+  /** Returns the batch that the members share if the visitor can use it as it is. Otherwise returns a slice. */
   #readMember(device: CapturedDevice): ColumnBatch | undefined {
-    const { file, pack, batch, found } = this.#views[this.#member] as PackView;
+    const view = this.#views[this.#member] as PackView;
+    const { file, pack, found, firstRow } = view;
+    const batch = view.batch as ColumnBatch;
     const member = this.#members[this.#member++] as number;
-    const start = pack.starts[member] as number;
-    const end = pack.starts[member + 1] as number;
+    const start = (pack.starts[member] as number) - firstRow;
+    const end = (pack.starts[member + 1] as number) - firstRow;
     if (this.#request.blocks !== undefined) this.#count(found, end - start, file, true);
     const { base, offsets } = batch.times as TimeVector;
     const first = offsets[start] as number;
@@ -331,7 +338,7 @@ export class DeviceBlocks {
     const isTouched =
       deletions.length > 0 &&
       deletionsOver(deletions, file.record.index, base + BigInt(first), base + BigInt(last)).length > 0;
-    if (isTouched || this.#visitor.takesSharedRows !== true || !this.#plan.isInOrder || !hasFullColumn(batch))
+    if (isTouched || this.#visitor.takesSharedRows !== true || !this.#plan.isInOrder || !view.hasFullColumn)
       return this.#visible(device, file.record.index, sliceBatch(batch, start, end));
     this.#isInRange(device, base, first, last);
     this.from = first >= this.#from ? start : lowerBound(offsets, this.#from, start, end);
@@ -388,4 +395,15 @@ export class DeviceBlocks {
     if (first >= this.#from && last <= this.#to) return kept;
     return sliceBatch(kept, lowerBound(offsets, this.#from), lowerBound(offsets, this.#to + 1));
   }
+}
+
+/** The memory of the sources' rows, with a column for each wanted series. */
+function decodedBytesOf(sources: readonly Source[], wanted: readonly Wanted[]): number {
+  let bytes = 0;
+  for (const source of sources) {
+    const columns = columnsOfWanted(source, wanted);
+    bytes += source.rows * VALUE_BYTES * (wanted.length - columns.length + 1);
+    for (const column of columns) bytes += source.decodedBytes(column);
+  }
+  return bytes;
 }
