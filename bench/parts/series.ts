@@ -116,6 +116,9 @@ inserts(DEVICES_PER_INSERT).forEach(apply);
 flush();
 await engine.settled();
 await expire();
+// The later measurements are of a reopened replica, so the baseline must not include the buffers of this one.
+await engine.close();
+engine = await open();
 const emptyBytes = await usedBytes();
 await create();
 await engine.close();

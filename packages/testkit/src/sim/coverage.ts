@@ -159,7 +159,7 @@ export const EXPIRY_FLOORS: Floors = {
 
 /** The minimums for `--series`. */
 export const SERIES_FLOORS: Floors = {
-  "live row read": 2000,
+  "live row read": 3500,
   "series expired": 1500,
   "new series rejected": 300,
 };
