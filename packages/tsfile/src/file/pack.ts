@@ -1,5 +1,6 @@
 import { asRingtideError, ByteReader, crc32c } from "@ringtide/common";
 import { columnIn, openHeader } from "../block/block.ts";
+import { decodeDecimalRange } from "../block/decimal-ranges.ts";
 import { BlockHeader } from "../block/header.ts";
 import { allocateValues, valuesOver, widthOf } from "../columns.ts";
 import { Source } from "../encoding/streams.ts";
@@ -286,6 +287,11 @@ export class PackRows {
 
   /** The rows [from, to) of a column, in memory of their own. It keeps nothing, and decodes as little as it can. */
   rangeOf(column: number, from: number, to: number): Column {
+    const { header } = this.pack;
+    if (this.#columns[column] === undefined) {
+      const range = this.#read(column + 1, (source) => decodeDecimalRange(source, header, column + 1, from, to));
+      if (range !== undefined) return range;
+    }
     const rows = new Uint32Array(to - from).map((_, row) => from + row);
     return takeColumn(this.borrowColumn(column), rows);
   }
