@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, crc32c, RingtideError } from "@ringtide/common";
 import { type EncoderVersion, knownEncoderVersion } from "../encoding/codes.ts";
-import { lowerBound } from "../times.ts";
+import { DeviceSet } from "./device-set.ts";
 
 /** A range of a file with its checksum. */
 export interface Range {
@@ -30,9 +30,9 @@ export function writeDirectory(indexOffset: number, entries: readonly DirectoryE
   view.setBigUint64(0, BigInt(indexOffset), true);
   view.setUint32(8, entries.length, true);
   // Sorting plain numbers needs no callback, which matters for the devices of a fleet.
-  const ids = new Float64Array(entries.map(({ id }) => id)).sort();
+  const ids = new DeviceSet(new Uint32Array(entries.map(({ id }) => id)).sort());
   for (const { id, slot, start, length, crc } of entries) {
-    const at = directoryBytes(lowerBound(ids, id));
+    const at = directoryBytes(ids.placeOf(id));
     view.setUint32(at, id, true);
     view.setUint32(at + 4, slot, true);
     view.setUint32(at + 8, start, true);

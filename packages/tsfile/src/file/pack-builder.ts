@@ -54,6 +54,8 @@ export class PackBuilder {
   readonly #seriesIds: number[] = [];
   readonly #times = new GrowingColumn(DataType.DOUBLE);
   readonly #columns: readonly GrowingColumn[];
+  /** The last rows are not copied yet: those of the next member often follow them in the same batch. */
+  #pending: { readonly batch: ColumnBatch; readonly from: number; to: number } | undefined;
 
   constructor(base: bigint, types: readonly DataType[]) {
     assert(types.length > 0 && types.length <= MAX_PACK_COLUMNS, "a pack has a limited number of columns");
@@ -62,17 +64,17 @@ export class PackBuilder {
     this.#columns = types.map((type) => new GrowingColumn(type));
   }
 
-  /** Copies a device's rows. The parts are in time order, and have at least one row together. */
+  /** Adds a device's rows. The parts are in time order, have at least one row together, and must not change later. */
   add({ id, slot }: DevicePlace, seriesIds: readonly number[], parts: readonly BatchRows[]): void {
     assert(seriesIds.length === this.types.length, "each column must have a series");
     const before = this.rows;
     for (const part of parts) {
       const { batch, from, to } = part;
-      const { base, offsets } = batch.times as TimeVector;
-      assert(base === this.base, "the members of a pack have one era");
-      this.#times.append({ type: DataType.DOUBLE, values: offsets, present: undefined }, from, to);
-      const { columns } = batch;
-      for (let c = 0; c < seriesIds.length; c++) this.#columns[c]?.append(columns[c] as Column, from, to);
+      if (this.#pending?.batch === batch && this.#pending.to === from) this.#pending.to = to;
+      else {
+        this.#copyPending();
+        this.#pending = { batch, from, to };
+      }
       this.rows += to - from;
       this.sizeBytes += bytesOfRows(part);
     }
@@ -82,8 +84,20 @@ export class PackBuilder {
     for (const seriesId of seriesIds) this.#seriesIds.push(seriesId);
   }
 
+  #copyPending(): void {
+    if (this.#pending === undefined) return;
+    const { batch, from, to } = this.#pending;
+    const { base, offsets } = batch.times as TimeVector;
+    assert(base === this.base, "the members of a pack have one era");
+    this.#times.append({ type: DataType.DOUBLE, values: offsets, present: undefined }, from, to);
+    const columns = this.#columns;
+    for (let c = 0; c < columns.length; c++) columns[c]?.append(batch.columns[c] as Column, from, to);
+    this.#pending = undefined;
+  }
+
   /** Call it once. */
   finish(version: EncoderVersion, effort?: Parameters<typeof encodeBlock>[2]): EncodedPack {
+    this.#copyPending();
     const members = this.#members;
     const times = this.#times.finish();
     const { firstTimes, spans } = subtractEvenTimes(times.values as Float64Array, this.#rowCounts);
