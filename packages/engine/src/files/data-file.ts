@@ -5,7 +5,7 @@ import {
   type ColumnBatch,
   DeviceIndex,
   type DeviceLocator,
-  FileReader,
+  type FileReader,
   isPackEntry,
   MAX_TIME,
   MIN_TIME,
@@ -29,6 +29,7 @@ import {
   textBytes,
 } from "./file-blocks.ts";
 import type { CachePart, IndexCache } from "./index-cache.ts";
+import { openReader } from "./open-reader.ts";
 
 /** The directory of a group's data files, and what these files share. */
 export interface FilePlace {
@@ -100,24 +101,10 @@ export class DataFile implements SourcePlace {
     };
   }
 
-  /**
-   * Opens a file. Throws DISK_CORRUPT if it is missing, differs from the manifest, or has a damaged header, directory
-   * or trailer.
-   */
+  /** Throws DISK_CORRUPT like `openReader`. */
   static async open(place: FilePlace, record: FileRecord): Promise<DataFile> {
     const { disk, directory, group } = place;
-    const { maker = group } = record;
-    const path = `${directory}/${nameOf(group, record)}`;
-    const reader = await openReader(disk, path);
-    const { meta, sizeBytes } = reader;
-    if (meta.group !== maker || meta.index !== record.index || sizeBytes !== record.sizeBytes) {
-      await reader.close();
-      throw new RingtideError(
-        "DISK_CORRUPT",
-        `${path} does not match the manifest: found ${sizeBytes} bytes of group ${meta.group}, index ${meta.index}; expected ${record.sizeBytes} bytes of group ${maker}, index ${record.index}`,
-      );
-    }
-    return new DataFile(place, record, reader);
+    return new DataFile(place, record, await openReader(disk, `${directory}/${nameOf(group, record)}`, group, record));
   }
 
   /** Like `open`, but marks a missing or damaged file and refuses its reads. */
@@ -450,13 +437,4 @@ function cacheKeyOf({ source, columns }: SourceRequest): number | undefined {
   if (columns.length > 1) return undefined;
   const key = (source as FileSource).keyOf(columns[0] ?? 0);
   return columns.length === 0 ? -key : key;
-}
-
-async function openReader(disk: Disk, path: string): Promise<FileReader> {
-  try {
-    return await FileReader.open(disk, path);
-  } catch (error) {
-    if (!hasCode(error, "DISK_NOT_FOUND")) throw error;
-    throw new RingtideError("DISK_CORRUPT", `${path} is in the manifest but missing`, { cause: error });
-  }
 }

@@ -53,7 +53,7 @@ export class StoredFiles {
       if (order < from || (slots !== undefined && !ownsSlot(slots, slot))) continue;
       const found = this.#files.map((file) => file.blocksOf(id));
       const blocks: StoredBlock[] = [];
-      for (const ofFile of areAllRead(found) ? found : await Promise.all(found))
+      for (const ofFile of areAllRead(found) ? found : await Promise.all(found.map((one) => Promise.resolve(one))))
         for (const block of ofFile) blocks.push(block);
       yield { id, slot, blocks, deletions: deletions.get(id) ?? NO_DELETIONS };
       onDevice?.();
