@@ -1,12 +1,10 @@
 import { Encoding, Presence } from "../encoding/codes.ts";
 import { decodeInt32s } from "../encoding/integers.ts";
+import { POWERS } from "../encoding/reals.ts";
 import type { Source } from "../encoding/streams.ts";
 import { FRAME_VALUES, numbers } from "../loops.ts";
 import { type Column, DataType } from "../types.ts";
 import type { BlockHeader } from "./header.ts";
-
-/** The powers of ten that are exact doubles. */
-const POWERS: readonly number[] = Array.from({ length: 23 }, (_, e) => Number(`1e${e}`));
 
 /**
  * Decodes the rows [from, to) of a column, without the frames after them and without converting the other rows. It does

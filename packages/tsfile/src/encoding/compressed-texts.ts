@@ -11,7 +11,7 @@ import { decodeTexts } from "./texts.ts";
  */
 
 const MIN_BYTES = 256;
-/** Queries decompress a column on the main loop in one step, so its size is limited. */
+/** Queries decompress a column on the event loop in one step, so its size is limited. */
 const MAX_BYTES = 8 * 1024 * 1024;
 /** Texts are compressed only if that saves an eighth, because others are read faster. */
 const WORTHWHILE = 7 / 8;

@@ -19,7 +19,7 @@ import type { Sink, Source } from "./streams.ts";
  */
 
 /** Powers up to 10^22 are exact doubles. */
-const POWERS: readonly number[] = Array.from({ length: 23 }, (_, e) => Number(`1e${e}`));
+export const POWERS: readonly number[] = Array.from({ length: 23 }, (_, e) => Number(`1e${e}`));
 /** Adding and then subtracting 1.5 × 2^52 rounds a double between −2^51 and 2^51 to the nearest integer. */
 const ROUNDER = 6755399441055744;
 const MAX_DIGITS = 2 ** 51;
