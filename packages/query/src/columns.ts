@@ -17,7 +17,7 @@ import {
   type TextVector,
   takeRows,
 } from "@ringtide/tsfile";
-import { LastBatch } from "./last-batch.ts";
+import { LastBatch } from "./last-points.ts";
 
 /** Validates a received type code. Throws FRAME_MALFORMED if it is unknown. */
 export function dataTypeOf(code: number): DataType {

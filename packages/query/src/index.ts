@@ -20,7 +20,7 @@ export { executeWithFallbacks as executeQuery } from "./coordinator/fallbacks.ts
 export { findNamedSeries } from "./coordinator/named-series.ts";
 export { NO_SERIES } from "./coordinator/notes.ts";
 export { compileRegexp } from "./functions/rows/regexp.ts";
-export { LastBatch } from "./last-batch.ts";
+export { LastBatch } from "./last-points.ts";
 export { valuesOfListed } from "./operators/listed-rows.ts";
 export { readPaths } from "./plan/select.ts";
 export { windowsOf } from "./plan/windows.ts";

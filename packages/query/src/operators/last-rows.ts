@@ -16,7 +16,7 @@ import {
 } from "@ringtide/tsfile";
 import type { SeriesOrder } from "../api.ts";
 import { batchBytes, textBytes, textColumn } from "../columns.ts";
-import { LastBatch } from "../last-batch.ts";
+import { LastBatch } from "../last-points.ts";
 import { type RowColumn, type Rows, type Source, type Step, WHOLE } from "../model.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { noRows } from "./columns.ts";

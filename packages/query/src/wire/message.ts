@@ -12,8 +12,7 @@ import {
 } from "@ringtide/tsfile";
 import type { ReadBlocks } from "../api.ts";
 import { batchBytes, seriesTypeFrom } from "../columns.ts";
-import { LastBatch } from "../last-batch.ts";
-import type { SentNames } from "../last-points.ts";
+import { LastBatch, type SentNames } from "../last-points.ts";
 import type { DevicesMessage, ResolvedSeries, RowsMessage, SetsMessage } from "../model.ts";
 import { readBatch, writeBatch } from "./batch.ts";
 import { DEVICES, readDevices } from "./devices.ts";
