@@ -12,8 +12,11 @@ import {
   readHeader,
 } from "./format.ts";
 import { isPackEntry, Pack } from "./pack.ts";
+import type { LostRows } from "./salvage-losses.ts";
 import { type SeriesOwners, salvageDirectory } from "./salvaged-directory.ts";
 import { PACK_ENCODER_VERSION, type SalvagedPack, salvagePack, unlessCorrupt } from "./salvaged-pack.ts";
+
+export type { LostRows };
 
 export interface SalvageInput {
   /** Copies of one file, all of them damaged. */
@@ -23,20 +26,6 @@ export interface SalvageInput {
   readonly owners: SeriesOwners;
   /** The file to write. If undefined, the task only reports what is lost. */
   readonly target: { readonly directory: string; readonly name: string; readonly meta: FileMeta } | undefined;
-}
-
-/** Rows of a device that are intact in no copy. */
-export interface LostRows {
-  readonly deviceId: number;
-  /** The times and point count of the lost rows. Unknown, and so undefined, if all of the device's rows are lost. */
-  readonly known?: {
-    readonly seriesIds: readonly number[];
-    /** Both are inclusive. */
-    readonly from: bigint;
-    readonly to: bigint;
-    /** An upper bound for the member of a pack, if the lost column has nulls: its null map is lost with it. */
-    readonly points: number;
-  };
 }
 
 export interface Salvaged {

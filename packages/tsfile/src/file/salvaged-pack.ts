@@ -6,7 +6,7 @@ import type { Copies } from "./copies.ts";
 import type { DevicePlace } from "./format.ts";
 import { type Pack, PackRows } from "./pack.ts";
 import { type BatchRows, type EncodedPack, PackBuilder } from "./pack-builder.ts";
-import type { LostRows } from "./salvage.ts";
+import type { LostRows } from "./salvage-losses.ts";
 
 /** The first version with packs. It is fixed, so that every release salvages a pack into the same bytes. */
 export const PACK_ENCODER_VERSION: EncoderVersion = 3;
