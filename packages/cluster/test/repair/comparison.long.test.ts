@@ -48,6 +48,7 @@ it("finds the replica that differs, and reports a node that is down as unknown",
     await formSmall(nodes, 3);
     await writeLarge(nodes.node(1), 0);
     await nodes.node(1).cluster.coordinator.flush(GROUP);
+    await nodes.until("node 2 has the first row in a file", () => nodes.replica(2).storage.files().length === 1);
     spoil(nodes.node(2));
     await writeLarge(nodes.node(1), 1);
     const found = await standings(nodes, 3);
@@ -179,9 +180,10 @@ it("does not force repeated early flushes to compare a busy group", async () => 
   await nodes.during(compare());
   let time = 0;
   const write = async () => {
-    // The block has the text twice, because it is also its first value: 1.1 MB in all.
+    // The first rows of two devices take 1.1 MB: too much for an early flush. Three such writes fill the memtable.
     const values = [{ kind: "text", value: String(time).padEnd(560_000, "x") } as const];
-    const rows = [{ device: "root.a.d", time: BigInt(time++), measurements: ["note"], values }];
+    const row = { time: BigInt(time++), measurements: ["note"], values };
+    const rows = ["d", "e"].map((name) => ({ device: `root.a.${name}${time}`, ...row }));
     await nodes.during(writeCommand(node, GROUP, { kind: "insertRows", rows }));
     await nodes.pass(2000);
   };
@@ -191,6 +193,6 @@ it("does not force repeated early flushes to compare a busy group", async () => 
     for (let row = 1; row < 3; row++) await write();
     const { index, replicas } = (await nodes.during(compared, 1000)) ?? {};
     expect(Array.from(replicas?.values() ?? [])).toEqual([agrees, agrees, agrees]);
-    expect(replicaOf(node, GROUP).storage.files()[round - 1]).toMatchObject({ index, points: 3 });
+    expect(replicaOf(node, GROUP).storage.files()[round - 1]).toMatchObject({ index, points: 6 });
   }
 });
