@@ -57,9 +57,10 @@ const indexesOf = (host: Host) => host.engine.files().map(({ index }) => index);
 
 /** Writes two files and compacts them. Returns the digests of all three. */
 async function digestsOf(host: Host, rounds: readonly (readonly DeviceBlock[])[], deleted: string) {
-  for (const blocks of rounds) {
+  for (const [round, blocks] of rounds.entries()) {
     insert(host, ...blocks);
-    host.apply({ kind: "deleteData", patterns: [deleted], from: 900n, to: 901n });
+    const time = BigInt(1000 * round + 9);
+    host.apply({ kind: "deleteData", patterns: [deleted], from: time, to: time });
     await host.flushMemtable();
   }
   const flushed = await dataFiles(host);
@@ -77,10 +78,20 @@ it.each(seeds(1))("the bytes of packs do not depend on the way in which rows arr
   for (const [blocks, deleted] of [
     [rounds.map((fleet) => fleet.flatMap(singleRowsOf)), "root.other"],
     [rounds.map((fleet) => fleet.flatMap(shuffled)), "root.other"],
-    // A deletion that hits no row sends every device through the general merge.
+    // A deletion between two rows sends their device through the general merge.
     [whole, "root.sg"],
   ] as const)
     expect(await digestsOf(await start({ blockRows: 256 }), blocks, deleted)).toEqual(expected);
+});
+
+it("a deletion that touches no block does not change the bytes of a wide device with empty rows", async () => {
+  const wide = (times: readonly number[], text: (row: number) => string | undefined) =>
+    block("root.sg.d", times.map(BigInt), ...range(0, 500).map((c) => [`s${c}`, TEXT, times.map(text)] as const));
+  const sparse = wide(range(10, 20), (time) => (time % 2 === 0 ? "x".repeat(90) : undefined));
+  const rounds = [[sparse, wide([100], () => "y")], [sparse]];
+  expect(await digestsOf(await start(), rounds, "root.sg")).toEqual(
+    await digestsOf(await start(), rounds, "root.other"),
+  );
 });
 
 it("each member has its own rows, after a flush and after a compaction", async () => {
@@ -145,5 +156,9 @@ it("writes the same bytes in every release", async () => {
   const rounds = [0, 1].map((round) => fleetOf(200, round, 1));
   const host = await start({ blockRows: 256, encoderVersionAt: () => 3 });
   const blocks = rounds.map((fleet) => fleet.flatMap(singleRowsOf));
-  expect(await digestsOf(host, blocks, "root.other")).toEqual([]);
+  expect(await digestsOf(host, blocks, "root.other")).toEqual([
+    "8928576217658663",
+    "5403b8bf4db50162",
+    "4a7919822082952d",
+  ]);
 });

@@ -1,12 +1,12 @@
 import { ByteWriter } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { BlockHeader } from "../src/block/header.ts";
+import type { EncodedPack } from "../src/file/pack-builder.ts";
 import {
   blockBatch,
   type Column,
   columnFromValues,
   DataType,
-  type EncodedPack,
   encodeBlock,
   Pack,
   PackBuilder,

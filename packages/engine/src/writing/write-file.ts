@@ -8,7 +8,7 @@ import {
   type PackBuilder,
 } from "@ringtide/tsfile";
 import { fileName } from "../files/directory.ts";
-import type { Deletions, Source } from "../sources/source.ts";
+import { type Deletions, deletionsOf, type Source } from "../sources/source.ts";
 import type { FileRecord } from "../store/records.ts";
 import type { Store } from "../store/store.ts";
 import { entriesOf, type FileInput, type MadeBlock, mergedBlocks } from "./blocks-for-file.ts";
@@ -102,8 +102,8 @@ class FileOutput {
 
   /** Returns no promise for buffered rows that fit into an open pack: those are most devices of a fleet's flush. */
   add(device: FileDevice): Promise<void> | undefined {
-    const { buffered, deletions } = device;
-    if (!this.#hasPacks || deletions.length > 0) return this.#addMerged(device);
+    const { buffered } = device;
+    if (!this.#hasPacks || hasDeletedRange(device)) return this.#addMerged(device);
     if (buffered === undefined) return this.#addBlocks(device);
     const member = memberOfBuffered(buffered, device.decoded, this.#file.blockRows);
     return member === undefined ? this.#addMerged(device) : this.#addMember(device, member);
@@ -153,6 +153,13 @@ class FileOutput {
   async abort(): Promise<void> {
     await this.#writer?.abort();
   }
+}
+
+/** Deletions that touch no block must not matter, because replicas forget them at different times. */
+function hasDeletedRange(device: FileDevice): boolean {
+  const { buffered, deletions } = device;
+  if (deletions.length === 0) return false;
+  return (buffered === undefined ? device.blocks : [buffered]).some((one) => deletionsOf(one, deletions).length > 0);
 }
 
 /** Finds out whether there is exactly one block. `all` yields every block, including those that were looked at. */
