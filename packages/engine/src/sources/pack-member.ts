@@ -1,13 +1,5 @@
 import { assert } from "@ringtide/common";
-import {
-  type BatchRows,
-  type ColumnBatch,
-  corrupt,
-  type DataType,
-  type Pack,
-  type PackRows,
-  takeColumn,
-} from "@ringtide/tsfile";
+import { type ColumnBatch, corrupt, type DataType, type Pack, type PackRows, takeColumn } from "@ringtide/tsfile";
 import type { SourcePlace, StoredBlock } from "./source.ts";
 
 /** What the members of packs need from their file. */
@@ -18,8 +10,6 @@ export interface PackHolder {
   readonly place?: SourcePlace;
   /** Calls `use` with the rows of a pack, which it reads if necessary. */
   withRows<T>(pack: Pack, use: (rows: PackRows) => T): Promise<T>;
-  /** The rows of a pack, if they can be decoded without `withRows`. */
-  rowsAtHand?(pack: Pack): PackRows | undefined;
 }
 
 /** Returns the member that a device is. Throws DISK_CORRUPT if the file's directory has named the wrong pack. */
@@ -81,15 +71,5 @@ export class PackMember implements StoredBlock {
       times: { base, offsets: all.timesOf(member) },
       columns: columns.map((column) => takeColumn(all.column(column), own)),
     }));
-  }
-
-  /** All columns, without a copy. The result is a promise only if the pack may have to be read. */
-  view(): BatchRows | Promise<BatchRows> {
-    const { pack, member } = this;
-    const from = pack.starts[member] as number;
-    const to = from + this.rows;
-    const known = this.#holder.rowsAtHand?.(pack);
-    if (known !== undefined) return { batch: known.all(), from, to };
-    return this.#holder.withRows(pack, (rows) => ({ batch: rows.all(), from, to }));
   }
 }

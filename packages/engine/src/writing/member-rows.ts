@@ -1,9 +1,9 @@
 import { type BatchRows, bytesOfRows, type ColumnBatch, hasFullColumn, MAX_PACK_COLUMNS } from "@ringtide/tsfile";
 import { rowsOfWidth } from "../sources/merge.ts";
-import { PackMember } from "../sources/pack-member.ts";
 import { areSameSeries, decodeInMemory, type Source, withoutEmptyRows } from "../sources/source.ts";
 import { isLarge, type MadeBlock, memoryOf } from "./blocks-for-file.ts";
 import type { MemberRows } from "./open-packs.ts";
+import { StoredMember } from "./stored-packs.ts";
 
 /*
  * A device is the member of a pack if all that a file gets of it is one block that is not large. `memberOfBlock` is that
@@ -39,7 +39,7 @@ const allOf = (batch: ColumnBatch): BatchRows => ({ batch, from: 0, to: batch.ro
 export async function memberOfBlock(block: MadeBlock, blockRows: number): Promise<MemberRows | undefined> {
   const { rows, seriesIds, memoryBytes } = block;
   if (!mayBeMember(rows, seriesIds.length, blockRows) || memoryBytes > MAX_ESTIMATE_BYTES) return undefined;
-  return memberOf(seriesIds, [allOf(await block.load())], blockRows);
+  return memberOf(seriesIds, [allOf(withoutEmptyRows(await block.load()))], blockRows);
 }
 
 /** For a device that has only buffered rows, and no deletion. */
@@ -71,12 +71,14 @@ export async function memberOfBlocks(blocks: readonly Source[], blockRows: numbe
     end = block.last;
   }
   if (!mayBeMember(rows, seriesIds.length, blockRows)) return undefined;
-  if (blocks.reduce((bytes, block) => bytes + memoryOf(block), 0) > MAX_ESTIMATE_BYTES) return undefined;
+  // A merge would copy a large block instead of joining it with the others.
+  const memoryBytes = blocks.reduce((bytes, block) => bytes + memoryOf(block), 0);
+  if (isLarge(0, memoryBytes, blockRows)) return undefined;
   const parts: BatchRows[] = [];
   for (const block of blocks) {
     // A pack has no row without a value.
     const found =
-      block instanceof PackMember
+      block instanceof StoredMember
         ? block.view()
         : allOf(withoutEmptyRows(await block.load(seriesIds.map((_, column) => column))));
     const part = found instanceof Promise ? await found : found;

@@ -15,7 +15,7 @@ export interface MemberRows {
 }
 
 /** All open packs are written when they hold this much. Like everything in this file, it decides a file's bytes. */
-const MAX_OPEN_BYTES = 4 * 1024 * 1024;
+export const MAX_OPEN_BYTES = 4 * 1024 * 1024;
 /** What each column of an open pack counts on top of its rows, so that many wide packs cannot exceed the limit. */
 const COLUMN_BYTES = 256;
 

@@ -1,30 +1,20 @@
-import type { RecentlyUsed } from "@ringtide/common";
 import {
   type BlockRef,
   blockBatch,
   type FileReader,
   isPackEntry,
   Pack,
-  type PackRows,
   type Range,
   readBlocks,
 } from "@ringtide/tsfile";
-import { memberIn, type PackHolder, PackMember } from "../sources/pack-member.ts";
+import { memberIn } from "../sources/pack-member.ts";
 import { describeBlock, type StoredBlock } from "../sources/source.ts";
-
-/** A pack whose members are being passed. */
-export interface OpenPack {
-  readonly pack: Pack;
-  /** The member after the one that was last requested. */
-  next: number;
-  reading: Promise<PackRows> | undefined;
-  rows: PackRows | undefined;
-}
+import { type OpenPack, type PackMemory, StoredMember, StoredPacks } from "./stored-packs.ts";
 
 const NONE: readonly StoredBlock[] = [];
 
 /** Reads the devices of one data file in the file's order, without the caches of queries. */
-export class StoredFile implements PackHolder {
+export class StoredFile {
   readonly index: number;
   readonly path: string;
   readonly reader: FileReader;
@@ -33,20 +23,16 @@ export class StoredFile implements PackHolder {
   /** The file offset at which it ends. */
   #end = 0;
   readonly #readIndex: (range: Range) => Promise<Uint8Array>;
-  /** By `Pack.start`. */
-  readonly #packs: RecentlyUsed<OpenPack, number>;
-  readonly #onPack: () => void;
+  readonly #packs: StoredPacks;
   /** The pack of the last requested member. */
   #last: OpenPack | undefined;
 
-  /** `onPack` is called when `packs` has grown. */
-  constructor(index: number, reader: FileReader, packs: RecentlyUsed<OpenPack, number>, onPack: () => void) {
+  constructor(index: number, reader: FileReader, memory: PackMemory) {
     this.index = index;
     this.path = reader.path;
     this.reader = reader;
     this.#readIndex = reader.indexesInOrder();
-    this.#packs = packs;
-    this.#onPack = onPack;
+    this.#packs = new StoredPacks(index, reader, memory);
   }
 
   /** Returns a promise only if it has to read, because a fleet has many devices in each of many files. */
@@ -65,20 +51,13 @@ export class StoredFile implements PackHolder {
   /** Counts the devices up to this one as passed. */
   async skipTo(deviceId: number): Promise<void> {
     const [first] = await this.blocksOf(deviceId);
-    if (first instanceof PackMember) this.#end = first.pack.bodyOffset;
+    if (first instanceof StoredMember) this.#end = first.pack.bodyOffset;
   }
 
   async #read(deviceId: number, range: Range): Promise<readonly StoredBlock[]> {
     const bytes = await this.#readIndex(range);
     if (!isPackEntry(bytes)) return this.#blocks(readBlocks(bytes, deviceId, this.path, range));
-    return this.#member(this.#open(Pack.read(bytes, this.path, range.start)), deviceId);
-  }
-
-  #open(pack: Pack): OpenPack {
-    const open: OpenPack = { pack, next: 0, reading: undefined, rows: undefined };
-    this.#packs.put(pack.start, open, pack.sizeBytes + pack.header.bodyBytes + pack.header.decodedBytes);
-    this.#onPack();
-    return open;
+    return this.#member(this.#packs.add(Pack.read(bytes, this.path, range.start)), deviceId);
   }
 
   #member(open: OpenPack, deviceId: number): readonly StoredBlock[] {
@@ -89,18 +68,7 @@ export class StoredFile implements PackHolder {
     // A pack lies behind the devices between its members, so its own position would make the progress jump.
     this.position = this.#end;
     this.#end += Math.floor((pack.header.bodyBytes * pack.rowsOf(member)) / pack.header.rows);
-    return [new PackMember(this, pack, member)];
-  }
-
-  async withRows<T>(pack: Pack, use: (rows: PackRows) => T): Promise<T> {
-    const open = this.#last?.pack === pack ? this.#last : (this.#packs.get(pack.start) ?? this.#open(pack));
-    open.reading ??= this.reader.readPack(pack);
-    open.rows = await open.reading;
-    return use(open.rows);
-  }
-
-  rowsAtHand(pack: Pack): PackRows | undefined {
-    return this.#last?.pack === pack ? this.#last.rows : undefined;
+    return [new StoredMember(this.#packs, open, member)];
   }
 
   #blocks(refs: readonly BlockRef[]): readonly StoredBlock[] {

@@ -1,13 +1,12 @@
-import { type Disk, RecentlyUsed, UseOrder } from "@ringtide/common";
+import type { Disk } from "@ringtide/common";
 import { type DevicePlace, FileReader } from "@ringtide/tsfile";
 import type { SlotRun } from "../api.ts";
 import type { Deletion, StoredBlock } from "../sources/source.ts";
 import { ownsSlot } from "../store/records.ts";
 import { StoredFile } from "./stored-file.ts";
+import { PackMemory } from "./stored-packs.ts";
 import type { FileDevice } from "./write-file.ts";
 
-/** The limit for the decoded packs of all files together. */
-const MAX_PACK_BYTES = 64 * 1024 * 1024;
 const NO_DELETIONS: readonly Deletion[] = [];
 const SLOT_STEP = 2 ** 32;
 
@@ -31,7 +30,7 @@ interface DevicesRequest {
 export class StoredFiles {
   readonly #disk: Disk;
   readonly #files: StoredFile[] = [];
-  readonly #packs = new UseOrder();
+  readonly #packs = new PackMemory();
 
   constructor(disk: Disk) {
     this.#disk = disk;
@@ -40,8 +39,7 @@ export class StoredFiles {
   /** Opens the next file; call it for the oldest first. Throws DISK_CORRUPT if the file is damaged. */
   async open(index: number, path: string): Promise<void> {
     const reader = await FileReader.open(this.#disk, path);
-    const packs = this.#packs;
-    this.#files.push(new StoredFile(index, reader, new RecentlyUsed(packs), () => packs.shrinkTo(MAX_PACK_BYTES)));
+    this.#files.push(new StoredFile(index, reader, this.#packs));
   }
 
   /** The devices of all files, by slot and id. Call it once. */
