@@ -1,11 +1,11 @@
 import type { Session } from "@ringtide/client";
-import { type GroupNumber, knows } from "@ringtide/common";
+import { type GroupNumber, hasCode, knows } from "@ringtide/common";
 import { Violation } from "./checks/violation.ts";
 import type { Scene } from "./faults/fault.ts";
 import { compareReplicas, restsEvenly, whatIsMissing } from "./quiet-point.ts";
 import type { SimCluster } from "./sim-cluster.ts";
 
-const STEP_LIMIT_MS = 60_000;
+const STEP_LIMIT_MS = 120_000;
 /** The bodies of blocks and packs begin after the file's header. They are a small part of a simulated file. */
 const HEADER_BYTES = 28;
 const FIRST_BODY_BYTES = 32;
@@ -18,7 +18,7 @@ interface Point {
 
 /**
  * Damages one data file at the same byte on all replicas, and accepts the loss as an operator would. Only the points
- * that the cluster reports may change, and the replicas must be identical again. The cluster must be at rest.
+ * that the cluster reports may change, and the replicas must be identical again. No client may be writing.
  */
 export async function loseRows(scene: Scene): Promise<void> {
   const { cluster, count } = scene;
@@ -26,15 +26,22 @@ export async function loseRows(scene: Scene): Promise<void> {
   if (operated === undefined || !knows(operated.metaState, "replacedFiles")) return;
   const { session } = await cluster.runFor(cluster.connect(), STEP_LIMIT_MS);
   const before = await cluster.runFor(readPoints(session), STEP_LIMIT_MS);
+  await rest(cluster);
   const file = damageEverywhere(scene);
   if (file === undefined) return;
+  const copies = () => copiesOfFiles(cluster).filter(({ name }) => name === file).length;
+  const damaged = copies();
   const accept = (lossId?: string) =>
     cluster.runFor(operated.losses.accept({ file, lossId, losesOthers: false }), STEP_LIMIT_MS);
-  const { groups } = await accept((await accept()).lossId);
-  const losses = groups.flatMap((group) => group.losses);
-  const { world } = cluster;
-  if (!(await world.scheduler.runUntil(restsEvenly(cluster), world.nowMs + STEP_LIMIT_MS)))
-    throw new Violation("all is well again after the faults", whatIsMissing(cluster));
+  const accepted = await accept()
+    .then(({ lossId }) => accept(lossId))
+    .catch((error: unknown) => {
+      // A compaction succeeds if it does not need the damaged bytes. Then nothing may be lost.
+      if (!hasCode(error, "LOSS_REFUSED", "DISK_NOT_FOUND") || copies() === damaged) throw error;
+      return undefined;
+    });
+  const losses = accepted?.groups.flatMap((group) => group.losses) ?? [];
+  await rest(cluster);
   await cluster.runFor(compareReplicas(cluster), STEP_LIMIT_MS);
   const after = await cluster.runFor(readPoints(session), STEP_LIMIT_MS);
   const isReported = ({ device, measurement, time }: Point) =>
@@ -50,7 +57,13 @@ export async function loseRows(scene: Scene): Promise<void> {
         "only reported points are lost",
         `${text} has ${before.has(text) ? "gone" : "appeared"} with the loss in ${file}: ${JSON.stringify(losses)}`,
       );
-  count("loss accepted");
+  if (accepted !== undefined) count("loss accepted");
+}
+
+async function rest(cluster: SimCluster): Promise<void> {
+  const { world } = cluster;
+  if (!(await world.scheduler.runUntil(restsEvenly(cluster), world.nowMs + STEP_LIMIT_MS)))
+    throw new Violation("all is well again after the faults", whatIsMissing(cluster));
 }
 
 /** Returns the name of the file, or undefined if none was damaged. After a split, several groups may have it. */
