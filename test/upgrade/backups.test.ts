@@ -1,18 +1,26 @@
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { startCluster } from "@ringtide/cli";
+import { type LocalClusterState, startCluster } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
 import { restoreCluster, succeeded } from "../support/backups.ts";
 import { endTestCluster, rpcAddresses } from "../support/cluster.ts";
 import { portsFor } from "../support/ports.ts";
 import { runScript, temporaryDirectory } from "../support/scripts.ts";
-import { sameAgain } from "./support/answers.ts";
+import { type Answer, sameAgain } from "./support/answers.ts";
+import { compactIntoPacks } from "./support/file-formats.ts";
 import { BACKUPS, copyOf, MAX_NODES, releasedDirectories } from "./support/versions.ts";
 
-async function answersOf(state: Parameters<typeof rpcAddresses>[0], like: Parameters<typeof sameAgain>[1]) {
+/** Compares the results of a restored cluster, before and after its files are compacted into packs. */
+async function expectAnswers(state: LocalClusterState, answers: readonly Answer[]): Promise<void> {
   const session = await connect({ addresses: rpcAddresses(state) });
-  return sameAgain(session, like).finally(() => session.close());
+  try {
+    expect(await sameAgain(session, answers)).toEqual(answers);
+    expect(await compactIntoPacks(session, state.directory)).toBeGreaterThan(0);
+    expect(await sameAgain(session, answers)).toEqual(answers);
+  } finally {
+    await session.close();
+  }
 }
 
 /** Returns undefined for a cluster that was formed before 0.3.0. */
@@ -34,7 +42,7 @@ it.for(releasedDirectories().filter(({ name }) => name.includes("three-nodes")))
     await endTestCluster(upgraded);
     const restored = await restoreCluster({ nodes: 1, words: ["--from", store], flags: upgraded.flags });
     onTestFinished(() => endTestCluster(restored));
-    expect(await answersOf(restored, released.answers)).toEqual(released.answers);
+    await expectAnswers(restored, released.answers);
     expect(formedAtVersion(restored.directory), "clients of IoTDB name series as they did in the old cluster").toBe(
       formedAt,
     );
@@ -49,5 +57,5 @@ it.for(readdirSync(BACKUPS))("the backup %s passes verify, and restores with eve
   const { answers = [] } =
     releasedDirectories().find((one) => one.name === readFileSync(join(BACKUPS, name, "of"), "utf8").trim()) ?? {};
   expect(answers.length).toBeGreaterThan(0);
-  expect(await answersOf(restored, answers)).toEqual(answers);
+  await expectAnswers(restored, answers);
 });

@@ -9,13 +9,15 @@ import { portsFor } from "../support/ports.ts";
 import { allTypes } from "./dataset/odd.ts";
 import { checkRegular } from "./dataset/read.ts";
 import { type Answer, plain, sameAgain } from "./support/answers.ts";
-import { merged } from "./support/merged.ts";
+import { compactIntoPacks, fileFormatsIn } from "./support/file-formats.ts";
 import { useStoredSchema } from "./support/stored-schema.ts";
 import { copyOf, MAX_NODES, releasedDirectories } from "./support/versions.ts";
 
 /** Timestamps that no released directory uses. */
 const NEW_TIMES = Array.from({ length: 50 }, (_, i) => 5000 + i);
 const GROWING = ["root.made.d1", "root.tail.d3"];
+/** More than the devices that the test writes to. */
+const MOST_CHANGED = 5;
 
 const all = releasedDirectories();
 
@@ -93,6 +95,7 @@ describe.concurrent("the data directory", () => {
           if (hasRegular) expect(await checkRegular(session)).toBe(1_000_000);
         }
       };
+      expect(await fileFormatsIn(directory)).toEqual({ versions: [2], members: 0 });
       await opened.start();
       await compare(answers);
 
@@ -105,15 +108,15 @@ describe.concurrent("the data directory", () => {
       await session.execute("DELETE FROM root.made.d1.* WHERE time >= 10 AND time < 90");
       await session.execute("DELETE TIMESERIES root.changed.d.kept");
       const changed = await sameAgain(session, answers);
-      for (const statement of ["FLUSH", "FULL MERGE"]) await session.execute(statement);
-      await merged(directory);
+      const members = await compactIntoPacks(session, directory);
+      expect(members, "devices that only the release wrote to are in packs too").toBeGreaterThan(MOST_CHANGED);
       await opened.stop();
       await opened.start();
       await compare(changed);
       const rows = answers.reduce((sum, answer) => sum + answer.rows.length, 0);
       console.log(
         `${name}: ${opened.sessions.length} nodes gave the same ${answers.length} answers with ${rows} rows` +
-          `${hasRegular ? ", and a million regular points" : ""}, before and after changes, FULL MERGE and a restart`,
+          `${hasRegular ? ", and a million regular points" : ""}, before and after changes, FULL MERGE (${members} devices in packs) and a restart`,
       );
     },
   );
