@@ -58,3 +58,50 @@ it("scans of packs equal the reads of single devices, for all members and for a 
       }
     }
 });
+
+it("scans and compactions return all rows when the packs of many files and kinds do not fit into memory", async () => {
+  const host = await start();
+  const [files, rowsPerFile, kinds] = [20, 40, 4];
+  const devices = DEVICES.slice(0, 400);
+  const measurementsOf = (at: number) => range(0, 29 + (at % kinds)).map((column) => `s${column}`);
+  // The first column tells the devices apart. The others only take memory.
+  const valueFor = (at: number, time: number) => 1000 * at + time;
+  for (const file of range(0, files)) {
+    const times = range(file * rowsPerFile, rowsPerFile);
+    const blockOf = (device: string, at: number) => {
+      const [first, filler] = [times.map((time) => valueFor(at, time)), times.map(() => 0)];
+      const columns = measurementsOf(at).map((name, column) => [name, DOUBLE, column === 0 ? first : filler] as const);
+      return block(device, times.map(BigInt), ...columns);
+    };
+    insert(host, ...devices.map(blockOf));
+    await host.flushMemtable();
+  }
+  const expectAllRows = async () => {
+    const seriesOf = (at: number) => measurementsOf(at).map((measurement) => ({ measurement, type: DOUBLE }));
+    const rightRows = new Map<number, number>();
+    let device = 0;
+    // A request for few devices with so many points would be left to the caller, so it names some that do not exist.
+    await host.engine.scanDevices(
+      { devices: DEVICES, seriesOf: (at) => seriesOf(at % devices.length), range: ALWAYS, signal },
+      {
+        takesSharedRows: true,
+        begin: (at) => {
+          device = at;
+        },
+        rows: ({ times, columns }, from, to) => {
+          const values = columns[0]?.values as Float64Array;
+          const right = range(from, to - from).filter(
+            (row) => values[row] === valueFor(device, times?.offsets[row] ?? -1),
+          );
+          rightRows.set(device, (rightRows.get(device) ?? 0) + right.length);
+        },
+        end: () => true,
+        skipped: (at) => expect.unreachable(`device ${at} was skipped`),
+      },
+    );
+    expect(Array.from(rightRows.values())).toEqual(devices.map(() => files * rowsPerFile));
+  };
+  await expectAllRows();
+  await host.compact(host.engine.files().map(({ index }) => index));
+  await expectAllRows();
+});
