@@ -108,7 +108,14 @@ describe("expireDevices", () => {
   it("skips devices with new rows, new series or a property", async () => {
     const host = await start();
     const pairs = new Map([["k", "v"]]);
-    const extras = [{ alias: "a" }, { tags: pairs }, { attributes: pairs }, { settings: pairs }, { template: "t" }];
+    const extras = [
+      { alias: "a" },
+      { tags: pairs },
+      { attributes: pairs },
+      { settings: pairs },
+      { template: "t" },
+      { isAligned: true },
+    ];
     const paths = extras.map((_, i) => `root.sg.d${i}`);
     for (const [i, path] of paths.entries()) create(host, `${path}.s`, extras[i]);
     insert(host, rowsFrom(0, 1, OLD), rowsFrom(0, 1, LIVE));

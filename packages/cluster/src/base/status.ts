@@ -170,7 +170,7 @@ export interface ExportProgramsStatus {
 /** The part of the series' paths that varies most: a tag, a path level, or the measurements of one device. */
 export interface MostValues {
   readonly storageGroup: string;
-  /** For example: `the tag id in root.db has the most values (5,000 on node 1)`. */
+  /** For example: `the tag id in root.db has the most values (4,096 in a sample of 4,096 devices)`. */
   readonly text: string;
 }
 

@@ -289,7 +289,7 @@ export class ReplicaState {
 
   /** True if nothing has happened to the device since the last FLUSH, and removing it would lose no property. */
   mayExpire(device: Device): boolean {
-    if (device.isChanged || device.hasProperties || device.template !== undefined) return false;
+    if (device.isChanged || device.isAligned || device.hasProperties || device.template !== undefined) return false;
     return !this.#memtable.has(device.id);
   }
 

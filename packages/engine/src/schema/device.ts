@@ -170,11 +170,6 @@ export class Device implements DeviceFacts {
     };
   }
 
-  /** A view of the series by name. */
-  get byName() {
-    return { size: this.#count, get: (name: string) => this.find(name), values: () => this.series() };
-  }
-
   append(layouts: Layouts, id: number, measurement: string, format: Format): void {
     const [count, ids] = [this.#count, this.#ids];
     if (count === 0) this.#ids = id;
