@@ -53,17 +53,20 @@ export interface DiskOperation<T> {
   readonly completesMs?: (atMs: number) => number;
 }
 
-/** Operations that fail with DISK_IO, and how many of them. */
+/** Operations that fail, and how many of them. */
 export interface DiskFailure {
   readonly operation: DiskOperationName;
   /** Text that the path must contain. */
   readonly path?: string;
   readonly times?: number;
+  /** Default: EIO. */
+  readonly errno?: "EIO" | "ENOSPC";
 }
 
 interface Failing {
   readonly operation: DiskOperationName;
   readonly path: string;
+  readonly errno: string;
   left: number;
 }
 
@@ -121,8 +124,8 @@ export class DiskDevice {
   }
 
   /** Makes operations fail. Returns a function that cancels the failures that have not happened yet. */
-  fail({ operation, path = "", times = 1 }: DiskFailure): () => void {
-    const added: Failing = { operation, path, left: times };
+  fail({ operation, path = "", times = 1, errno = "EIO" }: DiskFailure): () => void {
+    const added: Failing = { operation, path, errno, left: times };
     this.#failing.push(added);
     return () => {
       this.#failing = this.#failing.filter((failing) => failing !== added);
@@ -176,7 +179,8 @@ export class DiskDevice {
         this.#pending.delete(pending);
         this.completed.set(operation.name, (this.completed.get(operation.name) ?? 0) + 1);
         try {
-          if (this.#takeFailure(operation)) this.#fail(operation);
+          const failing = this.#takeFailure(operation);
+          if (failing !== undefined) this.#fail(operation, failing.errno);
           const result = operation.effect();
           this.#tellOf(operation.name, operation.path);
           if (owner.isAlive) resolve(result);
@@ -189,19 +193,19 @@ export class DiskDevice {
     });
   }
 
-  #fail<T>(operation: DiskOperation<T>): never {
+  #fail<T>(operation: DiskOperation<T>, errno: string): never {
     if (operation.failed !== undefined) operation.failed(this.random);
     else operation.torn?.(this.random);
-    throw diskError(operation.name, operation.path, "EIO");
+    throw diskError(operation.name, operation.path, errno);
   }
 
-  #takeFailure({ name, path }: { readonly name: DiskOperationName; readonly path: string }): boolean {
-    if (this.#failing.length === 0) return false;
+  #takeFailure({ name, path }: { readonly name: DiskOperationName; readonly path: string }): Failing | undefined {
+    if (this.#failing.length === 0) return undefined;
     const found = this.#failing.find((failing) => failing.operation === name && path.includes(failing.path));
-    if (found === undefined) return false;
+    if (found === undefined) return undefined;
     found.left--;
     this.#failing = this.#failing.filter((failing) => failing.left > 0);
-    return true;
+    return found;
   }
 
   #delayMs(name: DiskOperationName): number {

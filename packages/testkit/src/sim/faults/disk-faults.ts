@@ -15,6 +15,7 @@ import {
   upNodes,
 } from "./fault.ts";
 import type { Undo } from "./overlap.ts";
+import { together } from "./troubles.ts";
 
 const LOG = "/data/log/";
 const SEGMENT = ".log";
@@ -55,14 +56,20 @@ export const stalledDisk: StartFault = (scene) => {
   };
 };
 
-/** Shrinks the free space, usually below one of the watermarks, and sometimes to almost nothing. */
+/**
+ * Shrinks the free space, usually below one of the watermarks, and sometimes to almost nothing. Simulated data files
+ * are so small that they would nearly always fit, so the next one finds the disk full in any case.
+ */
 export const fullDisk: StartFault = (scene) => {
   const node = anyUp(scene);
   if (node === undefined) return undefined;
   const { diskLowWaterBytes, diskReserveBytes } = node.config;
   const freeBytes = Math.floor(scene.random.pick([diskLowWaterBytes, diskReserveBytes, 4096]) * scene.random.unit());
   scene.say(`disk of ${node.name} has ${freeBytes} bytes left`);
-  const undo = scene.troubles.fillDisk(node, freeBytes);
+  const undo = together([
+    scene.troubles.fillDisk(node, freeBytes),
+    scene.troubles.failDisk(node, { operation: "write", path: ".tsfile.tmp", errno: "ENOSPC" }),
+  ]);
   return {
     forMs: scene.random.between(2000, 15_000),
     end: () => {
