@@ -10,6 +10,7 @@ import { caughtUp, statusOf } from "../../support/cluster.ts";
 import { portsFor } from "../../support/ports.ts";
 import { type Finished, runScript } from "../../support/scripts.ts";
 import { Fleet } from "../support/fleet.ts";
+import { Hosts, rowsOfHosts } from "../support/hosts.ts";
 import { Load } from "../support/load.ts";
 import { compareNodes } from "../support/mixed-state.ts";
 import { ReleasedPrograms } from "../support/released-programs.ts";
@@ -22,6 +23,7 @@ export class MixedCluster {
   readonly home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
   readonly nodes: UpgradableNode[] = [];
   readonly loads: Load[] = [];
+  readonly hosts = new Hosts();
   /** Stops the programs that run beside the cluster across several tests. */
   readonly beforeEnd: (() => unknown)[] = [];
   readonly #programs: ReleasedPrograms;
@@ -38,6 +40,7 @@ export class MixedCluster {
   async end(): Promise<void> {
     for (const load of this.loads) load.abandon();
     this.#fleet?.abandon();
+    this.hosts.abandon();
     for (const stop of this.beforeEnd.toReversed()) await stop();
     await Promise.all(this.nodes.map((node) => node.stop("SIGKILL")));
     rmSync(this.home, { recursive: true, force: true });
@@ -47,7 +50,8 @@ export class MixedCluster {
 
   /** The rejected requests and wrong results of all loads so far. */
   get failures(): string[] {
-    return [...this.loads.flatMap(({ refused, wrong }) => [...refused, ...wrong]), ...(this.#fleet?.failures ?? [])];
+    const ofLoads = this.loads.flatMap(({ refused, wrong }) => [...refused, ...wrong]);
+    return [...ofLoads, ...(this.#fleet?.failures ?? []), ...this.hosts.refused];
   }
 
   get addresses(): string[] {
@@ -67,6 +71,7 @@ export class MixedCluster {
       await Load.start("old_client", released, this.addresses),
       await Load.start("new_client", today, this.addresses.toReversed()),
     );
+    await this.hosts.start([released, today], this.addresses);
     return [...this.nodes] as [UpgradableNode, UpgradableNode, UpgradableNode];
   }
 
@@ -135,6 +140,9 @@ export class MixedCluster {
   async stopLoads(): Promise<void> {
     await this.#fleet?.stop();
     for (const load of this.loads) await load.stop();
+    await this.hosts.stop();
+    for (const address of this.addresses) this.hosts.expectAll(await rowsOfHosts(address), this.hosts.rounds);
+    this.#report.push(`hosts: ${this.hosts.rounds} rounds, ${this.hosts.refused.length} refused`);
     for (const { name, rows, rounds, reads, refused, wrong, longestPauseMs } of this.loads)
       this.#report.push(
         `${name}: ${rows + 2 * rounds} rows, ${refused.length} refused; ${reads} reads, ${wrong.length} wrong answers; ` +

@@ -7,6 +7,8 @@ import { caughtUp } from "../../support/cluster.ts";
 import { CountingQuery } from "../../support/counting-query.ts";
 import { askAsIotdb, comparedFrom, groupsFor, readAsUser, verifiedFrom } from "../support/asking.ts";
 import { Exporter } from "../support/exporter.ts";
+import { fileFormatsIn } from "../support/file-formats.ts";
+import { HOSTS } from "../support/hosts.ts";
 import { linesAreWritten } from "../support/line-protocol.ts";
 import { isBefore } from "../support/releases.ts";
 import { SyncPartner } from "../support/sync-partner.ts";
@@ -76,6 +78,7 @@ async function operates({ cluster, first, second, partner }: Site, user: string)
   await replicasAgree(second, "on what they had before the upgrade");
   expect(await groupsFor(user, first)).toBe("root.iotdb");
   await partner.hasAll([`root.iotdb.${user}`, ...cluster.loads.map(({ name }) => `root.load.${name}`)]);
+  await partner.hasHosts(cluster.hosts);
   expect(await cluster.backUp(second)).toMatchObject({ code: 0 });
   cluster.say("the replicas agree, sync works in both directions, and a backup is made");
 }
@@ -86,6 +89,7 @@ async function startsVersion3({ cluster, second, exporter }: Site): Promise<Coun
   await setTemplate(second.address);
   await templateWorks("first", cluster.addresses);
   expect(await exporter.create()).toMatchObject({ code: 0 });
+  expect(await exporter.create(HOSTS)).toMatchObject({ code: 0 });
   await exporter.follows(1);
   const counting = await CountingQuery.create(cluster.addresses);
   cluster.say("tags, a template, an export and a continuous query work");
@@ -121,7 +125,7 @@ export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileM
   await tagSetsAreRefused(first, !isBefore(release, "0.3.0"));
   cluster.say("tag sets, the new functions and InfluxQL are refused");
   await usageIsRefused(first, !isBefore(release, "0.3.0"));
-  const partner = await SyncPartner.start(first, ["root.iotdb", "root.load"]);
+  const partner = await SyncPartner.start(first, ["root.iotdb", "root.load", HOSTS]);
   cluster.beforeEnd.push(() => partner.end());
   const exporter = await Exporter.start(cluster.home, nodes);
   cluster.beforeEnd.push(() => exporter.end());
@@ -144,6 +148,10 @@ async function replaceOtherNodes(site: Site, third: UpgradableNode, running: Cou
   await cluster.compare("two");
   expect(await running?.points(), "an earlier release would drop them from the meta state").toBeUndefined();
   await tagSetsAreRefused(second, !isBefore(release, "0.3.0"));
+  expect(await fileFormatsIn(cluster.home), "the earlier release could not read packs").toEqual({
+    versions: [2],
+    members: 0,
+  });
   await cluster.replace(third, "today");
   if (release.clusterVersion < NEWEST_CLUSTER_VERSION)
     await eventually("the cluster uses what is new", () =>
@@ -157,10 +165,14 @@ async function replaceOtherNodes(site: Site, third: UpgradableNode, running: Cou
   expect(await askAsIotdb(third, "late")).toBe(200);
   // Clients without a login keep working: the old client writes until the end.
   expect(await readAsUser("late", third, second)).toBe("");
+  // Sync flushes every few seconds. What follows must also cover the rows in these files.
+  await eventually("new files have packs", async () => (await fileFormatsIn(cluster.home)).members > 0);
+  cluster.say("new files have packs");
   await operates(site, "late");
   await partner.end();
   const counting = running ?? (await startsVersion3AndRestarts(site));
   await exporter.follows(2);
+  await exporter.hasHosts(cluster.hosts);
   await exporter.end();
   await counting.catchesUp();
   await expect.poll(() => counting.points()).toBe(1n);

@@ -2,6 +2,7 @@ import { connect } from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
 import { columnOf, ExportPrograms } from "../../support/export/programs.ts";
+import { HOSTS, type Hosts } from "./hosts.ts";
 import type { UpgradableNode } from "./upgradable-node.ts";
 
 const TABLE = "root.iotdb";
@@ -24,8 +25,8 @@ export class Exporter {
     return new Exporter(programs, nodes[0] as UpgradableNode);
   }
 
-  create() {
-    return this.#programs.helper("create", "-t", PATH, "-m", "2", "-d", this.#programs.lake);
+  create(path = PATH) {
+    return this.#programs.helper("create", "-t", path, "-m", "2", "-d", this.#programs.lake);
   }
 
   /** Writes a row, and waits until the table has every row exactly once. */
@@ -37,6 +38,14 @@ export class Exporter {
     const rows = async () => (await columnOf(this.#programs.lake, TABLE, "s")).length;
     await eventually("the table has the rows", async () => (await rows()) >= length);
     expect(await rows()).toBe(length);
+  }
+
+  /** Waits until the table has each row that the hosts have written so far, exactly once. Needs a task for them. */
+  async hasHosts(hosts: Hosts): Promise<void> {
+    const { rounds } = hosts;
+    const exported = async () => (await columnOf(this.#programs.lake, HOSTS, "id")).map(Number);
+    await eventually("the table has the hosts' rows", async () => hosts.areAllIn(await exported(), rounds));
+    hosts.expectAll(await exported(), rounds);
   }
 
   end(): Promise<void> {

@@ -4,6 +4,7 @@ import { amount, eventually } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { Script } from "../../support/scripts.ts";
+import { HOSTS, type Hosts, rowsOfHosts } from "./hosts.ts";
 import type { UpgradableNode } from "./upgradable-node.ts";
 
 const OWN = "root.partner";
@@ -53,6 +54,14 @@ export class SyncPartner {
     const here = this.#state.nodes[0]?.rpc ?? "";
     await this.#arrives(here, this.#node.address, `${OWN}.d`);
     for (const device of devices) await this.#arrives(this.#node.address, here, device);
+  }
+
+  /** Waits until this cluster has each row that the hosts have written so far. */
+  async hasHosts(hosts: Hosts): Promise<void> {
+    const { rounds } = hosts;
+    const synced = () => rowsOfHosts(this.#state.nodes[0]?.rpc ?? "", HOSTS.replace("root", TARGET));
+    await this.#until("the hosts' rows have arrived", async () => hosts.areAllIn(await synced(), rounds));
+    hosts.expectAll(await synced(), rounds);
   }
 
   async #arrives(from: string, to: string, device: string): Promise<void> {
