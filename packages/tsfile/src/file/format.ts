@@ -119,7 +119,7 @@ export function readHeader(bytes: Uint8Array, path: string): FileMeta {
   checkEnd(bytes, HEADER_BYTES - 4, path, 0);
   const version = reader.u16();
   if (!FILE_VERSIONS.includes(version))
-    throw new RingtideError("FORMAT_UNKNOWN", `${path}: unknown data file version ${version}`);
+    throw new RingtideError("FORMAT_UNKNOWN", `${path}: unknown data file version ${version}: upgrade this program`);
   reader.u16();
   return { group: reader.u32(), index: reader.u53(), encoderVersion: knownEncoderVersion(reader.u32()) };
 }
