@@ -10,6 +10,8 @@ import { runScript } from "../../support/scripts.ts";
 
 const DEVICES = Array.from({ length: 20 }, (_, i) => `root.line.m${i}`);
 const ROWS = 500;
+/** The devices in a full pack. Each has one series, so damage loses all their rows. */
+const PACK_MEMBERS = 8;
 
 const valueAt = (time: number) => Math.sin(time) * 1e6;
 
@@ -35,7 +37,7 @@ function filesOf(state: LocalClusterState, node: number): readonly string[] {
   return names.map((name) => join(groups, name)).sort((a, b) => readFileSync(b).length - readFileSync(a).length);
 }
 
-/** Flips a bit in a block. */
+/** Flips a bit in the first pack. */
 function damage(path: string): void {
   const file = openSync(path, "r+");
   const byte = new Uint8Array(1);
@@ -66,8 +68,8 @@ async function counts(state: LocalClusterState): Promise<Readonly<Record<string,
   }
 }
 
-const without = (lost: string | undefined) =>
-  Object.fromEntries(DEVICES.map((device) => [device, device === lost ? 0 : ROWS]));
+const without = (lost: readonly string[]) =>
+  Object.fromEntries(DEVICES.map((device) => [device, lost.includes(device) ? 0 : ROWS]));
 
 it.each([1, 3])("on %i nodes, accepting a loss removes the reported rows and keeps all others", async (count) => {
   const state = await started(count);
@@ -78,13 +80,14 @@ it.each([1, 3])("on %i nodes, accepting a loss removes the reported rows and kee
   await eventually("all replicas have the file", async () => copies().length === count, { limitMs: 30_000 });
   for (const copy of copies()) damage(copy);
   const shown = await nodetool(state, path);
-  expect(shown).toMatchObject({ code: 1, out: expect.stringContaining(`${ROWS} of them are lost`) });
-  const device = DEVICES.find((name) => shown.out.includes(`${name} `));
+  const lost = DEVICES.filter((name) => shown.out.includes(`${name} `));
+  expect(lost).toHaveLength(PACK_MEMBERS);
+  expect(shown).toMatchObject({ code: 1, out: expect.stringContaining(`${PACK_MEMBERS * ROWS} of them are lost`) });
   expect(shown.out).toContain("1970-01-01T00:00:00.499Z");
   await expect(counts(state)).rejects.toMatchObject({ code: "DISK_CORRUPT" });
   const accepted = await nodetool(state, file, "--yes");
   expect(accepted).toMatchObject({ code: 0, out: expect.stringContaining("done") });
-  expect(await counts(state)).toEqual(without(device));
+  expect(await counts(state)).toEqual(without(lost));
   expect(await nodetool(state, file, "--yes")).toMatchObject({
     code: 1,
     err: expect.stringContaining("no replica has a data file"),
@@ -100,7 +103,7 @@ it.each([1, 3])("on %i nodes, accepting a loss removes the reported rows and kee
       ),
     { limitMs: 30_000 },
   );
-  expect(await counts(state)).toEqual(without(device));
+  expect(await counts(state)).toEqual(without(lost));
 });
 
 it("killing the node while it accepts a loss leaves the old file or the new one", { timeout: 300_000 }, async () => {
@@ -138,5 +141,5 @@ it("killing the node while it accepts a loss leaves the old file or the new one"
       ),
     { limitMs: 30_000 },
   );
-  expect(await counts(state)).toEqual(without(groups[0]?.losses[0]?.device));
+  expect(await counts(state)).toEqual(without(groups.flatMap(({ losses }) => losses.map(({ device }) => device))));
 });
