@@ -105,7 +105,7 @@ describe("messages", () => {
       DOUBLE,
       Array.from({ length: 100 }, (_, i) => i / 7),
     );
-    const bytes = encodeBlock({ rows: 100, times: undefined, columns: [column] });
+    const bytes = encodeBlock({ rows: 100, times: undefined, columns: [column] }, 2);
     bytes[bytes.length - 1] = (bytes.at(-1) ?? 0) ^ 1;
     const [message] = encodeRows(0, blockBatch(bytes), 2);
     expect(Buffer.from(message ?? []).includes(Buffer.from(bytes))).toBe(true);

@@ -1,4 +1,5 @@
 import { META_GROUP } from "@ringtide/common";
+import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { SimCluster } from "../src/index.ts";
 
@@ -8,6 +9,10 @@ it("nodes log what a lost leader left: the index that a majority has, and the en
   const { network, logs } = cluster.world;
   const { session } = await cluster.runFor(cluster.connect(), 10_000);
   await cluster.runFor(session.execute("SET STORAGE GROUP TO root.before"), 10_000);
+  // The leader would otherwise propose the newest encoder while it is cut off.
+  const isSettled = () =>
+    cluster.nodes.every(({ node }) => node?.cluster.metaState.encoderVersion === NEWEST_ENCODER_VERSION);
+  await cluster.runUntil(isSettled, 20_000, "the cluster uses its newest versions");
   const leads = ({ node }: (typeof cluster.nodes)[number]) =>
     node?.cluster.replica(META_GROUP)?.raft.status().leaderReady === true;
   const leader = cluster.nodes.find(leads);

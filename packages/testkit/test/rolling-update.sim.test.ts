@@ -39,6 +39,9 @@ describe("a cluster whose nodes are updated one at a time", () => {
     for (const [round, node] of cluster.nodes.entries()) {
       await cluster.runFor(write(session, round * ROWS), 30_000);
       expect(versionsOf(cluster)).toEqual(["1 1", "1 1", "1 1"]);
+      // A compaction after the upgrade packs these values too.
+      const plainBytes = () => filesOf(cluster)[0]?.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, 0) ?? 0;
+      await cluster.runUntil(() => plainBytes() > (round + 1) * 8 * ROWS, 30_000, "the values are stored plain");
       node.kill();
       node.start();
       await cluster.runUntil(() => node.state === "runs", 30_000, "the node is back");
@@ -53,11 +56,7 @@ describe("a cluster whose nodes are updated one at a time", () => {
 
     const [files = [], ...others] = filesOf(cluster);
     for (const other of others) expect(other).toEqual(files);
-    // Earlier files may have been compacted.
-    const packed = files.at(-1)?.sizeBytes ?? 0;
-    const plain = files.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, -packed);
-    expect(plain).toBeGreaterThan(3 * 8 * ROWS);
-    expect(packed).toBeLessThan(6 * ROWS);
+    expect(files.at(-1)?.sizeBytes).toBeLessThan(6 * ROWS);
     const rows = await cluster.runFor(
       session.execute("SELECT s FROM root.g.d").then((result) => result.toArray()),
       30_000,
