@@ -38,8 +38,12 @@ async function fillFollower(nodes: VirtualNodes) {
   await nodes.untilNode1Leads();
   const [one, three] = [nodes.node(1), nodes.node(3)];
 
-  for (let time = 1; time <= WRITES; time++) await writeText(one, time);
   const { raft, storage } = replicaOf(three, GROUP);
+  for (let time = 1; time <= WRITES; time++) {
+    await writeText(one, time);
+    // Until its first FLUSH, a follower has to apply everything.
+    if (time === FLUSH_BYTES / TEXT_BYTES) await nodes.until("node 3 flushes", () => storage.isFlushing);
+  }
   // A lagging node receives all entries in one batch, and can refuse only later ones.
   const { lastIndex } = replicaOf(one, GROUP).raft.status();
   const hasAll = () => raft.status().lastIndex >= lastIndex || raft.status().ignored.overloaded > 0;
