@@ -47,7 +47,8 @@ async function fillFollower(nodes: VirtualNodes) {
   // A lagging node receives all entries in one batch, and can refuse only later ones.
   const { lastIndex } = replicaOf(one, GROUP).raft.status();
   const hasAll = () => raft.status().lastIndex >= lastIndex || raft.status().ignored.overloaded > 0;
-  await nodes.until("node 3 has filled its memory", () => storage.memtableBytes > LIMIT_BYTES && hasAll());
+  const isFull = () => storage.memtableBytes > LIMIT_BYTES - storage.schema.sizeBytes;
+  await nodes.until("node 3 has filled its memory", () => isFull() && hasAll());
   await write(one, WRITES);
   await nodes.until("node 3 takes no more entries", () => raft.status().ignored.overloaded > 0);
   expect(storage.memtableBytes).toBeLessThan(LIMIT_BYTES + 2 * TEXT_BYTES);
