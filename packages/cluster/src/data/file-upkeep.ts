@@ -92,6 +92,8 @@ export class FileUpkeep {
   readonly #compactions: Counter;
   readonly #compactedBytes: Counter;
   #flushProposed = false;
+  /** The checkpoint at which a compaction was first found due, while it has not been proposed. */
+  #dueSinceIndex: number | undefined;
   #nextComparisonMs = 0;
   /** The number of callers that are waiting for a comparison. The next regular flush includes one. */
   #waitingToCompare = 0;
@@ -155,12 +157,17 @@ export class FileUpkeep {
     // A compaction takes effect with the next flush. A full tier does not justify flushing a small memtable, but the
     // other reasons do. On a nearly full disk, only single-file compactions are started, because they free space.
     const due = this.#planner.due();
-    const mayCompact = isFull || storage.memtableBytes === 0 || due.some(({ reason }) => reason !== "tier");
+    this.#dueSinceIndex = due.length === 0 ? undefined : (this.#dueSinceIndex ?? storage.checkpointIndex);
+    // A sync client flushes every few seconds, so under steady writes no memtable may ever be full or empty.
+    const isOverdue = storage.checkpointIndex > (this.#dueSinceIndex ?? storage.checkpointIndex);
+    const mayCompact =
+      isFull || isOverdue || storage.memtableBytes === 0 || due.some(({ reason }) => reason !== "tier");
     const isDue =
       mayCompact && due.length > 0 && (diskWatch.level === 0 || due.every(({ inputs }) => inputs.length === 1));
     // An earlier leader may have proposed a compaction, but not the flush that starts it.
     if (!isFull && !isDue && !storage.needsFlush) return;
     this.#flushProposed = true;
+    this.#dueSinceIndex = undefined;
     this.#flushLimit.flushing();
     const merged = isDue ? this.compact(false, writeTimeoutMs) : Promise.resolve(false);
     merged

@@ -76,6 +76,26 @@ it("flushes the memtable of every group that pins too much of the log, even with
     for (const node of nodes.all) for (const group of idle) expect(replicaOf(node, group).storage.files()).toEqual([]);
   }));
 
+it("compacts under steady writes whose memtables are always flushed before they are full, as for a sync client", () =>
+  simulate(async (nodes) => {
+    const writer = await startThree(nodes, { memtableCloseBytes: LARGE, logCloseBytes: LARGE, compactionFiles: 3 });
+    const { storage } = replicaOf(writer, GROUP);
+    const rounds = 20;
+    let mostFiles = 0;
+    for (let round = 0; round < rounds; round++) {
+      const before = storage.checkpointIndex;
+      const flushed = writer.cluster.coordinator.flush(GROUP);
+      // A row follows the FLUSH at once, so that the memtable is never empty.
+      for (let n = 0; n === 0 || (storage.checkpointIndex === before && n < 9); n++) await writeRows(writer, round, 1);
+      await flushed;
+      await writeRows(writer, round, 1);
+      await nodes.pass(1000);
+      await writeRows(writer, round, 1);
+      mostFiles = Math.max(mostFiles, storage.files().length);
+    }
+    expect(mostFiles).toBeLessThan(rounds / 2);
+  }));
+
 it("compacts all files on request, even while due files are being compacted", () =>
   simulate(async (nodes) => {
     const writer = await startThree(nodes, { memtableCloseBytes: LARGE, logCloseBytes: LARGE, compactionFiles: 3 });
