@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { MixedCluster } from "./mixed-cluster.ts";
-import { addNode, replaceFirstNode } from "./scenario.ts";
+import { addNode, type LaterSteps, replaceFirstNode } from "./scenario.ts";
 
 describe("a cluster of version 7a5a97a", () => {
   let cluster: MixedCluster;
@@ -9,10 +9,10 @@ describe("a cluster of version 7a5a97a", () => {
   });
   afterAll(() => cluster.end());
 
-  let replaceOtherNodes: () => Promise<void>;
+  let later: LaterSteps;
 
   it("serves its load with one node upgraded, with no rejected request or wrong result", async () => {
-    replaceOtherNodes = await replaceFirstNode(cluster, {
+    later = await replaceFirstNode(cluster, {
       reports: { itself: null, others: undefined },
       wildcard: 703,
       user: "UNSUPPORTED",
@@ -20,7 +20,9 @@ describe("a cluster of version 7a5a97a", () => {
   });
 
   it("is upgraded node by node under load, with no rejected request, lost or duplicate row, or wrong result", () =>
-    replaceOtherNodes());
+    later.replaceOtherNodes());
+
+  it("then has the new features, and its sync and export have every row once", () => later.useNewFeatures());
 
   it("then adds a node under the same load, and has every row", () => addNode(cluster));
 });

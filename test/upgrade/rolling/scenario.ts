@@ -105,8 +105,14 @@ async function startsVersion3AndRestarts(site: Site): Promise<CountingQuery> {
   return counting;
 }
 
-/** Starts the cluster, and upgrades its first node. Returns the step that upgrades the others. */
-export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileMixed): Promise<() => Promise<void>> {
+/** The steps that follow the first one, in their order. */
+export interface LaterSteps {
+  replaceOtherNodes(): Promise<void>;
+  useNewFeatures(): Promise<void>;
+}
+
+/** Starts the cluster, and upgrades its first node. */
+export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileMixed): Promise<LaterSteps> {
   const { release, nodes } = cluster;
   const [first, second, third] = await cluster.start();
 
@@ -137,11 +143,14 @@ export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileM
     await operates(site, "early");
   }
   expect(cluster.failures).toEqual([]);
-  return () => replaceOtherNodes(site, third, counting);
+  return {
+    replaceOtherNodes: () => replaceOtherNodes(site, third, counting),
+    useNewFeatures: () => useNewFeatures(site, third, counting),
+  };
 }
 
 async function replaceOtherNodes(site: Site, third: UpgradableNode, running: CountingQuery | undefined): Promise<void> {
-  const { cluster, second, partner, exporter } = site;
+  const { cluster, second } = site;
   const { release, nodes } = cluster;
   await cluster.replace(third, "released");
   await cluster.replace(second, "today");
@@ -159,7 +168,12 @@ async function replaceOtherNodes(site: Site, third: UpgradableNode, running: Cou
     );
   await caughtUp(cluster.addresses);
   await cluster.compare("all");
-  await tagSetsWork(nodes);
+  expect(cluster.failures).toEqual([]);
+}
+
+async function useNewFeatures(site: Site, third: UpgradableNode, running: CountingQuery | undefined): Promise<void> {
+  const { cluster, second, partner, exporter } = site;
+  await tagSetsWork(cluster.nodes);
   cluster.say("tag sets, the new functions and InfluxQL work");
   await usageWorks(third);
   expect(await askAsIotdb(third, "late")).toBe(200);
@@ -181,7 +195,7 @@ async function replaceOtherNodes(site: Site, third: UpgradableNode, running: Cou
   expect(cluster.failures).toEqual([]);
 }
 
-/** Runs after `replaceOtherNodes`, whose load is still running. */
+/** Runs after the `LaterSteps`, whose load is still running. */
 export async function addNode(cluster: MixedCluster): Promise<void> {
   const { nodes } = cluster;
   expect(nodes.map(({ version }) => version)).toEqual(["today", "today", "today"]);
