@@ -186,8 +186,7 @@ export class Usage {
       if (pack !== undefined) {
         const member = file.memberIn(pack, id);
         share.points += await pointsOfMember(file, pack, member);
-        const rowShare = pack.rowsOf(member) / pack.header.rows;
-        share.bytes += DIRECTORY_ENTRY_BYTES + Math.round((length + pack.header.bodyBytes) * rowShare);
+        share.bytes += DIRECTORY_ENTRY_BYTES + bytesOfMember(pack, member, length);
         continue;
       }
       share.bytes += DIRECTORY_ENTRY_BYTES + length;
@@ -198,6 +197,13 @@ export class Usage {
     }
     return usage;
   }
+}
+
+/** Divides a pack's bytes by rows. Rounding the borders between members keeps the sum exact. */
+function bytesOfMember({ header, starts }: Pack, member: number, entryBytes: number): number {
+  const bytesBefore = (at: number) =>
+    Math.round(((entryBytes + header.bodyBytes) * (starts[at] as number)) / header.rows);
+  return bytesBefore(member + 1) - bytesBefore(member);
 }
 
 /** Reads the pack's rows only if some of its columns have gaps. */
