@@ -147,7 +147,8 @@ it("reports nothing as held back when a deletion and the rows written after it a
 
 describe("when reading the series takes longer than the write timeout", () => {
   const SLOW = {
-    flags: { write_operation_timeout_ms: "1000" },
+    // A shorter interval would have the overlapping files compacted.
+    flags: { write_operation_timeout_ms: "1000", expiry_interval_ms: "600000" },
     machine: () => ({ disk: { latency: { readMs: 80 } } }),
     // Without a cache, a retry is no faster than the first attempt, as with more data than the cache holds.
     changes: { ...SMALL_SIZES, compactionFiles: 1000, cacheMemoryPercent: 0 },
