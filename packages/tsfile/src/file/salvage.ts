@@ -72,7 +72,14 @@ interface IndexPart {
 
 /** The parts are in the order of their first devices. */
 function indexParts(indexOffset: number, entries: readonly DirectoryEntry[]): readonly IndexPart[] {
-  return Array.from(Map.groupBy(entries, ({ start }) => start).values(), (devices) => {
+  // The client library includes this package, and Node 20 has no Map.groupBy.
+  const byStart = new Map<number, DirectoryEntry[]>();
+  for (const entry of entries) {
+    const others = byStart.get(entry.start);
+    if (others === undefined) byStart.set(entry.start, [entry]);
+    else others.push(entry);
+  }
+  return Array.from(byStart.values(), (devices) => {
     const { start, length, crc } = devices[0] as DirectoryEntry;
     return { range: { start: indexOffset + start, length, crc }, devices };
   });
