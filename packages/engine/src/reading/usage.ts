@@ -199,7 +199,7 @@ export class Usage {
   }
 }
 
-/** Divides a pack's bytes by rows. Rounding the borders between members keeps the sum exact. */
+/** Divides a pack's bytes by rows. Rounding the running total keeps the sum exact. */
 function bytesOfMember({ header, starts }: Pack, member: number, entryBytes: number): number {
   const bytesBefore = (at: number) =>
     Math.round(((entryBytes + header.bodyBytes) * (starts[at] as number)) / header.rows);
