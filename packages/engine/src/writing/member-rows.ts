@@ -30,7 +30,7 @@ function memberOf(
     bytes += bytesOfRows(part);
   }
   const isMember = rows > 0 && !isLarge(rows, bytes, rowsOfWidth(blockRows, seriesIds.length));
-  return isMember ? { seriesIds, parts } : undefined;
+  return isMember ? { seriesIds, parts, rows, bytes } : undefined;
 }
 
 const allOf = (batch: ColumnBatch): BatchRows => ({ batch, from: 0, to: batch.rows });
@@ -42,7 +42,7 @@ export async function memberOfBlock(block: MadeBlock, blockRows: number): Promis
   return memberOf(seriesIds, [allOf(withoutEmptyRows(await block.load()))], blockRows);
 }
 
-/** For a device that has only buffered rows, and no deletion. */
+/** For a device that has only buffered rows, which no deletion touches. */
 export function memberOfBuffered(
   source: Source,
   decoded: BatchRows | undefined,
@@ -58,7 +58,7 @@ export function memberOfBuffered(
   return hasFullColumn(batch) ? memberOf(seriesIds, [allOf(batch)], blockRows) : undefined;
 }
 
-/** For a device without deletions. It joins blocks that have the same series, and follow each other in time. */
+/** For blocks that no deletion touches. It joins them if they have the same series, and follow each other in time. */
 export async function memberOfBlocks(blocks: readonly Source[], blockRows: number): Promise<MemberRows | undefined> {
   const [first] = blocks;
   if (first === undefined) return undefined;

@@ -1,6 +1,5 @@
 import {
   type BatchRows,
-  bytesOfRows,
   type DevicePlace,
   MAX_INSERT_DECODED_BYTES,
   PackBuilder,
@@ -12,6 +11,9 @@ import { rowsOfWidth } from "../sources/merge.ts";
 export interface MemberRows {
   readonly seriesIds: readonly number[];
   readonly parts: readonly BatchRows[];
+  readonly rows: number;
+  /** The sum of `bytesOfRows`. */
+  readonly bytes: number;
 }
 
 /** All open packs are written when they hold this much. Like everything in this file, it decides a file's bytes. */
@@ -35,13 +37,7 @@ export class OpenPacks {
   }
 
   /** Adds a device, in order of slot and id. Returns the packs that are now complete, in the order to write them. */
-  add(device: DevicePlace, { seriesIds, parts }: MemberRows): readonly PackBuilder[] {
-    let rows = 0;
-    let bytes = 0;
-    for (const part of parts) {
-      rows += part.to - part.from;
-      bytes += bytesOfRows(part);
-    }
+  add(device: DevicePlace, { seriesIds, parts, rows, bytes }: MemberRows): readonly PackBuilder[] {
     const first = parts[0] as BatchRows;
     const key = this.#keyOf(first);
     let complete = NONE;
