@@ -259,13 +259,10 @@ export class DataFile implements SourcePlace {
 
   /**
    * Returns what finds these devices in the file, or all devices. It takes 20 bytes for each device of the directory's
-   * pages that it needs. The result is a promise only if some of them have to be read.
+   * pages that it needs.
    */
-  locate(deviceIds?: Iterable<number>): DeviceLocator | Promise<DeviceLocator> {
-    const { path } = this.#readable;
-    assert(this.#directory !== undefined, `${path} is open`);
-    const found = this.#directory.locate(deviceIds);
-    return found instanceof Promise ? this.#use(() => found) : found;
+  locate(deviceIds?: Iterable<number>): Promise<DeviceLocator> {
+    return this.#use(() => (this.#directory as DirectoryCache).locate(deviceIds));
   }
 
   /** In ascending order. */

@@ -22,8 +22,8 @@ export class DirectoryCache {
     if (this.#resident === undefined) for (const [number, page] of pages.entries()) this.#keep(number, page);
   }
 
-  /** Returns a promise only if it has to read. Without `deviceIds`, the result can find all devices. */
-  locate(deviceIds?: Iterable<number>): DeviceLocator | Promise<DeviceLocator> {
+  /** Without `deviceIds`, the result can find all devices. */
+  async locate(deviceIds?: Iterable<number>): Promise<DeviceLocator> {
     if (this.#resident !== undefined) return this.#resident;
     const { directory } = this.#reader;
     const pages = new Array<DataView | undefined>(directory.pageCount);
@@ -35,8 +35,8 @@ export class DirectoryCache {
     };
     if (deviceIds === undefined) for (let number = 0; number < pages.length; number++) take(number);
     else for (const id of deviceIds) take(directory.pageOf(id));
-    const locator = new DeviceLocator(directory, pages);
-    return missing.size === 0 ? locator : this.#read(missing, pages).then(() => locator);
+    if (missing.size > 0) await this.#read(missing, pages);
+    return new DeviceLocator(directory, pages);
   }
 
   async #read(missing: ReadonlySet<number>, pages: (DataView | undefined)[]): Promise<void> {
