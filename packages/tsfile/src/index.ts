@@ -73,7 +73,7 @@ export * from "./last-points.ts";
 export { mergeBatches } from "./merging.ts";
 export * from "./plain-rows.ts";
 export { layoutOf, type RowLayout } from "./row-layout.ts";
-export { concatBatches, filterRows, reverseBatch, sliceBatch, takeColumn, takeRows } from "./rows.ts";
+export { concatBatches, filterRows, reverseBatch, rowNumbers, sliceBatch, takeColumn, takeRows } from "./rows.ts";
 export * from "./series-types.ts";
 export {
   addSums,

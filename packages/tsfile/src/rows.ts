@@ -64,6 +64,13 @@ export function sliceBatch(batch: ColumnBatch, from: number, to: number): Column
   };
 }
 
+/** The numbers of the rows [from, to). Taking them copies the values, whereas a slice keeps all of them in memory. */
+export function rowNumbers(from: number, to: number): Uint32Array {
+  const rows = new Uint32Array(to - from);
+  for (let i = 0; i < rows.length; i++) rows[i] = from + i;
+  return rows;
+}
+
 /** The rows with the given numbers, in that order. */
 export function takeRows(batch: ColumnBatch, rows: Uint32Array): ColumnBatch {
   return {

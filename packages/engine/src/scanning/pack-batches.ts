@@ -1,8 +1,8 @@
 import { inLanes } from "@ringtide/common";
-import { type Column, type ColumnBatch, type DataType, emptyColumn, type Pack, type PackRows } from "@ringtide/tsfile";
+import type { Column, ColumnBatch, DataType, Pack, PackRows } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { DevicesRequest } from "../scans.ts";
-import type { Wanted } from "../sources/source.ts";
+import { emptyColumns, type Wanted } from "../sources/source.ts";
 import { CONCURRENT_READS } from "./range-reads.ts";
 
 /** How many of a pack's views are compared with a member's series before it gets a new one. */
@@ -160,13 +160,7 @@ function decode(all: PackRows, views: readonly PackView[], { first, end }: Membe
     decoded[at] ??= end - first === members ? all.columnOnce(at) : all.rangeOf(at, firstRow, firstRow + rows);
     return decoded[at];
   };
-  // Missing series of the same type share one empty column, because thousands may be missing.
-  const empty = new Map<DataType, Column>();
-  const emptyOf = (type: DataType) => {
-    const column = empty.get(type) ?? emptyColumn(type, rows);
-    empty.set(type, column);
-    return column;
-  };
+  const emptyOf = emptyColumns(rows);
   for (const view of views) {
     const columns = view.columns.map((at, i) => (at < 0 ? emptyOf(view.types[i] as DataType) : columnOf(at)));
     view.batch = { rows, times, columns };

@@ -1,5 +1,13 @@
 import { assert } from "@ringtide/common";
-import { type ColumnBatch, corrupt, type DataType, type Pack, type PackRows, takeColumn } from "@ringtide/tsfile";
+import {
+  type ColumnBatch,
+  corrupt,
+  type DataType,
+  type Pack,
+  type PackRows,
+  rowNumbers,
+  takeColumn,
+} from "@ringtide/tsfile";
 import type { SourcePlace, StoredBlock } from "./source.ts";
 
 /** What the members of packs need from their file. */
@@ -64,8 +72,7 @@ export class PackMember implements StoredBlock {
   /** The batch is a copy. A view would keep the rows of all members in memory, unseen by the budget of a query. */
   load(columns: readonly number[]): Promise<ColumnBatch> {
     const { base, rows, pack, member } = this;
-    const own = new Uint32Array(rows);
-    for (let row = 0; row < rows; row++) own[row] = (pack.starts[member] as number) + row;
+    const own = rowNumbers(pack.starts[member] as number, pack.starts[member + 1] as number);
     return this.#holder.withRows(pack, (all) => ({
       rows,
       times: { base, offsets: all.timesOf(member) },

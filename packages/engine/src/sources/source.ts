@@ -288,15 +288,19 @@ function spreadToWanted(batch: ColumnBatch, wanted: readonly Wanted[], columns: 
     if (columns[i] !== -1) assert(typeAt(batch, next++) === wanted[i]?.type, "a column has the type of its series");
   if (next === wanted.length) return batch;
   next = 0;
-  // Missing series of the same type share one empty column, because thousands may be missing.
-  const empty = new Map<DataType, Column>();
-  const all = wanted.map(({ type }, i) => {
-    if (columns[i] !== -1) return batch.columns[next++] as Column;
-    const known = empty.get(type) ?? emptyColumn(type, batch.rows);
-    empty.set(type, known);
-    return known;
-  });
+  const emptyOf = emptyColumns(batch.rows);
+  const all = wanted.map(({ type }, i) => (columns[i] === -1 ? emptyOf(type) : (batch.columns[next++] as Column)));
   return { rows: batch.rows, times: batch.times, columns: all };
+}
+
+/** Returns a source of columns without values. Those of one type are shared, because thousands of series may be missing. */
+export function emptyColumns(rows: number): (type: DataType) => Column {
+  const made = new Map<DataType, Column>();
+  return (type) => {
+    const column = made.get(type) ?? emptyColumn(type, rows);
+    made.set(type, column);
+    return column;
+  };
 }
 
 /** Removes the points that the deletions cover. The batch has a column for each wanted series. */

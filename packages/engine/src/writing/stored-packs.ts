@@ -6,6 +6,7 @@ import {
   type FileReader,
   type Pack,
   type PackRows,
+  rowNumbers,
   takeRows,
 } from "@ringtide/tsfile";
 import { type PackHolder, PackMember } from "../sources/pack-member.ts";
@@ -93,7 +94,7 @@ export class StoredPacks implements PackHolder {
     const all = await this.withRows(open.pack, (rows) => rows.all());
     const count = Math.max(to - from, Math.ceil(all.rows * this.#memory.share));
     const firstRow = count < all.rows ? from : 0;
-    const batch = count < all.rows ? copyOf(all, from, Math.min(count, all.rows - from)) : all;
+    const batch = count < all.rows ? takeRows(all, rowNumbers(from, Math.min(from + count, all.rows))) : all;
     open.kept = { batch, firstRow };
     this.#keep(open, batch.rows);
     return { batch, from: from - firstRow, to: to - firstRow };
@@ -122,15 +123,10 @@ export class StoredMember extends PackMember {
   }
 
   override async load(columns: readonly number[]): Promise<ColumnBatch> {
-    const { batch, from } = await this.view();
-    return copyOf({ ...batch, columns: columns.map((column) => batch.columns[column] as Column) }, from, this.rows);
+    const { batch, from, to } = await this.view();
+    return takeRows(
+      { ...batch, columns: columns.map((column) => batch.columns[column] as Column) },
+      rowNumbers(from, to),
+    );
   }
-}
-
-/** A slice would keep the memory of the whole batch. */
-function copyOf(batch: ColumnBatch, from: number, count: number): ColumnBatch {
-  return takeRows(
-    batch,
-    new Uint32Array(count).map((_, row) => from + row),
-  );
 }

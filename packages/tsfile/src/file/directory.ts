@@ -1,9 +1,8 @@
 import { assert, crc32c } from "@ringtide/common";
 import { DeviceSet } from "./device-set.ts";
-import { corrupt, type DevicePlace, directoryBytes, directoryHead, type Range } from "./format.ts";
+import { corrupt, type DevicePlace, directoryBytes, directoryHead, ENTRY_BYTES, type Range } from "./format.ts";
 
 const PAGE_ENTRIES = 256;
-const ENTRY_BYTES = directoryBytes(1) - directoryBytes(0);
 const RANGE_WORDS = 3;
 const SAMPLED_SLOTS = 1024;
 const ID_SPAN = 2 ** 32;

@@ -21,7 +21,7 @@ export interface DirectoryEntry extends DevicePlace, Range {}
 /** The directory begins with: u64 offset of the index, u32 number of devices. */
 const HEAD_BYTES = 12;
 /** Then, for each device, five u32: id, slot, start, length, CRC. */
-const ENTRY_BYTES = 20;
+export const ENTRY_BYTES = 20;
 
 /** Encodes the directory, sorted by device id. */
 export function writeDirectory(indexOffset: number, entries: readonly DirectoryEntry[]): Uint8Array {

@@ -2,6 +2,7 @@ import { assert } from "@ringtide/common";
 import { encodeBlock } from "../block/block.ts";
 import { allocateValues, bytesOf, copyBits, type FixedValues, presenceBytes, widthOf } from "../columns.ts";
 import type { EncoderVersion } from "../encoding/codes.ts";
+import type { Effort } from "../encoding/columns.ts";
 import { type Column, type ColumnBatch, type ColumnValues, DataType, hasBytes, type TimeVector } from "../types.ts";
 import type { DevicePlace } from "./format.ts";
 import { evenStep } from "./pack.ts";
@@ -96,7 +97,7 @@ export class PackBuilder {
   }
 
   /** Call it once. */
-  finish(version: EncoderVersion, effort?: Parameters<typeof encodeBlock>[2]): EncodedPack {
+  finish(version: EncoderVersion, effort?: Effort): EncodedPack {
     this.#copyPending();
     const members = this.#members;
     const times = this.#times.finish();

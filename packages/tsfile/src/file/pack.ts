@@ -4,7 +4,7 @@ import { decodeDecimalRange } from "../block/decimal-ranges.ts";
 import { BlockHeader } from "../block/header.ts";
 import { allocateValues, valuesOver, widthOf } from "../columns.ts";
 import { Source } from "../encoding/streams.ts";
-import { takeColumn } from "../rows.ts";
+import { rowNumbers, takeColumn } from "../rows.ts";
 import { ERA_SPAN } from "../times.ts";
 import {
   type Column,
@@ -292,8 +292,7 @@ export class PackRows {
       const range = this.#read(column + 1, (source) => decodeDecimalRange(source, header, column + 1, from, to));
       if (range !== undefined) return range;
     }
-    const rows = new Uint32Array(to - from).map((_, row) => from + row);
-    return takeColumn(this.borrowColumn(column), rows);
+    return takeColumn(this.borrowColumn(column), rowNumbers(from, to));
   }
 
   /** All rows. Unlike in other batches, the times begin again with each member. */
