@@ -1,4 +1,5 @@
 import type { Session } from "@ringtide/client";
+import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { utf8Bytes } from "@ringtide/common";
 import type { Process } from "../ports/world.ts";
 import type { SeededRandom } from "../random/seeded-random.ts";
@@ -118,4 +119,21 @@ export function traceWorld({ world: { scheduler, logs } }: SimCluster, trace?: (
   scheduler.onStep = ({ owner, label, atMs }) => trace?.(`${atMs.toFixed(3)} ${owner.name} ${label}`);
   logs.onLine = ({ process, level, message, fields }) =>
     trace?.(`${process} says ${level}: ${message} ${JSON.stringify(fields)}`);
+}
+
+/** Passes each log line to `see` as well. Call it after `traceWorld`. */
+export function watchLogs(
+  { world: { logs } }: SimCluster,
+  see: NonNullable<SimCluster["world"]["logs"]["onLine"]>,
+): void {
+  const trace = logs.onLine;
+  logs.onLine = (line) => {
+    see(line);
+    trace?.(line);
+  };
+}
+
+export async function untilNewestVersion(cluster: SimCluster, limitMs: number): Promise<void> {
+  const isNew = ({ node }: SimNode) => node?.cluster.metaState.clusterVersion === NEWEST_CLUSTER_VERSION;
+  await cluster.runUntil(() => cluster.nodes.every(isNew), limitMs, "the newest version is used");
 }

@@ -106,6 +106,16 @@ export async function runSeed(seed: number, options: SeedOptions = {}): Promise<
   };
 }
 
+/** Completes the result of a seed from the state of its world. */
+export function resultOf(
+  { world }: SimCluster,
+  coverage: Coverage,
+  outcome: Pick<SeedResult, "seed" | "operations" | "failure">,
+): SeedResult {
+  const { nowMs: virtualMs, eventCount: events, trace } = world.scheduler;
+  return { ...outcome, virtualMs, events, traceHash: trace.text, coverage: coverage.toJSON() };
+}
+
 export function failureOf(seed: number, error: unknown): SeedFailure {
   if (error instanceof Violation) return { seed, invariant: error.invariant, message: error.seen };
   const message = error instanceof Error ? `${error.message}\n${error.stack}` : String(error);

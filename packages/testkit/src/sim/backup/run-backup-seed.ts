@@ -13,7 +13,7 @@ import {
   splitGroups,
   traceWorld,
 } from "../plain-cluster.ts";
-import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import type { SimClient } from "../sim-cluster.ts";
 import { drawBlockRows } from "../sim-config.ts";
 import { drawFlags, drawSizes } from "../simulation.ts";
@@ -57,9 +57,8 @@ export async function runBackupSeed(seed: number, options: SeedOptions = {}): Pr
   coverage.add("answer of the store lost", site.store.lostAnswers);
   coverage.add("group retried", site.said.filter((line) => line.startsWith("retrying data(")).length);
   coverage.add("pruning ran during a backup", site.said.filter((line) => line.includes("was pruned during")).length);
-  const { nowMs: virtualMs, eventCount: events, trace } = site.cluster.world.scheduler;
   const operations = coverage.get("backup created");
-  return { seed, virtualMs, events, operations, traceHash: trace.text, failure, coverage: coverage.toJSON() };
+  return resultOf(site.cluster, coverage, { seed, operations, failure });
 }
 
 async function story(site: BackupSite, random: SeededRandom, faults: PlainFaultsOptions): Promise<void> {

@@ -1,5 +1,4 @@
 import type { Session } from "@ringtide/client";
-import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { sleep } from "@ringtide/common";
 import { EPOCH_MS } from "../../ports/sim-clock.ts";
 import { SeededRandom } from "../../random/seeded-random.ts";
@@ -14,8 +13,9 @@ import {
   splitGroups,
   supervise,
   traceWorld,
+  untilNewestVersion,
 } from "../plain-cluster.ts";
-import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { drawBlockRows } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -65,9 +65,8 @@ export async function runContinuousSeed(seed: number, options: SeedOptions = {})
   } catch (error) {
     failure = failureOf(seed, error);
   }
-  const { nowMs: virtualMs, eventCount: events, trace } = cluster.world.scheduler;
   const operations = coverage.get("window compared");
-  return { seed, virtualMs, events, operations, traceHash: trace.text, failure, coverage: coverage.toJSON() };
+  return resultOf(cluster, coverage, { seed, operations, failure });
 }
 
 async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFaultsOptions): Promise<void> {
@@ -76,8 +75,7 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
   const state = () => cluster.nodes[0]?.node?.cluster.metaState;
   const model = new SourceModel(wallMs);
   await cluster.form();
-  const isNew = ({ node }: SimNode) => node?.cluster.metaState.clusterVersion === NEWEST_CLUSTER_VERSION;
-  await cluster.runUntil(() => cluster.nodes.every(isNew), LIMIT_MS, "the newest version is used");
+  await untilNewestVersion(cluster, LIMIT_MS);
   const starts = Array.from({ length: FAULTS_MS / WINDOW_MS }, (_, at) => windowAt(wallMs()) + (at + 3) * WINDOW_MS);
   await cluster.runFor(prepare((await cluster.runFor(cluster.connect(), LIMIT_MS)).session, starts), LIMIT_MS);
   const stop = new AbortController();

@@ -1,4 +1,3 @@
-import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { SeededRandom } from "../../random/seeded-random.ts";
 import { Coverage } from "../coverage.ts";
 import type { FaultKind } from "../faults/fault.ts";
@@ -10,8 +9,10 @@ import {
   settle,
   supervise,
   traceWorld,
+  untilNewestVersion,
+  watchLogs,
 } from "../plain-cluster.ts";
-import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { drawBlockRows } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -53,24 +54,20 @@ export async function runExpirySeed(seed: number, options: SeedOptions = {}): Pr
   } catch (error) {
     failure = failureOf(seed, error);
   }
-  const { nowMs: virtualMs, eventCount: events, trace } = cluster.world.scheduler;
   const operations = coverage.get("series compared");
-  return { seed, virtualMs, events, operations, traceHash: trace.text, failure, coverage: coverage.toJSON() };
+  return resultOf(cluster, coverage, { seed, operations, failure });
 }
 
-function countCompactions({ world: { logs } }: SimCluster, coverage: Coverage): void {
-  const trace = logs.onLine;
-  logs.onLine = (line) => {
+function countCompactions(cluster: SimCluster, coverage: Coverage): void {
+  watchLogs(cluster, (line) => {
     if (line.message === "compaction scheduled") coverage.add(`compaction: ${line.fields["reason"]}`);
-    trace?.(line);
-  };
+  });
 }
 
 async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFaultsOptions): Promise<void> {
   const { coverage } = faults;
   await cluster.form();
-  const isNew = ({ node }: SimNode) => node?.cluster.metaState.clusterVersion === NEWEST_CLUSTER_VERSION;
-  await cluster.runUntil(() => cluster.nodes.every(isNew), RECOVERY_LIMIT_MS, "the newest version is used");
+  await untilNewestVersion(cluster, RECOVERY_LIMIT_MS);
   const { session, process } = await cluster.runFor(cluster.connect(), RECOVERY_LIMIT_MS);
   const client = new AgingClient({ session, clock: process.clock, random: random.fork(), coverage });
   await cluster.runFor(client.prepare(), RECOVERY_LIMIT_MS);

@@ -5,7 +5,7 @@ import { type BesidesOptions, besides } from "../besides.ts";
 import { Violation } from "../checks/violation.ts";
 import { Coverage } from "../coverage.ts";
 import { RECOVERY_LIMIT_MS, requireEqualReplicas, settle, splitGroups, traceWorld } from "../plain-cluster.ts";
-import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import { drawBlockRows } from "../sim-config.ts";
 import { drawFlags, drawSizes } from "../simulation.ts";
 import { ExportFaults } from "./export-faults.ts";
@@ -63,9 +63,8 @@ export async function runExportSeed(seed: number, options: SeedOptions = {}): Pr
   }
   coverage.add("answer of the store lost", site.store.lostAnswers);
   coverage.add("group that has split", splitGroups(site.cluster));
-  const { nowMs: virtualMs, eventCount: events, trace } = site.cluster.world.scheduler;
   const operations = coverage.get("commit");
-  return { seed, virtualMs, events, operations, traceHash: trace.text, failure, coverage: coverage.toJSON() };
+  return resultOf(site.cluster, coverage, { seed, operations, failure });
 }
 
 async function story(site: ExportSite, random: SeededRandom, faults: ExportFaults, coverage: Coverage): Promise<void> {

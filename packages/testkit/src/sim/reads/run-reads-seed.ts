@@ -1,11 +1,10 @@
 import type { Row } from "@ringtide/client";
-import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { hasCode, META_GROUP, RingtideError, sleep } from "@ringtide/common";
 import { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
 import { Coverage } from "../coverage.ts";
-import { traceWorld } from "../plain-cluster.ts";
-import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import { traceWorld, untilNewestVersion } from "../plain-cluster.ts";
+import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import { type SimClient, SimCluster } from "../sim-cluster.ts";
 import { clientAddress, drawBlockRows } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -50,9 +49,8 @@ export async function runReadsSeed(seed: number, options: SeedOptions = {}): Pro
   } catch (error) {
     failure = failureOf(seed, error);
   }
-  const { nowMs: virtualMs, eventCount: events, trace } = cluster.world.scheduler;
   const { operations } = story;
-  return { seed, virtualMs, events, operations, traceHash: trace.text, failure, coverage: coverage.toJSON() };
+  return resultOf(cluster, coverage, { seed, operations, failure });
 }
 
 class Story {
@@ -72,8 +70,7 @@ class Story {
   async run(random: SeededRandom): Promise<void> {
     const cluster = this.#cluster;
     await cluster.form();
-    const isNew = ({ node }: SimNode) => node?.cluster.metaState.clusterVersion === NEWEST_CLUSTER_VERSION;
-    await cluster.runUntil(() => cluster.nodes.every(isNew), LIMIT_MS, "the newest version is used");
+    await untilNewestVersion(cluster, LIMIT_MS);
     const clients: Promise<void>[] = [];
     for (const subject of SUBJECTS) {
       const writer = await this.#connect(random.pick(cluster.nodes), false);

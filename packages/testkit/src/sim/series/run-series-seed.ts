@@ -1,4 +1,3 @@
-import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import type { RoundReport } from "@ringtide/sync-client";
 import { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
@@ -11,8 +10,10 @@ import {
   requireEqualReplicas,
   settle,
   traceWorld,
+  untilNewestVersion,
+  watchLogs,
 } from "../plain-cluster.ts";
-import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import type { SimCluster } from "../sim-cluster.ts";
 import { SMALL_SIZES } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
@@ -39,7 +40,7 @@ export async function runSeriesSeed(seed: number, options: SeedOptions = {}): Pr
   const onRound = ({ heldBack }: RoundReport) => coverage.add("deletion held back", heldBack ?? 0);
   const changes = { ...SMALL_SIZES, expiryIntervalMs: 500 };
   const clusters = new TwoClusters({ seed, random, isElastic: true, flags: {}, changes, onRound });
-  const { edge, centre, world } = clusters;
+  const { edge, centre } = clusters;
   if (seed % 2 === 0) setMaxSeries(edge.node(0), DEVICE_COUNT - 4);
   if (seed % 3 === 0) setMaxSeries(centre.node(0), DEVICE_COUNT / 2);
   traceWorld(edge, options.trace);
@@ -51,9 +52,8 @@ export async function runSeriesSeed(seed: number, options: SeedOptions = {}): Pr
   } catch (error) {
     failure = failureOf(seed, error);
   }
-  const { nowMs: virtualMs, eventCount: events, trace } = world.scheduler;
   const operations = coverage.get("live row read");
-  return { seed, virtualMs, events, operations, traceHash: trace.text, failure, coverage: coverage.toJSON() };
+  return resultOf(edge, coverage, { seed, operations, failure });
 }
 
 /** Sets the limit of the running node, and of its later starts. */
@@ -62,12 +62,10 @@ function setMaxSeries({ config, node }: SimNode, maxSeries: number): void {
   node?.cluster.changeLimits({ maxSeries });
 }
 
-function countRemovals({ world: { logs } }: SimCluster, coverage: Coverage): void {
-  const trace = logs.onLine;
-  logs.onLine = (line) => {
+function countRemovals(cluster: SimCluster, coverage: Coverage): void {
+  watchLogs(cluster, (line) => {
     if (line.message === "expired series removed") coverage.add("series expired", Number(line.fields["series"]));
-    trace?.(line);
-  };
+  });
 }
 
 /** Slow commits leave rows and flushes in the log that the leader has not seen when it proposes a removal. */
@@ -82,8 +80,7 @@ async function story(clusters: TwoClusters, random: SeededRandom, options: Plain
   const { coverage } = options;
   countRemovals(edge, coverage);
   await clusters.form();
-  const isNew = ({ node }: SimNode) => node?.cluster.metaState.clusterVersion === NEWEST_CLUSTER_VERSION;
-  await edge.runUntil(() => edge.nodes.every(isNew), RECOVERY_LIMIT_MS, "the newest version is used");
+  await untilNewestVersion(edge, RECOVERY_LIMIT_MS);
   const { session, process } = await edge.runFor(edge.connect(), RECOVERY_LIMIT_MS);
   const client = new ChurningClient({ session, clock: process.clock, random: random.fork(), coverage });
   await edge.runFor(client.prepare(), RECOVERY_LIMIT_MS);
