@@ -1,24 +1,15 @@
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { readdirSync } from "node:fs";
 import { type DoctorReport, operate, parseAddress } from "@ringtide/client";
 import { VERSION } from "@ringtide/common";
 import type { ConsoleCluster } from "@ringtide/proto";
-import { expect, it, onTestFinished } from "vitest";
-import { portsFor } from "../support/ports.ts";
-import { ReleasedPrograms } from "./support/released-programs.ts";
+import { expect, it } from "vitest";
+import { releasedNodes } from "./support/released-nodes.ts";
 import { isBefore } from "./support/releases.ts";
-import { SEEDS, UpgradableNode } from "./support/upgradable-node.ts";
+import type { UpgradableNode } from "./support/upgradable-node.ts";
 import { VERSIONS } from "./support/versions.ts";
 
 it.each(readdirSync(VERSIONS))("the console reports on a cluster that is upgraded from version %s", async (version) => {
-  const programs = new ReleasedPrograms(version);
-  onTestFinished(() => programs.remove());
-  const home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
-  onTestFinished(() => rmSync(home, { recursive: true, force: true }));
-  const ports = await portsFor(SEEDS);
-  const nodes = ports.map((_, i) => new UpgradableNode(i + 1, home, ports, programs));
-  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.stop("SIGKILL")))));
+  const { programs, nodes } = await releasedNodes(version);
   const [first, second, third] = nodes as [UpgradableNode, UpgradableNode, UpgradableNode];
   await Promise.all(nodes.map((node) => node.start("released")));
   const upgrade = async (node: UpgradableNode) => {

@@ -1,13 +1,8 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import * as today from "@ringtide/client";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it } from "vitest";
 import { caughtUp } from "../support/cluster.ts";
-import { portsFor } from "../support/ports.ts";
 import { rowsWithRetries } from "./support/load.ts";
-import { ReleasedPrograms } from "./support/released-programs.ts";
-import { SEEDS, UpgradableNode } from "./support/upgradable-node.ts";
+import { releasedNodes } from "./support/released-nodes.ts";
 
 /** More than 16,384 series in one group, so that current nodes can send each device and measurement only once. */
 const DEVICES = Array.from({ length: 170 }, (_, at) => `root.wide.d${100 + at}`);
@@ -21,13 +16,7 @@ const ROWS = DEVICES.flatMap((device, time) =>
 ).join("\n");
 
 it("both client libraries get a large SELECT LAST from every node while version 7e4ced9c is upgraded", async () => {
-  const programs = new ReleasedPrograms("7e4ced9c");
-  onTestFinished(() => programs.remove());
-  const home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
-  onTestFinished(() => rmSync(home, { recursive: true, force: true }));
-  const ports = await portsFor(SEEDS);
-  const nodes = ports.map((_, i) => new UpgradableNode(i + 1, home, ports, programs));
-  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.stop("SIGKILL")))));
+  const { programs, nodes } = await releasedNodes("7e4ced9c");
   await Promise.all(nodes.map((node) => node.start("released")));
   const addresses = nodes.map(({ address }) => address);
   const released = await programs.client();

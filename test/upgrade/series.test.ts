@@ -1,14 +1,10 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it } from "vitest";
 import { connectPinned } from "../robustness/support/pinned-session.ts";
 import { refusal } from "../support/backing-up.ts";
 import { caughtUp, ledAtHome } from "../support/cluster.ts";
-import { portsFor } from "../support/ports.ts";
-import { ReleasedPrograms } from "./support/released-programs.ts";
-import { SEEDS, UpgradableNode } from "./support/upgradable-node.ts";
+import { releasedNodes } from "./support/released-nodes.ts";
+import type { UpgradableNode } from "./support/upgradable-node.ts";
 
 /** Enough devices that every node leads a group with some of them. */
 const HOSTS = Array.from({ length: 24 }, (_, i) => `h${i}`);
@@ -30,13 +26,7 @@ async function write({ http }: UpgradableNode, database: string, lines: readonly
 }
 
 it("only upgraded leaders apply max_series, and series expire only after the last upgrade", async () => {
-  const programs = new ReleasedPrograms("7e4ced9c");
-  onTestFinished(() => programs.remove());
-  const home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
-  onTestFinished(() => rmSync(home, { recursive: true, force: true }));
-  const ports = await portsFor(SEEDS);
-  const nodes = ports.map((_, i) => new UpgradableNode(i + 1, home, ports, programs));
-  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.stop("SIGKILL")))));
+  const { nodes } = await releasedNodes("7e4ced9c");
   const [first, second, third] = nodes as [UpgradableNode, UpgradableNode, UpgradableNode];
   const addresses = nodes.map(({ address }) => address);
   await Promise.all(nodes.map((node) => node.start("released")));

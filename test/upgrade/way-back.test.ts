@@ -1,13 +1,10 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { readdirSync, readFileSync } from "node:fs";
 import { connect } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
 import { caughtUp } from "../support/cluster.ts";
-import { portsFor } from "../support/ports.ts";
-import { ReleasedPrograms } from "./support/released-programs.ts";
+import { releasedNodes } from "./support/released-nodes.ts";
 import { isBefore } from "./support/releases.ts";
-import { SEEDS, UpgradableNode } from "./support/upgradable-node.ts";
+import type { UpgradableNode } from "./support/upgradable-node.ts";
 import { VERSIONS } from "./support/versions.ts";
 
 const FILLER = Buffer.alloc(1000, 0xa5);
@@ -17,13 +14,7 @@ const endsWithFiller = ({ dataDirectory }: UpgradableNode) =>
   readFileSync(`${dataDirectory}/log/segment-0000000001.log`).subarray(-FILLER.length).equals(FILLER);
 
 it.each(readdirSync(VERSIONS))("version %s starts on the log of a current node that was killed", async (version) => {
-  const programs = new ReleasedPrograms(version);
-  onTestFinished(() => programs.remove());
-  const home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
-  onTestFinished(() => rmSync(home, { recursive: true, force: true }));
-  const ports = await portsFor(SEEDS);
-  const nodes = ports.map((_, i) => new UpgradableNode(i + 1, home, ports, programs));
-  onTestFinished(async () => void (await Promise.all(nodes.map((node) => node.stop("SIGKILL")))));
+  const { programs, nodes } = await releasedNodes(version);
   const [tried, other] = nodes as [UpgradableNode, UpgradableNode];
   const addresses = nodes.map(({ address }) => address);
   await Promise.all(nodes.map((node) => node.start("released")));
