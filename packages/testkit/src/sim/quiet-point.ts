@@ -14,7 +14,8 @@ function replicas(node: SimNode) {
   const groups = [META_GROUP, ...cluster.metaState.table.groups.map(({ group }) => group)];
   return groups.flatMap((group) => {
     const found = cluster.replica(group);
-    return found === undefined ? [] : [{ group, ...found }];
+    // A spread would lose `storage`, which is a getter.
+    return found === undefined ? [] : [{ group, raft: found.raft, storage: found.storage }];
   });
 }
 
@@ -128,7 +129,9 @@ export async function compareReplicas(cluster: SimCluster): Promise<void> {
   for (const node of cluster.nodes) {
     for (const { group, storage } of replicas(node)) {
       if (storage === undefined || storage.checkpointIndex === 0) continue;
-      const manifest = await storage.exportSnapshot(`/data/compare/${group}`);
+      const directory = `/data/compare/${group}`;
+      const manifest = await storage.exportSnapshot(directory);
+      await node.machine.process?.disk.removeDir(directory);
       const known = seen.get(group);
       if (known === undefined) seen.set(group, { node: node.name, manifest });
       else if (JSON.stringify(known.manifest) !== JSON.stringify(manifest))
