@@ -1,7 +1,6 @@
 import {
   asRingtideError,
   assert,
-  ByteWriter,
   Deadline,
   type GroupNumber,
   groupName,
@@ -296,7 +295,7 @@ export class Coordinator {
   }
 
   async flush(group: GroupNumber): Promise<void> {
-    await this.write(group, undefined, () => new ByteWriter(0).finish(), { kind: RequestKind.FLUSH });
+    await this.write(group, undefined, () => new Uint8Array(0), { kind: RequestKind.FLUSH, isOnce: true });
   }
 
   /** Flushes a group if it has new rows. Returns a log index up to which files contain all acknowledged writes. */
@@ -337,7 +336,7 @@ export class Coordinator {
 
   /** Asks the leader of a group to start compacting its data files: those that are due, or all. */
   async compactFiles(group: GroupNumber, all: boolean): Promise<void> {
-    await this.write(group, undefined, () => Uint8Array.of(all ? 1 : 0), { kind: RequestKind.COMPACT });
+    await this.write(group, undefined, () => Uint8Array.of(all ? 1 : 0), { kind: RequestKind.COMPACT, isOnce: true });
   }
 }
 

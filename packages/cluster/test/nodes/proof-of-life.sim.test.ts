@@ -70,3 +70,18 @@ it("another node takes over from a leader whose data disk hangs while its log di
     gate.release();
     await flush;
   }));
+
+it.each([
+  ["FLUSH", (node: ClusterNode) => node.cluster.data.flush()],
+  ["MERGE", (node: ClusterNode) => node.cluster.data.compactFiles(false)],
+  ["FULL MERGE", (node: ClusterNode) => node.cluster.data.compactFiles(true)],
+])("%s succeeds although the leader changes while it waits", (_, run) =>
+  simulate(async (nodes) => {
+    const { gate, first, second } = await startThree(nodes);
+    await write(first, 1);
+    gate.hold();
+    await run(second);
+    expect(statusOf(first)?.role).not.toBe("leader");
+    gate.release();
+  }),
+);
