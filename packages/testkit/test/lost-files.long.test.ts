@@ -144,3 +144,15 @@ it("a node that compacted its intact copy before it learned of the loss gets the
   last.start();
   await expectRest(cluster, file, shown, 2 * ROWS);
 });
+
+it("a loss is accepted although the leader hands over while it salvages the file", async () => {
+  const { cluster, file } = await withLoss(1);
+  const shown = await cluster.runFor(accept(cluster, file), 60_000);
+  await cluster.run(5000);
+  const raftOf = ({ node }: SimNode) => node?.cluster.replica(shown.groups[0]?.group ?? 0)?.raft;
+  const leader = cluster.nodes.find((node) => raftOf(node)?.status().role === "leader") as SimNode;
+  const next = cluster.nodes.find((node) => node !== leader)?.node?.cluster.self ?? 0;
+  leader.machine.disk.device.onNext("write", ".salvaged", () => raftOf(leader)?.transferLeadership(next));
+  await cluster.runFor(accept(cluster, file, shown.lossId), 60_000);
+  await expectRest(cluster, file, shown);
+});

@@ -5,6 +5,7 @@ import {
   Deadline,
   type GroupNumber,
   groupName,
+  hasCode,
   knows,
   type Logger,
   type NodeId,
@@ -86,6 +87,7 @@ const TIMEOUT_MS = 3_600_000;
 /** Limits the results that are kept for callers who never return. */
 const MOST_ORDERS = 8;
 const LEADER_WAIT_MS = 10_000;
+const SALVAGE_ATTEMPTS = 3;
 const LOOK_AGAIN_MS = 500;
 /** A loss id consists of one id per group. */
 const BETWEEN_IDS = "-";
@@ -159,12 +161,24 @@ export class Losses {
         throw new RingtideError("LOSS_REFUSED", `the data may still be recoverable: ${obstacles.join("; ")}`, {
           details: { obstacles },
         });
-      const leader = await this.#leaderOf(group);
-      const peers = members.filter((node) => node !== leader && hasFile(lookOf(node, looks, group)));
-      const question = { do: "salvage", group, file, peers, lossId: ids?.[i], losesOthers } as const;
-      answers.push((await this.#ask(leader, question)) as GroupLoss);
+      const holders = members.filter((node) => hasFile(lookOf(node, looks, group)));
+      answers.push(await this.#salvageAtLeader(group, holders, { file, lossId: ids?.[i], losesOthers }));
     }
     return { lossId: answers.map((one) => one.lossId).join(BETWEEN_IDS), groups: answers };
+  }
+
+  /** A leader that has just found its file damaged hands over, possibly in the middle of the salvage. */
+  async #salvageAtLeader(group: GroupNumber, holders: readonly NodeId[], order: LossOrder): Promise<GroupLoss> {
+    for (let attempt = 1; ; attempt++) {
+      const leader = await this.#leaderOf(group);
+      const peers = holders.filter((node) => node !== leader);
+      try {
+        return (await this.#ask(leader, { do: "salvage", group, peers, ...order })) as GroupLoss;
+      } catch (error) {
+        if (!hasCode(error, "NOT_LEADER") || attempt === SALVAGE_ATTEMPTS) throw error;
+      }
+      await sleep(this.#parts.clock, LOOK_AGAIN_MS);
+    }
   }
 
   /** Leaders with damaged files transfer leadership, so the group may briefly have no leader. */
