@@ -1,4 +1,3 @@
-import type { Session } from "@ringtide/client";
 import { NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { utf8Bytes } from "@ringtide/common";
 import type { Process } from "../ports/world.ts";
@@ -9,7 +8,7 @@ import type { Coverage } from "./coverage.ts";
 import { FAULT_KINDS, type FaultKind, type Scene } from "./faults/fault.ts";
 import { type FaultPlan, makeElastic, Nemesis } from "./faults/nemesis.ts";
 import { Troubles } from "./faults/troubles.ts";
-import { compareReplicas, isSettled, restsEvenly, whatIsMissing } from "./quiet-point.ts";
+import { isSettled, whatIsMissing } from "./quiet-point.ts";
 import type { SimCluster } from "./sim-cluster.ts";
 import { clientAddress } from "./sim-config.ts";
 import { OWNER_KEY, type SimNode } from "./sim-node.ts";
@@ -26,7 +25,6 @@ const NOT_HERE: readonly FaultKind[] = [
 ];
 const RESTART_AFTER_MS = 1500;
 export const RECOVERY_LIMIT_MS = 90_000;
-const EVEN_LIMIT_MS = 30_000;
 
 export interface PlainFaultsOptions {
   readonly coverage: Coverage;
@@ -104,14 +102,6 @@ export async function settle(cluster: SimCluster): Promise<void> {
   };
   if (!(await world.scheduler.runUntil(hasSettled, world.nowMs + RECOVERY_LIMIT_MS)))
     throw new Violation("all is well again after the faults", whatIsMissing(cluster));
-}
-
-export async function requireEqualReplicas(cluster: SimCluster, session: Session): Promise<void> {
-  const { world } = cluster;
-  await cluster.runFor(session.execute("FLUSH"), 60_000);
-  if (!(await world.scheduler.runUntil(restsEvenly(cluster), world.nowMs + EVEN_LIMIT_MS)))
-    throw new Violation("equal digests of caught-up replicas", whatIsMissing(cluster));
-  await cluster.runFor(compareReplicas(cluster), 60_000);
 }
 
 /** Sends each event and log line of the world to `trace`. */

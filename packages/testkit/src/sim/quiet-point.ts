@@ -117,6 +117,30 @@ function evenCheckpoints(cluster: SimCluster): string | undefined {
   return JSON.stringify([...byGroup]);
 }
 
+const FLUSH_LIMIT_MS = 60_000;
+const EVEN_LIMIT_MS = 30_000;
+
+/** Flushes all groups, waits until the cluster is at rest, and compares the replicas. */
+export async function requireEqualReplicas(
+  cluster: SimCluster,
+  session: { execute(sql: string): Promise<unknown> },
+): Promise<void> {
+  const { world } = cluster;
+  const flush = async () => {
+    await cluster.runFor(session.execute("FLUSH"), FLUSH_LIMIT_MS);
+    if (!(await world.scheduler.runUntil(restsEvenly(cluster), world.nowMs + EVEN_LIMIT_MS)))
+      throw new Violation(
+        "equal digests of caught-up replicas",
+        `the replicas differ in their checkpoint or applied index: ${whatIsMissing(cluster)}`,
+      );
+  };
+  await flush();
+  // A replica cannot tell which deletions a damaged file needs, so it keeps them until its first flush after the
+  // repair. The second flush hides no other difference, because each state digest includes the previous one.
+  await flush();
+  await cluster.runFor(compareReplicas(cluster), FLUSH_LIMIT_MS);
+}
+
 /**
  * Compares the replicas of each group, which must have caught up: the digests of their files, and everything else that
  * a snapshot would contain. That includes change feeds, the deletions kept for them, and the sync state of other

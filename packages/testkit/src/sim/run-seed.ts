@@ -17,7 +17,7 @@ import { Coverage } from "./coverage.ts";
 import { loseRows } from "./lost-rows.ts";
 import { PinnedSession } from "./pinned-session.ts";
 import { splitsToCome } from "./placement.ts";
-import { compareReplicas, restsEvenly, whatIsMissing } from "./quiet-point.ts";
+import { requireEqualReplicas, whatIsMissing } from "./quiet-point.ts";
 import type { SimCluster } from "./sim-cluster.ts";
 import { clientAddress } from "./sim-config.ts";
 import { Simulation } from "./simulation.ts";
@@ -31,7 +31,6 @@ const RECOVERY_LIMIT_MS = 60_000;
 /** Longer than a node ever takes to answer. */
 const REQUEST_TIMEOUT_MS = 10_000;
 /** Without faults, replicas finish flushing within this time. */
-const EVEN_LIMIT_MS = 30_000;
 const READER_TIMEOUT_MS = 500;
 const READER_THINK_MS = 1500;
 /**
@@ -257,19 +256,12 @@ async function finale(
   const isRotten = simulation.rotFilesInPeace();
   await cluster.runFor(readAll(session, keys, recorder), 120_000);
   if (!isRotten) simulation.rotOnTwoNodes();
-  await cluster.runFor(session.execute("FLUSH"), 60_000);
-  const { world } = cluster;
-  if (!(await world.scheduler.runUntil(restsEvenly(cluster), world.nowMs + EVEN_LIMIT_MS)))
-    throw new Violation(
-      "equal digests of caught-up replicas",
-      `the replicas differ in their checkpoint or applied index: ${whatIsMissing(cluster)}`,
-    );
-  await cluster.runFor(compareReplicas(cluster), 60_000);
+  await requireEqualReplicas(cluster, session);
   checkSlotOwners(cluster);
   await cluster.runFor(checkFileSlots(cluster), 60_000);
   simulation.checkRequests();
   if (simulation.scene.random.chance(LOSS_CHANCE)) await loseRows(simulation.scene);
-  const leftMs = SEED_MS - world.nowMs;
+  const leftMs = SEED_MS - cluster.world.nowMs;
   if (leftMs > 0) await cluster.run(leftMs);
 }
 

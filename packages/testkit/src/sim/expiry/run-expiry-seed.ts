@@ -5,13 +5,13 @@ import {
   type PlainFaultsOptions,
   plainNemesis,
   RECOVERY_LIMIT_MS,
-  requireEqualReplicas,
   settle,
   supervise,
   traceWorld,
   untilNewestVersion,
   watchLogs,
 } from "../plain-cluster.ts";
+import { requireEqualReplicas } from "../quiet-point.ts";
 import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { drawBlockRows } from "../sim-config.ts";

@@ -7,12 +7,12 @@ import { Troubles } from "../faults/troubles.ts";
 import {
   type PlainFaultsOptions,
   RECOVERY_LIMIT_MS,
-  requireEqualReplicas,
   settle,
   traceWorld,
   untilNewestVersion,
   watchLogs,
 } from "../plain-cluster.ts";
+import { requireEqualReplicas } from "../quiet-point.ts";
 import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import type { SimCluster } from "../sim-cluster.ts";
 import { SMALL_SIZES } from "../sim-config.ts";
