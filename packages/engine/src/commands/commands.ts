@@ -269,6 +269,9 @@ export function withVisibleRows(payload: Uint8Array, visible: VisibleRows): Uint
   return whole;
 }
 
+/** The plain inserts that a leader has decoded to check them. It applies the same buffer, and then needs them again. */
+const checkedInserts = new WeakMap<Uint8Array, Command>();
+
 /**
  * Decodes the output of `encodeCommand`. The blocks are views of `payload`. Throws FRAME_MALFORMED if the bytes are not
  * a command, and FORMAT_UNKNOWN if a later version wrote them.
@@ -276,6 +279,12 @@ export function withVisibleRows(payload: Uint8Array, visible: VisibleRows): Uint
 export function decodeCommand(payload: Uint8Array): DecodedCommand {
   const reader = new ByteReader(payload, "command");
   const { request, pathsNest, epoch, isAligned } = readHead(reader, HAS_VISIBLE_ROWS);
+  const checked = checkedInserts.get(payload);
+  if (checked !== undefined) {
+    // The log's cache keeps the buffer much longer.
+    checkedInserts.delete(payload);
+    return { request, pathsNest, epoch, command: checked };
+  }
   const command = readBody(reader, reader.u8());
   const visible = ((payload[1] ?? 0) & HAS_VISIBLE_ROWS) === 0 ? undefined : readVisibleRows(reader);
   reader.end();
@@ -298,6 +307,7 @@ export function decodeWrite(payload: Uint8Array): {
   const write: Write =
     numbers === undefined ? readBody(reader, kind) : { kind: "insertRows", rows: readList(reader, 9, readWrittenRow) };
   reader.end();
+  if (write.kind === "insertPlain" && !isAligned) checkedInserts.set(payload, write);
   return { request, epoch, write: isAligned ? aligned(write, reader) : write, numbers };
 }
 

@@ -181,13 +181,9 @@ export class BufferedRows implements Source {
     const format = onlyFormat as RowFormat;
     const rows = readAddresses(states);
     const offsets = offsetsAt(pages, rows, pooledValues);
-    const bodies = bodiesAt(pages, rows, types.length);
-    const columns = types.map((type, column) => {
-      for (let row = 0; row < rows; row++)
-        positions[row] = format.positionOf(pageOf(pages, addresses[row] as number), bodies[row] as number, column);
-      const values = isBytesType(type) ? textsAt(pages, rows) : numbersAt(pages, rows, pooledValues(type, rows));
-      return { type, values, present: undefined } as Column;
-    });
+    const columns = types.every((type) => type === DataType.DOUBLE)
+      ? doubleColumns(pages, rows, types.length)
+      : anyColumns(pages, rows, format);
     let batch: ColumnBatch | undefined;
     let to = 0;
     return states.map(({ rows: own, base }) => {
@@ -321,6 +317,29 @@ function bodiesAt(pages: PageList, rows: number, columns: number): Int32Array {
     bodies[row] = bodyOf(pageOf(pages, address), startOf(address), columns);
   }
   return bodies;
+}
+
+function anyColumns(pages: PageList, rows: number, format: RowFormat): Column[] {
+  const bodies = bodiesAt(pages, rows, format.types.length);
+  return format.types.map((type, column) => {
+    for (let row = 0; row < rows; row++)
+      positions[row] = format.positionOf(pageOf(pages, addresses[row] as number), bodies[row] as number, column);
+    const values = isBytesType(type) ? textsAt(pages, rows) : numbersAt(pages, rows, pooledValues(type, rows));
+    return { type, values, present: undefined } as Column;
+  });
+}
+
+/** Line protocol sends mostly such rows. Reading them row by row visits each row's page only once. */
+function doubleColumns(pages: PageList, rows: number, count: number): Column[] {
+  const all = Array.from({ length: count }, () => pooledValues(DataType.DOUBLE, rows).values as Float64Array);
+  for (let row = 0; row < rows; row++) {
+    const address = addresses[row] as number;
+    const page = pageOf(pages, address);
+    const body = bodyOf(page, startOf(address), count);
+    for (let column = 0; column < count; column++)
+      (all[column] as Float64Array)[row] = page.getFloat64(body + 8 * column, true);
+  }
+  return all.map((values) => ({ type: DataType.DOUBLE, values, present: undefined }));
 }
 
 function presenceOf(rows: number): Uint8Array {
