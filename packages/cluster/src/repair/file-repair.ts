@@ -60,6 +60,8 @@ export class FileRepair {
   readonly #hopeless = new Map<string, { readonly pauseMs: number; readonly nextMs: number }>();
   /** Why the last repair attempt failed, by file name. */
   readonly #troubles = new Map<string, RingtideError>();
+  /** How often a snapshot has failed to replace a file, by file name. */
+  readonly #failedSnapshots = new Map<string, number>();
   readonly #abort = new AbortController();
   #running: Promise<void> | undefined;
   #nextMs = 0;
@@ -118,6 +120,7 @@ export class FileRepair {
       for (const file of damaged) if (found !== undefined) await this.#repair(group, found, file);
       if ((found?.storage?.damagedFiles().length ?? 0) === 0) this.#groups.delete(group);
     }
+    if (this.#groups.size === 0) this.#failedSnapshots.clear();
   }
 
   async #repair(group: GroupNumber, replica: GroupReplica, identity: FileIdentity): Promise<void> {
@@ -127,13 +130,13 @@ export class FileRepair {
     if (before !== undefined && clock.monotonicMs() < before.nextMs) return;
     const what = { group: groupName(group), file: name };
     const peers = replica.members.filter((member) => member !== self);
-    const { repaired, mergedBy, trouble } = await this.#attempt(group, replica, identity, peers);
+    const { repaired, mergedBy = [], trouble } = await this.#attempt(group, replica, identity, peers);
     if (repaired !== undefined) {
       this.#hopeless.delete(name);
       this.#troubles.delete(name);
       this.#receivedBytes.add(repaired.receivedBytes);
       logger.info("data file repaired", { ...what, ...repaired });
-    } else if (mergedBy !== undefined) this.#takeSnapshot(group, name, mergedBy);
+    } else if (mergedBy.length > 0) this.#takeSnapshot(group, name, mergedBy);
     else if (trouble !== undefined) this.#troubles.set(name, trouble);
     else {
       const pauseMs = Math.min(LONGEST_PAUSE_MS, before === undefined ? FIRST_PAUSE_MS : 2 * before.pauseMs);
@@ -143,16 +146,19 @@ export class FileRepair {
     }
   }
 
-  #takeSnapshot(group: GroupNumber, name: string, from: NodeId): void {
+  /** After a failure, the next of `sources` is asked, because a source may be waiting for a repair itself. */
+  #takeSnapshot(group: GroupNumber, name: string, sources: readonly NodeId[]): void {
     const failure = this.#options.snapshotTrouble(group);
+    const source = () => sources[(this.#failedSnapshots.get(name) ?? 0) % sources.length] as NodeId;
     if (failure === undefined) this.#troubles.delete(name);
     else {
       // Not DISK_CORRUPT, which would mean that the rows are lost.
       const code = failure.code === "DISK_FULL" ? failure.code : "DISK_NOT_FOUND";
-      const text = `node ${from} has compacted ${name}, and the transfer of its snapshot failed: ${failure.message}`;
+      const text = `node ${source()} has compacted ${name}, and the transfer of its snapshot failed: ${failure.message}`;
       this.#troubles.set(name, new RingtideError(code, text));
+      this.#failedSnapshots.set(name, (this.#failedSnapshots.get(name) ?? 0) + 1);
     }
-    this.#options.onMerged(group, from);
+    this.#options.onMerged(group, source());
   }
 
   /** An empty result means that all peers responded, and none has the missing blocks. */
@@ -161,7 +167,7 @@ export class FileRepair {
     { storage, snapshot }: GroupReplica,
     identity: FileIdentity,
     peers: readonly NodeId[],
-  ): Promise<{ readonly repaired?: Repaired; readonly mergedBy?: NodeId; readonly trouble?: RingtideError }> {
+  ): Promise<{ readonly repaired?: Repaired; readonly mergedBy?: NodeId[]; readonly trouble?: RingtideError }> {
     const { logger, directory, roomBytes } = this.#options;
     const { name, sizeBytes } = identity;
     if (storage === undefined || peers.length === 0)
@@ -174,7 +180,7 @@ export class FileRepair {
         ),
       };
     const older: NodeId[] = [];
-    let mergedBy: NodeId | undefined;
+    const mergedBy: NodeId[] = [];
     let trouble: RingtideError | undefined;
     const onFailure = (peer: NodeId, error: unknown) => {
       const known = asRingtideError(error);
@@ -183,7 +189,7 @@ export class FileRepair {
         return;
       }
       trouble = known;
-      if (known.code === "DISK_NOT_FOUND") mergedBy = peer;
+      if (known.code === "DISK_NOT_FOUND" && !mergedBy.includes(peer)) mergedBy.push(peer);
       const { code, message } = known;
       logger.warn("failed to fetch a data file from a replica", { code, file: name, from: peer, reason: message });
     };
@@ -193,7 +199,7 @@ export class FileRepair {
       newPath: `${directory}/${name}`,
     };
     const repaired = (await this.#blockRepair.repair(damaged)) ?? (await this.#fetchWhole(damaged, older));
-    return { ...(repaired && { repaired }), ...(mergedBy !== undefined && { mergedBy }), ...(trouble && { trouble }) };
+    return { ...(repaired && { repaired }), mergedBy: mergedBy.sort((a, b) => a - b), ...(trouble && { trouble }) };
   }
 
   /** Nodes before cluster version 3 send only whole files. */

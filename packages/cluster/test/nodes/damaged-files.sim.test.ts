@@ -1,6 +1,7 @@
+import { type Disk, RingtideError, wrapDisk } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { GROUP } from "../support/nodes.ts";
-import { formSmall, range, SHORT, timesAt, writeLarge } from "../support/small-logs.ts";
+import { formSmall, range, SHORT, SMALL, timesAt, writeLarge } from "../support/small-logs.ts";
 import { simulate } from "../support/virtual-nodes.ts";
 
 it("fetches a damaged or missing data file from another replica", () =>
@@ -30,9 +31,22 @@ it("fetches a damaged or missing data file from another replica", () =>
     expect(await timesAt(nodes.node(3))).toEqual(range(20));
   }));
 
-it("takes a snapshot when the others have compacted away the file that is damaged here", () =>
+it.each([
+  ["from either", 0],
+  ["from node 2 if node 1 fails", 1],
+  ["from node 1 if node 2 fails", 2],
+])("takes a snapshot when the others have compacted away the file that is damaged here: %s", (_, failing) =>
   simulate(async (nodes) => {
-    await formSmall(nodes, 3, { ...SHORT, logRetainEntries: 10_000, logRetainBytes: 100_000_000 });
+    const disk = (inner: Disk) =>
+      wrapDisk(inner, {
+        link: (existing, added) =>
+          added.includes("/snapshots/")
+            ? Promise.reject(new RingtideError("DISK_FULL", "no space for a snapshot"))
+            : inner.link(existing, added),
+      });
+    const log = { logRetainEntries: 10_000, logRetainBytes: 100_000_000 };
+    await nodes.form(3, { ...SMALL, ...SHORT, ...log }, (id) => (id === failing ? { disk } : {}));
+    await nodes.untilNode1Leads();
     for (let time = 0; time < 20; time++) {
       await writeLarge(nodes.node(1), time);
       if (time % 5 === 4) await nodes.node(1).cluster.coordinator.flush(GROUP);
@@ -53,4 +67,5 @@ it("takes a snapshot when the others have compacted away the file that is damage
     expect(nodes.replica(3).storage.damagedFiles()).toEqual([]);
     await nodes.until("it has installed a snapshot", () => nodes.hasInstalledSnapshot(3));
     expect(await timesAt(nodes.node(3))).toEqual(range(20));
-  }));
+  }),
+);
