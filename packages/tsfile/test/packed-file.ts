@@ -76,12 +76,13 @@ function batchOf({ id, rows, types, pack }: Device): ColumnBatch {
   };
 }
 
-/** Writes a file with three packs and two devices with blocks of their own. */
-export async function writePackedFile(disk: Disk, directory: string, name: string): Promise<void> {
+/** Writes a file with three packs and two devices with blocks of their own, or with `only` one of the devices. */
+export async function writePackedFile(disk: Disk, directory: string, name: string, only?: number): Promise<void> {
   const encoderVersion = NEWEST_ENCODER_VERSION;
   const writer = await FileWriter.create(disk, directory, name, { group: 16, index: 1234, encoderVersion });
   const packs = new Map<string, PackBuilder>();
-  for (const device of DEVICES) {
+  const devices = DEVICES.filter(({ id }) => id === (only ?? id));
+  for (const device of devices) {
     const { id, slot, types, rows, pack } = device;
     const batch = batchOf(device);
     if (pack === undefined) {
@@ -91,7 +92,7 @@ export async function writePackedFile(disk: Disk, directory: string, name: strin
     const builder = packs.get(pack) ?? new PackBuilder(0n, types);
     packs.set(pack, builder);
     builder.add(device, seriesOf(device), [{ batch, from: 0, to: rows }]);
-    if (device === DEVICES.findLast((other) => other.pack === pack))
+    if (device === devices.findLast((other) => other.pack === pack))
       await writer.addPack(builder.finish(encoderVersion));
   }
   await writer.finish();

@@ -12,10 +12,10 @@ const disk = unsyncedDisk();
 const REGULAR = [7, 1, 5];
 const IRREGULAR = [3, 8];
 
-async function written() {
+async function written(only?: number) {
   const directory = mkdtempSync(join(tmpdir(), "tsfile-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  await writePackedFile(disk, directory, "whole");
+  await writePackedFile(disk, directory, "whole", only);
   const [whole, made] = [join(directory, "whole"), join(directory, "made")];
   const bytes = readFileSync(whole);
   const all = await pointsIn(disk, whole);
@@ -98,8 +98,12 @@ it("combines the intact columns and tables of all copies", async () => {
   expect(await salvage([first, [columnAt(regular, 2), irregular.start]])).toEqual({ lost: [], missing: [] });
 });
 
-it("loses nothing to a byte changed in the directory or the trailer", async () => {
-  const { bytes, directoryAt, salvage } = await written();
+it.each([
+  ["several devices", undefined],
+  ["one member of a pack", 2],
+  ["one device with its own blocks", 4],
+])("loses nothing to a byte changed in the directory or the trailer of a file with %s", async (_, only) => {
+  const { bytes, directoryAt, salvage } = await written(only);
   for (let at = directoryAt; at < bytes.length; at++)
     expect(await salvage([[at]]), `byte ${at - directoryAt}`).toEqual({ lost: [], missing: [] });
 });

@@ -61,19 +61,38 @@ export async function salvageDirectory(
   if (whole !== undefined) return inOrder(directoryHead(whole).indexOffset, directoryEntries(whole));
   const found = new Map<string, ProvenEntry>();
   let indexOffset: number | undefined;
+  const unprovenOffsets: number[] = [];
   for (let nth = 0; nth < copies.count; nth++) {
     const start = known?.start ?? (await searchDirectory(copies, nth, end));
     if (start === undefined) continue;
     const bytes = await copies.unproven(nth, start, end - start);
+    const head = directoryHead(bytes).indexOffset;
+    if (head >= HEADER_BYTES && head < start) unprovenOffsets.push(head);
     for (const [offset, entry] of await provenEntries(copies, bytes, start, owners)) {
       indexOffset ??= offset;
       if (offset === indexOffset) found.set(`${entry.start}:${entry.member}`, entry);
     }
   }
-  if (indexOffset === undefined) return undefined;
+  if (indexOffset === undefined) return known && withoutProvenEntry(copies, unprovenOffsets, known, owners);
   const proven = Array.from(found.values()).sort((a, b) => a.start - b.start);
   const completed = known && (await complete(copies, indexOffset, proven, known, owners));
   return inOrder(indexOffset, completed ?? proven.filter(({ isOwned }) => isOwned));
+}
+
+/** For a file with one device, whose only entry is damaged. */
+async function withoutProvenEntry(
+  copies: Copies,
+  indexOffsets: readonly number[],
+  directory: Range,
+  owners: SeriesOwners,
+): Promise<SalvagedDirectory | undefined> {
+  // The whole index is read at once, and that of a fleet is large.
+  if (directory.length !== directoryBytes(1)) return undefined;
+  for (const indexOffset of indexOffsets) {
+    const entries = await complete(copies, indexOffset, [], directory, owners);
+    if (entries !== undefined) return { indexOffset, entries };
+  }
+  return undefined;
 }
 
 async function findTrailer(copies: Copies, end: number): Promise<Range | undefined> {
