@@ -404,8 +404,9 @@ export class Simulation {
   /** Runs for a while under faults, and then checks answers and damage. */
   async run(forMs: number): Promise<void> {
     await this.cluster.run(forMs);
+    // A stale copy's requests are not watched: those on record died with the process before it.
     for (const [node, answers] of this.#answers)
-      if (node.state === "runs" && !node.isPaused) answers.look(node.name, forMs);
+      if (node.state === "runs" && !node.isPaused && !this.scene.olderCopies.has(node)) answers.look(node.name, forMs);
     this.#lookAtDamage();
   }
 
