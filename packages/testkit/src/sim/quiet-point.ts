@@ -111,6 +111,8 @@ function evenCheckpoints(cluster: SimCluster): string | undefined {
       const { checkpointIndex, pendingCompactions } = storage;
       // A read has just found the damage, and the repair is under way.
       if (storage.damagedFiles().length > 0) return undefined;
+      // After a split, groups take turns to clean their files, with pauses longer than REST_MS.
+      if (storage.filesToClean().length > 0) return undefined;
       if (pendingCompactions > 0 || (byGroup.get(group) ?? checkpointIndex) !== checkpointIndex) return undefined;
       byGroup.set(group, checkpointIndex);
     }
