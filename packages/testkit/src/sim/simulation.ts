@@ -245,6 +245,7 @@ export class Simulation {
       }),
     });
     node.onEnded = () => {
+      answers.forget();
       if (node.isRemoved) this.#coverage.add("removed node stopped");
       if (!isOlder()) this.#keep(() => observer.ended());
     };
@@ -404,9 +405,8 @@ export class Simulation {
   /** Runs for a while under faults, and then checks answers and damage. */
   async run(forMs: number): Promise<void> {
     await this.cluster.run(forMs);
-    // A stale copy's requests are not watched: those on record died with the process before it.
     for (const [node, answers] of this.#answers)
-      if (node.state === "runs" && !node.isPaused && !this.scene.olderCopies.has(node)) answers.look(node.name, forMs);
+      if (node.state === "runs" && !node.isPaused) answers.look(node.name, forMs);
     this.#lookAtDamage();
   }
 

@@ -34,13 +34,17 @@ export class AnswerCheck {
 
   /** Wraps the `Net` of a new process to observe client requests. */
   watch(net: Net): Net {
-    this.#unanswered = new Set();
     return {
       connect: (address, options) => net.connect(address, options),
       resolves: (host) => net.resolves(host),
       listen: (address, options) =>
         net.listen(address, options.service === CLIENT_SERVICE ? this.#watchDoor(options) : options),
     };
+  }
+
+  /** Call when the process has ended: its requests end with it. */
+  forget(): void {
+    this.#unanswered = new Set();
   }
 
   /** Call after the process has run for `ranMs` since the last call. */
