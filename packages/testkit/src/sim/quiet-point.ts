@@ -120,6 +120,7 @@ function evenCheckpoints(cluster: SimCluster): string | undefined {
 }
 
 const FLUSH_LIMIT_MS = 60_000;
+/** Without faults, replicas finish flushing within this time. */
 const EVEN_LIMIT_MS = 30_000;
 
 /** Flushes all groups, waits until the cluster is at rest, and compares the replicas. */
@@ -138,7 +139,7 @@ export async function requireEqualReplicas(
   };
   await flush();
   // A replica cannot tell which deletions a damaged file needs, so it keeps them until its first flush after the
-  // repair. The second flush hides no other difference, because each state digest includes the previous one.
+  // repair. A diverged state still shows after the second flush, because each state digest includes the previous one.
   await flush();
   await cluster.runFor(compareReplicas(cluster), FLUSH_LIMIT_MS);
 }

@@ -30,7 +30,6 @@ const FAULTS_MS = 80_000;
 const RECOVERY_LIMIT_MS = 60_000;
 /** Longer than a node ever takes to answer. */
 const REQUEST_TIMEOUT_MS = 10_000;
-/** Without faults, replicas finish flushing within this time. */
 const READER_TIMEOUT_MS = 500;
 const READER_THINK_MS = 1500;
 /**
