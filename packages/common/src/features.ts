@@ -106,6 +106,12 @@ export const FEATURES = {
   searchTerms: 4,
   /** The storage group setting EXPIRE_SERIES, and the command that removes devices whose points have all expired. */
   seriesExpiry: 4,
+  /** A read can continue on another replica, after the rows that were already delivered. */
+  resumedReads: 4,
+  /** Nodes accept gzip messages from each other. */
+  compressedCalls: 4,
+  /** Nodes report their data directories, and move replicas between them on request. */
+  severalDisks: 4,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

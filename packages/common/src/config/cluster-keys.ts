@@ -1,7 +1,7 @@
 import { MAX_GROUPS_PER_HEADER } from "../names.ts";
 import { isHost, parseSeed } from "./addresses.ts";
 import { ALLOW_KEYS, PORT_KEYS, whiteList } from "./doors.ts";
-import { ANY_DELAY, boolean, choice, integer, list, PORT_PAIR, text } from "./key.ts";
+import { ANY_DELAY, ANY_SIZE, boolean, choice, integer, list, PORT_PAIR, text } from "./key.ts";
 
 const anyText = (): boolean => true;
 
@@ -67,7 +67,6 @@ export const CLUSTER_KEYS = {
   }),
   rpc_compression_enable: boolean(false, {
     agree: "always",
-    reserved: "calls are not compressed yet",
     help: "Compresses calls between nodes. Blocks are already encoded, so this helps only on slow networks.",
   }),
   max_concurrent_client_num: integer(10000, { min: 1, max: 1_000_000 }, { help: "Maximum connections per port." }),
@@ -179,9 +178,13 @@ export const CLUSTER_KEYS = {
     2,
     { min: 0, max: 64 },
     {
-      help: "If joining nodes leave fewer data groups per node than this, all groups split, to at least 1.5x this number per node. Too few groups cannot be spread evenly. 0: groups never split.",
+      help: "If joining nodes leave fewer data groups per node than this, all groups split, to at least 1.5x this number per node. Too few groups cannot be spread evenly. 0: groups never split, not even by size.",
     },
   ),
+  group_split_bytes: integer(64 * 1024 ** 3, ANY_SIZE, {
+    unit: "bytes",
+    help: "When the data files of most groups are larger than this, all groups split in two, up to 64 replicas per node. A split rewrites all data files, and groups never merge. Use the same value on all nodes. 0: groups do not split by size.",
+  }),
   wait_for_slow_node: boolean(true, {
     reserved: "followers are never skipped",
     help: "A slow follower receives every entry, at its own rate. Commits do not wait for it.",

@@ -7,6 +7,7 @@ import { parseOrigins } from "./origins.ts";
 const MIB = 1_048_576;
 const GIB = 1024 * MIB;
 const PERCENT = { min: 1, max: 98 } as const;
+const THREADS = { min: 0, max: 256 } as const;
 const ANY_DELAY_OR_NEVER = { min: 0, max: ANY_DELAY.max } as const;
 const SIZE_FROM_1_MIB = { min: MIB, max: Number.MAX_SAFE_INTEGER } as const;
 
@@ -142,6 +143,14 @@ const MEMORY = {
   compaction_bytes_per_second: integer(32 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes/s",
     help: "Rate limit for compaction writes, per node.",
+  }),
+  compaction_threads: integer(0, THREADS, {
+    unit: "threads",
+    help: "Threads that compact data files. Each group runs one compaction at a time. 0: chosen from the number of cores.",
+  }),
+  query_threads: integer(0, THREADS, {
+    unit: "threads",
+    help: "Threads that scan data files for aggregates. Results do not depend on this number. 0: chosen from the number of cores.",
   }),
   query_memory_bytes: integer(64 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes",
