@@ -112,6 +112,8 @@ export const FEATURES = {
   compressedCalls: 4,
   /** Nodes report their data directories, and move replicas between them on request. */
   severalDisks: 4,
+  /** Groups split by size, with a command that names the number of groups on which it was decided. */
+  sizeSplits: 4,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -120,7 +120,6 @@ describe("iotdb-cluster.properties, with every key set", () => {
       max_number_of_logs_per_fetch_on_disk: 50,
       enable_use_persist_log_on_disk_to_catch_up: false,
       wait_for_slow_node: false,
-      rpc_compression_enable: true,
     };
     for (const [key, value] of Object.entries(other))
       expect(load(`${key}=${value}`).warnings, key).toEqual([

@@ -136,6 +136,7 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
       case "groupMoved":
         return this.#groupMoved(command.group, command.members);
       case "splitGroups":
+        if (command.ifGroups !== undefined && command.ifGroups !== this.#table.groups.length) return NOTHING;
         return this.#splitGroups(command.parts);
       case "groupSplit":
         return this.#groupSplit(command);

@@ -26,8 +26,11 @@ export type PlanCommand =
     }
   /** Reports the group's new members, according to its own log. */
   | { readonly kind: "groupMoved"; readonly group: GroupNumber; readonly members: readonly NodeId[] }
-  /** Plans to split every data group into this many parts. */
-  | { readonly kind: "splitGroups"; readonly parts: number }
+  /**
+   * Plans to split every data group into this many parts. With `ifGroups`, it does nothing unless there are that many
+   * groups, so a command that arrives late cannot split them again.
+   */
+  | { readonly kind: "splitGroups"; readonly parts: number; readonly ifGroups?: number }
   /** Reports that the group split at `index` of its log, and now has `slots` (by default, the planned ones). */
   | {
       readonly kind: "groupSplit";
@@ -42,7 +45,7 @@ export type PlanCommand =
 export const MAX_PARTS = 64;
 
 export function readPlanCommand(fields: CommandFields): PlanCommand | undefined {
-  const { kind, node, group, uuid, replaces, home, replicas, isPaused, parts, index } = fields;
+  const { kind, node, group, uuid, replaces, home, replicas, isPaused, parts, ifGroups, index } = fields;
   const where = nodePlaceOf(fields);
   switch (kind) {
     case "addNode":
@@ -64,7 +67,9 @@ export function readPlanCommand(fields: CommandFields): PlanCommand | undefined 
       return isId(group) && members !== undefined ? { kind, group, members } : undefined;
     }
     case "splitGroups":
-      return isId(parts) && parts > 1 && parts <= MAX_PARTS ? { kind, parts } : undefined;
+      if (!isId(parts) || parts < 2 || parts > MAX_PARTS) return undefined;
+      if (ifGroups === undefined) return { kind, parts };
+      return isId(ifGroups) ? { kind, parts, ifGroups } : undefined;
     case "groupSplit": {
       if (!isId(group) || !isId(index)) return undefined;
       if (fields["slots"] === undefined) return { kind, group, index };

@@ -10,6 +10,7 @@ import { AssignQueriesTask } from "./assign-queries-task.ts";
 import { DropTask } from "./drop-task.ts";
 import { ForgetExportsTask } from "./forget-exports-task.ts";
 import { PlacementTask } from "./placement-task.ts";
+import { SizeSplitTask } from "./size-split-task.ts";
 import { VersionTask } from "./version-task.ts";
 
 /** Cluster-wide work that the leader of the meta group does. A former leader may repeat a step late. */
@@ -38,6 +39,7 @@ export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
     new DropTask(parts),
     new ForgetExportsTask(parts),
     new PlacementTask({ ...parts, minGroupsPerNode: options.minGroupsPerNode }),
+    new SizeSplitTask({ ...parts, groupSplitBytes: options.minGroupsPerNode === 0 ? 0 : options.groupSplitBytes }),
     new VersionTask({
       ...parts,
       name: "encoder",

@@ -208,6 +208,6 @@ function mayMove(plan: DataGroupPlan | undefined, statuses: ReadonlyMap<NodeId, 
 }
 
 /** The largest total size of data files that any replica of the group reports. */
-function sizeOf(group: GroupNumber, statuses: ReadonlyMap<NodeId, NodeStatus | undefined>): number {
+export function sizeOf(group: GroupNumber, statuses: ReadonlyMap<NodeId, NodeStatus | undefined>): number {
   return Math.max(0, ...Array.from(statuses.values(), (status) => replicaIn(status, group)?.fileBytes ?? 0));
 }

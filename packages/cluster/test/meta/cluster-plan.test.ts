@@ -45,3 +45,12 @@ it("updates a node's addresses and location, unless another node has the address
   expect(cluster.nodes[1]).toEqual({ id: 2, uuid: "u2", addresses: at(90) });
   expect(cluster.execute({ ...move, addresses: at(10) })).toMatchObject({ code: "ADDRESS_IN_USE" });
 });
+
+it("ignores a split that was decided on another number of groups", () => {
+  const cluster = plan(3, 3);
+  const ifGroups = cluster.table.groups.length;
+  cluster.execute({ kind: "splitGroups", parts: 2, ifGroups: ifGroups - 1 });
+  expect(cluster.table.splitting).toHaveLength(0);
+  cluster.execute({ kind: "splitGroups", parts: 2, ifGroups });
+  expect(cluster.table.splitting).toHaveLength(ifGroups);
+});
