@@ -6,6 +6,7 @@ import { ELASTIC_MUTATIONS } from "./catalogue/elastic.ts";
 import { APPLY_MUTATIONS, FLUSH_MUTATIONS } from "./catalogue/engine.ts";
 import { EXPIRY_MUTATIONS } from "./catalogue/expiry.ts";
 import { EXPORT_MUTATIONS } from "./catalogue/export.ts";
+import { GROWTH_MUTATIONS } from "./catalogue/growth.ts";
 import { MEMBERSHIP_MUTATIONS, SNAPSHOT_MUTATIONS } from "./catalogue/membership.ts";
 import { ONE_NODE_MUTATIONS } from "./catalogue/one-node.ts";
 import { PACK_MUTATIONS } from "./catalogue/packs.ts";
@@ -42,6 +43,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...FALLBACK_MUTATIONS,
   ...EXPIRY_MUTATIONS,
   ...PACK_MUTATIONS,
+  ...GROWTH_MUTATIONS,
 ];
 
 export const ALL_MUTATIONS: readonly Mutation[] = [

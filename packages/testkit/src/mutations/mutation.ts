@@ -1,3 +1,5 @@
+import type { Mode } from "../sim/scenarios.ts";
+
 /** An injected bug: an edit of one source file that a reviewer might miss. */
 export interface Mutation {
   /** Words joined by hyphens. */
@@ -10,7 +12,7 @@ export interface Mutation {
   /** The bug, in one line. */
   readonly what: string;
   /** The simulator mode that is needed to expose the bug. */
-  readonly scenario?: "sync" | "export" | "backup" | "continuous" | "reads" | "expiry" | "series";
+  readonly scenario?: Mode;
 }
 
 /**

@@ -164,6 +164,12 @@ export const SERIES_FLOORS: Floors = {
   "new series rejected": 300,
 };
 
+/** The minimums for `--growth`. */
+export const GROWTH_FLOORS: Floors = {
+  "split by size": 100,
+  "split by size postponed": 30,
+};
+
 /** With fewer seeds, the counts depend too much on chance. */
 const SEEDS_FOR_FLOORS = 100;
 

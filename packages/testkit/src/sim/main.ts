@@ -8,16 +8,20 @@ import {
   Coverage,
   EXPIRY_FLOORS,
   EXPORT_FLOORS,
+  GROWTH_FLOORS,
   READS_FLOORS,
   SERIES_FLOORS,
   SYNC_FLOORS,
 } from "./coverage.ts";
 import type { SeedFailure, SeedResult } from "./run-seed.ts";
+import { MODES, type Mode } from "./scenarios.ts";
 import { runSeeds } from "./seed-pool.ts";
 
 const DEFAULT_SEEDS = 500;
 /** Exit code for a usage error or an error in the simulator. Exit code 1 means that a seed failed. */
 const EXIT_MISTAKE = 2;
+
+const MODE_NAMES = Object.keys(MODES) as readonly Mode[];
 
 const FLOORS_BY_FLAG = {
   sync: SYNC_FLOORS,
@@ -27,6 +31,7 @@ const FLOORS_BY_FLAG = {
   reads: READS_FLOORS,
   expiry: EXPIRY_FLOORS,
   series: SERIES_FLOORS,
+  growth: GROWTH_FLOORS,
   compare: undefined,
 };
 
@@ -37,19 +42,8 @@ const args = yargs(process.argv.slice(2))
   .option("first-seed", { type: "number", describe: "first seed to run", default: 1 })
   .option("seed", { type: "number", describe: "replay this seed only" })
   .option("trace", { type: "boolean", describe: "with --seed: print a line for each event", default: false })
-  .option("sync", { type: "boolean", describe: "simulate sync from one cluster to another" })
-  .option("compare", { type: "boolean", describe: "compare replicas continuously in every seed" })
-  .option("export", { type: "boolean", describe: "simulate an export to tables" })
-  .option("backup", { type: "boolean", describe: "simulate creating, pruning and restoring backups" })
-  .option("continuous", { type: "boolean", describe: "simulate continuous queries" })
-  .option("reads", { type: "boolean", describe: "simulate reads at the default consistency level" })
-  .option("expiry", { type: "boolean", describe: "simulate late rows, deletions and changing TTLs" })
-  .option("series", { type: "boolean", describe: "simulate series that expire, and max_series" })
-  .conflicts("series", ["sync", "compare", "export", "backup", "continuous", "reads", "expiry"])
-  .conflicts("expiry", ["sync", "compare", "export", "backup", "continuous", "reads"])
-  .conflicts("reads", ["sync", "compare", "export", "backup", "continuous"])
-  .conflicts({ sync: ["compare", "export", "backup"], compare: ["export", "backup"], export: "backup" })
-  .conflicts("continuous", ["sync", "compare", "export", "backup"])
+  .options(Object.fromEntries(MODE_NAMES.map((name) => [name, { type: "boolean", describe: MODES[name] } as const])))
+  .conflicts(Object.fromEntries(MODE_NAMES.map((name, i) => [name, MODE_NAMES.slice(i + 1)])))
   .option("jobs", { type: "number", describe: "number of seeds to run concurrently", default: availableParallelism() })
   .option("mutation", { type: "string", describe: "inject this bug; exit code 1 means that it was caught" })
   .option("list-mutations", { type: "boolean", describe: "list the bugs that can be injected", default: false })
@@ -69,9 +63,7 @@ const args = yargs(process.argv.slice(2))
   })
   .parseSync();
 
-const flagged = (["sync", "compare", "export", "backup", "continuous", "reads", "expiry", "series"] as const).find(
-  (name) => args[name] === true,
-);
+const flagged = MODE_NAMES.find((name) => args[name] === true);
 
 function say(line: string): void {
   process.stdout.write(`${line}\n`);

@@ -1,17 +1,6 @@
 import { type ChildProcess, type ForkOptions, fork } from "node:child_process";
 import type { SeedResult } from "./run-seed.ts";
-
-/** What a seed simulates. Each scenario except `cluster` has a flag of the same name. */
-export type Scenario =
-  | "cluster"
-  | "compare"
-  | "sync"
-  | "export"
-  | "backup"
-  | "continuous"
-  | "reads"
-  | "expiry"
-  | "series";
+import type { Scenario } from "./scenarios.ts";
 
 export interface SeedPoolOptions {
   readonly firstSeed: number;

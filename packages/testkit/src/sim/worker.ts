@@ -4,10 +4,11 @@ import { runBackupSeed } from "./backup/run-backup-seed.ts";
 import { runContinuousSeed } from "./continuous/run-continuous-seed.ts";
 import { runExpirySeed } from "./expiry/run-expiry-seed.ts";
 import { runExportSeed } from "./export/run-export-seed.ts";
+import { runGrowthSeed } from "./growth/run-growth-seed.ts";
 import { dropLeftListeners, rememberListeners } from "./left-listeners.ts";
 import { runReadsSeed } from "./reads/run-reads-seed.ts";
 import { runSeed, type SeedOptions, type SeedResult } from "./run-seed.ts";
-import type { Scenario } from "./seed-pool.ts";
+import type { Scenario } from "./scenarios.ts";
 import { runSeriesSeed } from "./series/run-series-seed.ts";
 import { runSyncSeed } from "./sync/run-sync-seed.ts";
 
@@ -21,6 +22,7 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) 
   reads: runReadsSeed,
   expiry: runExpirySeed,
   series: runSeriesSeed,
+  growth: runGrowthSeed,
 };
 
 const isTraced = process.argv.includes("--trace");

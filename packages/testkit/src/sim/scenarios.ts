@@ -1,0 +1,17 @@
+/** The simulator's modes besides the default one. Each has a flag of the same name, with this description. */
+export const MODES = {
+  sync: "simulate sync from one cluster to another",
+  compare: "compare replicas continuously in every seed",
+  export: "simulate an export to tables",
+  backup: "simulate creating, pruning and restoring backups",
+  continuous: "simulate continuous queries",
+  reads: "simulate reads at the default consistency level",
+  expiry: "simulate late rows, deletions and changing TTLs",
+  series: "simulate series that expire, and max_series",
+  growth: "simulate groups that split by size",
+} as const;
+
+export type Mode = keyof typeof MODES;
+
+/** What a seed simulates. */
+export type Scenario = "cluster" | Mode;
