@@ -55,6 +55,7 @@ export function clusterOptions(
     replicas: config.defaultReplicaNum,
     groupsPerHeader: config.multiRaftFactor,
     minGroupsPerNode: config.minGroupsPerNode,
+    groupSplitBytes: config.groupSplitBytes,
     slotStrategy: { name: config.slotStrategy, slotCount: config.slotCount, salt: config.slotSalt },
     precision: config.timestampPrecision,
     autoCreateSchema: config.enableAutoCreateSchema,

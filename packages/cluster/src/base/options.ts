@@ -56,6 +56,8 @@ export interface ClusterOptions {
   readonly groupsPerHeader: number;
   /** When nodes join, groups split until there are this many per node. 0 disables splitting. */
   readonly minGroupsPerNode: number;
+  /** All groups split when most of them have data files of more than this size. 0 disables that. */
+  readonly groupSplitBytes: number;
   readonly slotStrategy: SlotStrategy;
   readonly precision: Precision;
   readonly autoCreateSchema: boolean;
