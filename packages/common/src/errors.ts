@@ -309,6 +309,11 @@ export const ERRORS = {
     706,
     "Only one side of the connection uses TLS, or a certificate was rejected. The message says what to do. See docs/security.md.",
   ),
+  PROXY_REFUSED: spec(
+    4009,
+    706,
+    "The sync client's HTTP proxy rejects the login, or does not allow a tunnel to the target. See docs/sync.md.",
+  ),
 
   DISK_NOT_FOUND: spec(5001, 313, "A file is missing."),
   DISK_EXISTS: spec(5002, 313, "A file already exists, or a file is where a directory is expected."),
