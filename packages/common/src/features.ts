@@ -108,8 +108,6 @@ export const FEATURES = {
   seriesExpiry: 4,
   /** A read can continue on another replica, after the rows that were already delivered. */
   resumedReads: 4,
-  /** Nodes accept gzip messages from each other. */
-  compressedCalls: 4,
   /** Nodes report their data directories, and move replicas between them on request. */
   severalDisks: 4,
   /** Groups split by size, with a command that names the number of groups on which it was decided. */
