@@ -13,6 +13,8 @@ export type { ContinuousProgress, ProgressNote } from "./base/progress.ts";
 export { type Applied, type GroupRequest, RequestKind } from "./base/request.ts";
 export { differenceText, type StateDifference, standingOf, stateDifference } from "./base/state-difference.ts";
 export {
+  type DiskMove,
+  type DiskStatus,
   type DoorAddresses,
   type DoorsStatus,
   doorAddress,

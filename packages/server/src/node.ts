@@ -9,7 +9,7 @@ import { setFirstPassword } from "./first-password.ts";
 import { NodeMetrics } from "./monitoring/node-metrics.ts";
 import { NameWait } from "./name-wait.ts";
 import type { NodeOptions } from "./node-options.ts";
-import { clusterLimits, clusterOptions, queryShareBytes, refuseUnbuilt, sessionLimits } from "./options.ts";
+import { clusterLimits, clusterOptions, queryShareBytes, sessionLimits } from "./options.ts";
 import { Readiness } from "./readiness.ts";
 
 /** A complete node. This class wires together the cluster, the sessions and the listeners. */
@@ -25,7 +25,6 @@ export class Node {
   /** Starts a node. Resolves once it serves clients. */
   static async start(options: NodeOptions): Promise<Node> {
     const { config, ports, signal, reload, compression = zstdCompression } = options;
-    refuseUnbuilt(config);
     const queryMemory = new FragmentMemory(queryShareBytes(config));
     const readiness = new Readiness(ports.clock);
     const metrics = new NodeMetrics({ ...ports, config, queryMemory, readiness });

@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import {
   type ClusterLimits,
   type ClusterOptions,
@@ -6,7 +7,7 @@ import {
   type NodeAddresses,
 } from "@ringtide/cluster";
 import type { Config } from "@ringtide/common";
-import { agreementKeys, bindHostOf, RingtideError } from "@ringtide/common";
+import { agreementKeys, bindHostOf } from "@ringtide/common";
 import { type FragmentMemory, runFragment } from "@ringtide/query";
 import type { SessionServiceOptions } from "@ringtide/session";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
@@ -19,11 +20,6 @@ const DAY_MS = 86_400_000;
 /** A series that has a device to itself takes about half of this. The rest of the heap is for writes and queries. */
 const HEAP_BYTES_PER_SERIES = 1024;
 const DEFAULT_HEAP_BYTES = 2 ** 31;
-
-/** Rejects settings that this version would parse but not honor. The configuration schema rejects the others. */
-export function refuseUnbuilt(config: Config): void {
-  if (config.dataDirs.length > 1) throw new RingtideError("UNSUPPORTED", "data_dirs: only one directory is supported");
-}
 
 /** Builds the cluster options from the configuration. Relative paths are resolved against `home`. */
 export function clusterOptions(
@@ -38,12 +34,13 @@ export function clusterOptions(
   }: Omit<NodeOptions, "signal">,
   queryMemory: FragmentMemory,
 ): ClusterOptions {
-  const dataDirectory = resolvePath(home, config.dataDirs[0] ?? "data");
+  const dataDirectory = resolve(home, config.dataDirs[0] ?? "data");
   const host = { clock: ports.clock, memory: queryMemory };
   return {
     ports,
     dataDirectory,
-    logDirectory: config.logDir === "" ? `${dataDirectory}/log` : resolvePath(home, config.logDir),
+    otherDataDirectories: config.dataDirs.slice(1).map((directory) => resolve(home, directory)),
+    logDirectory: config.logDir === "" ? `${dataDirectory}/log` : resolve(home, config.logDir),
     clusterName: config.clusterName,
     addresses: addressesOf(config),
     location: config.location === "" ? undefined : config.location,
@@ -161,8 +158,4 @@ export function groupBudgets(config: Config): GroupBudgets {
     memtableBudgetBytes: config.memoryBudgetBytes * (config.memtableMemoryPercent / 100),
     diskReserveBytes: config.diskReserveBytes,
   };
-}
-
-function resolvePath(home: string, path: string): string {
-  return path.startsWith("/") ? path : `${home}/${path}`;
 }

@@ -145,6 +145,8 @@ function warnWhenOpen({ metaState }: Node["cluster"], config: Config, logger: Lo
 function die(logger: Logger, error: unknown): never {
   const known = asRingtideError(error);
   logger.fatal("the node stops", { code: known.code, reason: known.message, stack: known.stack });
+  // A normal exit waits for the threads that run file calls, and one of them will never return.
+  if (known.details["isHung"] === true) process.kill(process.pid, "SIGKILL");
   process.exit(1);
 }
 
@@ -165,10 +167,10 @@ function hasCluster(dataDirectory: string): boolean {
 
 /** Checks the directories up front, so that a permission error shows before the node waits for the other seeds. */
 async function checkDirectories(home: string, { dataDirs, logDir }: Config): Promise<void> {
-  const used = { "--home": "run", data_dirs: dataDirs[0] ?? "data", ...(logDir !== "" && { log_dir: logDir }) };
-  for (const [key, directory] of Object.entries(used)) {
+  const used = { "--home": ["run"], data_dirs: dataDirs, log_dir: logDir === "" ? [] : [logDir] };
+  for (const [key, directories] of Object.entries(used)) {
     try {
-      await checkWritable(resolve(home, directory));
+      for (const directory of directories) await checkWritable(resolve(home, directory));
     } catch (error) {
       const { code, message } = asRingtideError(error);
       throw new RingtideError(code, `${message} (set by ${key})`, { cause: error });

@@ -30,7 +30,10 @@ export interface Ports {
 
 export interface ClusterOptions {
   readonly ports: Ports;
+  /** The first of `data_dirs`. It has the identity and the key-value store. */
   readonly dataDirectory: string;
+  /** The rest of `data_dirs`. They have only the files of replicas. */
+  readonly otherDataDirectories?: readonly string[];
   readonly logDirectory: string;
   readonly clusterName: string;
   readonly addresses: NodeAddresses;

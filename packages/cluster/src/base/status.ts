@@ -2,6 +2,7 @@ import type { Address, DoorName, GroupNumber, NodeId } from "@ringtide/common";
 import type { StateDigest } from "@ringtide/engine";
 import type { CopyBorder, CopyNotices, CopyRefusal, ProtocolStatus, ToolProgress } from "@ringtide/proto";
 import type { ProgressNote } from "./progress.ts";
+import type { DiskLevel } from "./proof-of-life.ts";
 
 /** A node's report on its replica of one group. Older nodes may omit the optional fields. */
 export interface ReplicaStatus {
@@ -183,14 +184,50 @@ export interface SeriesStatus {
   readonly mostValues?: MostValues;
 }
 
+/** One of a node's data directories. The sizes are those of its file system, and null if unknown. */
+export interface DiskStatus {
+  readonly directory: string;
+  readonly freeBytes: number | null;
+  readonly totalBytes: number | null;
+  readonly level: DiskLevel;
+  readonly replicas: readonly { readonly group: GroupNumber; readonly bytes: number }[];
+}
+
+/** A running move of a replica between two data directories of a node. */
+export interface DiskMove {
+  readonly group: GroupNumber;
+  readonly from: string;
+  readonly to: string;
+  /** It grows if the replica writes files during the move. */
+  readonly totalBytes: number;
+  readonly copiedBytes: number;
+  readonly isAutomatic: boolean;
+}
+
+/** What a node reports about its data directories. Nodes of 0.3 and earlier send none of it. */
+export interface DisksStatus {
+  /** In the order of `data_dirs`. */
+  readonly disks?: readonly DiskStatus[];
+  readonly diskMove?: DiskMove;
+  /** Set if the last move failed. */
+  readonly diskMoveFailure?: {
+    readonly group: GroupNumber;
+    readonly to: string;
+    readonly code: string;
+    readonly message: string;
+  };
+  /** The directories that were dropped from `data_dirs` at this start, with the replicas that still miss files. */
+  readonly lostDisks?: readonly { readonly directory: string; readonly groups: readonly GroupNumber[] }[];
+}
+
 /** A node's report on itself. Older nodes may omit the optional fields. */
-export interface NodeStatus extends DoorsStatus {
+export interface NodeStatus extends DoorsStatus, DisksStatus {
   readonly node: NodeId;
   /** The node's release. Nodes before 0.2 do not send it. */
   readonly version?: string;
   readonly longestTurnMs: number;
   readonly oldestPendingSyncMs: number;
-  /** A DiskLevel. */
+  /** The DiskLevel of the fullest disk. */
   readonly diskLevel: number;
   /** The free space on the fullest of the data and log file systems, or null if unknown. */
   readonly diskFreeBytes: number | null;

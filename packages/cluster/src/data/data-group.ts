@@ -45,6 +45,7 @@ import type { ClusterTime } from "../health/cluster-time.ts";
 import { DiskRoom } from "../health/disk-watch.ts";
 import type { Fitness } from "../health/fitness.ts";
 import type { DataMachine } from "./data-machine.ts";
+import { dataSnapshot } from "./data-snapshot.ts";
 import type { AgreedExports } from "./expiry-task.ts";
 import { FeedRanges } from "./feed-ranges.ts";
 import { type FilePolicy, FileUpkeep, type FileUpkeepParts } from "./file-upkeep.ts";
@@ -93,7 +94,7 @@ export interface DataGroupParts extends Omit<FileUpkeepParts, "storage"> {
   /** Opens the replica again after a snapshot replaced its state. */
   readonly reopen: () => Promise<Replica>;
   readonly split: SplitHost;
-  readonly directory: string;
+  readonly directory: () => string;
   readonly policy: LogRetention & FilePolicy;
   readonly snapshots: SnapshotNeeds;
   /** Called when a data file of the group is damaged. */
@@ -145,7 +146,12 @@ export class DataGroup implements GroupReplica {
     this.#parts = parts;
     this.raft = raft;
     this.group = raft.group;
-    this.snapshot = this.#makeSnapshot();
+    this.snapshot = dataSnapshot({
+      ...parts,
+      storage: () => this.storage,
+      known: this.#known,
+      replace: (install) => this.#replace(install),
+    });
     this.#machine = machine;
     this.#room = new DiskRoom({
       ...parts,
@@ -368,28 +374,13 @@ export class DataGroup implements GroupReplica {
     );
   }
 
-  #makeSnapshot(): ReplicaSnapshot {
-    const { stored, directory } = this.#parts;
-    const storage = () => this.storage;
-    return {
-      get exporter() {
-        return storage();
-      },
-      isSmall: false,
-      directory,
-      present: (manifest, check) => {
-        // Forgets files that were compacted meanwhile.
-        const names = new Set(
-          storage()
-            .files()
-            .map(({ name }) => name),
-        );
-        for (const identity of this.#known) if (!names.has(identity.split(" ")[0] ?? "")) this.#known.delete(identity);
-        return stored.present(manifest, { ...check, known: this.#known });
-      },
-      check: (from, manifest, check) => stored.check(from, manifest, { ...check, known: this.#known }),
-      install: (from, manifest, checked) => this.#replace(() => stored.install(from, manifest, checked)),
-    };
+  async relocate(moveFiles: () => Promise<void>): Promise<void> {
+    const old = this.storage;
+    try {
+      await this.#replace(moveFiles, () => old.rest());
+    } finally {
+      if (this.storage !== old) this.#splitting.retire(old);
+    }
   }
 
   force(termBefore: number): Promise<void> {
@@ -398,10 +389,9 @@ export class DataGroup implements GroupReplica {
   }
 
   /** Closes the replica, lets `install` change its state on disk, and reopens it. */
-  #replace(install: () => Promise<void>): Promise<void> {
+  #replace(install: () => Promise<void>, release = () => this.storage.close()): Promise<void> {
     if (this.#splitting.isDividing)
       return Promise.reject(new RingtideError("OVERLOADED", `${groupName(this.group)} is splitting on this node`));
-    const release = () => this.storage.close();
     this.#replacing = replaceState(this.raft, this.#parts.clock, { release, install, reopen: () => this.#reopen() });
     return this.#replacing;
   }

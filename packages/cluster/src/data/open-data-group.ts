@@ -10,7 +10,9 @@ import {
   type ReplicaStorage,
   type SplitPart,
 } from "@ringtide/engine";
+import type { GroupDisks } from "../base/group-disks.ts";
 import type { ClusterOptions, Ports } from "../base/options.ts";
+import type { DataDisks } from "../disks/data-disks.ts";
 import { type GroupHost, type GroupShares, offerOf, partsOf } from "../group/group-host.ts";
 import type { StoredReplica } from "../group/group-replica.ts";
 import { decodeGroupState, type GroupState } from "../group/group-state.ts";
@@ -36,6 +38,7 @@ export interface DataGroupHost
       | "ensureSeries"
       | "requestRepair"
     > {
+  readonly disks: DataDisks;
   readonly indexCache: IndexCache;
   readonly cleaningTurns: CleaningTurns;
   /** True when this node has a replica of the group. */
@@ -62,24 +65,44 @@ export function installOptions(
   };
 }
 
+/** What locates the stored replicas of a node. */
+type Stores = Pick<GroupHost, "options" | "kv"> & { readonly disks: GroupDisks };
+
+function placeOf({ options, kv, disks }: Stores, group: GroupNumber): InstallOptions {
+  return installOptions({ ports: options.ports, dataDirectory: disks.directoryOf(group) }, kv, group);
+}
+
+/** The parts of a split get hard links to their parent's files, so they must be on its disk. */
+async function placeParts(host: DataGroupHost, parent: GroupNumber, parts: readonly SplitPart[]): Promise<void> {
+  const { disks } = host;
+  const directory = disks.directoryOf(parent);
+  const elsewhere: GroupNumber[] = [];
+  for (const { group } of parts)
+    if (disks.directoryOf(group) !== directory && (await Engine.checkpointIndex(placeOf(host, group))) === 0)
+      elsewhere.push(group);
+  if (elsewhere.length > 0) await disks.note(elsewhere, directory);
+}
+
 /**
  * Splits a replica's stored state, skipping parts that this node already has. The new parts' logs are created
  * concurrently, because writes are waiting and both steps are slow on a busy disk. A log that cannot be created now is
  * created when its replica opens.
  */
 async function divide(
-  { options, kv, log, holds }: DataGroupHost,
+  host: DataGroupHost,
   group: GroupNumber,
   parts: readonly SplitPart[],
   index: number,
 ): Promise<void> {
+  const { options, log, holds } = host;
   const made = parts.filter((part) => part.group === group || !holds(part.group));
   const term = log.term(group, index);
   const unknown = term === undefined ? [] : made.filter((part) => log.group(part.group) === undefined);
   const begun = Promise.allSettled(unknown.map((part) => log.reset(part.group, index + 1, term ?? 0)));
+  await placeParts(host, group, made);
   await Engine.split({
-    parent: installOptions(options, kv, group),
-    placeOf: (part) => installOptions(options, kv, part),
+    parent: placeOf(host, group),
+    placeOf: (part) => placeOf(host, part),
     parts: made,
     index,
     slotStrategy: options.slotStrategy,
@@ -88,28 +111,30 @@ async function divide(
 }
 
 /** Gives access to the files and records of a data group replica that is not open. */
-export function storedDataGroup(options: ClusterOptions, kv: Kv, group: GroupNumber): StoredReplica {
-  const place = installOptions(options, kv, group);
+export function storedDataGroup(stores: Stores, group: GroupNumber): StoredReplica {
+  // The replica may move to another disk.
+  const place = () => placeOf(stores, group);
   return {
-    checkpointIndex: () => Engine.checkpointIndex(place),
-    present: async (manifest, check) => new Set((await presentFiles(place, manifest, check)).map(({ name }) => name)),
-    check: (directory, manifest, check) => checkSnapshot(place, directory, manifest, check),
-    install: (directory, manifest, checked) => Engine.install(place, directory, manifest, checked),
+    checkpointIndex: () => Engine.checkpointIndex(place()),
+    present: async (manifest, check) => new Set((await presentFiles(place(), manifest, check)).map(({ name }) => name)),
+    check: (directory, manifest, check) => checkSnapshot(place(), directory, manifest, check),
+    install: (directory, manifest, checked) => Engine.install(place(), directory, manifest, checked),
   };
 }
 
 /** Removes the files and records of a data group replica, which must not be open. */
-export function removeDataGroup(options: ClusterOptions, kv: Kv, group: GroupNumber): Promise<void> {
-  return Engine.remove(installOptions(options, kv, group));
+export async function removeDataGroup(host: DataGroupHost, group: GroupNumber): Promise<void> {
+  await Engine.remove(placeOf(host, group));
+  await host.disks.forget(group);
 }
 
 function engineOptions(
-  { options, kv, indexCache, cleaningTurns, self, agreed }: DataGroupHost,
+  { options, kv, disks, indexCache, cleaningTurns, self, agreed }: DataGroupHost,
   group: GroupNumber,
 ): EngineOptions {
   const { ports } = options;
   return {
-    ...installOptions(options, kv, group),
+    ...placeOf({ options, kv, disks }, group),
     compute: ports.compute,
     metrics: ports.metrics,
     indexCache,
@@ -176,14 +201,14 @@ export async function openDataGroup(host: DataGroupHost, group: GroupNumber): Pr
     ...parts,
     raft,
     machine,
-    stored: storedDataGroup(options, host.kv, group),
+    stored: storedDataGroup(host, group),
     reopen: () => openReplica(host, group),
     split: {
       divide: ({ parts }, index) => divide(host, group, parts, index),
       openStorage: () => openStorage(host, group),
       onSplit: host.onSplit,
     },
-    directory: installOptions(options, host.kv, group).directory,
+    directory: () => placeOf(host, group).directory,
     policy: options,
     metrics: options.ports.metrics,
     writeTimeoutMs: options.writeTimeoutMs,

@@ -53,7 +53,7 @@ export class Splitting {
   #running: Promise<void> | undefined;
   #isDividing = false;
   #retryMs = 0;
-  /** Storages that only serve reads from before a split. */
+  /** Storages that only serve reads from before a split or a move to another disk. */
   readonly #retired = new Set<ReplicaStorage>();
   #isTold = false;
 
@@ -127,7 +127,7 @@ export class Splitting {
       raft.fail(error);
       throw error;
     }
-    this.#retire(old);
+    this.retire(old);
     if (divided.status === "rejected") throw divided.reason;
     raft.proceed();
     this.#isTold = false;
@@ -136,13 +136,14 @@ export class Splitting {
     logger.info("a group has split", { group: groupName(raft.group), parts: split.parts.length, tookMs });
   }
 
-  #retire(old: ReplicaStorage): void {
+  /** Closes a storage that was replaced, once the reads that began on it have ended. */
+  retire(old: ReplicaStorage): void {
     const { logger, raft } = this.#parts;
     this.#retired.add(old);
     old
       .closeAfterReads()
       .catch((error: unknown) =>
-        logger.warn("could not close the files from before a split", {
+        logger.warn("could not close the files from before a split or a move", {
           group: groupName(raft.group),
           reason: String(error),
         }),

@@ -26,12 +26,23 @@ export interface Identity {
   readonly known?: KnownMembers;
   /** The data groups of which the node has a replica. If absent, they follow from the formation record. */
   readonly replicas?: readonly GroupNumber[];
+  /** The data directories other than the first. Absent if there are none. */
+  readonly disks?: readonly NotedDisk[];
   readonly isRemoved?: true;
   /**
    * The log and the key-value store have been created. From then on, the node needs both to honor its votes and
    * acknowledgments.
    */
   readonly storesMade: boolean;
+}
+
+/** A data directory other than the first, and the replicas that are in it. */
+export interface NotedDisk {
+  /** The id in the directory's marker. It identifies the disk, even at another path. */
+  readonly id: string;
+  /** The path at the last start. */
+  readonly directory: string;
+  readonly groups: readonly GroupNumber[];
 }
 
 /** The members as of a log index of the meta group. */
@@ -45,7 +56,7 @@ export function membersIn({ known, formation }: Pick<Identity, "known" | "format
   return known?.nodes ?? formation?.members ?? [];
 }
 
-const FILE = "identity.json";
+export const IDENTITY_FILE = "identity.json";
 /** The key that holds the UUID of the node that owns the key-value store. */
 const OWNER_KEY = utf8Bytes("node/uuid");
 
@@ -60,7 +71,7 @@ export async function loadIdentity(disk: Disk, directory: string, random: Random
 
 /** Returns undefined if the directory has no identity. */
 export async function readIdentity(disk: Disk, directory: string): Promise<Identity | undefined> {
-  const path = `${directory}/${FILE}`;
+  const path = `${directory}/${IDENTITY_FILE}`;
   const fields = await readSealedJson(disk, path, { isOld: true }).catch(throwWithWayBack);
   return fields === undefined ? undefined : checkIdentity(fields, path);
 }
@@ -78,11 +89,11 @@ export function throwWithWayBack(error: unknown): never {
 
 /** Throws `damage` if there is no identity, because the owner of the damaged store is then unknown. */
 export async function requireIdentity(disk: Disk, directory: string, damage: RingtideError): Promise<void> {
-  if ((await disk.stat(`${directory}/${FILE}`)) === undefined) throw damage;
+  if ((await disk.stat(`${directory}/${IDENTITY_FILE}`)) === undefined) throw damage;
 }
 
-export async function saveIdentity(disk: Disk, directory: string, identity: Identity): Promise<void> {
-  await disk.replaceFile(`${directory}/${FILE}`, sealedJson(identity));
+async function saveIdentity(disk: Disk, directory: string, identity: Identity): Promise<void> {
+  await disk.replaceFile(`${directory}/${IDENTITY_FILE}`, sealedJson(identity));
 }
 
 function checkIdentity(identity: Partial<Identity>, path: string): Identity {
@@ -93,7 +104,7 @@ function checkIdentity(identity: Partial<Identity>, path: string): Identity {
     );
   if (typeof identity.nodeUuid !== "string") throw new RingtideError("DISK_CORRUPT", `${path} has no nodeUuid`);
   const formation = identity.formation === undefined ? undefined : checkFormation(identity.formation, path);
-  const { nodeUuid, known, replicas, isRemoved } = identity;
+  const { nodeUuid, known, replicas, disks, isRemoved } = identity;
   return {
     format: 1,
     nodeUuid,
@@ -101,6 +112,7 @@ function checkIdentity(identity: Partial<Identity>, path: string): Identity {
     storesMade: identity.storesMade === true,
     ...(known !== undefined && { known }),
     ...(replicas !== undefined && { replicas }),
+    ...(disks !== undefined && disks.length > 0 && { disks }),
     ...(isRemoved === true && { isRemoved }),
   };
 }
@@ -118,14 +130,14 @@ export async function lossOf(kv: Kv, directory: string, identity: Identity): Pro
   if (utf8Text(owner) === identity.nodeUuid) return undefined;
   throw new RingtideError(
     "DATA_DIR_FOREIGN",
-    `${directory}/kv belongs to node '${utf8Text(owner)}', but ${FILE} names '${identity.nodeUuid}'`,
+    `${directory}/kv belongs to node '${utf8Text(owner)}', but ${IDENTITY_FILE} names '${identity.nodeUuid}'`,
   );
 }
 
 /** Durably records that the log and the key-value store exist. Call this before the node votes or acknowledges. */
-export async function markStoresMade(disk: Disk, kv: Kv, directory: string, identity: Identity): Promise<void> {
-  await ownStore(kv, identity.nodeUuid);
-  await saveIdentity(disk, directory, { ...identity, storesMade: true });
+export async function markStoresMade(kv: Kv, identity: IdentityFile): Promise<void> {
+  await ownStore(kv, identity.now.nodeUuid);
+  await identity.change({ storesMade: true });
 }
 
 /** Durably marks the store as belonging to that node. */
@@ -150,7 +162,7 @@ export class IdentityFile {
     return this.#now;
   }
 
-  change(changes: Partial<Pick<Identity, "known" | "replicas" | "isRemoved">>): Promise<void> {
+  change(changes: Partial<Omit<Identity, "format" | "nodeUuid">>): Promise<void> {
     return this.#changes.run(async () => {
       const changed = { ...this.#now, ...changes };
       await saveIdentity(this.#disk, this.#directory, changed);

@@ -21,6 +21,11 @@ export interface GroupReplica {
   status(): ReplicaStatus;
   /** Makes this node the group's only voter; see `makeOnlyVoter`. */
   force(termBefore: number): Promise<void>;
+  /**
+   * Stops the replica's writes, lets `moveFiles` move its folder, and reopens it. Reads that have begun continue on the
+   * old files. The meta group has no files to move.
+   */
+  relocate?(moveFiles: () => Promise<void>): Promise<void>;
   /** Stops the replica. Its state stays on disk. */
   close(): Promise<void>;
 }

@@ -8,8 +8,6 @@ import { type LinksOptions, linksWithoutRoom } from "./kept-files.ts";
 export interface BackupLinksOptions extends LinksOptions {
   /** Called when a linked file turns out to be corrupted. */
   readonly onRotten: (group: GroupNumber, name: string) => void;
-  /** Contains only these links, and is emptied at startup. */
-  readonly directory: string;
   readonly snapshotBytesPerSecond: number;
 }
 
@@ -35,6 +33,8 @@ interface Held extends OfLinks, LinkDirectory {
 /** A replica that takes longer than this to flush is lagging, and the backup tries another one. */
 const LINK_MS = 15_000;
 const LOOK_MS = 20;
+/** The folder for the links in each data directory. It is removed at startup. */
+const FOLDER = "backup-links";
 /** Limits disk usage: every run has its own state file for each group. */
 const MAX_RUNS = 8;
 
@@ -60,8 +60,9 @@ export class BackupLinks {
 
   /** Removes links left over from before the restart. */
   async start(): Promise<void> {
-    const { disk, directory } = this.#options;
-    if ((await disk.stat(directory)) !== undefined) await disk.removeDir(directory);
+    const { disk, disks } = this.#options;
+    for (const directory of disks.directories.map((one) => `${one}/${FOLDER}`))
+      if ((await disk.stat(directory)) !== undefined) await disk.removeDir(directory);
   }
 
   /**
@@ -108,7 +109,7 @@ export class BackupLinks {
     if (runs.add(run).size > MAX_RUNS) throw new RingtideError("OVERLOADED", `${MAX_RUNS} backups are already running`);
     const before = this.#find({ run, group });
     if (before !== undefined) this.#drop(before, "replaced by newer links");
-    const directory = `${this.#options.directory}/${group}-${++this.#made}`;
+    const directory = `${this.#options.disks.directoryOf(group)}/${FOLDER}/${group}-${++this.#made}`;
     try {
       const manifest = await storage.exportSnapshot(directory);
       const described: LinkedFile[] = [];

@@ -1,10 +1,12 @@
 import type { Clock, Disk, GroupNumber, Logger } from "@ringtide/common";
+import { type GroupDisks, isInside } from "../base/group-disks.ts";
 import type { DiskLevel } from "../base/proof-of-life.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
 
 interface Links {
   readonly group: GroupNumber;
+  readonly directory: string;
   /** File sizes by name. */
   readonly files: ReadonlyMap<string, number>;
 }
@@ -12,6 +14,7 @@ interface Links {
 /** The dependencies that `RangeLinks` and `BackupLinks` share. */
 export interface LinksOptions {
   readonly disk: Disk;
+  readonly disks: GroupDisks;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly replicas: Replicas;
@@ -29,7 +32,7 @@ const KEPT_SHARE = 1 / 8;
 /** Returns the links to release, largest first, because they keep more obsolete files than the disk has space for. */
 export function linksWithoutRoom<T extends Links>(all: Iterable<T>, room: LinksOptions): readonly T[] {
   const limitBytes = room.diskLevel() > 0 ? 0 : room.roomBytes() * KEPT_SHARE;
-  const kept = Array.from(all, (links) => ({ links, bytes: keptBytes(links, room.replicas) }));
+  const kept = Array.from(all, (links) => ({ links, bytes: keptBytes(links, room) }));
   let totalBytes = kept.reduce((sum, { bytes }) => sum + bytes, 0);
   const going: T[] = [];
   for (const { links, bytes } of kept.sort((a, b) => b.bytes - a.bytes)) {
@@ -40,9 +43,9 @@ export function linksWithoutRoom<T extends Links>(all: Iterable<T>, room: LinksO
   return going;
 }
 
-/** The size of the linked files that the group no longer has. The others take no extra space. */
-function keptBytes({ group, files }: Links, replicas: Replicas): number {
-  const { storage } = replicas.get(group) ?? {};
+/** The size of the linked files that the group no longer has on their disk. The others take no extra space. */
+function keptBytes({ group, directory, files }: Links, { replicas, disks }: LinksOptions): number {
+  const storage = isInside(directory, disks.directoryOf(group)) ? replicas.get(group)?.storage : undefined;
   const own = new Set(storage?.files().map(({ name }) => name));
   return files.entries().reduce((sum, [name, size]) => (own.has(name) ? sum : sum + size), 0);
 }

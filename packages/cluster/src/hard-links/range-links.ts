@@ -3,11 +3,6 @@ import { type Border, isSameBorder, type ReplicaStorage } from "@ringtide/engine
 import { HeldLinks, type LinkDirectory } from "../snapshot/held-links.ts";
 import { type LinksOptions, linksWithoutRoom } from "./kept-files.ts";
 
-export interface RangeLinksOptions extends LinksOptions {
-  /** The directory for the hard links. It also contains the sync clients' own files. */
-  readonly directory: string;
-}
-
 /** A request for the next change range of a feed in one group. */
 export interface RangeRequest {
   readonly feed: number;
@@ -39,6 +34,8 @@ interface Held extends RangeRequest, LinkedRange, LinkDirectory {
 /** Links that are not requested for this long are released. */
 const KEEP_MS = 10 * 60_000;
 const RETRY_MS = 100;
+/** The folder for the links in each data directory. It also contains the sync clients' own files. */
+const FOLDER = "sync-client";
 /** Excludes names of dots only, which would escape the directory. */
 const COPY_NAME = /^(?!\.+$)[\w.-]{1,200}$/;
 
@@ -47,11 +44,11 @@ const COPY_NAME = /^(?!\.+$)[\w.-]{1,200}$/;
  * files are hard links, so they take no space while the group also has them. They do not pin the log.
  */
 export class RangeLinks {
-  readonly #options: RangeLinksOptions;
+  readonly #options: LinksOptions;
   readonly #held: HeldLinks<Held>;
   readonly #closed = new AbortController();
 
-  constructor(options: RangeLinksOptions) {
+  constructor(options: LinksOptions) {
     this.#options = options;
     const { disk, clock, logger } = options;
     const onRemovalFailure = ({ directory }: Held, error: unknown) =>
@@ -61,11 +58,13 @@ export class RangeLinks {
 
   /** Removes links left over from before the restart. */
   async start(): Promise<void> {
-    const { disk, directory } = this.#options;
-    if ((await disk.stat(directory)) === undefined) return;
-    for (const copy of await disk.list(directory)) {
-      const links = `${directory}/${copy}/snapshot`;
-      if ((await disk.stat(links)) !== undefined) await disk.removeDir(links);
+    const { disk, disks } = this.#options;
+    for (const directory of disks.directories.map((one) => `${one}/${FOLDER}`)) {
+      if ((await disk.stat(directory)) === undefined) continue;
+      for (const copy of await disk.list(directory)) {
+        const links = `${directory}/${copy}/snapshot`;
+        if ((await disk.stat(links)) !== undefined) await disk.removeDir(links);
+      }
     }
   }
 
@@ -76,7 +75,7 @@ export class RangeLinks {
    * differs from the others, because the target would keep the wrong data.
    */
   async link(request: RangeRequest, timeoutMs: number): Promise<LinkedRange> {
-    const path = this.#pathOf(request);
+    checkCopyName(request.copy);
     const { clock, replicas, fitness } = this.#options;
     fitness.requireTrue(request.group);
     const deadline = new Deadline(clock, timeoutMs);
@@ -84,6 +83,8 @@ export class RangeLinks {
     for (;;) {
       const { storage } = replicas.require(request.group);
       if (storage === undefined) throw new RingtideError("UNSUPPORTED", "the meta group has no change ranges");
+      // The replica may have moved to another disk since the last attempt.
+      const path = this.#pathOf(request);
       try {
         const held = await this.#held.change(() => this.#linked(request, path, storage));
         await this.#confirm(held, deadline);
@@ -153,12 +154,8 @@ export class RangeLinks {
   }
 
   #pathOf({ group, copy }: Pick<RangeRequest, "group" | "copy">): string {
-    if (!COPY_NAME.test(copy))
-      throw new RingtideError(
-        "CONFIG_INVALID_VALUE",
-        `'${copy}' is not a valid target name: use up to 200 letters, digits, '.', '-' and '_', and not only dots`,
-      );
-    return `${this.#options.directory}/${copy}/snapshot/${group}`;
+    checkCopyName(copy);
+    return `${this.#options.disks.directoryOf(group)}/${FOLDER}/${copy}/snapshot/${group}`;
   }
 
   /** Keeps the links of this feed from expiring while they are being read. */
@@ -187,6 +184,7 @@ export class RangeLinks {
     const now = replicas.get(group)?.storage;
     if (now === undefined) return "this node no longer has a replica of the group";
     if (now.epoch !== epoch) return "the group has split";
+    if (held.directory !== this.#pathOf(held)) return "the replica has moved to another disk";
     if (now !== storage || fitness.differs(group)) return "the replica's state is being replaced";
     return this.#held.isExpired(held) ? "not requested for 10 minutes" : undefined;
   }
@@ -196,4 +194,12 @@ export class RangeLinks {
     this.#closed.abort(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
     return this.#held.idle();
   }
+}
+
+function checkCopyName(copy: string): void {
+  if (COPY_NAME.test(copy)) return;
+  throw new RingtideError(
+    "CONFIG_INVALID_VALUE",
+    `'${copy}' is not a valid target name: use up to 200 letters, digits, '.', '-' and '_', and not only dots`,
+  );
 }

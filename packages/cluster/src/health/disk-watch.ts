@@ -11,6 +11,7 @@ import {
   wrapDisk,
   wrapFile,
 } from "@ringtide/common";
+import { isInside } from "../base/group-disks.ts";
 import type { DiskLevel } from "../base/proof-of-life.ts";
 import type { Peers } from "./peers.ts";
 
@@ -23,6 +24,8 @@ export interface DiskWatchOptions {
   readonly lowWaterBytes: number;
   readonly reserveBytes: number;
 }
+
+type Space = Awaited<ReturnType<Disk["space"]>>;
 
 const INTERVAL_MS = 1000;
 /** A level ends only when free space is 10% above its threshold, so that it does not flap. */
@@ -49,6 +52,7 @@ export class DiskWatch {
   #stopped = false;
   #level: DiskLevel = 0;
   #freeBytes = Number.POSITIVE_INFINITY;
+  readonly #spaces = new Map<string, Space & { readonly level: DiskLevel }>();
   #fullAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: DiskWatchOptions) {
@@ -62,6 +66,20 @@ export class DiskWatch {
 
   get freeBytes(): number {
     return this.#freeBytes;
+  }
+
+  /** The last measurement of one of the directories. */
+  spaceOf(directory: string): Space | undefined {
+    return this.#spaces.get(directory);
+  }
+
+  freeBytesOf(directory: string): number {
+    return this.spaceOf(directory)?.freeBytes ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** The level that one directory's free space alone would cause. */
+  levelOf(directory: string): DiskLevel {
+    return this.#spaces.get(directory)?.level ?? 0;
   }
 
   /** Calls the listener with the current level and on every change. Returns a function that unsubscribes. */
@@ -87,7 +105,9 @@ export class DiskWatch {
     let freeBytes = Number.POSITIVE_INFINITY;
     for (const directory of directories) {
       try {
-        freeBytes = Math.min(freeBytes, (await disk.space(directory)).freeBytes);
+        const space = await disk.space(directory);
+        this.#spaces.set(directory, { ...space, level: this.#levelAt(space.freeBytes, this.levelOf(directory)) });
+        freeBytes = Math.min(freeBytes, space.freeBytes);
       } catch (error) {
         const { code, message } = asRingtideError(error);
         logger.warn("failed to read the free disk space", { code, directory, reason: message });
@@ -107,7 +127,13 @@ export class DiskWatch {
     const level = this.#levelNow();
     if (level === this.#level) return;
     const { logger, lowWaterBytes, reserveBytes, directories } = this.#options;
-    const fields = { directories, freeBytes: this.#freeBytes, lowWaterBytes, reserveBytes };
+    const low = directories.filter((directory) => this.levelOf(directory) > 0);
+    const fields = {
+      directories: low.length > 0 ? low : directories,
+      freeBytes: this.#freeBytes,
+      lowWaterBytes,
+      reserveBytes,
+    };
     if (level > this.#level) logger.warn(MESSAGES[level], { code: "DISK_FULL", ...fields });
     else logger.info(MESSAGES[level], fields);
     this.#level = level;
@@ -116,9 +142,12 @@ export class DiskWatch {
 
   #levelNow(): DiskLevel {
     if (this.#options.clock.monotonicMs() - this.#fullAtMs < FULL_MEMORY_MS) return 2;
+    return this.#levelAt(this.#freeBytes, this.#level);
+  }
+
+  #levelAt(freeBytes: number, before: DiskLevel): DiskLevel {
     const { lowWaterBytes, reserveBytes } = this.#options;
-    const isBelow = (mark: number, level: DiskLevel): boolean =>
-      this.#freeBytes < mark * (this.#level >= level ? HYSTERESIS : 1);
+    const isBelow = (mark: number, level: DiskLevel): boolean => freeBytes < mark * (before >= level ? HYSTERESIS : 1);
     if (isBelow(reserveBytes, 2)) return 2;
     return isBelow(lowWaterBytes, 1) ? 1 : 0;
   }
@@ -190,12 +219,18 @@ export class DiskRoom {
   }
 }
 
+/** A call to a disk that has not returned yet. */
+export interface PendingCall {
+  readonly path: string;
+  readonly sinceMs: number;
+}
+
 export interface SyncWatchOptions {
   readonly disk: Disk;
   readonly openKv: OpenKv;
   readonly clock: Clock;
-  /** The next start reuses the files in this directory as they are. */
-  readonly resumedDirectory: string;
+  /** The next start reuses the files in these directories as they are. */
+  readonly resumedDirectories: readonly string[];
   /** Called when the node cannot continue and the process must exit. */
   readonly onFatal: (error: Error) => void;
 }
@@ -212,7 +247,7 @@ export class SyncWatch {
   readonly openKv: OpenKv;
   readonly #options: SyncWatchOptions;
   /** Calls that have not returned, oldest first. */
-  readonly #pending = new Set<{ readonly sinceMs: number }>();
+  readonly #pending = new Set<PendingCall>();
 
   constructor(options: SyncWatchOptions) {
     this.#options = options;
@@ -223,15 +258,21 @@ export class SyncWatch {
         get: (key) => kv.get(key),
         entries: (range) => kv.entries(range),
         findDamage: () => kv.findDamage(),
-        write: (changes, how) => (how.sync ? this.#sync(() => kv.write(changes, how)) : kv.write(changes, how)),
+        write: (changes, how) =>
+          how.sync ? this.#sync(() => kv.write(changes, how), directory) : kv.write(changes, how),
         close: () => kv.close(),
       };
     };
   }
 
+  oldestPending(): PendingCall | undefined {
+    const [oldest] = this.#pending;
+    return oldest;
+  }
+
   /** The age of the oldest pending write or sync, or 0 if there is none. */
   oldestPendingMs(): number {
-    const [oldest] = this.#pending;
+    const oldest = this.oldestPending();
     return oldest === undefined ? 0 : this.#options.clock.monotonicMs() - oldest.sinceMs;
   }
 
@@ -240,18 +281,18 @@ export class SyncWatch {
       open: async (path, mode) => {
         const file = await inner.open(path, mode);
         return wrapFile(file, {
-          write: (parts, position) => this.#timed(() => file.write(parts, position)),
-          datasync: () => this.#sync(() => file.datasync(), path),
-          writeDurably: (parts, position) => this.#sync(() => file.writeDurably(parts, position), path),
+          write: (parts, position) => this.#timed(() => file.write(parts, position), path),
+          datasync: () => this.#sync(() => file.datasync(), path, true),
+          writeDurably: (parts, position) => this.#sync(() => file.writeDurably(parts, position), path, true),
         });
       },
-      replaceFile: (path, content) => this.#sync(() => inner.replaceFile(path, content)),
-      syncDir: (path) => this.#sync(() => inner.syncDir(path)),
+      replaceFile: (path, content) => this.#sync(() => inner.replaceFile(path, content), path),
+      syncDir: (path) => this.#sync(() => inner.syncDir(path), path),
     });
   }
 
-  async #timed<T>(call: () => Promise<T>): Promise<T> {
-    const pending = { sinceMs: this.#options.clock.monotonicMs() };
+  async #timed<T>(call: () => Promise<T>, path: string): Promise<T> {
+    const pending = { path, sinceMs: this.#options.clock.monotonicMs() };
     this.#pending.add(pending);
     try {
       return await call();
@@ -261,17 +302,18 @@ export class SyncWatch {
   }
 
   /**
-   * After a failed sync, `file` may have bytes that are not on disk, so it is removed if the next start would reuse it.
+   * After a failed sync, a file may have bytes that are not on disk, so it is removed if the next start would reuse it.
    */
-  #sync(call: () => Promise<void>, file?: string): Promise<void> {
-    const pending = { sinceMs: this.#options.clock.monotonicMs() };
+  #sync(call: () => Promise<void>, path: string, isOpenFile = false): Promise<void> {
+    const pending = { path, sinceMs: this.#options.clock.monotonicMs() };
     const called = call();
     this.#pending.add(pending);
     return called.then(
       () => void this.#pending.delete(pending),
       async (error: unknown) => {
         try {
-          if (file?.startsWith(`${this.#options.resumedDirectory}/`)) await this.#options.disk.unlink(file);
+          const { resumedDirectories, disk } = this.#options;
+          if (isOpenFile && resumedDirectories.some((directory) => isInside(path, directory))) await disk.unlink(path);
         } finally {
           this.#pending.delete(pending);
           this.#endNodeUnlessFull(error);

@@ -9,8 +9,11 @@ import {
   syncOften,
 } from "@ringtide/common";
 import { RaftLog } from "@ringtide/raftlog";
+import { directoriesOf } from "../base/group-disks.ts";
 import { addressText, type FormationRecord, memberOf } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
+import { withDiskAdvice } from "../disks/failures.ts";
+import { checkFirstDirectory, openDataDisks } from "../disks/open-disks.ts";
 import {
   type Identity,
   IdentityFile,
@@ -19,7 +22,6 @@ import {
   markStoresMade,
   membersIn,
   requireIdentity,
-  saveIdentity,
   throwWithWayBack,
 } from "../formation/identity.ts";
 import { joinCluster } from "../formation/join.ts";
@@ -27,8 +29,10 @@ import { currentAges } from "../formation/meet.ts";
 import { RESTORE_FILE, type RestorePlan, restorePlanIn } from "../formation/restored.ts";
 import { formCluster, type SelfDescription } from "../formation/seed-formation.ts";
 import { DiskWatch, SyncWatch } from "../health/disk-watch.ts";
+import { MetaState } from "../meta/state.ts";
 import { checkPlace } from "./address-book.ts";
 import { InternalDoors } from "./doors.ts";
+import type { ClusterStart } from "./node-services.ts";
 import { NodeStore } from "./node-store.ts";
 import { setAside } from "./replaced-directory.ts";
 import { RunningCluster } from "./running-cluster.ts";
@@ -58,7 +62,7 @@ export class ClusterNode {
    * and waits for that until `signal` aborts. With a formation record, it restarts from disk regardless of the seed
    * list. With a damaged key-value store, it waits for other replicas and rebuilds the store from them. Throws
    * DATA_DIR_IN_USE, DATA_DIR_FOREIGN, DATA_DIR_STALE, ADDRESS_IN_USE, ALREADY_FORMED, CONFIG_MISMATCH,
-   * CLUSTER_MISMATCH, NODE_REMOVED or DISK_CORRUPT.
+   * CLUSTER_MISMATCH, NODE_REMOVED, DISK_CORRUPT, or DISK_NOT_FOUND for a disk that is not mounted.
    */
   static async start(options: ClusterOptions, signal: AbortSignal): Promise<ClusterNode> {
     try {
@@ -71,11 +75,13 @@ export class ClusterNode {
   }
 
   static async #start(given: ClusterOptions, signal: AbortSignal): Promise<ClusterNode> {
-    const syncs = watchSyncs(given);
+    const onFatal = (error: Error) => given.onFatal(withDiskAdvice(given, error));
+    const syncs = watchSyncs({ ...given, onFatal });
     const diskWatch = watchRoom(given, syncs.disk);
     const ports = { ...given.ports, disk: syncOften(diskWatch.disk), openKv: syncs.openKv };
-    const options = { ...given, ports };
+    const options = { ...given, ports, onFatal };
     const { disk, random, logger } = ports;
+    await checkFirstDirectory(options);
     await makeDirectory(disk, options.dataDirectory);
     const store = await NodeStore.open({ ...ports, dataDirectory: options.dataDirectory }); // locks the directory
     let doors: InternalDoors | undefined;
@@ -87,38 +93,25 @@ export class ClusterNode {
       if (found.formation !== undefined) checkOwn(options, found.formation, found);
       await checkPlace(options, found);
       const ages = await currentAges(options, found);
+      const identity = new IdentityFile(disk, options.dataDirectory, found);
       const loss = store.damage === undefined ? await lossOf(store.kv, options.dataDirectory, found) : undefined;
       if (loss !== undefined) await store.distrust(loss);
+      const disks = await openDataDisks(options, identity);
       doors = new InternalDoors(options, self, ages);
       if (found.formation !== undefined) doors.formed(found.formation);
       await doors.open();
-      const { identity, record } = await enterCluster(options, self, found, signal);
+      const record = await enterCluster(options, self, identity, signal);
       if (found.formation === undefined) ages.met(0);
       await ages.rise();
       doors.formed(record);
-      const member = memberOf(membersIn(identity), identity.nodeUuid);
+      const member = memberOf(membersIn(identity.now), found.nodeUuid);
       if (member === undefined)
         throw new RingtideError("DATA_DIR_FOREIGN", "the identity file does not list its own node as a member");
-      log = await openLog(options, diskWatch.disk, identity);
-      await ensureWholeStore({ options, identity, record, self: member.id, log, signal }, store, doors);
-      if (!identity.storesMade) {
-        // A joining node must not vote until it has caught up.
-        if (memberOf(record.members, identity.nodeUuid) === undefined) await log.forget(META_GROUP);
-        const restoreNote = `${options.dataDirectory}/${RESTORE_FILE}`;
-        if ((await disk.stat(restoreNote)) !== undefined) await disk.unlink(restoreNote);
-        await markStoresMade(disk, store.kv, options.dataDirectory, identity);
-      }
-      const cluster = await RunningCluster.open({
-        options,
-        record,
-        self: member.id,
-        identity: new IdentityFile(disk, options.dataDirectory, { ...identity, storesMade: true }),
-        ages,
-        kv: store.kv,
-        log,
-        diskWatch,
-        syncs,
-      });
+      log = await openLog(options, diskWatch.disk, identity.now);
+      const start = { options, record, self: member.id, disks, log };
+      await ensureWholeStore({ ...start, identity: identity.now, signal }, store, doors);
+      if (!found.storesMade) await finishFirstStart({ ...start, identity, kv: store.kv });
+      const cluster = await RunningCluster.open({ ...start, identity, ages, kv: store.kv, diskWatch, syncs });
       doors.run(cluster);
       cluster.start();
       if (found.formation === undefined) await versionAgreed(cluster, options, signal);
@@ -146,6 +139,18 @@ export class ClusterNode {
   }
 }
 
+/** Prepares a new node's log and disks, and records that it has its stores. */
+async function finishFirstStart(start: Omit<ClusterStart, "ages" | "diskWatch" | "syncs">): Promise<void> {
+  const { options, record, self, identity, disks, kv, log } = start;
+  const { disk } = options.ports;
+  // A joining node must not vote until it has caught up.
+  if (memberOf(record.members, identity.now.nodeUuid) === undefined) await log.forget(META_GROUP);
+  await disks.place(identity.now.replicas ?? new MetaState(record, undefined).foundedBy(self));
+  const restoreNote = `${options.dataDirectory}/${RESTORE_FILE}`;
+  if ((await disk.stat(restoreNote)) !== undefined) await disk.unlink(restoreNote);
+  await markStoresMade(kv, identity);
+}
+
 interface OwnDescription extends SelfDescription {
   /** Set only while the node has yet to form a cluster from a restored backup. */
   readonly restorePlan: RestorePlan | undefined;
@@ -160,8 +165,9 @@ async function describeSelf(options: ClusterOptions, { nodeUuid, formation }: Id
   return { nodeUuid, clusterName, agreement, internalSecret, restorePlan };
 }
 
-function watchSyncs({ ports, dataDirectory, onFatal }: ClusterOptions): SyncWatch {
-  return new SyncWatch({ ...ports, resumedDirectory: `${dataDirectory}/incoming`, onFatal });
+function watchSyncs(options: ClusterOptions): SyncWatch {
+  const resumedDirectories = directoriesOf(options).map((directory) => `${directory}/incoming`);
+  return new SyncWatch({ ...options.ports, resumedDirectories, onFatal: options.onFatal });
 }
 
 function watchRoom(options: ClusterOptions, disk: Disk): DiskWatch {
@@ -170,7 +176,7 @@ function watchRoom(options: ClusterOptions, disk: Disk): DiskWatch {
     disk,
     clock,
     logger,
-    directories: [...new Set([options.dataDirectory, options.logDirectory])],
+    directories: [...new Set([...directoriesOf(options), options.logDirectory])],
     lowWaterBytes: options.diskLowWaterBytes,
     reserveBytes: options.diskReserveBytes,
   });
@@ -232,23 +238,22 @@ async function versionAgreed(cluster: RunningCluster, options: ClusterOptions, s
   }
 }
 
-/** Returns the node's identity as a member. With an empty data directory, it first forms or joins the cluster. */
+/** Returns the record of the node's cluster. With an empty data directory, it first forms or joins the cluster. */
 async function enterCluster(
   options: ClusterOptions,
   self: OwnDescription,
-  found: Identity,
+  identity: IdentityFile,
   signal: AbortSignal,
-): Promise<{ readonly identity: Identity; readonly record: FormationRecord }> {
-  if (found.formation !== undefined) return { identity: found, record: found.formation };
-  const { ports, dataDirectory, join, addresses } = options;
+): Promise<FormationRecord> {
+  if (identity.now.formation !== undefined) return identity.now.formation;
+  const { ports, join, addresses } = options;
   const how = { ...options, ...ports, self, selfAddresses: addresses, signal, onWait: options.onWait };
-  let identity: Identity & { readonly formation: FormationRecord };
-  if (join === undefined)
-    identity = { ...found, formation: await formCluster({ ...how, restorePlan: self.restorePlan }) };
-  else {
-    const { formation, known } = await joinCluster({ ...how, ...join });
-    identity = { ...found, formation, known, replicas: [] };
+  if (join === undefined) {
+    const formation = await formCluster({ ...how, restorePlan: self.restorePlan });
+    await identity.change({ formation });
+    return formation;
   }
-  await saveIdentity(ports.disk, dataDirectory, identity);
-  return { identity, record: identity.formation };
+  const { formation, known } = await joinCluster({ ...how, ...join });
+  await identity.change({ formation, known, replicas: [] });
+  return formation;
 }

@@ -2,6 +2,7 @@ import { asRingtideError, type Kv, type NodeId } from "@ringtide/common";
 import type { RaftLog } from "@ringtide/raftlog";
 import type { FormationRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
+import type { DataDisks } from "../disks/data-disks.ts";
 import type { Ages } from "../formation/ages.ts";
 import type { IdentityFile } from "../formation/identity.ts";
 import { Replicas } from "../group/replicas.ts";
@@ -26,6 +27,7 @@ export interface ClusterStart {
   readonly record: FormationRecord;
   readonly self: NodeId;
   readonly identity: IdentityFile;
+  readonly disks: DataDisks;
   readonly ages: Ages;
   readonly kv: Kv;
   readonly log: RaftLog;
@@ -35,7 +37,7 @@ export interface ClusterStart {
 
 /** Creates what a node needs before it opens a replica: health checks, the transport, and file transfer. */
 export function createServices(
-  { options, record, self, identity, ages, log, diskWatch, syncs }: ClusterStart,
+  { options, record, self, identity, disks, ages, log, diskWatch, syncs }: ClusterStart,
   guard: StateGuard,
 ) {
   const { ports, maxEntryBytes } = options;
@@ -66,7 +68,7 @@ export function createServices(
     onRemoved: removal(options, identity),
   });
   transport.setMembers(membership.list);
-  const files = new ReplicaFiles({ options, self, replicas, fitness, transport, diskWatch }, guard);
+  const files = new ReplicaFiles({ options, self, replicas, fitness, transport, disks, diskWatch }, guard);
   const turns = new TurnQueue(ports.clock);
   const sourceContacts = new SourceContacts(ports.clock);
   const senderTroubles = new SenderTroubles();

@@ -1,6 +1,7 @@
 import { asRingtideError, type NodeId, VERSION } from "@ringtide/common";
 import type { ClusterOptions } from "../base/options.ts";
 import type { NodeHistory, NodeSettings, NodeStatus } from "../base/status.ts";
+import type { DiskMoves } from "../disks/disk-moves.ts";
 import type { Scrub } from "../repair/scrub.ts";
 import type { SuspectReplicas } from "../repair/suspect-replicas.ts";
 import type { ProgressNotes } from "../tasks/progress-notes.ts";
@@ -18,6 +19,7 @@ export class NodeStatuses {
   readonly #scrub: Pick<Scrub, "behindMs">;
   readonly #suspects: Pick<SuspectReplicas, "gaveUncompared">;
   readonly #progress: Pick<ProgressNotes, "unsaved">;
+  readonly #moves: Pick<DiskMoves, "status">;
 
   constructor(
     start: ClusterStart,
@@ -25,12 +27,14 @@ export class NodeStatuses {
     scrub: Pick<Scrub, "behindMs">,
     suspects: Pick<SuspectReplicas, "gaveUncompared">,
     progress: Pick<ProgressNotes, "unsaved">,
+    moves: Pick<DiskMoves, "status">,
   ) {
     this.#start = start;
     this.#services = services;
     this.#scrub = scrub;
     this.#suspects = suspects;
     this.#progress = progress;
+    this.#moves = moves;
   }
 
   own(): NodeStatus {
@@ -47,6 +51,7 @@ export class NodeStatuses {
       version: VERSION,
       ...health.proof(),
       diskFreeBytes: Number.isFinite(freeBytes) ? freeBytes : null,
+      ...this.#moves.status(),
       logBytes: log.sizeBytes(),
       wallMs: options.ports.clock.wallMs(),
       settings: settingsOf(options),

@@ -7,7 +7,7 @@ import type { Peers } from "../health/peers.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { ClusterStart } from "./node-services.ts";
 
-interface OwnReplicasParts extends Pick<ClusterStart, "options" | "self" | "kv" | "log"> {
+interface OwnReplicasParts extends Pick<ClusterStart, "options" | "self" | "log"> {
   readonly replicas: Replicas;
   readonly peers: Peers;
   readonly state: MetaState;
@@ -58,7 +58,7 @@ export class OwnReplicas {
   }
 
   async isStored(group: GroupNumber): Promise<boolean> {
-    return (await storedDataGroup(this.#parts.options, this.#parts.kv, group).checkpointIndex()) > 0;
+    return (await storedDataGroup(this.#parts.host, group).checkpointIndex()) > 0;
   }
 
   /**
@@ -67,7 +67,8 @@ export class OwnReplicas {
    * the part.
    */
   async prepare(group: GroupNumber): Promise<void> {
-    const { log, state, self } = this.#parts;
+    const { log, state, self, host } = this.#parts;
+    await host.disks.place([group]);
     const isVoter = state.table.plan(group)?.origin?.members.includes(self) === true;
     if (!isVoter || log.group(group) !== undefined) await log.forget(group);
   }
@@ -85,7 +86,7 @@ export class OwnReplicas {
    * final check, so the leader cannot rely on acknowledgments from a replica that is being removed.
    */
   async retire(group: GroupNumber): Promise<boolean> {
-    const { options, kv, log, coordinator, self } = this.#parts;
+    const { host, log, coordinator, self } = this.#parts;
     const isMember = async () => (await coordinator.confirmedMembers(group, this.#closing.signal)).includes(self);
     if (await isMember()) return false;
     await this.close(group);
@@ -97,7 +98,7 @@ export class OwnReplicas {
     }
     if (mustStay) return false;
     await log.forget(group);
-    await removeDataGroup(options, kv, group);
+    await removeDataGroup(host, group);
     return true;
   }
 

@@ -1,10 +1,10 @@
 import { asRingtideError, type Clock, type Disk, type Logger, makeDirectory } from "@ringtide/common";
 import type { ClusterOptions } from "../base/options.ts";
 import { replacedIn } from "../base/replaced.ts";
+import { MARKER_FILE, readMarker } from "../disks/marker.ts";
 import { AGES_FILES } from "../formation/ages-file.ts";
-import { readIdentity } from "../formation/identity.ts";
+import { IDENTITY_FILE, readIdentity } from "../formation/identity.ts";
 
-const IDENTITY = "identity.json";
 /** What the new node can reuse, or an operator needs if no other node has a group. */
 const KEPT = ["kv", "kv.damaged", "groups", ...AGES_FILES];
 const NEEDLESS = [
@@ -13,13 +13,14 @@ const NEEDLESS = [
   "snapshots",
   "repair",
   "aside",
+  "moving",
   "scrub.json",
   "job.json",
   "doubts.json",
   "console-logins.json",
 ];
 
-type Places = Pick<ClusterOptions, "dataDirectory" | "logDirectory">;
+type Places = Pick<ClusterOptions, "dataDirectory" | "otherDataDirectories" | "logDirectory">;
 
 /** The log may be on a separate disk, and a rename cannot cross file systems. */
 function logPlaceOf({ dataDirectory, logDirectory }: Places): string {
@@ -30,11 +31,12 @@ function logPlaceOf({ dataDirectory, logDirectory }: Places): string {
  * Clears a data directory for a new node. No node may be using it. The previous node's files move to `replaced`, its
  * identity last. After a crash, the directory therefore still counts as stale, and the same command continues the move.
  */
-export async function setAside({ ports, dataDirectory, logDirectory }: ClusterOptions): Promise<void> {
+export async function setAside(places: ClusterOptions): Promise<void> {
+  const { ports, dataDirectory, otherDataDirectories = [], logDirectory } = places;
   const { disk, logger } = ports;
-  const places = { dataDirectory, logDirectory };
   const replaced = replacedIn(dataDirectory);
-  if ((await disk.stat(`${replaced}/${IDENTITY}`)) !== undefined) await removeReplaced(disk, places);
+  if ((await disk.stat(`${replaced}/${IDENTITY_FILE}`)) !== undefined) await removeReplaced(disk, places);
+  for (const directory of otherDataDirectories) await setOtherAside(disk, dataDirectory, directory);
   await makeDirectory(disk, replaced);
   for (const name of NEEDLESS) await disk.removeDir(`${dataDirectory}/${name}`);
   for (const name of KEPT) await move(disk, `${dataDirectory}/${name}`, `${replaced}/${name}`);
@@ -43,12 +45,25 @@ export async function setAside({ ports, dataDirectory, logDirectory }: ClusterOp
   for (const name of await disk.list(logDirectory))
     if (`${logDirectory}/${name}` !== logPlace) await move(disk, `${logDirectory}/${name}`, `${logPlace}/${name}`);
   for (const directory of [logPlace, logDirectory, replaced, dataDirectory]) await disk.syncDir(directory);
-  await disk.rename(`${dataDirectory}/${IDENTITY}`, `${replaced}/${IDENTITY}`);
+  await disk.rename(`${dataDirectory}/${IDENTITY_FILE}`, `${replaced}/${IDENTITY_FILE}`);
   await disk.syncDir(replaced);
   await disk.syncDir(dataDirectory);
   logger.warn("starting a new node in this data directory; the previous node's data is kept while needed", {
     in: replaced,
   });
+}
+
+/** Clears another data directory of the previous node. Its marker goes last. */
+async function setOtherAside(disk: Disk, dataDirectory: string, directory: string): Promise<void> {
+  const marker = await readMarker(disk, directory);
+  if (marker === undefined || marker.nodeUuid !== (await readIdentity(disk, dataDirectory))?.nodeUuid) return;
+  const replaced = replacedIn(directory);
+  await makeDirectory(disk, replaced);
+  for (const name of [...NEEDLESS, "backup-links"]) await disk.removeDir(`${directory}/${name}`);
+  await move(disk, `${directory}/groups`, `${replaced}/groups`);
+  for (const synced of [replaced, directory]) await disk.syncDir(synced);
+  await disk.unlink(`${directory}/${MARKER_FILE}`);
+  await disk.syncDir(directory);
 }
 
 /** Keeps what was moved before a crash: an interrupted start may have left an empty store at `from`. */
@@ -60,6 +75,7 @@ async function move(disk: Disk, from: string, to: string): Promise<void> {
 
 async function removeReplaced(disk: Disk, places: Places): Promise<void> {
   const replaced = replacedIn(places.dataDirectory);
+  for (const directory of places.otherDataDirectories ?? []) await disk.removeDir(replacedIn(directory));
   await disk.removeDir(logPlaceOf(places));
   await disk.removeDir(replaced);
 }

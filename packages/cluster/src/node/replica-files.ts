@@ -1,4 +1,5 @@
 import { type GroupNumber, groupName, type NodeId, RingtideError } from "@ringtide/common";
+import type { GroupDisks } from "../base/group-disks.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import type { Replicas } from "../group/replicas.ts";
 import { BackupLinks } from "../hard-links/backup-links.ts";
@@ -28,6 +29,7 @@ interface ReplicaFilesParts {
   readonly replicas: Replicas;
   readonly fitness: Fitness;
   readonly transport: Pick<Transport, "bulkConnection">;
+  readonly disks: GroupDisks;
   readonly diskWatch: DiskWatch;
 }
 
@@ -49,25 +51,25 @@ export class ReplicaFiles {
 
   constructor(parts: ReplicaFilesParts, { confirmState, beforeGiving }: StateGuard) {
     this.#parts = parts;
-    const { options, self, replicas, fitness, transport, diskWatch } = parts;
+    const { options, self, replicas, fitness, transport, disks, diskWatch } = parts;
     const { dataDirectory, catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond, diskReserveBytes } = options;
     const { disk, clock, compute, logger, metrics } = options.ports;
-    const roomBytes = () => diskWatch.freeBytes - diskReserveBytes;
+    const roomBytes = (group: GroupNumber) => diskWatch.freeBytesOf(disks.directoryOf(group)) - diskReserveBytes;
     const diskLevel = () => diskWatch.level;
     const connectionTo = (peer: NodeId) => transport.bulkConnection(peer);
     const passed = (bytes: number, signal: AbortSignal) => this.repairRate.passed(bytes, signal);
     const onRotten = (group: GroupNumber, name: string) => this.#verify(group, name);
-    const links = { disk, clock, logger, replicas, fitness, confirmState, diskLevel, roomBytes };
-    this.rangeLinks = new RangeLinks({ ...links, directory: `${dataDirectory}/sync-client` });
-    const backups = { directory: `${dataDirectory}/backup-links`, snapshotBytesPerSecond, onRotten };
-    this.backupLinks = new BackupLinks({ ...links, ...backups });
-    this.aside = new SetAside({ disk, clock, logger, diskLevel, directory: `${dataDirectory}/aside` });
+    const leastRoomBytes = () => diskWatch.freeBytes - diskReserveBytes;
+    const links = { disk, disks, clock, logger, replicas, fitness, confirmState, diskLevel, roomBytes: leastRoomBytes };
+    this.rangeLinks = new RangeLinks(links);
+    this.backupLinks = new BackupLinks({ ...links, snapshotBytesPerSecond, onRotten });
+    this.aside = new SetAside({ disk, disks, clock, logger, diskLevel, dataDirectory });
     this.repairRate = new RepairRate(clock);
-    const transfer = { disk, clock, logger, replicas, connectionTo, roomBytes, passed };
+    const transfer = { disk, disks, clock, logger, replicas, connectionTo, roomBytes, passed };
     const limits = { catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond };
-    const snapshots = new Snapshots({ ...transfer, ...limits, dataDirectory, beforeGiving, onRotten });
+    const snapshots = new Snapshots({ ...transfer, ...limits, beforeGiving, onRotten });
     this.snapshots = snapshots;
-    const repair = { ...transfer, self, compute, directory: `${dataDirectory}/repair`, partTimeoutMs: readTimeoutMs };
+    const repair = { ...transfer, self, compute, partTimeoutMs: readTimeoutMs };
     this.fileRepair = new FileRepair({
       ...repair,
       metrics,

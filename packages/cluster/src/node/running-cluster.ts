@@ -9,6 +9,8 @@ import { DataRouter } from "../coordinator/data-router.ts";
 import { MetaFreshness } from "../coordinator/meta-freshness.ts";
 import { NodeQueries } from "../coordinator/node-queries.ts";
 import type { DataGroupHost } from "../data/open-data-group.ts";
+import { DiskGuard } from "../disks/disk-guard.ts";
+import { DiskMoves } from "../disks/disk-moves.ts";
 import type { ClusterData, ClusterFront } from "../front.ts";
 import { currentShares, type GroupHost } from "../group/group-host.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
@@ -74,9 +76,6 @@ export class RunningCluster implements ClusterFront {
   readonly expiry: Expiry;
   readonly queries: NodeQueries;
   readonly addressBook: AddressBook;
-  readonly sourceContacts: SourceContacts;
-  readonly senderTroubles: SenderTroubles;
-  readonly exportPrograms: ExportPrograms;
   readonly examination: Examination;
   readonly losses: Losses;
   readonly jobs: Jobs;
@@ -98,6 +97,8 @@ export class RunningCluster implements ClusterFront {
   readonly #follower: PlanFollower;
   readonly #members: MembersTask;
   readonly #replaced: ReplacedDirectory;
+  readonly #guard: DiskGuard;
+  readonly #moves: DiskMoves;
   #nextQuietMs = 0;
 
   private constructor(start: ClusterStart, services: NodeServices, meta: MetaGroup, suspects: SuspectReplicas) {
@@ -118,9 +119,6 @@ export class RunningCluster implements ClusterFront {
     this.rangeLinks = files.rangeLinks;
     this.backupLinks = files.backupLinks;
     this.dataFiles = files.source;
-    this.sourceContacts = services.sourceContacts;
-    this.senderTroubles = services.senderTroubles;
-    this.exportPrograms = services.exportPrograms;
     this.metaState = state;
     membership.follow(state);
     const coordinator = new Coordinator({ self, options, metaState: state, replicas, peers, fitness, transport });
@@ -141,15 +139,19 @@ export class RunningCluster implements ClusterFront {
     });
     this.addressBook = new AddressBook({ ...common, membership, transport, peers, nodeUuid: identity.now.nodeUuid });
     const host = this.#dataGroupHost(start, services, suspects);
-    this.#own = new OwnReplicas({ ...common, kv, log, replicas, peers, host });
+    this.#own = new OwnReplicas({ ...common, log, replicas, peers, host });
     this.#follower = new PlanFollower({ ...common, membership, identity, transport, own: this.#own });
     this.#members = new MembersTask({ ...common, replicas });
-    const { dataDirectory, logDirectory, scrubRoundMs } = options;
+    const { dataDirectory, scrubRoundMs } = options;
     const isMember = (uuid: string) => memberOf(membership.list, uuid) !== undefined;
-    this.#replaced = new ReplacedDirectory({ disk, clock, logger, dataDirectory, logDirectory, isMember });
+    this.#replaced = new ReplacedDirectory({ ...options, disk, clock, logger, isMember });
     this.#scrub = new Scrub({ disk, clock, logger, metrics, dataDirectory, scrubRoundMs, replicas, health });
     this.progressNotes = new ProgressNotes(common);
-    this.#statuses = new NodeStatuses(start, services, this.#scrub, suspects, this.progressNotes);
+    this.#guard = new DiskGuard(options, start.syncs);
+    const isBeingRepaired = (group: GroupNumber) =>
+      this.jobs.isRunningHere || fitness.differs(group) || files.snapshots.isReplacing(group);
+    this.#moves = new DiskMoves({ ...start, ...services, metaState: state, guard: this.#guard, isBeingRepaired });
+    this.#statuses = new NodeStatuses(start, services, this.#scrub, suspects, this.progressNotes, this.#moves);
     const { snapshots, aside, fileRepair, repairRate, lostFiles } = files;
     const repair = { ...common, disk, replicas, membership, transport, peers, fitness, suspects, snapshots, aside };
     this.examination = new Examination(repair);
@@ -177,6 +179,7 @@ export class RunningCluster implements ClusterFront {
     const { metaState, coordinator } = this;
     return {
       ...groupHost(start, services),
+      disks: start.disks,
       time,
       series,
       requestRepair: (group) => files.fileRepair.request(group),
@@ -234,6 +237,18 @@ export class RunningCluster implements ClusterFront {
     return cluster;
   }
 
+  get sourceContacts(): SourceContacts {
+    return this.#services.sourceContacts;
+  }
+
+  get senderTroubles(): SenderTroubles {
+    return this.#services.senderTroubles;
+  }
+
+  get exportPrograms(): ExportPrograms {
+    return this.#services.exportPrograms;
+  }
+
   /** The members of the cluster, as far as this node knows. */
   get members(): readonly NodeRecord[] {
     return this.#services.membership.list;
@@ -254,6 +269,14 @@ export class RunningCluster implements ClusterFront {
     return this.#own.close(group);
   }
 
+  /**
+   * Moves a replica to another of this node's data directories. Throws at once if the move cannot begin. The promise may
+   * be ignored, because a failure is also logged and reported in the node's status.
+   */
+  moveReplica(group: GroupNumber, directory: string): Promise<void> {
+    return this.#moves.move(group, directory);
+  }
+
   whileLeading(task: LeaderTask): void {
     this.#tasks.push(task);
   }
@@ -265,6 +288,7 @@ export class RunningCluster implements ClusterFront {
   /** Starts the periodic timer that drives elections, heartbeats and maintenance. */
   start(): void {
     this.#ticker.start();
+    this.#guard.start();
   }
 
   #tick(): void {
@@ -280,6 +304,7 @@ export class RunningCluster implements ClusterFront {
     this.#members.tick();
     this.#states.tick();
     this.#scrub.tick();
+    this.#moves.tick();
     this.jobs.tick();
     this.addressBook.tick();
     this.#replaced.tick();
@@ -385,10 +410,12 @@ export class RunningCluster implements ClusterFront {
     this.#own.stop();
     this.#ticker.close();
     diskWatch.stop();
+    this.#guard.stop();
     // Aborts work that is waiting for a group, such as a snapshot installation.
     for (const { raft } of this.#replicas) raft.stop(new RingtideError("SHUTTING_DOWN", "the node is stopping"));
     // Replicas and snapshots wait for their log appends, which would never finish on a full disk.
     log.endWaitForRoom();
+    await this.#moves.close();
     await this.#scrub.close();
     await this.jobs.close();
     await this.#follower.close();

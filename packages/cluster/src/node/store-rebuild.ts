@@ -12,10 +12,10 @@ import {
 } from "@ringtide/common";
 import type { FileIdentity, SnapshotManifest } from "@ringtide/engine";
 import type { RaftLog } from "@ringtide/raftlog";
+import type { GroupDisks } from "../base/group-disks.ts";
 import { DATA_SERVICE } from "../base/group-port.ts";
 import type { FormationRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
-import { replacedIn } from "../base/replaced.ts";
 import { storedDataGroup } from "../data/open-data-group.ts";
 import { type Identity, membersIn, ownStore } from "../formation/identity.ts";
 import type { StoredReplica } from "../group/group-replica.ts";
@@ -31,6 +31,7 @@ interface StoreRebuildOptions {
   readonly options: ClusterOptions;
   readonly record: FormationRecord;
   readonly identity: Identity;
+  readonly disks: GroupDisks;
   readonly self: NodeId;
   /** The new, empty store. */
   readonly kv: Kv;
@@ -85,15 +86,15 @@ class StoreRebuild {
   }
 
   #makePuller(): SnapshotPuller {
-    const { options, connectionTo } = this.#parts;
+    const { options, disks, connectionTo } = this.#parts;
     const { disk, clock, logger } = options.ports;
     const wanted = (group: GroupNumber) => this.#missing.get(group)?.fromIndex ?? Number.POSITIVE_INFINITY;
     return new SnapshotPuller({
       disk,
       clock,
       logger,
-      directory: `${options.dataDirectory}/incoming`,
-      replacedGroups: `${replacedIn(options.dataDirectory)}/groups`,
+      disks,
+      folder: "incoming",
       timeoutMs: options.catchUpTimeoutMs,
       partTimeoutMs: options.readTimeoutMs,
       renewMs: RENEW_MS,
@@ -147,11 +148,12 @@ class StoreRebuild {
 
   /** Tries to fetch each group. Returns the reasons why groups are still missing. */
   async #fetchAll(): Promise<string[]> {
-    const { ports, dataDirectory, diskReserveBytes } = this.#parts.options;
+    const { ports, diskReserveBytes } = this.#parts.options;
     const reasons: string[] = [];
     for (const missing of [...this.#missing.values()]) {
       for (const peer of missing.others) {
-        this.#roomBytes = (await ports.disk.space(dataDirectory)).freeBytes - diskReserveBytes;
+        const directory = this.#parts.disks.directoryOf(missing.group);
+        this.#roomBytes = (await ports.disk.space(directory)).freeBytes - diskReserveBytes;
         const reason = await this.#fetch(missing, peer);
         if (!this.#missing.has(missing.group)) break;
         reasons.push(`${groupName(missing.group)} from node ${peer}: ${reason}`);
@@ -197,7 +199,10 @@ class StoreRebuild {
 }
 
 /** What a starting node needs to access its stored groups. */
-type RebuildContext = Pick<StoreRebuildOptions, "options" | "record" | "identity" | "self" | "log" | "signal">;
+type RebuildContext = Pick<
+  StoreRebuildOptions,
+  "options" | "record" | "identity" | "disks" | "self" | "log" | "signal"
+>;
 
 /** Rebuilds the store if it is damaged, or if it ends before this node's log begins. */
 export async function ensureWholeStore(context: RebuildContext, store: NodeStore, doors: InternalDoors): Promise<void> {
@@ -255,14 +260,14 @@ async function gapBehind(context: RebuildContext, kv: Kv): Promise<RingtideError
  * Lists this node's stored replicas. `members` are the nodes that may also have a replica: once groups have moved, that
  * is every node.
  */
-function storedReplicas({ options, record, identity, self }: Omit<RebuildContext, "log" | "signal">, kv: Kv) {
+function storedReplicas({ options, record, identity, disks, self }: Omit<RebuildContext, "log" | "signal">, kv: Kv) {
   const formed = new MetaState(record, undefined);
   const nodes = membersIn(identity).map(({ id }) => id);
   const meta = { group: META_GROUP, members: nodes, stored: storedMetaGroup(kv, options.ports.disk, record) };
   const data = (identity.replicas ?? formed.foundedBy(self)).map((group) => ({
     group,
     members: identity.known === undefined ? formed.foundersOf(group) : nodes,
-    stored: storedDataGroup(options, kv, group),
+    stored: storedDataGroup({ options, kv, disks }, group),
   }));
   return [meta, ...data];
 }

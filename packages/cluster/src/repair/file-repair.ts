@@ -14,6 +14,7 @@ import {
 } from "@ringtide/common";
 import type { FileIdentity } from "@ringtide/engine";
 import { encodeMessage, FilePartRequest } from "@ringtide/proto";
+import type { GroupDisks } from "../base/group-disks.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
 import { fromPeer, receiveFile } from "../snapshot/file-stream.ts";
@@ -26,19 +27,23 @@ export interface FileRepairOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly self: NodeId;
-  /** Contains only incoming files, and is emptied at startup. */
-  readonly directory: string;
+  readonly disks: GroupDisks;
   readonly partTimeoutMs: number;
   readonly connectionTo: (peer: NodeId) => Connection;
   readonly replicas: Replicas;
   /** Resolves when the rate limit allows more bytes from other nodes. */
   readonly passed: (bytes: number, signal: AbortSignal) => Promise<void>;
   /** Free space that repaired files may use. */
-  readonly roomBytes: () => number;
+  readonly roomBytes: (group: GroupNumber) => number;
   /** Called when other replicas have compacted the damaged file, so that only a snapshot from `by` can replace it. */
   readonly onMerged: (group: GroupNumber, by: NodeId) => void;
   /** Returns why the group's last snapshot transfer failed, or undefined while another one is in progress. */
   readonly snapshotTrouble: (group: GroupNumber) => RingtideError | undefined;
+}
+
+/** The folder of a data directory for the temporary files of repairs. It is emptied at startup. */
+export function repairIn(directory: string): string {
+  return `${directory}/repair`;
 }
 
 const RETRY_MS = 5000;
@@ -76,8 +81,11 @@ export class FileRepair {
   }
 
   async start(): Promise<void> {
-    await this.#options.disk.removeDir(this.#options.directory);
-    await this.#options.disk.mkdir(this.#options.directory);
+    const { disk, disks } = this.#options;
+    for (const directory of disks.directories.map(repairIn)) {
+      await disk.removeDir(directory);
+      await disk.mkdir(directory);
+    }
   }
 
   request(group: GroupNumber): void {
@@ -168,15 +176,17 @@ export class FileRepair {
     identity: FileIdentity,
     peers: readonly NodeId[],
   ): Promise<{ readonly repaired?: Repaired; readonly mergedBy?: NodeId[]; readonly trouble?: RingtideError }> {
-    const { logger, directory, roomBytes } = this.#options;
+    const { logger, disks } = this.#options;
+    const directory = disks.directoryOf(group);
+    const roomBytes = this.#options.roomBytes(group);
     const { name, sizeBytes } = identity;
     if (storage === undefined || peers.length === 0)
       return { trouble: new RingtideError("DISK_CORRUPT", `no other node has a replica${WAY_OUT}`) };
-    if (sizeBytes > roomBytes())
+    if (sizeBytes > roomBytes)
       return {
         trouble: new RingtideError(
           "DISK_FULL",
-          `${name} needs ${sizeBytes} bytes to be repaired, but the disk has ${roomBytes()} above disk_reserve_bytes: free some space, and the repair resumes automatically`,
+          `${name} needs ${sizeBytes} bytes to be repaired, but the disk has ${roomBytes} above disk_reserve_bytes: free some space, and the repair resumes automatically`,
         ),
       };
     const older: NodeId[] = [];
@@ -196,7 +206,7 @@ export class FileRepair {
     const damaged = {
       ...{ group, storage, identity, peers, onFailure, signal: this.#abort.signal },
       path: `${snapshot.directory}/${name}`,
-      newPath: `${directory}/${name}`,
+      newPath: `${repairIn(directory)}/${name}`,
     };
     const repaired = (await this.#blockRepair.repair(damaged)) ?? (await this.#fetchWhole(damaged, older));
     return { ...(repaired && { repaired }), mergedBy: mergedBy.sort((a, b) => a - b), ...(trouble && { trouble }) };

@@ -56,6 +56,11 @@ export class Jobs {
     return this.#own.load();
   }
 
+  /** True while this node works on its part of a job. */
+  get isRunningHere(): boolean {
+    return this.#own.now?.state === "runs";
+  }
+
   get #members(): readonly NodeId[] {
     return [this.#parts.self, ...this.#parts.membership.others];
   }

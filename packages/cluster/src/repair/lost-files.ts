@@ -16,11 +16,13 @@ import {
 } from "@ringtide/engine";
 import { encodeMessage, FilePartRequest } from "@ringtide/proto";
 import { EntryKind } from "@ringtide/raft";
+import type { GroupDisks } from "../base/group-disks.ts";
 import { RequestKind } from "../base/request.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
 import { fromPeer, receiveFile } from "../snapshot/file-stream.ts";
 import { BlockRepair, type BlockRepairOptions } from "./block-repair.ts";
+import { repairIn } from "./file-repair.ts";
 
 /** A salvaged file that will replace a damaged one. */
 export interface SalvagedFile extends Omit<FileContentIdentity, "points"> {
@@ -34,10 +36,9 @@ export interface LostFilesParts extends BlockRepairOptions {
   readonly logger: Logger;
   readonly self: NodeId;
   readonly replicas: Replicas;
-  /** Contains only temporary files, and is emptied at startup. */
-  readonly directory: string;
+  readonly disks: GroupDisks;
   /** Free space that new files may use. */
-  readonly roomBytes: () => number;
+  readonly roomBytes: (group: GroupNumber) => number;
   /** Makes another node fetch the salvaged file from this one. */
   readonly give: (to: NodeId, file: SalvagedFile) => Promise<void>;
 }
@@ -63,6 +64,8 @@ interface Found {
   readonly replica: GroupReplica;
   readonly storage: ReplicaStorage;
   readonly identity: FileIdentity;
+  /** For temporary files, on the replica's disk. */
+  readonly directory: string;
 }
 
 /**
@@ -104,12 +107,12 @@ export class LostFiles {
     const identity = storage?.files().find((file) => file.name === name);
     if (storage === undefined || identity === undefined)
       throw new RingtideError("DISK_NOT_FOUND", `${groupName(group)} no longer has the data file ${name}`);
-    return { replica, storage, identity };
+    return { replica, storage, identity, directory: repairIn(this.#parts.disks.directoryOf(group)) };
   }
 
   async #salvage(found: Found, { peers, lossId, losesOthers }: Salvage): Promise<SalvageReport> {
-    const { disk, directory } = this.#parts;
-    const { storage, identity } = found;
+    const { disk } = this.#parts;
+    const { storage, identity, directory } = found;
     const { name } = identity;
     const copies: string[] = [];
     const made = { directory, name: `${name}.salvaged` };
@@ -133,10 +136,10 @@ export class LostFiles {
   }
 
   /** Tries a normal repair first, and throws LOSS_REFUSED if it succeeds. */
-  async #repair({ replica, storage, identity }: Found, peers: readonly NodeId[]): Promise<void> {
-    const { directory, logger } = this.#parts;
+  async #repair({ replica, storage, identity, directory }: Found, peers: readonly NodeId[]): Promise<void> {
+    const { logger } = this.#parts;
     const { name } = identity;
-    this.#requireRoom(identity);
+    this.#requireRoom(storage.group, identity);
     const repaired = await this.#blockRepair.repair({
       ...{ group: storage.group, storage, identity, peers, signal: this.#abort.signal },
       path: `${replica.snapshot.directory}/${name}`,
@@ -151,16 +154,16 @@ export class LostFiles {
 
   /** The peer's copy may have intact parts, so a failed fetch throws LOSS_REFUSED unless `losesOthers` is set. */
   async #copyFrom(
-    { replica, storage, identity }: Found,
+    { replica, storage, identity, directory }: Found,
     peer: NodeId,
     losesOthers: boolean,
   ): Promise<readonly string[]> {
-    const { directory, disk, logger } = this.#parts;
+    const { disk, logger } = this.#parts;
     const { signal } = this.#abort;
     const { name } = identity;
     const newPath = `${directory}/${name}.of-${peer}`;
     const damaged = { group: storage.group, identity, path: `${replica.snapshot.directory}/${name}`, newPath, signal };
-    this.#requireRoom(identity);
+    this.#requireRoom(storage.group, identity);
     try {
       if (await this.#blockRepair.copy(damaged, peer)) return [newPath];
     } catch (error) {
@@ -184,8 +187,8 @@ export class LostFiles {
     return [];
   }
 
-  #requireRoom({ name, sizeBytes }: FileIdentity): void {
-    const roomBytes = this.#parts.roomBytes();
+  #requireRoom(group: GroupNumber, { name, sizeBytes }: FileIdentity): void {
+    const roomBytes = this.#parts.roomBytes(group);
     if (sizeBytes > roomBytes)
       throw new RingtideError(
         "DISK_FULL",
@@ -242,9 +245,9 @@ export class LostFiles {
 
   /** Fetches the salvaged file that another node has built, and keeps it until the log entry installs it. */
   async take({ group, name, from, sizeBytes, digest }: SalvagedFile): Promise<void> {
-    const { disk, directory, clock, partTimeoutMs: waitMs, connectionTo } = this.#parts;
-    const { storage, identity } = this.#find(group, name);
-    this.#requireRoom({ ...identity, sizeBytes });
+    const { disk, clock, partTimeoutMs: waitMs, connectionTo } = this.#parts;
+    const { storage, identity, directory } = this.#find(group, name);
+    this.#requireRoom(group, { ...identity, sizeBytes });
     const newName = salvagedName(name, digest);
     const path = `${directory}/${newName}`;
     const { signal } = this.#abort;

@@ -9,6 +9,7 @@ import {
   readTextIfThere,
   utf8Bytes,
 } from "@ringtide/common";
+import type { GroupDisks } from "../base/group-disks.ts";
 import type { DiskLevel } from "../base/proof-of-life.ts";
 import type { SnapshotExporter } from "../group/group-replica.ts";
 
@@ -16,7 +17,9 @@ interface SetAsideParts {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly directory: string;
+  readonly disks: GroupDisks;
+  /** The first data directory, which has the marks. */
+  readonly dataDirectory: string;
   readonly diskLevel: () => DiskLevel;
 }
 
@@ -31,6 +34,7 @@ interface Mark {
 const DAY_MS = 24 * 60 * 60 * 1000;
 const KEEP_MS = 7 * DAY_MS;
 const LOOK_EVERY_MS = 60_000;
+const FOLDER = "aside";
 const MARKS = "marks.json";
 
 /**
@@ -49,9 +53,9 @@ export class SetAside {
   }
 
   async start(): Promise<void> {
-    const { disk, directory } = this.#parts;
+    const { disk, dataDirectory } = this.#parts;
     try {
-      const text = await readTextIfThere(disk, `${directory}/${MARKS}`);
+      const text = await readTextIfThere(disk, `${dataDirectory}/${FOLDER}/${MARKS}`);
       if (text !== undefined) this.#marks = new Map(JSON.parse(text) as [GroupNumber, Mark][]);
     } catch (error) {
       this.#parts.logger.warn("failed to read the list of replicas that differed", { reason: String(error) });
@@ -98,8 +102,8 @@ export class SetAside {
 
   /** Keeps a replica's current state. A failure is only logged. */
   async keep(group: GroupNumber, exporter: SnapshotExporter): Promise<void> {
-    const { clock, logger, directory } = this.#parts;
-    const path = `${directory}/${group}-${Math.round(clock.wallMs())}`;
+    const { clock, logger, disks } = this.#parts;
+    const path = `${disks.directoryOf(group)}/${FOLDER}/${group}-${Math.round(clock.wallMs())}`;
     await this.#export(path, exporter).then(
       () => logger.warn("the state of a replica is kept aside", { group: groupName(group), directory: path }),
       (error: unknown) => {
@@ -136,7 +140,8 @@ export class SetAside {
   }
 
   async #mark(group: GroupNumber, mark: Mark | undefined): Promise<void> {
-    const { disk, directory } = this.#parts;
+    const { disk, dataDirectory } = this.#parts;
+    const directory = `${dataDirectory}/${FOLDER}`;
     const marks = new Map(this.#marks);
     if (mark === undefined) marks.delete(group);
     else marks.set(group, mark);
@@ -157,13 +162,17 @@ export class SetAside {
   }
 
   async #prune(): Promise<void> {
-    const { disk, clock, directory, diskLevel, logger } = this.#parts;
-    const names = (await disk.stat(directory)) === undefined ? [] : await disk.list(directory);
-    this.#count = names.filter((name) => name !== MARKS).length;
-    for (const name of names) {
+    const { disk, disks, clock, diskLevel, logger } = this.#parts;
+    const states: { readonly directory: string; readonly name: string }[] = [];
+    for (const directory of disks.directories.map((one) => `${one}/${FOLDER}`)) {
+      const names = (await disk.stat(directory)) === undefined ? [] : await disk.list(directory);
+      for (const name of names) if (name !== MARKS) states.push({ directory, name });
+    }
+    this.#count = states.length;
+    for (const { directory, name } of states) {
       const [group = 0, sinceMs = 0] = name.split("-").map(Number);
       // A state that is still being exported is already marked `begun`.
-      const isUsed = name === MARKS || this.#marks.get(group)?.is === "begun";
+      const isUsed = this.#marks.get(group)?.is === "begun";
       if (isUsed || (diskLevel() === 0 && clock.wallMs() - sinceMs < KEEP_MS)) continue;
       await disk.removeDir(`${directory}/${name}`);
       this.#count--;

@@ -1,5 +1,7 @@
 import { type Disk, type GroupNumber, groupName, type Logger, utf8Bytes, utf8Text } from "@ringtide/common";
 import { checkManifest, type SnapshotManifest } from "@ringtide/engine";
+import type { GroupDisks } from "../base/group-disks.ts";
+import { replacedIn } from "../base/replaced.ts";
 
 const MANIFEST = "manifest.json";
 
@@ -9,30 +11,34 @@ const MANIFEST = "manifest.json";
  */
 export class IncomingFiles {
   readonly #disk: Disk;
-  readonly #directory: string;
+  readonly #disks: GroupDisks;
+  readonly #folder: string;
   readonly #logger: Logger;
-  /** The directory with the data files of the node that this one replaced, by group. */
-  readonly #replaced: string;
-  /** The index of the snapshot in each group's directory, or 0 if its manifest is missing or damaged. */
-  readonly #indexes = new Map<GroupNumber, number>();
+  /** Each group's directory, and the index of the snapshot in it, which is 0 if its manifest is missing or damaged. */
+  readonly #stored = new Map<GroupNumber, { readonly directory: string; readonly index: number }>();
 
-  constructor(disk: Disk, logger: Logger, directory: string, replaced: string) {
+  /** `folder` is relative to the data directory of each replica. */
+  constructor(disk: Disk, logger: Logger, disks: GroupDisks, folder: string) {
     this.#disk = disk;
     this.#logger = logger;
-    this.#directory = directory;
-    this.#replaced = replaced;
+    this.#disks = disks;
+    this.#folder = folder;
   }
 
   /** Finds the files left over from before the restart. */
   async start(): Promise<void> {
-    if ((await this.#disk.stat(this.#directory)) === undefined) return;
-    for (const name of await this.#disk.list(this.#directory))
-      if (/^\d+$/.test(name)) this.#indexes.set(Number(name), await this.#indexOf(Number(name)));
+    for (const parent of this.#disks.directories.map((one) => `${one}/${this.#folder}`)) {
+      if ((await this.#disk.stat(parent)) === undefined) continue;
+      for (const name of (await this.#disk.list(parent)).filter((one) => /^\d+$/.test(one))) {
+        const directory = `${parent}/${name}`;
+        this.#stored.set(Number(name), { directory, index: await this.#indexOf(Number(name), directory) });
+      }
+    }
   }
 
-  async #indexOf(group: GroupNumber): Promise<number> {
+  async #indexOf(group: GroupNumber, directory: string): Promise<number> {
     try {
-      const json = utf8Text(await this.#disk.readFile(`${this.#directory}/${group}/${MANIFEST}`));
+      const json = utf8Text(await this.#disk.readFile(`${directory}/${MANIFEST}`));
       return checkManifest(JSON.parse(json), group).index;
     } catch (error) {
       const fields = { group: groupName(group), reason: String(error) };
@@ -42,7 +48,7 @@ export class IncomingFiles {
   }
 
   get count(): number {
-    return this.#indexes.size;
+    return this.#stored.size;
   }
 
   /**
@@ -52,8 +58,10 @@ export class IncomingFiles {
   async prepare(manifest: SnapshotManifest): Promise<string> {
     const disk = this.#disk;
     const { group, index, files } = manifest;
-    const directory = `${this.#directory}/${group}`;
-    this.#indexes.set(group, index);
+    const directory = `${this.#disks.directoryOf(group)}/${this.#folder}/${group}`;
+    // The replica may have moved to another disk since the last attempt.
+    if (this.#stored.get(group)?.directory !== directory) await this.remove(group);
+    this.#stored.set(group, { directory, index });
     await disk.mkdir(directory);
     await this.#takeReplaced(manifest, directory);
     const json = JSON.stringify(manifest);
@@ -68,12 +76,12 @@ export class IncomingFiles {
   }
 
   /**
-   * Reuses the replaced node's data files that the snapshot lists. They are verified like received files. The others
-   * are obsolete, and are deleted to free space.
+   * Reuses the replaced node's data files that the snapshot lists, if they are on the replica's disk. They are verified
+   * like received files. The others are obsolete, and are deleted to free space.
    */
   async #takeReplaced({ group, files }: SnapshotManifest, directory: string): Promise<void> {
     const disk = this.#disk;
-    const replaced = `${this.#replaced}/${group}`;
+    const replaced = `${replacedIn(this.#disks.directoryOf(group))}/groups/${group}`;
     if ((await disk.stat(replaced)) === undefined) return;
     let taken = 0;
     for (const { name, sizeBytes } of files) {
@@ -88,12 +96,13 @@ export class IncomingFiles {
 
   /** Returns a group whose files `isUseless` allows to be removed. */
   find(isUseless: (group: GroupNumber, index: number) => boolean): GroupNumber | undefined {
-    for (const [group, index] of this.#indexes) if (isUseless(group, index)) return group;
+    for (const [group, { index }] of this.#stored) if (isUseless(group, index)) return group;
     return undefined;
   }
 
   async remove(group: GroupNumber): Promise<void> {
-    this.#indexes.delete(group);
-    await this.#disk.removeDir(`${this.#directory}/${group}`);
+    const stored = this.#stored.get(group);
+    this.#stored.delete(group);
+    if (stored !== undefined) await this.#disk.removeDir(stored.directory);
   }
 }

@@ -20,6 +20,7 @@ import {
   JsonText,
   OpenSnapshotRequest,
 } from "@ringtide/proto";
+import type { GroupDisks } from "../base/group-disks.ts";
 import type { IncomingSnapshot } from "../base/status.ts";
 import { fromPeer, receiveFile } from "./file-stream.ts";
 import { SnapshotHold } from "./hold.ts";
@@ -30,12 +31,9 @@ export interface SnapshotPullerOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
-  /**
-   * The directory for incoming files, on the same file system as the data files. Pulls resume from it after a restart.
-   */
-  readonly directory: string;
-  /** The data files of the node that this one replaced, by group. Those that are still valid are not pulled. */
-  readonly replacedGroups: string;
+  readonly disks: GroupDisks;
+  /** The folder for incoming files in each replica's data directory. Pulls resume from it after a restart. */
+  readonly folder: string;
   /** A pull is aborted when it makes no progress for this long. */
   readonly timeoutMs: number;
   /** The longest wait for the next chunk. */
@@ -46,7 +44,7 @@ export interface SnapshotPullerOptions {
   readonly renewMs: number;
   readonly connectionTo: (peer: NodeId) => Connection;
   /** Free space that incoming snapshots may use. */
-  readonly roomBytes: () => number;
+  readonly roomBytes: (group: GroupNumber) => number;
   /** The checkpoint index of this node's replica, or 0 before the first checkpoint. */
   readonly checkpointOf: (group: GroupNumber) => number;
   /** Whether the replica still needs a snapshot at this index. */
@@ -89,7 +87,7 @@ export class SnapshotPuller {
 
   constructor(options: SnapshotPullerOptions) {
     this.#options = options;
-    this.#incoming = new IncomingFiles(options.disk, options.logger, options.directory, options.replacedGroups);
+    this.#incoming = new IncomingFiles(options.disk, options.logger, options.disks, options.folder);
   }
 
   async start(): Promise<void> {
@@ -104,6 +102,10 @@ export class SnapshotPuller {
   /** The progress of the group's pull, or undefined if none is running. */
   progressOf(group: GroupNumber): IncomingSnapshot | undefined {
     return this.#pulling?.group === group ? this.#pulling.progress.now : undefined;
+  }
+
+  isPulling(group: GroupNumber): boolean {
+    return this.#pulling?.group === group;
   }
 
   troubleWith(group: GroupNumber): RingtideError | undefined {
@@ -250,16 +252,20 @@ export class SnapshotPuller {
    * Returns the size of the missing files. Throws DISK_FULL unless they fit above the disk reserve, which is left for
    * the node's own writes.
    */
-  async #requireRoom(directory: string, { files }: SnapshotManifest, present: ReadonlySet<string>): Promise<number> {
+  async #requireRoom(
+    directory: string,
+    { group, files }: SnapshotManifest,
+    present: ReadonlySet<string>,
+  ): Promise<number> {
     const { disk, roomBytes } = this.#options;
     let missingBytes = 0;
     for (const { name, sizeBytes } of files)
       if (!present.has(name))
         missingBytes += Math.max(0, sizeBytes - ((await disk.stat(`${directory}/${name}`))?.sizeBytes ?? 0));
-    if (missingBytes <= roomBytes()) return missingBytes;
+    if (missingBytes <= roomBytes(group)) return missingBytes;
     throw new RingtideError(
       "DISK_FULL",
-      `the snapshot needs ${missingBytes} more bytes, but ${directory} has ${roomBytes()} above disk_reserve_bytes: free some space, and the transfer resumes automatically`,
+      `the snapshot needs ${missingBytes} more bytes, but ${directory} has ${roomBytes(group)} above disk_reserve_bytes: free some space, and the transfer resumes automatically`,
     );
   }
 

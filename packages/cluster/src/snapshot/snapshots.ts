@@ -11,7 +11,7 @@ import {
 } from "@ringtide/common";
 import type { FileIdentity, ReplicaStorage, SnapshotManifest } from "@ringtide/engine";
 import type { FilePartRequest, HoldSnapshotRequest, OpenSnapshotRequest } from "@ringtide/proto";
-import { replacedIn } from "../base/replaced.ts";
+import type { GroupDisks } from "../base/group-disks.ts";
 import type { IncomingSnapshot } from "../base/status.ts";
 import { decodeGroupState } from "../group/group-state.ts";
 import type { Replicas } from "../group/replicas.ts";
@@ -23,14 +23,14 @@ export interface SnapshotsOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly dataDirectory: string;
+  readonly disks: GroupDisks;
   readonly catchUpTimeoutMs: number;
   readonly readTimeoutMs: number;
   readonly snapshotBytesPerSecond: number;
   readonly replicas: Replicas;
   readonly connectionTo: (peer: NodeId) => Connection;
   /** Free space that incoming snapshots may use. */
-  readonly roomBytes: () => number;
+  readonly roomBytes: (group: GroupNumber) => number;
   /** Applies the rate limit of repairs to the bytes of a replica that is replaced from scratch. */
   readonly passed: (bytes: number, signal: AbortSignal) => Promise<void>;
   /** Called before another node gets a snapshot; see `StateWatch.beforeSnapshot`. */
@@ -62,33 +62,32 @@ export class Snapshots {
   readonly #beyondRepair = new Map<GroupNumber, BeyondRepair>();
 
   constructor(options: SnapshotsOptions) {
-    const { disk, clock, logger, dataDirectory, onRotten } = options;
+    const { disk, clock, logger, disks, onRotten } = options;
     this.#options = options;
     this.#source = new SnapshotSource({
       disk,
       clock,
       logger,
-      directory: `${dataDirectory}/snapshots`,
+      disks,
       bytesPerSecond: options.snapshotBytesPerSecond,
       keepMs: KEEP_MS,
       onRotten,
     });
-    const incoming = `${dataDirectory}/incoming`;
-    this.#largePuller = this.#pullerInto(incoming);
+    this.#largePuller = this.#pullerInto("incoming");
     // The meta group's snapshot is one small file that the node needs urgently, so it does not queue behind gigabytes
     // of other groups.
-    this.#smallPuller = this.#pullerInto(`${incoming}/meta`);
+    this.#smallPuller = this.#pullerInto("incoming/meta");
   }
 
-  #pullerInto(directory: string): SnapshotPuller {
+  #pullerInto(folder: string): SnapshotPuller {
     const options = this.#options;
     const { disk, clock, logger, replicas } = options;
     return new SnapshotPuller({
       disk,
       clock,
       logger,
-      directory,
-      replacedGroups: `${replacedIn(options.dataDirectory)}/groups`,
+      disks: options.disks,
+      folder,
       timeoutMs: options.catchUpTimeoutMs,
       partTimeoutMs: options.readTimeoutMs,
       renewMs: RENEW_MS,
@@ -134,6 +133,11 @@ export class Snapshots {
 
   incoming(group: GroupNumber): IncomingSnapshot | undefined {
     return this.#pullerOf(group).progressOf(group);
+  }
+
+  /** True while a snapshot for the replica is being received, or is needed to repair it. */
+  isReplacing(group: GroupNumber): boolean {
+    return this.#pullerOf(group).isPulling(group) || this.#pending(group) !== undefined;
   }
 
   /** Serves OpenSnapshot. A snapshot from before the group's last split is not served: it has the data of all parts. */

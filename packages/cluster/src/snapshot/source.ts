@@ -10,6 +10,7 @@ import {
 } from "@ringtide/common";
 import type { SnapshotManifest } from "@ringtide/engine";
 import { createDigest } from "@ringtide/tsfile";
+import type { GroupDisks } from "../base/group-disks.ts";
 import type { SnapshotExporter } from "../group/group-replica.ts";
 import { type FileRange, readChunks } from "./file-stream.ts";
 import { HeldLinks, type LinkDirectory } from "./held-links.ts";
@@ -18,8 +19,7 @@ export interface SnapshotSourceOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Contains only snapshots, and is emptied at startup. It is on the same file system as the data files. */
-  readonly directory: string;
+  readonly disks: GroupDisks;
   /** The total rate limit for all files being sent. */
   readonly bytesPerSecond: number;
   /** A snapshot that is neither read nor renewed for this long is removed, which unpins the log after it. */
@@ -38,6 +38,8 @@ interface Held extends LinkDirectory {
 const IN_USE_MS = 20_000;
 /** The most files sent concurrently. Further requests fail with OVERLOADED and are retried. */
 const MAX_READERS = 8;
+/** The folder for snapshots in each data directory. It is emptied at startup. */
+const FOLDER = "snapshots";
 
 /**
  * The sending side of snapshots. It creates a snapshot of a group when a follower requests one, and sends its files.
@@ -64,14 +66,16 @@ export class SnapshotSource {
   }
 
   #heldOf(group: GroupNumber): Held | undefined {
-    return this.#held.get(`${this.#options.directory}/${group}`);
+    return this.#held.all.find((held) => held.group === group);
   }
 
   /** Removes snapshots left over from before the restart. */
   async start(): Promise<void> {
-    const { disk, directory } = this.#options;
-    await disk.removeDir(directory);
-    await disk.mkdir(directory);
+    const { disk, disks } = this.#options;
+    for (const directory of disks.directories) {
+      await disk.removeDir(`${directory}/${FOLDER}`);
+      await disk.mkdir(`${directory}/${FOLDER}`);
+    }
   }
 
   /**
@@ -110,7 +114,7 @@ export class SnapshotSource {
 
   async #export(group: GroupNumber, exporter: SnapshotExporter): Promise<Held> {
     const { disk, clock, logger } = this.#options;
-    const directory = `${this.#options.directory}/${group}`;
+    const directory = `${this.#options.disks.directoryOf(group)}/${FOLDER}/${group}`;
     // A new snapshot of the same group uses the same directory.
     await this.#held.idle();
     await disk.removeDir(directory);

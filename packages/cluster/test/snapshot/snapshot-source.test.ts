@@ -25,7 +25,7 @@ beforeEach(async () => {
     disk,
     clock,
     logger,
-    directory: "/data/snapshots",
+    disks: { directories: ["/data"], directoryOf: () => "/data" },
     bytesPerSecond: SECOND_BYTES,
     keepMs: KEEP_MS,
     onRotten: () => undefined,
