@@ -38,7 +38,7 @@ diskConformance("simulated", async () => {
   const { scheduler, stop } = pumped();
   const store = new DiskStore(scheduler, new SeededRandom(1));
   store.prepareDirectory("/data");
-  const disk = new SimDisk(scheduler, scheduler.owner("process"), store);
+  const disk = new SimDisk(scheduler, scheduler.owner("process"), { diskAt: () => store, crossings: [] });
   return { disk, directory: "/data", dispose: async () => stop() };
 });
 
@@ -57,7 +57,8 @@ computeConformance("simulated", async () => {
   const url = import.meta.resolve("@ringtide/common/conformance").replace(/index\.ts$/, "compute-tasks.ts");
   const modules = new Map([[url, (await import(url)) as Record<string, unknown>]]);
   const owner = scheduler.owner("process");
-  const disk = new SimDisk(scheduler, owner, new DiskStore(scheduler, new SeededRandom(1)));
+  const store = new DiskStore(scheduler, new SeededRandom(1));
+  const disk = new SimDisk(scheduler, owner, { diskAt: () => store, crossings: [] });
   const ports = { disk, clock: new SimClock(scheduler, owner) };
   return { compute: simCompute(owner, ports, modules), dispose: async () => stop() };
 });

@@ -1,6 +1,6 @@
 import { SeededRandom } from "../random/seeded-random.ts";
 import { DiskStore, type DiskStoreOptions } from "./disk/disk-store.ts";
-import { SimDisk } from "./disk/sim-disk.ts";
+import { type FileSystems, SimDisk } from "./disk/sim-disk.ts";
 import { openSimKv } from "./kv/sim-kv.ts";
 import { Network, type NetworkOptions } from "./net/network.ts";
 import { type EndOfProcess, SimNet } from "./net/sim-net.ts";
@@ -62,9 +62,15 @@ export class World {
 }
 
 /** A simulated machine. Its disk outlives its processes: a node, and optionally a second program. */
-export class Machine {
+export class Machine implements FileSystems {
   readonly name: string;
+  /** The root file system. */
   readonly disk: DiskStore;
+  /** Further disks, by mount point. */
+  readonly mounts = new Map<string, DiskStore>();
+  readonly crossings: string[] = [];
+  /** All disks, mounted or not. */
+  readonly #disks: DiskStore[];
   readonly #world: World;
   #clockRate: number;
   #wallOffsetMs: number;
@@ -76,10 +82,26 @@ export class Machine {
     this.#world = world;
     this.name = name;
     this.disk = new DiskStore(world.scheduler, world.random.fork(), options.disk);
+    this.#disks = [this.disk];
     this.#clockRate = options.clockRate ?? 1;
     this.#wallOffsetMs = options.wallOffsetMs ?? 0;
     this.#slowWorkMs = options.slowWorkMs;
     world.network.addHost(name);
+  }
+
+  /** Mounts an empty disk. Removing it from `mounts` leaves the mount point as an empty directory of the root disk. */
+  addDisk(mountPoint: string, options: DiskStoreOptions = {}): DiskStore {
+    const disk = new DiskStore(this.#world.scheduler, this.#world.random.fork(), options);
+    disk.prepareDirectory(mountPoint);
+    this.disk.prepareDirectory(mountPoint);
+    this.#disks.push(disk);
+    this.mounts.set(mountPoint, disk);
+    return disk;
+  }
+
+  diskAt(path: string): DiskStore {
+    for (const [point, disk] of this.mounts) if (path === point || path.startsWith(`${point}/`)) return disk;
+    return this.disk;
   }
 
   /** The running process, if there is one. */
@@ -131,7 +153,7 @@ export class Machine {
     this.#end(this.#beside, "silent");
     this.#process = undefined;
     this.#beside = undefined;
-    this.disk.losePower();
+    for (const disk of this.#disks) disk.losePower();
     this.#world.network.setUp(this.name, false);
   }
 
@@ -139,8 +161,10 @@ export class Machine {
     if (process === undefined) return;
     process.owner.end();
     process.net.processEnded(how);
-    this.disk.device.processEnds(process.owner);
-    if (how === "reset") this.disk.processEnded(process.owner);
+    for (const disk of this.#disks) {
+      disk.device.processEnds(process.owner);
+      if (how === "reset") disk.processEnded(process.owner);
+    }
   }
 
   setClockRate(rate: number): void {
@@ -172,7 +196,7 @@ export class Process {
     this.owner = scheduler.owner(machine.name);
     this.random = world.random.fork();
     this.clock = new SimClock(scheduler, this.owner, { ...clock, offsetMs: this.random.unit() * 1000 });
-    this.disk = new SimDisk(scheduler, this.owner, machine.disk);
+    this.disk = new SimDisk(scheduler, this.owner, machine);
     this.openKv = openSimKv(scheduler, this.owner, machine.disk);
     this.net = new SimNet(network, this.owner, this.clock, machine.name);
     this.compute = simCompute(this.owner, { disk: this.disk, clock: this.clock }, world.taskModules);

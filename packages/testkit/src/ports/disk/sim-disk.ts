@@ -2,51 +2,71 @@ import type { Disk, DiskStat, OpenMode } from "@ringtide/common";
 import type { Owner } from "../owner.ts";
 import type { Scheduler } from "../scheduler.ts";
 import type { DiskOperationName } from "./disk-device.ts";
+import { diskError } from "./disk-error.ts";
 import type { DiskStore } from "./disk-store.ts";
 import { OpenFile } from "./open-file.ts";
 import { SimDirectory } from "./sim-directory.ts";
 
-/** Implements `Disk` for one process on a simulated disk. */
+/** The file systems of a machine. */
+export interface FileSystems {
+  /** Returns the disk that has this path. */
+  diskAt(path: string): DiskStore;
+  /** Describes the links and renames that were refused because they would cross disks. */
+  readonly crossings: string[];
+}
+
+/** Implements `Disk` for one process on the simulated disks of its machine. */
 export class SimDisk implements Disk {
   readonly #scheduler: Scheduler;
   readonly #owner: Owner;
-  readonly #store: DiskStore;
+  readonly #systems: FileSystems;
   #replacements = 0;
 
-  constructor(scheduler: Scheduler, owner: Owner, store: DiskStore) {
+  constructor(scheduler: Scheduler, owner: Owner, systems: FileSystems) {
     this.#scheduler = scheduler;
     this.#owner = owner;
-    this.#store = store;
+    this.#systems = systems;
   }
 
-  #perform<T>(name: DiskOperationName, path: string, effect: () => T): Promise<T> {
-    return this.#store.device.perform(this.#owner, { name, path, effect });
+  #perform<T>(name: DiskOperationName, path: string, effect: (store: DiskStore) => T): Promise<T> {
+    const store = this.#systems.diskAt(path);
+    return store.device.perform(this.#owner, { name, path, effect: () => effect(store) });
   }
 
-  open(path: string, mode: OpenMode): Promise<OpenFile> {
-    return this.#perform("open", path, () => {
-      const file = mode === "create" ? this.#store.create("open", path) : this.#store.tree.file("open", path);
-      return this.#opened(path, file, mode !== "read");
+  #performWithin(name: "rename" | "link", from: string, to: string, effect: (store: DiskStore) => void): Promise<void> {
+    const path = `${from} to ${to}`;
+    const target = this.#systems.diskAt(to);
+    return this.#perform(name, path, (store) => {
+      if (store === target) return effect(store);
+      this.#systems.crossings.push(`${name} of ${path}`);
+      throw diskError(name, path, "EXDEV");
     });
   }
 
-  #opened(path: string, file: ReturnType<DiskStore["create"]>, writable: boolean): OpenFile {
-    return new OpenFile(this.#scheduler, this.#owner, this.#store, { file, path, writable });
+  open(path: string, mode: OpenMode): Promise<OpenFile> {
+    return this.#perform("open", path, (store) => {
+      const file = mode === "create" ? store.create("open", path) : store.tree.file("open", path);
+      return this.#opened(store, path, file, mode !== "read");
+    });
+  }
+
+  #opened(store: DiskStore, path: string, file: ReturnType<DiskStore["create"]>, writable: boolean): OpenFile {
+    return new OpenFile(this.#scheduler, this.#owner, store, { file, path, writable });
   }
 
   readFile(path: string): Promise<Uint8Array> {
-    return this.#perform("read", path, () => this.#store.content(path));
+    return this.#perform("read", path, (store) => store.content(path));
   }
 
   /** Takes the same steps as the real disk, so that a crash can come between any two. */
   async replaceFile(path: string, content: Uint8Array): Promise<void> {
     const temporary = `${path}.${this.#replacements++}.tmp`;
     try {
-      const file = await this.#perform("open", temporary, () => {
-        const { tree } = this.#store;
+      const file = await this.#perform("open", temporary, (store) => {
+        const { tree } = store;
         const left = tree.find(temporary) === undefined ? undefined : tree.file("open", temporary);
-        if (left !== undefined) this.#store.resize(left, temporary, 0);
-        return this.#opened(temporary, left ?? this.#store.create("open", temporary), true);
+        if (left !== undefined) store.resize(left, temporary, 0);
+        return this.#opened(store, temporary, left ?? store.create("open", temporary), true);
       });
       try {
         await file.write([content], 0);
@@ -63,35 +83,35 @@ export class SimDisk implements Disk {
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.#perform("rename", `${from} to ${to}`, () => this.#store.rename(from, to));
+    return this.#performWithin("rename", from, to, (store) => store.rename(from, to));
   }
 
   link(existing: string, added: string): Promise<void> {
-    return this.#perform("link", `${existing} to ${added}`, () => this.#store.tree.link(existing, added));
+    return this.#performWithin("link", existing, added, (store) => store.tree.link(existing, added));
   }
 
   unlink(path: string): Promise<void> {
-    return this.#perform("unlink", path, () => {
-      const { tree } = this.#store;
-      if (tree.find(path) !== undefined) this.#store.released(tree.unlink(path));
+    return this.#perform("unlink", path, (store) => {
+      const { tree } = store;
+      if (tree.find(path) !== undefined) store.released(tree.unlink(path));
     });
   }
 
   mkdir(path: string): Promise<void> {
-    return this.#perform("mkdir", path, () => this.#store.tree.mkdir(path));
+    return this.#perform("mkdir", path, (store) => store.tree.mkdir(path));
   }
 
   removeDir(path: string): Promise<void> {
-    return this.#perform("rm", path, () => this.#store.released(...this.#store.tree.removeDir(path)));
+    return this.#perform("rm", path, (store) => store.released(...store.tree.removeDir(path)));
   }
 
   list(path: string): Promise<string[]> {
-    return this.#perform("list", path, () => [...this.#store.tree.directory("list", path).names.keys()].sort());
+    return this.#perform("list", path, (store) => [...store.tree.directory("list", path).names.keys()].sort());
   }
 
   stat(path: string): Promise<DiskStat | undefined> {
-    return this.#perform("stat", path, () => {
-      const found = this.#store.tree.find(path);
+    return this.#perform("stat", path, (store) => {
+      const found = store.tree.find(path);
       if (found === undefined) return undefined;
       if (found instanceof SimDirectory) return { sizeBytes: 4096, isDirectory: true };
       return { sizeBytes: found.size, isDirectory: false };
@@ -99,15 +119,15 @@ export class SimDisk implements Disk {
   }
 
   async syncDir(path: string): Promise<void> {
-    const { journal } = this.#store.tree;
-    const directory = await this.#perform("open", path, () => this.#store.tree.directory("open", path));
-    await this.#perform("fsync", path, journal.beginSync(directory));
+    const { tree, device } = this.#systems.diskAt(path);
+    const directory = await this.#perform("open", path, () => tree.directory("open", path));
+    await device.perform(this.#owner, { name: "fsync", path, effect: tree.journal.beginSync(directory) });
   }
 
   space(path: string): Promise<{ readonly freeBytes: number; readonly totalBytes: number }> {
-    return this.#perform("statfs", path, () => {
-      this.#store.tree.directory("statfs", path);
-      return { freeBytes: this.#store.freeBytes, totalBytes: this.#store.totalBytes };
+    return this.#perform("statfs", path, (store) => {
+      store.tree.directory("statfs", path);
+      return { freeBytes: store.freeBytes, totalBytes: store.totalBytes };
     });
   }
 }
