@@ -6,103 +6,15 @@ import {
   type ConnectOptions,
   deferred,
   type MessageStream,
-  msText,
   RingtideError,
 } from "@ringtide/common";
 import { cancel, watchEnd } from "./call-end.ts";
+import { CallLimit, type CallOptions } from "./call-limit.ts";
+import { Inbox } from "./inbox.ts";
 import { Link, type LinkOptions, type OpenSession } from "./link.ts";
 import { CallStream } from "./message-stream.ts";
-import type { CallEvents, RequestStream } from "./request-stream.ts";
-import { HIGH_WATER_BYTES, MAX_TIMER_MS } from "./settings.ts";
-
-interface CallOptions {
-  readonly timeoutMs: number;
-  readonly signal?: AbortSignal;
-}
-
-/** The time limit of a call. */
-class CallLimit {
-  /** Rejects with NET_TIMEOUT when the limit expires, and with the signal's reason when the signal aborts. */
-  readonly reached: Promise<never>;
-  readonly #signal: AbortSignal | undefined;
-  readonly #timer: NodeJS.Timeout;
-  readonly #onAbort: () => void;
-
-  constructor(peer: string, { timeoutMs, signal }: CallOptions) {
-    signal?.throwIfAborted();
-    const { promise, reject } = deferred<never>();
-    promise.catch(() => undefined); // not unhandled: the caller races it
-    this.reached = promise;
-    this.#timer = setTimeout(
-      () => reject(new RingtideError("NET_TIMEOUT", `${peer} did not answer within ${msText(timeoutMs)}`)),
-      Math.min(timeoutMs, MAX_TIMER_MS),
-    );
-    this.#signal = signal;
-    this.#onAbort = () => reject(signal?.reason);
-    signal?.addEventListener("abort", this.#onAbort, { once: true });
-  }
-
-  /** Releases the timer and the abort listener. */
-  end(): void {
-    clearTimeout(this.#timer);
-    this.#signal?.removeEventListener("abort", this.#onAbort);
-  }
-}
-
-/** Buffers a call's messages until they are consumed, in order. Reading pauses while the buffer is full. */
-class Inbox implements CallEvents {
-  readonly #stream: RequestStream;
-  readonly #whenEnded: () => void;
-  #messages: Uint8Array[] = [];
-  #waitingBytes = 0;
-  #isPaused = false;
-  #end: { readonly error: Error | undefined } | undefined;
-  #wake: (() => void) | undefined;
-
-  constructor(stream: RequestStream, whenEnded: () => void) {
-    this.#stream = stream;
-    this.#whenEnded = whenEnded;
-  }
-
-  message(message: Uint8Array): void {
-    this.#messages.push(message);
-    this.#waitingBytes += message.length;
-    if (this.#waitingBytes >= HIGH_WATER_BYTES) this.#pause(true);
-    this.#wake?.();
-  }
-
-  #pause(paused: boolean): void {
-    if (this.#isPaused === paused) return;
-    this.#isPaused = paused;
-    this.#stream.pause(this, paused);
-  }
-
-  /** No more messages will come. Only the first report counts. */
-  ended(error?: Error): void {
-    this.#end ??= { error };
-    this.#wake?.();
-    this.#whenEnded();
-  }
-
-  /** Yields all messages. Throws the error that the call ended with, if any. */
-  async *messages(): AsyncGenerator<Uint8Array> {
-    for (;;) {
-      const messages = this.#messages;
-      this.#messages = [];
-      for (const message of messages) {
-        this.#waitingBytes -= message.length;
-        yield message;
-      }
-      if (this.#waitingBytes < HIGH_WATER_BYTES) this.#pause(false);
-      if (this.#messages.length > 0) continue;
-      if (this.#end?.error !== undefined) throw this.#end.error;
-      if (this.#end !== undefined) return;
-      await new Promise<void>((wake) => {
-        this.#wake = wake;
-      });
-    }
-  }
-}
+import { MessageWriter } from "./message-writer.ts";
+import type { RequestStream } from "./request-stream.ts";
 
 /** The maximum attempts per call when the peer keeps closing connections. */
 const MAX_TRIES = 3;
@@ -191,7 +103,8 @@ export class GrpcConnection implements Connection {
       for (let tries = 1; ; tries++) {
         const session = this.#link.session ?? (await this.#connected(limit));
         const stream = this.#requestStream(session, method);
-        const inbox = new Inbox(stream, () => {
+        const pause = (paused: boolean): void => stream.pause(inbox, paused);
+        const inbox = new Inbox(pause, () => {
           // Buffered messages may wait indefinitely, so the time limit ends when the call does.
           if (!mayMove(session, stream, tries)) limit.end();
         });
@@ -216,8 +129,12 @@ export class GrpcConnection implements Connection {
       if (stream.isEnded) return;
       const call = session.duplex({ ...this.#headers, ":path": this.#pathOf(method) });
       watchEnd(call, this.#link.peer, (error) => stream.ended(error));
-      stream.begin(call, {
-        finish: () => call.end(),
+      const writer = new MessageWriter(call, session.gzip);
+      stream.begin({
+        call,
+        writer,
+        gzip: session.gzip,
+        finish: () => writer.afterMessages(() => call.end()),
         abort: (error) => {
           cancel(call);
           stream.ended(error);

@@ -1,7 +1,8 @@
 import type { OutgoingHttpHeaders } from "node:http2";
 import { RingtideError } from "@ringtide/common";
+import { Incoming } from "./incoming.ts";
 import { trailerLines } from "./kept-stream.ts";
-import { MessageReader, readMessages, writeTrailers } from "./messages.ts";
+import { writeTrailers } from "./messages.ts";
 import { type CallHost, endStream, ServedCall } from "./served-call.ts";
 import { errorTrailers, OK_TRAILERS } from "./status.ts";
 
@@ -12,7 +13,7 @@ export class KeptRequests {
   readonly #first: ServedCall;
   readonly #host: CallHost;
   readonly #answer: Answer;
-  readonly #reader: MessageReader;
+  readonly #incoming: Incoming;
   #running: ServedCall | undefined;
   /** The running call is the last one: the caller sends no more, or the listener closes. */
   #isLast = false;
@@ -21,9 +22,13 @@ export class KeptRequests {
     this.#first = first;
     this.#host = host;
     this.#answer = answer;
-    this.#reader = new MessageReader(host.maxMessageBytes, (request) => this.#begin(request));
     const { stream } = first;
-    readMessages(stream, this.#reader, (error) => this.#refuse(error));
+    this.#incoming = new Incoming(stream, {
+      maxMessageBytes: host.maxMessageBytes,
+      gzip: first.requestGzip,
+      message: (request) => this.#begin(request),
+      failed: (error) => this.#refuse(error),
+    });
     stream.on("end", () => this.#end(OK_TRAILERS));
     stream.on("close", () => {
       this.#running?.lost();
@@ -39,7 +44,7 @@ export class KeptRequests {
 
   /** True when the data so far ends in the middle of a request. */
   get isInsideMessage(): boolean {
-    return this.#reader.isInsideMessage;
+    return this.#incoming.isInsideMessage;
   }
 
   /** Called when the listener closes. Later requests are rejected with `reason`. */
@@ -49,12 +54,12 @@ export class KeptRequests {
 
   #begin(request: Uint8Array): void {
     if (this.#isLast) return;
-    const { stream, caller } = this.#first;
+    const { stream, caller, gzip } = this.#first;
     if (this.#running !== undefined)
       throw new RingtideError("FRAME_MALFORMED", "a request arrived before the previous call had ended");
     // The first request was admitted with the stream. Later ones arrive only after headers were sent.
     if (stream.headersSent) this.#host.admit(caller);
-    const call = new ServedCall(stream, caller, this.#host, (trailers) => this.#ended(call, trailers));
+    const call = new ServedCall(stream, caller, this.#host, gzip, (trailers) => this.#ended(call, trailers));
     this.#running = call;
     this.#answer(call, request);
   }

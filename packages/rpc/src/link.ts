@@ -2,6 +2,7 @@ import { type ClientHttp2Session, type ClientHttp2Stream, constants, type Outgoi
 import { type Address, type Logger, RingtideError } from "@ringtide/common";
 import type { CallTls } from "./call-tls.ts";
 import { type Dialled, type Dialling, dial } from "./dial.ts";
+import { acceptsGzip, GZIP_HEADERS, type GzipThreads } from "./gzip.ts";
 import { type KeepAlive, keepAlive } from "./keep-alive.ts";
 import { keepsStreams } from "./kept-stream.ts";
 import type { LogLimit } from "./log-limit.ts";
@@ -16,6 +17,8 @@ export interface LinkOptions {
   readonly keepAlive: KeepAlive;
   /** If true, only peers that identify themselves as Ringtide are pinged. */
   readonly callsStrangers: boolean;
+  /** If set, calls use gzip with peers that announce it. */
+  readonly gzip: GzipThreads | undefined;
   /** The session is replaced after this many streams, before its stream ids run out. */
   readonly maxStreamsInAll: number;
 }
@@ -25,14 +28,16 @@ export class OpenSession implements StreamSource {
   /** The streams for single-request calls. */
   readonly requests = new RequestStreams(this);
   readonly keepsStreams: boolean;
+  readonly gzip: GzipThreads | undefined;
   readonly #session: ClientHttp2Session;
   readonly #streams = new Set<ClientHttp2Stream>();
   #streamsInAll = 0;
   #running = 0;
 
-  constructor({ session, socket, settings }: Dialled, { keepAlive: pings, callsStrangers }: LinkOptions) {
+  constructor({ session, socket, settings }: Dialled, { keepAlive: pings, callsStrangers, gzip }: LinkOptions) {
     this.#session = session;
     this.keepsStreams = keepsStreams(settings);
+    this.gzip = acceptsGzip(settings) ? gzip : undefined;
     // Over TLS, Node would end the session when the peer closes its side, and drop unread responses.
     if (socket?.readableEnded) session.destroy();
     else socket?.on("end", () => this.#peerEnded());
@@ -65,7 +70,7 @@ export class OpenSession implements StreamSource {
 
   open(headers: OutgoingHttpHeaders): ClientHttp2Stream {
     if (this.isFull) this.requests.close(); // idle streams would block this one
-    const stream = this.#session.request(headers);
+    const stream = this.#session.request(this.gzip === undefined ? headers : { ...headers, ...GZIP_HEADERS });
     this.#streamsInAll++;
     this.#streams.add(stream);
     stream.on("close", () => this.#streams.delete(stream));

@@ -14,6 +14,7 @@ import {
   RingtideError,
 } from "@ringtide/common";
 import { ConnectionWatch, type Refusal } from "./connection-watch.ts";
+import { GzipThreads } from "./gzip.ts";
 import { type KeepAlive, keepAlive } from "./keep-alive.ts";
 import { type Port, type PortOpener, TLS_ONLY } from "./port.ts";
 import type { PortReports } from "./port-reports.ts";
@@ -71,6 +72,7 @@ export async function startListener(
  * the handlers. Above the limit, a few connections are accepted only to reject their calls with TOO_MANY_CONNECTIONS.
  */
 class GrpcListener implements Listener, CallHost {
+  readonly gzip = new GzipThreads();
   readonly #options: ListenOptions;
   readonly #environment: ListenerEnvironment;
   readonly #calls: CallServer;
@@ -87,7 +89,11 @@ class GrpcListener implements Listener, CallHost {
     this.#sessionOptions = {
       settings: {
         maxConcurrentStreams: MAX_CALLS_PER_CONNECTION,
-        customSettings: { [PortSetting.keepsStreams]: 1, ...announceTls(environment.ports.rules.tls) },
+        customSettings: {
+          [PortSetting.keepsStreams]: 1,
+          [PortSetting.acceptsGzip]: 1,
+          ...announceTls(environment.ports.rules.tls),
+        },
       },
       maxSessionMemory: MAX_SESSION_MEMORY_MB,
       streamResetBurst: MAX_CANCELLED_CALLS_PER_SECOND,

@@ -1,11 +1,17 @@
 import type { Http2Stream } from "node:http2";
 import type { MessageStream } from "@ringtide/common";
 import { assert } from "@ringtide/common";
-import { MessageReader, readMessages, writeMessage } from "./messages.ts";
+import type { GzipThreads } from "./gzip.ts";
+import { Incoming } from "./incoming.ts";
+import type { MessageWriter } from "./message-writer.ts";
 import { HIGH_WATER_BYTES } from "./settings.ts";
 
-/** How one side of a duplex call ends it. */
-export interface CallEnd {
+/** One side of a duplex call that has begun. */
+export interface CallSide {
+  readonly call: Http2Stream;
+  readonly writer: MessageWriter;
+  /** Set if the peer's messages may be compressed. */
+  readonly gzip: GzipThreads | undefined;
   /** Ends the call after everything that was written. */
   finish(): void;
   abort(error: Error): void;
@@ -18,9 +24,9 @@ export interface CallEnd {
  */
 export class CallStream implements MessageStream {
   readonly #maxMessageBytes: number;
-  #call: Http2Stream | undefined;
-  #end: CallEnd | undefined;
-  #reader: MessageReader | undefined;
+  #side: CallSide | undefined;
+  #onMessage: ((message: Uint8Array) => void) | undefined;
+  #incoming: Incoming | undefined;
   #early: Uint8Array[] = [];
   #queuedBytes = 0;
   #paused = false;
@@ -35,14 +41,13 @@ export class CallStream implements MessageStream {
     this.#maxMessageBytes = maxMessageBytes;
   }
 
-  begin(call: Http2Stream, end: CallEnd): void {
-    this.#call = call;
-    this.#end = end;
+  begin(side: CallSide): void {
+    this.#side = side;
     this.#read();
     const early = this.#early;
     this.#early = [];
-    for (const message of early) this.#send(call, message);
-    if (this.#finished) end.finish();
+    for (const message of early) this.#send(side, message);
+    if (this.#finished) side.finish();
   }
 
   get isEnded(): boolean {
@@ -51,7 +56,7 @@ export class CallStream implements MessageStream {
 
   /** True when the data read so far ends in the middle of a message. */
   get isInsideMessage(): boolean {
-    return this.#reader?.isInsideMessage ?? false;
+    return this.#incoming?.isInsideMessage ?? false;
   }
 
   get queuedBytes(): number {
@@ -62,13 +67,13 @@ export class CallStream implements MessageStream {
     // A write after the end is lost, as one just before it may be. `onClose` reports the end.
     if (this.#finished || this.#ended) return true;
     this.#queuedBytes += message.length;
-    if (this.#call === undefined) this.#early.push(message);
-    else this.#send(this.#call, message);
+    if (this.#side === undefined) this.#early.push(message);
+    else this.#send(this.#side, message);
     return this.#queuedBytes < HIGH_WATER_BYTES;
   }
 
-  #send(call: Http2Stream, message: Uint8Array): void {
-    writeMessage(call, message, () => this.#sent(message.length));
+  #send({ writer }: CallSide, message: Uint8Array): void {
+    writer.write(message, () => this.#sent(message.length));
   }
 
   #sent(sizeBytes: number): void {
@@ -88,19 +93,24 @@ export class CallStream implements MessageStream {
   }
 
   onMessage(handler: (message: Uint8Array) => void): void {
-    assert(this.#reader === undefined, "a stream has one message handler");
-    this.#reader = new MessageReader(this.#maxMessageBytes, (message) => {
-      // After the stream was closed for an error, messages that had arrived before are dropped.
-      if (!this.#aborted) handler(message);
-    });
+    assert(this.#onMessage === undefined, "a stream has one message handler");
+    this.#onMessage = handler;
     this.#read();
   }
 
   #read(): void {
-    const reader = this.#reader;
-    if (this.#call === undefined || reader === undefined) return;
-    readMessages(this.#call, reader, (error) => this.close(error));
-    if (this.#paused) this.#call.pause();
+    const handler = this.#onMessage;
+    if (this.#side === undefined || handler === undefined) return;
+    this.#incoming = new Incoming(this.#side.call, {
+      maxMessageBytes: this.#maxMessageBytes,
+      gzip: this.#side.gzip,
+      message: (message) => {
+        // After the stream was closed for an error, messages that had arrived before are dropped.
+        if (!this.#aborted) handler(message);
+      },
+      failed: (error) => this.close(error),
+    });
+    if (this.#paused) this.#incoming.pause(true);
   }
 
   onClose(handler: (error?: Error) => void): void {
@@ -113,18 +123,19 @@ export class CallStream implements MessageStream {
     if (this.#finished || this.#ended) return;
     this.#finished = true;
     if (error === undefined) {
-      this.#end?.finish();
+      this.#side?.finish();
       return;
     }
     this.#aborted = true;
-    if (this.#end === undefined) this.ended(error);
-    else this.#end.abort(error);
+    if (this.#side === undefined) this.ended(error);
+    else this.#side.abort(error);
   }
 
   pause(paused: boolean): void {
     this.#paused = paused;
-    if (paused) this.#call?.pause();
-    else this.#call?.resume();
+    if (this.#incoming !== undefined) this.#incoming.pause(paused);
+    else if (paused) this.#side?.call.pause();
+    else this.#side?.call.resume();
   }
 
   /** The call is over. Only the first report counts. */

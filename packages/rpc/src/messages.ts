@@ -1,5 +1,5 @@
 import type { Http2Stream } from "node:http2";
-import { asRingtideError, RingtideError } from "@ringtide/common";
+import { RingtideError } from "@ringtide/common";
 import { TRAILERS_FLAG } from "./kept-stream.ts";
 
 /**
@@ -7,6 +7,8 @@ import { TRAILERS_FLAG } from "./kept-stream.ts";
  * "Length-Prefixed-Message").
  */
 const HEAD_BYTES = 5;
+
+export const GZIP_FLAG = 1;
 
 /** Up to this size, copying the message next to its header is cheaper than a second write. */
 const COPIED_BYTES = 16 * 1024;
@@ -21,19 +23,19 @@ const MAX_TRAILERS_BYTES = 16 * 1024;
 const OWN_MEMORY_BYTES = 4096;
 
 /** Wraps the bytes in a Buffer without copying, for Node's APIs. */
-function asBuffer(bytes: Uint8Array): Buffer {
+export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
 const EMPTY = Buffer.alloc(0);
 
-function writeHead(into: Buffer, messageBytes: number, flag = 0): void {
+function writeHead(into: Buffer, messageBytes: number, flag: number): void {
   into[0] = flag;
   into.writeUInt32BE(messageBytes, 1);
 }
 
 /** Returns a copy of the message, prefixed with its header. */
-function withHead(message: Uint8Array, flag = 0): Buffer {
+function withHead(message: Uint8Array, flag: number): Buffer {
   const whole = Buffer.allocUnsafe(HEAD_BYTES + message.length);
   writeHead(whole, message.length, flag);
   whole.set(message, HEAD_BYTES);
@@ -41,10 +43,10 @@ function withHead(message: Uint8Array, flag = 0): Buffer {
 }
 
 /** Writes one message, and calls `sent` once it is flushed. Returns false if the peer reads too slowly. */
-export function writeMessage(call: Http2Stream, message: Uint8Array, sent?: () => void): boolean {
-  if (message.length <= COPIED_BYTES) return call.write(withHead(message), sent);
+export function writeMessage(call: Http2Stream, message: Uint8Array, sent?: () => void, flag = 0): boolean {
+  if (message.length <= COPIED_BYTES) return call.write(withHead(message, flag), sent);
   const head = Buffer.allocUnsafe(HEAD_BYTES);
-  writeHead(head, message.length);
+  writeHead(head, message.length, flag);
   call.cork(); // sends header and message together
   call.write(head);
   const keepsUp = call.write(asBuffer(message), sent);
@@ -61,30 +63,30 @@ function memoryFor(sizeBytes: number): Buffer<ArrayBuffer> {
   return sizeBytes < OWN_MEMORY_BYTES ? Buffer.allocUnsafe(sizeBytes) : Buffer.allocUnsafeSlow(sizeBytes);
 }
 
+/** Receives the messages of a stream. */
+export interface MessageHandlers {
+  /** Without it, the reader only tracks message boundaries. */
+  readonly message?: ((message: Uint8Array) => void) | undefined;
+  /** Receives the messages that carry trailers. Without it, they count as malformed. */
+  readonly trailers?: ((lines: Uint8Array) => void) | undefined;
+  /** Receives compressed messages, and returns false to stop reading. Without it, they are refused. */
+  readonly compressed?: ((message: Buffer) => boolean) | undefined;
+}
+
 /** Reassembles messages from incoming chunks. Chunks share memory, so messages are copied out of them. */
 export class MessageReader {
   readonly #maxMessageBytes: number;
-  readonly #onMessage: ((message: Uint8Array) => void) | undefined;
-  readonly #onTrailers: ((lines: Uint8Array) => void) | undefined;
-  #isTrailers = false;
+  readonly #handlers: MessageHandlers;
+  #flag = 0;
   readonly #head = new DataView(new ArrayBuffer(HEAD_BYTES));
   #headBytes = 0;
   #lengthBytes = 0;
   #message = EMPTY;
   #messageBytes = 0;
 
-  /**
-   * Without `onMessage`, the reader only tracks message boundaries. `onTrailers` receives the messages that carry
-   * trailers; without it, they count as malformed.
-   */
-  constructor(
-    maxMessageBytes: number,
-    onMessage?: (message: Uint8Array) => void,
-    onTrailers?: (lines: Uint8Array) => void,
-  ) {
+  constructor(maxMessageBytes: number, handlers: MessageHandlers) {
     this.#maxMessageBytes = maxMessageBytes;
-    this.#onMessage = onMessage;
-    this.#onTrailers = onTrailers;
+    this.#handlers = handlers;
   }
 
   /** True when the data so far ends in the middle of a message. */
@@ -93,10 +95,11 @@ export class MessageReader {
   }
 
   /**
-   * Consumes received bytes and calls `onMessage` for each complete message. Throws FRAME_MALFORMED, TABLET_TOO_LARGE
-   * or the error of `onMessage`. Do not call it again after it has thrown.
+   * Consumes received bytes and passes each complete message to its handler. Returns the position after the message
+   * whose handler stopped the reading, if one did. Throws FRAME_MALFORMED, TABLET_TOO_LARGE, UNSUPPORTED or the error
+   * of a handler. Do not call it again after it has thrown.
    */
-  push(piece: Uint8Array): void {
+  push(piece: Uint8Array): number | undefined {
     let at = 0;
     while (at < piece.length) {
       if (this.#headBytes < HEAD_BYTES) {
@@ -107,33 +110,35 @@ export class MessageReader {
       const end = Math.min(piece.length, at + this.#lengthBytes - this.#messageBytes);
       this.#append(piece.subarray(at, end));
       at = end;
-      if (this.#messageBytes === this.#lengthBytes) this.#end();
+      if (this.#messageBytes === this.#lengthBytes && !this.#end()) return at;
     }
+    return undefined;
   }
 
   #begin(): void {
     const flag = this.#head.getUint8(0);
-    if (flag === 1)
+    this.#flag = flag;
+    if (flag === GZIP_FLAG && this.#handlers.compressed === undefined && this.#handlers.message !== undefined)
       throw new RingtideError(
         "UNSUPPORTED",
-        "compressed messages are not supported: send them uncompressed (grpc-encoding identity)",
+        "a message is compressed, but its grpc-encoding is not gzip: use gzip, or send it uncompressed",
       );
-    this.#isTrailers = flag === TRAILERS_FLAG && this.#onTrailers !== undefined;
-    if (flag !== 0 && !this.#isTrailers)
+    const isTrailers = flag === TRAILERS_FLAG && this.#handlers.trailers !== undefined;
+    if (flag !== 0 && flag !== GZIP_FLAG && !isTrailers)
       throw new RingtideError("FRAME_MALFORMED", `a message with the unknown flag ${flag}`);
     this.#lengthBytes = this.#head.getUint32(1);
-    const maxBytes = this.#isTrailers ? MAX_TRAILERS_BYTES : this.#maxMessageBytes;
+    const maxBytes = isTrailers ? MAX_TRAILERS_BYTES : this.#maxMessageBytes;
     if (this.#lengthBytes > maxBytes)
       throw new RingtideError(
         "TABLET_TOO_LARGE",
         `a message of ${this.#lengthBytes} bytes exceeds the limit of ${maxBytes}: send less at a time`,
       );
-    if (this.#onMessage !== undefined) this.#message = memoryFor(Math.min(this.#lengthBytes, TRUSTED_BYTES));
+    if (this.#handlers.message !== undefined) this.#message = memoryFor(Math.min(this.#lengthBytes, TRUSTED_BYTES));
   }
 
   #append(piece: Uint8Array): void {
     const filledBytes = this.#messageBytes + piece.length;
-    if (this.#onMessage === undefined) {
+    if (this.#handlers.message === undefined) {
       this.#messageBytes = filledBytes;
       return;
     }
@@ -146,26 +151,14 @@ export class MessageReader {
     this.#messageBytes = filledBytes;
   }
 
-  #end(): void {
+  #end(): boolean {
     const message = this.#message;
     this.#message = EMPTY;
     this.#messageBytes = 0;
     this.#headBytes = 0;
-    if (this.#isTrailers) this.#onTrailers?.(message);
-    else this.#onMessage?.(message);
+    if (this.#flag === GZIP_FLAG) return this.#handlers.compressed?.(message) ?? true;
+    if (this.#flag === TRAILERS_FLAG) this.#handlers.trailers?.(message);
+    else this.#handlers.message?.(message);
+    return true;
   }
-}
-
-/** Reads the messages of a call from now on. An error of the reader ends the reading and is passed to `failed`. */
-export function readMessages(call: Http2Stream, reader: MessageReader, failed: (error: Error) => void): void {
-  let hasFailed = false;
-  call.on("data", (piece: Uint8Array) => {
-    if (hasFailed) return;
-    try {
-      reader.push(piece);
-    } catch (error) {
-      hasFailed = true;
-      failed(asRingtideError(error));
-    }
-  });
 }

@@ -2,6 +2,7 @@ import { lookup } from "node:dns/promises";
 import type { Clock, Logger, Metrics, Net } from "@ringtide/common";
 import type { CallTls } from "./call-tls.ts";
 import { GrpcConnection } from "./connection.ts";
+import { GzipThreads } from "./gzip.ts";
 import { type Guests, startListener } from "./listener.ts";
 import { LogLimit } from "./log-limit.ts";
 import { PortOpener, type PortRules } from "./port.ts";
@@ -35,6 +36,8 @@ export interface NetOptions {
    * are pinged, including old nodes that do not identify themselves.
    */
   readonly callsStrangers?: boolean;
+  /** Uses gzip for outgoing calls and their responses, with peers that accept it. Ports always accept it. */
+  readonly compresses?: boolean;
   /** A connection is replaced after this many streams. Default: 2^29. */
   readonly maxStreamsInAll?: number;
 }
@@ -53,6 +56,7 @@ export function createNet(options: NetOptions): Net {
     logLimit: new LogLimit(options.clock),
     keepAlive: { intervalMs, silentIntervals: CALLED_SILENT_INTERVALS },
     callsStrangers: options.callsStrangers ?? false,
+    gzip: options.compresses === true ? new GzipThreads() : undefined,
     maxStreamsInAll: options.maxStreamsInAll ?? MAX_STREAMS_IN_ALL,
   };
   return {

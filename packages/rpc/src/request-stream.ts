@@ -1,7 +1,9 @@
 import { type ClientHttp2Stream, constants, type OutgoingHttpHeaders } from "node:http2";
 import { cancel, watchEnd } from "./call-end.ts";
+import type { GzipThreads } from "./gzip.ts";
+import { Incoming } from "./incoming.ts";
 import { KEEP_KEY, trailersOf } from "./kept-stream.ts";
-import { MessageReader, readMessages, writeMessage } from "./messages.ts";
+import { MessageWriter } from "./message-writer.ts";
 import { errorOf } from "./status.ts";
 
 export interface CallEvents {
@@ -17,6 +19,8 @@ const MAX_FREE = 32;
 export interface StreamSource {
   /** True if the peer supports stream reuse; see kept-stream.ts. */
   readonly keepsStreams: boolean;
+  /** Set if the calls of the session use gzip. */
+  readonly gzip: GzipThreads | undefined;
   /** False if the session accepts no more calls. */
   readonly isUsable: boolean;
   /** True if the session has reached its limit of concurrent streams. */
@@ -72,6 +76,8 @@ export class RequestStreams {
 export class RequestStream {
   readonly #source: StreamSource;
   readonly #call: ClientHttp2Stream;
+  readonly #writer: MessageWriter;
+  readonly #incoming: Incoming;
   /** Called when the stream is free for another call. Undefined if the stream is not reused. */
   readonly #whenFree: ((stream: RequestStream) => void) | undefined;
   #running: CallEvents | undefined;
@@ -86,13 +92,14 @@ export class RequestStream {
     this.#whenFree = whenFree;
     const call = source.open({ ...headers, ":path": path, ...(whenFree !== undefined && { [KEEP_KEY]: "1" }) });
     this.#call = call;
-    const onTrailers = (lines: Uint8Array) => this.#ended(errorOf(trailersOf(lines), peer));
-    const reader = new MessageReader(
+    this.#writer = new MessageWriter(call, source.gzip);
+    this.#incoming = new Incoming(call, {
       maxMessageBytes,
-      (message) => this.#running?.message(message),
-      whenFree && onTrailers,
-    );
-    readMessages(call, reader, (error) => this.#running?.ended(error)); // the call still runs: its caller cancels it
+      gzip: source.gzip,
+      message: (message) => this.#running?.message(message),
+      trailers: whenFree && ((lines) => this.#ended(errorOf(trailersOf(lines), peer))),
+      failed: (error) => this.#running?.ended(error), // the call still runs: its caller cancels it
+    });
     watchEnd(call, peer, (error) => {
       this.#isOver = true;
       this.#ended(error);
@@ -112,8 +119,8 @@ export class RequestStream {
   begin(request: Uint8Array, events: CallEvents): () => void {
     this.#running = events;
     this.#source.callBegan();
-    writeMessage(this.#call, request);
-    if (this.#whenFree === undefined) this.#call.end();
+    this.#writer.write(request);
+    if (this.#whenFree === undefined) this.#writer.afterMessages(() => this.#call.end());
     return () => {
       if (this.#running === events) cancel(this.#call);
     };
@@ -126,7 +133,7 @@ export class RequestStream {
     this.#source.callEnded();
     // A canceled call may still receive its end, from data that had already arrived.
     if (!this.#isOver && !this.#call.closed) {
-      this.#call.resume(); // reading may be paused, because messages of this call wait for their reader
+      this.#incoming.pause(false); // reading may be paused, because messages of this call wait for their reader
       this.#whenFree?.(this);
     }
     events.ended(error);
@@ -134,9 +141,7 @@ export class RequestStream {
 
   /** Stops reading (true) or resumes it (false) while the call runs. */
   pause(events: CallEvents, paused: boolean): void {
-    if (this.#running !== events) return;
-    if (paused) this.#call.pause();
-    else this.#call.resume();
+    if (this.#running === events) this.#incoming.pause(paused);
   }
 
   /** Closes an idle stream. It is not reset, because servers close a connection after too many resets. */

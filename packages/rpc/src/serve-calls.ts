@@ -1,10 +1,11 @@
-import { once } from "node:events";
 import type { IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import { RingtideError, type ServedStream, type ServiceHandlers } from "@ringtide/common";
+import { sendsGzip, wantsGzip } from "./gzip.ts";
+import { Incoming } from "./incoming.ts";
 import { type Answer, KeptRequests } from "./kept-requests.ts";
 import { KEEP_KEY } from "./kept-stream.ts";
 import { CallStream } from "./message-stream.ts";
-import { MessageReader, readMessages, writeMessage } from "./messages.ts";
+import type { MessageWriter } from "./message-writer.ts";
 import { type CallHost, ServedCall } from "./served-call.ts";
 import { END_GRACE_MS } from "./settings.ts";
 import { errorTrailers } from "./status.ts";
@@ -140,7 +141,8 @@ export class CallServer {
   serve(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, remote: string): Reading {
     stream.on("error", () => undefined); // `close` follows
     if (!isGrpc(headers)) return refuseForeign(stream, headers);
-    const call = new ServedCall(stream, { remote, metadata: metadataOf(headers) }, this.#host);
+    const gzip = { requests: sendsGzip(headers), responses: wantsGzip(headers) };
+    const call = new ServedCall(stream, { remote, metadata: metadataOf(headers) }, this.#host, gzip);
     const path = headers[":path"] ?? "";
     try {
       this.#host.admit(call.caller);
@@ -166,23 +168,27 @@ export class CallServer {
       call.lost();
     });
     let isSettled = false;
-    const refuse = (error: Error): void => {
-      isSettled = true;
-      call.fail(error);
-    };
-    const reader = new MessageReader(call.maxMessageBytes, (request) => {
-      if (isSettled) throw new RingtideError("FRAME_MALFORMED", "a second message in a single-request call");
-      isSettled = true;
-      answer(call, request);
+    const incoming = new Incoming(stream, {
+      maxMessageBytes: call.maxMessageBytes,
+      gzip: call.requestGzip,
+      message(request) {
+        if (isSettled) throw new RingtideError("FRAME_MALFORMED", "a second message in a single-request call");
+        isSettled = true;
+        // The call may have timed out during the decompression.
+        if (!call.isOver) answer(call, request);
+      },
+      failed(error) {
+        isSettled = true;
+        call.fail(error);
+      },
     });
-    readMessages(stream, reader, refuse);
     stream.on("end", () => {
       if (isSettled) return;
       isSettled = true;
       // Keep the connection open, because a caller that cancels a call ends its side first.
       call.end(errorTrailers(new RingtideError("FRAME_MALFORMED", "the call ended without a complete message")));
     });
-    return reader;
+    return incoming;
   }
 
   #serveKept(call: ServedCall, answer: Answer): Reading {
@@ -208,7 +214,10 @@ export class CallServer {
     });
     call.stream.on("end", () => stream.callerEnded());
     call.begin();
-    stream.begin(call.stream, {
+    stream.begin({
+      call: call.stream,
+      writer: call.writer,
+      gzip: call.requestGzip,
       finish: () => call.end(),
       abort: (error) => {
         call.fail(error);
@@ -235,9 +244,7 @@ function refuseForeign(stream: ServerHttp2Stream, headers: IncomingHttpHeaders):
 
 /** Reads a refused call to its end and keeps nothing. Further errors in it are ignored. */
 function discardRest(stream: ServerHttp2Stream): Reading {
-  const reader = new MessageReader(Number.POSITIVE_INFINITY);
-  readMessages(stream, reader, () => undefined);
-  return reader;
+  return new Incoming(stream, { maxMessageBytes: Number.POSITIVE_INFINITY, gzip: undefined, failed: () => undefined });
 }
 
 async function answerOnce(handler: UnaryHandler, call: ServedCall, request: Uint8Array): Promise<void> {
@@ -246,7 +253,7 @@ async function answerOnce(handler: UnaryHandler, call: ServedCall, request: Uint
     if (call.isOver) return;
     call.begin();
     call.stream.cork(); // sends response and status together
-    writeMessage(call.stream, answer);
+    call.writer.write(answer);
     call.end();
     call.stream.uncork();
   } catch (error) {
@@ -260,7 +267,7 @@ async function answerAll(handler: StreamHandler, call: ServedCall, request: Uint
   call.onCut = (reason) => cut.abort(reason);
   try {
     call.begin();
-    await sendAll(handler(request, call.caller, cut.signal), call.stream, cut.signal);
+    await sendAll(handler(request, call.caller, cut.signal), call.writer, cut.signal);
     if (!cut.signal.aborted) call.end();
   } catch (error) {
     // An aborted call has no caller to report the error to.
@@ -269,13 +276,9 @@ async function answerAll(handler: StreamHandler, call: ServedCall, request: Uint
 }
 
 /** Sends what the handler yields, as fast as the caller reads. Leaving the loop also ends the handler's iterator. */
-async function sendAll(
-  messages: AsyncIterable<Uint8Array>,
-  stream: ServerHttp2Stream,
-  signal: AbortSignal,
-): Promise<void> {
+async function sendAll(messages: AsyncIterable<Uint8Array>, writer: MessageWriter, signal: AbortSignal): Promise<void> {
   for await (const message of messages) {
     if (signal.aborted) return;
-    if (!writeMessage(stream, message)) await once(stream, "drain", { signal });
+    if (!writer.write(message)) await writer.drained(signal);
   }
 }

@@ -1,21 +1,34 @@
 import { constants, type OutgoingHttpHeaders, type ServerHttp2Stream } from "node:http2";
 import { type Caller, msText, RingtideError } from "@ringtide/common";
+import type { GzipThreads } from "./gzip.ts";
+import { MessageWriter } from "./message-writer.ts";
 import { MAX_TIMER_MS } from "./settings.ts";
 import { errorTrailers, OK_TRAILERS, RESPONSE_HEAD } from "./status.ts";
 
 /** What a listener provides to its calls. */
 export interface CallHost {
   readonly maxMessageBytes: number;
+  readonly gzip: GzipThreads;
   /** Throws to refuse the call. */
   admit(caller: Caller): void;
   /** Called with every error that ends a call. */
   failed(caller: Caller, error: unknown): void;
 }
 
+/** Which messages of a call may be compressed. */
+export interface CallGzip {
+  readonly requests: boolean;
+  readonly responses: boolean;
+}
+
+const GZIP_RESPONSE_HEAD: OutgoingHttpHeaders = { ...RESPONSE_HEAD, "grpc-encoding": "gzip" };
+
 /** An incoming call. It lasts until its trailers are sent, because only then is it over for the caller. */
 export class ServedCall {
   readonly stream: ServerHttp2Stream;
   readonly caller: Caller;
+  readonly gzip: CallGzip;
+  readonly writer: MessageWriter;
   readonly #host: CallHost;
   readonly #end: (trailers: OutgoingHttpHeaders) => void;
   #hasEnded = false;
@@ -27,16 +40,24 @@ export class ServedCall {
     stream: ServerHttp2Stream,
     caller: Caller,
     host: CallHost,
+    gzip: CallGzip,
     end = (trailers: OutgoingHttpHeaders) => endStream(stream, trailers),
   ) {
     this.stream = stream;
     this.caller = caller;
+    this.gzip = gzip;
+    this.writer = new MessageWriter(stream, gzip.responses ? host.gzip : undefined);
     this.#host = host;
     this.#end = end;
   }
 
   get maxMessageBytes(): number {
     return this.#host.maxMessageBytes;
+  }
+
+  /** Set if requests may be compressed. */
+  get requestGzip(): GzipThreads | undefined {
+    return this.gzip.requests ? this.#host.gzip : undefined;
   }
 
   /** True if no response can be sent anymore. */
@@ -47,7 +68,8 @@ export class ServedCall {
 
   /** Sends the headers, unless an earlier call on the stream did. Messages may follow. */
   begin(): void {
-    if (!this.stream.headersSent) this.stream.respond(RESPONSE_HEAD, { waitForTrailers: true });
+    if (this.stream.headersSent) return;
+    this.stream.respond(this.gzip.responses ? GZIP_RESPONSE_HEAD : RESPONSE_HEAD, { waitForTrailers: true });
   }
 
   /**
@@ -57,7 +79,7 @@ export class ServedCall {
   end(trailers: OutgoingHttpHeaders = OK_TRAILERS): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
-    this.#end(trailers);
+    this.writer.afterMessages(() => this.#end(trailers));
   }
 
   fail(error: unknown): void {

@@ -13,7 +13,7 @@ export const MIN_WINDOW_BYTES = 64 * 1024;
  * The ids of the HTTP/2 settings with which a port announces its capabilities. HTTP/2 reserves ids from 0xf000 for
  * experiments, and peers ignore unknown ones.
  */
-export const PortSetting = { tls: 0xf7d5, keepsStreams: 0xf7d6 } as const;
+export const PortSetting = { tls: 0xf7d5, keepsStreams: 0xf7d6, acceptsGzip: 0xf7d7 } as const;
 
 /** The maximum concurrent calls per connection. */
 export const MAX_CALLS_PER_CONNECTION = 1024;

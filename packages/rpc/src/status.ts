@@ -102,7 +102,7 @@ const Status = {
 } as const;
 
 /** Trailers for what a gRPC status cannot carry: the stable code, and the details as JSON. */
-const CODE_KEY = "ringtide-code";
+export const CODE_KEY = "ringtide-code";
 const DETAILS_KEY = "ringtide-details";
 
 /**
@@ -146,7 +146,8 @@ function statusOf(error: RingtideError): number {
 export const RESPONSE_HEAD: OutgoingHttpHeaders = {
   ":status": 200,
   "content-type": "application/grpc",
-  "grpc-accept-encoding": "identity",
+  // @grpc/grpc-js splits this at commas and does not trim.
+  "grpc-accept-encoding": "identity,gzip",
 };
 
 export const OK_TRAILERS: OutgoingHttpHeaders = { "grpc-status": Status.ok };

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect, createServer, type IncomingHttpHeaders, type OutgoingHttpHeaders } from "node:http2";
 import { connect as connectSocket } from "node:net";
-import { gzipSync } from "node:zlib";
+import { deflateSync } from "node:zlib";
 import { type Listener, nullLogger, RingtideError, type ServiceHandlers } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
@@ -126,18 +126,18 @@ describe("a request on a port", () => {
     expect(answer).toMatch(/^HTTP\/1\.1 415 .*gRPC/s);
   });
 
-  it("with a compressed message is UNIMPLEMENTED, is told the accepted encoding, and its connection stays", async () => {
+  it("with a message in an unsupported encoding is UNIMPLEMENTED, is told the accepted encoding, and its connection stays", async () => {
     const before = await garbage();
     const { request, echoes } = await open({
       ...echo,
       duplex: { Talk: (stream) => stream.onMessage((message) => stream.write(message)) },
     });
-    const zipped = gzipSync("some text");
+    const zipped = deflateSync("some text");
     const body = Buffer.concat([Buffer.from([1, 0, 0, 0, zipped.length]), zipped]);
     for (const method of ["Echo", "Talk"]) {
-      const headers = { ...GRPC, ":path": `/${SERVICE}/${method}`, "grpc-encoding": "gzip" };
+      const headers = { ...GRPC, ":path": `/${SERVICE}/${method}`, "grpc-encoding": "deflate" };
       const answer = await request(headers, body);
-      expect(answer).toMatchObject({ "grpc-status": "12", "grpc-accept-encoding": "identity" });
+      expect(answer).toMatchObject({ "grpc-status": "12", "grpc-accept-encoding": "identity,gzip" });
     }
     await echoes();
     expect(await garbage()).toBe(before);

@@ -44,7 +44,7 @@ export const IDLE_KEYS: Readonly<Record<string, IdleKey>> = {
   raft_log_memory_proportion: { defaultText: "0.2", instead: BY_BYTES },
   rpc_thrift_compression_enable: {
     defaultText: "false",
-    instead: "calls between nodes are not compressed, and IoTDB clients may use either encoding",
+    instead: "rpc_compression_enable compresses calls between nodes, and IoTDB clients may use either encoding",
   },
   cluster_info_public_port: { defaultText: "6567", instead: "nodetool uses cluster_rpc_port" },
   open_server_rpc_port: { defaultText: "false", instead: "rpc_port is open on every node" },

@@ -3,9 +3,9 @@ import { type Clock, type Config, type DoorName, doorSettings, type Logger } fro
 import { CLIENT_SERVICE, SYNC_SERVICE } from "@ringtide/proto";
 import { Certificates, type NetOptions, type PortRules, type PortTls } from "@ringtide/rpc";
 
-/** Which connections each port accepts, and the TLS settings for calls to other nodes. */
+/** Which connections each port accepts, and the settings for calls to other nodes. */
 export interface DoorRules {
-  readonly net: Pick<NetOptions, "rulesOf" | "tls">;
+  readonly net: Pick<NetOptions, "rulesOf" | "tls" | "compresses">;
   readonly of: (door: DoorName) => PortRules;
 }
 
@@ -28,6 +28,7 @@ export async function openDoorRules(
   return {
     net: {
       rulesOf: (service) => doors.get(service) ?? internal,
+      compresses: config.rpcCompressionEnable,
       ...(certificates !== undefined && { tls: { certificates, isOptional: tls === "optional" } }),
     },
     of: rulesOf,
