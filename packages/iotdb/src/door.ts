@@ -5,6 +5,7 @@ import type { Door, DoorHost } from "@ringtide/session";
 import { Frames } from "@ringtide/thrift";
 import { answer } from "./calls.ts";
 import { ClientConnection, type DoorOptions, type LogIn } from "./connection.ts";
+import { compressFrame, decompressedBytes, decompressFrame, isSnappy } from "./snappy-frames.ts";
 
 /** The message size limit before login. */
 const MAX_LOGIN_BYTES = 64 * 1024;
@@ -133,6 +134,8 @@ class Connection {
   #countedBytes = 0;
   /** Runs while the client has an unread response. */
   #unread: Timer | undefined;
+  /** Undefined until the first frame has arrived. */
+  #usesSnappy: boolean | undefined;
   #isBusy = false;
   #isEnding = false;
 
@@ -170,9 +173,10 @@ class Connection {
   }
 
   #answerNext(): void {
+    const maxBytes = this.#client.isLoggedIn ? this.#options.maxMessageBytes : MAX_LOGIN_BYTES;
     let message: Uint8Array | undefined;
     try {
-      message = this.#frames.next(this.#client.isLoggedIn ? undefined : MAX_LOGIN_BYTES);
+      message = this.#frames.next(maxBytes);
       this.#count(this.#frames.heldBytes);
       if (message === undefined) this.#refuseTooMuch();
     } catch (error) {
@@ -180,10 +184,28 @@ class Connection {
     }
     if (message === undefined) return;
     this.#isBusy = true;
-    answer(message, this.#client).then(
+    this.#usesSnappy ??= isSnappy(message);
+    (this.#usesSnappy ? this.#answerSnappy(message, maxBytes) : answer(message, this.#client)).then(
       (reply) => this.#reply(reply),
       (error: unknown) => this.#refuse(error),
     );
+  }
+
+  async #answerSnappy(frame: Uint8Array, maxBytes: number): Promise<Uint8Array> {
+    const { clock } = this.#options;
+    let message: Uint8Array;
+    // A message counts as partly received until it is decompressed.
+    const sizeBytes = decompressedBytes(frame, maxBytes);
+    this.#unfinished.bytes += sizeBytes;
+    try {
+      this.#refuseTooMuch();
+      message = await decompressFrame(frame, clock);
+    } finally {
+      this.#unfinished.bytes -= sizeBytes;
+    }
+    // A login must not open a session after the connection has released its resources.
+    if (this.#socket.destroyed) return new Uint8Array(0);
+    return compressFrame(await answer(message, this.#client), clock);
   }
 
   #count(heldBytes: number): void {
@@ -198,6 +220,7 @@ class Connection {
   }
 
   #reply(bytes: Uint8Array): void {
+    if (this.#socket.destroyed) return;
     if (this.#socket.write(bytes)) this.#goOn();
     else this.#unread = this.#options.clock.setTimer(UNREAD_MS, () => this.#socket.destroy());
   }

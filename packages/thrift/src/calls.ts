@@ -14,6 +14,11 @@ const VERSION = 1;
 export const BINARY_HEAD = (BINARY << 8) | VERSION;
 export const Kind = { CALL: 1, REPLY: 2, EXCEPTION: 3 } as const;
 
+/** True if a call in one of the encodings starts with this byte. */
+export function startsCall(byte: number | undefined): boolean {
+  return byte === BINARY || byte === COMPACT;
+}
+
 /** The argument and result types of a method. */
 export interface Method<Arguments, Result> {
   readonly arguments: Type<Arguments>;

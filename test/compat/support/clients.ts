@@ -40,6 +40,12 @@ export const CLIENTS: readonly Client[] = [
     { name: `session-${release}`, build: java(release, "SessionMain"), argumentsFor: withStatements(release) },
     { name: `jdbc-${release}`, build: java(release, "JdbcMain"), argumentsFor: withStatements(release) },
   ]),
+  // The client of 0.12 chooses its frames before a program can ask for Snappy.
+  ...["0.13", "2"].map((release) => ({
+    name: `snappy-${release}`,
+    build: java(release, "SnappyMain"),
+    argumentsFor: place,
+  })),
   ...["0.13", "2"].map((release) => ({
     name: `python-${release}`,
     build: python(release, "main.py"),

@@ -7,7 +7,7 @@ export * from "./credentials.ts";
 export * from "./disk.ts";
 export { asDiskError, diskError } from "./disk-errors.ts";
 export * from "./kv.ts";
-export { decodeSnappy } from "./kv-format.ts";
+export { decodeSnappy, decodeSnappyInSteps, snappyLength } from "./kv-format.ts";
 export * from "./logger.ts";
 export * from "./metrics.ts";
 export * from "./nodes-to-ask.ts";

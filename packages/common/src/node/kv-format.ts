@@ -45,21 +45,48 @@ const LITERAL = 0;
 const COPY_1 = 1;
 const COPY_2 = 2;
 
+/** `decodeSnappyInSteps` yields after this much output, which takes about a millisecond. */
+const SNAPPY_STEP_BYTES = 128 * 1024;
+
+/** The decompressed size that a Snappy block claims. Throws RangeError if that number is truncated. */
+export function snappyLength(compressed: Uint8Array): number {
+  // The length has 32 bits at most.
+  return new VarintReader(compressed.subarray(0, 5)).number();
+}
+
 /** Decompresses one block in the Snappy format. Throws RangeError when the block is not valid. */
 export function decodeSnappy(compressed: Uint8Array): Uint8Array {
+  const steps = decodeSnappyInSteps(compressed);
+  for (let step = steps.next(); ; step = steps.next()) if (step.done) return step.value;
+}
+
+/** Like `decodeSnappy`, for a caller that lets the event loop run between the steps. */
+export function* decodeSnappyInSteps(compressed: Uint8Array): Generator<void, Uint8Array> {
   const reader = new VarintReader(compressed);
   const length = reader.number();
   // A copy of 64 bytes takes 3 bytes, so no valid block has a higher ratio.
   if (length > 32 * compressed.length)
     throw new RangeError(`a block of ${compressed.length} bytes claims to decompress to ${length}`);
   const out = new Uint8Array(length);
+  let at = decodeSnappyStep(reader, out, 0);
+  while (!reader.isAtEnd) {
+    yield;
+    at = decodeSnappyStep(reader, out, at);
+  }
+  if (at !== length) throw new RangeError(`a block has ${at} bytes instead of ${length}`);
+  return out;
+}
+
+/** Decodes elements into `out` from `start` on. Returns the position that it reached. */
+function decodeSnappyStep(reader: VarintReader, out: Uint8Array, start: number): number {
+  const { length } = out;
   const little = (bytes: number) => {
     let number = 0;
     for (let i = 0; i < bytes; i++) number += reader.byte() * 2 ** (8 * i);
     return number;
   };
-  let at = 0;
-  while (!reader.isAtEnd) {
+  let at = start;
+  while (!reader.isAtEnd && at - start < SNAPPY_STEP_BYTES) {
     const tag = reader.byte();
     const kind = tag & 3;
     const rest = tag >>> 2;
@@ -75,8 +102,7 @@ export function decodeSnappy(compressed: Uint8Array): Uint8Array {
     // Copies byte by byte, because a copy may include bytes that it has just written.
     for (const end = at + count; at < end; at++) out[at] = out[at - offset] as number;
   }
-  if (at !== length) throw new RangeError(`a block has ${at} bytes instead of ${length}`);
-  return out;
+  return at;
 }
 
 // The format of LevelDB's logs, which its MANIFEST has too. A log has blocks of 32 KiB with records. A record has a

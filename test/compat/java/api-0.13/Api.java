@@ -4,6 +4,7 @@ import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.apache.iotdb.rpc.RpcTransportFactory;
 import org.apache.iotdb.session.Session;
 import org.apache.iotdb.tsfile.file.metadata.enums.CompressionType;
 import org.apache.iotdb.tsfile.file.metadata.enums.TSDataType;
@@ -29,6 +30,12 @@ final class Api {
   /** Text for a prepared statement: the driver adds no quotes. */
   static String parameter(String text) {
     return "'" + text + "'";
+  }
+
+  /** Makes later sessions use Snappy frames. */
+  static void useSnappy() {
+    RpcTransportFactory.setUseSnappy(true);
+    RpcTransportFactory.reInit();
   }
 
   static TSDataType type(String name) {

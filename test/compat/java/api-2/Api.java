@@ -4,6 +4,7 @@ import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import org.apache.iotdb.rpc.DeepCopyRpcTransportFactory;
 import org.apache.iotdb.session.Session;
 import org.apache.tsfile.enums.TSDataType;
 import org.apache.tsfile.file.metadata.enums.CompressionType;
@@ -30,6 +31,12 @@ final class Api {
   /** Text for a prepared statement: the driver adds the quotes. */
   static String parameter(String text) {
     return text;
+  }
+
+  /** Makes later sessions use Snappy frames. */
+  static void useSnappy() {
+    DeepCopyRpcTransportFactory.setUseSnappy(true);
+    DeepCopyRpcTransportFactory.reInit();
   }
 
   static TSDataType type(String name) {
