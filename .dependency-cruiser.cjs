@@ -49,7 +49,7 @@ module.exports = {
         path: "^packages/[^/]+/src/",
         pathNot: [
           "^packages/$1/",
-          "^packages/[^/]+/src/(node/|conformance/|testing/|internal/)?(index|main)[.]ts$",
+          "^packages/[^/]+/src/(node/|conformance/|testing/|internal/|grpc-js/)?(index|main)[.]ts$",
           "^packages/bulk/src/(csv|load|restore)/index[.]ts$",
           "^packages/testkit/src/sql-model/",
         ],

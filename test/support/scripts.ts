@@ -27,6 +27,9 @@ export interface Finished {
   readonly err: string;
 }
 
+/** The sync client would otherwise use the proxy of the machine that runs the tests. */
+const NO_PROXY_SETTINGS = { https_proxy: "", HTTPS_PROXY: "", no_proxy: "", NO_PROXY: "" };
+
 /** A running script of `sbin`, with its output so far. */
 export class Script {
   readonly child: ChildProcess;
@@ -38,7 +41,7 @@ export class Script {
     const [command = "", ...others] = [...(options.through ?? []), join(PROJECT, "sbin", name), ...args];
     const child = spawn(command, others, {
       cwd: options.cwd ?? tmpdir(),
-      env: { ...process.env, ...options.env },
+      env: { ...process.env, ...NO_PROXY_SETTINGS, ...options.env },
       stdio: ["pipe", "pipe", "pipe"],
     });
     child.stdout.setEncoding("utf8").on("data", (text: string) => {

@@ -5,7 +5,7 @@ export { print, say, sayLines } from "./output.ts";
 export { ownerOf } from "./owner-key.ts";
 export { byteProgress, Progress, rateText } from "./progress.ts";
 export { runProgram } from "./run-program.ts";
-export { credentialsOf, netToNode, netWith, tlsOf } from "./services/connection.ts";
+export { credentialsOf, KEEPALIVE_INTERVAL_MS, netToNode, netWith, tlsOf } from "./services/connection.ts";
 export { takeLock } from "./services/lock.ts";
 export { giveWay, runService, type ServiceArguments, stopSignal } from "./services/service.ts";
 export { statusServer } from "./services/status-page.ts";

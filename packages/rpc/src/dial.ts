@@ -1,6 +1,7 @@
 import { type ClientHttp2Session, type ClientSessionOptions, connect, type Settings } from "node:http2";
+import type { Socket } from "node:net";
 import { connect as connectTls, type TLSSocket } from "node:tls";
-import { type Address, asRingtideError, type Logger, msText, RingtideError } from "@ringtide/common";
+import { type Address, addressText, asRingtideError, type Logger, msText, RingtideError } from "@ringtide/common";
 import { type CallTls, certificateProblem, isNodeTls, type NodeTls, tlsError, tlsOptions } from "./call-tls.ts";
 import type { LogLimit } from "./log-limit.ts";
 import {
@@ -75,11 +76,22 @@ async function dialEither(how: Dialling, tls: NodeTls): Promise<Dialled> {
   }
 }
 
-/** A peer without TLS simply closes the connection. Probes in plaintext to detect that and return a clearer error. */
-async function explained(how: Dialling, tls: CallTls, error: RingtideError): Promise<RingtideError> {
+/** What a single connection attempt needs. */
+type Target = Pick<Dialling, "address" | "peer" | "timeoutMs">;
+
+/**
+ * A peer without TLS simply closes the connection. Probes in plaintext to detect that and return a clearer error.
+ * `openTunnel` provides the connection if the peer is behind a proxy.
+ */
+export async function explained(
+  how: Target,
+  tls: CallTls,
+  error: RingtideError,
+  openTunnel?: () => Promise<Socket>,
+): Promise<RingtideError> {
   if (error.details["isCutOff"] !== true) return error;
   try {
-    const { session, settings } = await dialOnce(how, undefined);
+    const { session, settings } = await dialOnce(how, undefined, await openTunnel?.());
     session.close();
     if (announcedTls(settings) !== "none") return error;
   } catch {
@@ -89,7 +101,7 @@ async function explained(how: Dialling, tls: CallTls, error: RingtideError): Pro
 }
 
 /** One connection, plain or over TLS. */
-function dialOnce({ address, peer, timeoutMs }: Dialling, tls: CallTls | undefined): Promise<Dialled> {
+function dialOnce({ address, peer, timeoutMs }: Target, tls: CallTls | undefined, tunnel?: Socket): Promise<Dialled> {
   return new Promise((resolve, reject) => {
     let session: ClientHttp2Session | undefined;
     let socket: TLSSocket | undefined;
@@ -105,7 +117,7 @@ function dialOnce({ address, peer, timeoutMs }: Dialling, tls: CallTls | undefin
       fail(`did not accept a connection within ${msText(timeoutMs)}`, { isSilent: true }),
     );
     const begin = (): void => {
-      session = openSession(peer, socket);
+      session = openSession(addressText(address), socket, tunnel);
       // When the session is open, these events no longer matter here: each call notices them itself.
       session.on("error", (error: NodeJS.ErrnoException) =>
         fail(`cannot be reached: ${error.message}`, { errno: error.code }),
@@ -143,7 +155,7 @@ const TIMER_STEPS = 10;
  * A timer that counts its delay in steps. While this process is stalled, at most one step elapses, so a response that
  * arrived meanwhile is read before the timer fires.
  */
-class PatientTimer {
+export class PatientTimer {
   #handle: NodeJS.Timeout;
 
   constructor(delayMs: number, callback: () => void) {
@@ -160,12 +172,13 @@ class PatientTimer {
   }
 }
 
-const CLOSED_AFTER_HANDSHAKE = "closed the connection after the TLS handshake: its log says why";
+export const CLOSED_AFTER_HANDSHAKE = "closed the connection after the TLS handshake: its log says why";
 
-function openSession(peer: string, socket: TLSSocket | undefined): ClientHttp2Session {
+function openSession(peer: string, socket: TLSSocket | undefined, tunnel: Socket | undefined): ClientHttp2Session {
   const tcp = { keepAlive: true, keepAliveInitialDelay: TCP_PROBE_AFTER_MS };
   const options = { ...SESSION_OPTIONS, ...tcp, remoteCustomSettings: Object.values(PortSetting) };
-  if (socket === undefined) return connect(`http://${peer}`, options);
+  if (socket === undefined)
+    return connect(`http://${peer}`, { ...options, ...(tunnel && { createConnection: () => tunnel }) });
   return connect(`https://${peer}`, { ...options, createConnection: () => socket });
 }
 
@@ -185,7 +198,7 @@ function openTls(tls: CallTls, address: Address, { secured, failed }: Handshake)
   return socket;
 }
 
-function handshakeError(tls: CallTls, peer: string, error: NodeJS.ErrnoException): RingtideError {
+export function handshakeError(tls: CallTls, peer: string, error: NodeJS.ErrnoException): RingtideError {
   const { code = "" } = error;
   // Only a peer that speaks TLS sends an alert.
   if (code.includes("ALERT")) return tlsError(tls, `${peer} refuses the TLS connection: ${handshakeText(error)}`);

@@ -1,4 +1,3 @@
-import type { Http2Session } from "node:http2";
 import { BLOCKED_SILENT_INTERVALS } from "./settings.ts";
 
 export interface KeepAlive {
@@ -22,14 +21,23 @@ export function queuedBytes({ _handle }: CountingSocket): number {
   return _handle?.writeQueueSize ?? 0;
 }
 
+/** What `keepAlive` needs of an HTTP/2 session. */
+interface Watched {
+  readonly socket: CountingSocket;
+  readonly destroyed: boolean;
+  ping(answered: () => void): unknown;
+  destroy(): void;
+  on(event: "close", listener: () => void): unknown;
+}
+
 /** Detects whether the peer has been active since the last check. */
 class SignsOfLife {
-  readonly #session: Http2Session;
+  readonly #session: Watched;
   #readBytes = 0;
   #queuedBytes = 0;
   #takenBytes = 0;
 
-  constructor(session: Http2Session) {
+  constructor(session: Watched) {
     this.#session = session;
   }
 
@@ -46,7 +54,7 @@ class SignsOfLife {
    * data, and Node's HTTP/2 reads nothing while it cannot write.
    */
   look(): boolean {
-    const socket: CountingSocket = this.#session.socket;
+    const { socket } = this.#session;
     const { bytesRead = 0, bytesWritten = 0 } = socket;
     const queued = queuedBytes(socket);
     const takenBytes = bytesWritten - queued;
@@ -59,7 +67,7 @@ class SignsOfLife {
 }
 
 /** Pings the peer regularly, and closes the connection if the peer stays silent. */
-export function keepAlive(session: Http2Session, { intervalMs, silentIntervals }: KeepAlive): void {
+export function keepAlive(session: Watched, { intervalMs, silentIntervals }: KeepAlive): void {
   const signs = new SignsOfLife(session);
   /** The intervals since the peer was last active, or −1 before the first ping. */
   let silent = -1;

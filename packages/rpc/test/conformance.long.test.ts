@@ -1,11 +1,13 @@
 import { type Connection, type Listener, type Net, nullLogger } from "@ringtide/common";
 import { netConformance } from "@ringtide/common/conformance";
 import { createMetrics, systemClock } from "@ringtide/common/node";
-import { certificatesOf } from "../../../test/support/tls.ts";
+import { authority, certificatesOf } from "../../../test/support/tls.ts";
+import { createGrpcJsNet } from "../src/grpc-js/index.ts";
 import { createNet, type NetOptions } from "../src/index.ts";
 
-async function open(options: Pick<NetOptions, "rulesOf" | "tls"> = {}) {
-  const real = createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock, ...options });
+const environment = (): NetOptions => ({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
+
+async function open(real: Net) {
   const listeners: Listener[] = [];
   const connections: Connection[] = [];
   const net: Net = {
@@ -32,12 +34,31 @@ async function open(options: Pick<NetOptions, "rulesOf" | "tls"> = {}) {
   };
 }
 
-netConformance("gRPC", () => open());
+netConformance("gRPC", () => open(createNet(environment())));
+
+netConformance("gRPC with gzip", () => open(createNet({ ...environment(), compresses: true })));
 
 netConformance("gRPC over TLS", async () => {
   const certificates = await certificatesOf();
-  return open({
-    rulesOf: () => ({ tls: { certificates, isRequired: true, asksCertificate: true } }),
-    tls: { certificates, isOptional: false },
-  });
+  return open(
+    createNet({
+      ...environment(),
+      rulesOf: () => ({ tls: { certificates, isRequired: true, asksCertificate: true } }),
+      tls: { certificates, isOptional: false },
+    }),
+  );
+});
+
+netConformance("grpc-js", () => open(createGrpcJsNet(environment())));
+
+netConformance("grpc-js over TLS with gzip", async () => {
+  const certificates = await certificatesOf();
+  return open(
+    createGrpcJsNet({
+      ...environment(),
+      rulesOf: () => ({ tls: { certificates, isRequired: true, asksCertificate: false } }),
+      tls: { authorities: authority.certificate },
+      compresses: true,
+    }),
+  );
 });

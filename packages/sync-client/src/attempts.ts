@@ -23,6 +23,7 @@ const FOR_PEOPLE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "UNSUPPORTED",
   "PATH_INVALID",
   "TLS_FAILED",
+  "PROXY_REFUSED",
   "DISK_DENIED",
 ]);
 

@@ -130,5 +130,5 @@ function explained(error: RingtideError, address: Address): RingtideError {
 }
 
 function mayDifferElsewhere({ code, spec }: RingtideError): boolean {
-  return spec.retryable || code === "TLS_FAILED" || code === "HOST_UNRESOLVED";
+  return spec.retryable || code === "TLS_FAILED" || code === "PROXY_REFUSED" || code === "HOST_UNRESOLVED";
 }

@@ -3,15 +3,16 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { type Address, nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import { CLIENT_SERVICE } from "@ringtide/proto";
-import { createNet, type NetOptions } from "@ringtide/rpc";
+import { createGrpcJsNet, type GrpcJsNetOptions } from "@ringtide/rpc/grpc-js";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { TargetCluster } from "../src/target-cluster.ts";
 
 // These tests use real sockets, because the hints depend on the errors that rpc reports for them.
 
 const HOST = "127.0.0.1";
-type Tls = Pick<NetOptions, "tls">;
-const netWith = (tls: Tls) => createNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock, ...tls });
+type Tls = Pick<GrpcJsNetOptions, "tls">;
+const netWith = (tls: Tls) =>
+  createGrpcJsNet({ logger: nullLogger, metrics: createMetrics(), clock: systemClock, ...tls });
 
 function greet(address: Address, tls: Tls = {}) {
   const target = new TargetCluster(netWith(tls), { addresses: [address], credentials: () => undefined });

@@ -9,20 +9,11 @@ import {
   writeRunFile,
   zstdCompression,
 } from "@ringtide/common/node";
-import {
-  credentialsOf,
-  giveWay,
-  netToNode,
-  netWith,
-  runProgram,
-  say,
-  stopSignal,
-  takeLock,
-  tlsOf,
-} from "@ringtide/program";
+import { credentialsOf, giveWay, netToNode, runProgram, say, stopSignal, takeLock } from "@ringtide/program";
 import { mayPassByItself, Sender, type SenderPorts, type SenderSettings } from "@ringtide/sync-client";
 import { readArguments, textFor } from "./arguments.ts";
 import { Console } from "./console.ts";
+import { openTargetNet } from "./target-net.ts";
 import { settingsToVerify, verifyRows } from "./verify.ts";
 
 /* Entry point of start-sync-client.sh. */
@@ -70,6 +61,7 @@ async function run(argv: readonly string[]): Promise<number> {
   const args = readArguments(argv);
   const configured = settingsOf(args);
   const { dataDirectory, centre } = configured;
+  const { net, through } = openTargetNet(args.config, args.home);
   const isAlone = lock(`${dataDirectory}/sync-client/${centre}/lock`, args.verified !== undefined);
   writeRunFile(args.home, "sync-client", { centre });
   giveWay();
@@ -84,7 +76,7 @@ async function run(argv: readonly string[]): Promise<number> {
     random: systemRandom,
     logger: screen.logger(),
     compression: zstdCompression,
-    net: netWith(tlsOf(args.config, args.home)),
+    net,
     netToNode,
   };
   const signal = stopSignal();
@@ -111,7 +103,7 @@ async function run(argv: readonly string[]): Promise<number> {
       return isEqual ? ExitCode.done : ExitCode.forPeople;
     }
     if (args.resent === undefined && !args.once) {
-      screen.line(`sending the rows of ${dataDirectory} to ${settings.addresses.map(({ host }) => host).join(", ")}`);
+      screen.line(`sending the rows of ${dataDirectory} to ${args.config.serverIp.join(", ")}${through}`);
       await sender.run(signal);
       return ExitCode.done;
     }

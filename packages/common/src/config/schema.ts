@@ -32,7 +32,11 @@ export function fileOfKey(name: string): ConfigFile | undefined {
 }
 
 /** Keys whose values must never be displayed or logged. */
-export const SECRET_KEYS: ReadonlySet<string> = new Set(["internal_secret"] satisfies (keyof AllKeys)[]);
+export const SECRET_KEYS: ReadonlySet<string> = new Set([
+  "internal_secret" satisfies keyof AllKeys,
+  // The sync client's key, whose URL may contain a password.
+  "proxy",
+]);
 
 /** Keys that LOAD CONFIGURATION applies. Changing any other key requires a restart. */
 export const LIVE_KEYS: ReadonlySet<string> = new Set([

@@ -1,6 +1,6 @@
 import { splitPath } from "../names.ts";
 import { isHost } from "./addresses.ts";
-import { ANY_SIZE, boolean, integer, list, PORT, special, text } from "./key.ts";
+import { ANY_SIZE, boolean, choice, integer, list, PORT, special, text } from "./key.ts";
 
 export const anyText = (): boolean => true;
 const MAX_PERIOD_SECONDS = 7 * 24 * 3600;
@@ -69,6 +69,16 @@ export const SYNC_CLIENT_KEYS = {
     help: "User on the target cluster. Needs INSERT_TIMESERIES and CREATE_TIMESERIES on target_path, DELETE_TIMESERIES for sync_deletes, and SET_STORAGE_GROUP to create missing storage groups.",
   }),
   ...CALLER_KEYS,
+  // The sync client validates the URL, with a message that omits it.
+  proxy: text("", "http://[USER[:PASSWORD]@]HOST[:PORT], none, or empty", anyText, {
+    help: "HTTP proxy for connections to the target cluster, except to the hosts in the environment variable no_proxy. Empty: the environment variable https_proxy. none: no proxy.",
+  }),
+  proxy_password_file: text("", "a file, or empty", anyText, {
+    help: "File with the password of the proxy's user on its first line, readable only by its owner. Replaces the password in the proxy's URL.",
+  }),
+  compression: choice("none", ["none", "gzip"], {
+    help: "gzip: compresses messages if the target accepts it. Rows are already compressed, so this saves little (docs/sync.md).",
+  }),
   target_path: text("root", "a path", isPath, {
     help: "Path under which rows are stored on the target: with root.f7, root.a.b becomes root.f7.a.b. Give each source its own path so that they cannot overwrite each other.",
   }),

@@ -14,7 +14,7 @@ interface CallerConfig {
 }
 
 /** Long, because on a slow connection a keepalive response can queue behind a lot of data. */
-const KEEPALIVE_INTERVAL_MS = 60_000;
+export const KEEPALIVE_INTERVAL_MS = 60_000;
 
 export function netWith(tls: ClientTls | undefined, keepAliveIntervalMs = KEEPALIVE_INTERVAL_MS): Net {
   const environment = { logger: nullLogger, metrics: createMetrics(), clock: holdingClock };
