@@ -1,4 +1,4 @@
-import { asRingtideError } from "@ringtide/common";
+import { asRingtideError, hasCode } from "@ringtide/common";
 import { decodeMessage, encodeMessage, HelloMessage } from "@ringtide/proto";
 import { addressText, memberOf, type NodeAddresses } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
@@ -14,13 +14,13 @@ export async function meet(
   { clusterName, internalSecret, ports }: ClusterOptions,
   nodeUuid: string,
   clusterUuid: string,
-  { timeoutMs = HELLO_TIMEOUT_MS, age = 0 } = {},
+  { timeoutMs = HELLO_TIMEOUT_MS, age = 0, missingDirectory = "" } = {},
 ): Promise<HelloMessage | undefined> {
   // No keys to compare: members agreed on their configuration when they joined.
   const self: SelfDescription = { nodeUuid, clusterName, internalSecret, agreement: {} };
   const connection = connectMeta(ports.net, address, self);
   try {
-    const request = encodeMessage(HelloMessage, { ...helloOf(self), clusterUuid, age });
+    const request = encodeMessage(HelloMessage, { ...helloOf(self), clusterUuid, age, missingDirectory });
     const reply = await connection.unary("Hello", request, { timeoutMs });
     return decodeMessage(HelloMessage, reply, `hello of ${addressText(address)}`);
   } catch (error) {
@@ -57,4 +57,15 @@ export async function currentAges(options: ClusterOptions, identity: Identity): 
   // Remember it, because the next start may not reach a member that knows.
   await ages.save();
   throw ages.error();
+}
+
+/** If a start failed because a disk is not mounted, tells the other members, so that `nodetool doctor` can name it. */
+export async function reportMissingDisk(options: ClusterOptions, identity: Identity, error: unknown): Promise<void> {
+  const { formation, nodeUuid } = identity;
+  const missingDirectory = hasCode(error, "DISK_NOT_FOUND") ? error.details["directory"] : undefined;
+  if (formation === undefined || typeof missingDirectory !== "string") return;
+  const others = membersIn(identity).filter(({ uuid, isLost }) => uuid !== nodeUuid && isLost !== true);
+  await Promise.all(
+    others.map(({ addresses }) => meet(addresses, options, nodeUuid, formation.clusterUuid, { missingDirectory })),
+  );
 }

@@ -13,6 +13,7 @@ interface PeersOptions {
 
 /** A peer counts as silent when it sent nothing for this many heartbeat intervals. */
 export const SILENT_HEARTBEATS = 8;
+const MAX_PATH_LENGTH = 4096;
 
 /** Keeps the health of the other nodes, as their heartbeats report it. */
 export class Peers {
@@ -21,6 +22,7 @@ export class Peers {
   readonly #lastHeartbeatMs = { meta: new Map<NodeId, number>(), data: new Map<NodeId, number>() };
   readonly #proofs = new Map<NodeId, ProofOfLife>();
   readonly #hungDisks: HungDisks;
+  readonly #missingDirectories = new Map<NodeId, string>();
   /** How long this node has been listening. A stall of its own event loop counts as one timer period (`tick_ms`). */
   #listenedMs = 0;
   readonly #lastHeardAtListenedMs = new Map<NodeId, number>();
@@ -36,6 +38,18 @@ export class Peers {
     this.#lastHeardAtListenedMs.set(peer, this.#listenedMs);
     this.#proofs.set(peer, proof);
     this.#hungDisks.note(peer, proof.oldestPendingSyncMs);
+    this.#missingDirectories.delete(peer);
+  }
+
+  /** Records the data directory that keeps a peer from starting. Every start first sends a Hello without one. */
+  heardHello(peer: NodeId, missingDirectory: string): void {
+    if (missingDirectory === "") this.#missingDirectories.delete(peer);
+    else this.#missingDirectories.set(peer, missingDirectory.slice(0, MAX_PATH_LENGTH));
+  }
+
+  /** The peers whose last start failed because a disk is not mounted. */
+  get missingDisks(): readonly { readonly node: NodeId; readonly directory: string }[] {
+    return Array.from(this.#missingDirectories, ([node, directory]) => ({ node, directory }));
   }
 
   /** The liveness report in the peer's last heartbeat. */

@@ -281,6 +281,8 @@ export class InternalDoors {
     const known = memberOf(record.members, other.nodeUuid) !== undefined;
     // A node with a stale data directory does not start, so it sends no heartbeat from which others could detect it.
     if (other.clusterUuid === record.clusterUuid) this.#ages.hear(other.nodeUuid, other.age);
+    const member = memberOf(this.#running?.members ?? [], other.nodeUuid);
+    if (member !== undefined) this.#running?.peers.heardHello(member.id, other.missingDirectory);
     return encodeMessage(HelloMessage, {
       ...helloOf(this.#self),
       clusterUuid: record.clusterUuid,

@@ -4397,6 +4397,7 @@ export const ringtide = $root.ringtide = (() => {
             HelloMessage.prototype.formation = "";
             HelloMessage.prototype.heardAge = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             HelloMessage.prototype.age = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+            HelloMessage.prototype.missingDirectory = "";
 
             HelloMessage.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -4424,6 +4425,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(64).uint64(message.heardAge);
                 if (message.age != null && $Object.hasOwnProperty.call(message, "age") && (typeof message.age === "object" ? message.age.low || message.age.high : message.age !== 0))
                     writer.uint32(72).uint64(message.age);
+                if (message.missingDirectory != null && $Object.hasOwnProperty.call(message, "missingDirectory") && message.missingDirectory !== "")
+                    writer.uint32(82).string(message.missingDirectory);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -4563,6 +4566,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.age = value;
                             else
                                 delete message.age;
+                            continue;
+                        }
+                    case 10: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.missingDirectory = value;
+                            else
+                                delete message.missingDirectory;
                             continue;
                         }
                     }

@@ -412,6 +412,8 @@ export interface HelloMessage {
   readonly heardAge: number;
   /** In a request: the caller's generation, or 0 if not sent. */
   readonly age: number;
+  /** In a request: the caller is about to exit, because the disk of this data directory is not mounted. */
+  readonly missingDirectory: string;
 }
 export const HelloMessage: MessageType<HelloMessage> = messageType("HelloMessage", ringtide.v1["HelloMessage"] as never);
 
