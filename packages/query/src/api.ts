@@ -9,8 +9,8 @@ export interface QueryCluster {
   groupsOf(devices: readonly PathPattern[]): readonly GroupNumber[];
   /**
    * Runs a fragment on one replica of the group, chosen by the consistency level. An abort or `return()` also ends it
-   * on the replica. After a DISK_CORRUPT error, the query calls `run` again with all such errors so far in `damage`.
-   * Another replica then responds from the beginning; if none can, the last error is thrown again.
+   * on the replica. If the replica fails, the query calls `run` again with fragments for the rest, the first of them
+   * with `resumes`. `damage` has all DISK_CORRUPT errors so far; if no replica is intact, the last one is thrown again.
    */
   run(
     group: GroupNumber,
@@ -19,6 +19,7 @@ export interface QueryCluster {
       readonly deadline: Deadline;
       readonly signal: AbortSignal;
       readonly damage: readonly RingtideError[];
+      readonly resumes: Resumption | undefined;
     },
   ): AsyncIterable<Uint8Array>;
   /**
@@ -41,6 +42,13 @@ export interface QueryCluster {
   expired?(now: bigint): readonly Expired[];
   /** Returns the TTL of a device's points, or undefined if they do not expire. */
   ttlMsOf?(device: string): number | undefined;
+}
+
+/** The failure after which a group's response continues. */
+export interface Resumption {
+  readonly error: RingtideError;
+  /** The number of failures of this response, including this one. */
+  readonly count: number;
 }
 
 export interface QueryOptions {

@@ -7,6 +7,7 @@ import type { AskedProperties } from "./asked-properties.ts";
 import type { FillRule } from "./fill-rule.ts";
 import type { TakesPoints } from "./last-points.ts";
 import type { DeviceSeries, MergedRun, ResolvedSeries, RowsMessage, SetsOperation } from "./messages.ts";
+import type { Resumed } from "./resumed.ts";
 import type { PlannedWindows, WindowSpec } from "./window-spec.ts";
 
 export * from "./messages.ts";
@@ -137,6 +138,8 @@ export interface Fragment extends AskedProperties {
   readonly streamsDevices?: boolean;
   /** Requires `hasProperties`. */
   readonly pathTags?: PathTags | undefined;
+  /** Requires `hasProperties`. */
+  readonly resumed?: Resumed | undefined;
   readonly operation: Operation;
 }
 

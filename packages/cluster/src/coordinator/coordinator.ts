@@ -102,8 +102,12 @@ export class Coordinator {
       name: "ringtide_read_fallbacks_total",
       help: "Group reads at mid that no leader confirmed and that a possibly stale replica served",
     });
+    const resumptions = metrics.counter({
+      name: "ringtide_read_resumptions_total",
+      help: "Group reads that continued on a replica after the one that served them failed or found damage",
+    });
     const reading = { ...parts, clock, leaders, leaderCall, appliedIndexes, fallbacks };
-    this.reader = new GroupReader(reading);
+    this.reader = new GroupReader({ ...reading, resumptions });
     this.usage = new ClusterUsage({ ...reading, reader: this.reader });
     this.#metaRaft = parts.replicas.require(META_GROUP).raft;
     this.#metaReader = new MetaReader({ ...reading, metaRaft: this.#metaRaft });

@@ -1,14 +1,17 @@
 import {
+  abortWith,
   asRingtideError,
   type Counter,
   type Deadline,
   eachWithin,
   type GroupNumber,
   groupName,
+  hasCode,
   knows,
   msText,
   type NodeId,
   RingtideError,
+  sleep,
 } from "@ringtide/common";
 import type { ReplicaStorage } from "@ringtide/engine";
 import { encodeMessage, ReadRequest } from "@ringtide/proto";
@@ -50,6 +53,8 @@ export interface FragmentOptions {
    * `strong` and `mid` that is the next leader, because a damaged leader hands over.
    */
   readonly damage?: readonly RingtideError[] | undefined;
+  /** Set if the read continues one that has failed with `error`, for the `count`th time. */
+  readonly resumes?: { readonly error: RingtideError; readonly count: number } | undefined;
   /** The group's epoch when the query was planned. The read fails with SLOT_NOT_OWNED if it has split since. */
   readonly epoch: number;
   /** The query's number on this node, under which replicas report its memory. */
@@ -71,6 +76,7 @@ interface GroupReaderParts {
   readonly leaderCall: LeaderCall;
   readonly appliedIndexes: AppliedIndexes;
   readonly fallbacks: Counter;
+  readonly resumptions: Counter;
   readonly replicas: Replicas;
   readonly fitness: Pick<Fitness, "requireTrue">;
   readonly transport: Transport;
@@ -91,6 +97,11 @@ type LocalFragment = Omit<Fragment, "beginWithinMs"> & Omit<RunningFragment, "he
 /** The timeout of a whole read. It is long because the client may pause; each message has its own timeout. */
 const LONGEST_READ_MS = 24 * 60 * 60 * 1000;
 
+/** A read that fails repeatedly waits this much longer each time before it resumes. */
+const RESUME_PAUSE_MS = 100;
+/** A running read leaves a replica that has sent no heartbeat for this many maximum election timeouts. */
+const SILENT_ELECTIONS = 2;
+
 const NOTHING = new Uint8Array(0);
 
 /** Runs query fragments on local or remote replicas, at the consistency level of the query. */
@@ -108,14 +119,31 @@ export class GroupReader {
    * replica that has applied the most. `weak` prefers this node's replica.
    */
   async *read(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): AsyncGenerator<Uint8Array> {
+    const { resumes, signal } = options;
+    const { clock, logger } = this.#parts.options.ports;
+    if (resumes !== undefined && resumes.error.code !== "DISK_CORRUPT") {
+      this.#parts.leaders.learn(group, resumes.error);
+      await sleep(clock, (resumes.count - 1) * RESUME_PAUSE_MS, signal);
+    }
     const { node, isLeader, fallback, messages } =
       (await this.#readConfirmed(group, fragment, options)) ?? (await this.#readUnconfirmed(group, fragment, options));
     if (fallback !== undefined) this.#parts.fallbacks.add(1);
     options.onServed(isLeader ? "leader" : node === this.#parts.self ? "local" : "replica", fallback);
+    if (resumes !== undefined) {
+      const { code, message, details } = resumes.error;
+      this.#parts.resumptions.add(1);
+      logger.warn("read resumed after its replica failed", {
+        group,
+        from: details["node"],
+        to: node,
+        code,
+        why: message,
+      });
+    }
     try {
       yield* messages;
     } catch (error) {
-      throw metAt(node, error);
+      throw signal.aborted ? error : metAt(node, error);
     }
   }
 
@@ -147,9 +175,10 @@ export class GroupReader {
     const others = leaders.membersOf(group).filter((member) => member !== self);
     const indexes = options.consistency === "mid" ? await appliedIndexes.of(group, deadline) : undefined;
     const appliedAt = (node: NodeId) => indexes?.get(node) ?? 0;
+    const hasFailed = (node: NodeId) => Number(node === options.resumes?.error.details["node"]);
     const all = leaders
       .bestFirst(group, leaders.isHere(group) ? [self, ...others] : others)
-      .toSorted((a, b) => appliedAt(b) - appliedAt(a));
+      .toSorted((a, b) => appliedAt(b) - appliedAt(a) || hasFailed(a) - hasFailed(b));
     const unasked = all.filter((node) => !damage.some(({ details }) => details["node"] === node));
     const places =
       unasked.length > 0 || damage.length === 0
@@ -180,7 +209,7 @@ export class GroupReader {
         await this.#readHere({ ...asked, node, query: options.query ?? 0 }, options.signal),
       );
     } catch (error) {
-      throw metAt(node, error);
+      throw hasCode(error, "DISK_CORRUPT") ? metAt(node, error) : error;
     }
   }
 
@@ -200,10 +229,45 @@ export class GroupReader {
       Math.min(readTimeoutMs, position === 0 ? beginWithinMs : deadline.leftMs);
     const what = `node ${node} sent no further result for a read of ${groupName(group)}`;
     let isConfirmed = confirmWithinMs === 0;
-    for await (const message of eachWithin(messages, { clock: ports.clock, timeoutMs, what, signal })) {
-      if (isConfirmed) yield message;
-      isConfirmed = true;
+    const ending = new AbortController();
+    const leave = abortWith(ending, signal);
+    const stopWatching = this.#watch(node, group, ending);
+    try {
+      for await (const message of eachWithin(messages, {
+        clock: ports.clock,
+        timeoutMs,
+        what,
+        signal: ending.signal,
+      })) {
+        if (isConfirmed) yield message;
+        isConfirmed = true;
+      }
+    } finally {
+      stopWatching();
+      leave();
     }
+  }
+
+  /**
+   * Ends a read when its node stops sending heartbeats, if another replica can continue it. A machine that loses power
+   * or its network closes no connection, so the read would otherwise wait for its timeout.
+   */
+  #watch(node: NodeId, group: GroupNumber, read: AbortController): () => void {
+    const { leaders, metaState, options } = this.#parts;
+    if (!knows(metaState, "resumedReads") || leaders.membersOf(group).length === 1) return () => undefined;
+    const limitMs = SILENT_ELECTIONS * options.electionMaxMs;
+    const check = () => {
+      const leftMs = limitMs - leaders.silentMs(node);
+      if (leftMs > 0) timer = options.ports.clock.setTimer(Math.ceil(leftMs), check);
+      else
+        read.abort(
+          new RingtideError("NET_UNREACHABLE", `node ${node} sent no heartbeat for ${msText(limitMs)}`, {
+            details: { isSilent: true },
+          }),
+        );
+    };
+    let timer = options.ports.clock.setTimer(limitMs, check);
+    return () => timer.cancel();
   }
 
   /** Serves a read for another node; see ReadRequest. */
@@ -272,9 +336,9 @@ interface Begun {
   readonly messages: AsyncIterable<Uint8Array>;
 }
 
-/** Adds the node on which it occurred to a DISK_CORRUPT error. */
+/** Adds the node of the replica to its error, so that a resumed read can avoid it. */
 function metAt(node: NodeId, error: unknown): unknown {
-  if (!(error instanceof RingtideError) || error.code !== "DISK_CORRUPT") return error;
+  if (!(error instanceof RingtideError)) return error;
   return new RingtideError(error.code, error.message, { details: { ...error.details, node }, cause: error });
 }
 

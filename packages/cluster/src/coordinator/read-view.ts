@@ -58,16 +58,16 @@ export class ReadView {
 
   /**
    * Runs a fragment on one replica of the group. Fails with SLOT_NOT_OWNED if the group has split since this view was
-   * created. After DISK_CORRUPT, call it again with all such errors so far; see FragmentOptions.
+   * created. See FragmentOptions for continuing after a failure.
    */
   run(
     group: GroupNumber,
     fragment: Uint8Array,
-    { deadline, signal, damage }: Pick<FragmentOptions, "deadline" | "signal" | "damage">,
+    options: Pick<FragmentOptions, "deadline" | "signal" | "damage" | "resumes">,
   ): AsyncIterable<Uint8Array> {
     const { consistency, onServed, query = 0 } = this.#how;
     const epoch = this.#table.plan(group)?.epoch ?? 0;
-    return this.#parts.reader.read(group, fragment, { consistency, deadline, signal, damage, onServed, epoch, query });
+    return this.#parts.reader.read(group, fragment, { ...options, consistency, onServed, epoch, query });
   }
 
   /** For reads that a query makes after it has started: `ask` gets a current view. */

@@ -20,10 +20,7 @@ import {
 } from "../api.ts";
 import { MemoryBudget, QueryPacer, throwIfAborted } from "../budget.ts";
 import type { DevicesMessage, Fragment, Operation, ResolvedSeries, RowsMessage, SetsMessage } from "../model.ts";
-import { columnBytes, seriesBytes } from "../series.ts";
-import { encodeFragment } from "../wire/fragment.ts";
-import { decodeMessage, type Message } from "../wire/message.ts";
-import { AnswerPlace } from "./answer-place.ts";
+import { GroupStream } from "./group-stream.ts";
 
 /** Wraps batches so that the query is closed at their end, on an error, and on `return()`, even before any read. */
 export function closingBatches(run: QueryRun, batches: AsyncGenerator<ColumnBatch>): AsyncIterable<ColumnBatch> {
@@ -123,7 +120,7 @@ export class QueryRun {
   open(fragments: ReadonlyMap<GroupNumber, Asked>): GroupReply[] {
     if (!knows(this.cluster, "partialWildcards")) for (const fragment of fragments.values()) refuseNewerPaths(fragment);
     const replies = [...fragments].map(([group, fragment]) => {
-      const { deadline, now } = this.options;
+      const { now } = this.options;
       const { visible } = this.cluster;
       const expired = this.cluster.expired?.(now) ?? [];
       const compact = this.cluster.isLocal?.(group) === true ? undefined : NEWEST_ENCODER_VERSION;
@@ -141,9 +138,7 @@ export class QueryRun {
         countsBlocks,
         hasProperties,
       };
-      const bytes = encodeFragment(asked);
-      const ask: Ask = (damage) => this.cluster.run(group, bytes, { deadline, signal: this.signal, damage });
-      return new GroupReply(group, ask, this, asked);
+      return new GroupReply(group, this, asked);
     });
     this.#replies.push(...replies);
     return replies;
@@ -193,72 +188,55 @@ function refuseNewerPaths({ patterns, filterPatterns }: Asked): void {
   throw new RingtideError("UNSUPPORTED", `${newer.path} cannot be read until all nodes have this version`);
 }
 
-type Step = { readonly bytes: Uint8Array | undefined } | { readonly error: unknown };
-
-/** Runs the fragment on a replica of the group. `damage` has the errors of the replicas tried so far. */
-type Ask = (damage: readonly RingtideError[]) => AsyncIterable<Uint8Array>;
-
-/**
- * Streams one group's messages, reading one ahead. If a replica hits corrupted data, another one resumes the stream.
- */
+/** One group's response, with a check that each message is of the expected kind. */
 export class GroupReply {
   readonly group: GroupNumber;
-  receivedBytes = 0;
   /** The number of selected series, if the group names only some. */
   seriesCount: number | undefined;
-  blocks: ReadBlocks = { inRange: 0, decoded: 0, rows: 0, files: 0 };
-  readonly #ask: Ask;
-  readonly #damage: RingtideError[] = [];
-  readonly #place: AnswerPlace;
-  #messages: AsyncIterator<Uint8Array>;
-  readonly #run: QueryRun;
-  readonly #columnBytes: number;
+  readonly #stream: GroupStream;
+  readonly #pacer: QueryPacer;
   readonly #namesColumns: boolean;
-  readonly #series: ResolvedSeries[] = [];
-  #ahead: Promise<Step> | undefined;
   #peeked: RowsMessage | undefined;
   /** The device of the most recent rows. */
   #device: number | undefined;
-  #ended = false;
-  #isRead = false;
 
-  constructor(group: GroupNumber, ask: Ask, run: QueryRun, fragment: Fragment) {
+  constructor(group: GroupNumber, run: QueryRun, fragment: Fragment) {
     this.group = group;
-    this.#ask = ask;
-    this.#place = new AnswerPlace(fragment.operation.kind, fragment.descending, this.#series);
-    this.#messages = ask([])[Symbol.asyncIterator]();
-    this.#run = run;
-    this.#columnBytes = columnBytes(fragment);
+    this.#stream = new GroupStream(run, group, fragment);
+    this.#pacer = run.pacer;
     this.#namesColumns = fragment.namesColumns;
-    this.#ahead = this.#pull();
   }
 
   /** The series that the group has listed, in path order. */
   get series(): readonly ResolvedSeries[] {
-    return this.#series;
+    return this.#stream.series;
   }
 
   /** True once all messages were read. */
   get isRead(): boolean {
-    return this.#isRead;
+    return this.#stream.isRead;
+  }
+
+  get receivedBytes(): number {
+    return this.#stream.receivedBytes;
+  }
+
+  get blocks(): ReadBlocks {
+    return this.#stream.blocks;
   }
 
   async readSeries(): Promise<void> {
     for (;;) {
-      const message = await this.#next();
+      const message = await this.#stream.next();
       if (message?.kind !== "series") {
         throw new RingtideError(
           "FRAME_MALFORMED",
           `group ${this.group} responded to a query without listing its series`,
         );
       }
-      for (const series of message.series) {
-        this.#run.budget.reserve(seriesBytes(series) + this.#columnBytes);
-        this.#series.push(series);
-      }
       this.seriesCount = message.total;
       if (message.last) return;
-      await this.#run.pacer.pace();
+      await this.#pacer.pace();
     }
   }
 
@@ -271,7 +249,7 @@ export class GroupReply {
   /** Returns the rows that nextRows will return. */
   async peekRows(): Promise<RowsMessage | undefined> {
     if (this.#peeked !== undefined) return this.#peeked;
-    const message = await this.#next();
+    const message = await this.#stream.next();
     if (message === undefined) return undefined;
     if (message.kind !== "rows") {
       throw new RingtideError("FRAME_MALFORMED", `group ${this.group} sent a series list where rows were due`);
@@ -285,7 +263,7 @@ export class GroupReply {
   }
 
   async nextDevices(): Promise<DevicesMessage | undefined> {
-    const message = await this.#next();
+    const message = await this.#stream.next();
     if (message === undefined) return undefined;
     if (message.kind !== "devices")
       throw new RingtideError("FRAME_MALFORMED", `group ${this.group} sent ${message.kind} instead of devices`);
@@ -295,7 +273,7 @@ export class GroupReply {
   }
 
   async nextSets(): Promise<SetsMessage | undefined> {
-    const message = await this.#next();
+    const message = await this.#stream.next();
     if (message === undefined || message.kind === "sets") return message;
     throw new RingtideError("FRAME_MALFORMED", `group ${this.group} sent ${message.kind} instead of tag sets`);
   }
@@ -308,69 +286,7 @@ export class GroupReply {
     }
   }
 
-  async close(): Promise<void> {
-    this.#ended = true;
-    await this.#ahead;
-    await this.#messages.return?.();
-  }
-
-  async #next(): Promise<Exclude<Message, { kind: "blocks" }> | undefined> {
-    for (;;) {
-      let bytes: Uint8Array | undefined;
-      try {
-        bytes = await this.#nextBytes();
-      } catch (error) {
-        this.#askAnother(error);
-        continue;
-      }
-      if (bytes === undefined) return undefined;
-      const message = decodeMessage(bytes);
-      if (message.kind === "blocks") {
-        this.blocks = message.blocks;
-        continue;
-      }
-      const found = this.#place.newIn(message);
-      if (found !== undefined) return found;
-      await this.#run.pacer.pace();
-    }
-  }
-
-  /** Fails over to another replica after a new DISK_CORRUPT error. Rethrows any other error. */
-  #askAnother(error: unknown): void {
-    const damage = asRingtideError(error);
-    if (damage.code !== "DISK_CORRUPT" || damage === this.#damage.at(-1) || this.#ended) throw damage;
-    this.#place.repeat(damage);
-    this.#damage.push(damage);
-    this.#messages = this.#ask(this.#damage)[Symbol.asyncIterator]();
-  }
-
-  async #nextBytes(): Promise<Uint8Array | undefined> {
-    throwIfAborted(this.#run.options.signal);
-    if (this.#ended) return undefined;
-    const step = await (this.#ahead ?? this.#pull());
-    this.#ahead = undefined;
-    throwIfAborted(this.#run.options.signal);
-    if ("error" in step) throw step.error;
-    if (step.bytes === undefined) {
-      this.#ended = true;
-      this.#isRead = true;
-      return undefined;
-    }
-    this.#run.budget.release(step.bytes.length);
-    this.#ahead = this.#pull();
-    return step.bytes;
-  }
-
-  /** Never rejects: an error is stored until the message is requested. */
-  async #pull(): Promise<Step> {
-    try {
-      const next = await this.#messages.next();
-      if (next.done === true) return { bytes: undefined };
-      this.#run.budget.reserve(next.value.length);
-      this.receivedBytes += next.value.length;
-      return { bytes: next.value };
-    } catch (error) {
-      return { error };
-    }
+  close(): Promise<void> {
+    return this.#stream.close();
   }
 }

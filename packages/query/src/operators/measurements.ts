@@ -3,6 +3,7 @@ import { aggregateResultType, entryOf } from "@ringtide/sql";
 import { type Column, type ColumnBatch, columnAt, DataType, emptyColumn, SeriesType, typeName } from "@ringtide/tsfile";
 import { constantText } from "../columns.ts";
 import {
+  type DevicePart,
   type DeviceRows,
   type MergedRun,
   type PlannedItem,
@@ -138,12 +139,16 @@ async function* listedRuns({ pacer }: AskedRun, devices: readonly DeviceRows[]):
     await pacer.pace();
     const { group, device, series } = one;
     let rows = await one.next();
-    const columns = rows?.columns;
+    let columns: DevicePart["columns"];
     const runOf = (batch: ColumnBatch) => [
       { group, device, part: { series, columns, batch }, from: 0, rows: batch.rows },
     ];
     if (rows === undefined) yield runOf({ rows: 0, times: undefined, columns: [] });
-    for (; rows !== undefined; rows = await one.next()) yield runOf(rows.batch);
+    for (; rows !== undefined; rows = await one.next()) {
+      // A replica that resumes a response names the columns again.
+      columns = rows.columns ?? columns;
+      yield runOf(rows.batch);
+    }
   }
 }
 

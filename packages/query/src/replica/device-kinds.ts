@@ -3,6 +3,7 @@ import type { ScannedSeries, Series } from "@ringtide/engine";
 import type { ResolvedSeries } from "../model.ts";
 import { levelOfNodes } from "../operators/aggregate-columns.ts";
 import { leafSeries } from "../plan/range.ts";
+import { measurementKey } from "../resumed.ts";
 import { comparePaths, filtersEachDevice, seriesBytes } from "../series.ts";
 import type { NamedSeries } from "./alias-reader.ts";
 import { nodesOf, type SeriesPattern } from "./device-paths.ts";
@@ -57,13 +58,16 @@ export class DeviceKinds {
   readonly #context: ReplicaContext;
   readonly #levels: readonly number[] | undefined;
   readonly #filtered: readonly string[];
+  /** For a resumed fragment, the measurements that have a column. */
+  readonly #known: ReadonlySet<string> | undefined;
   readonly #byKey = new Map<string, DeviceKind>();
   /** Neighbors are usually of the same kind, and comparing with the last one needs no key. */
   #last: { readonly signature: Signature; readonly kind: DeviceKind | undefined } | undefined;
 
   constructor(context: ReplicaContext) {
-    const { operation, predicate, tagKeys } = context.fragment;
+    const { operation, predicate, tagKeys, resumed } = context.fragment;
     this.#context = context;
+    this.#known = resumed && new Set(resumed.series.map(measurementKey));
     this.#levels = operation.kind === "aggregate" && tagKeys === undefined ? operation.levels : undefined;
     this.#filtered = filtersEachDevice(context.fragment) ? Array.from(new Set(leafSeries(predicate).flat())) : [];
   }
@@ -141,7 +145,9 @@ export class DeviceKinds {
         ...wild.filter((w) => w.matchesMeasurement(one.measurement)),
       ];
       const positions = matching.map(({ at }) => at).sort((a, b) => a - b);
-      if (positions.length > 0) byName.set(one.measurement, resolvedAs(one, positions, fragment));
+      if (positions.length === 0) continue;
+      const resolved = resolvedAs(one, positions, fragment);
+      if (this.#known?.has(measurementKey(resolved)) !== false) byName.set(one.measurement, resolved);
     }
     if (byName.size === 0) return undefined;
     const series = Array.from(byName.values()).sort((a, b) => comparePaths(a.measurement, b.measurement));

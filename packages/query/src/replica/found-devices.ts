@@ -1,5 +1,6 @@
 import type { ResolvedSeries } from "../model.ts";
 import { leafSeries } from "../plan/range.ts";
+import { isInPart } from "../resumed.ts";
 import { comparePaths, filtersEachDevice } from "../series.ts";
 import { choiceKey } from "../wire/properties.ts";
 import { type DeviceKind, DeviceKinds, kindBytes } from "./device-kinds.ts";
@@ -38,7 +39,8 @@ export async function findDevices(context: ReplicaContext): Promise<FoundDevices
   const { reader, budget, lastSeries: cache } = context;
   const key = cacheKey(context);
   const { version, hasAliases } = reader.schema;
-  const cached = cache.get(key) as FoundDevices | undefined;
+  const isCacheable = context.fragment.resumed === undefined;
+  const cached = isCacheable ? (cache.get(key) as FoundDevices | undefined) : undefined;
   if (cached?.version === version) {
     budget.reserve(kindsBytes(cached) + cached.first.paths.length * DEVICE_BYTES);
     return cached;
@@ -54,7 +56,7 @@ export async function findDevices(context: ReplicaContext): Promise<FoundDevices
   const found = { version, kinds: kinds.all, seriesCount, first: first ?? { paths: [], kinds: [] }, hasMore };
   budget.reserve(found.first.paths.length * DEVICE_BYTES);
   // The alias reader learns the aliases during the walk, so a later query must walk again.
-  if (!hasAliases && version === reader.schema.version)
+  if (isCacheable && !hasAliases && version === reader.schema.version)
     cache.put(key, found, 2 * key.length + kindsBytes(found) + cachedBytes(found.first));
   return found;
 }
@@ -118,6 +120,7 @@ async function* walk(
   const maxDevices = Math.max(1, Math.floor(budget.maxBytes / MEMORY_PARTS / DEVICE_BYTES));
   const candidates = new DevicePaths(fragment.patterns);
   const { byDevice } = fragment;
+  const part = byDevice ? fragment.resumed?.part : undefined;
   let skipsTo = after !== undefined && !byDevice ? `${after}.` : after;
   let [paths, kinds]: [string[], DeviceKind[]] = [[], []];
   let steps = 0;
@@ -126,6 +129,7 @@ async function* walk(
       if (++steps % DEVICES_PER_STEP === 0 || (kinds.at(-1)?.selected ?? 0) > DEVICES_PER_STEP) await pacer.pace();
       if (skipsTo !== undefined && (byDevice ? device : `${device}.`) <= skipsTo) continue;
       skipsTo = undefined;
+      if (!isInPart(part, device)) continue;
       const kind = found.of(device, candidates.patternsOf(device), partly?.get(device));
       if (kind === undefined) continue;
       if (paths.length === maxDevices) {

@@ -7,9 +7,26 @@ import { type Matched, type ReplicaContext, resolvedAs, resolvedBytes, resolveSe
 
 /**
  * Lists the series that a fragment reads, in path order. A condition on tags chooses among those of SELECT. A filter on
- * values reads the series that satisfy it too, the other series of the chosen devices, and its own full paths.
+ * values reads the series that satisfy it too, the other series of the chosen devices, and its own full paths. A resumed
+ * fragment reads the series of the first replica; those that no longer exist have no values.
  */
 export async function seriesToRead(context: ReplicaContext): Promise<readonly ResolvedSeries[]> {
+  const { fragment, reader, budget, pacer } = context;
+  const { resumed, operation } = fragment;
+  if (resumed === undefined) return await matchingSeries(context);
+  // GROUP BY LEVEL has named only one series of each column.
+  if (operation.kind === "aggregate" && operation.levels !== undefined)
+    return await matchingSeries({ ...context, fragment: { ...fragment, resumed: undefined } });
+  for (const series of resumed.series) {
+    if (pacer.isDue) await pacer.pace();
+    budget.reserve(resolvedBytes(series, fragment));
+    // The alias reader learns an alias when it is looked up.
+    if (series.storedPath !== undefined) reader.schema.find(series.device, series.measurement);
+  }
+  return resumed.series;
+}
+
+async function matchingSeries(context: ReplicaContext): Promise<readonly ResolvedSeries[]> {
   const { patterns, filterPatterns, pathTags } = context.fragment;
   if (pathTags?.condition === undefined) return await resolveSeries(context);
   const list = new SeriesList(context);

@@ -5,6 +5,7 @@ import type { AskedProperties } from "../asked-properties.ts";
 import type { Fragment, PathTags } from "../model.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
 import { readPredicate, writePredicate } from "./predicate.ts";
+import { readResumed, writeResumed } from "./resumed.ts";
 
 /** `terms` requires cluster version 4. */
 const KINDS = ["tag", "path", "type", "template", "terms"] as const satisfies readonly SchemaSearch["kind"][];
@@ -12,14 +13,21 @@ const KINDS = ["tag", "path", "type", "template", "terms"] as const satisfies re
 const NEEDS_POINT = 1;
 /** `PathTags` follows the other properties. Requires cluster version 4. */
 const HAS_PATH_TAGS = 2;
+/** `Resumed` follows all other properties. Requires cluster version 4. */
+const IS_RESUMED = 4;
 
-type Properties = AskedProperties & Pick<Fragment, "pathTags">;
+type Properties = AskedProperties & Pick<Fragment, "pathTags" | "resumed">;
 
-export function writeProperties(out: ByteWriter, { search, needsPoint, tagKeys, pathTags }: Properties): void {
+export function writeProperties(out: ByteWriter, { search, needsPoint, tagKeys, pathTags, resumed }: Properties): void {
   writeOptional(out, search, (one) => writeSearch(out, one));
-  out.u8((needsPoint === true ? NEEDS_POINT : 0) + (pathTags === undefined ? 0 : HAS_PATH_TAGS));
+  const added = (pathTags === undefined ? 0 : HAS_PATH_TAGS) + (resumed === undefined ? 0 : IS_RESUMED);
+  out.u8((needsPoint === true ? NEEDS_POINT : 0) + added);
   writeList(out, tagKeys ?? [], (key) => out.text(key));
-  if (pathTags === undefined) return;
+  if (pathTags !== undefined) writePathTags(out, pathTags);
+  if (resumed !== undefined) writeResumed(out, resumed);
+}
+
+function writePathTags(out: ByteWriter, pathTags: PathTags): void {
   writeOptional(out, pathTags.condition, (condition) => writePredicate(out, condition));
   writeList(out, pathTags.fullPatterns, (text) => out.text(text));
   out.u8(pathTags.filtersDevices ? 1 : 0);
@@ -35,6 +43,7 @@ export function readProperties(input: ByteReader): Properties {
     ...((flags & NEEDS_POINT) !== 0 && { needsPoint: true }),
     ...(tagKeys.length > 0 && { tagKeys }),
     ...((flags & HAS_PATH_TAGS) !== 0 && { pathTags: readPathTags(input) }),
+    ...((flags & IS_RESUMED) !== 0 && { resumed: readResumed(input) }),
   };
 }
 

@@ -1,6 +1,7 @@
 import type { Series } from "@ringtide/engine";
 import type { ResolvedSeries, SetsOperation } from "../../model.ts";
 import { leafSeries } from "../../plan/range.ts";
+import { isInPart, measurementKey } from "../../resumed.ts";
 import { comparePaths } from "../../series.ts";
 import { type TagSet, tagSetOf } from "../../set-batch.ts";
 import { choiceKey } from "../../wire/properties.ts";
@@ -31,6 +32,12 @@ export interface Members extends DeviceList {
   readonly seriesCount: number;
 }
 
+interface Cached {
+  readonly version: symbol;
+  readonly members: Members;
+  readonly bytes: number;
+}
+
 interface Member {
   readonly path: string;
   readonly kind: DeviceKind;
@@ -53,7 +60,8 @@ export async function findMembers(context: ReplicaContext, operation: SetsOperat
   const asked = [patterns, visible, choiceKey(fragment), leafSeries(predicate), keys, tags, descending, reversesSets];
   const key = JSON.stringify(["sets", reader.group, ...asked]);
   const { version, hasAliases } = reader.schema;
-  const cached = cache.get(key) as { version: symbol; members: Members; bytes: number } | undefined;
+  const isCacheable = fragment.resumed === undefined;
+  const cached = isCacheable ? (cache.get(key) as Cached | undefined) : undefined;
   if (cached?.version === version) {
     budget.reserve(cached.bytes, ADVICE);
     return cached.members;
@@ -66,18 +74,20 @@ export async function findMembers(context: ReplicaContext, operation: SetsOperat
   for (const kind of members.distinctKinds) bytes += kindBytes(kind);
   budget.reserve(bytes, ADVICE);
   // The alias reader learns the aliases during the walk, so a later query must walk again.
-  if (!hasAliases && version === reader.schema.version)
+  if (isCacheable && !hasAliases && version === reader.schema.version)
     cache.put(key, { version, members, bytes }, 2 * key.length + bytes);
   return members;
 }
 
-async function collect(context: ReplicaContext, { keys, tags: selected }: SetsOperation): Promise<Member[]> {
+async function collect(context: ReplicaContext, operation: SetsOperation): Promise<Member[]> {
+  const { keys, tags: selected, reversesSets } = operation;
   const { reader, fragment, budget, pacer } = context;
   const used = [...new Set([...keys, ...selected, ...filteredTags(fragment.predicate)])];
   const split = splitter(context, used);
   const members: Member[] = [];
   const add = (path: string, kind: DeviceKind, tags: StoredTags, name: string) => {
     const set = tagSetOf(keys.map((key) => tagOf({ device: path, tags }, key) ?? ""));
+    if (!isInPart(fragment.resumed?.part, set, reversesSets)) return;
     budget.reserve(MEMBER_BYTES + SET_BYTES + set.length, ADVICE);
     members.push({ path, kind, tags, name, set });
   };
@@ -164,7 +174,7 @@ export function namedSeries({ distinctKinds }: Members): ResolvedSeries[] {
   const firsts = new Map<string, ResolvedSeries>();
   for (const { series, selected } of distinctKinds)
     for (const one of series.slice(0, selected)) {
-      const key = `${one.type} ${one.patterns.join()} ${one.measurement}`;
+      const key = measurementKey(one);
       if (!firsts.has(key)) firsts.set(key, one);
     }
   return [...firsts.values()].sort((a, b) => comparePaths(a.path, b.path));

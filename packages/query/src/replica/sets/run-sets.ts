@@ -26,7 +26,7 @@ export async function* runSets(context: ReplicaContext, operation: SetsOperation
   if (together !== undefined)
     throw new RingtideError("UNSUPPORTED", `replicas cannot fold ${together.name} by tag set`);
   const members = await findMembers(context, operation);
-  const named = namedSeries(members);
+  const named = fragment.resumed?.series ?? namedSeries(members);
   const layout = new SetLayout(operation.items, named);
   const reader = new SetReader(context, operation, members, layout);
   yield* seriesMessages(context, named, members.seriesCount);

@@ -79,9 +79,9 @@ export const CLUSTER_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "damage-ends-a-query",
-    file: "packages/query/src/coordinator/reply.ts",
-    pattern: "damage === this.#damage.at(-1) ||",
-    replacement: "damage !== this.#damage.at(-1) ||",
+    file: "packages/query/src/coordinator/group-stream.ts",
+    pattern: "signal.aborted || this.#failures.includes(error)",
+    replacement: 'signal.aborted || error.code === "DISK_CORRUPT"',
     what: "a query fails on a damaged file instead of trying another replica",
   },
 ];
