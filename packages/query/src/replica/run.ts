@@ -178,7 +178,9 @@ async function* selectMessages(context: ReplicaContext, operation: SelectOperati
   if (operation.kind === "aggregate" && operation.levels !== undefined) {
     const aligns = fragment.predicate !== undefined && !filtersEachDevice(fragment);
     const read = aligns ? await seriesToRead(context) : await findDevices(context);
-    const named = await firstOfEachLevel(context, "kinds" in read ? namedSeriesOf(read) : read, operation.levels);
+    const named =
+      fragment.resumed?.series ??
+      (await firstOfEachLevel(context, "kinds" in read ? namedSeriesOf(read) : read, operation.levels));
     yield* seriesMessages(context, named);
     yield* runLevels(context, { ...operation, levels: operation.levels }, read, named);
     return;
