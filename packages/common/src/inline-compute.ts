@@ -1,17 +1,17 @@
 import { assert } from "./errors.ts";
-import type { Compute, ComputeTask, TaskOptions, TaskPorts } from "./ports/index.ts";
+import type { Compute, ComputeTask, SharedFile, TaskOptions, TaskPorts } from "./ports/index.ts";
+
+type TaskFunction<In, Out> = (input: In, ports: TaskPorts, files: readonly SharedFile[]) => Out | Promise<Out>;
 
 /** Loads the function that a task names. Throws INTERNAL if its module has no such export. */
-export async function loadTask<In, Out>(
-  task: ComputeTask<In, Out>,
-): Promise<(input: In, ports: TaskPorts) => Out | Promise<Out>> {
+export async function loadTask<In, Out>(task: ComputeTask<In, Out>): Promise<TaskFunction<In, Out>> {
   const module: Record<string, unknown> = await import(task.module);
   const run = module[task.name];
   assert(typeof run === "function", `${task.module} exports a function ${task.name}`);
-  return (input, ports) => run(input, ports) as Out | Promise<Out>;
+  return run as TaskFunction<In, Out>;
 }
 
-const loaded = new Map<string, (input: unknown, ports: TaskPorts) => unknown>();
+const loaded = new Map<string, TaskFunction<unknown, unknown>>();
 
 /**
  * Runs tasks on the calling thread, for the simulator, tests and small tools. Input and output are cloned as for a
@@ -22,7 +22,7 @@ export function createInlineCompute(ports: TaskPorts): Compute {
     async run<In, Out>(
       task: ComputeTask<In, Out>,
       input: In,
-      { transfer = [], signal }: TaskOptions = {},
+      { transfer = [], files = [], signal }: TaskOptions = {},
     ): Promise<Out> {
       signal?.throwIfAborted();
       const own = structuredClone(input, { transfer: [...transfer] });
@@ -32,7 +32,7 @@ export function createInlineCompute(ports: TaskPorts): Compute {
         run = await loadTask({ module: task.module, name: task.name });
         loaded.set(key, run);
       }
-      return structuredClone((await run(own, ports)) as Out);
+      return structuredClone((await run(own, ports, files)) as Out);
     },
     async close() {},
   };

@@ -27,6 +27,7 @@ export function wrapDisk(inner: Disk, changes: Partial<Disk>): Disk {
 export function wrapFile(inner: DiskFile, changes: Partial<DiskFile>): DiskFile {
   const inTwoSteps = changes.write !== undefined || changes.datasync !== undefined;
   const file: DiskFile = {
+    descriptor: inner.descriptor,
     read: (into, position) => inner.read(into, position),
     write: (parts, position) => inner.write(parts, position),
     datasync: () => inner.datasync(),

@@ -61,7 +61,7 @@ export {
 } from "./file/digest-tasks.ts";
 export { DeviceLocator, type IndexRanges } from "./file/directory.ts";
 export type { BlockRef } from "./file/file-reader.ts";
-export { type BlockRequest, FileReader, readAt, readBlocks } from "./file/file-reader.ts";
+export { type BlockRequest, FileReader, readAt, readBlockParts, readBlocks, readInto } from "./file/file-reader.ts";
 export { FileWriter, type FinishedFile } from "./file/file-writer.ts";
 export { corrupt, type DevicePlace, type FileContent, type FileMeta, hasPacks, type Range } from "./file/format.ts";
 export { isPackEntry, Pack, PackRows } from "./file/pack.ts";

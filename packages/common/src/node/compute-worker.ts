@@ -1,14 +1,18 @@
+import { readSync } from "node:fs";
 import { constants, getPriority, setPriority } from "node:os";
 import { parentPort, workerData } from "node:worker_threads";
 import { asRingtideError, assert, type ErrorCode } from "../errors.ts";
 import { loadTask } from "../inline-compute.ts";
+import type { SharedFile } from "../ports/index.ts";
 import { systemClock } from "./clock.ts";
 import { createDisk } from "./disk.ts";
+import { diskError } from "./disk-errors.ts";
 
 export interface WorkerRequest {
   readonly module: string;
   readonly name: string;
   readonly input: unknown;
+  readonly descriptors: readonly number[];
 }
 
 export type WorkerAnswer =
@@ -41,10 +45,32 @@ function lowerPriority(): void {
 
 if (workerData?.isUrgent !== true) lowerPriority();
 
+/**
+ * Reads on this thread. The thread pool also serves the log, and a read in it could outlive a worker that dies, and so
+ * the descriptor.
+ */
+function sharedFile(descriptor: number): SharedFile {
+  return {
+    read: async (into, position) => {
+      try {
+        let done = 0;
+        while (done < into.length) {
+          const count = readSync(descriptor, into, done, into.length - done, position + done);
+          if (count === 0) break;
+          done += count;
+        }
+        return done;
+      } catch (error) {
+        throw diskError("read", `descriptor ${descriptor}`, error);
+      }
+    },
+  };
+}
+
 async function answer(request: WorkerRequest): Promise<WorkerAnswer> {
   try {
     const run = await loadTask(request);
-    return { ok: true, output: await run(request.input, ports) };
+    return { ok: true, output: await run(request.input, ports, request.descriptors.map(sharedFile)) };
   } catch (error) {
     return failure(error);
   }

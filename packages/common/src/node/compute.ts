@@ -1,6 +1,7 @@
-import { Worker } from "node:worker_threads";
+import { availableParallelism } from "node:os";
+import { Worker, type WorkerOptions } from "node:worker_threads";
 import { asRingtideError, assert, RingtideError } from "../errors.ts";
-import type { Compute, ComputeTask, TaskOptions } from "../ports/index.ts";
+import type { Compute, ComputeTask, SharedFile, TaskOptions } from "../ports/index.ts";
 import { type Deferred, deferred } from "../time.ts";
 import type { WorkerAnswer, WorkerRequest } from "./compute-worker.ts";
 
@@ -11,6 +12,8 @@ export interface ComputeOptions {
   readonly maxQueued?: number;
   /** True if a client waits for the tasks. Otherwise the threads run at a lower priority than the event loop. */
   readonly isUrgent?: boolean;
+  /** A thread whose heap exceeds this size ends, and its task fails. Default: the limit of the process. */
+  readonly heapLimitBytes?: number;
 }
 
 const DEFAULT_MAX_QUEUED = 1024;
@@ -30,28 +33,49 @@ export function createCompute(options: ComputeOptions): Compute {
   return new WorkerPool(options);
 }
 
+/** Each thread takes 10 to 20 MB, and one event loop cannot feed many more than this. */
+const MAX_QUERY_THREADS = 32;
+const MAX_COMPACTION_THREADS = 8;
+
+/**
+ * Resolves the settings, in which 0 means "from the machine". Scans leave one core to the event loop if there are more
+ * than two. Under a CPU quota, their low priority alone would not protect it.
+ */
+export function threadCounts(
+  { queryThreads, compactionThreads }: { readonly queryThreads: number; readonly compactionThreads: number },
+  cores = availableParallelism(),
+): { readonly query: number; readonly compaction: number } {
+  return {
+    query: queryThreads || Math.min(MAX_QUERY_THREADS, cores > 2 ? cores - 1 : cores),
+    compaction: compactionThreads || Math.min(MAX_COMPACTION_THREADS, Math.ceil(cores / 4)),
+  };
+}
+
 class WorkerPool implements Compute {
   readonly #threads: number;
   readonly #maxQueued: number;
-  readonly #isUrgent: boolean;
+  readonly #threadOptions: WorkerOptions;
   readonly #queue: Job[] = [];
   readonly #idle: Thread[] = [];
   readonly #all = new Set<Thread>();
   #closed: Deferred<void> | undefined;
 
-  constructor({ threads, maxQueued = DEFAULT_MAX_QUEUED, isUrgent = false }: ComputeOptions) {
+  constructor({ threads, maxQueued = DEFAULT_MAX_QUEUED, isUrgent = false, heapLimitBytes }: ComputeOptions) {
     this.#threads = threads;
     this.#maxQueued = maxQueued;
-    this.#isUrgent = isUrgent;
+    const resourceLimits = heapLimitBytes === undefined ? {} : { maxOldGenerationSizeMb: heapLimitBytes / 2 ** 20 };
+    this.#threadOptions = { workerData: { isUrgent }, resourceLimits };
   }
 
-  run<In, Out>(task: ComputeTask<In, Out>, input: In, { transfer = [], signal }: TaskOptions = {}): Promise<Out> {
+  run<In, Out>(task: ComputeTask<In, Out>, input: In, options: TaskOptions = {}): Promise<Out> {
+    const { transfer = [], files = [], signal } = options;
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
       if (this.#closed !== undefined) throw new RingtideError("SHUTTING_DOWN", "the worker threads are stopping");
       if (this.#queue.length >= this.#maxQueued)
         throw new RingtideError("OVERLOADED", `${this.#maxQueued} tasks are already waiting for a worker thread`);
-      const request: WorkerRequest = { module: task.module, name: task.name, input };
+      const descriptors = files.map(descriptorOf);
+      const request: WorkerRequest = { module: task.module, name: task.name, input, descriptors };
       const takeBack = (): void => this.#takeBack(job, signal?.reason);
       const onStart = () => signal?.removeEventListener("abort", takeBack);
       const job = { request, transfer, resolve: (output: unknown) => resolve(output as Out), reject, onStart };
@@ -89,7 +113,7 @@ class WorkerPool implements Compute {
 
   #start(): Thread | undefined {
     if (this.#all.size === this.#threads) return undefined;
-    const thread = new Thread(this.#isUrgent, {
+    const thread = new Thread(this.#threadOptions, {
       free: () => {
         this.#idle.push(thread);
         this.#dispatch();
@@ -116,8 +140,8 @@ class Thread {
   readonly #events: { readonly free: () => void; readonly gone: () => void };
   #job: Job | undefined;
 
-  constructor(isUrgent: boolean, events: { readonly free: () => void; readonly gone: () => void }) {
-    this.#worker = new Worker(new URL("./compute-worker.ts", import.meta.url), { workerData: { isUrgent } });
+  constructor(options: WorkerOptions, events: { readonly free: () => void; readonly gone: () => void }) {
+    this.#worker = new Worker(new URL("./compute-worker.ts", import.meta.url), options);
     this.#events = events;
     // An idle thread does not keep the process alive.
     this.#worker.unref();
@@ -158,6 +182,11 @@ class Thread {
   async end(): Promise<void> {
     await this.#worker.terminate();
   }
+}
+
+function descriptorOf({ descriptor }: SharedFile): number {
+  assert(descriptor !== undefined && descriptor >= 0, "a file that is shared with a worker thread is open");
+  return descriptor;
 }
 
 function settle(job: Job, answer: WorkerAnswer): void {

@@ -44,6 +44,10 @@ class NodeFile implements DiskFile {
     this.#observer = observer;
   }
 
+  get descriptor(): number {
+    return this.#handle.fd;
+  }
+
   /**
    * After a failed fdatasync, the kernel may have dropped the changed pages and consider them clean. Later reads and
    * syncs may then succeed although the data is not on the disk. So the file accepts only `close` from then on.

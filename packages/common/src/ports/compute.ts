@@ -1,5 +1,5 @@
 import type { Clock } from "./clock.ts";
-import type { Disk } from "./disk.ts";
+import type { Disk, DiskFile } from "./disk.ts";
 
 /** The environment interfaces that a task may use on its thread. */
 export interface TaskPorts {
@@ -7,10 +7,13 @@ export interface TaskPorts {
   readonly clock: Clock;
 }
 
+/** An open file that a task may read. */
+export type SharedFile = Pick<DiskFile, "read" | "descriptor">;
+
 /**
  * A function that may run in a worker thread. `module` is the URL of a module, relative to `import.meta.url`. `name` is
- * an export of that module. The function is called with the input and TaskPorts. Input and output are cloned; see
- * TaskOptions.
+ * an export of that module. The function is called with the input, TaskPorts and the shared files. Input and output
+ * are cloned; see TaskOptions.
  */
 export interface ComputeTask<In, Out> {
   readonly module: string;
@@ -22,6 +25,8 @@ export interface ComputeTask<In, Out> {
 export interface TaskOptions {
   /** Buffers of the input that are moved instead of copied. */
   readonly transfer?: readonly ArrayBuffer[];
+  /** Files that the task reads, even if they are deleted. The caller must keep them open until `run` has settled. */
+  readonly files?: readonly SharedFile[];
   /** Cancels the task while it is queued: it rejects with the signal's reason. A task that has started continues. */
   readonly signal?: AbortSignal;
 }

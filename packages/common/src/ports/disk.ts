@@ -6,6 +6,8 @@ export type OpenMode = "read" | "readWrite" | "create";
 
 /** An open file. Positions and lengths are bytes. No call may be made after `close`. */
 export interface DiskFile {
+  /** The operating system's descriptor, through which worker threads read the file. A simulated file has none. */
+  readonly descriptor?: number | undefined;
   /**
    * Reads up to `into.length` bytes at `position`. Returns how many were read, which are fewer only at the end of the
    * file.

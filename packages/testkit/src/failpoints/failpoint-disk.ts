@@ -84,6 +84,10 @@ class FailpointFile implements DiskFile {
     this.#step = step;
   }
 
+  get descriptor(): number | undefined {
+    return this.#inner.descriptor;
+  }
+
   read(into: Uint8Array, position: number): Promise<number> {
     return this.#inner.read(into, position);
   }

@@ -23,7 +23,7 @@ export function simCompute(owner: Owner, ports: TaskPorts, modules: ReadonlyMap<
     async run<In, Out>(
       task: ComputeTask<In, Out>,
       input: In,
-      { transfer = [], signal }: TaskOptions = {},
+      { transfer = [], files = [], signal }: TaskOptions = {},
     ): Promise<Out> {
       signal?.throwIfAborted();
       const own = structuredClone(input, { transfer: [...transfer] });
@@ -33,7 +33,7 @@ export function simCompute(owner: Owner, ports: TaskPorts, modules: ReadonlyMap<
       const run = found[task.name];
       assert(typeof run === "function", `${task.module} exports a function ${task.name}`);
       try {
-        return structuredClone((await run(own, ports)) as Out);
+        return structuredClone((await run(own, ports, files)) as Out);
       } catch (error) {
         if (error instanceof RingtideError)
           throw new RingtideError(error.code, error.message, { details: error.details });

@@ -1,4 +1,5 @@
-import { BlockHeader, decodedBytesOfEntry, statisticsOfEntry } from "../block/header.ts";
+import type { ByteWriter } from "@ringtide/common";
+import { BlockHeader, decodedBytesOfEntry, FIXED_BYTES, statisticsOfEntry } from "../block/header.ts";
 import type { BlockSpan } from "../block/stored-statistics.ts";
 import { TimeEncoding } from "../encoding/codes.ts";
 import { lowerBound } from "../times.ts";
@@ -129,6 +130,19 @@ export class DeviceIndex {
     const bodyOffset = this.#numbers[2 * this.#count + block] as number;
     const ids = new Uint32Array(seriesIds);
     return new FileBlock(this.#deviceId, ids, header, rest.subarray(0, header.sizeBytes), bodyOffset);
+  }
+
+  /** Writes an index entry for one of the run's blocks. Any sequence of such entries is a valid index of the same file. */
+  writeEntry({ seriesIds }: BlockRun, block: number, writer: ByteWriter): void {
+    const at = this.#headerAt(block);
+    // The fixed part has the size of the directory, which a checksum follows.
+    const headerBytes = FIXED_BYTES + this.#view.getUint32(at + 12, true) + 4;
+    writer
+      .u53(this.#numbers[2 * this.#count + block] as number)
+      .u32(1)
+      .u32(seriesIds.length);
+    for (const id of seriesIds) writer.u32(id);
+    writer.raw(new Uint8Array(this.#view.buffer, this.#view.byteOffset + at, headerBytes));
   }
 
   #headerAt(block: number): number {

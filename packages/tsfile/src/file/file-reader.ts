@@ -1,4 +1,13 @@
-import { asRingtideError, assert, ByteReader, crc32c, type Disk, type DiskFile, hasCode } from "@ringtide/common";
+import {
+  asRingtideError,
+  assert,
+  ByteReader,
+  crc32c,
+  type Disk,
+  type DiskFile,
+  hasCode,
+  type SharedFile,
+} from "@ringtide/common";
 import { BlockPart } from "../block/block-batch.ts";
 import { type BlockFacts, BlockHeader, HeaderFacts } from "../block/header.ts";
 import { malformed } from "../types.ts";
@@ -20,7 +29,7 @@ import { isPackEntry, Pack, PackRows } from "./pack.ts";
  * Fills `into` with the bytes from `offset` on. Throws DISK_CORRUPT with file and offset if bytes are missing or
  * unreadable: for an immutable file, that is the same loss as a checksum mismatch.
  */
-export async function readInto(file: DiskFile, path: string, offset: number, into: Uint8Array): Promise<void> {
+export async function readInto(file: SharedFile, path: string, offset: number, into: Uint8Array): Promise<void> {
   for (let at = 0; at < into.length; ) {
     const count = await readOnce(file, path, offset + at, into.subarray(at));
     if (count === 0) throw corrupt(path, offset + at, `unexpected end of file, ${into.length - at} bytes missing`);
@@ -28,7 +37,7 @@ export async function readInto(file: DiskFile, path: string, offset: number, int
   }
 }
 
-async function readOnce(file: DiskFile, path: string, offset: number, into: Uint8Array): Promise<number> {
+async function readOnce(file: SharedFile, path: string, offset: number, into: Uint8Array): Promise<number> {
   try {
     return await file.read(into, offset);
   } catch (error) {
@@ -199,6 +208,11 @@ export class FileReader {
     }
   }
 
+  /** For a task in a worker thread. */
+  get shared(): SharedFile {
+    return this.#file;
+  }
+
   /** Finds all devices of the file. */
   get locator(): DeviceLocator {
     assert(this.#pages !== undefined, "the reader still has its directory");
@@ -232,7 +246,7 @@ export class FileReader {
   /** Reads and verifies the pages [from, to) of the directory. */
   async readDirectoryPages(from: number, to: number): Promise<readonly DataView[]> {
     const ranges = Array.from({ length: to - from }, (_, i) => this.directory.rangeOfPage(from + i));
-    const bytesOf = await this.#readRanges(ranges);
+    const bytesOf = await readRanges(this.#file, this.path, ranges);
     return ranges.map((range) => {
       const bytes = bytesOf(range);
       this.#check(bytes, range.crc, range.start);
@@ -341,54 +355,71 @@ export class FileReader {
     return take().toBytes();
   }
 
-  /**
-   * Reads some columns of several blocks, combining reads where the blocks are adjacent. Returns one function per
-   * request. Each verifies the checksums of its own block, so damage fails only the caller that needs that block.
-   */
-  async readMany(requests: readonly BlockRequest[]): Promise<(() => BlockPart)[]> {
-    const ranges = requests.map(({ ref, columns }) => rangesOf(asFileBlock(ref), columns));
-    const bytesOf = await this.#readRanges(ranges.flat());
-    return requests.map(({ ref, columns }, i) => () => {
-      const { header, headerBytes } = asFileBlock(ref);
-      const pieces = (ranges[i] as readonly Range[]).map((range) => {
-        const bytes = bytesOf(range);
-        this.#check(bytes, range.crc, range.start);
-        return bytes;
-      });
-      return new BlockPart(header, headerBytes, columns, pieces);
-    });
-  }
-
-  /** Reads all ranges and combines those that are near each other. The returned function gives the bytes of a range. */
-  async #readRanges(ranges: readonly Range[]): Promise<(range: Range) => Uint8Array> {
-    const spans: { start: number; end: number; readonly ranges: Range[] }[] = [];
-    for (const range of ranges.toSorted((a, b) => a.start - b.start)) {
-      const { start, length } = range;
-      const last = spans.at(-1);
-      const isNear = last !== undefined && start - last.end <= GAP_BYTES && start + length - last.start <= SPAN_BYTES;
-      if (isNear) {
-        last.end = Math.max(last.end, start + length);
-        last.ranges.push(range);
-      } else spans.push({ start, end: start + length, ranges: [range] });
-    }
-    const found = new Map<Range, Uint8Array>();
-    await Promise.all(
-      spans.map(async ({ start, end, ranges: inSpan }) => {
-        const bytes = await readAt(this.#file, this.path, start, end - start);
-        for (const range of inSpan)
-          found.set(range, bytes.subarray(range.start - start, range.start - start + range.length));
-      }),
-    );
-    return (range) => found.get(range) as Uint8Array;
+  /** See `readBlockParts`. */
+  readMany(requests: readonly BlockRequest[]): Promise<(() => BlockPart)[]> {
+    return readBlockParts(this.#file, this.path, requests);
   }
 
   #check(bytes: Uint8Array, crc: number, offset: number): void {
-    if (crc32c(bytes) !== crc) throw corrupt(this.path, offset, `checksum mismatch in ${bytes.length} bytes`);
+    check(this.path, bytes, crc, offset);
   }
 
   async close(): Promise<void> {
     await this.#file.close();
   }
+}
+
+/**
+ * Reads some columns of several blocks, combining reads where the blocks are adjacent. Returns one function per
+ * request. Each verifies the checksums of its own block, so damage fails only the caller that needs that block.
+ */
+export async function readBlockParts(
+  file: SharedFile,
+  path: string,
+  requests: readonly BlockRequest[],
+): Promise<(() => BlockPart)[]> {
+  const ranges = requests.map(({ ref, columns }) => rangesOf(asFileBlock(ref), columns));
+  const bytesOf = await readRanges(file, path, ranges.flat());
+  return requests.map(({ ref, columns }, i) => () => {
+    const { header, headerBytes } = asFileBlock(ref);
+    const pieces = (ranges[i] as readonly Range[]).map((range) => {
+      const bytes = bytesOf(range);
+      check(path, bytes, range.crc, range.start);
+      return bytes;
+    });
+    return new BlockPart(header, headerBytes, columns, pieces);
+  });
+}
+
+/** Reads all ranges and combines those that are near each other. The returned function gives the bytes of a range. */
+async function readRanges(
+  file: SharedFile,
+  path: string,
+  ranges: readonly Range[],
+): Promise<(range: Range) => Uint8Array> {
+  const spans: { start: number; end: number; readonly ranges: Range[] }[] = [];
+  for (const range of ranges.toSorted((a, b) => a.start - b.start)) {
+    const { start, length } = range;
+    const last = spans.at(-1);
+    const isNear = last !== undefined && start - last.end <= GAP_BYTES && start + length - last.start <= SPAN_BYTES;
+    if (isNear) {
+      last.end = Math.max(last.end, start + length);
+      last.ranges.push(range);
+    } else spans.push({ start, end: start + length, ranges: [range] });
+  }
+  const found = new Map<Range, Uint8Array>();
+  await Promise.all(
+    spans.map(async ({ start, end, ranges: inSpan }) => {
+      const bytes = await readAt(file, path, start, end - start);
+      for (const range of inSpan)
+        found.set(range, bytes.subarray(range.start - start, range.start - start + range.length));
+    }),
+  );
+  return (range) => found.get(range) as Uint8Array;
+}
+
+function check(path: string, bytes: Uint8Array, crc: number, offset: number): void {
+  if (crc32c(bytes) !== crc) throw corrupt(path, offset, `checksum mismatch in ${bytes.length} bytes`);
 }
 
 /** The range of the times, then those of the columns in the given order. */
@@ -414,7 +445,7 @@ function asFileBlock(ref: BlockRef): FileBlock {
 }
 
 /** Reads `length` bytes from `offset` on. Throws like readInto. */
-export async function readAt(file: DiskFile, path: string, offset: number, length: number): Promise<Uint8Array> {
+export async function readAt(file: SharedFile, path: string, offset: number, length: number): Promise<Uint8Array> {
   const bytes = new Uint8Array(length);
   await readInto(file, path, offset, bytes);
   return bytes;
