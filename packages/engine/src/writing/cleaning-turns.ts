@@ -14,6 +14,8 @@ const LONGEST_WAIT_MS = 60_000;
  * the last part has rewritten it, so uncoordinated parts could fill the disk before any old file is freed.
  */
 export class CleaningTurns {
+  /** The expected output of the compactions that are running or queued. Others must not count on this space. */
+  claimedBytes = 0;
   readonly #parts = new Set<CleaningPart>();
   #current: string | undefined;
   /** The last time that a part was allowed to rewrite the current file. */

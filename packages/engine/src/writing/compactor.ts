@@ -68,6 +68,7 @@ export class Compactor {
   #waiting: readonly Waiting[] = [];
   /** The number of callers that wait and allow the use of reserved disk space. */
   #reserveUsers = 0;
+  #claimedBytes = 0;
 
   constructor(options: CompactorOptions) {
     this.#options = options;
@@ -177,7 +178,7 @@ export class Compactor {
     try {
       // A compaction proposed by an earlier leader may have replaced some inputs. That is the same on every replica.
       const isVoid = inputs.length < compaction.inputs.length;
-      if (!isVoid && !(await this.#hasRoomFor(inputs, signal))) return false;
+      if (!isVoid && !(await this.#claimRoomFor(inputs, signal))) return false;
       const finished = isVoid ? undefined : await this.#compact(compaction, inputs, signal);
       await this.#replaceFiles(compaction, isVoid ? [] : inputs, finished);
       if (isVoid) return true;
@@ -195,6 +196,8 @@ export class Compactor {
       if (hasCode(error, "DISK_CORRUPT"))
         inputs.find(({ path }) => path === error.details["path"])?.reportDamage(error);
       return false;
+    } finally {
+      this.#claim(0);
     }
   }
 
@@ -209,23 +212,41 @@ export class Compactor {
   }
 
   /**
-   * Checks the disk space. The output is about as large as the inputs, which are removed only afterward. Rewriting a
+   * Claims disk space. The output is about as large as the inputs, which are removed only afterward. Rewriting a
    * file that has many deleted points or contains other groups' data frees space in the end, so it may use part of the
    * reserve. A splitting group may use half of the reserve, because its replicas can then move to other disks.
    */
-  async #hasRoomFor(inputs: readonly DataFile[], signal: AbortSignal): Promise<boolean> {
+  async #claimRoomFor(inputs: readonly DataFile[], signal: AbortSignal): Promise<boolean> {
     const { disk, directory, keepFreeBytes, deletions, clock, slots, cleaningTurns } = this.#options;
     const sizeBytes = sizeOf(inputs);
+    const claimedBefore = cleaningTurns.claimedBytes;
     const { freeBytes } = await disk.space(directory);
-    if (freeBytes >= sizeBytes + keepFreeBytes) return true;
+    // Compactions of other groups may begin or end during each wait.
+    const leftBytes = () => freeBytes - Math.max(claimedBefore, cleaningTurns.claimedBytes);
+    if (leftBytes() >= sizeBytes + keepFreeBytes) return this.#claim(sizeBytes);
     const [file] = inputs;
     const isSingle = file !== undefined && inputs.length === 1;
-    if (isSingle && hasForeignData(file, slots))
-      return cleaningTurns.take(this.#cleaning, file.name, freeBytes - keepFreeBytes / 2, clock.monotonicMs());
-    if (this.#reserveUsers > 0 && freeBytes >= sizeBytes + keepFreeBytes / 2) return true;
-    if (!isSingle || freeBytes < keepFreeBytes / 2) return false;
+    if (isSingle && hasForeignData(file, slots)) {
+      const hasTurn = cleaningTurns.take(
+        this.#cleaning,
+        file.name,
+        leftBytes() - keepFreeBytes / 2,
+        clock.monotonicMs(),
+      );
+      return hasTurn && this.#claim(ownBytes(file, slots));
+    }
+    if (this.#reserveUsers > 0 && leftBytes() >= sizeBytes + keepFreeBytes / 2) return this.#claim(sizeBytes);
+    if (!isSingle || leftBytes() < keepFreeBytes / 2) return false;
     const share = await deletedShare(file, deletions, { pacer: new Pacer(clock), signal });
-    return share >= WORTH_REWRITING && freeBytes >= (1 - share) * sizeBytes + keepFreeBytes / 2;
+    const liveBytes = (1 - share) * sizeBytes;
+    return share >= WORTH_REWRITING && leftBytes() >= liveBytes + keepFreeBytes / 2 && this.#claim(liveBytes);
+  }
+
+  /** Replaces this group's claim on disk space. */
+  #claim(bytes: number): true {
+    this.#options.cleaningTurns.claimedBytes += Math.ceil(bytes) - this.#claimedBytes;
+    this.#claimedBytes = Math.ceil(bytes);
+    return true;
   }
 
   async #compact(

@@ -53,6 +53,7 @@ export interface HostOptions extends HostPorts {
   readonly compactionBytesPerSecond?: number;
   readonly compactionTurn?: number;
   readonly keepFreeBytes?: number;
+  readonly cleaningTurns?: EngineOptions["cleaningTurns"];
   readonly clock?: Clock;
   /** Runs the compactions. */
   readonly compute?: Compute;
@@ -128,6 +129,7 @@ export class Host {
       logger: nullLogger,
       metrics: createMetrics(),
       indexCache: new IndexCache(this.#options.cacheBytes ?? 1 << 20),
+      ...(this.#options.cleaningTurns && { cleaningTurns: this.#options.cleaningTurns }),
       slotStrategy: SLOT_STRATEGY,
       autoCreateSeries: this.#options.autoCreateSeries ?? true,
       maxEntryBytes: 16 * 1024 * 1024,
