@@ -10,7 +10,7 @@ import type {
   StatisticsRequest,
   TimeRange,
 } from "./reads.ts";
-import type { DevicesRequest, DeviceVisitor, LastVisitor } from "./scans.ts";
+import type { DevicesRequest, DeviceVisitor, LastVisitor, ScanPlanner } from "./scans.ts";
 import type { EmptyDevices, EmptyDevicesRequest, OwnSchema, SchemaView } from "./series.ts";
 import type { FileContentIdentity, ImportCommand, ImportItem, NumberRules, WriteRules, WrittenRow } from "./writes.ts";
 
@@ -120,6 +120,8 @@ export interface EngineReader {
   scanDevices(request: DevicesRequest, visitor: DeviceVisitor): Promise<void>;
   /** Like `last` for many devices. It leaves out points before the range, and ignores the end of the range. */
   lastOfDevices(request: DevicesRequest, visitor: LastVisitor): Promise<void>;
+  /** Divides large reads into tasks for worker threads. A reader without it is read on the event loop. */
+  readonly planner?: ScanPlanner;
 }
 
 /** Identifies a file of a replica or a snapshot. All replicas of a group have the same files. */

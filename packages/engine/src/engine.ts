@@ -412,6 +412,10 @@ export class Engine implements ReplicaStorage {
     this.#files.clearCache();
   }
 
+  get planner(): Reader["planner"] {
+    return this.#reader.planner;
+  }
+
   readonly scan: Reader["scan"] = (request) => this.#reader.scan(request);
   readonly pieces: Reader["pieces"] = (request) => this.#reader.pieces(request);
   readonly statistics: Reader["statistics"] = (request) => this.#reader.statistics(request);

@@ -1,3 +1,4 @@
+import type { SharedFile } from "@ringtide/common";
 import type { ColumnBatch, ColumnStatistics, SeriesType, Value } from "@ringtide/tsfile";
 import type { BlockCounts, StatisticsOf, TimeRange } from "./reads.ts";
 
@@ -53,4 +54,79 @@ export interface LastVisitor {
   point(device: number, series: number, time: bigint, value: Value): void;
   /** Called instead of `point` for a device whose statistics are not enough. The caller must use `last` for it. */
   skipped(device: number): void;
+}
+
+/** What a worker thread needs to read some devices, apart from the open files. `TaskReader` reads it. */
+export interface TaskData {
+  readonly files: readonly { readonly index: number; readonly name: string; readonly path: string }[];
+  /** The devices, with their deletions and the places of their rows. No one else uses the buffer, so it can be transferred. */
+  readonly bytes: Uint8Array<ArrayBuffer>;
+  /** Rows that were not encoded, of many devices. */
+  readonly batches: readonly ColumnBatch[];
+  readonly limits: { readonly maxBatchRows: number; readonly targetRows: number };
+}
+
+/** `BlockCounts` of a task. Files are positions in `TaskData.files`. */
+export interface TaskCounts extends Omit<BlockCounts, "files"> {
+  readonly files: readonly number[];
+}
+
+/** A part of a read. The caller must hold the replica's files (`EngineReader.hold`) from planning until it has run. */
+export interface ScanTask {
+  /** The memory of its data. */
+  readonly sizeBytes: number;
+  /** Keeps the files open while `work` runs. If that fails with DISK_CORRUPT, marks the file that the error names. */
+  run<T>(work: (data: TaskData, files: readonly SharedFile[]) => Promise<T>): Promise<T>;
+  addCounts(counts: TaskCounts, to: BlockCounts): void;
+}
+
+/** A task for `TaskReader.scanDevices`. */
+export interface FleetTask {
+  readonly task: ScanTask;
+  /** Positions in the request, in the order of the task. */
+  readonly devices: readonly number[];
+}
+
+/** Work is measured in values: the cost of decoding one, and aggregating it. */
+export interface FleetCosts {
+  readonly taskValues: number;
+  /** The cost of a device's result. A scan that is cheaper than its results is not divided. */
+  readonly resultValues: number;
+  /** True if statistics can replace most blocks. */
+  readonly usesStatistics: boolean;
+}
+
+/** Devices whose rows are read side by side, usually one. */
+export interface SlicedRequest extends Pick<DevicesRequest, "devices" | "seriesOf" | "range" | "floorOf"> {
+  /** These two only serve to estimate the work. See `DeviceVisitor`. */
+  readonly takesStatistics?: ((base: bigint, first: number, last: number) => boolean) | undefined;
+  readonly needsBlock?: ((statisticsOf: StatisticsOf) => boolean) | undefined;
+}
+
+export interface TimeSlice {
+  readonly range: TimeRange;
+  readonly values: number;
+  /** The memory of the blocks that are decoded at the same time. */
+  readonly decodedBytes: number;
+}
+
+/** The state of some devices at one moment. */
+export interface SlicedRead {
+  /** Estimates the work that a thread would take over. Stops counting at `enough`. */
+  values(enough: number): Promise<number>;
+  /** Divides the range into consecutive slices. They depend only on the data and on `taskValues`. */
+  slices(taskValues: number): Promise<readonly TimeSlice[]>;
+  /** Adds a slice to a task from `ScanPlanner.newTask`, for one call of `TaskReader.next`. */
+  addTo(task: ScanTask, range: TimeRange): Promise<void>;
+}
+
+export interface ScanPlanner {
+  /** Divides a `scanDevices`. Undefined if that is too little work. `skipped` gets the devices that are in no task. */
+  fleetTasks(
+    request: DevicesRequest,
+    costs: FleetCosts,
+    skipped: (device: number) => void,
+  ): AsyncGenerator<FleetTask> | undefined;
+  capture(request: SlicedRequest): Promise<SlicedRead>;
+  newTask(): ScanTask;
 }

@@ -1,4 +1,4 @@
-import { asRingtideError, assert, type Disk, hasCode, RingtideError } from "@ringtide/common";
+import { asRingtideError, assert, type Disk, hasCode, RingtideError, type SharedFile } from "@ringtide/common";
 import {
   type BlockPart,
   type BlockRequest,
@@ -364,6 +364,13 @@ export class DataFile implements SourcePlace {
     if (known !== undefined && known.length >= into.length) return into.set(known.subarray(0, into.length));
     await this.readInto(offset, into);
     this.#ranges.put(offset, into.slice(), into.length + CACHED_RANGE_BYTES);
+  }
+
+  /** Keeps the file open for a task until `ended` resolves. The caller must pass the task's damage to `failureOf`. */
+  lend(ended: Promise<void>): SharedFile {
+    const { shared } = this.#readable;
+    void this.#use(() => ended);
+    return shared;
   }
 
   get #readable(): FileReader {

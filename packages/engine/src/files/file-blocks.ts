@@ -1,4 +1,4 @@
-import { assert } from "@ringtide/common";
+import { assert, type ByteWriter } from "@ringtide/common";
 import {
   type BlockRef,
   type BlockRun,
@@ -73,6 +73,10 @@ export class FileSource implements Source {
 
   ref(): BlockRef {
     return this.#blocks.ref(this.#run, this.#block);
+  }
+
+  writeEntry(writer: ByteWriter): void {
+    this.#blocks.writeEntry(this.#run, this.#block, writer);
   }
 }
 

@@ -4,11 +4,13 @@ import type { DataFile } from "../files/data-file.ts";
 import type { FileBlocks } from "../files/file-blocks.ts";
 import type { Deletion, Source, Wanted } from "../sources/source.ts";
 
+export type IndexedFile = Pick<DataFile, "mayHaveTimes" | "blocksOf">;
+
 /** The state of one device at the start of a read. Later writes do not change it. */
-export interface DeviceSnapshot {
+export interface DeviceSnapshot<File extends IndexedFile = IndexedFile> {
   readonly deviceId: number;
   /** The data files, oldest first. All their versions are older than those of `inMemory`. */
-  readonly files: readonly DataFile[];
+  readonly files: readonly File[];
   readonly inMemory: readonly Source[];
   readonly deletions: readonly Deletion[];
 }

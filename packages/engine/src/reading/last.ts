@@ -49,7 +49,7 @@ export class LastValues {
   }
 
   /** For each series, the point with the greatest time. The snapshot must have been taken in this turn. */
-  async of(snapshot: DeviceSnapshot, wanted: readonly Wanted[]): Promise<(Point | undefined)[]> {
+  async of(snapshot: DeviceSnapshot<DataFile>, wanted: readonly Wanted[]): Promise<(Point | undefined)[]> {
     const { files, inMemory, deletions } = snapshot;
     const order = files.at(-1)?.record.order ?? UNKNOWN.order;
     const kept = this.#kept(snapshot);
@@ -64,14 +64,14 @@ export class LastValues {
     return points;
   }
 
-  #kept({ deviceId, files, deletions }: DeviceSnapshot): Kept["series"] {
+  #kept({ deviceId, files, deletions }: DeviceSnapshot<DataFile>): Kept["series"] {
     const kept = this.#cache.get(deviceId);
     const holds = kept?.deletions === deletions && kept.losses === this.#files.losses;
     return holds && !files.some((file) => file.isDamaged) ? kept.series : NONE;
   }
 
   async #update(
-    snapshot: DeviceSnapshot,
+    snapshot: DeviceSnapshot<DataFile>,
     wanted: readonly Wanted[],
     known: Kept["series"],
     order: number,
@@ -108,7 +108,10 @@ function improves({ searched, point, version }: Search, time: bigint, { record: 
 }
 
 /** Searches from the latest file back, and skips those that cannot have a later point. */
-async function searchFiles({ deviceId, files, deletions }: DeviceSnapshot, searches: readonly Search[]): Promise<void> {
+async function searchFiles(
+  { deviceId, files, deletions }: DeviceSnapshot<DataFile>,
+  searches: readonly Search[],
+): Promise<void> {
   // A file that could not be opened may have any device and time. Its `maxTime` throws, which fails the read.
   const latestFirst = files
     .filter((file) => file.mayHave(deviceId))

@@ -1,10 +1,11 @@
 import { type Clock, Pacer, RingtideError } from "@ringtide/common";
 import { type ColumnBatch, DataType, EMPTY_STATISTICS, type Point, reverseBatch, sliceBatch } from "@ringtide/tsfile";
 import type { PieceRequest, ScanRequest, SeriesPiece, SeriesStatistics, StatisticsRequest, TimeRange } from "../api.ts";
+import type { DataFile } from "../files/data-file.ts";
 import type { ReadableReplica } from "../scanning/device-queue.ts";
 import { lastOfDevices } from "../scanning/last-of-devices.ts";
 import { scanDevices } from "../scanning/scan-devices.ts";
-import type { DevicesRequest, DeviceVisitor, LastVisitor } from "../scans.ts";
+import type { DevicesRequest, DeviceVisitor, LastVisitor, ScanPlanner } from "../scans.ts";
 import type { Device } from "../schema/schema.ts";
 import { clustersOf, mergeSources, rowsOfWidth } from "../sources/merge.ts";
 import { columnOfSeries, isDeletedFrom, type Source, type Wanted, withoutEmptyRows } from "../sources/source.ts";
@@ -20,6 +21,7 @@ import {
 } from "./eras.ts";
 import type { LastValues } from "./last.ts";
 import { seriesPieces } from "./pieces.ts";
+import { scanPlanner } from "./tasks/planner.ts";
 
 interface Scan {
   readonly wanted: readonly Wanted[];
@@ -34,7 +36,7 @@ interface Scan {
  * Yields the rows in the range in which a wanted series has a value, in bounded batches. Throws the signal's reason
  * when it is aborted.
  */
-async function* scanDevice(
+export async function* scanDevice(
   snapshot: DeviceSnapshot,
   scan: Scan,
   limits: ReadLimits,
@@ -83,7 +85,7 @@ type AskedColumns = Pick<StatisticsRequest, "range" | "useStatistics" | "blocks"
  * For each series, returns the statistics of its blocks (or whole files) in the range, in time order. Returns undefined
  * if any of them overlaps another, a range boundary or a deletion: the points must then be read.
  */
-async function statisticsOf(
+export async function statisticsOf(
   snapshot: DeviceSnapshot,
   wanted: readonly Wanted[],
   asked: AskedColumns,
@@ -149,10 +151,12 @@ export interface ReaderOptions extends ReadableReplica {
 
 /** Serves the reads of a replica. `EngineReader` documents each call. */
 export class Reader {
+  readonly planner: ScanPlanner;
   readonly #options: ReaderOptions;
 
   constructor(options: ReaderOptions) {
     this.#options = options;
+    this.planner = scanPlanner({ ...options, snapshotOf: (device) => this.#snapshot(device, true) });
   }
 
   scan(request: ScanRequest): AsyncGenerator<ColumnBatch> {
@@ -202,7 +206,7 @@ export class Reader {
    * Captures the state that a read of the device sees. Memory has the newest versions, files have older ones. A read that
    * lasts as long as its client likes copies the buffered rows, which would otherwise keep those of all devices in memory.
    */
-  #snapshot(device: Device | undefined, isLong = false): DeviceSnapshot {
+  #snapshot(device: Device | undefined, isLong = false): DeviceSnapshot<DataFile> {
     if (device === undefined) return NO_DEVICE;
     const { id } = device;
     const { state, files, flushing } = this.#options;
@@ -218,7 +222,7 @@ export class Reader {
 }
 
 /** A device may expire while a query runs, so a read takes what does not exist as empty. Ids start at 1. */
-const NO_DEVICE: DeviceSnapshot = { deviceId: 0, files: [], inMemory: [], deletions: [] };
+const NO_DEVICE: DeviceSnapshot<DataFile> = { deviceId: 0, files: [], inMemory: [], deletions: [] };
 const NO_SERIES: Wanted = { id: 0, type: DataType.DOUBLE };
 
 function seriesOf(device: Device | undefined, measurement: string, guess = 0): Wanted {

@@ -11,7 +11,6 @@ import {
   sortBatchByTime,
   type TimeVector,
 } from "@ringtide/tsfile";
-import type { DataFile } from "../files/data-file.ts";
 import type { DevicesRequest, DeviceVisitor } from "../scans.ts";
 import {
   columnOfSeries,
@@ -27,6 +26,7 @@ import type { DeviceIndexes } from "./device-indexes.ts";
 import type { CapturedDevice } from "./device-queue.ts";
 import { PackBatches, type PackView } from "./pack-batches.ts";
 import { RangeReads } from "./range-reads.ts";
+import type { ScannedFile } from "./scanned-file.ts";
 
 /** What happens to a block in a file. A block that is decoded has the number of its range in `RangeReads` instead. */
 const IGNORED = -1;
@@ -204,7 +204,7 @@ export class DeviceBlocks {
     this.#actions.push(bodyBytes < 0 ? IGNORED : this.#actionFor(device, cursor, this.#indexes.fileOf(index)));
   }
 
-  #actionFor({ at, wanted, deletions }: CapturedDevice, cursor: BlockCursor, file: DataFile): number {
+  #actionFor({ at, wanted, deletions }: CapturedDevice, cursor: BlockCursor, file: ScannedFile): number {
     const { base, firstTime, lastTime } = cursor;
     const statisticsOf = (i: number) => {
       const column = cursor.columnOf((wanted[i] as Wanted).id, i);
@@ -347,7 +347,12 @@ export class DeviceBlocks {
     return this.#isShared ? batch : undefined;
   }
 
-  #readBlock({ wanted }: CapturedDevice, cursor: BlockCursor, file: DataFile, action: number): ColumnBatch | undefined {
+  #readBlock(
+    { wanted }: CapturedDevice,
+    cursor: BlockCursor,
+    file: ScannedFile,
+    action: number,
+  ): ColumnBatch | undefined {
     if (action === IGNORED) return undefined;
     if (this.#request.blocks !== undefined)
       this.#count(wanted.filter(({ id }, i) => cursor.columnOf(id, i) >= 0).length, cursor.rows, file, action >= 0);
@@ -370,7 +375,7 @@ export class DeviceBlocks {
   }
 
   /** Like reads of single devices, it counts a block once for rows, and once per series for aggregates. */
-  #count(series: number, rows: number, file: DataFile, isDecoded: boolean): void {
+  #count(series: number, rows: number, file: ScannedFile, isDecoded: boolean): void {
     const { blocks } = this.#request;
     if (blocks === undefined) return;
     const isPerSeries = this.#visitor.statistics !== undefined;

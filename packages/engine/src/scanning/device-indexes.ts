@@ -1,12 +1,12 @@
 import { crc32c } from "@ringtide/common";
 import { BlockCursor, corrupt, isPackEntry, type Pack, type Range } from "@ringtide/tsfile";
-import type { DataFile } from "../files/data-file.ts";
 import type { DevicesRequest } from "../scans.ts";
 import { RangeReads } from "./range-reads.ts";
+import type { ScannedFile } from "./scanned-file.ts";
 
 /** A part of a file's index: the blocks of one device, or a pack, which its members share. */
 interface Entry {
-  readonly file: DataFile;
+  readonly file: ScannedFile;
   readonly range: Range;
   /** The number of the range in `RangeReads`, or -1 for a pack that was cached. */
   readonly read: number;
@@ -21,7 +21,7 @@ export class DeviceIndexes {
   readonly #reads: RangeReads;
   readonly #entries: Entry[] = [];
   /** The distinct entries of each file, by their position in it. */
-  readonly #byStart = new Map<DataFile, Map<number, Entry>>();
+  readonly #byStart = new Map<ScannedFile, Map<number, Entry>>();
   readonly #unread: Entry[] = [];
   #packBytes = 0;
 
@@ -38,12 +38,12 @@ export class DeviceIndexes {
   }
 
   /** True if the range is known to be the entry of a pack. Its size then says nothing about the device. */
-  isShared(file: DataFile, { start }: Range): boolean {
+  isShared(file: ScannedFile, { start }: Range): boolean {
     return this.#byStart.get(file)?.has(start) === true || file.cachedPack(start) !== undefined;
   }
 
   /** Adds one device's index in one file. Indexes are numbered from 0. */
-  add(file: DataFile, range: Range): void {
+  add(file: ScannedFile, range: Range): void {
     let known = this.#byStart.get(file);
     if (known === undefined) {
       known = new Map();
@@ -81,7 +81,7 @@ export class DeviceIndexes {
     this.#cursor.useBodies(bytes);
   }
 
-  fileOf(index: number): DataFile {
+  fileOf(index: number): ScannedFile {
     return (this.#entries[index] as Entry).file;
   }
 

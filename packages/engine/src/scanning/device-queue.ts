@@ -125,7 +125,8 @@ export class DeviceQueue {
   }
 }
 
-function idOf(device: Device | undefined, { measurement, type }: ScannedSeries): number {
+/** The id of a series, or 0 if the device lacks it or has it with another type. */
+export function idOf(device: Device | undefined, { measurement, type }: ScannedSeries): number {
   if (device === undefined) return NO_ID;
   const position = device.positionOf(measurement, 0);
   return position >= 0 && device.formatAt(position).seriesType === type ? device.idAt(position) : NO_ID;

@@ -1,9 +1,9 @@
 import { inLanes } from "@ringtide/common";
 import type { Column, ColumnBatch, DataType, Pack, PackRows } from "@ringtide/tsfile";
-import type { DataFile } from "../files/data-file.ts";
 import type { DevicesRequest } from "../scans.ts";
 import { emptyColumns, type Wanted } from "../sources/source.ts";
 import { CONCURRENT_READS } from "./range-reads.ts";
+import type { ScannedFile } from "./scanned-file.ts";
 
 /** How many of a pack's views are compared with a member's series before it gets a new one. */
 const COMPARED_VIEWS = 4;
@@ -25,7 +25,7 @@ interface Members {
 
 /** Columns of a pack that a scan reads, shared by adjacent members that have their wanted series in the same columns. */
 export class PackView {
-  readonly file: DataFile;
+  readonly file: ScannedFile;
   readonly pack: Pack;
   /** The column of each wanted series, or -1. */
   readonly columns: readonly number[];
@@ -46,7 +46,7 @@ export class PackView {
   /** True if a column of `batch` has a value in every row. */
   readonly hasFullColumn: boolean;
 
-  constructor(file: DataFile, pack: Pack, member: number, wanted: readonly Wanted[]) {
+  constructor(file: ScannedFile, pack: Pack, member: number, wanted: readonly Wanted[]) {
     const { header } = pack;
     this.file = file;
     this.pack = pack;
@@ -102,7 +102,7 @@ export class PackBatches {
   }
 
   /** Returns a view for a member. It is loaded only if it is also passed to `add`. */
-  viewOf(file: DataFile, pack: Pack, member: number, wanted: readonly Wanted[]): PackView {
+  viewOf(file: ScannedFile, pack: Pack, member: number, wanted: readonly Wanted[]): PackView {
     const views = this.#packs.get(pack) ?? this.#before?.get(pack);
     if (views !== undefined)
       for (let at = views.length - 1; at >= 0 && at >= views.length - COMPARED_VIEWS; at--)

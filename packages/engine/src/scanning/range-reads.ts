@@ -1,10 +1,10 @@
 import { inLanes } from "@ringtide/common";
-import type { DataFile } from "../files/data-file.ts";
 import type { DevicesRequest } from "../scans.ts";
+import type { ScannedFile } from "./scanned-file.ts";
 
 /** One read of a file, and its position in the buffer. */
 interface Span {
-  readonly file: DataFile;
+  readonly file: ScannedFile;
   readonly start: number;
   end: number;
   at: number;
@@ -27,7 +27,7 @@ export class RangeReads {
   wantedBytes = 0;
   #gapBytes = 0;
   readonly #spans: Span[] = [];
-  readonly #lastSpans = new Map<DataFile, Span>();
+  readonly #lastSpans = new Map<ScannedFile, Span>();
   readonly #spanOf: Span[] = [];
   readonly #starts: number[] = [];
 
@@ -36,7 +36,7 @@ export class RangeReads {
   }
 
   /** Returns the number of the range. Add the ranges of each file in ascending order, so that they can be combined. */
-  add(file: DataFile, start: number, length: number): number {
+  add(file: ScannedFile, start: number, length: number): number {
     let span = this.#lastSpans.get(file);
     const gap = span === undefined ? -1 : start - span.end;
     if (span !== undefined && gap >= 0 && gap <= Math.min(MAX_GAP_BYTES, MAX_GAPS_BYTES - this.#gapBytes)) {

@@ -1,11 +1,11 @@
 import type { Pacer } from "@ringtide/common";
-import type { ColumnBatch } from "@ringtide/tsfile";
-import type { DataFile } from "../files/data-file.ts";
+import type { ColumnBatch, Range } from "@ringtide/tsfile";
 import type { DevicesRequest, DeviceVisitor } from "../scans.ts";
 import { DeviceBlocks, type PlannedDevice } from "./device-blocks.ts";
 import { DeviceIndexes } from "./device-indexes.ts";
 import { type CapturedDevice, DeviceQueue, type ReadableReplica } from "./device-queue.ts";
 import { IndexLocations } from "./index-locations.ts";
+import type { ScannedFile } from "./scanned-file.ts";
 
 /** A run is a number of consecutive devices whose indexes are read together. These limit its memory and its pauses. */
 const RUN_DEVICES = 512;
@@ -49,8 +49,7 @@ export async function scanDevices(
     return;
   }
   const queue = await DeviceQueue.of(replica, request, pacer);
-  const indexes = new DeviceIndexes(request);
-  const blocks = new DeviceBlocks(indexes, request, visitor);
+  const run = new DeviceRun(request, visitor, pacer);
   const locations = new IndexLocations(queue.deviceIds);
   while (!queue.isEmpty) {
     if (pacer.isDue) await pacer.pace();
@@ -62,8 +61,81 @@ export async function scanDevices(
       await locations.load(files, pacer);
       continue;
     }
-    const run = nextRun(queue, files, locations, indexes, visitor);
-    await indexes.load();
+    const rangesIn = files.map((file) => locations.in(file));
+    while (!queue.isEmpty && !run.isFull && queue.position !== locations.end) {
+      const device = queue.take();
+      const ranges = rangesIn.map((rangeOf) => rangeOf(device.position));
+      run.add(device, files, locations.knows(device) ? ranges : undefined);
+    }
+    if (!(await run.visit())) return;
+  }
+}
+
+/** True if a scan would skip all devices of the request. */
+export function isForCache(replica: ReadableReplica, { devices, range }: DevicesRequest): boolean {
+  if (devices.length > FEW_DEVICES) return false;
+  let points = 0;
+  for (const file of replica.files()) if (file.mayHaveTimes(range)) points += file.pointsPerDevice;
+  return points > MANY_POINTS;
+}
+
+export function hasManyRowsInMemory({ inMemory }: CapturedDevice): boolean {
+  let rows = 0;
+  for (const source of inMemory) rows += source.rows;
+  return rows > MAX_ROWS_IN_MEMORY;
+}
+
+/** Collects consecutive devices, reads them together, and passes them to the visitor. It serves one run after another. */
+export class DeviceRun {
+  readonly #indexes: DeviceIndexes;
+  readonly #blocks: DeviceBlocks;
+  readonly #visitor: DeviceVisitor;
+  readonly #pacer: Pacer;
+  #devices: RunDevice[] = [];
+  #taken = 0;
+  #lookups = 0;
+
+  constructor(request: DevicesRequest, visitor: DeviceVisitor, pacer: Pacer) {
+    this.#indexes = new DeviceIndexes(request);
+    this.#blocks = new DeviceBlocks(this.#indexes, request, visitor);
+    this.#visitor = visitor;
+    this.#pacer = pacer;
+  }
+
+  get isFull(): boolean {
+    return this.#taken >= RUN_DEVICES || this.#lookups >= RUN_LOOKUPS || this.#indexes.sizeBytes >= RUN_INDEX_BYTES;
+  }
+
+  /** `ranges` locates the device's index in each file. Without them, or with too much data, the device is skipped. */
+  add(device: CapturedDevice, files: readonly ScannedFile[], ranges: readonly (Range | undefined)[] | undefined): void {
+    const indexes = this.#indexes;
+    this.#taken++;
+    this.#lookups += device.wanted.length + files.length;
+    if (ranges === undefined || this.#hasLargeIndex(files, ranges) || hasManyRowsInMemory(device)) {
+      this.#visitor.skipped(device.at);
+      return;
+    }
+    const firstIndex = indexes.count;
+    for (let i = 0; i < files.length; i++) {
+      const range = ranges[i];
+      if (range !== undefined) indexes.add(files[i] as ScannedFile, range);
+    }
+    this.#devices.push({ device, firstIndex, endIndex: indexes.count });
+  }
+
+  #hasLargeIndex(files: readonly ScannedFile[], ranges: readonly (Range | undefined)[]): boolean {
+    let indexBytes = 0;
+    for (const range of ranges) indexBytes += range?.length ?? 0;
+    if (indexBytes > MAX_INDEX_BYTES)
+      for (const [i, range] of ranges.entries())
+        if (range !== undefined && this.#indexes.isShared(files[i] as ScannedFile, range)) indexBytes -= range.length;
+    return indexBytes > MAX_INDEX_BYTES;
+  }
+
+  /** Visits the devices and begins the next run. Returns false if the visitor has stopped the scan. */
+  async visit(): Promise<boolean> {
+    const [run, blocks] = [this.#devices, this.#blocks];
+    await this.#indexes.load();
     for (let next = 0; next < run.length; ) {
       const planned: PlannedDevice[] = [];
       blocks.clear();
@@ -71,56 +143,17 @@ export async function scanDevices(
         if (blocks.addedPackBytes >= RUN_PACK_BYTES) break;
         const { device, firstIndex, endIndex } = run[next] as RunDevice;
         const plan = blocks.plan(device, firstIndex, endIndex);
-        if (plan === undefined) visitor.skipped(device.at);
+        if (plan === undefined) this.#visitor.skipped(device.at);
         else planned.push(plan);
       }
       await blocks.load();
-      if (!(await visitAll(planned, blocks, visitor, pacer))) return;
+      if (!(await visitAll(planned, blocks, this.#visitor, this.#pacer))) return false;
     }
+    this.#indexes.clear();
+    this.#devices = [];
+    this.#taken = this.#lookups = 0;
+    return true;
   }
-}
-
-function isForCache(replica: ReadableReplica, { devices, range }: DevicesRequest): boolean {
-  if (devices.length > FEW_DEVICES) return false;
-  let points = 0;
-  for (const file of replica.files()) if (file.mayHaveTimes(range)) points += file.pointsPerDevice;
-  return points > MANY_POINTS;
-}
-
-function nextRun(
-  queue: DeviceQueue,
-  files: readonly DataFile[],
-  locations: IndexLocations,
-  indexes: DeviceIndexes,
-  visitor: DeviceVisitor,
-): RunDevice[] {
-  const run: RunDevice[] = [];
-  const rangesIn = files.map((file) => locations.in(file));
-  indexes.clear();
-  for (let taken = 0, lookups = 0; !queue.isEmpty && taken < RUN_DEVICES; taken++) {
-    if (lookups >= RUN_LOOKUPS || indexes.sizeBytes >= RUN_INDEX_BYTES || queue.position === locations.end) break;
-    const device = queue.take();
-    lookups += device.wanted.length + files.length;
-    const ranges = rangesIn.map((rangeOf) => rangeOf(device.position));
-    let indexBytes = 0;
-    let rows = 0;
-    for (const range of ranges) indexBytes += range?.length ?? 0;
-    if (indexBytes > MAX_INDEX_BYTES)
-      for (const [i, range] of ranges.entries())
-        if (range !== undefined && indexes.isShared(files[i] as DataFile, range)) indexBytes -= range.length;
-    for (const source of device.inMemory) rows += source.rows;
-    if (indexBytes > MAX_INDEX_BYTES || rows > MAX_ROWS_IN_MEMORY || !locations.knows(device)) {
-      visitor.skipped(device.at);
-      continue;
-    }
-    const firstIndex = indexes.count;
-    for (let i = 0; i < files.length; i++) {
-      const range = ranges[i];
-      if (range !== undefined) indexes.add(files[i] as DataFile, range);
-    }
-    run.push({ device, firstIndex, endIndex: indexes.count });
-  }
-  return run;
 }
 
 /** Returns false if the visitor has stopped the scan. */

@@ -1,0 +1,80 @@
+import { asRingtideError, RingtideError, type SharedFile } from "@ringtide/common";
+import { type ColumnBatch, Pack, PackRows, partBatch, readAt, readBlockParts, readInto } from "@ringtide/tsfile";
+import type { FileSource } from "../../files/file-blocks.ts";
+import type { ScannedFile } from "../../scanning/scanned-file.ts";
+import type { TaskData } from "../../scans.ts";
+import { memberIn } from "../../sources/pack-member.ts";
+import type { SourcePlace, SourceRequest } from "../../sources/source.ts";
+
+/** A scan goes through a file once, with a pack open for each kind of device. */
+const KEPT_PACKS = 16;
+
+/** A data file in a worker thread. It has no directory and no cache: the event loop has found the places to read. */
+export class TaskFile implements ScannedFile, SourcePlace {
+  readonly record: { readonly index: number };
+  readonly name: string;
+  readonly path: string;
+  readonly isDamaged = false;
+  readonly #file: SharedFile;
+  readonly #packs = new Map<number, Pack>();
+
+  constructor({ index, name, path }: TaskData["files"][number], file: SharedFile) {
+    this.record = { index };
+    this.name = name;
+    this.path = path;
+    this.#file = file;
+  }
+
+  /** Damage names the file's path, by which the event loop marks it. */
+  readonly failureOf = (error: unknown): RingtideError => {
+    const known = asRingtideError(error);
+    if (known.code !== "DISK_CORRUPT" && known.code !== "BLOCK_MALFORMED") return known;
+    return new RingtideError("DISK_CORRUPT", known.message, { details: { ...known.details, path: this.path } });
+  };
+
+  readInto(offset: number, into: Uint8Array): Promise<void> {
+    return readInto(this.#file, this.path, offset, into);
+  }
+
+  readCached(offset: number, into: Uint8Array): Promise<void> {
+    return this.readInto(offset, into);
+  }
+
+  cachedPack(start: number): Pack | undefined {
+    return this.#packs.get(start);
+  }
+
+  packOf(entry: Uint8Array, start: number): Pack {
+    const pack = Pack.read(entry, this.path, start);
+    this.#packs.set(start, pack);
+    if (this.#packs.size > KEPT_PACKS) this.#packs.delete(this.#packs.keys().next().value as number);
+    return pack;
+  }
+
+  memberIn(pack: Pack, deviceId: number, guess?: number): number {
+    return memberIn(pack, deviceId, this.path, guess);
+  }
+
+  async withRows<T>(pack: Pack, use: (rows: PackRows) => T): Promise<T> {
+    const body = await readAt(this.#file, this.path, pack.bodyOffset, pack.header.bodyBytes);
+    try {
+      return use(new PackRows(pack, body, this.path));
+    } catch (error) {
+      throw this.failureOf(error);
+    }
+  }
+
+  async loadMany(requests: readonly SourceRequest[]): Promise<(() => ColumnBatch)[]> {
+    const blocks = requests.map(({ source, columns }) => ({ ref: (source as FileSource).ref(), columns }));
+    const parts = await readBlockParts(this.#file, this.path, blocks);
+    return parts.map((take) => () => partBatch(take(), this.failureOf));
+  }
+
+  remainderOf(): undefined {
+    return undefined;
+  }
+
+  keepRemainder(): void {
+    // A task reads each block once.
+  }
+}

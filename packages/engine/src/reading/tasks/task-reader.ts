@@ -1,0 +1,190 @@
+import { assert, ByteReader, type Pacer, type SharedFile } from "@ringtide/common";
+import {
+  type ColumnBatch,
+  DeviceIndex,
+  openBlock,
+  type Range,
+  sliceBatch,
+  storedType,
+  type TimeVector,
+} from "@ringtide/tsfile";
+import type { BlockCounts, EngineReader, TimeRange } from "../../api.ts";
+import { type FileBlocks, memberBlocks, OwnBlocks } from "../../files/file-blocks.ts";
+import { DeviceRun } from "../../scanning/scan-devices.ts";
+import type { DevicesRequest, DeviceVisitor, ScannedSeries, TaskCounts, TaskData } from "../../scans.ts";
+import { blockSource, type Deletion, type Source, type Wanted } from "../../sources/source.ts";
+import { decodeDeletion } from "../../store/records.ts";
+import type { DeviceSnapshot, IndexedFile } from "../eras.ts";
+import { seriesPieces } from "../pieces.ts";
+import { scanDevice, statisticsOf } from "../reader.ts";
+import { TaskFile } from "./task-file.ts";
+import { Tag } from "./task-writer.ts";
+
+/** A device of a `SlicedRequest`. Reads identify its series by `names`, which may be aliases. */
+interface SlicedDevice {
+  readonly path: string;
+  readonly names: readonly string[];
+  readonly series: readonly ScannedSeries[];
+}
+
+/** A device as `TaskWriter` has written it. */
+interface SentDevice {
+  readonly id: number;
+  readonly wanted: readonly Wanted[];
+  readonly deletions: Deletion[];
+  floor: bigint | undefined;
+  /** By file. */
+  readonly ranges: (Range | undefined)[];
+  /** The blocks in files, and what came before the last of them. */
+  readonly inFiles: FileBlocks[];
+  inMemory: Source[];
+}
+
+/** Reads the devices of a task in a worker thread, in their order, with the same code as the event loop uses. */
+export class TaskReader {
+  readonly #data: TaskData;
+  readonly #files: readonly TaskFile[];
+  readonly #reader: ByteReader;
+  readonly #pacer: Pacer;
+  readonly #blocks: BlockCounts | undefined;
+
+  constructor(data: TaskData, files: readonly SharedFile[], pacer: Pacer, countsBlocks: boolean) {
+    this.#data = data;
+    this.#files = data.files.map((file, at) => new TaskFile(file, files[at] as SharedFile));
+    this.#reader = new ByteReader(data.bytes, "scan task");
+    this.#pacer = pacer;
+    this.#blocks = countsBlocks ? { inRange: 0, decoded: 0, rows: 0, files: new Set() } : undefined;
+  }
+
+  get counts(): TaskCounts | undefined {
+    const blocks = this.#blocks;
+    return blocks && { ...blocks, files: this.#files.flatMap((file, at) => (blocks.files.has(file) ? [at] : [])) };
+  }
+
+  /** Scans the devices of a `FleetTask`. The request lists only those. */
+  async scanDevices(request: DevicesRequest, visitor: DeviceVisitor): Promise<void> {
+    const run = new DeviceRun({ ...request, ...this.#counting }, visitor, this.#pacer);
+    for (let at = 0; at < request.devices.length; ) {
+      for (; at < request.devices.length && !run.isFull; at++) {
+        const { id, wanted, inMemory, deletions, floor, ranges } = this.#nextDevice(request.seriesOf(at));
+        const from = floor ?? request.range.from;
+        run.add({ at, position: at, id, wanted, inMemory, deletions, from }, this.#files, ranges);
+      }
+      if (!(await run.visit())) return;
+    }
+  }
+
+  /** Returns a reader for the next slice that `SlicedRead.addTo` has added. */
+  next(devices: readonly SlicedDevice[]): Pick<EngineReader, "scan" | "pieces" | "statistics"> {
+    const byPath = new Map(
+      devices.map(({ path, names, series }) => {
+        const sent = this.#nextDevice(series);
+        return [path, { sent, byName: new Map(names.map((name, at) => [name, sent.wanted[at] as Wanted])) }];
+      }),
+    );
+    const find = ({ device, range }: { device: string; range: TimeRange }, names: readonly string[]) => {
+      const found = byPath.get(device);
+      assert(found !== undefined, "a task reads only its own devices");
+      return { ...snapshotOf(found.sent, range), wanted: names.map((name) => found.byName.get(name) as Wanted) };
+    };
+    const [{ limits }, pacer, blocks] = [this.#data, this.#pacer, this.#blocks];
+    return {
+      scan: (request) => {
+        const { snapshot, range, wanted } = find(request, request.measurements);
+        return scanDevice(
+          snapshot,
+          { ...request, needsBlock: request.needsBlock, wanted, range, blocks },
+          limits,
+          pacer,
+        );
+      },
+      pieces: (request) => {
+        const { snapshot, range, wanted } = find(request, [request.measurement]);
+        return seriesPieces(snapshot, wanted[0] as Wanted, { ...request, range, ...this.#counting }, limits, pacer);
+      },
+      statistics: (request) => {
+        const { snapshot, range, wanted } = find(request, request.measurements);
+        return statisticsOf(snapshot, wanted, { ...request, range, ...this.#counting });
+      },
+    };
+  }
+
+  get #counting(): { readonly blocks?: BlockCounts } {
+    return this.#blocks === undefined ? {} : { blocks: this.#blocks };
+  }
+
+  #nextDevice(series: readonly ScannedSeries[]): SentDevice {
+    const reader = this.#reader;
+    const id = reader.u32();
+    const wanted = series.map(({ type }) => ({ id: reader.u32(), type: storedType(type) }));
+    const device: SentDevice = { id, wanted, deletions: [], floor: undefined, ranges: [], inFiles: [], inMemory: [] };
+    for (let tag = reader.u8(); tag !== Tag.END; tag = reader.u8()) {
+      if (tag === Tag.INDEX_RANGE)
+        device.ranges[reader.u32()] = { start: reader.f64(), length: reader.u32(), crc: reader.u32() };
+      else if (tag === Tag.ROWS) device.inMemory.push(this.#nextRows(wanted));
+      else if (tag === Tag.BLOCK) device.inMemory.push(this.#nextBlock());
+      else if (tag === Tag.FLOOR) device.floor = reader.i64();
+      else if (tag === Tag.DELETION)
+        device.deletions.push(decodeDeletion({ index: reader.f64(), deviceId: id }, reader.bytes()));
+      else {
+        // Rows before an index come from packs of older files.
+        device.inFiles.push(...device.inMemory.map(memberBlocks), this.#nextIndex(id));
+        device.inMemory = [];
+      }
+    }
+    return device;
+  }
+
+  #nextIndex(deviceId: number): FileBlocks {
+    const file = this.#files[this.#reader.u32()] as TaskFile;
+    const bytes = this.#reader.bytes();
+    const index = new DeviceIndex(bytes, deviceId, file.path, { start: 0, length: bytes.length, crc: 0 });
+    return new OwnBlocks({ index: file.record.index, place: file, onGrowth: () => undefined }, deviceId, index);
+  }
+
+  #nextBlock(): Source {
+    const reader = this.#reader;
+    const index = reader.f64();
+    const seriesIds = Array.from({ length: reader.u32() }, () => reader.u32());
+    const bytes = reader.bytes();
+    return blockSource(index, seriesIds, openBlock(bytes), bytes);
+  }
+
+  #nextRows(wanted: readonly Wanted[]): Source {
+    const reader = this.#reader;
+    const index = reader.f64();
+    const all = this.#data.batches[reader.u32()] as ColumnBatch;
+    const from = reader.u32();
+    return decodedSource(index, wanted, sliceBatch(all, from, from + reader.u32()));
+  }
+}
+
+function snapshotOf(device: SentDevice, asked: TimeRange): { snapshot: DeviceSnapshot; range: TimeRange } {
+  const { id: deviceId, floor = asked.from, inFiles, inMemory, deletions } = device;
+  if (floor > asked.to) return { snapshot: { deviceId, files: [], inMemory: [], deletions }, range: asked };
+  const files = inFiles.map((blocks): IndexedFile => ({ mayHaveTimes: () => true, blocksOf: async () => blocks }));
+  return {
+    snapshot: { deviceId, files, inMemory, deletions },
+    range: floor > asked.from ? { ...asked, from: floor } : asked,
+  };
+}
+
+/** `batch` has a column for each wanted series. */
+function decodedSource(index: number, wanted: readonly Wanted[], batch: ColumnBatch): Source {
+  const { rows, times, columns } = batch;
+  const { base, offsets } = times as TimeVector;
+  const decode = (some: readonly number[]) => ({ rows, times, columns: some.map((at) => columns[at]) }) as ColumnBatch;
+  return {
+    index,
+    // All missing series have the id 0, whatever their type.
+    seriesIds: wanted.map(({ id }) => id || -1),
+    rows,
+    base,
+    first: offsets[0] as number,
+    last: offsets[rows - 1] as number,
+    statistics: () => undefined,
+    decodedBytes: () => offsets.byteLength,
+    load: async (some) => decode(some),
+    decode,
+  };
+}

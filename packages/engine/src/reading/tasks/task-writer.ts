@@ -1,0 +1,166 @@
+import { ByteWriter, hasCode, type SharedFile } from "@ringtide/common";
+import { type ColumnBatch, concatBatches, type Range, selectColumns } from "@ringtide/tsfile";
+import type { BlockCounts, TimeRange } from "../../api.ts";
+import type { DataFile } from "../../files/data-file.ts";
+import type { FileSource } from "../../files/file-blocks.ts";
+import type { CapturedDevice } from "../../scanning/device-queue.ts";
+import type { ScanTask, TaskCounts, TaskData } from "../../scans.ts";
+import {
+  type BlockSource,
+  columnOfSeries,
+  columnsOfWanted,
+  type Source,
+  type Wanted,
+  wantedIn,
+} from "../../sources/source.ts";
+import { encodeDeletion } from "../../store/records.ts";
+import type { ReadLimits } from "../eras.ts";
+
+/** The records that follow a device in `TaskData.bytes`, oldest version first. The format never leaves the process. */
+export const Tag = {
+  END: 0,
+  DELETION: 1,
+  /** The place of the device's index in a file. */
+  INDEX_RANGE: 2,
+  /** The part of that index that the task needs. */
+  INDEX: 3,
+  /** An encoded block of a memtable. */
+  BLOCK: 4,
+  /** Rows in `TaskData.batches`. */
+  ROWS: 5,
+  /** The start of the range, if a TTL has moved it. */
+  FLOOR: 6,
+} as const;
+
+/** Decoded rows with the same types and era, which become one batch. */
+interface RowGroup {
+  readonly number: number;
+  readonly wanted: readonly Wanted[];
+  readonly base: bigint;
+  /** Few and large: `recent` is joined from time to time, so that no single step is long. */
+  readonly joined: ColumnBatch[];
+  recent: ColumnBatch[];
+  rows: number;
+}
+
+const RECENT_BATCHES = 128;
+const TIME_BYTES = 8;
+
+/** Collects the data of a task. It copies everything, because caches and memtables keep using their buffers. */
+export class TaskWriter implements ScanTask {
+  readonly #limits: ReadLimits;
+  readonly #writer = new ByteWriter(4096);
+  readonly #files = new Map<DataFile, number>();
+  readonly #groups = new Map<string, RowGroup>();
+  #lastGroup: RowGroup | undefined;
+  #rowBytes = 0;
+  #wanted: readonly Wanted[] = [];
+
+  constructor(limits: ReadLimits) {
+    this.#limits = limits;
+  }
+
+  get sizeBytes(): number {
+    return this.#writer.length + this.#rowBytes;
+  }
+
+  /** The position of a file in the task. The first call adds it. */
+  numberOf(file: DataFile): number {
+    const number = this.#files.get(file) ?? this.#files.size;
+    this.#files.set(file, number);
+    return number;
+  }
+
+  beginDevice(device: Pick<CapturedDevice, "id" | "wanted" | "deletions" | "from">, range: TimeRange): void {
+    const writer = this.#writer.u32(device.id);
+    this.#wanted = device.wanted;
+    for (const { id } of device.wanted) writer.u32(id);
+    if (device.from > range.from) writer.u8(Tag.FLOOR).i64(device.from);
+    for (const one of device.deletions)
+      if (one.from <= range.to && one.to >= range.from)
+        writer.u8(Tag.DELETION).f64(one.index).bytes(encodeDeletion(one));
+  }
+
+  addIndexRange(file: number, { start, length, crc }: Range): void {
+    this.#writer.u8(Tag.INDEX_RANGE).u32(file).f64(start).u32(length).u32(crc);
+  }
+
+  addBlocks(file: DataFile, blocks: readonly FileSource[]): void {
+    const writer = this.#writer.u8(Tag.INDEX).u32(this.numberOf(file)).u32(0);
+    const start = writer.length;
+    for (const block of blocks) block.writeEntry(writer);
+    writer.memory.setUint32(start - 4, writer.length - start, true);
+  }
+
+  addInMemory(source: Source): void {
+    if (!("bytes" in source)) {
+      this.addRows(source, wantedIn(source, this.#wanted));
+      return;
+    }
+    const { bytes, seriesIds, index } = source as BlockSource;
+    const own = Array.from(new Set(columnsOfWanted(source, this.#wanted)));
+    const isWhole = own.length === seriesIds.length;
+    const writer = this.#writer.u8(Tag.BLOCK).f64(index).u32(own.length);
+    for (const id of isWhole ? seriesIds : own.map((column) => seriesIds[column] as number)) writer.u32(id);
+    writer.bytes(isWhole ? bytes : selectColumns(bytes, own));
+  }
+
+  /** `batch` has the source's rows, with a column for each wanted series. */
+  addRows(source: Source, batch: ColumnBatch): void {
+    const wanted = this.#wanted;
+    const group = this.#groupOf(source.base);
+    this.#writer.u8(Tag.ROWS).f64(source.index).u32(group.number).u32(group.rows).u32(batch.rows);
+    group.rows += batch.rows;
+    if (group.recent.push(batch) === RECENT_BATCHES) {
+      group.joined.push(concatBatches(group.recent));
+      group.recent = [];
+    }
+    this.#rowBytes += batch.rows * TIME_BYTES;
+    for (let i = 0; i < wanted.length; i++) {
+      const column = columnOfSeries(source, (wanted[i] as Wanted).id, i);
+      this.#rowBytes += column < 0 ? batch.rows * TIME_BYTES : source.decodedBytes(column);
+    }
+  }
+
+  #groupOf(base: bigint): RowGroup {
+    const [wanted, last] = [this.#wanted, this.#lastGroup];
+    const isSame = last?.base === base && last.wanted.length === wanted.length;
+    if (isSame && wanted.every(({ type }, i) => type === last.wanted[i]?.type)) return last;
+    const key = `${base} ${wanted.map(({ type }) => type)}`;
+    const group = this.#groups.get(key) ?? { number: this.#groups.size, wanted, base, joined: [], recent: [], rows: 0 };
+    this.#groups.set(key, group);
+    this.#lastGroup = group;
+    return group;
+  }
+
+  endDevice(): void {
+    this.#writer.u8(Tag.END);
+  }
+
+  async run<T>(work: (data: TaskData, files: readonly SharedFile[]) => Promise<T>): Promise<T> {
+    const files = Array.from(this.#files.keys());
+    const data = {
+      files: files.map(({ record, name, path }) => ({ index: record.index, name, path })),
+      bytes: this.#writer.finish() as Uint8Array<ArrayBuffer>,
+      batches: Array.from(this.#groups.values(), ({ joined, recent }) => concatBatches([...joined, ...recent])),
+      limits: this.#limits,
+    };
+    const ended = Promise.withResolvers<void>();
+    try {
+      const shared = files.map((file) => file.lend(ended.promise));
+      return await work(data, shared).catch((error: unknown) => {
+        const damaged = hasCode(error, "DISK_CORRUPT") && files.find(({ path }) => path === error.details["path"]);
+        throw damaged ? damaged.failureOf(error) : error;
+      });
+    } finally {
+      ended.resolve();
+    }
+  }
+
+  addCounts({ inRange, decoded, rows, files }: TaskCounts, to: BlockCounts): void {
+    to.inRange += inRange;
+    to.decoded += decoded;
+    to.rows += rows;
+    for (const [file, number] of this.#files) if (files.includes(number)) to.files.add(file);
+  }
+}
