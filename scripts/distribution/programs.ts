@@ -15,6 +15,7 @@ const ENTRIES = {
   ...Object.fromEntries(Object.entries(TABLE).map(([name, { main }]) => [name, main])),
   "compute-worker": "packages/common/src/node/compute-worker.ts",
   "compact-task": "packages/engine/src/writing/compact-task.ts",
+  "aggregate-task": "packages/query/src/replica/threads/aggregate-task.ts",
   "digest-tasks": "packages/tsfile/src/file/digest-tasks.ts",
   salvage: "packages/tsfile/src/file/salvage.ts",
   "check-segments": "packages/raftlog/src/check-segments.ts",
@@ -27,6 +28,10 @@ const PLACES: Readonly<Record<string, readonly [string, string]>> = {
   "packages/engine/src/writing/compact-task.ts": [
     "import.meta.url",
     'new URL("./compact-task.js", import.meta.url).href',
+  ],
+  "packages/query/src/replica/threads/aggregate-task.ts": [
+    "import.meta.url",
+    'new URL("./aggregate-task.js", import.meta.url).href',
   ],
   "packages/tsfile/src/file/digest-tasks.ts": ["import.meta.url", 'new URL("./digest-tasks.js", import.meta.url).href'],
   "packages/tsfile/src/file/salvage.ts": ["import.meta.url", 'new URL("./salvage.js", import.meta.url).href'],

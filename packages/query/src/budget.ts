@@ -78,6 +78,7 @@ export class MemoryBudget {
   readonly maxBytes: number;
   readonly #shared: FragmentMemory | undefined;
   #usedBytes = 0;
+  #taskBytes = 0;
 
   /** Reserved memory is also charged to `shared`. */
   constructor(maxBytes: number, shared?: FragmentMemory) {
@@ -99,6 +100,30 @@ export class MemoryBudget {
         `the query needs more than ${this.maxBytes} bytes of memory: ${advice}`,
       );
     }
+  }
+
+  /** All memory of the query, with that of its tasks in worker threads. */
+  get heldBytes(): number {
+    return this.#usedBytes + this.#taskBytes;
+  }
+
+  /** True if neither the query nor the node would exceed its limit with another task of this size. */
+  hasRoomForTask(bytes: number): boolean {
+    const shared = this.#shared;
+    // Tasks leave half of the node's memory alone, which new queries need.
+    return (
+      this.heldBytes + bytes <= this.maxBytes &&
+      (shared === undefined || shared.usedBytes + bytes <= shared.maxBytes / 2)
+    );
+  }
+
+  /**
+   * Charges a task, or with a negative size releases it. This never fails a query: the number of its tasks follows the
+   * number of threads, on which its outcome must not depend.
+   */
+  chargeTask(bytes: number): void {
+    this.#taskBytes += bytes;
+    if (this.#shared !== undefined) this.#shared.usedBytes += bytes;
   }
 
   release(bytes: number): void {

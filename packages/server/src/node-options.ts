@@ -1,5 +1,6 @@
 import type { ClusterOptions, ClusterVersion, Ports } from "@ringtide/cluster";
 import type { Compression, Compute, Config, DoorName, Passwords } from "@ringtide/common";
+import type { ScanThreads } from "@ringtide/query";
 import type { Guests, OpenDoorPort } from "@ringtide/rpc";
 import type { Audit } from "@ringtide/session";
 import type { EncoderVersion } from "@ringtide/tsfile";
@@ -23,6 +24,8 @@ export interface NodeOptions {
   readonly heapLimitBytes?: number;
   /** The threads that parse long statements while clients wait. Default: the compaction threads. */
   readonly parsing?: Compute;
+  /** The threads for large aggregates. Without them, queries run on the event loop. */
+  readonly scans?: ScanThreads | undefined;
   /** The codec for data from other clusters. Default: native zstd. */
   readonly compression?: Compression;
   readonly passwords: Passwords;

@@ -27,3 +27,13 @@ export function withExtreme(
   }
   return before;
 }
+
+/** Returns the extreme of two consecutive spans. The earlier one wins a tie. */
+export function joinExtremes(
+  side: "least" | "greatest",
+  earlier: ExtremePoint | undefined,
+  later: ExtremePoint | undefined,
+): ExtremePoint | undefined {
+  if (earlier === undefined || later === undefined) return earlier ?? later;
+  return (side === "least" ? later.value < earlier.value : later.value > earlier.value) ? later : earlier;
+}

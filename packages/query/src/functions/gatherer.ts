@@ -3,12 +3,12 @@ import type { MemoryBudget } from "../budget.ts";
 import type { Gathered, PointsPart } from "./aggregates.ts";
 import type { RunOfRows } from "./collector.ts";
 import { DistinctValues } from "./distinct-values.ts";
-import { withExtreme } from "./extreme-points.ts";
+import { joinExtremes, withExtreme } from "./extreme-points.ts";
 import { NumberSummary, plainNumbers } from "./number-summary.ts";
 import { toDoubles } from "./numbers.ts";
 import { RankedValues } from "./ranked-values.ts";
 import { joinSpreads, spreadOf } from "./spread.ts";
-import { type TextExtremes, withTextsOf } from "./text-extremes.ts";
+import { joinTexts, type TextExtremes, withTextsOf } from "./text-extremes.ts";
 import { ValueCounts } from "./value-counts.ts";
 
 /** The maximum memory per code unit of a JavaScript string. */
@@ -65,6 +65,11 @@ export class KeptPoints {
 
 /** The number of rows that are summed naively. The sums of these runs are then added with compensation. */
 const SUMMED_ROWS = 4096;
+
+/** False for the summaries that hold the values of their points. Moving those between threads would gain nothing. */
+export function isJoinable(part: PointsPart | undefined): boolean {
+  return part !== "counts" && part !== "ranked" && part !== "distinct";
+}
 
 const NO_PARTS: ReadonlySet<PointsPart> = new Set();
 
@@ -157,6 +162,19 @@ export class Gatherer {
     return joined;
   }
 
+  /** Appends the summary of later points of the same series. Both must have only parts for which `isJoinable` holds. */
+  withLater(before: Gathered | undefined, later: Gathered): Gathered | undefined {
+    const joined = this.withSpan(before, later.lastBase, later.statistics);
+    if (joined === undefined) return undefined;
+    const firstBase = before?.firstBase ?? later.firstBase;
+    if (this.takesStatistics) return joined.firstBase === firstBase ? joined : { ...joined, firstBase };
+    const spread = before?.spread && later.spread ? joinSpreads(before.spread, later.spread) : later.spread;
+    const texts = later.texts && this.#charged(before?.texts, joinTexts(before?.texts, later.texts));
+    const least = joinExtremes("least", before?.least, later.least);
+    const greatest = joinExtremes("greatest", before?.greatest, later.greatest);
+    return { ...joined, firstBase, least, greatest, ...(spread && { spread }), ...(texts && { texts }) };
+  }
+
   withSpan(before: Gathered | undefined, base: bigint, span: ColumnStatistics): Gathered | undefined {
     if (span.count === 0) return before;
     const statistics = this.#points.kept(span, before?.statistics);
@@ -172,7 +190,10 @@ export class Gatherer {
   }
 
   #texts(before: TextExtremes | undefined, column: Column, from: number, to: number): TextExtremes {
-    const texts = withTextsOf(before, column, from, to);
+    return this.#charged(before, withTextsOf(before, column, from, to));
+  }
+
+  #charged(before: TextExtremes | undefined, texts: TextExtremes): TextExtremes {
     const lengthOf = (one?: TextExtremes) => (one === undefined ? 0 : one.least.length + one.greatest.length);
     this.#points.reserve((lengthOf(texts) - lengthOf(before)) * BYTES_PER_UNIT);
     return texts;

@@ -37,6 +37,14 @@ export function withTextsOf(before: TextExtremes | undefined, column: Column, fr
     if (greatestRow < 0 || compare(row, greatestRow) > 0) greatestRow = row;
   }
   const [least, greatest] = [String(valueAt(column, leastRow)), String(valueAt(column, greatestRow))];
-  if (before === undefined) return { least, greatest, isBoolean: column.type === DataType.BOOLEAN };
-  return { ...before, least: lesserText(before.least, least), greatest: greaterText(before.greatest, greatest) };
+  return joinTexts(before, { least, greatest, isBoolean: column.type === DataType.BOOLEAN });
+}
+
+export function joinTexts(before: TextExtremes | undefined, other: TextExtremes): TextExtremes {
+  if (before === undefined) return other;
+  return {
+    ...before,
+    least: lesserText(before.least, other.least),
+    greatest: greaterText(before.greatest, other.greatest),
+  };
 }

@@ -213,6 +213,16 @@ export class WindowState {
     this.#gathered[window] = this.#gatherer.withRows(this.#gathered[window], column, run);
   }
 
+  /** One summary per window of the chunk, or undefined for an empty window. */
+  get summaries(): readonly (Gathered | undefined)[] {
+    return this.#gathered;
+  }
+
+  /** Adds the summary of later points in a window, which is numbered within the chunk. */
+  addLater(window: number, later: Gathered): void {
+    this.#gathered[window] = this.#gatherer.withLater(this.#gathered[window], later);
+  }
+
   /** Forgets all points, so that the state can serve the same series of another device. */
   clear(): void {
     const gathered = this.#gathered;

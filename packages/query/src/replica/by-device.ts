@@ -2,11 +2,10 @@ import type { DevicePart, DeviceRun } from "../model.ts";
 import { limitRows } from "../operators/limit.ts";
 import { isEmptyRange } from "../ranges.ts";
 import { encodeDevices, encodeOneDevice } from "../wire/devices.ts";
-import type { AggregateOperation } from "./aggregate.ts";
 import { type DeviceKind, seriesOfDevice } from "./device-kinds.ts";
 import { aggregateResults, type DeviceResults, rawResults } from "./device-results.ts";
 import { type DeviceList, deviceLists, type FoundDevices, partOfList } from "./found-devices.ts";
-import { scanList } from "./gather-devices.ts";
+import type { AggregateOperation } from "./gather-series.ts";
 import { HeldDevices } from "./held-devices.ts";
 import type { RawOperation } from "./raw.ts";
 import type { ReplicaContext } from "./resolve.ts";
@@ -16,6 +15,10 @@ const FIRST_LIMITED_DEVICES = 16;
 const GROWTH = 8;
 /** A scan aims at this share of the memory for its rows, because the devices are not all alike. */
 const FILL = 0.7;
+
+const MAX_LARGE_DEVICES = 256;
+/** Their results are held in addition to those of the scan. */
+const LARGE_MEMORY_PARTS = 8;
 
 /** A message ends after this many values or devices, which takes a few milliseconds. */
 const MESSAGE_CELLS = 32_768;
@@ -57,8 +60,7 @@ export async function* runByDevice(
 /** Stops early if the rows do not fit. */
 async function scan(context: ReplicaContext, results: DeviceResults, list: DeviceList): Promise<HeldDevices> {
   const held = new HeldDevices(list.paths.length, context.budget);
-  const visitor = isEmptyRange(results.range) ? undefined : results.visitor(list, held);
-  const alone = visitor === undefined ? list.paths.keys() : await scanList(context, list, results.range, visitor);
+  const alone = isEmptyRange(results.range) ? list.paths.keys() : await results.scan(list, held);
   for (const device of alone) held.readAlone(device);
   return held;
 }
@@ -76,6 +78,8 @@ class DeviceSender {
   readonly #context: ReplicaContext;
   readonly #results: DeviceResults;
   #rowsLeft: number;
+  /** How many devices with much data are read together next. It starts at 1, because the coordinator may have a LIMIT. */
+  #largeDevices = 1;
 
   constructor(context: ReplicaContext, results: DeviceResults, maxRows: number) {
     this.#context = context;
@@ -91,8 +95,10 @@ class DeviceSender {
     for (let next = 0; next < list.paths.length && !this.isDone; ) {
       await this.#context.pacer.pace();
       if (held.rowsOf(next) === undefined) {
-        yield* this.#sendAlone(list.paths[next] as string, list.kinds[next] as DeviceKind);
-        next++;
+        let end = next + 1;
+        while (end < list.paths.length && end - next < this.#largeDevices && held.rowsOf(end) === undefined) end++;
+        yield* this.#sendLarge(partOfList(list, next, end));
+        next = end;
         continue;
       }
       const { parts, runs } = this.#take(list, held, next);
@@ -130,6 +136,18 @@ class DeviceSender {
     const batchOf = ({ kind, base, positions }: Part) =>
       held.batchOf(positions, base, this.#results.columnsOf(kind).types);
     return { parts: parts.map((part) => ({ ...this.#describe(part.kind), batch: batchOf(part) })), runs };
+  }
+
+  /** Aggregates devices with much data together, so that threads can share the work. Otherwise reads one at a time. */
+  async *#sendLarge(list: DeviceList): AsyncGenerator<Uint8Array> {
+    const { budget } = this.#context;
+    const held = new HeldDevices(list.paths.length, budget, LARGE_MEMORY_PARTS);
+    const isHeld = (await this.#results.gather?.(list, held)) === true;
+    this.#largeDevices = isHeld ? Math.min(MAX_LARGE_DEVICES, this.#largeDevices * GROWTH) : 1;
+    if (isHeld) yield* this.send(list, held);
+    held.release();
+    for (let at = 0; !isHeld && at < list.paths.length && !this.isDone; at++)
+      yield* this.#sendAlone(list.paths[at] as string, list.kinds[at] as DeviceKind);
   }
 
   async *#sendAlone(device: string, kind: DeviceKind): AsyncGenerator<Uint8Array> {

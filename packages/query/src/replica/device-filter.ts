@@ -5,10 +5,12 @@ import { compileBlockTest } from "../operators/block-filter.ts";
 import { countMask, rowsWithValues } from "../operators/filter.ts";
 import { isSimple, judgeOf } from "../operators/judge.ts";
 import { mergeMask } from "../operators/row-mask.ts";
+import type { WindowChunk } from "../operators/windows.ts";
 import type { DeviceKind } from "./device-kinds.ts";
 import type { DeviceList } from "./found-devices.ts";
-import { perKind } from "./gather-devices.ts";
-import type { ReplicaContext } from "./resolve.ts";
+import { type DeviceDone, gatheringVisitor, perKind, rangeOfChunk, type StateUse, scanList } from "./gather-devices.ts";
+import { itemsOf } from "./gather-series.ts";
+import type { ScanContext } from "./resolve.ts";
 import { findColumns } from "./source.ts";
 
 export type Visitor = Omit<DeviceVisitor, "skipped">;
@@ -17,7 +19,7 @@ export type Visitor = Omit<DeviceVisitor, "skipped">;
 type AddPassing = (batch: ColumnBatch, from: number, to: number, mask: Uint8Array) => void;
 
 /** Passes the rows to a visitor that does not wait. */
-export function addPassingTo(visitor: Visitor): AddPassing {
+function addPassingTo(visitor: Visitor): AddPassing {
   return (batch, from, to, mask) => {
     const own = mask.subarray(from, to);
     const kept = countMask(own);
@@ -30,7 +32,7 @@ export function addPassingTo(visitor: Visitor): AddPassing {
 export function filtering({
   fragment,
   pacer,
-}: ReplicaContext): (list: DeviceList, visitor: Visitor, add: AddPassing) => Visitor {
+}: ScanContext): (list: DeviceList, visitor: Visitor, add: AddPassing) => Visitor {
   const { predicate } = fragment;
   if (predicate === undefined) return (_, visitor) => visitor;
   const compile = ({ series, selected }: DeviceKind) => {
@@ -80,4 +82,27 @@ export function filtering({
       end,
     };
   };
+}
+
+/**
+ * Aggregates the devices of a list in one scan, each with its own rows that satisfy the fragment's predicate. Returns
+ * the devices that the scan has skipped. See `gatheringVisitor`.
+ */
+export async function scanGathering(
+  context: ScanContext,
+  chunk: WindowChunk,
+  list: DeviceList,
+  { done, use }: { readonly done: DeviceDone; readonly use: StateUse },
+): Promise<Uint32Array> {
+  const all = gatheringVisitor(chunk, itemsOf(context.fragment), list, done, use);
+  const passing = filtering(context)(list, all, addPassingTo(all));
+  const skipped = await scanList(context, list, rangeOfChunk(context, chunk), passing);
+  all.finish();
+  return skipped;
+}
+
+/** Throws the error of the first device in the list that the predicate does not suit, as `scanGathering` does. */
+export function checkPredicate(context: ScanContext, list: DeviceList): void {
+  const visitor: Visitor = { begin: () => undefined, rows: () => undefined, end: () => true };
+  filtering(context)(list, visitor, () => undefined);
 }

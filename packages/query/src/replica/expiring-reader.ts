@@ -24,13 +24,14 @@ export class ExpiringReader extends PassingReader {
     this.#floors = new Map(expired.map(({ path, from }) => [path, from]));
   }
 
-  #floorOf(device: string): bigint | undefined {
+  /** The time before which a device's points have expired. */
+  floorOf(device: string): bigint | undefined {
     const path = nearestTtlPath(this.#floors, device);
     return path === undefined ? undefined : this.#floors.get(path);
   }
 
   #alive(device: string, range: TimeRange): TimeRange {
-    const floor = this.#floorOf(device);
+    const floor = this.floorOf(device);
     return floor === undefined || floor <= range.from ? range : { from: floor, to: range.to };
   }
 
@@ -50,16 +51,16 @@ export class ExpiringReader extends PassingReader {
   }
 
   override scanDevices(request: DevicesRequest, visitor: DeviceVisitor): Promise<void> {
-    return super.scanDevices({ ...request, floorOf: (device) => this.#floorOf(device) }, visitor);
+    return super.scanDevices({ ...request, floorOf: (device) => this.floorOf(device) }, visitor);
   }
 
   override lastOfDevices(request: DevicesRequest, visitor: LastVisitor): Promise<void> {
-    return super.lastOfDevices({ ...request, floorOf: (device) => this.#floorOf(device) }, visitor);
+    return super.lastOfDevices({ ...request, floorOf: (device) => this.floorOf(device) }, visitor);
   }
 
   override async last(device: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]> {
     const points = await super.last(device, measurements);
-    const floor = this.#floorOf(device);
+    const floor = this.floorOf(device);
     return floor === undefined
       ? points
       : points.map((point) => (point !== undefined && point.time < floor ? undefined : point));

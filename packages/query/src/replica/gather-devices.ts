@@ -6,16 +6,16 @@ import { partsOfSeries, type WindowChunk, WindowState } from "../operators/windo
 import { intersectRanges } from "../ranges.ts";
 import type { DeviceKind } from "./device-kinds.ts";
 import type { DeviceList } from "./found-devices.ts";
-import type { ReplicaContext } from "./resolve.ts";
+import type { ScanContext } from "./resolve.ts";
 
 /** The part of the fragment's range that the windows of a chunk cover. */
-export function rangeOfChunk({ fragment }: ReplicaContext, { grid, from, to }: WindowChunk): TimeRange {
+export function rangeOfChunk({ fragment }: ScanContext, { grid, from, to }: WindowChunk): TimeRange {
   return intersectRanges(fragment.range, { from: grid.first(from), to: grid.last(to - 1) });
 }
 
 /** Scans the devices of a list. Returns the positions of those that the caller must read one at a time. */
 export async function scanList(
-  { reader, signal }: ReplicaContext,
+  { reader, signal }: ScanContext,
   { paths, kinds }: DeviceList,
   range: TimeRange,
   visitor: Omit<DeviceVisitor, "skipped">,
@@ -43,7 +43,7 @@ export function gatheringVisitor(
   chunk: WindowChunk,
   items: readonly AggregateItem[],
   { kinds }: DeviceList,
-  done: (device: number, states: readonly WindowState[]) => boolean,
+  done: DeviceDone,
   use: StateUse = "reused",
 ): Omit<DeviceVisitor, "skipped" | "needsBlock"> & { readonly finish: () => void } {
   const partsOf = perKind(({ series, selected }) => partsOfSeries(series.slice(0, selected), items));
@@ -86,6 +86,8 @@ export function gatheringVisitor(
     finish,
   };
 }
+
+export type DeviceDone = (device: number, states: readonly WindowState[]) => boolean;
 
 /** Caches a function of a kind for one query. */
 export function perKind<T>(make: (kind: DeviceKind) => T): (kind: DeviceKind) => T {

@@ -24,6 +24,7 @@ export class HeldDevices {
   readonly values = new HeldValues();
   /** The number of devices that were completed. */
   count = 0;
+  readonly maxBytes: number;
   readonly #budget: MemoryBudget;
   readonly #starts: Uint32Array;
   readonly #rows: Int32Array;
@@ -33,15 +34,12 @@ export class HeldDevices {
   #reservedBytes = 0;
   #device = 0;
 
-  constructor(devices: number, budget: MemoryBudget) {
+  constructor(devices: number, budget: MemoryBudget, memoryParts = MEMORY_PARTS) {
+    this.maxBytes = budget.maxBytes / memoryParts;
     this.#budget = budget;
     this.#starts = new Uint32Array(devices);
     this.#rows = new Int32Array(devices);
     this.#eras = new Uint16Array(devices);
-  }
-
-  get maxBytes(): number {
-    return this.#budget.maxBytes / MEMORY_PARTS;
   }
 
   /** Also true if the devices so far show that the rest will not fit. A scan's order samples the list at random. */

@@ -1,8 +1,7 @@
-import { assert, RingtideError } from "@ringtide/common";
+import { RingtideError } from "@ringtide/common";
 import type { AggregateName } from "@ringtide/sql";
 import { type ColumnBatch, columnFromValues } from "@ringtide/tsfile";
-import type { MemoryBudget } from "../budget.ts";
-import { type Aggregate, aggregateOf, foldingOf, gathersTogether } from "../functions/aggregates.ts";
+import { gathersTogether } from "../functions/aggregates.ts";
 import type { Fold } from "../functions/folds.ts";
 import type { AggregateColumn, ResolvedSeries } from "../model.ts";
 import { aggregateColumns, columnKey, keyedColumns, levelOfDevice } from "../operators/aggregate-columns.ts";
@@ -10,29 +9,20 @@ import { foldPlan, type LevelColumn } from "../operators/level.ts";
 import type { WindowGrid } from "../operators/window-grid.ts";
 import {
   assembleWindows,
-  gatherRows,
-  statesOf,
   WINDOW_BYTES,
   WindowChunk,
   type WindowState,
   type WindowValues,
 } from "../operators/windows.ts";
 import { filtersEachDevice, runsOfDevices } from "../series.ts";
-import {
-  type AggregateOperation,
-  encodeNamed,
-  gatherDevices,
-  gatherFiltered,
-  gridOf,
-  keptPoints,
-  windowChunks,
-} from "./aggregate.ts";
-import { addPassingTo, filtering } from "./device-filter.ts";
-import { type DeviceKind, seriesOfDevice } from "./device-kinds.ts";
+import { encodeNamed, gatherFiltered, windowChunks } from "./aggregate.ts";
+import type { DeviceKind } from "./device-kinds.ts";
 import { deviceLists, type FoundDevices } from "./found-devices.ts";
-import { gatheringVisitor, perKind, rangeOfChunk, scanList } from "./gather-devices.ts";
+import { perKind } from "./gather-devices.ts";
+import { type AggregateOperation, gridOf, keptPoints } from "./gather-series.ts";
+import { type FoldInput, Folds, foldInput } from "./level-folds.ts";
 import type { ReplicaContext } from "./resolve.ts";
-import { readPassingRows } from "./source.ts";
+import { gatherDevices } from "./threads/gather-fleet.ts";
 
 export type LevelOperation = AggregateOperation & { readonly levels: readonly number[] };
 
@@ -74,22 +64,18 @@ async function* levelBatches(
   const places = new Map(folded.map(({ item, aggregate, key }, at) => [columnKey(item, aggregate, key), at]));
   const inputsOf = (series: readonly ResolvedSeries[]) => foldInputs(operation, series, folded, places);
   const inputsOfKind = perKind(({ series }) => inputsOf(series));
-  const gather = fragment.predicate === undefined ? gatherDevices : passingGatherer(operation);
   const use = folded.every(({ aggregate }) => OF_ANY_POINTS.has(aggregate)) ? "shared" : "reused";
   for (const chunk of chunksOf(context, grid, columns.length)) {
-    const folds = new Folds(folded, chunk.to - chunk.from, budget);
+    const folds = new Folds(chunk.to - chunk.from, budget);
     if ("kinds" in read)
-      for await (const list of deviceLists(context, read))
-        await gather(
-          context,
-          chunk,
-          list,
-          (device, states) => {
-            folds.add(inputsOfKind(list.kinds[device] as DeviceKind), states);
-            chunk.points.release();
-          },
-          use,
-        );
+      for await (const list of deviceLists(context, read)) {
+        const done = (device: number, states: readonly WindowState[]) => {
+          folds.add(inputsOfKind(list.kinds[device] as DeviceKind), states);
+          chunk.points.release();
+          return true;
+        };
+        await gatherDevices(context, chunk, list, { done, use, folded: { folds, inputsOf: inputsOfKind } });
+      }
     else {
       const filtered = await gatherFiltered(context, grid, read);
       let at = 0;
@@ -101,39 +87,10 @@ async function* levelBatches(
         );
       }
     }
-    const valuesOf = (column: number) => windowValues(folds.all[column], chunk.from);
+    const valuesOf = (column: number) => windowValues(folds.at(column), chunk.from);
     yield* assembleWindows(grid, chunk.from, chunk.to, columns, valuesOf, fragment.descending);
     folds.release();
   }
-}
-
-/** Returns a variant of `gatherDevices` that aggregates only the rows of each device that satisfy the predicate. */
-function passingGatherer({ items }: LevelOperation): typeof gatherDevices {
-  return async (context, chunk, list, done, use) => {
-    const range = rangeOfChunk(context, chunk);
-    const all = gatheringVisitor(
-      chunk,
-      items,
-      list,
-      (device, states) => {
-        done(device, states);
-        return true;
-      },
-      use,
-    );
-    const passing = filtering(context)(list, all, addPassingTo(all));
-    const ascending = { ...context, fragment: { ...context.fragment, range, descending: false } };
-    const skipped = await scanList(context, list, range, passing);
-    all.finish();
-    for (const at of skipped) {
-      await context.pacer.pace();
-      const kind = list.kinds[at] as DeviceKind;
-      const series = seriesOfDevice(kind, list.paths[at] as string);
-      const states = statesOf(chunk, series.slice(0, kind.selected), items);
-      await gatherRows(readPassingRows(ascending, series, [...states.keys()], false), states);
-      done(at, states);
-    }
-  };
 }
 
 /** With a value filter over all devices, all windows are in one chunk. */
@@ -144,14 +101,6 @@ function chunksOf(context: ReplicaContext, grid: WindowGrid, columns: number): I
     return windowChunks(context, grid, columns, 2 * columns);
   context.budget.reserve(grid.count * columns * WINDOW_BYTES);
   return [new WindowChunk(grid, 0, grid.count, keptPoints(context))];
-}
-
-/** One function of one series of a device, and the column that it is folded into. */
-interface FoldInput {
-  readonly series: number;
-  readonly aggregate: Aggregate;
-  readonly using: readonly Aggregate[];
-  readonly column: number;
 }
 
 /** Leaves out series that have no column, because they were created after the query began. */
@@ -168,57 +117,18 @@ function foldInputs(
   return aggregateColumns(own, series, true).flatMap(({ item, name, series: at, type }) => {
     const column = places.get(columnKey(item, name, `${series[at]?.tags ?? place}.${series[at]?.measurement}`)) ?? -1;
     if (folded[column]?.type !== type) return [];
-    return [
-      { series: at, aggregate: aggregateOf(name), using: (foldingOf(name).using ?? []).map(aggregateOf), column },
-    ];
+    return [foldInput({ series: at, name, column })];
   });
-}
-
-/** The folds of all columns, for the windows of one chunk. */
-class Folds {
-  readonly all: readonly Fold[];
-  readonly #windows: number;
-  readonly #budget: MemoryBudget;
-  #textBytes = 0;
-
-  constructor(columns: readonly LevelColumn[], windows: number, budget: MemoryBudget) {
-    this.all = columns.map(({ folding }) => folding.fold(windows));
-    this.#windows = windows;
-    this.#budget = budget;
-  }
-
-  /** Folds the series of one device. */
-  add(inputs: readonly FoldInput[], states: readonly (WindowState | undefined)[]): void {
-    let textBytes = 0;
-    for (const { series, aggregate, using, column } of inputs) {
-      const state = states[series];
-      const fold = this.all[column] as Fold;
-      assert(state !== undefined, "every series of a column was read");
-      const other = using[0];
-      const another = using[1];
-      textBytes -= 2 * fold.textLength;
-      for (let window = 0; window < this.#windows; window++)
-        fold.add(
-          window,
-          state.value(aggregate, window),
-          other && state.value(other, window),
-          another && state.value(another, window),
-        );
-      textBytes += 2 * fold.textLength;
-    }
-    this.#textBytes += textBytes;
-    this.#budget.reserve(textBytes);
-  }
-
-  release(): void {
-    this.#budget.release(this.#textBytes);
-  }
 }
 
 function windowValues(fold: Fold | undefined, begin: number): WindowValues {
   const values = fold?.values ?? [];
   return {
     column: ({ type }, [from, to], allocate) =>
-      columnFromValues(type, values.slice(from - begin, to - begin), allocate),
+      columnFromValues(
+        type,
+        Array.from({ length: to - from }, (_, i) => values[from - begin + i]),
+        allocate,
+      ),
   };
 }

@@ -1,5 +1,5 @@
-import { type ByteCache, PathPattern, splitSeries } from "@ringtide/common";
-import type { EngineReader, Series } from "@ringtide/engine";
+import { type ByteCache, type Compute, PathPattern, splitSeries } from "@ringtide/common";
+import type { BlockCounts, EngineReader, ScanPlanner, SchemaView, Series } from "@ringtide/engine";
 import { seriesTypeOf } from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
 import type { DeviceSeries, Fragment, ResolvedSeries } from "../model.ts";
@@ -10,13 +10,42 @@ import { encodeSeries } from "../wire/message.ts";
 import type { NamedSeries } from "./alias-reader.ts";
 import { tagGroupOf } from "./series-tags.ts";
 
-/** The state of a running fragment. */
-export interface ReplicaContext {
+/** What reads of points need. A task in a worker thread has this too. */
+export interface ScanContext {
   readonly fragment: Fragment;
-  readonly reader: EngineReader;
+  readonly reader: Pick<EngineReader, "scan" | "pieces" | "statistics" | "scanDevices"> & {
+    /** A task has no schema. The event loop has looked up its series, and those that are gone have no points. */
+    readonly schema?: SchemaView;
+  };
   readonly budget: MemoryBudget;
   readonly signal: AbortSignal;
   readonly pacer: QueryPacer;
+}
+
+/** The worker threads that aggregate for all fragments on a node. */
+export interface ScanThreads {
+  readonly compute: Compute;
+  readonly count: number;
+  /** For tests with little data: the work of a task. Reads then use the threads even where that does not pay. */
+  readonly testTaskValues?: number | undefined;
+}
+
+/** What a fragment needs to use the threads. */
+export interface FragmentThreads extends ScanThreads {
+  /** The work of one task, in decoded values. Reads with less stay on the event loop. */
+  readonly taskValues: number;
+  readonly planner: ScanPlanner;
+  /** The encoded fragment, which is cheaper to pass to a thread than its objects. */
+  readonly encoded: Uint8Array;
+  readonly floorOf: ((device: string) => bigint | undefined) | undefined;
+  readonly blocks: BlockCounts | undefined;
+}
+
+/** The state of a running fragment. */
+export interface ReplicaContext extends ScanContext {
+  readonly reader: EngineReader;
+  /** Undefined if everything runs on the event loop. */
+  readonly threads?: FragmentThreads | undefined;
   /** The cache of `lastSeries`, shared by all fragments on the node. */
   readonly lastSeries: ByteCache<unknown>;
   /** The cache of `derivedFrom`, also shared. */
@@ -98,7 +127,8 @@ function matching(text: string, reader: EngineReader): Iterable<Series> {
  * True if the series still exists with the type that the query resolved. If it was dropped, or recreated with another
  * type, it has no values for this query. Do not await between this check and starting the read.
  */
-export function isThere({ schema }: EngineReader, { device, measurement, type }: ResolvedSeries): boolean {
+export function isThere({ schema }: ScanContext["reader"], { device, measurement, type }: ResolvedSeries): boolean {
+  if (schema === undefined) return true;
   const series = schema.find(device, measurement);
   return series !== undefined && seriesTypeOf(series) === type;
 }

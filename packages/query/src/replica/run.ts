@@ -19,7 +19,7 @@ import { runLevels } from "./levels.ts";
 import { listTags } from "./list-tags.ts";
 import { runRaw } from "./raw.ts";
 import { seriesToRead } from "./read-series.ts";
-import { type ReplicaContext, seriesMessages } from "./resolve.ts";
+import { type ReplicaContext, type ScanThreads, seriesMessages } from "./resolve.ts";
 import { runSets } from "./sets/run-sets.ts";
 import { summarize } from "./summary.ts";
 import { VisibleReader } from "./visible-reader.ts";
@@ -48,7 +48,12 @@ async function firstOfEachLevel(
 export interface FragmentHost {
   readonly clock: Clock;
   readonly memory: FragmentMemory;
+  /** Without them, all work runs on the event loop. */
+  readonly threads?: ScanThreads | undefined;
 }
+
+/** About 10 ms of work, which is long against the cost of passing it to a thread. */
+const TASK_VALUES = 2 ** 20;
 
 /** A larger fragment takes milliseconds to decode, and a local coordinator may have just encoded it, so yield first. */
 const LONG_FRAGMENT_BYTES = 65_536;
@@ -63,7 +68,7 @@ export async function* runFragment(
   fragment: Uint8Array,
   reader: EngineReader,
   signal: AbortSignal,
-  { clock, memory }: FragmentHost,
+  { clock, memory, threads: pool }: FragmentHost,
   progress?: { heldBytes: () => number },
 ): AsyncGenerator<Uint8Array> {
   memory.requireRoom(clock.monotonicMs());
@@ -71,14 +76,19 @@ export async function* runFragment(
   if (fragment.length > LONG_FRAGMENT_BYTES) await yieldTurn(clock);
   const decoded = decodeFragment(fragment);
   const { expired, visible } = decoded;
-  const alive = expired.length === 0 ? reader : new ExpiringReader(reader, expired);
+  const expiring = expired.length === 0 ? undefined : new ExpiringReader(reader, expired);
+  const alive = expiring ?? reader;
   const seen = visible === undefined ? alive : new VisibleReader(alive, visible);
   const budget = new MemoryBudget(decoded.maxMemoryBytes, memory);
-  if (progress !== undefined) progress.heldBytes = () => budget.usedBytes;
+  if (progress !== undefined) progress.heldBytes = () => budget.heldBytes;
   const blocks = decoded.countsBlocks ? { inRange: 0, decoded: 0, rows: 0, files: new Set<object>() } : undefined;
   const read = blocks === undefined ? seen : new CountingReader(seen, blocks);
   const { lastSeries, derived } = memory;
-  const context = { fragment: decoded, reader: read, budget, signal, pacer, lastSeries, derived };
+  const { planner } = reader;
+  const floorOf = expiring?.floorOf.bind(expiring);
+  const taskValues = pool?.testTaskValues ?? TASK_VALUES;
+  const threads = pool && planner && { ...pool, taskValues, planner, encoded: fragment, floorOf, blocks };
+  const context = { fragment: decoded, reader: read, budget, signal, pacer, lastSeries, derived, threads };
   const release = reader.hold();
   const messages = blocks === undefined ? messagesOf(context) : withCounts(messagesOf(context), blocks);
   let isGivenUp = false;

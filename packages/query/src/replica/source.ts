@@ -9,14 +9,14 @@ import { judgeOf } from "../operators/judge.ts";
 import { mergeByTime, type TypedStream } from "../operators/merge.ts";
 import { isEmptyRange } from "../ranges.ts";
 import { byDevice, filtersEachDevice } from "../series.ts";
-import { isThere, type ReplicaContext, withFilterSeries } from "./resolve.ts";
+import { isThere, type ReplicaContext, type ScanContext, withFilterSeries } from "./resolve.ts";
 
 /**
  * Reads these series, which must be in path order, as rows aligned by time across devices, with one column per series.
  * Blocks that fail `needsBlock` may be skipped.
  */
 export function readRows(
-  context: ReplicaContext,
+  context: ScanContext,
   series: readonly ResolvedSeries[],
   needsBlock?: BlockTest,
 ): AsyncGenerator<ColumnBatch> {
@@ -36,7 +36,7 @@ export function readPassingDevices(
 }
 
 async function* alignDevices(
-  context: ReplicaContext,
+  context: ScanContext,
   series: readonly ResolvedSeries[],
   read: (part: DeviceSeries, isOnly: boolean) => AsyncGenerator<ColumnBatch>,
 ): AsyncGenerator<ColumnBatch> {
@@ -51,7 +51,7 @@ async function* alignDevices(
 
 /** `order[i]` is the output position of column i of the merged streams. */
 async function* mergeDevices(
-  context: ReplicaContext,
+  context: ScanContext,
   streams: readonly TypedStream[],
   order: readonly number[],
 ): AsyncGenerator<ColumnBatch> {
@@ -69,7 +69,7 @@ async function* mergeDevices(
 
 /** Scans one device. Series that were dropped after the query resolved them are null. */
 async function* scanDevice(
-  context: ReplicaContext,
+  context: ScanContext,
   { device, series }: DeviceSeries,
   needsBlock: BlockTest | undefined,
 ): AsyncGenerator<ColumnBatch> {
@@ -139,7 +139,7 @@ export function findColumns(
  * dropped. With `mark` they are kept, and an all-true BOOLEAN column is appended.
  */
 export function readPassingRows(
-  context: ReplicaContext,
+  context: ScanContext,
   series: readonly ResolvedSeries[],
   selected: readonly number[],
   mark: boolean,

@@ -13,11 +13,14 @@ import { GROUPS, groupOf, STRATEGY } from "./test-cluster.ts";
 /** The real storage of three groups, in a temporary directory. */
 export class Engines {
   readonly engines: readonly Engine[];
+  /** Has a directory with the data files of each group. */
+  readonly directory: string;
   readonly #close: () => Promise<void>;
   readonly #indexes = new Map<Engine, number>();
 
-  private constructor(engines: readonly Engine[], close: () => Promise<void>) {
+  private constructor(engines: readonly Engine[], directory: string, close: () => Promise<void>) {
     this.engines = engines;
+    this.directory = directory;
     this.#close = close;
   }
 
@@ -43,7 +46,7 @@ export class Engines {
         maxEntryBytes: 16 << 20,
       });
     const engines = await Promise.all(GROUPS.map(open));
-    return new Engines(engines, async () => {
+    return new Engines(engines, directory, async () => {
       await Promise.all(engines.map((engine) => engine.close()));
       await kv.close();
       await compute.close();

@@ -1,5 +1,6 @@
 import { hasCode } from "@ringtide/common";
-import type { DevicesRequest, DeviceVisitor, LastVisitor } from "@ringtide/engine";
+import type { DevicesRequest, DeviceVisitor, LastVisitor, ScanPlanner } from "@ringtide/engine";
+import type { ScanThreads } from "@ringtide/query";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { randomFleetFixed, randomFleetQuestion } from "@ringtide/testkit/sql-model/fleet-questions";
 import {
@@ -40,6 +41,7 @@ export class FleetOutcomes {
 class WatchedReader extends PassingReader {
   scans = 0;
   lasts = 0;
+  readonly planner = this.reader.planner as ScanPlanner;
 
   override scanDevices(request: DevicesRequest, visitor: DeviceVisitor): Promise<void> {
     this.scans++;
@@ -53,13 +55,17 @@ class WatchedReader extends PassingReader {
 }
 
 /** Runs random queries over random fleets in real storage, and throws at the first wrong result. */
-export async function askFleets(seeds: Iterable<number>, perStage: number): Promise<Readonly<FleetOutcomes>> {
+export async function askFleets(
+  seeds: Iterable<number>,
+  perStage: number,
+  threads?: ScanThreads,
+): Promise<Readonly<FleetOutcomes>> {
   const outcomes = new FleetOutcomes();
   for (const seed of seeds) {
     const dice = new Dice(seed);
     const engines = await Engines.open();
     try {
-      const asker = new FleetAsker(engines, outcomes);
+      const asker = new FleetAsker(engines, outcomes, threads);
       for (const { writes, data } of randomFleet(dice)) {
         for (const one of writes) await write(engines, one);
         for (let number = 0; number < perStage; number++) await asker.askOne(dice, data);
@@ -81,9 +87,10 @@ class FleetAsker {
   readonly #defaultMemoryBytes: number;
   #isRefused = false;
 
-  constructor({ engines }: Engines, outcomes: FleetOutcomes) {
+  constructor({ engines }: Engines, outcomes: FleetOutcomes, threads: ScanThreads | undefined) {
     this.#readers = engines.map((engine) => new WatchedReader(engine));
     this.#cluster = new TestCluster(this.#readers, STORAGE_GROUPS);
+    this.#cluster.threads = threads;
     this.#outcomes = outcomes;
     this.#defaultMemoryBytes = this.#cluster.maxMemoryBytes;
   }

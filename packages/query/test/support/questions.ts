@@ -1,3 +1,4 @@
+import type { ScanThreads } from "@ringtide/query";
 import type { Answer } from "@ringtide/testkit/sql-model/clauses";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import {
@@ -64,7 +65,11 @@ export async function askRandomly(seeds: Iterable<number>, perSeed: number): Pro
 }
 
 /** Like `askRandomly`, but over the real storage, with memtables and files. */
-export async function askStored(seeds: Iterable<number>, perSeed: number): Promise<Readonly<Outcomes>> {
+export async function askStored(
+  seeds: Iterable<number>,
+  perSeed: number,
+  threads?: ScanThreads,
+): Promise<Readonly<Outcomes>> {
   const outcomes = { compared: 0, undecided: 0 };
   for (const seed of seeds) {
     const dice = new Dice(seed);
@@ -76,6 +81,7 @@ export async function askStored(seeds: Iterable<number>, perSeed: number): Promi
         const cluster = new TestCluster(engines.engines, STORAGE_GROUPS);
         cluster.expiredNow = data.expired.map(({ storageGroup, from }) => ({ path: storageGroup, from }));
         cluster.computesHere = computesHere;
+        cluster.threads = threads;
         return cluster;
       };
       const run = { seed, dice, perSeed, outcomes, clusterOf, smallerThan: withSmallerQuestion };

@@ -1,5 +1,14 @@
-import { type ByteCache, type Clock, Deadline, type GroupNumber, type PathPattern, slotOf } from "@ringtide/common";
-import { systemClock } from "@ringtide/common/node";
+import {
+  type ByteCache,
+  type Clock,
+  type Compute,
+  createInlineCompute,
+  Deadline,
+  type GroupNumber,
+  type PathPattern,
+  slotOf,
+} from "@ringtide/common";
+import { createDisk, systemClock } from "@ringtide/common/node";
 import type { EngineReader, Expired } from "@ringtide/engine";
 import {
   executeQuery,
@@ -10,6 +19,7 @@ import {
   type QueryStatement,
   type ResultSet,
   runFragment,
+  type ScanThreads,
 } from "@ringtide/query";
 import { DIALECTS, type DialectName } from "@ringtide/session";
 import { parse } from "@ringtide/sql";
@@ -30,6 +40,20 @@ export function groupOf(device: string): GroupNumber {
 function countingClock(): Clock {
   let nowMs = 0;
   return { ...systemClock, monotonicMs: () => (nowMs += 0.02), setTimer: () => ({ cancel: () => undefined }) };
+}
+
+/** Threads that take every aggregate, in tasks of this many values. By default, tasks run on the calling thread. */
+export function eagerThreads(
+  testTaskValues: number,
+  count = 2,
+  inner = createInlineCompute({ disk: createDisk(), clock: countingClock() }),
+): ScanThreads & { readonly tasks: () => number } {
+  let tasks = 0;
+  const run: Compute["run"] = (...call) => {
+    tasks++;
+    return inner.run(...call);
+  };
+  return { compute: { run, close: () => inner.close() }, count, testTaskValues, tasks: () => tasks };
 }
 
 export interface ResultRow {
@@ -55,6 +79,7 @@ export class TestCluster implements QueryCluster {
   takesPoints = false;
   mixesDevices = false;
   visible: readonly string[] | undefined;
+  threads: ScanThreads | undefined;
   /** Number of messages that the groups have sent. */
   messages = 0;
 
@@ -87,6 +112,7 @@ export class TestCluster implements QueryCluster {
     for await (const message of runFragment(fragment.slice(), reader, options.signal, {
       clock: this.clock,
       memory: this.memory,
+      threads: this.threads,
     })) {
       this.messages++;
       yield message.slice();
