@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Compute } from "@ringtide/common";
-import { createCompute } from "@ringtide/common/node";
-import { DataType } from "@ringtide/tsfile";
+import { createCompute, createDisk } from "@ringtide/common/node";
+import { DataType, FileReader, Pack } from "@ringtide/tsfile";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { alter, clusterOf, devicesOfGroup, openEngines, write } from "./fleet-support.ts";
 import { Engines } from "./support/engines.ts";
@@ -159,8 +159,14 @@ it("damage that a thread finds marks that file and no other", async () => {
   const name = engine.files()[1]?.name as string;
   const path = join(engines.directory, String(engine.group), name);
   const bytes = readFileSync(path);
-  // The indexes, which the event loop reads, are at the end.
-  writeFileSync(path, bytes.fill(0x55, 1000, Math.floor(bytes.length * 0.8)));
+  const reader = await FileReader.open(createDisk(), path);
+  // Only the bodies of blocks, because the event loop reads the indexes.
+  for (const { id } of reader.devices()) {
+    const content = await reader.contentOf(id);
+    if (!(content instanceof Pack)) for (const { bodyOffset } of content) bytes.fill(0x55, bodyOffset, bodyOffset + 32);
+  }
+  await reader.close();
+  writeFileSync(path, bytes);
   const threads = eagerThreads(TASK_VALUES, 3, pool);
   const cluster = clusterOf(engines, { threads });
   const run = cluster.run.bind(cluster);
