@@ -251,6 +251,8 @@ export interface NodeStatus extends DoorsStatus, DisksStatus {
   readonly statesAside?: number;
   /** The members that this node has seen running on a stale copy of their data directory. Absent if there are none. */
   readonly olderCopies?: readonly NodeId[];
+  /** The members that have told this node that they cannot start without a disk. Absent if there are none. */
+  readonly missingDisks?: readonly { readonly node: NodeId; readonly directory: string }[];
   /** The errors that keep this node's sync clients from sending, if there are any. */
   readonly senderTroubles?: readonly SenderTrouble[];
   /** The status of the collector and the SyncTools. Absent until one of them has contacted the node. */

@@ -25,7 +25,7 @@ import {
   throwWithWayBack,
 } from "../formation/identity.ts";
 import { joinCluster } from "../formation/join.ts";
-import { currentAges } from "../formation/meet.ts";
+import { currentAges, reportMissingDisk } from "../formation/meet.ts";
 import { RESTORE_FILE, type RestorePlan, restorePlanIn } from "../formation/restored.ts";
 import { formCluster, type SelfDescription } from "../formation/seed-formation.ts";
 import { DiskWatch, SyncWatch } from "../health/disk-watch.ts";
@@ -96,7 +96,10 @@ export class ClusterNode {
       const identity = new IdentityFile(disk, options.dataDirectory, found);
       const loss = store.damage === undefined ? await lossOf(store.kv, options.dataDirectory, found) : undefined;
       if (loss !== undefined) await store.distrust(loss);
-      const disks = await openDataDisks(options, identity);
+      const disks = await openDataDisks(options, identity).catch(async (error: unknown) => {
+        await reportMissingDisk(options, found, error);
+        throw error;
+      });
       doors = new InternalDoors(options, self, ages);
       if (found.formation !== undefined) doors.formed(found.formation);
       await doors.open();

@@ -41,6 +41,7 @@ export class NodeStatuses {
     const { self, diskWatch, log, options, ages } = this.#start;
     const { health, replicas, files, fitness, membership, sourceContacts, senderTroubles } = this.#services;
     const olderCopies = membership.list.flatMap(({ id, uuid }) => (ages.olderCopies.has(uuid) ? [id] : []));
+    const { missingDisks } = this.#services.peers;
     const sources = sourceContacts.list;
     const exportPrograms = this.#services.exportPrograms.status;
     const unsavedProgress = this.#progress.unsaved;
@@ -65,6 +66,7 @@ export class NodeStatuses {
       scrubBehindMs: this.#scrub.behindMs,
       ...(files.aside.count > 0 && { statesAside: files.aside.count }),
       ...(olderCopies.length > 0 && { olderCopies }),
+      ...(missingDisks.length > 0 && { missingDisks }),
       ...(unsavedProgress.length > 0 && { unsavedProgress }),
       replicas: replicas.all().map((replica) => {
         const { group } = replica.raft;
