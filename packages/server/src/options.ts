@@ -35,7 +35,7 @@ export function clusterOptions(
   queryMemory: FragmentMemory,
 ): ClusterOptions {
   const dataDirectory = resolve(home, config.dataDirs[0] ?? "data");
-  const host = { clock: ports.clock, memory: queryMemory };
+  const host = { clock: ports.clock, memory: queryMemory, threads: others.scans };
   return {
     ports,
     dataDirectory,

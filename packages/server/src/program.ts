@@ -29,6 +29,7 @@ import {
   scryptPasswords,
   systemClock,
   systemRandom,
+  threadCounts,
   writeRunFile,
 } from "@ringtide/common/node";
 import { CLIENT_SERVICE } from "@ringtide/proto";
@@ -99,8 +100,15 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     config,
     reload,
     home: args.home,
-    ports: wrap({ ...MACHINE, net, compute: createCompute({ threads: 1 }), logger, metrics }),
+    ports: wrap({
+      ...MACHINE,
+      net,
+      compute: createCompute({ threads: threadCounts(config).compaction }),
+      logger,
+      metrics,
+    }),
     parsing: createCompute({ threads: 1, isUrgent: true }),
+    scans: scanThreads(config),
     heapLimitBytes: getHeapStatistics().heap_size_limit,
     ownerKey,
     ...firstPassword,
@@ -186,4 +194,14 @@ function formationTimer(timeoutMs: number, stop: AbortController): Timer | undef
       new RingtideError("NOT_FORMED", `not all seeds responded within formation_timeout_ms (${msText(timeoutMs)})`),
     );
   });
+}
+
+/** The heap of a scan thread without the results of its task. */
+const SCAN_HEAP_BYTES = 256 * 1024 * 1024;
+
+function scanThreads(config: Config): NodeOptions["scans"] {
+  const count = threadCounts(config).query;
+  const heapLimitBytes = SCAN_HEAP_BYTES + 2 * config.queryMemoryBytes;
+  // The memory of queries limits the queue.
+  return { count, compute: createCompute({ threads: count, maxQueued: Number.POSITIVE_INFINITY, heapLimitBytes }) };
 }

@@ -38,6 +38,8 @@ export class SimNode {
   portsOf: (process: Process) => NodeOptions["ports"] = (process) => process;
   /** Returns the `Compute` interface for the server's worker tasks. Checks replace this too. */
   computeOf: (compute: Compute) => Compute = (compute) => compute;
+  /** Returns the threads for large aggregates. By default there are none. */
+  scansOf: (process: Process) => NodeOptions["scans"] = () => undefined;
   /** Called when a process has ended in any way. */
   onEnded: (() => void) | undefined;
   /** Called when a process begins to serve. */
@@ -116,6 +118,7 @@ export class SimNode {
       audit: () => undefined,
       ageIntervalMs: AGE_INTERVAL_MS,
       blockRows: this.#blockRows,
+      scans: this.scansOf(process),
     };
     Node.start({ config, home: "/", ports, onFatal: fail, signal, ...how }).then((node) => {
       if (this.machine.process !== process) return;
