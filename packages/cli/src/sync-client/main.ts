@@ -9,7 +9,16 @@ import {
   writeRunFile,
   zstdCompression,
 } from "@ringtide/common/node";
-import { credentialsOf, giveWay, netToNode, runProgram, say, stopSignal, takeLock } from "@ringtide/program";
+import {
+  credentialsOf,
+  giveWay,
+  netToNode,
+  requireFirstDataDirectory,
+  runProgram,
+  say,
+  stopSignal,
+  takeLock,
+} from "@ringtide/program";
 import { mayPassByItself, Sender, type SenderPorts, type SenderSettings } from "@ringtide/sync-client";
 import { readArguments, textFor } from "./arguments.ts";
 import { Console } from "./console.ts";
@@ -31,6 +40,7 @@ function settingsOf({ home, config, once, fromStart }: ReturnType<typeof readArg
       "DISK_NOT_FOUND",
       `${dataDirectory} does not exist: data_dirs must be the data directory of the local node`,
     );
+  requireFirstDataDirectory(dataDirectory, "data_dirs");
   return {
     dataDirectory,
     centre: `${serverIp[0]}-${serverPort}`.replaceAll(/[^\w.-]/g, "_"),

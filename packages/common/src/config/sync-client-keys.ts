@@ -87,6 +87,6 @@ export const SYNC_CLIENT_KEYS = {
   }),
   max_bytes_per_second: integer(0, ANY_SIZE, { help: "Rate limit for sending. 0: no limit." }),
   data_dirs: list("data", "a comma-separated list of directories", (item) => (item === "" ? undefined : item), {
-    help: "Same as in the source node's configuration. The client must run on that machine, with read and write access to the directory.",
+    help: "Same as in the source node's configuration, or just the first directory. The client must run on that machine, with read and write access to the node's directories.",
   }),
 } as const;
