@@ -40,7 +40,8 @@ export interface DataGroupHost
     > {
   readonly disks: DataDisks;
   readonly indexCache: IndexCache;
-  readonly cleaningTurns: CleaningTurns;
+  /** By data directory, because only compactions on the same disk compete for space. */
+  readonly cleaningTurns: ReadonlyMap<string, CleaningTurns>;
   /** True when this node has a replica of the group. */
   readonly holds: (group: GroupNumber) => boolean;
   readonly onSplit: SplitHost["onSplit"];
@@ -138,7 +139,7 @@ function engineOptions(
     compute: ports.compute,
     metrics: ports.metrics,
     indexCache,
-    cleaningTurns,
+    cleaningTurns: cleaningTurns.get(disks.directoryOf(group)) as CleaningTurns,
     slotStrategy: options.slotStrategy,
     autoCreateSeries: options.autoCreateSchema,
     maxEntryBytes: options.maxEntryBytes,

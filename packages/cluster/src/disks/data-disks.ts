@@ -1,5 +1,6 @@
 import { type Disk, Exclusive, type GroupNumber } from "@ringtide/common";
 import type { GroupDisks } from "../base/group-disks.ts";
+import { replacedIn } from "../base/replaced.ts";
 import type { IdentityFile, NotedDisk } from "../formation/identity.ts";
 import { roomiest } from "./balance.ts";
 
@@ -50,12 +51,14 @@ export class DataDisks implements GroupDisks {
       const rooms = [];
       for (const { directory, groups: held } of all) {
         const roomBytes = (await disk.space(directory)).freeBytes - diskLowWaterBytes;
-        rooms.push({ directory, roomBytes, replicas: held.length });
+        const inherited = await groupFolders(disk, `${replacedIn(directory)}/groups`);
+        rooms.push({ directory, roomBytes, replicas: held.length, inherited });
       }
       let noted = this.#noted;
       for (const group of groups) {
         if (all.some((one) => one.groups.includes(group))) continue;
-        const chosen = roomiest(rooms);
+        // A snapshot reuses the files of a replaced node only on the same disk.
+        const chosen = rooms.find(({ inherited }) => inherited.includes(group)) ?? roomiest(rooms);
         chosen.replicas++;
         noted = withGroups(noted, [group], chosen.directory);
       }

@@ -151,7 +151,7 @@ export class DiskMoves {
       const replicas = this.#replicasIn(directory).map((replica) => ({
         group: replica.raft.group,
         bytes: bytesOf(replica.storage.files()),
-        mayMove: this.#isSettled(replica) && (isLow || !this.#restsUntilMs.has(replica.raft.group)),
+        mayMove: replica.raft.stopped === undefined && !this.#isBusy(replica) && (isLow || this.#isSettled(replica)),
       }));
       return { directory, freeBytes: diskWatch.freeBytesOf(directory), isLow, replicas };
     });
@@ -164,11 +164,10 @@ export class DiskMoves {
     if (due !== undefined && replica !== undefined && hasFiles(replica)) void this.#start(replica, due.to, true);
   }
 
-  /** The parts of a split share their files until these are cleaned, so moving one would free nothing. */
-  #isSettled(replica: DataReplica): boolean {
-    const { raft, storage } = replica;
+  /** Balancing waits for repairs, and for the parts of a split to clean their shared files. A low disk cannot wait. */
+  #isSettled({ raft, storage }: DataReplica): boolean {
     const isWhole = storage.damagedFiles().length === 0 && storage.filesToClean().length === 0;
-    return isWhole && raft.stopped === undefined && !this.#isBusy(replica);
+    return isWhole && !this.#restsUntilMs.has(raft.group);
   }
 
   #isBusy({ raft, isSplitting }: GroupReplica): boolean {

@@ -193,7 +193,7 @@ export class RunningCluster implements ClusterFront {
       catchUpMeta: () => coordinator.catchUpMetaForWrite(CATCH_UP_MS),
       ensureSeries: (series) => this.data.write({ kind: "ensureSeries", series, existing: "keep" }, undefined),
       indexCache: new IndexCache(options.indexCacheBytes),
-      cleaningTurns: new CleaningTurns(),
+      cleaningTurns: new Map(start.disks.directories.map((directory) => [directory, new CleaningTurns()])),
       shares: currentShares(
         options,
         () => replicas.dataGroups,
