@@ -1,0 +1,204 @@
+import { type ClusterOptions, NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
+import { asRingtideError, META_GROUP, utf8Bytes } from "@ringtide/common";
+import { DiskImage } from "@ringtide/testkit";
+import { expect, it } from "vitest";
+import { NodeFiles } from "../support/node-files.ts";
+import { GROUP } from "../support/nodes.ts";
+import { formSmall, range, SHORT, timesAt, writeLarge } from "../support/small-logs.ts";
+import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
+
+const SECOND = "/second";
+const ROWS = 40;
+
+function startWith(nodes: VirtualNodes, id: number, others: readonly string[], more: Partial<ClusterOptions> = {}) {
+  return nodes.start(id, { changes: { otherDataDirectories: others, ...more } });
+}
+
+function refusal(start: Promise<unknown>): Promise<string> {
+  return start.then(
+    () => "started",
+    (error: unknown) => `${asRingtideError(error).code}: ${asRingtideError(error).message}`,
+  );
+}
+
+async function untilWhole(nodes: VirtualNodes, id: number): Promise<void> {
+  const isWhole = () => nodes.replica(id).raft.serves && nodes.replica(id).storage.damagedFiles().length === 0;
+  await nodes.until("the replica has all its files", isWhole);
+}
+
+/** Forms a cluster with one disk per node. Then the last node gets a second one, and GROUP moves there. */
+async function withSecondDisk(nodes: VirtualNodes, count = 3): Promise<NodeFiles> {
+  await formSmall(nodes, count, SHORT);
+  for (const time of range(ROWS)) await writeLarge(nodes.node(1), time);
+  await nodes.node(1).cluster.coordinator.flush(GROUP);
+  await nodes.stop(count);
+  const disk = nodes.machine(count).addDisk(SECOND);
+  const { cluster } = await startWith(nodes, count, [SECOND]);
+  await nodes.until("the version is agreed", () => cluster.metaState.clusterVersion === NEWEST_CLUSTER_VERSION);
+  await untilWhole(nodes, count);
+  await cluster.moveReplica(GROUP, SECOND);
+  await untilWhole(nodes, count);
+  return new NodeFiles(disk, SECOND);
+}
+
+it("keeps the layout of earlier releases with one directory", () =>
+  simulate(async (nodes) => {
+    await formSmall(nodes, 3);
+    expect(nodes.files(1).exists("disk.json")).toBe(false);
+    expect(JSON.parse(nodes.files(1).read("identity.json").toString())).not.toHaveProperty("disks");
+  }));
+
+it("refuses a list of directories that would lose or mix up files, and says what to do", () =>
+  simulate(async (nodes) => {
+    await withSecondDisk(nodes);
+    await nodes.stop(3);
+    const machine = nodes.machine(3);
+    const first = nodes.directory(3);
+    const refused = (others: readonly string[], more: Partial<ClusterOptions> = {}) =>
+      refusal(startWith(nodes, 3, others, more));
+    expect(await refused([])).toMatch(
+      /^CONFIG_INVALID_VALUE: data_dirs does not list \/second, which is still mounted/,
+    );
+    expect(await refused([SECOND, SECOND])).toMatch(/^CONFIG_INVALID_VALUE: data_dirs lists \/second twice/);
+    expect(await refused([`${first}/more`])).toMatch(/^CONFIG_INVALID_VALUE: .* which contains it/);
+    expect(await refused([first], { dataDirectory: SECOND })).toMatch(/^DATA_DIR_FOREIGN: .* must begin with/);
+    machine.disk.prepareDirectory("/empty");
+    expect(await refused([SECOND], { dataDirectory: "/empty" })).toMatch(
+      /^DISK_NOT_FOUND: .* mount the disk of \/empty/,
+    );
+    expect(machine.disk.tree.directory("list", "/empty").names.size).toBe(0);
+    machine.disk.prepareDirectory("/used/snapshots");
+    expect(await refused([SECOND, "/used"])).toMatch(/^DATA_DIR_FOREIGN: \/used .* contains snapshots/);
+    await nodes.stop(2);
+    nodes.machine(2).mounts.set(SECOND, machine.diskAt(SECOND));
+    expect(await refusal(startWith(nodes, 2, [SECOND]))).toMatch(/^DATA_DIR_FOREIGN: \/second belongs to another node/);
+
+    await startWith(nodes, 3, [SECOND]);
+    expect(nodes.replica(3).storage.damagedFiles()).toEqual([]);
+    await untilWhole(nodes, 3);
+    expect(await timesAt(nodes.node(3))).toEqual(range(ROWS));
+  }));
+
+it("recognizes a disk at another path", () =>
+  simulate(async (nodes) => {
+    await withSecondDisk(nodes, 1);
+    await nodes.stop(1);
+    const machine = nodes.machine(1);
+    const disk = machine.diskAt(SECOND);
+    disk.rename(SECOND, "/elsewhere");
+    machine.mounts.clear();
+    machine.mounts.set("/elsewhere", disk);
+    await startWith(nodes, 1, ["/elsewhere"]);
+    await untilWhole(nodes, 1);
+    expect(await timesAt(nodes.node(1))).toEqual(range(ROWS));
+  }));
+
+it("refuses moves that cannot be made, and lets a read that has begun finish on the old disk", () =>
+  simulate(async (nodes) => {
+    const second = await withSecondDisk(nodes, 1);
+    const { cluster } = nodes.node(1);
+    const first = nodes.directory(1);
+    expect(() => cluster.moveReplica(GROUP, "/nowhere")).toThrow(/not a data directory/);
+    expect(() => cluster.moveReplica(META_GROUP, SECOND)).toThrow(/meta group stays/);
+    const { storage } = nodes.replica(1);
+    const release = storage.hold();
+    const moved = cluster.moveReplica(GROUP, first);
+    expect(() => cluster.moveReplica(GROUP, SECOND)).toThrow(/is being moved/);
+    await moved;
+    expect(second.exists(`groups/${GROUP}`)).toBe(false);
+    storage.clearCache();
+    const request = { device: "root.a.d", measurements: ["s"], range: { from: 0n, to: 1000n }, descending: false };
+    const batches = await Array.fromAsync(storage.scan({ ...request, signal: new AbortController().signal }));
+    expect(batches.flatMap(({ times }) => Array.from(times?.offsets ?? []))).toHaveLength(ROWS);
+    release();
+    const disk = nodes.machine(1).diskAt(SECOND);
+    await nodes.until("the old files are freed", () => disk.usedBytes < 1000);
+    disk.totalBytes = disk.usedBytes + 10;
+    await nodes.pass(1500);
+    expect(() => cluster.moveReplica(GROUP, SECOND)).toThrow(/too little above disk_low_water_bytes/);
+  }));
+
+it("moves no replica while a member has an earlier release", () =>
+  simulate(async (nodes) => {
+    nodes.machine(1).addDisk(SECOND);
+    await nodes.form(3, {}, (id) => ({
+      changes: id === 1 ? { otherDataDirectories: [SECOND] } : { clusterVersion: 3 },
+    }));
+    expect(() => nodes.node(1).cluster.moveReplica(GROUP, SECOND)).toThrow(/once all nodes have version/);
+  }));
+
+it("does not move a damaged file unnoticed, and repairs it on its disk", () =>
+  simulate(async (nodes) => {
+    const second = await withSecondDisk(nodes);
+    const { cluster } = nodes.node(3);
+    second.flipBit(`groups/${GROUP}/${nodes.replica(3).storage.files()[0]?.name}`);
+    await expect(cluster.moveReplica(GROUP, nodes.directory(3))).rejects.toMatchObject({ code: "DISK_CORRUPT" });
+    expect(cluster.localStatus().diskMoveFailure).toMatchObject({ group: GROUP, code: "DISK_CORRUPT" });
+    expect(nodes.files(3).list("moving")).toEqual([]);
+    await nodes.until("the file is repaired", () => nodes.logged("data file repaired").length === 1);
+    await cluster.moveReplica(GROUP, nodes.directory(3));
+    await untilWhole(nodes, 3);
+    expect(await timesAt(nodes.node(3))).toEqual(range(ROWS));
+    expect(nodes.machine(3).crossings).toEqual([]);
+  }));
+
+it("links the files for a backup on the replica's disk", () =>
+  simulate(async (nodes) => {
+    const second = await withSecondDisk(nodes);
+    const { backupLinks } = nodes.node(3).cluster;
+    const { files } = await backupLinks.link({ run: 1, group: GROUP, epoch: 0, index: 1 });
+    expect(second.list(`backup-links/${GROUP}-1`)).toEqual(expect.arrayContaining(files.map(({ name }) => name)));
+    await nodes.node(3).cluster.moveReplica(GROUP, nodes.directory(3));
+    const bytes = await backupLinks.read({ run: 1, group: GROUP, name: files[0]?.name ?? "", offset: 0 });
+    expect(bytes).toHaveLength(files[0]?.sizeBytes ?? -1);
+  }));
+
+it("rebuilds a damaged key-value store with each replica on its disk", () =>
+  simulate(async (nodes) => {
+    const second = await withSecondDisk(nodes);
+    await nodes.until("the log is truncated", () => nodes.replica(3).raft.status().firstIndex > 1);
+    await nodes.stop(3);
+    const store = nodes.machine(3).disk.kvIn(nodes.files(3).path("kv"));
+    store.damage(utf8Bytes(`group/${GROUP}/`));
+    await startWith(nodes, 3, [SECOND]);
+    await untilWhole(nodes, 3);
+    expect(nodes.logged("the key-value store was rebuilt")).toHaveLength(1);
+    expect(await timesAt(nodes.node(3))).toEqual(range(ROWS));
+    expect([nodes.files(3).exists(`groups/${GROUP}`), second.exists(`groups/${GROUP}`)]).toEqual([false, true]);
+  }));
+
+it("replaces a node whose first directory is stale, and reuses the files on its other disk", () =>
+  simulate(async (nodes) => {
+    const second = await withSecondDisk(nodes);
+    await nodes.stop(3);
+    const image = new DiskImage(nodes.machine(3).disk);
+    await startWith(nodes, 3, [SECOND]);
+    await nodes.pass(5000);
+    nodes.kill(3);
+    image.putBack(nodes.machine(3).disk);
+    expect(await refusal(startWith(nodes, 3, [SECOND]))).toMatch(/^DATA_DIR_STALE/);
+    const { cluster } = await startWith(nodes, 3, [SECOND], { join: { replace: true } });
+    await nodes.until("the old node has left", () => cluster.members.every(({ id }) => id !== 3));
+    expect(await timesAt(nodes.node(3))).toEqual(range(ROWS));
+    expect(nodes.logged("reusing data files of the replaced node")[0]?.fields["files"]).toBeGreaterThan(0);
+    await nodes.until("the old node's files are gone", () => !second.exists("replaced"));
+    expect(nodes.machine(3).crossings).toEqual([]);
+  }));
+
+it("reports a lost disk until its files are back, or until their loss is accepted", () =>
+  simulate(async (nodes) => {
+    await withSecondDisk(nodes, 1);
+    await nodes.stop(1);
+    nodes.machine(1).mounts.clear();
+    const { cluster } = await startWith(nodes, 1, []);
+    expect(cluster.localStatus().lostDisks).toEqual([{ directory: SECOND, groups: [GROUP] }]);
+    await nodes.untilNode1Leads();
+    for (const { name: file } of nodes.replica(1).storage.damagedFiles()) {
+      const { lossId } = await cluster.losses.accept({ file, lossId: undefined, losesOthers: false });
+      await cluster.losses.accept({ file, lossId, losesOthers: false });
+    }
+    await untilWhole(nodes, 1);
+    expect(cluster.localStatus().lostDisks).toBeUndefined();
+    await writeLarge(nodes.node(1), ROWS);
+    expect(await timesAt(nodes.node(1))).toEqual([ROWS]);
+  }));
