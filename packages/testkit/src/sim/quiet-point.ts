@@ -154,9 +154,11 @@ export async function compareReplicas(cluster: SimCluster): Promise<void> {
   compareMetaStates(cluster);
   const seen = new Map<number, { readonly node: string; readonly manifest: SnapshotManifest }>();
   for (const node of cluster.nodes) {
+    const disks = node.node?.cluster.localStatus().disks ?? [];
     for (const { group, storage } of replicas(node)) {
       if (storage === undefined || storage.checkpointIndex === 0) continue;
-      const directory = `/data/compare/${group}`;
+      const disk = disks.find((one) => one.replicas.some((replica) => replica.group === group));
+      const directory = `${disk?.directory}/compare/${group}`;
       const manifest = await storage.exportSnapshot(directory);
       await node.machine.process?.disk.removeDir(directory);
       const known = seen.get(group);
