@@ -19,6 +19,10 @@ export const BENCH: Script = {
       file: "bench/cluster/expressions.ts",
       description: "cost of expressions, text filters and sorting, relative to plain reads",
     },
+    threads: {
+      file: "bench/cluster/threads.ts",
+      description: "large aggregates with one query thread and with two, small queries, and writes beside a scan",
+    },
     schema: {
       file: "bench/cluster/schema.ts",
       description: "creating and listing a million series, and starting a node that has them",
