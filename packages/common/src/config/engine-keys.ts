@@ -33,7 +33,7 @@ const { cluster_rpc_port: _, sync_server_port, ...OPTIONAL_PORT_KEYS } = PORT_KE
 
 const FILES = {
   data_dirs: list("data", "a comma-separated list of directories", (item) => (item === "" ? undefined : item), {
-    help: "Directory for the node's data files, identity, schema and manifest, relative to the start directory. This version accepts only one.",
+    help: "Directories for the node's data files, one per disk, relative to the start directory. The first also has the node's identity, schema and manifest, and must stay first. A directory that is added must be empty.",
   }),
   log_dir: text("", "a directory, or empty", () => true, {
     help: "Directory of the node's Raft log. A dedicated disk makes write latency steadier. Empty: `log` in the data directory.",

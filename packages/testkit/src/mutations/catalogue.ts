@@ -2,6 +2,7 @@ import { AGE_MUTATIONS } from "./catalogue/ages.ts";
 import { BACKUP_MUTATIONS } from "./catalogue/backup.ts";
 import { CLUSTER_MUTATIONS } from "./catalogue/cluster.ts";
 import { CONTINUOUS_MUTATIONS } from "./catalogue/continuous.ts";
+import { DISK_MUTATIONS } from "./catalogue/disks.ts";
 import { ELASTIC_MUTATIONS } from "./catalogue/elastic.ts";
 import { APPLY_MUTATIONS, FLUSH_MUTATIONS } from "./catalogue/engine.ts";
 import { EXPIRY_MUTATIONS } from "./catalogue/expiry.ts";
@@ -44,6 +45,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...EXPIRY_MUTATIONS,
   ...PACK_MUTATIONS,
   ...GROWTH_MUTATIONS,
+  ...DISK_MUTATIONS,
 ];
 
 export const ALL_MUTATIONS: readonly Mutation[] = [

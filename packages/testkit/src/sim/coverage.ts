@@ -170,6 +170,17 @@ export const GROWTH_FLOORS: Floors = {
   "split by size postponed": 30,
 };
 
+export const DISKS_FLOORS: Floors = {
+  "replica moved to another disk": 80,
+  "crash in a move": 50,
+  "automatic move": 15,
+  "disk added": 40,
+  "disk lost": 30,
+  "unmounted disk refused": 30,
+  "low disk relieved": 10,
+  "replica split": 50,
+};
+
 /** With fewer seeds, the counts depend too much on chance. */
 const SEEDS_FOR_FLOORS = 100;
 

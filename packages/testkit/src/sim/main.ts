@@ -6,6 +6,7 @@ import {
   BACKUP_FLOORS,
   CONTINUOUS_FLOORS,
   Coverage,
+  DISKS_FLOORS,
   EXPIRY_FLOORS,
   EXPORT_FLOORS,
   GROWTH_FLOORS,
@@ -31,6 +32,7 @@ const FLOORS_BY_FLAG = {
   reads: READS_FLOORS,
   expiry: EXPIRY_FLOORS,
   series: SERIES_FLOORS,
+  disks: DISKS_FLOORS,
   growth: GROWTH_FLOORS,
   compare: undefined,
 };

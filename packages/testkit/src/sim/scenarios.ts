@@ -8,6 +8,7 @@ export const MODES = {
   reads: "simulate reads at the default consistency level",
   expiry: "simulate late rows, deletions and changing TTLs",
   series: "simulate series that expire, and max_series",
+  disks: "simulate nodes with several disks",
   growth: "simulate groups that split by size",
 } as const;
 

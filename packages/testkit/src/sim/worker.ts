@@ -2,6 +2,7 @@ import { createDigest } from "@ringtide/tsfile";
 import { exitUnlessApplied } from "../mutations/register.ts";
 import { runBackupSeed } from "./backup/run-backup-seed.ts";
 import { runContinuousSeed } from "./continuous/run-continuous-seed.ts";
+import { runDisksSeed } from "./disks/run-disks-seed.ts";
 import { runExpirySeed } from "./expiry/run-expiry-seed.ts";
 import { runExportSeed } from "./export/run-export-seed.ts";
 import { runGrowthSeed } from "./growth/run-growth-seed.ts";
@@ -22,6 +23,7 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) 
   reads: runReadsSeed,
   expiry: runExpirySeed,
   series: runSeriesSeed,
+  disks: runDisksSeed,
   growth: runGrowthSeed,
 };
 
