@@ -23,6 +23,9 @@ const DEFAULT_SEEDS = 500;
 const EXIT_MISTAKE = 2;
 
 const MODE_NAMES = Object.keys(MODES) as readonly Mode[];
+const MODE_FLAGS = Object.fromEntries(
+  MODE_NAMES.map((name) => [name, { type: "boolean", describe: MODES[name] }]),
+) as Record<Mode, { type: "boolean"; describe: string }>;
 
 const FLOORS_BY_FLAG = {
   sync: SYNC_FLOORS,
@@ -44,7 +47,7 @@ const args = yargs(process.argv.slice(2))
   .option("first-seed", { type: "number", describe: "first seed to run", default: 1 })
   .option("seed", { type: "number", describe: "replay this seed only" })
   .option("trace", { type: "boolean", describe: "with --seed: print a line for each event", default: false })
-  .options(Object.fromEntries(MODE_NAMES.map((name) => [name, { type: "boolean", describe: MODES[name] } as const])))
+  .options(MODE_FLAGS)
   .conflicts(Object.fromEntries(MODE_NAMES.map((name, i) => [name, MODE_NAMES.slice(i + 1)])))
   .option("jobs", { type: "number", describe: "number of seeds to run concurrently", default: availableParallelism() })
   .option("mutation", { type: "string", describe: "inject this bug; exit code 1 means that it was caught" })
