@@ -3,7 +3,7 @@ import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeLines, FORMULA_NOTE } from "@ringtide/bulk";
 import { exportRows, piecesOf, type Running, requireQuery, timeWriter } from "@ringtide/bulk/csv";
-import { counted, type Precision, RingtideError, skipBlank } from "@ringtide/common";
+import { asRingtideError, counted, type Precision, RingtideError, skipBlank } from "@ringtide/common";
 import { diskError } from "@ringtide/common/node";
 import { print } from "@ringtide/program";
 import { splitStatements } from "@ringtide/sql";
@@ -27,7 +27,14 @@ async function queriesOf(signal: AbortSignal): Promise<readonly string[]> {
   return queries;
 }
 
-async function exportQuery(sql: string, number: number, { session, progress, signal }: Running): Promise<void> {
+/**
+ * The node that coordinates a query resumes it if a replica fails. If that node fails itself, the position is lost with
+ * it, and the export starts again through another node, at most this many times.
+ */
+const MAX_RESTARTS = 3;
+
+async function exportQuery(sql: string, number: number, running: Running, restarts = 0): Promise<void> {
+  const { session, progress, signal } = running;
   const { target, prefixFileName, linesPerFile, timeout, quotes, consistency, forSpreadsheets } = flags;
   const pathOf = (part: number) =>
     join(target, `${prefixFileName}${number}${linesPerFile === undefined ? "" : `_${part}`}.csv`);
@@ -38,12 +45,17 @@ async function exportQuery(sql: string, number: number, { session, progress, sig
   const onFormula = () => {
     hasFormulas = true;
   };
-  const { rows, files } = await exportRows(result, { ...parts, forSpreadsheets, onFormula, progress, signal }).catch(
+  const exported = await exportRows(result, { ...parts, forSpreadsheets, onFormula, progress, signal }).catch(
     (error: unknown) => {
+      const { spec, message } = asRingtideError(error);
+      if (spec.retryable && restarts < MAX_RESTARTS && !signal.aborted)
+        return void progress.say(`the result was interrupted, so its export starts again: ${message}`);
       progress.say("the export stopped, and its incomplete file was removed. Run it again to export all rows");
       throw error;
     },
   );
+  if (exported === undefined) return await exportQuery(sql, number, running, restarts + 1);
+  const { rows, files } = exported;
   for (const note of result.notes) progress.say(`note: ${note}`);
   if (hasFormulas && !forSpreadsheets && !flags.exact) progress.say(FORMULA_NOTE);
   if (["local", "replica"].includes(result.served))
