@@ -66,6 +66,8 @@ export const LEASE_MUTATIONS: readonly Mutation[] = [
 
 const COORDINATOR = "packages/cluster/src/coordinator";
 
+const CONTINUATIONS = "packages/query/src/coordinator/continuations.ts";
+
 const FALLBACKS: readonly Mutation[] = [
   {
     name: "fallback-when-no-leader-is-known",
@@ -94,6 +96,20 @@ const FALLBACKS: readonly Mutation[] = [
     pattern: "const MAX_OTHER_NODES = 4;",
     replacement: "const MAX_OTHER_NODES = 0;",
     what: "a client accepts a partitioned node's fallback result although it can reach nodes with a leader",
+  },
+  {
+    name: "resumed-read-repeats-a-row",
+    file: CONTINUATIONS,
+    pattern: "to: time - 1n } : { from: time + 1n,",
+    replacement: "to: time } : { from: time,",
+    what: "a read that has lost its replica resumes at the last delivered row instead of behind it",
+  },
+  {
+    name: "resumed-read-skips-a-row",
+    file: CONTINUATIONS,
+    pattern: "to: time - 1n } : { from: time + 1n,",
+    replacement: "to: time - 2n } : { from: time + 2n,",
+    what: "a read that has lost its replica resumes one tick too late",
   },
 ];
 

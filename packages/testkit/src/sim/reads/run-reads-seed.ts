@@ -3,17 +3,20 @@ import { hasCode, META_GROUP, RingtideError, sleep } from "@ringtide/common";
 import { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
 import { Coverage } from "../coverage.ts";
-import { traceWorld, untilNewestVersion } from "../plain-cluster.ts";
+import { traceWorld, untilNewestVersion, watchLogs } from "../plain-cluster.ts";
 import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import { type SimClient, SimCluster } from "../sim-cluster.ts";
 import { clientAddress, drawBlockRows } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
+import { changeBetween, LONG_DEVICE, LONG_READ_FLAGS, readLong, writeStableRows } from "./long-reads.ts";
 import { NOTICED_MS, Outages } from "./outages.ts";
 import { SUBJECTS, type Subject } from "./subjects.ts";
 
 const FAULTS_MS = 60_000;
 const LIMIT_MS = 120_000;
 const READ_PAUSE_MS = 500;
+/** Odd seeds have long reads. Each pauses for up to this time after its first rows, so that most faults hit one. */
+const LONG_PAUSE_MS = 20_000;
 /** One in this many seeds has five nodes. */
 const FIVE_EVERY = 3;
 
@@ -29,7 +32,7 @@ interface Reader extends SimClient {
   readonly only: SimNode | undefined;
 }
 
-/** Runs a cluster under faults, with clients that read acknowledged writes at the default level. Never rejects. */
+/** Runs a cluster under faults, with clients that read acknowledged writes and long results. Never rejects. */
 export async function runReadsSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
   const random = new SeededRandom(seed);
   const coverage = new Coverage();
@@ -37,15 +40,18 @@ export async function runReadsSeed(seed: number, options: SeedOptions = {}): Pro
   const cluster = new SimCluster({
     seed,
     nodes,
-    flags: { default_replica_num: String(nodes) },
+    flags: { default_replica_num: String(nodes), ...LONG_READ_FLAGS },
     blockRows: drawBlockRows(seed),
   });
   traceWorld(cluster, options.trace);
+  watchLogs(cluster, ({ message }) => {
+    if (message === "read resumed after its replica failed") coverage.add("read resumed");
+  });
   const outages = new Outages(cluster, random.fork(), coverage, (line) => options.trace?.(`--- ${line}`));
   const story = new Story(cluster, outages, coverage);
   let failure: SeedFailure | undefined;
   try {
-    await story.run(random);
+    await story.run(random, seed % 2 === 1);
   } catch (error) {
     failure = failureOf(seed, error);
   }
@@ -67,11 +73,11 @@ class Story {
     this.#coverage = coverage;
   }
 
-  async run(random: SeededRandom): Promise<void> {
+  async run(random: SeededRandom, hasLongReads: boolean): Promise<void> {
     const cluster = this.#cluster;
     await cluster.form();
     await untilNewestVersion(cluster, LIMIT_MS);
-    const clients: Promise<void>[] = [];
+    const clients = hasLongReads ? await this.#startLongReads(random.fork()) : [];
     for (const subject of SUBJECTS) {
       const writer = await this.#connect(random.pick(cluster.nodes), false);
       // The session that writes reads too.
@@ -120,6 +126,50 @@ class Story {
     while (!this.#isOver) {
       await sleep(reader.process.clock, random.between(0, 2 * READ_PAUSE_MS));
       await this.#readOnce(reader, random.pick(subjects), random);
+    }
+  }
+
+  /** The reader is connected to a follower, so that it can outlive the replica that serves it. */
+  async #startLongReads(random: SeededRandom): Promise<Promise<void>[]> {
+    const cluster = this.#cluster;
+    const writer = await this.#connect(random.pick(cluster.nodes), false);
+    await cluster.runFor(writeStableRows(writer.session), LIMIT_MS);
+    // A fallback may use any replica, so all must have the rows.
+    await cluster.run(1000);
+    const follows = ({ node }: SimNode) =>
+      node?.cluster.replica(node.cluster.data.placeOf(LONG_DEVICE).group)?.raft.status().role !== "leader";
+    const reader = await this.#connect(random.pick(cluster.nodes.filter(follows)), true);
+    return [this.#changeLong(writer, random.fork()), this.#readLong(reader, random.fork())];
+  }
+
+  async #changeLong({ session, process }: Reader, random: SeededRandom): Promise<void> {
+    while (!this.#isOver) {
+      await sleep(process.clock, random.between(0, 2 * READ_PAUSE_MS));
+      await session.execute(changeBetween(random)).catch((error: unknown) => {
+        // A deletion may come before the first insert into its series.
+        if (!comesOfFault(error) && !hasCode(error, "PATH_NOT_FOUND")) throw error;
+      });
+    }
+  }
+
+  async #readLong({ session, process, only }: Reader, random: SeededRandom): Promise<void> {
+    const draw = () => random.pick([false, true]);
+    while (!this.#isOver) {
+      await sleep(process.clock, random.between(0, 2 * READ_PAUSE_MS));
+      const read = { isDescending: draw(), isLimited: draw(), isByDevice: draw() };
+      const beganMs = this.#cluster.world.nowMs;
+      try {
+        const served = await readLong(session, read, () => sleep(process.clock, LONG_PAUSE_MS / random.between(1, 2)));
+        this.#coverage.add("long read");
+        if (served !== "leader" && !this.#outages.lackedMajority(only, beganMs - NOTICED_MS))
+          throw new Violation(
+            "reads fall back only without a majority",
+            `a long read from ${Math.round(beganMs)} ms on`,
+          );
+      } catch (error) {
+        if (!comesOfFault(error)) throw error;
+        this.#coverage.add("long read failed");
+      }
     }
   }
 
