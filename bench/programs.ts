@@ -66,6 +66,10 @@ export const BENCH: Script = {
     "console-load": { file: "bench/cluster/console-load.ts", description: "cost of 20 open overviews of the console" },
     secured: { file: "bench/cluster/secured.ts", description: "cost of passwords and TLS" },
     sync: { file: "bench/cluster/sync.ts", description: "sync to another cluster" },
+    "sync-link": {
+      file: "bench/cluster/sync-link.ts",
+      description: "bytes and CPU time of the sync client's connection; --baseline DIR compares with another checkout",
+    },
     verify: { file: "bench/cluster/verify.ts", description: "verification and repair of replicas" },
     csv: { file: "bench/cluster/csv.ts", description: "CSV import and export" },
     into: {
