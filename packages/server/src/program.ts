@@ -96,17 +96,12 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const removal = Promise.withResolvers<Error>();
   const giveUp =
     firstFormation && args.join === undefined ? formationTimer(config.formationTimeoutMs, stop) : undefined;
+  const compute = createCompute({ threads: threadCounts(config).compaction });
   const node = Node.start({
     config,
     reload,
     home: args.home,
-    ports: wrap({
-      ...MACHINE,
-      net,
-      compute: createCompute({ threads: threadCounts(config).compaction }),
-      logger,
-      metrics,
-    }),
+    ports: wrap({ ...MACHINE, net, compute, logger, metrics }),
     parsing: createCompute({ threads: 1, isUrgent: true }),
     scans: scanThreads(config),
     heapLimitBytes: getHeapStatistics().heap_size_limit,

@@ -121,10 +121,9 @@ export class RunningCluster implements ClusterFront {
     this.dataFiles = files.source;
     this.metaState = state;
     membership.follow(state);
-    const coordinator = new Coordinator({ self, options, metaState: state, replicas, peers, fitness, transport });
-    this.coordinator = coordinator;
+    this.coordinator = new Coordinator({ self, options, metaState: state, replicas, peers, fitness, transport });
     const statuses = () => this.clusterStatus();
-    const common = { self, options, clock, logger, coordinator, state, metaState: state };
+    const common = { self, options, clock, logger, coordinator: this.coordinator, state, metaState: state };
     this.metaFreshness = new MetaFreshness({ ...common, peers });
     this.expiry = new Expiry({ ...common, time });
     this.queries = new NodeQueries({ ...common, transport });
@@ -134,7 +133,7 @@ export class RunningCluster implements ClusterFront {
       time,
       clusterStatus: statuses,
       schemaOf: (group) => replicas.get(group)?.storage?.schema,
-      reader: coordinator.reader,
+      reader: this.coordinator.reader,
       expiry: this.expiry,
     });
     this.addressBook = new AddressBook({ ...common, membership, transport, peers, nodeUuid: identity.now.nodeUuid });
