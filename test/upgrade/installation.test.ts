@@ -123,6 +123,15 @@ describe("the installed command", () => {
     await expect(toItself).rejects.toThrow("CONFIG_CONFLICT");
   });
 
+  it("bundles @grpc/grpc-js with its license, for the sync client only", () => {
+    const programs = `${installed}/dist/programs`;
+    const textOf = (name: string): string => readFileSync(`${programs}/${name}`, "utf8");
+    const bundles = readdirSync(programs).filter((name) => name.endsWith(".js"));
+    expect(bundles.filter((name) => textOf(name).includes("grpc-node-js/"))).toEqual(["sync.js"]);
+    expect(bundles.filter((name) => textOf(name).includes('"./sync.js"'))).toEqual([]);
+    expect(textOf("THIRD-PARTY-LICENSES.txt")).toContain("@grpc/grpc-js ");
+  });
+
   it.skipIf(!hasChromium)("serves the web console with its editor", async () => {
     const cluster = JSON.parse(readFileSync(`${directory}/ringtide-local/cluster.json`, "utf8"));
     const page = await openConsole(cluster, { fragment: "#/sql?q=SHOW+DATABASES" });
