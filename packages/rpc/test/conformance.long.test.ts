@@ -5,7 +5,11 @@ import { authority, certificatesOf } from "../../../test/support/tls.ts";
 import { createGrpcJsNet } from "../src/grpc-js/index.ts";
 import { createNet, type NetOptions } from "../src/index.ts";
 
-const environment = (): NetOptions => ({ logger: nullLogger, metrics: createMetrics(), clock: systemClock });
+const environment = (): Omit<NetOptions, "tls"> => ({
+  logger: nullLogger,
+  metrics: createMetrics(),
+  clock: systemClock,
+});
 
 async function open(real: Net) {
   const listeners: Listener[] = [];
