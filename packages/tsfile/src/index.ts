@@ -46,6 +46,7 @@ export {
   NEWEST_ENCODER_VERSION,
 } from "./encoding/codes.ts";
 export { BlockCursor } from "./file/block-cursor.ts";
+export { readAt, readInto } from "./file/checked-reads.ts";
 export { type BlockRun, DeviceIndex } from "./file/device-index.ts";
 export { createDigest, type Digest, digestFile, digestOf } from "./file/digest.ts";
 export {
@@ -61,7 +62,7 @@ export {
 } from "./file/digest-tasks.ts";
 export { DeviceLocator, type IndexRanges } from "./file/directory.ts";
 export type { BlockRef } from "./file/file-reader.ts";
-export { type BlockRequest, FileReader, readAt, readBlockParts, readBlocks, readInto } from "./file/file-reader.ts";
+export { type BlockRequest, FileReader, readBlockParts, readBlocks } from "./file/file-reader.ts";
 export { FileWriter, type FinishedFile } from "./file/file-writer.ts";
 export { corrupt, type DevicePlace, type FileContent, type FileMeta, hasPacks, type Range } from "./file/format.ts";
 export { isPackEntry, Pack, PackRows } from "./file/pack.ts";

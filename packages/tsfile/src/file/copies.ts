@@ -1,5 +1,5 @@
 import { crc32c, type Disk, type DiskFile, hasCode } from "@ringtide/common";
-import { readAt } from "./file-reader.ts";
+import { readAt } from "./checked-reads.ts";
 import type { Range } from "./format.ts";
 
 /** If a large range cannot be read, it is retried in parts of this size, because a disk loses single sectors. */

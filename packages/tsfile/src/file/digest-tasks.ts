@@ -1,6 +1,6 @@
 import { asRingtideError, type ComputeTask, type Disk, type DiskFile, hasCode, type TaskPorts } from "@ringtide/common";
+import { readInto } from "./checked-reads.ts";
 import { createDigest, digestOf } from "./digest.ts";
-import { readInto } from "./file-reader.ts";
 
 /** Damaged files are repaired in fixed-size byte ranges. These repair blocks are unrelated to blocks of rows. */
 export const SMALLEST_BLOCK_BYTES = 128 * 1024;

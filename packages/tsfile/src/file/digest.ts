@@ -1,6 +1,6 @@
 import type { Disk } from "@ringtide/common";
 import xxhash from "xxhash-wasm";
-import { readInto } from "./file-reader.ts";
+import { readInto } from "./checked-reads.ts";
 
 /** The digest of a file: XXH64 (seed 0) of all its bytes, as 16 hexadecimal digits. */
 export interface Digest {

@@ -5,12 +5,12 @@ import {
   crc32c,
   type Disk,
   type DiskFile,
-  hasCode,
   type SharedFile,
 } from "@ringtide/common";
 import { BlockPart } from "../block/block-batch.ts";
 import { type BlockFacts, BlockHeader, HeaderFacts } from "../block/header.ts";
 import { malformed } from "../types.ts";
+import { check, readAt, readInto, readRanges } from "./checked-reads.ts";
 import { DeviceLocator, FileDirectory } from "./directory.ts";
 import {
   corrupt,
@@ -24,27 +24,6 @@ import {
   TRAILER_BYTES,
 } from "./format.ts";
 import { isPackEntry, Pack, PackRows } from "./pack.ts";
-
-/**
- * Fills `into` with the bytes from `offset` on. Throws DISK_CORRUPT with file and offset if bytes are missing or
- * unreadable: for an immutable file, that is the same loss as a checksum mismatch.
- */
-export async function readInto(file: SharedFile, path: string, offset: number, into: Uint8Array): Promise<void> {
-  for (let at = 0; at < into.length; ) {
-    const count = await readOnce(file, path, offset + at, into.subarray(at));
-    if (count === 0) throw corrupt(path, offset + at, `unexpected end of file, ${into.length - at} bytes missing`);
-    at += count;
-  }
-}
-
-async function readOnce(file: SharedFile, path: string, offset: number, into: Uint8Array): Promise<number> {
-  try {
-    return await file.read(into, offset);
-  } catch (error) {
-    if (!hasCode(error, "DISK_IO")) throw error;
-    throw corrupt(path, offset, `the disk cannot read ${into.length} bytes`, error);
-  }
-}
 
 /** A block in a file, as the file's index describes it. The block's body has not been read yet. */
 export interface BlockRef extends BlockFacts {
@@ -114,10 +93,6 @@ function readEntry(reader: ByteReader, bytes: Uint8Array, deviceId: number, bloc
   }
 }
 
-/** Two ranges are read together if they are at most this many bytes apart. */
-const GAP_BYTES = 16 * 1024;
-/** Largest read that combines several ranges. A single range may be longer. */
-const SPAN_BYTES = 1024 * 1024;
 /** Size of a read of the index in `indexesInOrder`. */
 const INDEX_STEP_BYTES = 256 * 1024;
 
@@ -391,37 +366,6 @@ export async function readBlockParts(
   });
 }
 
-/** Reads all ranges and combines those that are near each other. The returned function gives the bytes of a range. */
-async function readRanges(
-  file: SharedFile,
-  path: string,
-  ranges: readonly Range[],
-): Promise<(range: Range) => Uint8Array> {
-  const spans: { start: number; end: number; readonly ranges: Range[] }[] = [];
-  for (const range of ranges.toSorted((a, b) => a.start - b.start)) {
-    const { start, length } = range;
-    const last = spans.at(-1);
-    const isNear = last !== undefined && start - last.end <= GAP_BYTES && start + length - last.start <= SPAN_BYTES;
-    if (isNear) {
-      last.end = Math.max(last.end, start + length);
-      last.ranges.push(range);
-    } else spans.push({ start, end: start + length, ranges: [range] });
-  }
-  const found = new Map<Range, Uint8Array>();
-  await Promise.all(
-    spans.map(async ({ start, end, ranges: inSpan }) => {
-      const bytes = await readAt(file, path, start, end - start);
-      for (const range of inSpan)
-        found.set(range, bytes.subarray(range.start - start, range.start - start + range.length));
-    }),
-  );
-  return (range) => found.get(range) as Uint8Array;
-}
-
-function check(path: string, bytes: Uint8Array, crc: number, offset: number): void {
-  if (crc32c(bytes) !== crc) throw corrupt(path, offset, `checksum mismatch in ${bytes.length} bytes`);
-}
-
 /** The range of the times, then those of the columns in the given order. */
 function rangesOf({ header, bodyOffset }: FileBlock, columns: readonly number[]): Range[] {
   const ranges: Range[] = [{ start: bodyOffset, length: header.timeBytes, crc: header.timeCrc }];
@@ -442,11 +386,4 @@ function ownView(bytes: Uint8Array): DataView {
 function asFileBlock(ref: BlockRef): FileBlock {
   assert(ref instanceof FileBlock, "the block must come from a file");
   return ref;
-}
-
-/** Reads `length` bytes from `offset` on. Throws like readInto. */
-export async function readAt(file: SharedFile, path: string, offset: number, length: number): Promise<Uint8Array> {
-  const bytes = new Uint8Array(length);
-  await readInto(file, path, offset, bytes);
-  return bytes;
 }

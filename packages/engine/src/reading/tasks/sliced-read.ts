@@ -16,7 +16,7 @@ export interface IndexedDevice extends Omit<CapturedDevice, "at" | "position"> {
 /** The cost of passing a block to a thread, in values: a fixed part, and one for each column of its header. */
 const BLOCK_VALUES = 256;
 const COLUMN_VALUES = 16;
-/** A block that lies on the border of two slices is decoded twice, so a slice is at least this many blocks long. */
+/** A block that spans two slices is decoded twice, so a slice is at least this many blocks long. */
 const MIN_BLOCKS = 8;
 const VALUE_BYTES = 8;
 const BLOCKS_PER_STEP = 64;

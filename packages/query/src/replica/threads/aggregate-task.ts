@@ -18,7 +18,7 @@ export interface SliceWork extends SeriesUnit {
   readonly to: number;
 }
 
-export interface FleetWork {
+interface FleetWork {
   readonly kinds: readonly DeviceKind[];
   /** The position of each device's kind. */
   readonly kindOf: Uint32Array;

@@ -116,9 +116,9 @@ export const FLUSH_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "data-file-checksum-ignored",
-    file: "packages/tsfile/src/file/file-reader.ts",
-    pattern: "if (crc32c(bytes) !== crc) throw corrupt(this.path, offset,",
-    replacement: "if (crc < 0) throw corrupt(this.path, offset,",
+    file: "packages/tsfile/src/file/checked-reads.ts",
+    pattern: "if (crc32c(bytes) !== crc) throw corrupt(path, offset,",
+    replacement: "if (crc < 0) throw corrupt(path, offset,",
     what: "data file checksums are not verified, so corruption is never repaired",
   },
   {
