@@ -10,8 +10,9 @@ import {
 } from "@ringtide/cluster";
 import { agreementKeys, type Config, durationText, RingtideError, ticksOf, ttlsFor } from "@ringtide/common";
 import { STATE_FILE } from "@ringtide/engine";
-import { Fetching, type FetchingOptions, freeBytesAt, missingIn, stateBytesOf } from "./fetching.ts";
+import { Fetching, type FetchingOptions, stateBytesOf } from "./fetching.ts";
 import { type BackedUpGroup, type Backup, bytesOf, filesOf, identityOf, metaOf, snapshotOf } from "./manifest.ts";
+import { placeGroups, type Share } from "./placement.ts";
 import { requireRoom } from "./progress.ts";
 import { refused } from "./repository.ts";
 
@@ -62,26 +63,30 @@ export async function restoreNode(options: NodeRestoreOptions): Promise<Restored
     throw hasData(dataDirectory, `already contains ${content.text}`);
   }
   if (!options.withoutTtl) warnOfTtls(options);
-  const files = own.flatMap((group) =>
-    fetching.hasState(group) ? group.files.filter((f) => !fetching.isLost(f)) : [],
-  );
-  const fetched = `${RestoredDirectory.workDirectoryOf(dataDirectory)}/files`;
-  fetching.totalBytes = bytesOf(await missingIn(ports.disk, fetched, files)) + stateBytesOf(own);
-  // State files briefly exist twice. Below the low watermark, the node would reject writes.
-  const neededBytes = fetching.totalBytes + stateBytesOf(own) + config.diskLowWaterBytes;
-  requireRoom(`with disk_low_water_bytes, ${dataDirectory}`, neededBytes, await freeBytesAt(ports.disk, dataDirectory));
+  const filesToFetch = (group: BackedUpGroup) =>
+    fetching.hasState(group) ? group.files.filter((file) => !fetching.isLost(file)) : [];
+  const places = [dataDirectory, ...(options.otherDataDirectories ?? [])].map((directory) => ({
+    directory,
+    downloads: `${RestoredDirectory.workDirectoryOf(directory)}/files`,
+  }));
+  const shares = await placeGroups(ports.disk, places, own, filesToFetch, config.diskLowWaterBytes);
+  fetching.totalBytes = shares.reduce((sum, { missingBytes }) => sum + missingBytes, 0);
+  for (const { directory, groups, missingBytes, freeBytes } of shares) {
+    // State files briefly exist twice. Below the low watermark, the node would reject writes.
+    const neededBytes = missingBytes + stateBytesOf(groups) + config.diskLowWaterBytes;
+    requireRoom(`with disk_low_water_bytes, ${directory}`, neededBytes, freeBytes);
+  }
   const note = { plan, self: addressText(config.seedNodes[self] as NodeAddresses) };
   const directory = await RestoredDirectory.open({ ...options, slotStrategy: backup.cluster.slotStrategy }, note);
   try {
-    await fetching.fetch(files, fetched);
+    for (const { groups, downloads } of shares) await fetching.fetch(groups.flatMap(filesToFetch), downloads);
     const meta = metaOf(backup, options);
-    for (const group of own) {
-      const gathered = await gather(options, fetching, group, fetched);
-      await directory.install(
-        { ...gathered, manifest: snapshotOf(group), members: membersOf(plan, group.group) },
-        meta,
-      );
-    }
+    for (const share of shares)
+      for (const group of share.groups) {
+        const gathered = await gather(options, fetching, group, share);
+        const members = membersOf(plan, group.group);
+        await directory.install({ ...gathered, manifest: snapshotOf(group), members }, share.directory, meta);
+      }
     await directory.finish(meta);
   } finally {
     await directory.close();
@@ -160,10 +165,10 @@ function warnOfTtls({ backup, repository, ports }: NodeRestoreOptions): void {
 
 /** Assembles a group's snapshot directory from the downloaded files. */
 async function gather(
-  { ports: { disk }, dataDirectory }: Place,
+  { ports: { disk } }: Place,
   fetching: Fetching,
   group: BackedUpGroup,
-  fetched: string,
+  { directory: dataDirectory, downloads }: Share,
 ) {
   const without = new Set(group.files.flatMap((file) => (fetching.isLost(file) ? [file.name] : [])));
   if (!fetching.hasState(group)) return { directory: undefined, without };
@@ -172,6 +177,6 @@ async function gather(
   await disk.mkdir(directory);
   await fetching.fetchState(group, `${directory}/${STATE_FILE}`);
   for (const file of group.files)
-    if (!without.has(file.name)) await disk.link(`${fetched}/${identityOf(file)}`, `${directory}/${file.name}`);
+    if (!without.has(file.name)) await disk.link(`${downloads}/${identityOf(file)}`, `${directory}/${file.name}`);
   return { directory, without };
 }

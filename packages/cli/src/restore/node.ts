@@ -43,10 +43,12 @@ function parse(words: readonly string[]) {
 }
 
 /** Resolves the data and log directories of a node with this configuration. */
-function placeOf({ dataDirs: [data = "data"], logDir }: Config, home: string) {
+function placeOf({ dataDirs: [data = "data", ...others], logDir }: Config, home: string) {
   const dataDirectory = resolve(home, data);
   const ports = { ...MACHINE, openKv: openLevelKv, logger: nullLogger, metrics: createMetrics() };
-  return { ports, dataDirectory, logDirectory: logDir === "" ? `${dataDirectory}/log` : resolve(home, logDir) };
+  const otherDataDirectories = others.map((other) => resolve(home, other));
+  const logDirectory = logDir === "" ? `${dataDirectory}/log` : resolve(home, logDir);
+  return { ports, dataDirectory, otherDataDirectories, logDirectory };
 }
 
 export interface Chosen {
@@ -65,7 +67,8 @@ export async function restoreAs(chosen: Chosen, config: Config, home: string): P
     const { isNew, groups, allGroups, sizeBytes } = await restoreNode(options);
     const { number, beganMs } = chosen.backup;
     const has = `${groups} of ${counted(allGroups, "group")}, ${bytesText(sizeBytes)}`;
-    return `${place.dataDirectory} ${isNew ? "restored" : "was already restored"} from backup ${number} of ${new Date(beganMs).toJSON()}: ${has}`;
+    const where = [place.dataDirectory, ...place.otherDataDirectories].join();
+    return `${where} ${isNew ? "restored" : "was already restored"} from backup ${number} of ${new Date(beganMs).toJSON()}: ${has}`;
   } finally {
     await compute.close();
   }

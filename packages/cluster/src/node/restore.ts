@@ -17,17 +17,21 @@ import {
   type SlotRun,
   type SnapshotManifest,
 } from "@ringtide/engine";
+import { directoriesOf } from "../base/group-disks.ts";
 import type { NodeAddresses, Restored } from "../base/members.ts";
 import type { ClusterOptions, Ports } from "../base/options.ts";
 import { installOptions } from "../data/open-data-group.ts";
-import { readIdentity } from "../formation/identity.ts";
+import type { DataDisks } from "../disks/data-disks.ts";
+import { checkFirstDirectory, openDataDisks } from "../disks/open-disks.ts";
+import { IdentityFile, loadIdentity, readIdentity } from "../formation/identity.ts";
 import { RESTORE_FILE, type RestoreNote, readRestoreNote, writeRestoreNote } from "../formation/restored.ts";
 import { encodeGroupState } from "../group/group-state.ts";
 import { writeMetaState } from "../meta/meta-store.ts";
 import type { RestoredMeta } from "../meta/restored-meta.ts";
 import { placeReplicas } from "../tasks/place-replicas.ts";
 
-export interface NodeDirectories extends Pick<ClusterOptions, "dataDirectory" | "logDirectory"> {
+export interface NodeDirectories
+  extends Pick<ClusterOptions, "dataDirectory" | "otherDataDirectories" | "logDirectory"> {
   readonly ports: Pick<Ports, "disk">;
 }
 
@@ -70,11 +74,13 @@ export function placeRestored(
   });
 }
 
-/** Restores a backup into a node's data directory, before the node first starts. */
+/** Restores a backup into a node's data directories, before the node first starts. */
 export class RestoredDirectory {
   readonly #options: RestoreOptions;
   readonly #note: RestoreNote;
   readonly #kv: Kv;
+  /** Undefined if the restore only ever had one data directory, which needs no record of where the replicas are. */
+  #disks: DataDisks | undefined;
 
   private constructor(options: RestoreOptions, note: RestoreNote, kv: Kv) {
     this.#options = options;
@@ -105,6 +111,7 @@ export class RestoredDirectory {
     const { dataDirectory } = options;
     const { disk, openKv } = options.ports;
     const begun = { ...note, isWhole: false };
+    await checkFirstDirectory({ ...options, diskLowWaterBytes: 0 });
     await makeDirectory(disk, dataDirectory);
     if ((await readRestoreNote(disk, dataDirectory)) === undefined) await writeRestoreNote(disk, dataDirectory, begun);
     const path = `${dataDirectory}/kv`;
@@ -131,10 +138,16 @@ export class RestoredDirectory {
     if ((await RestoredDirectory.contentOf(this.#options)).is !== "begun")
       throw new RingtideError("DATA_DIR_IN_USE", `another restore has written to ${dataDirectory} meanwhile`);
     await writeRestoreNote(disk, dataDirectory, this.#note);
-    const groups = `${dataDirectory}/groups`;
-    await makeDirectory(disk, groups);
-    for (const name of await disk.list(groups))
-      await Engine.remove(installOptions(this.#options, this.#kv, Number(name)));
+    const directories = directoriesOf(this.#options);
+    if (directories.length > 1 || (await readIdentity(disk, dataDirectory)) !== undefined) {
+      const identity = new IdentityFile(disk, dataDirectory, await loadIdentity(disk, dataDirectory, ports.random));
+      this.#disks = await openDataDisks({ ...this.#options, diskLowWaterBytes: 0 }, identity);
+    }
+    for (const directory of directories) {
+      await makeDirectory(disk, `${directory}/groups`);
+      for (const name of await disk.list(`${directory}/groups`))
+        await Engine.remove(installOptions({ ports, dataDirectory: directory }, this.#kv, Number(name)));
+    }
   }
 
   /**
@@ -142,10 +155,15 @@ export class RestoredDirectory {
    * whose storage group was dropped during the backup. The second is a checkpoint with the new members and no change
    * feeds.
    */
-  async install({ manifest, members, directory, without }: ReplicaToRestore, meta: RestoredMeta): Promise<void> {
+  async install(
+    { manifest, members, directory, without }: ReplicaToRestore,
+    dataDirectory: string,
+    meta: RestoredMeta,
+  ): Promise<void> {
     const { ports, slotStrategy } = this.#options;
     const { group, index } = manifest;
-    const place = installOptions(this.#options, this.#kv, group);
+    await this.#disks?.note([group], dataDirectory);
+    const place = installOptions({ ports, dataDirectory }, this.#kv, group);
     const checked = manifest.files.filter(({ name }) => !without.has(name));
     if (directory !== undefined) await Engine.install({ ...place, without }, directory, manifest, checked);
     const unused = { indexCache: new IndexCache(0), autoCreateSeries: false, maxEntryBytes: 0 };
@@ -171,7 +189,8 @@ export class RestoredDirectory {
     const configuration = { voters, votersOutgoing: [], learners: [] };
     await writeMetaState(this.#kv, meta.encode(encodeGroupState({ term: TERM, configuration })));
     // Remove the downloads first: a complete restore is never rerun, and these links would keep obsolete files forever.
-    await ports.disk.removeDir(RestoredDirectory.workDirectoryOf(dataDirectory));
+    for (const directory of directoriesOf(this.#options))
+      await ports.disk.removeDir(RestoredDirectory.workDirectoryOf(directory));
     await writeRestoreNote(ports.disk, dataDirectory, { ...this.#note, isWhole: true });
   }
 
