@@ -12,12 +12,11 @@ export const doctor: Command = {
   },
 };
 
-export function doctorText({ problems, protocols }: DoctorReport): string {
+export function doctorText({ problems, remarks = [], protocols }: DoctorReport): string {
   const counters = protocols === undefined ? [] : [protocolsText(protocols), ""];
-  const parts = problems.flatMap(({ problem, text, advice }) => [
-    wrapped(`${problem}: ${text}`, ""),
-    wrapped(`→ ${advice}`, "  "),
-  ]);
+  const parts = [...remarks.map((remark) => ({ ...remark, problem: "note" })), ...problems].flatMap(
+    ({ problem, text, advice }) => [wrapped(`${problem}: ${text}`, ""), wrapped(`→ ${advice}`, "  ")],
+  );
   const verdict = problems.length === 0 ? "nothing is wrong" : countText(problems.length, "problem");
   return [...counters, ...parts, verdict].join("\n");
 }

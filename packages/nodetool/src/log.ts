@@ -8,7 +8,7 @@ export const log: Command = {
   options: {
     path: {
       type: "string",
-      describe: "log directory: log_dir, or log/ in data_dirs (also -path)",
+      describe: "log directory: log_dir, or log/ in the first of data_dirs (also -path)",
     },
     detail: { alias: "d", type: "boolean", default: false, describe: "print each entry in full" },
   },

@@ -1,4 +1,5 @@
 import { config } from "./config.ts";
+import { disks } from "./disks.ts";
 import { doctor } from "./doctor.ts";
 import { drain } from "./drain.ts";
 import { forceQuorum } from "./force-quorum.ts";
@@ -8,6 +9,7 @@ import { inspect } from "./inspect.ts";
 import { keep } from "./keep.ts";
 import { log } from "./log.ts";
 import { logview } from "./logview.ts";
+import { moveDisk } from "./move-disk.ts";
 import { moves } from "./moves.ts";
 import { readOriginalForms } from "./original-forms.ts";
 import { partition } from "./partition.ts";
@@ -34,6 +36,7 @@ runTool({
     protocols,
     queries,
     usage,
+    disks,
     verify,
     repair,
     ring,
@@ -46,6 +49,7 @@ runTool({
     inspect,
     config,
     moves,
+    moveDisk,
     remove,
     keep,
     replicas,

@@ -125,6 +125,8 @@ export interface CopyNext {
 export interface Collecting {
   readonly node: number;
   readonly warning?: string;
+  /** The node's data directories after the first. Nodes of 0.3 do not send it. */
+  readonly otherDirectories?: readonly string[];
 }
 
 export interface CopyLinks {
@@ -132,6 +134,8 @@ export interface CopyLinks {
   readonly directory: string;
   /** The total size of the data files. */
   readonly bytes: number;
+  /** The data directory that contains `directory`. Absent if that is the node's first. */
+  readonly otherDirectory?: string;
 }
 
 /**

@@ -5,6 +5,7 @@ export type * from "./console.ts";
 export type * from "./console-editor.ts";
 export type * from "./copies.ts";
 export { destinationUrl, requireAllowedDestination, withStore } from "./destinations.ts";
+export type * from "./disks.ts";
 export * from "./exports.ts";
 export * from "./generated/types.ts";
 export type * from "./jobs.ts";

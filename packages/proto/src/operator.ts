@@ -12,6 +12,10 @@ export type OperatorCommand =
   | { readonly do: "queries"; readonly slow?: number }
   /** Counts the devices, series, points and bytes of each storage group. Returns `UsageReport`. */
   | { readonly do: "usage" }
+  /** Lists the data directories of all nodes, or of one, with their replicas. Returns `DisksReport`. */
+  | { readonly do: "disks"; readonly node?: number }
+  /** Starts moving a replica to another data directory. Send it to that node. Returns `DiskMoveOrder`. */
+  | { readonly do: "moveDisk"; readonly group: string; readonly node: number; readonly directory: string }
   /** Lists the groups that are moving to other nodes, and their progress. Returns `MovesReport`. */
   | { readonly do: "moves" }
   /** Stops or resumes starting new replica moves. Returns `Changed`. */
@@ -316,6 +320,8 @@ export interface ForgottenSync {
 
 export interface DoctorReport {
   readonly problems: readonly Problem[];
+  /** Absent if there are none. */
+  readonly remarks?: readonly Remark[];
   /** As in `ProtocolsReport`. Absent if no protocol has been used. */
   readonly protocols?: readonly ProtocolTotals[];
 }
@@ -405,4 +411,10 @@ export interface Problem {
    * problem. None of them deletes data. Absent in 0.3 and earlier.
    */
   readonly commands?: readonly string[];
+}
+
+/** Something that an operator may want to know, and that is not a problem. */
+export interface Remark extends Pick<Problem, "text" | "advice"> {
+  /** A stable name. */
+  readonly remark: string;
 }

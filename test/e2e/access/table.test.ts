@@ -118,6 +118,8 @@ const ORDERS: readonly OperatorCommand[] = [
   { do: "protocols" },
   { do: "queries" },
   { do: "usage" },
+  { do: "disks" },
+  { do: "moveDisk", group: "data(1,0)", node: 99, directory: "data" },
   { do: "pause", isPaused: false },
   { do: "cancel" },
   { do: "remove", node: 99 },

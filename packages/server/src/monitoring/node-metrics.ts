@@ -5,6 +5,7 @@ import { queryShareBytes } from "../options.ts";
 import type { Readiness, Serving } from "../readiness.ts";
 import { BackupMetrics } from "./backup-metrics.ts";
 import { CopyMetrics } from "./copy-metrics.ts";
+import { DiskMetrics } from "./disk-metrics.ts";
 
 interface ServingMetricsParts {
   readonly metrics: Metrics;
@@ -166,6 +167,7 @@ export class NodeMetrics {
     | {
         readonly serving: ServingMetrics;
         readonly replicas: ReplicaMetrics;
+        readonly disks: DiskMetrics;
         readonly copies: CopyMetrics;
         readonly backups: BackupMetrics;
       }
@@ -203,11 +205,13 @@ export class NodeMetrics {
       this.#ofCluster ??= {
         serving: new ServingMetrics(this.#options),
         replicas: new ReplicaMetrics(metrics),
+        disks: new DiskMetrics(metrics),
         copies: new CopyMetrics(metrics),
         backups: new BackupMetrics(metrics),
       };
       this.#ofCluster.serving.read(readiness.serving);
       this.#ofCluster.replicas.read(readiness.serving.cluster);
+      this.#ofCluster.disks.read(readiness.serving.cluster.localStatus());
       this.#ofCluster.copies.read(readiness.serving.cluster);
       this.#ofCluster.backups.read(readiness.serving);
     }

@@ -5,6 +5,7 @@ import { backupProblems } from "./backup-problems.ts";
 import { installationOf } from "./commands.ts";
 import { continuousProblems } from "./continuous-problems.ts";
 import { damageProblems } from "./damage-problems.ts";
+import { diskProblems, diskRemarks } from "./disk-problems.ts";
 import { exportProblems } from "./export-problems.ts";
 import { type ClusterFacts, collectFacts, type Evidence } from "./facts.ts";
 import { groupProblems, majorityProblems } from "./group-problems.ts";
@@ -24,9 +25,10 @@ export async function examine(serving: Serving): Promise<DoctorReport> {
   const earlier = await cluster.clusterStatus();
   await sleep(clock, PAUSE_MS);
   const facts = await collectFacts(cluster);
-  const problems = problemsOf(await evidenceOf(serving, facts, earlier));
+  const evidence = await evidenceOf(serving, facts, earlier);
+  const [problems, remarks] = [problemsOf(evidence), diskRemarks(evidence)];
   const { protocols } = protocolsReport(facts);
-  return { problems, ...(protocols.length > 0 && { protocols }) };
+  return { problems, ...(remarks.length > 0 && { remarks }), ...(protocols.length > 0 && { protocols }) };
 }
 
 export async function evidenceOf(serving: Serving, facts: ClusterFacts, earlier: Statuses): Promise<Evidence> {
@@ -46,6 +48,7 @@ export async function evidenceOf(serving: Serving, facts: ClusterFacts, earlier:
 export function problemsOf(evidence: Evidence): readonly Problem[] {
   return [
     nodeProblems,
+    diskProblems,
     damageProblems,
     majorityProblems,
     groupProblems,

@@ -2,6 +2,7 @@ import { NEAR_MAX_SERIES, type NodeRecord, type NodeStatus } from "@ringtide/clu
 import type { Problem } from "@ringtide/proto";
 import { nodetool, onHost, startCommand } from "./commands.ts";
 import { hasOlderCopy } from "./damage-problems.ts";
+import { missingDisk } from "./disk-problems.ts";
 import type { Evidence } from "./facts.ts";
 
 type Check = (status: NodeStatus, node: NodeRecord, evidence: Evidence) => Problem | undefined;
@@ -13,7 +14,8 @@ export function nodeProblems(evidence: Evidence): readonly Problem[] {
     .filter(({ id, isLost }) => isLost !== true && statuses.has(id))
     .flatMap((node) => {
       const status = statuses.get(node.id);
-      if (status === undefined) return hasOlderCopy(node, statuses) ? [] : [isDown(node, evidence)];
+      if (status === undefined)
+        return hasOlderCopy(node, statuses) ? [] : [missingDisk(node.id, evidence) ?? isDown(node, evidence)];
       return CHECKS.flatMap((check) => check(status, node, evidence) ?? []);
     });
 }
@@ -22,7 +24,7 @@ function isDown({ id, addresses }: NodeRecord, evidence: Evidence): Problem {
   return {
     problem: "node-down",
     text: `node ${id} (${addresses.host}, meta port ${addresses.metaPort}) does not respond`,
-    advice: `start it. If it exited unexpectedly, the last line of its log gives the reason. If its data directory is lost, replace the node, or remove it: nodetool remove ${id}`,
+    advice: `start it. If it exited unexpectedly, the last line of its log gives the reason. If its first data directory is lost, replace the node, or remove it: nodetool remove ${id}`,
     commands: [startCommand(evidence, id)],
   };
 }
@@ -34,25 +36,6 @@ const LONG_TURN_MS = 1000;
 const CLOCK_TOLERANCE_MS = 5000;
 
 const CHECKS: readonly Check[] = [
-  ({ diskLevel, diskFreeBytes }, { id }, evidence) => {
-    if (diskLevel === 0) return undefined;
-    const free = diskFreeBytes === null ? "" : `, ${Math.floor(diskFreeBytes / 1_048_576)} MiB free`;
-    const advice = `free up space on the file systems of data_dirs and log_dir on node ${id}. Writes then resume automatically`;
-    const commands = [onHost(evidence, id, "df -h"), nodetool(evidence, "usage"), "SHOW ALL TTL"];
-    return diskLevel === 1
-      ? {
-          problem: "disk-low",
-          text: `the disk of node ${id} is nearly full: the groups that it leads reject inserts${free}`,
-          advice,
-          commands,
-        }
-      : {
-          problem: "disk-full",
-          text: `the disk of node ${id} is full: the node rejects all writes${free}`,
-          advice,
-          commands,
-        };
-  },
   ({ series }, { id }, evidence) => {
     if (series === undefined || series.count < series.limit * NEAR_MAX_SERIES) return undefined;
     const { count, limit, mostValues } = series;

@@ -4,6 +4,7 @@ import type { Changed, ReplicasReport } from "@ringtide/proto";
 import type { Principal } from "@ringtide/session";
 import { type Fields, fieldsOf, flagOf, numberOf, optionalText, textOf } from "../fields.ts";
 import type { Serving } from "../readiness.ts";
+import { disksReport, moveDisk } from "./disks.ts";
 import { examine } from "./doctor.ts";
 import { EXPORT_COMMANDS } from "./export-commands.ts";
 import { collectFacts } from "./facts.ts";
@@ -44,6 +45,10 @@ const QUESTIONS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
     (serving, fields) => queriesReport(serving, fields["slow"] === undefined ? undefined : numberOf(fields, "slow")),
   ],
   ["usage", usageReport],
+  [
+    "disks",
+    ({ cluster }, fields) => disksReport(cluster, fields["node"] === undefined ? undefined : numberOf(fields, "node")),
+  ],
   ["protocols", async ({ cluster }) => protocolsReport(await collectFacts(cluster))],
   [
     "verify",
@@ -66,6 +71,7 @@ const ORDERS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["drain", ({ cluster }) => drain(cluster, true)],
   ["undrain", ({ cluster }) => drain(cluster, false)],
   ["lead", ({ cluster }, fields) => lead(cluster, textOf(fields, "group"), numberOf(fields, "node"))],
+  ["moveDisk", ({ cluster }, fields) => moveDisk(cluster, fields)],
   ["pauseSync", ({ cluster }, fields) => pauseCopy(cluster, textOf(fields, "name"), flagOf(fields, "isPaused"))],
   ["acknowledgeSync", ({ cluster }, fields) => acknowledgeLosses(cluster, textOf(fields, "name"))],
   ["forgetSync", ({ cluster }, fields) => forgetSync(cluster, textOf(fields, "name"))],
