@@ -1,5 +1,5 @@
 export { Collector, type CollectorSettings, type CollectorStatus } from "./collector/collector.ts";
-export type { CollectorPorts, NodeDirectories } from "./collector/local-node.ts";
+export { type CollectorPorts, linksIn, type NodeDirectories } from "./collector/local-node.ts";
 export { linkAll } from "./collector/own-links.ts";
 export type { SyncToolPorts, SyncToolSettings } from "./synctool/ports.ts";
 export { SyncTool } from "./synctool/synctool.ts";

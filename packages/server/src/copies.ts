@@ -23,6 +23,7 @@ import type {
 } from "@ringtide/proto";
 import { collecting, ticket } from "./exports/collectors.ts";
 import { type Fields, fieldsOf, numberOf, optionalText, textOf } from "./fields.ts";
+import { otherDirectoriesOf } from "./other-directories.ts";
 import type { Serving } from "./readiness.ts";
 
 /** How long a link request waits for the files of a change range. Their flush may be queued or need disk space. */
@@ -160,5 +161,6 @@ async function link({ cluster }: Serving, fields: Fields): Promise<CopyLinks> {
     ...(damaged !== undefined && { damaged }),
   };
   const { directory, bytes } = await cluster.rangeLinks.link(request, LINK_TIMEOUT_MS);
-  return { directory, bytes };
+  const otherDirectory = otherDirectoriesOf(cluster).find((other) => directory.startsWith(`${other}/`));
+  return { directory, bytes, ...(otherDirectory !== undefined && { otherDirectory }) };
 }

@@ -2,13 +2,16 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { type Disk, RingtideError } from "@ringtide/common";
 import type { CollectorConfig } from "@ringtide/common/node";
-import { linkAll, type NodeDirectories } from "@ringtide/export";
+import { linkAll, linksIn, type NodeDirectories } from "@ringtide/export";
+import { isOtherDataDirectory, requireFirstDataDirectory } from "@ringtide/program";
 import { readState } from "../local-cluster/state.ts";
 
 export interface CollectorDirectories {
   readonly nodes: readonly NodeDirectories[];
   /** One lock per node, sorted so that one of two concurrently starting collectors gets them all. */
   readonly locks: readonly string[];
+  /** Directories that are not the first of their node. The collector learns those from the node. */
+  readonly skipped: readonly string[];
 }
 
 /** Resolves the data directories of the nodes, and the directories for the collector's hard links. */
@@ -22,12 +25,14 @@ export function directoriesOf({ dataDirs, collectorDatadir }: CollectorConfig, h
       );
     return readState(directory)?.nodes.map(({ dataDirectory }) => dataDirectory) ?? [directory];
   });
-  const datas = Array.from(new Set(all)).sort();
+  const skipped = all.filter(isOtherDataDirectory);
+  const datas = Array.from(new Set(all).difference(new Set(skipped))).sort();
+  if (datas.length === 0) for (const directory of skipped) requireFirstDataDirectory(directory, "data_dirs");
   const nodes = datas.map((data, i) => ({
     data,
-    links: collectorDatadir === "" ? `${data}/export/links` : resolve(home, collectorDatadir, `links-${i + 1}`),
+    links: collectorDatadir === "" ? linksIn(data) : resolve(home, collectorDatadir, `links-${i + 1}`),
   }));
-  return { nodes, locks: datas.map((data) => `${data}/export/lock`) };
+  return { nodes, skipped, locks: datas.map((data) => `${data}/export/lock`) };
 }
 
 /** Checks that hard links can be created, so that the collector fails at startup instead of at its first task. */

@@ -89,7 +89,9 @@ async function run({ home, ...place }: ServiceArguments, signal: AbortSignal): P
   const { config, warnings } = readCollectorFile(place);
   const logger = createLogger({ level: config.logLevel, destination: "stdout", sync: true });
   for (const warning of warnings) logger.warn(warning);
-  const { nodes, locks } = directoriesOf(config, home);
+  const { nodes, locks, skipped } = directoriesOf(config, home);
+  for (const directory of skipped)
+    logger.info("skipping a directory in data_dirs: only the first directory of each node is needed", { directory });
   const rules = await rulesOf(config, home, logger);
   if (!(await awaitLocks(locks, logger, signal))) return;
   const disk = createDisk();

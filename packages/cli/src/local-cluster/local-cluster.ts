@@ -108,6 +108,7 @@ async function newState(options: StartOptions): Promise<LocalClusterState> {
     throw new RingtideError("CONFIG_INVALID_VALUE", `--nodes must be 1 to ${MAX_NODES}`);
   if (!Number.isInteger(replicas) || replicas < 1)
     throw new RingtideError("CONFIG_INVALID_VALUE", "--replicas must be at least 1");
+  otherDataDirectories(options.flags);
   const ports = await choosePorts(nodes, options.basePort);
   await createDisk().mkdir(options.directory);
   return {
@@ -118,6 +119,16 @@ async function newState(options: StartOptions): Promise<LocalClusterState> {
     ...(options.madeBy === undefined ? {} : { madeBy: options.madeBy }),
     nodes: ports.map((port, i) => newNode(options.directory, i + 1, port)),
   };
+}
+
+/** Returns the directories that `--set data_dirs` adds to each node. Throws unless they are inside the node's own. */
+function otherDataDirectories({ data_dirs: given = "data" }: StartOptions["flags"]): readonly string[] {
+  const [first, ...others] = given.split(",").map((name) => name.trim());
+  if (first === "data" && others.every((name) => /^\w[\w.-]*\/?$/.test(name))) return others;
+  throw new RingtideError(
+    "CONFIG_INVALID_VALUE",
+    `--set data_dirs=${given}: each node of a local cluster needs its own directories, so list plain names after data, as in data_dirs=data,disk2`,
+  );
 }
 
 /** Returns the state of a node that has not been started yet. */
@@ -161,8 +172,8 @@ export function commandOf(state: LocalClusterState, node: LocalNode) {
     ...(node.mqtt !== undefined && { mqtt_port: portOf(node.mqtt) }),
     seed_nodes: isSeed ? seeds : seedList(others),
     default_replica_num: String(state.replicas),
-    data_dirs: node.dataDirectory,
     ...state.flags,
+    data_dirs: [node.dataDirectory, ...otherDataDirectories(state.flags).map((name) => `${home}/${name}`)].join(),
   };
   return { home, flags, isSeed };
 }

@@ -69,7 +69,7 @@ export function isNodeRunning({ pid, dataDirectory }: LocalNode): boolean {
 export function isNodeProcess(stat: string, commandLine: string, dataDirectory: string): boolean {
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   if (fields[0] === "Z" || (Number(fields[FLAGS_FIELD]) & KERNEL_THREAD) !== 0) return false;
-  return commandLine === "" || commandLine.split("\0").includes(dataDirectory);
+  return commandLine === "" || commandLine.split(/[\0,]/).includes(dataDirectory);
 }
 
 /** Sends the signal to a node, and waits until its process has exited. */

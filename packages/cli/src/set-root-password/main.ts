@@ -1,6 +1,13 @@
 import { checkPassword, RingtideError } from "@ringtide/common";
 import { askSecret, hasTerminal, nodesToAsk, readPasswordFile, readTls, TLS_FLAGS } from "@ringtide/common/node";
-import { checkPort, commandLine, runProgram, SESSION_FLAGS, withHelpLast } from "@ringtide/program";
+import {
+  checkPort,
+  commandLine,
+  requireFirstDataDirectory,
+  runProgram,
+  SESSION_FLAGS,
+  withHelpLast,
+} from "@ringtide/program";
 import { setRootPassword } from "./set-root-password.ts";
 
 function parse(argv: readonly string[]) {
@@ -8,7 +15,7 @@ function parse(argv: readonly string[]) {
     .usage(
       "$0 [--data DIR] [-h HOST] [-p PORT]\n\nSet a new password for the user root. Instead of the old password, this requires read access to the data directory of a running node.",
     )
-    .option("data", { type: "string", default: "data", describe: "data directory (data_dirs) of a running node" })
+    .option("data", { type: "string", default: "data", describe: "data_dirs of a running node, or the first of them" })
     .option("host", { alias: "h", type: "string", default: "127.0.0.1", describe: "that node: HOST or HOST:PORT" })
     .option("port", SESSION_FLAGS.port)
     .option("password-file", {
@@ -53,7 +60,9 @@ async function run(argv: readonly string[]): Promise<void> {
       "--host must be a single node: the one that uses the --data directory",
     );
   const tls = readTls(args);
-  await setRootPassword({ ...node, tls }, args.data, await newPassword(args.passwordFile));
+  const [dataDirectory = ""] = args.data.split(",");
+  requireFirstDataDirectory(dataDirectory, "--data");
+  await setRootPassword({ ...node, tls }, dataDirectory, await newPassword(args.passwordFile));
   process.stdout.write("root has a new password\n");
 }
 

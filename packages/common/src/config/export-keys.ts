@@ -25,7 +25,7 @@ export const COLLECTOR_KEYS = {
     help: "Address at which SyncTools reach this collector; it also serves /status. With 0.0.0.0, they use each node's host.",
   }),
   collector_datadir: text("", "a directory, or empty", anyText, {
-    help: "Directory for hard links to data files; must be on the same file system. Empty: export/ in each data directory.",
+    help: "Directory for hard links to data files; must be on the file system of the node's first data directory. Empty: export/ in that directory. Other data directories always use their own export/.",
   }),
   max_pack_size: integer(
     MIB,
@@ -46,7 +46,7 @@ export const COLLECTOR_KEYS = {
   }),
   log_level: LOG_LEVEL,
   data_dirs: list("data", "a comma-separated list of directories", notEmpty, {
-    help: "Data directory of each node on this machine, or the directory of a local cluster. The collector must run as the same user as the nodes.",
+    help: "First data directory of each node on this machine, or the directory of a local cluster. The collector must run as the same user as the nodes.",
   }),
   ip_white_list: whiteList("endpoint"),
   tls_certificate: text("", "a file, or empty", anyText, {

@@ -13,9 +13,15 @@ export interface CollectorPorts {
 }
 
 export interface NodeDirectories {
+  /** The node's first data directory. */
   readonly data: string;
-  /** The directory for the collector's hard links. Nothing else may store files there. */
+  /** The directory for the collector's hard links to the files in `data`. Nothing else may store files there. */
   readonly links: string;
+}
+
+/** Returns the default directory for the collector's hard links. Each disk needs its own: links cannot cross them. */
+export function linksIn(dataDirectory: string): string {
+  return `${dataDirectory}/export/links`;
 }
 
 /** A node considers its collector gone after 15 s of silence. */
@@ -39,13 +45,15 @@ export class LocalNode {
 
   /** Periodically announces this collector's address to the node, until the signal aborts. */
   async announce(endpoint: string, signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#ports;
+    const { clock, disk, logger } = this.#ports;
     // Use a separate connection: a failed call closes it, which must not break the calls for a range.
     const node = new OwnNode(this.directories.data, this.#ports);
     try {
       for (;;) {
         try {
-          const { node: id, warning } = await node.collect(endpoint);
+          const { node: id, warning, otherDirectories = [] } = await node.collect(endpoint);
+          // A killed collector may have left links there. No stream starts before `id` is set.
+          if (this.id === undefined) for (const other of otherDirectories) await disk.removeDir(linksIn(other));
           if (id !== this.id || this.trouble !== undefined) logger.info("collecting", { node: id, endpoint });
           if (id !== this.id && warning !== undefined) logger.warn(warning);
           [this.id, this.trouble] = [id, undefined];

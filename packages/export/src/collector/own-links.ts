@@ -10,7 +10,7 @@ export async function linkAll(disk: Disk, from: string, to: string): Promise<voi
       if (!hasCode(error, "DISK_IO") || error.details["errno"] !== "EXDEV") throw error;
       throw new RingtideError(
         "CONFIG_INVALID_VALUE",
-        `Invalid cross-device link: ${to} is not on the same disk as ${from}. Set collector_datadir to a directory on the node's data disk, or leave it empty`,
+        `Invalid cross-device link: ${to} is not on the same disk as ${from}. Set collector_datadir to a directory on the node's first data disk, or leave it empty`,
         { cause: error },
       );
     }

@@ -2,7 +2,7 @@ import { abortWith, asRingtideError, groupName, hasCode, RingtideError, sleep } 
 import { RangeReader } from "@ringtide/engine";
 import type { ExportTask, RowsCall } from "@ringtide/proto";
 import type { Entry } from "../packs.ts";
-import type { CollectorPorts, LocalNode } from "./local-node.ts";
+import { type CollectorPorts, type LocalNode, linksIn } from "./local-node.ts";
 import { linkAll } from "./own-links.ts";
 import { slotBatchOf } from "./slot-batch.ts";
 
@@ -15,7 +15,7 @@ export class RangeStream {
   readonly #ports: CollectorPorts;
   readonly #node: LocalNode;
   readonly #call: RowsCall;
-  readonly #directory: string;
+  readonly #name: string;
   readonly #ending = new AbortController();
 
   /** `name` must be unique among the streams. */
@@ -23,21 +23,23 @@ export class RangeStream {
     this.#ports = ports;
     this.#node = node;
     this.#call = call;
-    this.#directory = `${node.directories.links}/${name}`;
+    this.#name = name;
   }
 
   async *entries(task: ExportTask, signal: AbortSignal): AsyncGenerator<Entry> {
     const { disk, clock } = this.#ports;
-    const { calls } = this.#node;
+    const { calls, directories } = this.#node;
     const { group, epoch } = this.#call;
     const leave = abortWith(this.#ending, signal);
     let watching: Promise<void> | undefined;
+    let ownLinks: string | undefined;
     try {
-      const { directory } = await this.#link();
-      await linkAll(disk, directory, this.#directory);
-      watching = this.#watch(directory);
+      const { directory, otherDirectory } = await this.#link();
+      ownLinks = `${otherDirectory === undefined ? directories.links : linksIn(otherDirectory)}/${this.#name}`;
+      await linkAll(disk, directory, ownLinks);
+      watching = this.#watch(directory, ownLinks);
       const source = await calls.greetSurely();
-      const reader = await RangeReader.open({ ...source, disk, clock, group, directory: this.#directory });
+      const reader = await RangeReader.open({ ...source, disk, clock, group, directory: ownLinks });
       if (reader.epoch !== epoch) throw new RingtideError("SOURCE_SPLIT", `${groupName(group)} has split`);
       for await (const entry of slotBatchOf(reader, this.#call, task, source)) {
         this.#ending.signal.throwIfAborted();
@@ -52,7 +54,7 @@ export class RangeStream {
       leave();
       this.#ending.abort();
       await watching;
-      await disk.removeDir(this.#directory);
+      if (ownLinks !== undefined) await disk.removeDir(ownLinks);
     }
   }
 
@@ -72,7 +74,7 @@ export class RangeStream {
   }
 
   /** Ends the stream if the node releases its hard links, as on a full disk: ours would keep the space in use. */
-  async #watch(nodeLinks: string): Promise<void> {
+  async #watch(nodeLinks: string, ownLinks: string): Promise<void> {
     const { disk, clock } = this.#ports;
     try {
       for (let looks = 1; ; looks++) {
@@ -86,7 +88,7 @@ export class RangeStream {
       }
     } catch (error) {
       this.#ending.abort(asRingtideError(error));
-      await disk.removeDir(this.#directory);
+      await disk.removeDir(ownLinks);
     }
   }
 }

@@ -1,6 +1,7 @@
 import { addressText, isLoopback, isUnspecified, parseAddress, RingtideError } from "@ringtide/common";
 import type { Collecting, ExportTask } from "@ringtide/proto";
 import { type Fields, numberOf, textOf } from "../fields.ts";
+import { otherDirectoriesOf } from "../other-directories.ts";
 import type { Serving } from "../readiness.ts";
 import { digestOfToken, runningTools } from "./programs.ts";
 import { denialOf } from "./rights.ts";
@@ -13,9 +14,10 @@ export function collecting({ cluster }: Serving, fields: Fields): Collecting {
   const own = cluster.members.find(({ id }) => id === cluster.self)?.addresses.host ?? host;
   const endpoint = addressText({ host: isUnspecified(host) ? own : host, port });
   cluster.exportPrograms.heardCollector(endpoint);
-  if (!isLoopback(host) || isLoopback(own)) return { node: cluster.self };
+  const answer = { node: cluster.self, otherDirectories: otherDirectoriesOf(cluster) };
+  if (!isLoopback(host) || isLoopback(own)) return answer;
   const warning = `endpoint is ${endpoint}, but the address of node ${cluster.self} is ${own}: a SyncTool on another machine cannot reach this collector`;
-  return { node: cluster.self, warning };
+  return { ...answer, warning };
 }
 
 /** Authorizes a caller of the collector, and returns the task whose rows it may read. */
