@@ -3,6 +3,7 @@ import { accessScenarios } from "./features/access.ts";
 import { backupScenarios } from "./features/backup.ts";
 import { clientScenarios } from "./features/client.ts";
 import { csvScenarios } from "./features/csv.ts";
+import { diskScenarios } from "./features/disks.ts";
 import { exportScenarios } from "./features/export.ts";
 import { iotdbScenarios } from "./features/iotdb.ts";
 import { loadScenarios } from "./features/load-tsfile.ts";
@@ -25,12 +26,13 @@ import { SecuredNode } from "./support/secured-node.ts";
 
 describe("smoke: three nodes", () => {
   const cluster = new Cluster();
-  beforeAll(() => cluster.create(3));
+  beforeAll(() => cluster.create(3, { data_dirs: "data,disk2" }));
   afterAll(() => cluster.destroy());
 
   describe("client", () => clientScenarios(cluster));
   describe("queries", () => queryScenarios(cluster));
   describe("storage", () => storageScenarios(cluster));
+  describe("disks", () => diskScenarios(cluster));
   describe("schema", () => schemaScenarios(cluster));
   describe("SELECT INTO", () => selectIntoScenarios(cluster));
   describe("IoTDB protocol", () => iotdbScenarios(cluster));

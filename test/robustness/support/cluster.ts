@@ -64,7 +64,6 @@ export class Cluster {
         default_replica_num: String(ports.length),
         ...settings,
         ...settingsOf[number],
-        data_dirs: dataDirectory,
       };
       return new NodeProcess({
         number,
@@ -112,7 +111,6 @@ export class Cluster {
       internal_data_port: String(ports.data),
       cluster_rpc_port: String(ports.rpc),
       ...settings,
-      data_dirs: dataDirectory,
     };
     const rpc = `${this.#network.hostOf(number)}:${ports.rpc}`;
     const node = new NodeProcess({ ...spec, number, directory, dataDirectory, rpc, flags });

@@ -29,6 +29,8 @@ const DEATH_MS: Readonly<Record<Occasion, number>> = {
   torn: 20_000,
   snapshot: 60_000,
   repair: 60_000,
+  disk: 20_000,
+  move: 60_000,
 };
 const ATTEMPTS = 5;
 const TORN_WRITE: Target = { name: "log.segment.write.partial", occasion: "load", hit: 1 };

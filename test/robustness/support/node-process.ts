@@ -56,6 +56,8 @@ export interface Ending {
 export class NodeProcess {
   readonly spec: NodeSpec;
   readonly logFile: string;
+  /** The `data_dirs` of the next start. */
+  dataDirectories: string[];
   #child: ChildProcess | undefined;
   #ended: Promise<Ending> = Promise.resolve({ code: 0, signal: null });
   #orders: Orders = { version: 0 };
@@ -64,6 +66,7 @@ export class NodeProcess {
 
   constructor(spec: NodeSpec) {
     this.spec = spec;
+    this.dataDirectories = [spec.dataDirectory];
     this.logFile = `${spec.directory}/node.log`;
   }
 
@@ -104,7 +107,8 @@ export class NodeProcess {
     this.#orders = { version: this.#orders.version + 1 };
     replaceFile(this.#controlFile, JSON.stringify({ ...this.#orders, ...(failpoint && { die: failpoint }) }));
     const [first = process.execPath, ...rest] = [...command, process.execPath];
-    const settings = Object.entries(flags).flatMap(([key, value]) => [`--${key}`, value]);
+    const keys = { ...flags, data_dirs: this.dataDirectories.join() };
+    const settings = Object.entries(keys).flatMap(([key, value]) => [`--${key}`, value]);
     const args = [...(joins ? ["add"] : []), ...settings, ...(replaces ? ["--replace"] : [])];
     const hook = mutation === undefined ? [] : ["--import", MUTATIONS_HOOK];
     const log = openSync(this.logFile, "a");
@@ -197,12 +201,17 @@ export class NodeProcess {
     }
   }
 
-  logTail(lines = 12): string {
+  /** The output of all processes of this node. */
+  get log(): string {
     try {
-      return readFileSync(this.logFile, "utf8").trimEnd().split("\n").slice(-lines).join("\n");
+      return readFileSync(this.logFile, "utf8");
     } catch {
       return "(no log)";
     }
+  }
+
+  logTail(lines = 12): string {
+    return this.log.trimEnd().split("\n").slice(-lines).join("\n");
   }
 }
 

@@ -15,6 +15,7 @@ export class SmallDisk {
   readonly #home: string;
   readonly #settled: () => void;
   #fillers = 0;
+  #isMounted = true;
 
   private constructor(home: string, directory: string) {
     this.#home = home;
@@ -65,8 +66,20 @@ export class SmallDisk {
     while (this.#fillers > 0) rmSync(`${this.directory}/filler-${--this.#fillers}`, { force: true });
   }
 
-  async unmount(): Promise<void> {
+  /** Leaves an empty mount point. Files that are open stay usable. */
+  async detach(): Promise<void> {
     await run("umount", ["--lazy", this.directory]);
+    this.#isMounted = false;
+  }
+
+  /** Mounts an ext4 disk again after `detach`. */
+  async attach(): Promise<void> {
+    await run("mount", ["-o", "loop", `${this.#home}/image`, this.directory]);
+    this.#isMounted = true;
+  }
+
+  async unmount(): Promise<void> {
+    if (this.#isMounted) await this.detach();
     rmSync(this.#home, { recursive: true, force: true });
     this.#settled();
   }

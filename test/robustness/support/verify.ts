@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { readdirSync, readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { connect, type Session } from "@ringtide/client";
 import type { Consistency } from "@ringtide/testkit";
 import { eventually } from "@ringtide/testkit/testing";
@@ -86,7 +86,7 @@ export async function filesAgree(cluster: Cluster, timeoutMs = AGREE_MS): Promis
   await eventually(
     "replicas have the same files",
     () => {
-      const now = cluster.nodes.map((node) => digestsOf(node.spec.dataDirectory));
+      const now = cluster.nodes.map((node) => digestsOf(node.dataDirectories));
       files = now.map((each) => each ?? ["a file was merged away while it was read"]);
       return Promise.resolve(now.every((each) => each !== undefined && each.join() === now[0]?.join()));
     },
@@ -98,13 +98,11 @@ export async function filesAgree(cluster: Cluster, timeoutMs = AGREE_MS): Promis
 }
 
 /** Name and digest of each data file. Undefined when a compaction has just removed one of them. */
-function digestsOf(dataDirectory: string): string[] | undefined {
-  const groups = `${dataDirectory}/groups`;
+function digestsOf(dataDirectories: readonly string[]): string[] | undefined {
+  const digestsIn = (groups: string) =>
+    globSync("*/*.tsfile", { cwd: groups }).map((name) => `${name} ${digestOf(`${groups}/${name}`)}`);
   try {
-    return readdirSync(groups, { recursive: true, encoding: "utf8" })
-      .filter((name) => name.endsWith(".tsfile"))
-      .sort()
-      .map((name) => `${name} ${digestOf(`${groups}/${name}`)}`);
+    return dataDirectories.flatMap((directory) => digestsIn(`${directory}/groups`)).sort();
   } catch (error) {
     if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
     throw error;

@@ -5,7 +5,7 @@ import { caughtUp, filesEverywhere } from "../../support/cluster.ts";
 import type { Cluster } from "../support/cluster.ts";
 
 export function storageScenarios(cluster: Cluster): void {
-  const dataFiles = () => globSync("node-*/data/groups/*/*.tsfile", { cwd: cluster.directory });
+  const dataFiles = () => globSync("node-*/*/groups/*/*.tsfile", { cwd: cluster.directory });
 
   it("keeps overwrites and deletions through flushes and a compaction, in every replica", async () => {
     const db = await cluster.connect();

@@ -7,9 +7,21 @@
  * - `balance`: when leadership returns to the preferred leader;
  * - `torn`: a start after a crash in the middle of a write to the log;
  * - `snapshot`: when a lagging replica gets a snapshot, on the sending or the receiving node;
- * - `repair`: during `nodetool repair`, on the node that is repaired or on one that supplies data.
+ * - `repair`: during `nodetool repair`, on the node that is repaired or on one that supplies data;
+ * - `disk`: the first start with a new data directory;
+ * - `move`: while a replica moves to another data directory.
  */
-export type Occasion = "formation" | "start" | "load" | "election" | "balance" | "torn" | "snapshot" | "repair";
+export type Occasion =
+  | "formation"
+  | "start"
+  | "load"
+  | "election"
+  | "balance"
+  | "torn"
+  | "snapshot"
+  | "repair"
+  | "disk"
+  | "move";
 
 export interface Failpoint {
   /** The component, the call and the moment: `log.segment.sync.before`. */
@@ -25,10 +37,14 @@ type Row = readonly [name: string, occasions: string, meaning: string];
 const ROWS: readonly Row[] = [
   ["data.dir.make.before", "formation start", "the data directory may not exist"],
   ["data.dir.make.after", "formation", "an empty data directory, without a key-value store"],
-  ["identity.replace.before", "formation", "a node without its UUID, or without the cluster record just received"],
-  ["identity.replace.partial", "formation", "half an identity under a temporary name"],
-  ["identity.replace.written", "formation", "a complete identity under a temporary name"],
-  ["identity.replace.after", "formation", "an identity, and nothing that depends on it"],
+  [
+    "identity.replace.before",
+    "formation disk move",
+    "an identity without its UUID, the cluster record, or a new directory",
+  ],
+  ["identity.replace.partial", "formation disk move", "half an identity under a temporary name"],
+  ["identity.replace.written", "formation disk move", "a complete identity under a temporary name"],
+  ["identity.replace.after", "formation disk move", "an identity, and nothing that depends on it"],
   ["notes.replace.before", "formation", "a node that has formed a cluster but has no generation"],
   ["notes.replace.partial", "formation", "half a generations file under a temporary name"],
   ["notes.replace.written", "formation", "a complete generations file under a temporary name"],
@@ -200,6 +216,28 @@ const ROWS: readonly Row[] = [
   ["answer.filePart.after", "repair", "a node that has a block or a file, from a node that is dead"],
   ["answer.job.before", "repair", "a member that seems to have no part in a job, though it may have begun it"],
   ["answer.job.after", "repair", "a member that dies right after it reported its part, or accepted the order"],
+
+  ["marker.replace.before", "disk", "a new data directory that is empty"],
+  ["marker.replace.partial", "disk", "half a marker under a temporary name"],
+  ["marker.replace.written", "disk", "a complete marker under a temporary name"],
+  ["marker.replace.after", "disk", "a marker that the identity does not record"],
+  ["move.dir.remove.before", "move", "an accepted move, with nothing on disk yet"],
+  ["move.dir.remove.after", "move", "the same, and no copies of an earlier attempt"],
+  ["move.dir.make.before", "move", "a move without a folder for its copies"],
+  ["move.dir.make.after", "move", "an empty folder for the copies"],
+  ["move.create.before", "move", "a data file without a copy"],
+  ["move.create.after", "move", "an empty copy"],
+  ["move.write.before", "move", "an incomplete copy"],
+  ["move.write.partial", "move", "a copy that ends within a chunk"],
+  ["move.write.after", "move", "a copy that was not synced"],
+  ["move.sync.before", "move", "a complete copy that was not synced"],
+  ["move.sync.after", "move", "durable copies of some data files"],
+  ["move.dir.sync.before", "move", "all copies of a closed replica, their names or their folder's not synced"],
+  ["move.dir.sync.after", "move", "durable copies that the identity does not record"],
+  ["move.rename.before", "move", "a complete folder under a temporary name"],
+  ["move.rename.after", "move", "the replica's folder in both directories, and the old one on record"],
+  ["group.dir.remove.before", "move", "a complete copy; the second time, a recorded one beside the old folder"],
+  ["group.dir.remove.after", "move", "a complete copy; the second time, a moved replica that was not reopened"],
 ];
 
 export const CATALOGUE: readonly Failpoint[] = ROWS.map(([name, occasions, meaning]) => ({

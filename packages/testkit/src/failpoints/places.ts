@@ -7,11 +7,13 @@ import type { KvChange } from "@ringtide/common";
  * A new kind of file needs a row here, and rows in the catalog.
  */
 const FILES: readonly (readonly [pattern: RegExp, place: string])[] = [
+  [/\/moving\//, "move"],
   [/\/groups\/\d+\/.*\.incoming$/, "install"],
   [/\/incoming\//, "incoming"],
   [/\/snapshots\//, "snapshot"],
   [/\/repair\/[^/]+$/, "repair"],
   [/\/identity\.json$/, "identity"],
+  [/\/disk\.json$/, "marker"],
   [/\/job\.json$/, "job"],
   // Generations and scrub progress.
   [/\/(ages|ages-copy|scrub)\.json$/, "notes"],
@@ -28,6 +30,7 @@ const DIRECTORIES: readonly (readonly [pattern: RegExp, place: string])[] = [
   [/\/snapshots\/\d+$/, "snapshot.dir"],
   [/\/snapshots$/, "snapshots.dir"],
   [/\/repair(\/|$)/, "repair.dir"],
+  [/\/moving(\/\d+)?$/, "move.dir"],
   [/\/groups\/\d+$/, "group.dir"],
   [/\/log$/, "log.dir"],
 ];
