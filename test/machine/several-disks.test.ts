@@ -23,8 +23,8 @@ const DISK_MIB = 96;
 const LIMIT_MS = 600_000;
 const WATER_MARKS = { disk_low_water_bytes: String(8 * MIB), disk_reserve_bytes: String(2 * MIB) };
 /** The low transfer rate makes repairs and moves last long enough for doctor to see them. */
-const SETTINGS = { ...SMALL_FILES, ...WATER_MARKS, snapshot_bytes_per_second: String(MIB / 4) };
-const REPLICA_BYTES = 2 * MIB;
+const SETTINGS = { ...SMALL_FILES, ...WATER_MARKS, snapshot_bytes_per_second: String(MIB) };
+const REPLICA_BYTES = 5 * MIB;
 
 const mounted: SmallDisk[] = [];
 let cluster: Cluster;
