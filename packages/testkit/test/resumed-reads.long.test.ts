@@ -1,4 +1,5 @@
 import type { ExecuteOptions } from "@ringtide/client";
+import type { RunningCluster } from "@ringtide/cluster";
 import { expect, it } from "vitest";
 import { SimCluster } from "../src/index.ts";
 import { untilNewestVersion, watchLogs } from "../src/sim/plain-cluster.ts";
@@ -26,20 +27,20 @@ async function scene() {
     ({ message, fields }) => void (message.startsWith("read resumed") && resumed.push(fields["from"])),
   );
   /** Reads the rows, and injects the fault once the result has begun and has filled the buffers. */
-  const read = async (fault: (serving: SimNode) => void, options: ExecuteOptions) => {
+  const read = async (fault: (serving: SimNode) => unknown, options: ExecuteOptions) => {
     const paused = Promise.withResolvers<void>();
     const how = { isDescending: false, isLimited: false, isByDevice: false };
     const served = readLong(session, how, () => paused.promise, options);
     await cluster.run(1000);
     const serving = replicas.find(({ node }) => node?.cluster.coordinator.reader.running.size === 1) as SimNode;
     const id = serving.node?.cluster.self;
-    fault(serving);
+    await fault(serving);
     // A stopping node would finish the read if the client went on at once.
     await cluster.runUntil(() => serving.state !== "stopping", LIMIT_MS, "the node has ended");
     paused.resolve();
     return { id, serving, served: await cluster.runFor(served, LIMIT_MS) };
   };
-  return { cluster, replicas, resumed, read };
+  return { cluster, asked, replicas, resumed, read };
 }
 
 it("a read continues at its level when its replica is killed, stopped, or loses power", async () => {
@@ -76,4 +77,28 @@ it("without a majority, a read at mid continues and reports the fallback, and on
     code: "CONSISTENCY_UNAVAILABLE",
     message: expect.stringContaining("cannot be resumed"),
   });
+});
+
+it("a read outlasts a split of its group, but cannot be resumed after one", async () => {
+  const { cluster, asked, resumed, read } = await scene();
+  const { coordinator, metaState } = asked.node?.cluster as RunningCluster;
+  const split = async () => {
+    const groups = 2 * metaState.table.groups.length;
+    await cluster.runFor(coordinator.writeMeta(undefined, { kind: "splitGroups", parts: 2 }), LIMIT_MS);
+    await cluster.runUntil(() => metaState.table.groups.length === groups, LIMIT_MS, "all groups have split");
+    await cluster.run(5000);
+  };
+  expect([(await read(split, { consistency: "strong" })).served, resumed]).toEqual(["leader", []]);
+  for (const consistency of ["strong", "weak"] as const) {
+    const splitAndKill = async (serving: SimNode) => {
+      await split();
+      serving.kill();
+    };
+    await expect(read(splitAndKill, { consistency })).rejects.toMatchObject({
+      code: "SLOT_NOT_OWNED",
+      message: expect.stringContaining("cannot be resumed"),
+    });
+    for (const node of cluster.nodes) if (node.node === undefined) node.start();
+    await cluster.run(15_000);
+  }
 });

@@ -3,7 +3,7 @@ import { createReadStream, readdirSync, readFileSync, rmSync, statSync } from "n
 import { addressOf, killNode, type LocalClusterState, type LocalNode, restartNode } from "@ringtide/cli";
 import { fetchRing } from "@ringtide/client";
 import { amount, eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
-import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
   caughtUp,
   endTestCluster,
@@ -114,6 +114,41 @@ it.each([
   await killer.finish(`${what}: ${disturbed.rows} rows, digest ${disturbed.digest}`);
 });
 
+/** Called with the number of bytes that were read so far. */
+type AfterBytes = (bytes: number) => Promise<void>;
+
+async function digestOf(chunks: AsyncIterable<Uint8Array>, after?: AfterBytes) {
+  const hash = createHash("sha1");
+  let bytes = 0;
+  for await (const chunk of chunks) {
+    hash.update(chunk);
+    bytes += chunk.length;
+    await after?.(bytes);
+  }
+  return { bytes, digest: hash.digest("hex") };
+}
+
+async function download(target: string, after?: AfterBytes) {
+  const { status, body } = await fetch(`http://${asked.http}${target}`);
+  expect(status).toBe(200);
+  return await digestOf(body as AsyncIterable<Uint8Array>, after);
+}
+
+it.each([
+  ["SQL over HTTP", "/sql?time_format=ms&q=SELECT * FROM root.long.* ORDER BY TIME DESC OFFSET 7"],
+  ["InfluxQL", "/query?db=long&epoch=ms&chunked=true&q=SELECT * FROM /^d/"],
+])("%s returns the undisturbed response although the replica is killed three times", async (what, target) => {
+  const undisturbed = await download(target);
+  // A value has about 18 digits.
+  expect(undisturbed.bytes).toBeGreaterThan(15 * SIZE.rows * SIZE.columns);
+  const killer = await replicaKiller();
+  const disturbed = await download(target, async (bytes) => {
+    if (killer.isDue(bytes / undisturbed.bytes)) await killer.kill();
+  });
+  expect(disturbed).toEqual(undisturbed);
+  await killer.finish(`${what}: ${disturbed.bytes} bytes, digest ${disturbed.digest}`);
+});
+
 /** Exports all rows. `disturb` runs concurrently, and can stop the export once it has written some bytes. */
 async function exportCsv(disturb?: (at: (bytes: number, act: () => Promise<void>) => Promise<void>) => Promise<void>) {
   const directory = temporaryDirectory();
@@ -122,37 +157,45 @@ async function exportCsv(disturb?: (at: (bytes: number, act: () => Promise<void>
   const script = new Script("export-csv.sh", [...flags, "-q", "SELECT * FROM root.long.* ALIGN BY DEVICE"], {
     input: "",
   });
-  onTestFinished(async () => {
+  const sizes = () => readdirSync(directory).map((name) => statSync(`${directory}/${name}`).size);
+  try {
+    await disturb?.(async (bytes, act) => {
+      await eventually(
+        `${bytes} bytes are exported`,
+        () => sizes().some((size) => size >= bytes) || script.child.exitCode !== null,
+      );
+      script.child.kill("SIGSTOP");
+      await act();
+      script.child.kill("SIGCONT");
+    });
+    const { code, out, err } = await script.finished();
+    expect([code, out.replaceAll(",", "")], err).toEqual([0, expect.stringContaining(`exported ${SIZE.rows} rows`)]);
+    expect(readdirSync(directory)).toEqual(["dump0.csv"]);
+    const digest = await digestOf(createReadStream(`${directory}/dump0.csv`));
+    return { ...digest, restarts: err.split("starts again").length - 1 };
+  } finally {
     await script.end();
     rmSync(directory, { recursive: true });
-  });
-  const sizes = () => readdirSync(directory).map((name) => statSync(`${directory}/${name}`).size);
-  await disturb?.(async (bytes, act) => {
-    await eventually(
-      `${bytes} bytes are exported`,
-      () => sizes().some((size) => size >= bytes) || script.child.exitCode !== null,
-    );
-    script.child.kill("SIGSTOP");
-    await act();
-    script.child.kill("SIGCONT");
-  });
-  const { code, out, err } = await script.finished();
-  expect([code, out.replaceAll(",", "")], err).toEqual([0, expect.stringContaining(`exported ${SIZE.rows} rows`)]);
-  const hash = createHash("sha1");
-  for await (const chunk of createReadStream(`${directory}/dump0.csv`)) hash.update(chunk as Uint8Array);
-  return { sizes: sizes(), digest: hash.digest("hex"), restarts: err.split("starts again").length - 1 };
+  }
 }
 
-it("a CSV export continues when its replica is killed three times, and starts again when its own node is", async () => {
-  const undisturbed = await exportCsv();
-  const [size = 0] = undisturbed.sizes;
-  const killer = await replicaKiller();
-  const disturbed = await exportCsv(async (at) => {
-    for (const share of KILLS) await at(share * size, killer.kill);
+describe("a CSV export", () => {
+  let undisturbed: Awaited<ReturnType<typeof exportCsv>>;
+  beforeAll(async () => {
+    undisturbed = await exportCsv();
   });
-  expect(disturbed).toEqual({ ...undisturbed, restarts: 0 });
-  await killer.finish(`CSV export: ${size} bytes, digest ${disturbed.digest}`);
 
-  const killOwnNode = async () => void (await killNode(cluster.directory, asked.number));
-  expect(await exportCsv((at) => at(size / 20, killOwnNode))).toEqual({ ...undisturbed, restarts: 1 });
+  it("continues when its replica is killed three times", async () => {
+    const killer = await replicaKiller();
+    const disturbed = await exportCsv(async (at) => {
+      for (const share of KILLS) await at(share * undisturbed.bytes, killer.kill);
+    });
+    expect(disturbed).toEqual({ ...undisturbed, restarts: 0 });
+    await killer.finish(`CSV export: ${disturbed.bytes} bytes, digest ${disturbed.digest}`);
+  });
+
+  it("starts again when its own node is killed", async () => {
+    const killOwnNode = async () => void (await killNode(cluster.directory, asked.number));
+    expect(await exportCsv((at) => at(undisturbed.bytes / 20, killOwnNode))).toEqual({ ...undisturbed, restarts: 1 });
+  });
 });
