@@ -54,7 +54,7 @@ async function serve(server: Server): Promise<{ readonly address: Address; reado
 }
 
 /** A proxy that answers every CONNECT with this status. It opens tunnels to this machine only. */
-async function proxyWith(status: number, user = "edge") {
+async function proxyWith(status: number, login = "edge:secret") {
   const server = createHttpServer().on("connect", ({ url = "", rawHeaders }, near) => {
     near.write(`HTTP/1.1 ${status} ${rawHeaders.join(" ")}\r\n\r\n`);
     if (status !== 200) return void near.resume();
@@ -63,7 +63,8 @@ async function proxyWith(status: number, user = "edge") {
     near.pipe(far).pipe(near);
   });
   const { address, sockets } = await serve(server);
-  return { sockets, proxyOf: () => ({ address, user, password: "secret", source: "https_proxy" }) };
+  const [user = "", password = ""] = login.split(":");
+  return { sockets, proxyOf: () => ({ address, user, password, source: "https_proxy" }) };
 }
 
 describe("TLS", () => {
@@ -98,14 +99,16 @@ describe("a proxy", () => {
   const target = { host: "hq.test", port: 5555 };
 
   it.each([
-    [407, "edge", "PROXY_REFUSED", "rejects the user or password (HTTP 407 Proxy Authentication Required)"],
+    [407, "edge:secret", "PROXY_REFUSED", "rejects the user or password (HTTP 407 Proxy Authentication Required)"],
+    [407, "edge", "PROXY_REFUSED", "requires a password"],
     [407, "", "PROXY_REFUSED", "requires a user and password"],
-    [403, "edge", "PROXY_REFUSED", "refuses a tunnel to hq.test:5555 (HTTP 403 Forbidden)"],
-    [503, "edge", "NET_UNREACHABLE", "cannot connect to hq.test:5555: HTTP 503"],
-  ])("that answers %i to the user '%s' gives %s, and its connection is closed", async (status, user, code, text) => {
-    const { proxyOf, sockets } = await proxyWith(status, user);
+    [403, "edge:secret", "PROXY_REFUSED", "refuses a tunnel to hq.test:5555 (HTTP 403 Forbidden)"],
+    [503, "edge:secret", "NET_UNREACHABLE", "cannot connect to hq.test:5555: HTTP 503"],
+  ])("that answers %i to the login '%s' gives %s, and its connection is closed", async (status, login, code, text) => {
+    const { proxyOf, sockets } = await proxyWith(status, login);
     const error = await echo(dial(grpcJs({ proxyOf }), target)).catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({ code, message: expect.stringContaining(text) });
+    expect(String(error)).toContain("To connect directly, set proxy=none");
     expect(String(error)).not.toMatch(/secret|Basic \S+=/);
     await eventually("the connection is closed", () => sockets.size === 0);
   });

@@ -13,7 +13,7 @@ import { CLOSED_AFTER_HANDSHAKE, PatientTimer } from "../dial.ts";
 import { GOODBYE_MS, MAX_TIMER_MS, WINDOW_BYTES } from "../settings.ts";
 import { CODE_KEY, errorOf } from "../status.ts";
 import { Connector, type Route } from "./connector.ts";
-import { nameOf } from "./tunnel.ts";
+import { aboutProxy } from "./tunnel.ts";
 
 export interface ChannelSettings extends Route {
   readonly maxMessageBytes: number;
@@ -129,7 +129,7 @@ export class SingleUseChannel {
     const isUnresolved = details.startsWith("Name resolution failed");
     const [cause = isUnresolved ? "its name does not resolve" : details, errno] = CONNECT_ERROR.exec(details) ?? [];
     // Callers take `errno` for the answer of the peer itself.
-    if (proxy !== undefined) return unreachable(`${nameOf(proxy)} cannot be reached: ${cause}`);
+    if (proxy !== undefined) return unreachable(aboutProxy(proxy, `cannot be reached: ${cause}`));
     return unreachable(`${peer} cannot be reached: ${cause}`, { errno });
   }
 

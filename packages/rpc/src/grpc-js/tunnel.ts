@@ -22,14 +22,16 @@ export function openTunnel(socket: Socket, proxy: HttpProxy, target: Address): P
         resolve();
       })
       .on("error", ({ message }) =>
-        reject(new RingtideError("NET_UNREACHABLE", `${nameOf(proxy)} opened no tunnel to ${authority}: ${message}`)),
+        reject(new RingtideError("NET_UNREACHABLE", aboutProxy(proxy, `opened no tunnel to ${authority}: ${message}`))),
       )
       .end();
   });
 }
 
-export function nameOf({ address, source }: HttpProxy): string {
-  return `the proxy ${addressText(address)} (from ${source})`;
+/** Words a problem of a proxy. The environment variable may have been set for other programs, so it gets a hint. */
+export function aboutProxy({ address, source }: HttpProxy, problem: string): string {
+  const hint = source === "proxy" ? "" : ". To connect directly, set proxy=none";
+  return `the proxy ${addressText(address)} (from ${source}) ${problem}${hint}`;
 }
 
 /** Statuses below 500 that can pass without operator action. */
@@ -39,14 +41,18 @@ const TEMPORARY: readonly number[] = [408, 429];
 function refusal(status: number, proxy: HttpProxy, target: string): RingtideError {
   const answer = `HTTP ${status} ${STATUS_CODES[status] ?? ""}`.trim();
   if (status >= 500 || TEMPORARY.includes(status))
-    return new RingtideError("NET_UNREACHABLE", `${nameOf(proxy)} cannot connect to ${target}: ${answer}`);
-  const refused = (text: string): RingtideError => new RingtideError("PROXY_REFUSED", `${nameOf(proxy)} ${text}`);
+    return new RingtideError("NET_UNREACHABLE", aboutProxy(proxy, `cannot connect to ${target}: ${answer}`));
+  const refused = (text: string): RingtideError => new RingtideError("PROXY_REFUSED", aboutProxy(proxy, text));
   // tinyproxy answers a wrong password with 401 instead of 407.
   if (status !== 401 && status !== 407)
-    return refused(`refuses a tunnel to ${target} (${answer}): its rules must allow CONNECT to that host and port`);
-  return proxy.user === ""
-    ? refused(`requires a user and password (${answer}): add them to ${proxy.source}`)
-    : refused(
-        `rejects the user or password (${answer}): correct ${proxy.source} or proxy_password_file. Only Basic authentication is supported`,
-      );
+    return refused(
+      `refuses a tunnel to ${target} (${answer}): it must be an HTTP proxy that allows CONNECT to that host and port`,
+    );
+  const { user, password, source } = proxy;
+  if (user === "") return refused(`requires a user and password (${answer}): add them to ${source}`);
+  if (password === "")
+    return refused(`requires a password (${answer}): add it to ${source}, or set proxy_password_file`);
+  return refused(
+    `rejects the user or password (${answer}): correct ${source} or proxy_password_file. Only Basic authentication is supported`,
+  );
 }
