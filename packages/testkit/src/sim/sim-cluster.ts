@@ -1,6 +1,7 @@
 import { type ConnectOptions, connect, type Session } from "@ringtide/client";
 import type { Config } from "@ringtide/common";
 import { COMPACT_FILES, compactFiles } from "@ringtide/engine";
+import { AGGREGATE_TASK, aggregateTask } from "@ringtide/query";
 import { CHECK_RECORDS, checkRecords } from "@ringtide/raftlog";
 import { PARSE_STATEMENT, parseToBytes } from "@ringtide/sql";
 import {
@@ -36,6 +37,7 @@ export interface SimClusterOptions extends WorldOptions {
 
 /** The modules with the tasks that nodes run on worker threads. */
 export const TASK_MODULES = new Map<string, TaskModule>([
+  [AGGREGATE_TASK.module, { aggregateTask }],
   [COMPACT_FILES.module, { compactFiles }],
   [DIGEST_BLOCKS.module, { digestBlocks, digestWholeFile }],
   [SALVAGE_FILE.module, { salvageFile }],
