@@ -1,0 +1,49 @@
+import type { Mutation } from "../mutation.ts";
+
+const TASKS = "packages/engine/src/reading/tasks";
+const QUEUE = "packages/query/src/replica/threads/task-queue.ts";
+
+export const SCAN_MUTATIONS: readonly Mutation[] = [
+  {
+    name: "files-and-memory-taken-apart",
+    file: `${TASKS}/planner.ts`,
+    pattern: "inFiles, inMemory, deletions,",
+    replacement: "inFiles, inMemory: options.snapshotOf(device).inMemory, deletions,",
+    what: "a scan takes the rows in memory later than the files, and misses those that were flushed in between",
+    scenario: "scans",
+  },
+  {
+    name: "cached-buffer-transferred",
+    file: QUEUE,
+    pattern: "transfer: [data.bytes.buffer]",
+    replacement: "transfer: [data.bytes.buffer, ...new Set(data.batches.map(({ times }) => times.offsets.buffer))]",
+    what: "a task takes away the buffers of rows that a cache or a memtable still uses",
+    scenario: "scans",
+  },
+  {
+    name: "failed-task-counts-as-empty",
+    file: QUEUE,
+    pattern: "const result = await output;",
+    replacement:
+      "const result = await output.catch(() => undefined);\n" +
+      "if (result === undefined) { running.shift(); budget.chargeTask(-bytes); return true; }",
+    what: "an aggregate leaves out the rows of a task that has failed",
+    scenario: "scans",
+  },
+  {
+    name: "damage-in-a-task-not-reported",
+    file: `${TASKS}/task-writer.ts`,
+    pattern: "throw damaged ? damaged.failureOf(error) : error;",
+    replacement: "throw error;",
+    what: "a file in which a worker thread finds damage is not marked, and so never repaired",
+    scenario: "scans",
+  },
+  {
+    name: "cancelled-query-keeps-its-charge",
+    file: QUEUE,
+    pattern: "for (const { bytes } of running) budget.chargeTask(-bytes);",
+    replacement: "",
+    what: "the memory of the tasks of a cancelled or failed query is never released",
+    scenario: "scans",
+  },
+];
