@@ -56,6 +56,7 @@ const SMALL = [
   { name: "small: statistics", sql: "SELECT avg(s) FROM root.plant.d0" },
 ];
 const WRITES = { name: "writes", sql: LARGE[0]?.sql as string };
+const CHOSEN = onlyOf([...LARGE, ...SMALL, WRITES], args.only);
 
 interface Side {
   readonly pid: number;
@@ -77,6 +78,7 @@ async function startSide(checkout: string, directory: string, sets: readonly str
     () => Math.round(10_000 + 500 * gaussian(random)) / 100,
   );
   for (const [name, rows] of Object.entries(ROWS)) {
+    if (!CHOSEN.some(({ sql }) => sql.includes(`root.${name}.`))) continue;
     const length = Math.min(rows, TABLET_ROWS);
     for (let done = 0; done < POINTS; ) {
       const tablets = [];
@@ -166,9 +168,8 @@ async function run(directory: string): Promise<void> {
   const ours = await startSide(THIS_BUILD, join(directory, "ours"), [
     `query_threads=${countOf("threads", args.threads)}`,
   ]);
-  const chosen = onlyOf([...LARGE, ...SMALL, WRITES], args.only);
   const queries = [];
-  for (const query of chosen.filter((one) => one !== WRITES))
+  for (const query of CHOSEN.filter((one) => one !== WRITES))
     queries.push(await compare({ ours, theirs }, query, SMALL.includes(query) ? SMALL_RUNS : 1));
   const names = { theirs: before === undefined ? "1 thread" : "before", ours: `${args.threads} threads` };
   const text = ({ ms, cpuMs, loopMs }: Awaited<ReturnType<typeof measure>>) =>
@@ -178,7 +179,7 @@ async function run(directory: string): Promise<void> {
     ["query", names.theirs, names.ours, "speedup"],
     ...queries.map(({ name, base, threads, speedup }) => [name, text(base), text(threads), `${short(speedup)}x`]),
   ]);
-  const writes = chosen.includes(WRITES)
+  const writes = CHOSEN.includes(WRITES)
     ? { theirs: await compareWrites(theirs), ours: await compareWrites(ours) }
     : {};
   for (const [side, { alone, beside, ratio }] of Object.entries(writes))
