@@ -48,7 +48,7 @@ export async function digestOfResult(
 ): Promise<{ readonly rows: number; readonly digest: string; readonly served: string }> {
   const session = await connect({ addresses: [address], ...NO_TIMEOUTS });
   try {
-    const result = await session.execute(sql, { consistency: "strong", timeoutMs: HANG_LIMIT_MS });
+    const result = await session.execute(sql, { consistency: "strong", timeoutMs: 10 * HANG_LIMIT_MS });
     const hash = createHash("sha1");
     let rows = 0;
     for await (const batch of result.batches()) {

@@ -81,7 +81,8 @@ it("without a majority, a read at mid continues and reports the fallback, and on
 
 it("a read outlasts a split of its group, but cannot be resumed after one", async () => {
   const { cluster, asked, resumed, read } = await scene();
-  const { coordinator, metaState } = asked.node?.cluster as RunningCluster;
+  const own = asked.node?.cluster as RunningCluster;
+  const { coordinator, metaState } = own;
   const split = async () => {
     const groups = 2 * metaState.table.groups.length;
     await cluster.runFor(coordinator.writeMeta(undefined, { kind: "splitGroups", parts: 2 }), LIMIT_MS);

@@ -1,13 +1,14 @@
 import { createHash } from "node:crypto";
 import { createReadStream, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { addressOf, killNode, type LocalClusterState, type LocalNode, restartNode } from "@ringtide/cli";
-import { fetchRing } from "@ringtide/client";
+import { connect, fetchRing } from "@ringtide/client";
 import { amount, eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import {
   caughtUp,
   endTestCluster,
   ledAtHome,
+  NO_TIMEOUTS,
   rpcAddresses,
   startTestCluster,
   statusWhen,
@@ -149,14 +150,17 @@ it.each([
   await killer.finish(`${what}: ${disturbed.bytes} bytes, digest ${disturbed.digest}`);
 });
 
-/** Exports all rows. `disturb` runs concurrently, and can stop the export once it has written some bytes. */
-async function exportCsv(disturb?: (at: (bytes: number, act: () => Promise<void>) => Promise<void>) => Promise<void>) {
+function startExport(...more: string[]) {
   const directory = temporaryDirectory();
   const { host, port } = addressOf(asked.rpc);
   const flags = ["-h", host, "-p", `${port}`, "-td", directory, "-tf", "long", "-timeout", `${10 * HANG_LIMIT_MS}`];
-  const script = new Script("export-csv.sh", [...flags, "-q", "SELECT * FROM root.long.* ALIGN BY DEVICE"], {
-    input: "",
-  });
+  const sql = "SELECT * FROM root.long.* ALIGN BY DEVICE";
+  return { directory, script: new Script("export-csv.sh", [...flags, ...more, "-q", sql], { input: "" }) };
+}
+
+/** Exports all rows. `disturb` runs concurrently, and can stop the export once it has written some bytes. */
+async function exportCsv(disturb?: (at: (bytes: number, act: () => Promise<void>) => Promise<void>) => Promise<void>) {
+  const { directory, script } = startExport();
   const sizes = () => readdirSync(directory).map((name) => statSync(`${directory}/${name}`).size);
   try {
     await disturb?.(async (bytes, act) => {
@@ -197,5 +201,20 @@ describe("a CSV export", () => {
   it("starts again when its own node is killed", async () => {
     const killOwnNode = async () => void (await killNode(cluster.directory, asked.number));
     expect(await exportCsv((at) => at(undisturbed.bytes / 20, killOwnNode))).toEqual({ ...undisturbed, restarts: 1 });
+  });
+
+  it("leaves no part of the first attempt behind if the second result is shorter", async () => {
+    await restartNode(cluster.directory, asked.number);
+    const { directory, script } = startExport("-lpf", `${SIZE.rows / 100}`);
+    onTestFinished(() => script.end());
+    await eventually("three parts are exported", () => readdirSync(directory).includes("dump0_2.csv"));
+    script.child.kill("SIGSTOP");
+    await killNode(cluster.directory, asked.number);
+    const session = await connect({ addresses: [...rpcAddresses(cluster)], ...NO_TIMEOUTS });
+    await session.execute("DELETE FROM root.long.*.* WHERE time >= 10").finally(() => session.close());
+    script.child.kill("SIGCONT");
+    const { code, out, err } = await script.finished();
+    expect([code, out], err).toEqual([0, expect.stringContaining("exported 10 rows")]);
+    expect(readdirSync(directory)).toEqual(["dump0_0.csv"]);
   });
 });

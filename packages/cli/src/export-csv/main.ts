@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { mkdir } from "node:fs/promises";
+import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeLines, FORMULA_NOTE } from "@ringtide/bulk";
 import { exportRows, piecesOf, type Running, requireQuery, timeWriter } from "@ringtide/bulk/csv";
@@ -33,14 +33,25 @@ async function queriesOf(signal: AbortSignal): Promise<readonly string[]> {
  */
 const MAX_RESTARTS = 3;
 
+async function removePart(path: string): Promise<void> {
+  await rm(path, { force: true }).catch((error: unknown) => {
+    throw diskError("remove", path, error);
+  });
+}
+
 async function exportQuery(sql: string, number: number, running: Running, restarts = 0): Promise<void> {
   const { session, progress, signal } = running;
   const { target, prefixFileName, linesPerFile, timeout, quotes, consistency, forSpreadsheets } = flags;
   const pathOf = (part: number) =>
     join(target, `${prefixFileName}${number}${linesPerFile === undefined ? "" : `_${part}`}.csv`);
+  let begunParts = 0;
+  const beginPart = (part: number) => {
+    begunParts = part + 1;
+    return pathOf(part);
+  };
   const timeOf = timeWriter(flags.timeFormat, session.cluster.precision as Precision, flags.zone ?? "UTC");
   const result = await session.execute(sql, { signal, consistency, ...(timeout > 0 && { timeoutMs: timeout }) });
-  const parts = { pathOf, rowsPerFile: linesPerFile ?? Infinity, hasTypes: flags.datatype, quotes, timeOf };
+  const parts = { pathOf: beginPart, rowsPerFile: linesPerFile ?? Infinity, hasTypes: flags.datatype, quotes, timeOf };
   let hasFormulas = false;
   const onFormula = () => {
     hasFormulas = true;
@@ -54,7 +65,11 @@ async function exportQuery(sql: string, number: number, running: Running, restar
       throw error;
     },
   );
-  if (exported === undefined) return await exportQuery(sql, number, running, restarts + 1);
+  if (exported === undefined) {
+    // The next result may be shorter, and would then leave parts with repeated rows behind it.
+    if (linesPerFile !== undefined) for (let part = 0; part < begunParts; part++) await removePart(pathOf(part));
+    return await exportQuery(sql, number, running, restarts + 1);
+  }
   const { rows, files } = exported;
   for (const note of result.notes) progress.say(`note: ${note}`);
   if (hasFormulas && !forSpreadsheets && !flags.exact) progress.say(FORMULA_NOTE);
