@@ -23,7 +23,7 @@ const DISK_MIB = 96;
 const LIMIT_MS = 600_000;
 const WATER_MARKS = { disk_low_water_bytes: String(8 * MIB), disk_reserve_bytes: String(2 * MIB) };
 /** The low transfer rate makes repairs and moves last long enough for doctor to see them. */
-const SETTINGS = { ...SMALL_FILES, ...WATER_MARKS, snapshot_bytes_per_second: String(MIB) };
+const SETTINGS = { ...SMALL_FILES, ...WATER_MARKS, snapshot_bytes_per_second: String(MIB), http_port: "0" };
 const REPLICA_BYTES = 5 * MIB;
 
 const mounted: SmallDisk[] = [];
@@ -40,11 +40,15 @@ function diskOf({ dataDirectories }: NodeProcess, position: number): SmallDisk {
   return mounted.find(({ directory }) => directory === dataDirectories[position]) as SmallDisk;
 }
 
+function doctorAt({ rpc }: NodeProcess): Promise<DoctorReport> {
+  return operate<DoctorReport>(addressOf(rpc), { do: "doctor" });
+}
+
 /** Asks a node until doctor reports a problem or remark, prints it, and returns its text and advice. */
-async function doctorSays(name: string, { rpc }: NodeProcess): Promise<string> {
+async function doctorSays(name: string, node: NodeProcess): Promise<string> {
   let said: string | undefined;
   await eventually(`doctor reports ${name}`, async () => {
-    const { problems, remarks = [] } = await operate<DoctorReport>(addressOf(rpc), { do: "doctor" });
+    const { problems, remarks = [] } = await doctorAt(node);
     const found = problems.find(({ problem }) => problem === name) ?? remarks.find(({ remark }) => remark === name);
     said = found && `${found.text} → ${found.advice}`;
     return said !== undefined;
@@ -54,7 +58,7 @@ async function doctorSays(name: string, { rpc }: NodeProcess): Promise<string> {
 }
 
 async function healthy(after: string): Promise<void> {
-  await expect.poll(() => nodetoolAt(cluster.node(1), "doctor")).toMatchObject({ code: 0 });
+  await expect.poll(async () => (await doctorAt(cluster.node(1))).problems).toEqual([]);
   await load.goesOn(after);
 }
 
