@@ -195,7 +195,7 @@ async function withReplicasOf(
 }
 
 /** Removes the folders of replicas that are recorded in another directory. */
-async function removeLeftovers({ ports: { disk, logger } }: DiskOptions, disks: DataDisks): Promise<void> {
+async function removeLeftovers({ ports: { disk, clock, logger } }: DiskOptions, disks: DataDisks): Promise<void> {
   for (const directory of disks.directories) {
     if ((await disk.stat(movingIn(directory))) !== undefined) await disk.removeDir(movingIn(directory));
     for (const group of await strangers(disk, disks, directory, "incoming"))
@@ -203,13 +203,20 @@ async function removeLeftovers({ ports: { disk, logger } }: DiskOptions, disks: 
     for (const group of await strangers(disk, disks, directory, "groups")) {
       const folder = `${directory}/groups/${group}`;
       const recorded = `${disks.directoryOf(group)}/groups/${group}`;
-      // No move leaves this state, so the folder may be the only copy.
-      if ((await disk.stat(recorded)) === undefined)
-        logger.warn("a replica's folder is not where the node recorded it, and is not used", { folder, recorded });
-      else {
+      if ((await disk.stat(recorded)) !== undefined) {
         await disk.removeDir(folder);
         logger.info("removed a folder that an interrupted move left behind", { folder, recorded });
+        continue;
       }
+      // No move leaves this state, so the folder may be the only copy. The next start would take it for a leftover.
+      const keptIn = `${directory}/unused/${group}-${Math.floor(clock.wallMs())}`;
+      await makeDirectory(disk, `${directory}/unused`);
+      await disk.rename(folder, keptIn);
+      for (const parent of ["unused", "groups"]) await disk.syncDir(`${directory}/${parent}`);
+      logger.warn(
+        "a replica's folder was on another disk than recorded, and is not used: stop the node and copy its files to the recorded folder, or delete it once the replica is repaired",
+        { folder, recorded, keptIn },
+      );
     }
   }
 }
