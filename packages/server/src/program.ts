@@ -32,6 +32,7 @@ import {
   threadCounts,
   writeRunFile,
 } from "@ringtide/common/node";
+import { isOtherDataDirectory } from "@ringtide/program";
 import { CLIENT_SERVICE } from "@ringtide/proto";
 import { createNet } from "@ringtide/rpc";
 import { readArguments, textFor } from "./arguments.ts";
@@ -87,7 +88,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const resolves = (host: string) => net.resolves(host);
   await checkStart(config, { mode: args.join === undefined ? "seed" : "add", firstFormation, resolves });
   const firstPassword = firstPasswordOption(firstFormation);
-  await checkDirectories(args.home, config);
+  await checkDirectories(args.home, config, firstFormation);
   // From here on, stop-node.sh can stop this process. That matters because the wait for other seeds may be long.
   writeRunFile(args.home, "node", { metaPort: config.internalMetaPort });
   const ownerKey = newOwnerKey();
@@ -169,8 +170,12 @@ function hasCluster(dataDirectory: string): boolean {
 }
 
 /** Checks the directories up front, so that a permission error shows before the node waits for the other seeds. */
-async function checkDirectories(home: string, { dataDirs, logDir }: Config): Promise<void> {
-  const used = { "--home": ["run"], data_dirs: dataDirs, log_dir: logDir === "" ? [] : [logDir] };
+async function checkDirectories(home: string, { dataDirs, logDir }: Config, firstFormation: boolean): Promise<void> {
+  // An empty mount point is usually not writable. The cluster reports that its disk is not mounted, which is the cause.
+  const marked = dataDirs.filter((directory) => isOtherDataDirectory(resolve(home, directory)));
+  const isNew = firstFormation && marked.length === 0;
+  const mounted = isNew ? dataDirs : [...dataDirs.slice(0, firstFormation ? 0 : 1), ...marked];
+  const used = { "--home": ["run"], data_dirs: mounted, log_dir: logDir === "" ? [] : [logDir] };
   for (const [key, directories] of Object.entries(used)) {
     try {
       for (const directory of directories) await checkWritable(resolve(home, directory));
