@@ -385,6 +385,10 @@ export class DataGroup implements GroupReplica {
 
   force(termBefore: number): Promise<void> {
     const { log, self } = this.#parts;
+    if (this.raft.isSuspended)
+      return Promise.reject(
+        new RingtideError("OVERLOADED", `${groupName(this.group)} is being moved or replaced here`),
+      );
     return this.#replace(() => makeOnlyVoter(log, this.group, self, termBefore));
   }
 
