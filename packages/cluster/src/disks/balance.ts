@@ -25,6 +25,8 @@ export interface BalanceRules {
   readonly growthBytes: number;
   /** Only disks that are low give up replicas. */
   readonly onlyRelief: boolean;
+  /** The group whose move failed last. It may fail every time, so it is chosen only if no other can leave its disk. */
+  readonly failed?: GroupNumber | undefined;
 }
 
 export interface PlannedMove {
@@ -47,7 +49,7 @@ export function hasRoomFor(freeBytes: number, bytes: number, lowWaterBytes: numb
  * that condition too, so replicas do not go back and forth. A low disk gives its replicas to any disk with room.
  */
 export function nextMove(disks: readonly DiskLoad[], rules: BalanceRules): PlannedMove | undefined {
-  const { lowWaterBytes, growthBytes, onlyRelief } = rules;
+  const { lowWaterBytes, growthBytes, onlyRelief, failed } = rules;
   const loadOf = ({ replicas, freeBytes }: DiskLoad, addedWeight = 0) => {
     const usedBytes = replicas.reduce((sum, { bytes }) => sum + bytes, 0);
     const weight = usedBytes + replicas.length * growthBytes + addedWeight;
@@ -64,7 +66,8 @@ export function nextMove(disks: readonly DiskLoad[], rules: BalanceRules): Plann
       for (const target of disks) {
         if (target === source || target.isLow || !hasRoomFor(target.freeBytes, bytes, lowWaterBytes)) continue;
         if (!source.isLow && loadOf(target, weight) >= loadOf(source) * WORTHWHILE) continue;
-        const load = Math.max(loadOf(target, weight), loadOf(source, -weight));
+        const load =
+          group === failed ? Number.POSITIVE_INFINITY : Math.max(loadOf(target, weight), loadOf(source, -weight));
         if (best === undefined || load < best.load) best = { group, to: target.directory, load };
       }
     }

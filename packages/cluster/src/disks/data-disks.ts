@@ -41,6 +41,11 @@ export class DataDisks implements GroupDisks {
     return this.#noted.find(({ groups }) => groups.includes(group))?.directory ?? this.#parts.dataDirectory;
   }
 
+  /** True for a directory other than the first that has no replica. */
+  isUnused(directory: string): boolean {
+    return this.#noted.some((one) => one.directory === directory && one.groups.length === 0);
+  }
+
   /** Durably chooses directories for new replicas. Call it before their first file. Existing replicas stay. */
   async place(groups: readonly GroupNumber[]): Promise<void> {
     if (this.directories.length === 1) return;

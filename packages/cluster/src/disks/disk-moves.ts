@@ -156,6 +156,7 @@ export class DiskMoves {
       return { directory, freeBytes: diskWatch.freeBytesOf(directory), isLow, replicas };
     });
     const due = nextMove(loads, {
+      failed: this.#failure?.group,
       lowWaterBytes: options.diskLowWaterBytes,
       growthBytes: options.memtableCloseBytes,
       onlyRelief: nowMs < this.#pausedUntilMs,

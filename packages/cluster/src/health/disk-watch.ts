@@ -54,6 +54,8 @@ export class DiskWatch {
   #freeBytes = Number.POSITIVE_INFINITY;
   readonly #spaces = new Map<string, Space & { readonly level: DiskLevel }>();
   #fullAtMs = Number.NEGATIVE_INFINITY;
+  /** True for a directory that the node does not write to now. Its lack of space must not stop writes to the others. */
+  isUnused: (directory: string) => boolean = () => false;
 
   constructor(options: DiskWatchOptions) {
     this.#options = options;
@@ -107,7 +109,7 @@ export class DiskWatch {
       try {
         const space = await disk.space(directory);
         this.#spaces.set(directory, { ...space, level: this.#levelAt(space.freeBytes, this.levelOf(directory)) });
-        freeBytes = Math.min(freeBytes, space.freeBytes);
+        if (!this.isUnused(directory)) freeBytes = Math.min(freeBytes, space.freeBytes);
       } catch (error) {
         const { code, message } = asRingtideError(error);
         logger.warn("failed to read the free disk space", { code, directory, reason: message });

@@ -12,6 +12,7 @@ import { RaftLog } from "@ringtide/raftlog";
 import { directoriesOf } from "../base/group-disks.ts";
 import { addressText, type FormationRecord, memberOf } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
+import type { DataDisks } from "../disks/data-disks.ts";
 import { withDiskAdvice } from "../disks/failures.ts";
 import { checkFirstDirectory, openDataDisks } from "../disks/open-disks.ts";
 import {
@@ -96,10 +97,7 @@ export class ClusterNode {
       const identity = new IdentityFile(disk, options.dataDirectory, found);
       const loss = store.damage === undefined ? await lossOf(store.kv, options.dataDirectory, found) : undefined;
       if (loss !== undefined) await store.distrust(loss);
-      const disks = await openDataDisks(options, identity).catch(async (error: unknown) => {
-        await reportMissingDisk(options, found, error);
-        throw error;
-      });
+      const disks = await openDisks(options, identity, diskWatch);
       doors = new InternalDoors(options, self, ages);
       if (found.formation !== undefined) doors.formed(found.formation);
       await doors.open();
@@ -171,6 +169,16 @@ async function describeSelf(options: ClusterOptions, { nodeUuid, formation }: Id
 function watchSyncs(options: ClusterOptions): SyncWatch {
   const resumedDirectories = directoriesOf(options).map((directory) => `${directory}/incoming`);
   return new SyncWatch({ ...options.ports, resumedDirectories, onFatal: options.onFatal });
+}
+
+async function openDisks(options: ClusterOptions, identity: IdentityFile, diskWatch: DiskWatch): Promise<DataDisks> {
+  const found = identity.now;
+  const disks = await openDataDisks(options, identity).catch(async (error: unknown) => {
+    await reportMissingDisk(options, found, error);
+    throw error;
+  });
+  diskWatch.isUnused = (directory) => directory !== options.logDirectory && disks.isUnused(directory);
+  return disks;
 }
 
 function watchRoom(options: ClusterOptions, disk: Disk): DiskWatch {

@@ -49,6 +49,15 @@ it("relieves a low disk even while balancing is paused, if another disk has room
   expect(balanced([disk(2050, 4), disk(600, 0)], paused)).toEqual([4, 0]);
 });
 
+it("retries a move that failed only if no other replica can leave the disk", () => {
+  const chosen = (groups: readonly number[], failed: number) => {
+    const replicas = groups.map((group) => ({ group, bytes: 500, mayMove: true }));
+    const low = { directory: "low", freeBytes: 0, isLow: true, replicas };
+    return nextMove([low, { directory: "new", freeBytes: 10_000, isLow: false, replicas: [] }], { ...RULES, failed });
+  };
+  expect([chosen([1, 2], 1), chosen([1, 2], 2), chosen([1], 1)].map((move) => move?.group)).toEqual([2, 1, 1]);
+});
+
 it(`never returns to an earlier placement, and never makes a disk low (seed ${SEED})`, () => {
   const random = new SeededRandom(SEED);
   for (let run = 0; run < 300; run++) {

@@ -1,5 +1,5 @@
 import { type ClusterOptions, NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
-import { asRingtideError, META_GROUP, utf8Bytes } from "@ringtide/common";
+import { asRingtideError, type Disk, META_GROUP, utf8Bytes, wrapDisk } from "@ringtide/common";
 import { DiskImage } from "@ringtide/testkit";
 import { expect, it } from "vitest";
 import { NodeFiles } from "../support/node-files.ts";
@@ -90,6 +90,50 @@ it("recognizes a disk at another path", () =>
     machine.mounts.set("/elsewhere", disk);
     await startWith(nodes, 1, ["/elsewhere"]);
     await untilWhole(nodes, 1);
+    expect(await timesAt(nodes.node(1))).toEqual(range(ROWS));
+  }));
+
+it("keeps a replica's folder that an operator moved to another disk, through any number of starts", () =>
+  simulate(async (nodes) => {
+    const second = await withSecondDisk(nodes);
+    await nodes.stop(3);
+    const [first, folder] = [nodes.files(3), `groups/${GROUP}`];
+    const names = second.list(folder);
+    expect(names).not.toEqual([]);
+    for (const name of names) first.write(`${folder}/${name}`, second.read(`${folder}/${name}`));
+    second.remove(folder);
+    for (let start = 0; start < 2; start++) {
+      await startWith(nodes, 3, [SECOND]);
+      await untilWhole(nodes, 3);
+      await nodes.stop(3);
+      expect(first.list("unused").map((kept) => first.list(`unused/${kept}`))).toEqual([names]);
+    }
+  }));
+
+it("accepts writes again once it has moved the last replica off a disk that stays full", () =>
+  simulate(async (nodes) => {
+    await withSecondDisk(nodes, 1);
+    await nodes.stop(1);
+    const space = async (path: string) => ({ freeBytes: path === SECOND ? 500 : 1e12, totalBytes: 1e12 });
+    const changes = { otherDataDirectories: [SECOND], diskLowWaterBytes: 1000, diskReserveBytes: 100 };
+    const { cluster } = await nodes.start(1, { changes, disk: (inner: Disk) => wrapDisk(inner, { space }) });
+    await nodes.until("the node rejects inserts", () => cluster.localStatus().diskLevel === 1);
+    await nodes.until("the node accepts inserts", () => cluster.localStatus().diskLevel === 0);
+    expect(cluster.localStatus().disks?.[1]).toMatchObject({ level: 1, replicas: [] });
+    await writeLarge(nodes.node(1), ROWS);
+    expect(await timesAt(nodes.node(1))).toEqual(range(ROWS + 1));
+  }));
+
+it("refuses to force a replica while a move has closed it", () =>
+  simulate(async (nodes) => {
+    await withSecondDisk(nodes, 1);
+    const { cluster } = nodes.node(1);
+    const mayEnd = Promise.withResolvers<void>();
+    const moved = cluster.replica(GROUP)?.relocate?.(() => mayEnd.promise);
+    await nodes.until("the replica is closed", () => nodes.replica(1).raft.isSuspended);
+    expect(await refusal(cluster.forceHere(GROUP, 1))).toMatch(/^OVERLOADED/);
+    mayEnd.resolve();
+    await moved;
     expect(await timesAt(nodes.node(1))).toEqual(range(ROWS));
   }));
 
