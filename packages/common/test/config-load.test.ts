@@ -54,7 +54,7 @@ describe("loading a configuration", () => {
   });
 
   it("shows no secret in its errors, which LOAD CONFIGURATION gives to clients", () => {
-    for (const line of ["internal_secret=my gate", "internal_secret my-gate"]) {
+    for (const line of ["internal_secret=my gate", "internal_secret my-gate", "internal_secret: my-gate=="]) {
       const { code, message } = failure(() => load("", line));
       expect([code, message]).toEqual(["CONFIG_INVALID_VALUE", expect.stringMatching(/^e.properties:1: (?!.*gate)/)]);
     }

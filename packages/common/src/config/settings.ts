@@ -108,11 +108,11 @@ export function readLines(content: string, path: string): Setting[] {
     if (line === "" || line.startsWith("#")) continue;
     const where = `${path}:${i + 1}`;
     const equals = line.indexOf("=");
-    if (equals <= 0) {
-      const shown = Array.from(SECRET_KEYS).find((key) => line.startsWith(key)) ?? line;
-      throw new RingtideError("CONFIG_INVALID_VALUE", `${where}: '${shown}' is not a key=value line`);
-    }
     const key = line.slice(0, equals).trim();
+    const secret = Array.from(SECRET_KEYS).find((name) => line.startsWith(name));
+    // In `proxy: http://user:a=b@host`, a part of the password would be shown as an unknown key.
+    if (equals <= 0 || (secret !== undefined && /[\s:]/.test(key)))
+      throw new RingtideError("CONFIG_INVALID_VALUE", `${where}: '${secret ?? line}' is not a key=value line`);
     settings.push({
       key: Object.hasOwn(OTHER_NAMES, key) ? (OTHER_NAMES[key] as string) : key,
       value: line.slice(equals + 1).trim(),
