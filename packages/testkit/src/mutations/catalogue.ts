@@ -16,6 +16,7 @@ import { ELECTION_MUTATIONS, REPLICATION_MUTATIONS } from "./catalogue/raft.ts";
 import { RAFTLOG_MUTATIONS } from "./catalogue/raftlog.ts";
 import { FALLBACK_MUTATIONS, LEASE_MUTATIONS, READ_MUTATIONS } from "./catalogue/reads.ts";
 import { ROW_MUTATIONS } from "./catalogue/rows.ts";
+import { SCAN_MUTATIONS } from "./catalogue/scans.ts";
 import { SERIES_MUTATIONS } from "./catalogue/series.ts";
 import { STRANGER_MUTATIONS } from "./catalogue/strangers.ts";
 import { SYNC_MUTATIONS } from "./catalogue/sync.ts";
@@ -46,6 +47,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...PACK_MUTATIONS,
   ...GROWTH_MUTATIONS,
   ...DISK_MUTATIONS,
+  ...SCAN_MUTATIONS,
 ];
 
 export const ALL_MUTATIONS: readonly Mutation[] = [

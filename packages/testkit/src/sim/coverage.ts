@@ -181,6 +181,15 @@ export const DISKS_FLOORS: Floors = {
   "replica split": 50,
 };
 
+/** The minimums for `--scans`. */
+export const SCANS_FLOORS: Floors = {
+  "aggregate checked": 3000,
+  "task ended before an earlier one": 3000,
+  "task cancelled in the queue": 200,
+  "thread died": 100,
+  "damage found by a task": 30,
+};
+
 /** With fewer seeds, the counts depend too much on chance. */
 const SEEDS_FOR_FLOORS = 100;
 

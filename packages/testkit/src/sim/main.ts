@@ -11,6 +11,7 @@ import {
   EXPORT_FLOORS,
   GROWTH_FLOORS,
   READS_FLOORS,
+  SCANS_FLOORS,
   SERIES_FLOORS,
   SYNC_FLOORS,
 } from "./coverage.ts";
@@ -37,6 +38,7 @@ const FLOORS_BY_FLAG = {
   series: SERIES_FLOORS,
   disks: DISKS_FLOORS,
   growth: GROWTH_FLOORS,
+  scans: SCANS_FLOORS,
   compare: undefined,
 };
 

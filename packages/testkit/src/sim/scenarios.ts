@@ -10,6 +10,7 @@ export const MODES = {
   series: "simulate series that expire, and max_series",
   disks: "simulate nodes with several disks",
   growth: "simulate groups that split by size",
+  scans: "simulate aggregates on worker threads",
 } as const;
 
 export type Mode = keyof typeof MODES;

@@ -9,6 +9,7 @@ import { runGrowthSeed } from "./growth/run-growth-seed.ts";
 import { dropLeftListeners, rememberListeners } from "./left-listeners.ts";
 import { runReadsSeed } from "./reads/run-reads-seed.ts";
 import { runSeed, type SeedOptions, type SeedResult } from "./run-seed.ts";
+import { runScansSeed } from "./scans/run-scans-seed.ts";
 import type { Scenario } from "./scenarios.ts";
 import { runSeriesSeed } from "./series/run-series-seed.ts";
 import { runSyncSeed } from "./sync/run-sync-seed.ts";
@@ -25,6 +26,7 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) 
   series: runSeriesSeed,
   disks: runDisksSeed,
   growth: runGrowthSeed,
+  scans: runScansSeed,
 };
 
 const isTraced = process.argv.includes("--trace");
