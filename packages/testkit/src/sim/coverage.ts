@@ -140,6 +140,7 @@ export const READS_FLOORS: Floors = {
   "majority lost": 50,
   "read at a paused node": 90,
   "read of LAST": 5500,
+  "read resumed": 20,
   "read of meta state": 8500,
   fallback: 2500,
   "fallback with the write within reach": 1400,
