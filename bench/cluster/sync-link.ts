@@ -1,7 +1,7 @@
 /** Measures the sync client's connection over TLS: bytes and CPU time, with and without gzip, beside an earlier build. */
 import { execFile } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parseArgs, promisify } from "node:util";
 import { createAuthority, createCertificate } from "@ringtide/certs";
 import { addressOf, destroyCluster } from "@ringtide/cli";
@@ -71,8 +71,10 @@ async function measure(source: Source, target: Build, link: Link, flags: readonl
   const own = ["--home", source.directory, "--data_dirs", source.dataDirectory, "--server_port", `${link.port}`];
   const round = async (...more: string[]): Promise<number> => {
     const before = endedChildrenCpuSeconds();
-    const script = join(source.checkout, "sbin/start-sync-client.sh");
+    const script = resolve(source.checkout, "sbin/start-sync-client.sh");
     await promisify(execFile)(script, [...own, "--once", ...flags, ...more], {
+      // The client reads conf/ in its working directory, and an earlier build does not know this build's keys.
+      cwd: source.directory,
       env: { ...process.env, no_proxy: "*" },
     });
     return endedChildrenCpuSeconds() - before;
