@@ -28,6 +28,12 @@ it.each<[string, Partial<NodeStatus>]>([
   ]);
 });
 
+it("reports a low disk without replicas, which does not stop writes", () => {
+  expect(problemsOf(withNode2({ disks: [disk("/a", 10, 1), disk("/b", 0.5)] }))).toMatchObject([
+    { problem: "disk-low", text: "the disk /b of node 2 is nearly full: the node writes only to its other disks" },
+  ]);
+});
+
 it("reports a full log disk although all data directories have space", () => {
   expect(problemsOf(withNode2({ diskLevel: 2, disks: [disk("/a", 10), disk("/b", 10)] }))).toMatchObject([
     { problem: "disk-full", advice: expect.stringContaining("log_dir") },

@@ -29,9 +29,9 @@ function statusesOf({ nodes, statuses }: Evidence): readonly NodeStatus[] {
 
 function spaceProblems(status: NodeStatus, evidence: Evidence): readonly Problem[] {
   const { node, diskLevel, diskFreeBytes, disks = [] } = status;
-  if (diskLevel === 0) return [];
   const commands = [onHost(evidence, node, "df -h"), nodetool(evidence, "usage"), "SHOW ALL TTL"];
   const short = disks.length > 1 ? disks.filter(({ level }) => level > 0) : [];
+  if (diskLevel === 0) return short.map((disk) => unusedShortage(disk, status, commands));
   // The node has one data directory, or the disk of its log is the one that lacks space.
   if (short.length === 0) {
     const advice = `free up space on the file systems of data_dirs and log_dir on node ${node}. Writes then resume automatically`;
@@ -42,6 +42,13 @@ function spaceProblems(status: NodeStatus, evidence: Evidence): readonly Problem
     advice: `${remedyFor(disk, status)}. Writes then resume automatically`,
     commands: [nodetool(evidence, "disks"), ...commands],
   }));
+}
+
+/** A disk without replicas does not count for the node's level. */
+function unusedShortage(disk: DiskStatus, status: NodeStatus, commands: readonly string[]): Problem {
+  const [problem, state] = disk.level === 1 ? (["disk-low", "nearly full"] as const) : (["disk-full", "full"] as const);
+  const text = `the disk ${disk.directory} of node ${status.node} is ${state}: the node writes only to its other disks`;
+  return { problem, text, advice: remedyFor(disk, status), commands };
 }
 
 function shortage(disk: string, level: number, freeBytes: number | null): Pick<Problem, "problem" | "text"> {
