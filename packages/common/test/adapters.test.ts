@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ErrorCode, hasCode, utf8Bytes } from "@ringtide/common";
-import { createCompute, createDisk, createLogger } from "@ringtide/common/node";
+import { createCompute, createDisk, createLogger, threadCounts } from "@ringtide/common/node";
 import { letTimePass } from "@ringtide/testkit/testing";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
@@ -76,6 +76,25 @@ describe("the worker pool", () => {
     await Promise.all([1, 2].map(() => compute.run(task("pid"), 0, { signal })));
     expect(getEventListeners(signal, "abort")).toEqual([]);
     await compute.close();
+  });
+
+  it("tells a task how many tasks are running, without those that are queued or have ended", async () => {
+    const compute = createCompute({ threads: 2 });
+    const waiting = [2, 1].map((count) => compute.run(task("untilRunning"), count));
+    const queued = compute.run(task("untilRunning"), 2);
+    expect(await Promise.all([...waiting, queued])).toEqual([2, 1, 2]);
+    await compute.close();
+  });
+
+  it("derives the numbers of threads from the cores, unless they are set", () => {
+    const unset = { queryThreads: 0, compactionThreads: 0 };
+    expect([1, 2, 8, 128].map((cores) => threadCounts(unset, cores))).toEqual([
+      { query: 1, compaction: 1 },
+      { query: 2, compaction: 1 },
+      { query: 7, compaction: 2 },
+      { query: 32, compaction: 8 },
+    ]);
+    expect(threadCounts({ queryThreads: 3, compactionThreads: 5 }, 2)).toEqual({ query: 3, compaction: 5 });
   });
 
   it("refuses more tasks than it may queue", async () => {

@@ -5,6 +5,7 @@ import { expect, it } from "vitest";
 import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import { fileName } from "../src/files/directory.ts";
 import { compactFiles } from "../src/writing/compact-task.ts";
+import { HastyClock } from "./support/clocks.ts";
 import { noise, useDirectories } from "./support/fixtures.ts";
 
 const MIB = 1024 * 1024;
@@ -56,27 +57,40 @@ async function writeFile(disk: Disk, directory: string, index: number, blocks: n
   await writer.finish();
 }
 
+function inputOf(directory: string, bytesPerSecond: number) {
+  return {
+    group: GROUP,
+    directory,
+    index: 3,
+    inputs: [1, 2].map((index) => ({ index, name: fileName(GROUP, index) })),
+    slots: undefined,
+    deletions: new Uint8Array(0),
+    blockRows: ROWS,
+    encoderVersion: 1,
+    bytesPerSecond,
+    stop: new Int32Array(new SharedArrayBuffer(4)),
+  };
+}
+
 it("syncs a compacted file in small steps, so that syncs of the log do not wait long", async () => {
   const directory = makeDirectory();
   const disk = unsyncedDisk();
   for (const index of [1, 2]) await writeFile(disk, directory, index, 50);
   const synced: number[] = [];
-  const merged = await compactFiles(
-    {
-      group: GROUP,
-      directory,
-      index: 3,
-      inputs: [1, 2].map((index) => ({ index, name: fileName(GROUP, index) })),
-      slots: undefined,
-      deletions: new Uint8Array(0),
-      blockRows: ROWS,
-      encoderVersion: 1,
-      bytesPerSecond: 1e9,
-      stop: new Int32Array(new SharedArrayBuffer(4)),
-    },
-    { disk: watched(disk, (bytes) => synced.push(bytes)), clock: systemClock },
-  );
+  const merged = await compactFiles(inputOf(directory, 1e9), {
+    disk: watched(disk, (bytes) => synced.push(bytes)),
+    clock: systemClock,
+  });
   expect(merged?.sizeBytes).toBeGreaterThan(12 * MIB);
   expect(Math.max(...synced)).toBeLessThanOrEqual(8 * MIB);
   expect(synced.reduce((sum, bytes) => sum + bytes, 0)).toBe(merged?.sizeBytes);
+});
+
+it("shares the node's rate limit with the other running tasks", async () => {
+  const directory = makeDirectory();
+  const [disk, clock] = [unsyncedDisk(), new HastyClock({ isStill: true })];
+  for (const index of [1, 2]) await writeFile(disk, directory, index, 8);
+  const merged = await compactFiles(inputOf(directory, MIB), { disk, clock, runningTasks: () => 4 });
+  const bytesPerSecond = (merged?.sizeBytes ?? 0) / (clock.monotonicMs() / 1000);
+  expect(bytesPerSecond / MIB).toBeCloseTo(1 / 4, 1);
 });

@@ -58,13 +58,15 @@ class WorkerPool implements Compute {
   readonly #queue: Job[] = [];
   readonly #idle: Thread[] = [];
   readonly #all = new Set<Thread>();
+  /** The number of busy threads, which their tasks can read. */
+  readonly #busy = new Int32Array(new SharedArrayBuffer(4));
   #closed: Deferred<void> | undefined;
 
   constructor({ threads, maxQueued = DEFAULT_MAX_QUEUED, isUrgent = false, heapLimitBytes }: ComputeOptions) {
     this.#threads = threads;
     this.#maxQueued = maxQueued;
     const resourceLimits = heapLimitBytes === undefined ? {} : { maxOldGenerationSizeMb: heapLimitBytes / 2 ** 20 };
-    this.#threadOptions = { workerData: { isUrgent }, resourceLimits };
+    this.#threadOptions = { workerData: { isUrgent, busy: this.#busy }, resourceLimits };
   }
 
   run<In, Out>(task: ComputeTask<In, Out>, input: In, options: TaskOptions = {}): Promise<Out> {
@@ -102,6 +104,7 @@ class WorkerPool implements Compute {
   }
 
   #dispatch(): void {
+    Atomics.store(this.#busy, 0, Math.min(this.#threads, this.#all.size - this.#idle.length + this.#queue.length));
     while (this.#queue.length > 0) {
       const thread = this.#idle.pop() ?? this.#start();
       if (thread === undefined) return;

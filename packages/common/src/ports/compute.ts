@@ -5,6 +5,8 @@ import type { Disk, DiskFile } from "./disk.ts";
 export interface TaskPorts {
   readonly disk: Disk;
   readonly clock: Clock;
+  /** The number of tasks that the pool is running, including this one. Only a pool of worker threads has it. */
+  readonly runningTasks?: () => number;
 }
 
 /** An open file that a task may read. */

@@ -50,7 +50,8 @@ export async function compactFiles(input: CompactionInput, ports: TaskPorts): Pr
     for (const { index, name } of input.inputs) await files.open(index, `${input.directory}/${name}`);
     const rate = new ByteRate(ports.clock, input.bytesPerSecond);
     const pause = async (bytes: number) => {
-      await rate.passed(bytes);
+      // The rate is that of the node, so each running task gets an equal share.
+      await rate.passed(bytes * (ports.runningTasks?.() ?? 1));
       giveUpWhenStopped(input.stop);
     };
     const file = { ...input, disk: syncOften(ports.disk), pause, isCompaction: true };
