@@ -40,15 +40,15 @@ const WRITE_TURN_MS = 1000;
 
 const windows = (rows: number, count: number) => `([0, ${rows}), ${Math.ceil(rows / count)}ms)`;
 const LARGE = [
-  { name: "long series, filter", sql: "SELECT avg(s) FROM root.long.d0 WHERE s > 100" },
-  { name: "long series, stddev", sql: "SELECT stddev(s) FROM root.long.d0" },
-  { name: "long series, GROUP BY time", sql: `SELECT avg(s) FROM root.long.d0 GROUP BY ${windows(ROWS.long, 5000)}` },
-  { name: "plant, filter, BY DEVICE", sql: "SELECT avg(s) FROM root.plant.* WHERE s > 100 ALIGN BY DEVICE" },
+  { name: "long series: filter", sql: "SELECT avg(s) FROM root.long.d0 WHERE s > 100" },
+  { name: "long series: stddev", sql: "SELECT stddev(s) FROM root.long.d0" },
+  { name: "long series: GROUP BY time", sql: `SELECT avg(s) FROM root.long.d0 GROUP BY ${windows(ROWS.long, 5000)}` },
+  { name: "plant: filter BY DEVICE", sql: "SELECT avg(s) FROM root.plant.* WHERE s > 100 ALIGN BY DEVICE" },
   {
-    name: "fleet, GROUP BY time, LEVEL",
+    name: "fleet: GROUP BY time LEVEL",
     sql: `SELECT avg(s) FROM root.fleet.* GROUP BY ${windows(ROWS.fleet, 10)}, LEVEL = 1`,
   },
-  { name: "fleet, filter, BY DEVICE", sql: "SELECT avg(s) FROM root.fleet.* WHERE s > 100 ALIGN BY DEVICE" },
+  { name: "fleet: filter BY DEVICE", sql: "SELECT avg(s) FROM root.fleet.* WHERE s > 100 ALIGN BY DEVICE" },
 ];
 const SMALL = [
   { name: "small: filter", sql: "SELECT avg(s) FROM root.long.d0 WHERE time < 2000 AND s > 100" },
