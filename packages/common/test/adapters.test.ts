@@ -86,15 +86,18 @@ describe("the worker pool", () => {
     await compute.close();
   });
 
-  it("derives the numbers of threads from the cores, unless they are set", () => {
-    const unset = { queryThreads: 0, compactionThreads: 0 };
+  it("derives the numbers of threads from the cores and the memory, unless they are set", () => {
+    const unset = { queryThreads: 0, compactionThreads: 0, memoryBudgetBytes: 2 ** 36 };
     expect([1, 2, 8, 128].map((cores) => threadCounts(unset, cores))).toEqual([
       { query: 1, compaction: 1 },
       { query: 2, compaction: 1 },
       { query: 7, compaction: 2 },
       { query: 32, compaction: 8 },
     ]);
-    expect(threadCounts({ queryThreads: 3, compactionThreads: 5 }, 2)).toEqual({ query: 3, compaction: 5 });
+    expect([2 ** 26, 2 ** 30].map((bytes) => threadCounts({ ...unset, memoryBudgetBytes: bytes }, 64).query)).toEqual([
+      1, 2,
+    ]);
+    expect(threadCounts({ ...unset, queryThreads: 3, compactionThreads: 5 }, 2)).toEqual({ query: 3, compaction: 5 });
   });
 
   it("refuses more tasks than it may queue", async () => {

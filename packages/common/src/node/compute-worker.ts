@@ -43,7 +43,10 @@ function lowerPriority(): void {
   }
 }
 
-if (workerData?.isUrgent !== true) lowerPriority();
+if (workerData.isUrgent !== true) lowerPriority();
+
+// `workerData` lives as long as the thread.
+workerData.ballast = new ArrayBuffer(workerData.ballastBytes);
 
 /**
  * Reads on this thread. The thread pool also serves the log, and a read in it could outlive a worker that dies, and so

@@ -14,9 +14,17 @@ export interface ComputeOptions {
   readonly isUrgent?: boolean;
   /** A thread whose heap exceeds this size ends, and its task fails. Default: the limit of the process. */
   readonly heapLimitBytes?: number;
+  /**
+   * The size of a buffer that each thread holds and never touches, so it takes no physical memory. V8 runs a full
+   * collection when buffers have grown by a factor of the live memory. A thread that decodes blocks has little of that,
+   * and would spend a third of its CPU time collecting.
+   */
+  readonly ballastBytes?: number;
 }
 
 const DEFAULT_MAX_QUEUED = 1024;
+/** The young generation of a thread with a heap limit. A small one is collected often, which frees buffers early. */
+const YOUNG_MIB = 12;
 
 interface Job {
   readonly request: WorkerRequest;
@@ -33,20 +41,27 @@ export function createCompute(options: ComputeOptions): Compute {
   return new WorkerPool(options);
 }
 
-/** Each thread takes 10 to 20 MB, and one event loop cannot feed many more than this. */
+/** One event loop cannot supply many more threads with tasks. */
 const MAX_QUERY_THREADS = 32;
 const MAX_COMPACTION_THREADS = 8;
+/** A scan thread takes memory outside the budget, and a container with little memory may still see many cores. */
+const BUDGET_BYTES_PER_QUERY_THREAD = 512 * 1024 * 1024;
 
 /**
  * Resolves the settings, in which 0 means "from the machine". Scans leave one core to the event loop if there are more
  * than two. Under a CPU quota, their low priority alone would not protect it.
  */
 export function threadCounts(
-  { queryThreads, compactionThreads }: { readonly queryThreads: number; readonly compactionThreads: number },
+  {
+    queryThreads,
+    compactionThreads,
+    memoryBudgetBytes,
+  }: Readonly<Record<"queryThreads" | "compactionThreads" | "memoryBudgetBytes", number>>,
   cores = availableParallelism(),
 ): { readonly query: number; readonly compaction: number } {
+  const affordable = Math.max(1, Math.floor(memoryBudgetBytes / BUDGET_BYTES_PER_QUERY_THREAD));
   return {
-    query: queryThreads || Math.min(MAX_QUERY_THREADS, cores > 2 ? cores - 1 : cores),
+    query: queryThreads || Math.min(MAX_QUERY_THREADS, affordable, cores > 2 ? cores - 1 : cores),
     compaction: compactionThreads || Math.min(MAX_COMPACTION_THREADS, Math.ceil(cores / 4)),
   };
 }
@@ -62,11 +77,15 @@ class WorkerPool implements Compute {
   readonly #busy = new Int32Array(new SharedArrayBuffer(4));
   #closed: Deferred<void> | undefined;
 
-  constructor({ threads, maxQueued = DEFAULT_MAX_QUEUED, isUrgent = false, heapLimitBytes }: ComputeOptions) {
+  constructor(options: ComputeOptions) {
+    const { threads, maxQueued = DEFAULT_MAX_QUEUED, isUrgent = false, heapLimitBytes, ballastBytes = 0 } = options;
     this.#threads = threads;
     this.#maxQueued = maxQueued;
-    const resourceLimits = heapLimitBytes === undefined ? {} : { maxOldGenerationSizeMb: heapLimitBytes / 2 ** 20 };
-    this.#threadOptions = { workerData: { isUrgent, busy: this.#busy }, resourceLimits };
+    const resourceLimits =
+      heapLimitBytes === undefined
+        ? {}
+        : { maxOldGenerationSizeMb: heapLimitBytes / 2 ** 20, maxYoungGenerationSizeMb: YOUNG_MIB };
+    this.#threadOptions = { workerData: { isUrgent, ballastBytes, busy: this.#busy }, resourceLimits };
   }
 
   run<In, Out>(task: ComputeTask<In, Out>, input: In, options: TaskOptions = {}): Promise<Out> {
