@@ -198,10 +198,13 @@ function formationTimer(timeoutMs: number, stop: AbortController): Timer | undef
 
 /** The heap of a scan thread without the results of its task. */
 const SCAN_HEAP_BYTES = 256 * 1024 * 1024;
+/** A quarter of this did not reduce the time for garbage collection. */
+const SCAN_BALLAST_BYTES = 128 * 1024 * 1024;
 
 function scanThreads(config: Config): NodeOptions["scans"] {
   const count = threadCounts(config).query;
   const heapLimitBytes = SCAN_HEAP_BYTES + 2 * config.queryMemoryBytes;
   // The memory of queries limits the queue.
-  return { count, compute: createCompute({ threads: count, maxQueued: Number.POSITIVE_INFINITY, heapLimitBytes }) };
+  const limits = { maxQueued: Number.POSITIVE_INFINITY, heapLimitBytes, ballastBytes: SCAN_BALLAST_BYTES };
+  return { count, compute: createCompute({ threads: count, ...limits }) };
 }

@@ -150,7 +150,7 @@ const MEMORY = {
   }),
   query_threads: integer(0, THREADS, {
     unit: "threads",
-    help: "Threads that scan data files for aggregates. Results do not depend on this number. 0: chosen from the number of cores.",
+    help: "Threads that scan data files for aggregates. Results do not depend on this number. 0: chosen from the number of cores, at most one per 512 MiB of memory_budget_bytes.",
   }),
   query_memory_bytes: integer(64 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes",
