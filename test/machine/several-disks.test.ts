@@ -11,7 +11,7 @@ import { SMALL_FILES } from "../robustness/support/settings.ts";
 import { SmallDisk } from "../robustness/support/small-disk.ts";
 import { lossOf, verify } from "../robustness/support/verify.ts";
 import { succeeded } from "../support/backups.ts";
-import { endTestCluster, rpcAddresses, startTestCluster } from "../support/cluster.ts";
+import { caughtUp, endTestCluster, rpcAddresses, startTestCluster } from "../support/cluster.ts";
 import { disksOf, move, nodetoolAt, placesOf } from "../support/disks.ts";
 import { columnOf, ExportPrograms } from "../support/export/programs.ts";
 import { PROJECT, runScript } from "../support/scripts.ts";
@@ -125,6 +125,10 @@ describe.runIf(canTest("nodes with several file systems", "mounts"))(
       expect(said).toContain(`free up space on the file system of ${disk.directory}`);
       await load.goesOn("a disk filled up");
       await expect.poll(async () => (await replicasPerDisk(node))[1]).toBe(0);
+      // A disk without replicas no longer stops the node's writes.
+      await eventually("the node accepts writes again", () => node.log.includes("disk space recovered"));
+      await load.goesOn("the move");
+      await caughtUp(cluster.addresses);
       disk.drain();
       await healthy("space was freed");
     });
@@ -154,6 +158,7 @@ describe.runIf(canTest("nodes with several file systems", "mounts"))(
       const places = await placesOf(node);
       await node.stop();
       await disk.detach();
+      await disk.forbidWrites();
       node.start();
       expect(await node.ended).toMatchObject({ code: 1 });
       expect(node.logTail(1)).toMatch(/^DISK_NOT_FOUND: .*mount it/);

@@ -72,8 +72,15 @@ export class SmallDisk {
     this.#isMounted = false;
   }
 
+  /** After `detach`, makes the empty mount point read-only, as it is for a node that does not run as root. */
+  async forbidWrites(): Promise<void> {
+    await run("mount", ["-t", "tmpfs", "-o", "ro", "tmpfs", this.directory]);
+    this.#isMounted = true;
+  }
+
   /** Mounts an ext4 disk again after `detach`. */
   async attach(): Promise<void> {
+    if (this.#isMounted) await this.detach();
     await run("mount", ["-o", "loop", `${this.#home}/image`, this.directory]);
     this.#isMounted = true;
   }
