@@ -69,6 +69,8 @@ export class ScanClient {
     const { random, clock, session, clearCaches } = this.#options;
     const soon = (work: () => Promise<unknown>) => sleep(clock, random.between(0, OVERLAP_MS)).then(work);
     const flush = () => this.#attempt(TIMEOUT_MS, (signal) => session.execute("FLUSH", { signal }));
+    const askSlices = () =>
+      this.#attempt(TIMEOUT_MS, (signal) => this.#check(() => filtered(SETS[0], this.#rounds * ROUND), signal));
     const ask = () => {
       const timeoutMs = random.chance(0.2) ? random.between(0, OVERLAP_MS) : TIMEOUT_MS;
       return this.#attempt(timeoutMs, (signal) => this.#check(random.pick(this.#questions()), signal));
@@ -79,7 +81,7 @@ export class ScanClient {
       const isWritten = await this.#attempt(TIMEOUT_MS, (signal) => session.insert(tabletsOf(round), { signal }));
       if (isWritten && round === this.#rounds) this.#rounds++;
       if (random.chance(0.5)) clearCaches();
-      await Promise.all([soon(ask), soon(ask), random.chance(0.6) && soon(flush)]);
+      await Promise.all([soon(ask), soon(askSlices), soon(askSlices), random.chance(0.6) && soon(flush)]);
       await sleep(clock, random.between(0, 2 * THINK_MS));
     }
   }
@@ -104,7 +106,7 @@ export class ScanClient {
 
   #questions(): readonly (() => Question)[] {
     const end = this.#rounds * ROUND;
-    return SETS.flatMap((set) => [() => byDevice(set, end), () => byLevel(set, end), () => byTime(set, end)]);
+    return SETS.flatMap((set) => [byDevice, byLevel, byTime, filtered].map((ask) => () => ask(set, end)));
   }
 
   async #check(ask: () => Question, signal: AbortSignal): Promise<void> {
@@ -153,6 +155,12 @@ function byDevice(set: DeviceSet, end: number): Question {
     sql: `SELECT ${SUMMARY} FROM ${set.path}.* WHERE time < ${end} AND s > ${THRESHOLD} ALIGN BY DEVICE`,
     expected: valuesIn(set, 0, end).map((values) => summaryOf(values.filter((value) => value > THRESHOLD))),
   };
+}
+
+/** A filter on one device is divided into time slices, whatever the size of the device. */
+function filtered(set: DeviceSet, end: number): Question {
+  const sql = `SELECT ${SUMMARY} FROM ${pathOf(set, 0)} WHERE time < ${end} AND s > ${THRESHOLD}`;
+  return { sql, expected: byDevice(set, end).expected.slice(0, 1) };
 }
 
 function windowsOf(set: DeviceSet, end: number) {
