@@ -24,7 +24,11 @@ export type WorkerAnswer =
       readonly details: Readonly<Record<string, unknown>>;
     };
 
-const ports = { disk: createDisk(), clock: systemClock, runningTasks: () => Atomics.load(workerData.busy, 0) };
+const ports = {
+  disk: createDisk(),
+  clock: systemClock,
+  runningTasks: () => Atomics.load(workerData.busy as Int32Array, 0),
+};
 const port = parentPort;
 assert(port !== null, "this module runs in a worker thread");
 
