@@ -33,7 +33,8 @@ export async function lossOf(cluster: Cluster, load: Load): Promise<Loss> {
         for (let from = 1; from <= writer.lastTime; from += PAGE_ROWS) {
           const to = from + PAGE_ROWS;
           const { rows, served } = await rowsAt(session, writer, from, to, "weak");
-          if (served !== "local")
+          // A group's only replica always reads as its leader.
+          if (served !== "local" && cluster.nodes.length > 1)
             throw new Error(`${writer.device} was read at ${served}, not from the node's own data`);
           for (const [time, isRight] of rows) {
             if (isRight) continue;
