@@ -31,8 +31,20 @@ export async function checkFirstDirectory(options: DiskOptions): Promise<void> {
     const how = other === directory ? "twice" : `and ${other}, which contains it`;
     throw new RingtideError("CONFIG_INVALID_VALUE", `data_dirs lists ${directory} ${how}: list one directory per disk`);
   }
+  // A shell expands `~` only before the first entry of a list, and a configuration file never does.
+  const unexpanded = otherDataDirectories.find((directory) => directory.split("/").includes("~"));
+  if (unexpanded !== undefined)
+    throw new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      `data_dirs lists ${unexpanded}, in which ~ does not mean the home directory: write the full path`,
+    );
   const has = async (path: string) => (await ports.disk.stat(path)) !== undefined;
   if (await has(`${dataDirectory}/${IDENTITY_FILE}`)) return;
+  for (const other of otherDataDirectories)
+    if (await has(`${other}/${IDENTITY_FILE}`))
+      throw foreign(
+        `${other} has the node's ${IDENTITY_FILE}, so data_dirs must begin with it: list ${dataDirectory} after it`,
+      );
   if (await has(markerPath(dataDirectory)))
     throw new RingtideError(
       "DATA_DIR_FOREIGN",
@@ -104,10 +116,15 @@ async function recognize(options: DiskOptions, identity: Identity): Promise<Read
       );
     const name = await someContentOf(options, directory);
     if (name === undefined) continue;
+    // The advice to empty it would destroy a node.
+    if ((await ports.disk.stat(`${directory}/${IDENTITY_FILE}`)) !== undefined)
+      throw foreign(
+        `${directory} has an ${IDENTITY_FILE}, so it is the first data directory of another node, or a link to ${options.dataDirectory} or a copy of it: remove it from data_dirs`,
+      );
     throw foreign(
       isMarked
         ? `${directory} was removed from data_dirs earlier, and its replicas are now in other directories: empty it before you use it again. First save its groups folder if no other node has these groups`
-        : `${directory} is new in data_dirs, but contains ${name}: a new data directory must be empty`,
+        : `${directory} is new in data_dirs, but contains ${name}: list an empty directory, such as ${directory}/ringtide`,
     );
   }
   for (const dropped of missing) await requireGone(options, dropped);

@@ -66,10 +66,16 @@ it("refuses a list of directories that would lose or mix up files, and says what
     expect(await refused([SECOND], { dataDirectory: "/empty" })).toMatch(
       /^DISK_NOT_FOUND: .* mount the disk of \/empty/,
     );
+    expect(await refused([first, SECOND], { dataDirectory: "/empty" })).toMatch(
+      /^DATA_DIR_FOREIGN: .* must begin with it: list \/empty after it/,
+    );
+    expect(await refused([SECOND, "/start/~/disk3"])).toMatch(/^CONFIG_INVALID_VALUE: .* write the full path/);
     expect(machine.disk.tree.directory("list", "/empty").names.size).toBe(0);
     machine.disk.prepareDirectory("/used/snapshots");
     expect(await refused([SECOND, "/used"])).toMatch(/^DATA_DIR_FOREIGN: \/used .* contains snapshots/);
     await nodes.stop(2);
+    machine.mounts.set(nodes.directory(2), nodes.machine(2).disk);
+    expect(await refused([SECOND, nodes.directory(2)])).toMatch(/first data directory of another node/);
     nodes.machine(2).mounts.set(SECOND, machine.diskAt(SECOND));
     expect(await refusal(startWith(nodes, 2, [SECOND]))).toMatch(/^DATA_DIR_FOREIGN: \/second belongs to another node/);
 
