@@ -1,0 +1,64 @@
+import { existsSync, lstatSync, readFileSync, statSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import { asRingtideError, type Config, RingtideError } from "@ringtide/common";
+import { checkWritable } from "@ringtide/common/node";
+import { isOtherDataDirectory } from "@ringtide/program";
+
+interface Recorded {
+  readonly hasCluster: boolean;
+  readonly otherDirectories: readonly string[];
+}
+
+/** An unreadable identity file counts as a cluster; the node reports the damage when it starts. */
+function recordedIn(dataDirectory: string): Recorded {
+  const identityPath = `${dataDirectory}/identity.json`;
+  if (!existsSync(identityPath)) return { hasCluster: false, otherDirectories: [] };
+  try {
+    const { formation, disks = [] } = JSON.parse(readFileSync(identityPath, "utf8")) as {
+      readonly formation?: unknown;
+      readonly disks?: readonly { readonly directory: string }[];
+    };
+    return { hasCluster: formation !== undefined, otherDirectories: disks.map(({ directory }) => directory) };
+  } catch {
+    return { hasCluster: true, otherDirectories: [] };
+  }
+}
+
+/** True if the data directory already belongs to a cluster, in which case the seed list is irrelevant. */
+export function hasCluster(dataDirectory: string): boolean {
+  return recordedIn(dataDirectory).hasCluster;
+}
+
+/** Checks the directories up front, so that a permission error shows before the node waits for the other seeds. */
+export async function checkDirectories(home: string, { dataDirs, logDir }: Config): Promise<void> {
+  const [first = "", ...others] = dataDirs.map((directory) => resolve(home, directory));
+  const recorded = recordedIn(first);
+  const marked = others.filter(isOtherDataDirectory);
+  // An empty mount point is usually not writable. The cluster reports that its disk is not mounted, which is the cause.
+  const isFirstMissing = !recorded.hasCluster && marked.length > 0;
+  const added = others.filter((other) => !marked.includes(other) && !recorded.otherDirectories.includes(other));
+  const used = {
+    "--home": ["run"],
+    data_dirs: isFirstMissing ? marked : [first, ...marked, ...added],
+    log_dir: logDir === "" ? [] : [logDir],
+  };
+  if (!isFirstMissing) for (const directory of added) requireDirectoryOrNothing(directory);
+  for (const [key, directories] of Object.entries(used)) {
+    try {
+      for (const directory of directories) await checkWritable(resolve(home, directory));
+    } catch (error) {
+      const { code, message } = asRingtideError(error);
+      throw new RingtideError(code, `${message} (set by ${key})`, { cause: error });
+    }
+  }
+}
+
+function requireDirectoryOrNothing(path: string): void {
+  // Other errors, such as a missing permission, are left to `checkWritable`.
+  if (!existsSync(`${dirname(path)}/.`) || lstatSync(path, { throwIfNoEntry: false }) === undefined) return;
+  if (existsSync(path) && statSync(path).isDirectory()) return;
+  throw new RingtideError(
+    "CONFIG_INVALID_VALUE",
+    `data_dirs lists ${path}, which is a file or a broken symbolic link: list a directory`,
+  );
+}
