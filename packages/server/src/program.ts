@@ -1,4 +1,3 @@
-import { existsSync, readFileSync } from "node:fs";
 import { flushCompileCache } from "node:module";
 import { resolve } from "node:path";
 import { getHeapStatistics } from "node:v8";
@@ -18,7 +17,6 @@ import {
 } from "@ringtide/common";
 import {
   asDiskError,
-  checkWritable,
   createCompute,
   createDisk,
   createLogger,
@@ -32,11 +30,11 @@ import {
   threadCounts,
   writeRunFile,
 } from "@ringtide/common/node";
-import { isOtherDataDirectory } from "@ringtide/program";
 import { CLIENT_SERVICE } from "@ringtide/proto";
 import { createNet } from "@ringtide/rpc";
 import { readArguments, textFor } from "./arguments.ts";
 import { auditTo } from "./audit-log.ts";
+import { checkDirectories, hasCluster } from "./directories.ts";
 import { openDoorRules } from "./doors/door-rules.ts";
 import { RealSockets } from "./doors/sockets.ts";
 import { firstPasswordOption } from "./first-password-file.ts";
@@ -88,7 +86,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const resolves = (host: string) => net.resolves(host);
   await checkStart(config, { mode: args.join === undefined ? "seed" : "add", firstFormation, resolves });
   const firstPassword = firstPasswordOption(firstFormation);
-  await checkDirectories(args.home, config, firstFormation);
+  await checkDirectories(args.home, config);
   // From here on, stop-node.sh can stop this process. That matters because the wait for other seeds may be long.
   writeRunFile(args.home, "node", { metaPort: config.internalMetaPort });
   const ownerKey = newOwnerKey();
@@ -152,38 +150,6 @@ function die(logger: Logger, error: unknown): never {
   // A normal exit waits for the threads that run file calls, and one of them will never return.
   if (known.details["isHung"] === true) process.kill(process.pid, "SIGKILL");
   process.exit(1);
-}
-
-/**
- * True if the data directory already belongs to a cluster, in which case the seed list is irrelevant. An unreadable
- * identity file also counts; the node reports the damage when it starts.
- */
-function hasCluster(dataDirectory: string): boolean {
-  const identityPath = `${dataDirectory}/identity.json`;
-  if (!existsSync(identityPath)) return false;
-  try {
-    const identity = JSON.parse(readFileSync(identityPath, "utf8")) as { readonly formation?: unknown };
-    return identity.formation !== undefined;
-  } catch {
-    return true;
-  }
-}
-
-/** Checks the directories up front, so that a permission error shows before the node waits for the other seeds. */
-async function checkDirectories(home: string, { dataDirs, logDir }: Config, firstFormation: boolean): Promise<void> {
-  // An empty mount point is usually not writable. The cluster reports that its disk is not mounted, which is the cause.
-  const marked = dataDirs.filter((directory) => isOtherDataDirectory(resolve(home, directory)));
-  const isNew = firstFormation && marked.length === 0;
-  const mounted = isNew ? dataDirs : [...dataDirs.slice(0, firstFormation ? 0 : 1), ...marked];
-  const used = { "--home": ["run"], data_dirs: mounted, log_dir: logDir === "" ? [] : [logDir] };
-  for (const [key, directories] of Object.entries(used)) {
-    try {
-      for (const directory of directories) await checkWritable(resolve(home, directory));
-    } catch (error) {
-      const { code, message } = asRingtideError(error);
-      throw new RingtideError(code, `${message} (set by ${key})`, { cause: error });
-    }
-  }
 }
 
 /** Aborts the wait for the other seeds after `timeoutMs`. Returns undefined if the wait is unlimited. */
