@@ -66,7 +66,7 @@ function inputOf(directory: string, bytesPerSecond: number) {
     slots: undefined,
     deletions: new Uint8Array(0),
     blockRows: ROWS,
-    encoderVersion: 1,
+    encoderVersion: 1 as const,
     bytesPerSecond,
     stop: new Int32Array(new SharedArrayBuffer(4)),
   };

@@ -34,13 +34,10 @@ export function clusterOptions(
   }: Omit<NodeOptions, "signal">,
   queryMemory: FragmentMemory,
 ): ClusterOptions {
-  const dataDirectory = resolve(home, config.dataDirs[0] ?? "data");
   const host = { clock: ports.clock, memory: queryMemory, threads: others.scans };
   return {
     ports,
-    dataDirectory,
-    otherDataDirectories: config.dataDirs.slice(1).map((directory) => resolve(home, directory)),
-    logDirectory: config.logDir === "" ? `${dataDirectory}/log` : resolve(home, config.logDir),
+    ...directoryOptions(config, home),
     clusterName: config.clusterName,
     addresses: addressesOf(config),
     location: config.location === "" ? undefined : config.location,
@@ -92,6 +89,18 @@ export function clusterOptions(
     runFragment: (fragment, reader, signal, progress) => runFragment(fragment, reader, signal, host, progress),
     onFatal,
     ...membershipOptions(others),
+  };
+}
+
+function directoryOptions(
+  { dataDirs, logDir }: Config,
+  home: string,
+): Pick<ClusterOptions, "dataDirectory" | "otherDataDirectories" | "logDirectory"> {
+  const dataDirectory = resolve(home, dataDirs[0] ?? "data");
+  return {
+    dataDirectory,
+    otherDataDirectories: dataDirs.slice(1).map((directory) => resolve(home, directory)),
+    logDirectory: logDir === "" ? `${dataDirectory}/log` : resolve(home, logDir),
   };
 }
 
