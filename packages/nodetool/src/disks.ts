@@ -30,7 +30,7 @@ export async function askAboutDisks<T>(
   }
 }
 
-export function disksText({ nodes }: DisksReport): string {
+function disksText({ nodes }: DisksReport): string {
   const rows = table(["Node", "Directory", "Size", "Free", "Replica", "Data"], {
     colAligns: ["left", "left", "right", "right", "left", "right"],
   });
