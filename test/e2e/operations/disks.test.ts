@@ -1,4 +1,4 @@
-import { globSync, mkdirSync, writeFileSync } from "node:fs";
+import { globSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { type LocalClusterState, type LocalNode, stopCluster } from "@ringtide/cli";
 import { connect, type DisksReport, type DoctorReport } from "@ringtide/client";
@@ -7,7 +7,7 @@ import { restoreCluster, succeeded } from "../../support/backups.ts";
 import { endTestCluster, filesEverywhere, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { disksOf, move, nodetoolAt, placesOf } from "../../support/disks.ts";
 import { columnOf, ExportPrograms } from "../../support/export/programs.ts";
-import { runScript } from "../../support/scripts.ts";
+import { PROJECT, runScript } from "../../support/scripts.ts";
 
 /* Nodes with two data directories on one file system. test/machine/several-disks.test.ts uses separate ones. */
 
@@ -119,5 +119,16 @@ it.each([
   expect(await runScript(script, [flag, secondDirectoryOf(first)])).toMatchObject({
     code: 1,
     err: expect.stringContaining("disk2 is not the first data directory of its node"),
+  });
+});
+
+it("a node refuses a new data directory that is a broken symbolic link", async () => {
+  const home = `${cluster.directory}/other`;
+  mkdirSync(home);
+  symlinkSync("nowhere", `${home}/disk2`);
+  const flags = ["-c", `${PROJECT}/conf`, "--home", home, "--data_dirs", "data/, ./disk2/"];
+  expect(await runScript("start-node.sh", flags)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining(`data_dirs lists ${home}/disk2, which is a file or a broken symbolic link`),
   });
 });
