@@ -306,7 +306,7 @@ describe("a collector", () => {
     await during(writeOwnerFiles(process, cluster.node(0)));
     const node = new OwnNode("/data", { ...process, netToNode: () => process.net });
     expect((await during(node.collect("127.0.0.1:8888"))).warning).toMatch(/127\.0\.0\.1:8888.* is node1/);
-    expect(await during(node.collect("0.0.0.0:8888"))).toEqual({ node: 1 });
+    expect(await during(node.collect("0.0.0.0:8888"))).toEqual({ node: 1, otherDirectories: [] });
   });
 
   it("serves only SyncTools, and rejects malformed requests", async () => {
