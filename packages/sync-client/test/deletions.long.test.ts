@@ -156,8 +156,8 @@ describe("when reading the series takes longer than the write timeout", () => {
   const COUNT = 20;
 
   /** Each file overlaps the next, so that statistics cannot replace the rows. Returns the times. */
-  async function writeHistory(site: Site, series: string): Promise<readonly number[]> {
-    const files = Array.from({ length: COUNT }, (_, i) => [10 * i, 10 * i + 15]);
+  async function writeHistory(site: Site, series: string, count = COUNT): Promise<readonly number[]> {
+    const files = Array.from({ length: count }, (_, i) => [10 * i, 10 * i + 15]);
     for (const times of files) {
       await site.write(series, times);
       await site.run("FLUSH");
@@ -191,7 +191,7 @@ describe("when reading the series takes longer than the write timeout", () => {
 
   it("the target keeps a series that it cannot check for remaining rows, and sync continues", async () => {
     const { edge, centre } = await Site.startWith(SLOW, "edge", "centre");
-    await writeHistory(centre, "root.long.d.s");
+    await writeHistory(centre, "root.long.d.s", 4 * COUNT);
     // The check has to read all deleted rows to find that none is left.
     await centre.run("DELETE FROM root.long.d.s");
     await edge.write("root.long.d.s", TODAY);
