@@ -81,10 +81,9 @@ export class DataDisks implements GroupDisks {
   async forget(group: GroupNumber): Promise<void> {
     const { disk, dataDirectory } = this.#parts;
     const directory = this.directoryOf(group);
-    if (directory === dataDirectory) return;
     // Otherwise a power failure could bring back a folder that nothing refers to.
     await disk.syncDir(`${directory}/groups`);
-    await this.note([group], dataDirectory);
+    if (directory !== dataDirectory) await this.note([group], dataDirectory);
   }
 }
 
