@@ -91,7 +91,7 @@ export const replicaMoves: DiskEvent = async (site, node) => {
 
 export const diskAdded: DiskEvent = async (site, node) => {
   const { random } = site;
-  const most = Math.max(...site.disksOf(node).map(({ replicas }) => replicas.length));
+  const counts = site.disksOf(node).map(({ replicas }) => replicas.length);
   site.crash(node);
   const directory = site.addDisk(node);
   site.say(`${node.name} gets ${directory}`);
@@ -105,8 +105,8 @@ export const diskAdded: DiskEvent = async (site, node) => {
     await site.tryStart(node);
   }
   await site.start(node);
-  // With fewer, one large replica may outweigh the others, so that no move is worthwhile.
-  if (most < 3) return;
+  // With fewer, one large replica may outweigh the others, so that no move is worthwhile. An empty disk may come first.
+  if (Math.max(...counts) < 3 || counts.includes(0)) return;
   const isUsed = () => site.disksOf(node).at(-1)?.replicas.length !== 0;
   await site.until(isUsed, "a new disk fills by itself", () => JSON.stringify(site.disksOf(node)));
 };

@@ -41,7 +41,7 @@ export class DiskSite {
       if (message === "replica moved to another disk") coverage.add("replica moved to another disk");
       if (message === "moving a replica to another disk" && fields["isAutomatic"]) coverage.add("automatic move");
       if (message.startsWith("removed a folder that an interrupted move")) coverage.add("leftover of a move removed");
-      if (message.startsWith("a replica's folder is not where")) this.#accuse("a replica is on one disk", line);
+      if (message.startsWith("a replica's folder was on another disk")) this.#accuse("a replica is on one disk", line);
       if (message === "a data file is damaged" && process !== this.repairing?.name)
         this.#accuse("only a lost disk loses files", line);
     });
