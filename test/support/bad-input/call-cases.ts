@@ -17,7 +17,7 @@ import {
   ReadRequest,
   SYNC_SERVICE,
 } from "@ringtide/proto";
-import { call, collect, dial, exchange, Refused, withConnection } from "./raw-client.ts";
+import { call, collect, dial, exchange, newSessionId, Refused, withConnection } from "./raw-client.ts";
 import { type Door, MAX_CONNECTIONS, type Target } from "./target.ts";
 import type { OnlineCase } from "./types.ts";
 
@@ -226,14 +226,14 @@ export const CALL_CASES: readonly OnlineCase[] = [
     name: "a session of a later protocol",
     code: "UNSUPPORTED",
     says: /protocol/,
-    send: (target) => openSession(target, { session: 5, protocolMin: 7, protocolMax: 9 }),
+    send: (target) => openSession(target, { session: newSessionId(), protocolMin: 7, protocolMax: 9 }),
   },
   { name: "a session without an id", code: "SEQUENCE_INVALID", send: (target) => openSession(target, {}) },
   {
     name: "a session in an unknown time zone",
     code: "CONFIG_INVALID_VALUE",
     says: /Mars/,
-    send: (target) => openSession(target, { session: 6, zone: "Mars/Base" }),
+    send: (target) => openSession(target, { session: newSessionId(), zone: "Mars/Base" }),
   },
   {
     name: "more sessions than allowed",
@@ -241,7 +241,7 @@ export const CALL_CASES: readonly OnlineCase[] = [
     // All sessions share one connection, because connections have a separate limit.
     send: (target) =>
       asPeer(target, "client", async (connection) => {
-        const numbers = Array.from({ length: MAX_CONNECTIONS }, (_, i) => 100 + i);
+        const numbers = Array.from({ length: MAX_CONNECTIONS }, newSessionId);
         const opened = await Promise.allSettled(numbers.map((session) => openOver(connection, { session })));
         const close = (session: number) =>
           call(connection, "CloseSession", encodeMessage(CloseSessionRequest, { session }));

@@ -1,5 +1,5 @@
 import type { ErrorCode } from "@ringtide/common";
-import { RawClient } from "./raw-client.ts";
+import { newSessionId, RawClient } from "./raw-client.ts";
 import type { OnlineCase } from "./types.ts";
 
 const MANY = 20_000;
@@ -125,7 +125,7 @@ export const SQL_CASES: readonly OnlineCase[] = [
   {
     name: "a statement in a session that is not open",
     code: "SESSION_UNKNOWN",
-    send: (target) => target.client(2).execute("select s from root.ok.d", { session: 77 }),
+    send: (target) => target.client(2).execute("select s from root.ok.d", { session: newSessionId() }),
   },
   {
     name: "a retry of a write that was acknowledged long ago",

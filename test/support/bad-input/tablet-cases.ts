@@ -1,6 +1,7 @@
 import type { DeviceBlock } from "@ringtide/proto";
 import { DataType } from "@ringtide/tsfile";
 import { block, doubles, incompressible, lies, lying } from "./blocks.ts";
+import { newSessionId } from "./raw-client.ts";
 import { MAX_WRITE_BYTES } from "./target.ts";
 import type { OnlineCase } from "./types.ts";
 
@@ -79,6 +80,6 @@ export const TABLET_CASES: readonly OnlineCase[] = [
   {
     name: "tablet: a session that is not open",
     code: "SESSION_UNKNOWN",
-    send: (target) => target.client(3).insert([honest], { session: 78 }),
+    send: (target) => target.client(3).insert([honest], { session: newSessionId() }),
   },
 ];
