@@ -21,6 +21,7 @@ const NAMES: Readonly<Record<string, string>> = {
   rest: "IoTDB's REST API",
   line: "line protocol",
   mqtt: "MQTT",
+  influxql: "InfluxQL",
 };
 
 export function protocolsText(totals: readonly Totals[]): string {
@@ -30,6 +31,8 @@ export function protocolsText(totals: readonly Totals[]): string {
 
 function linesOf({ protocol, points, writtenAgoMs, refused, adjusted }: Totals): readonly string[] {
   const last = writtenAgoMs === undefined ? "" : `, last ${durationText(writtenAgoMs)} ago`;
+  // InfluxQL only reads.
+  const written = protocol === "influxql" ? "" : ` ${counted(points, "point")} written${last}`;
   const eventLines = (verb: string, events: Totals["refused"]) =>
     events.flatMap(({ reason, count, agoMs, node, example, advice }) => [
       wrapped(
@@ -39,7 +42,7 @@ function linesOf({ protocol, points, writtenAgoMs, refused, adjusted }: Totals):
       wrapped(`→ ${advice}`, "    "),
     ]);
   return [
-    wrapped(`${NAMES[protocol] ?? protocol}: ${counted(points, "point")} written${last}`, ""),
+    wrapped(`${NAMES[protocol] ?? protocol}:${written}`, ""),
     ...eventLines("refused", refused),
     ...eventLines("adjusted", adjusted),
   ];

@@ -45,7 +45,7 @@ export function shortStatus(report: StatusReport): string {
       groups.push([group, node, role, term, appliedIndex ?? "", behind, servesOf(replica)]);
     }
   }
-  const head = `Cluster ${name}, ${replicas} replicas, as node ${report.answeredBy} sees it`;
+  const head = `Cluster ${name}, ${countText(replicas, "replica")}, as node ${report.answeredBy} sees it`;
   return [head, nodes.toString(), ...loadTable(report), groups.toString(), ...problemsOf(report)].join("\n");
 }
 
@@ -123,7 +123,7 @@ export function fullStatus(report: StatusReport): string {
     }
   }
   const { uuid, name, replicas } = report.cluster;
-  return `Cluster ${name} (${uuid}), ${replicas} replicas, as node ${report.answeredBy} sees it\n${nodes.toString()}\n${groups.toString()}`;
+  return `Cluster ${name} (${uuid}), ${countText(replicas, "replica")}, as node ${report.answeredBy} sees it\n${nodes.toString()}\n${groups.toString()}`;
 }
 
 function addressOf({ host, clientPort }: NodeReport): string {

@@ -250,6 +250,17 @@ it("verify --advanced is inconclusive when a group was not compared", () => {
   expect(verifyText({ groups: [{ group: "data(1,0)", replicas }] }, question)).toMatch(/\ninconclusive: a group/);
 });
 
+it("shows no written points for InfluxQL, which only reads", () => {
+  const refused = [
+    { reason: "SQL_SYNTAX", example: "found GROUP", count: 1, agoMs: 4000, node: 2, advice: "Do this." },
+  ];
+  const protocols = [{ protocol: "influxql", points: 0, refused, adjusted: [] }];
+  expect(doctorText({ problems: [], protocols }).split("\n").slice(1, 3)).toEqual([
+    "InfluxQL:",
+    "  1 refused (SQL_SYNTAX), last 4 s ago on node 2: found GROUP",
+  ]);
+});
+
 it("shows the counters of the protocols above doctor's verdict, and escapes their examples", () => {
   const events = { count: 1200, agoMs: 4000, node: 2, advice: "Do this." };
   const refused = [{ ...events, reason: "PATH_INVALID", example: "a\u001b[2J" }];

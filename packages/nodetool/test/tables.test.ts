@@ -70,6 +70,11 @@ function cells(text: string): string[][] {
     );
 }
 
+it("names a single replica in the singular", () => {
+  const single = { ...status, cluster: { ...status.cluster, replicas: 1 } };
+  for (const text of [shortStatus(single), fullStatus(single)]) expect(text).toContain(", 1 replica, as node 1");
+});
+
 it("shows versions, free disk and how far behind each replica is, and names problems in words", () => {
   const text = shortStatus(status);
   expect(text.split("\n")[0]).toBe("Cluster plant, 3 replicas, as node 1 sees it");
