@@ -1,6 +1,7 @@
 import { type ClusterFront, requireFeature } from "@ringtide/cluster";
 import {
   FOREVER_MS,
+  hasCode,
   knows,
   PathPattern,
   type RequestId,
@@ -68,7 +69,21 @@ export class StorageGroupStatements {
     return `EXPIRE_SERIES has no effect until ${path} has a TTL, such as: SET TTL TO ${path} 30d`;
   }
 
-  async setTtl(request: RequestId | undefined, { path, reach, ttlMs }: StatementOf<"setTtl">): Promise<number> {
+  async setTtl(request: RequestId | undefined, statement: StatementOf<"setTtl">): Promise<number> {
+    const { path, reach, ttlMs } = statement;
+    try {
+      return await this.#writeTtl(request, statement);
+    } catch (error) {
+      // Users often set a TTL before the first write. IoTDB clients have another reach, and get no advice.
+      if (reach !== "all" || ttlMs === undefined || !hasCode(error, "STORAGE_GROUP_NOT_FOUND")) throw error;
+      throw new RingtideError(
+        "STORAGE_GROUP_NOT_FOUND",
+        `${path} is not a storage group: create one first, or use SET TTL TO ${path}.**, which also applies to future devices`,
+      );
+    }
+  }
+
+  async #writeTtl(request: RequestId | undefined, { path, reach, ttlMs }: StatementOf<"setTtl">): Promise<number> {
     const { metaState, coordinator } = this.#cluster;
     const ttl = ttlMs === undefined ? {} : { ttlMs };
     if (reach !== "storage groups" && (await this.#takesAnyPath(path, reach === "all")))

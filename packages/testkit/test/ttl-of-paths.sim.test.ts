@@ -35,6 +35,10 @@ it("the nearest time to live above a device counts", async () => {
   await at.sql("UNSET TTL TO root");
   expect(await at.rows("SHOW ALL TTL")).toEqual([]);
   expect(await refusal(at.sql("SET TTL TO root.a.hall 1"))).toMatch(/^STORAGE_GROUP_NOT_FOUND/);
+  expect(await refusal(at.sql("SET TTL TO root.a 7d"))).toMatch(
+    /^STORAGE_GROUP_NOT_FOUND.*SET TTL TO root\.a\.\*\*, which/,
+  );
+  expect(await refusal(at.sql("UNSET TTL TO root.a"))).toMatch(/root.a is not a storage group$/);
 });
 
 it("deletes from the disk only what the nearest one lets expire, and a backup has all of them", async () => {
