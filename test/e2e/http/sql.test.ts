@@ -60,6 +60,17 @@ describe("a request", () => {
     expect(await run(String(new URLSearchParams({ zone: "UTC", q: "SELECT s FROM root.web.d" })))).toBe(ROWS);
   });
 
+  it("is rejected as a multipart form, which `curl -F` sends", async () => {
+    const body = new FormData();
+    body.set("q", "SHOW VERSION");
+    const error = await errorOf(fetch(urlOf("/sql"), { method: "POST", body }));
+    expect(error).toMatchObject({
+      status: 400,
+      code: "REQUEST_INVALID",
+      message: expect.stringContaining("multipart"),
+    });
+  });
+
   it("reads and writes times in its zone, even if the plus sign is not escaped", async () => {
     expect(await run("SELECT s FROM root.web.d WHERE time = 1970-01-01T08:00:00.002", "zone=+08:00")).toBe(
       "Time,root.web.d.s\n1970-01-01T08:00:00.002+08:00,2.5\n",

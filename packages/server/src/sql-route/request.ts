@@ -44,9 +44,11 @@ export interface SqlRequest {
 export async function readRequest(request: HttpRequest): Promise<SqlRequest> {
   const given = new Map<string, string>();
   add(given, new URLSearchParams([...request.query].filter(([name]) => !CREDENTIALS.includes(name))));
+  const type = request.header("content-type")?.toLowerCase() ?? "";
+  if (type.startsWith("multipart/"))
+    throw invalid("/sql takes no multipart forms: send the statement as the body, as curl --data-binary does");
   const body = await request.text(MAX_BODY_BYTES);
-  const isForm = request.header("content-type")?.toLowerCase().startsWith("application/x-www-form-urlencoded") === true;
-  if (isForm && FORM.test(body)) add(given, formOf(body));
+  if (type.startsWith("application/x-www-form-urlencoded") && FORM.test(body)) add(given, formOf(body));
   else if (body.trim() !== "") {
     if (given.has("q")) throw invalid("there is a statement in the body and another in the parameter q: send only one");
     given.set("q", body);
