@@ -1,3 +1,4 @@
+import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { expect, it, onTestFinished } from "vitest";
 import { isAlive, runScript } from "../../support/scripts.ts";
@@ -9,6 +10,18 @@ function tableBelow(heading: string, output: string): string[][] {
   const section = output.split("\n== ").find((text) => text.startsWith(heading)) ?? "";
   const [, ...rows] = section.split("\n").filter((line) => line.startsWith("│"));
   return rows.map((line) => line.split(/\s*│\s*/).slice(1, -1));
+}
+
+const hasCurl = spawnSync("curl", ["--version"]).status === 0;
+
+/** Runs a `curl` line in a shell, and returns its output. Without curl, sends the same request with `fetch`. */
+async function runAsPrinted(line: string): Promise<string> {
+  const [, url = "", body = ""] = /^ {2}curl '(.+)' -d '(.+)'$/.exec(line) ?? expect.fail(`not a curl line: ${line}`);
+  if (hasCurl)
+    return execFileSync("sh", ["-c", line], { encoding: "utf8", stdio: "pipe", env: { PATH: process.env["PATH"] } });
+  console.warn("SKIPPED: the quickstart's line in a shell, because curl is not on the PATH. Using fetch instead.");
+  const headers = { "content-type": "application/x-www-form-urlencoded" };
+  return (await fetch(url, { method: "POST", headers, body })).text();
 }
 
 export function quickstartScenarios(): void {
@@ -30,12 +43,11 @@ export function quickstartScenarios(): void {
 
     const { http, influx, mqtt } = cluster.node(3);
     expect(out).toContain(`node 3: HTTP on ${http}, InfluxDB clients on ${influx}, MQTT on ${mqtt}\n`);
-    expect(out).toContain(`\n  http://${cluster.node(1).http}/ `);
+    const [consoleUrl = "", , ...requests] = out.trimEnd().split("\n").slice(-4);
+    expect(consoleUrl).toBe(`  http://${cluster.node(1).http}/`);
+    expect(await (await fetch(consoleUrl)).text()).toContain("<title>Ringtide");
     const answers: string[] = [];
-    for (const [, url = "", body = ""] of out.matchAll(/^ {2}curl '(.+)' -d '(.+)'$/gm)) {
-      const headers = { "content-type": "application/x-www-form-urlencoded" };
-      answers.push(await (await fetch(url, { method: "POST", headers, body })).text());
-    }
+    for (const line of requests) answers.push(await runAsPrinted(line));
     expect(answers).toEqual(["", expect.stringMatching(/room:kitchen\.temperature\s+\S+,21\.5\s+$/)]);
 
     const pids = cluster.state.nodes.map(({ pid }) => pid);

@@ -87,13 +87,23 @@ async function quickstart(directory: string): Promise<void> {
   showPorts(state);
   heading("The cluster is running. Next steps");
   const commands = [
-    [consoleUrlOf(state, first) ?? "", "open the web console in a browser"],
     [`sbin/start-cli.sh -p ${portOf(first.rpc)}`, "open the SQL shell"],
     [`sbin/nodetool.sh -p ${portOf(first.rpc)} status`, "show the cluster status"],
     [command(directory, "--stop"), "stop the cluster and remove its data"],
   ] as const;
   const longest = Math.max(...commands.map(([typed]) => typed.length));
   for (const [typed, what] of commands) out(`  ${typed.padEnd(longest)}  ${what}`);
+  showFirstRequests(state, first);
+}
+
+/** These lines come last, and have nothing after the command, so that a user can copy them. */
+function showFirstRequests(state: LocalClusterState, node: LocalNode): void {
+  const url = `http://${dataAddressesOf(state, node).http}`;
+  out("\nOpen the web console in a browser:");
+  out(`  ${consoleUrlOf(state, node)}`);
+  out("Write a point in line protocol, and read it as CSV:");
+  out(`  curl '${url}/write?db=home' -d 'climate,room=kitchen temperature=21.5'`);
+  out(`  curl '${url}/sql?format=csv' -d 'SELECT * FROM root.home.**'`);
 }
 
 function showPorts(state: LocalClusterState): void {
@@ -102,10 +112,6 @@ function showPorts(state: LocalClusterState): void {
     const { http, influx, mqtt } = dataAddressesOf(state, node);
     out(`node ${node.number}: HTTP on ${http}, InfluxDB clients on ${influx}, MQTT on ${mqtt}`);
   }
-  const url = `http://${dataAddressesOf(state, nodeOf(state, 1)).http}`;
-  out("To write a point in line protocol, and to read it as CSV:");
-  out(`  curl '${url}/write?db=home' -d 'climate,room=kitchen temperature=21.5'`);
-  out(`  curl '${url}/sql?format=csv' -d 'SELECT * FROM root.home.**'`);
 }
 
 /** The command line that runs this script for the directory. */
