@@ -175,6 +175,22 @@ export interface TaskReport extends ExportTask, Omit<TaskProgress, "id" | "isAcc
   readonly missesDeletions: boolean;
 }
 
+/** Returns a sentence for each way in which the tables of a task differ from the cluster. */
+export function exportDifferences({
+  lost,
+  missesDeletions,
+  tables,
+}: Pick<TaskReport, "lost" | "missesDeletions" | "tables">): readonly string[] {
+  return [
+    ...(lost === undefined ? [] : [`points from ${lost.from} to ${lost.to} expired before they were exported`]),
+    ...(missesDeletions ? ["some deletions will never reach the tables, because too many were pending"] : []),
+    ...tables.flatMap(({ url, renamed, rowsLeftOut }) => [
+      ...renamed.map(({ measurement, column }) => `${url} stores ${measurement} in column ${column}`),
+      ...(rowsLeftOut > 0 ? [`${url} omits ${rowsLeftOut} rows with timestamps outside the years 1 to 9999`] : []),
+    ]),
+  ];
+}
+
 export interface ExportsReport {
   readonly tasks: readonly TaskReport[];
   readonly tools: readonly (Omit<ToolProgress, "tasks"> & { readonly tasks: number })[];

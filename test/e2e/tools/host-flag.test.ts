@@ -15,6 +15,7 @@ it.each([
   ["start-cli.sh", "-e", "SHOW VERSION"],
   ["import-csv.sh", "-f", "a.csv"],
   ["export-csv.sh", "-td", ".", "-q", "SELECT s FROM root.a.d"],
+  ["export-parquet.sh", "lake"],
   ["load-tsfile.sh", "a.tsfile"],
 ])("%s takes the port from -h HOST:PORT", async (script, ...words) => {
   const node = `127.0.0.1:${await freePort()}`;

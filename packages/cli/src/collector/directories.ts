@@ -7,7 +7,7 @@ import { isOtherDataDirectory, requireFirstDataDirectory } from "@ringtide/progr
 import { readState } from "../local-cluster/state.ts";
 
 export interface CollectorDirectories {
-  readonly nodes: readonly NodeDirectories[];
+  readonly nodes: readonly Required<NodeDirectories>[];
   /** One lock per node, sorted so that one of two concurrently starting collectors gets them all. */
   readonly locks: readonly string[];
   /** Directories that are not the first of their node. The collector learns those from the node. */
@@ -36,7 +36,7 @@ export function directoriesOf({ dataDirs, collectorDatadir }: CollectorConfig, h
 }
 
 /** Checks that hard links can be created, so that the collector fails at startup instead of at its first task. */
-export async function requireSameDisk(disk: Disk, { data, links }: NodeDirectories): Promise<void> {
+export async function requireSameDisk(disk: Disk, { data, links }: Required<NodeDirectories>): Promise<void> {
   const probe = `${data}/export/probe`;
   await disk.mkdir(probe);
   try {

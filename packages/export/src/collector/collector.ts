@@ -66,7 +66,8 @@ export class Collector {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    for (const { directories } of this.#nodes) await this.#ports.disk.removeDir(directories.links);
+    for (const { directories } of this.#nodes)
+      if (directories.links !== undefined) await this.#ports.disk.removeDir(directories.links);
     const listener = await this.#listen();
     try {
       await Promise.all(this.#nodes.map((node) => node.announce(addressText(listener.address), signal)));

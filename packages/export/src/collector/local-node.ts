@@ -15,8 +15,11 @@ export interface CollectorPorts {
 export interface NodeDirectories {
   /** The node's first data directory. */
   readonly data: string;
-  /** The directory for the collector's hard links to the files in `data`. Nothing else may store files there. */
-  readonly links: string;
+  /**
+   * The directory for the collector's hard links to the files in `data`. Nothing else may store files there. Without it,
+   * the collector reads the node's own links, and so leaves no files behind if it is killed.
+   */
+  readonly links?: string;
 }
 
 /** Returns the default directory for the collector's hard links. Each disk needs its own: links cannot cross them. */
@@ -53,7 +56,8 @@ export class LocalNode {
         try {
           const { node: id, warning, otherDirectories = [] } = await node.collect(endpoint);
           // A killed collector may have left links there. No stream starts before `id` is set.
-          if (this.id === undefined) for (const other of otherDirectories) await disk.removeDir(linksIn(other));
+          if (this.id === undefined && this.directories.links !== undefined)
+            for (const other of otherDirectories) await disk.removeDir(linksIn(other));
           if (id !== this.id || this.trouble !== undefined) logger.info("collecting", { node: id, endpoint });
           if (id !== this.id && warning !== undefined) logger.warn(warning);
           [this.id, this.trouble] = [id, undefined];

@@ -35,11 +35,13 @@ export class RangeStream {
     let ownLinks: string | undefined;
     try {
       const { directory, otherDirectory } = await this.#link();
-      ownLinks = `${otherDirectory === undefined ? directories.links : linksIn(otherDirectory)}/${this.#name}`;
-      await linkAll(disk, directory, ownLinks);
+      if (directories.links !== undefined) {
+        ownLinks = `${otherDirectory === undefined ? directories.links : linksIn(otherDirectory)}/${this.#name}`;
+        await linkAll(disk, directory, ownLinks);
+      }
       watching = this.#watch(directory, ownLinks);
       const source = await calls.greetSurely();
-      const reader = await RangeReader.open({ ...source, disk, clock, group, directory: ownLinks });
+      const reader = await RangeReader.open({ ...source, disk, clock, group, directory: ownLinks ?? directory });
       if (reader.epoch !== epoch) throw new RingtideError("SOURCE_SPLIT", `${groupName(group)} has split`);
       for await (const entry of slotBatchOf(reader, this.#call, task, source)) {
         this.#ending.signal.throwIfAborted();
@@ -74,7 +76,7 @@ export class RangeStream {
   }
 
   /** Ends the stream if the node releases its hard links, as on a full disk: ours would keep the space in use. */
-  async #watch(nodeLinks: string, ownLinks: string): Promise<void> {
+  async #watch(nodeLinks: string, ownLinks: string | undefined): Promise<void> {
     const { disk, clock } = this.#ports;
     try {
       for (let looks = 1; ; looks++) {
@@ -88,7 +90,7 @@ export class RangeStream {
       }
     } catch (error) {
       this.#ending.abort(asRingtideError(error));
-      await disk.removeDir(ownLinks);
+      if (ownLinks !== undefined) await disk.removeDir(ownLinks);
     }
   }
 }

@@ -1,5 +1,6 @@
-import type { Address, Clock, Disk, Logger, Net, Random } from "@ringtide/common";
+import type { Address, Clock, Disk, Logger, Net, Random, RingtideError } from "@ringtide/common";
 import type { BrowsableStore } from "@ringtide/object-store";
+import type { TableSize } from "../table/table-export.ts";
 
 /** The environment interfaces that a SyncTool uses. */
 export interface SyncToolPorts {
@@ -32,4 +33,26 @@ export interface SyncToolSettings {
   readonly workDirectory: string;
   /** How long replaced files are kept for readers of an earlier table version. */
   readonly keepRemovedMs: number;
+  /** If set, the SyncTool runs only this task. */
+  readonly single?: SingleTask;
+}
+
+/**
+ * A task of mode FULL that a program runs to its end and then deletes. The cluster keeps the position of a deleted
+ * task, so the next run exports only the changes.
+ */
+export interface SingleTask {
+  /** Undefined until the task has been created. */
+  readonly id: () => number | undefined;
+  /** A subtask that fails for this long ends the run. */
+  readonly retryTimeoutMs: number;
+  readonly onEnd: (outcome: SingleResult | RingtideError) => void;
+}
+
+export interface SingleResult {
+  /** The new and changed rows that this run exported. */
+  readonly rows: number;
+  /** The tables were older than the task's feed, so they miss the deletions from before the feed. */
+  readonly wasCompared: boolean;
+  readonly tables: readonly TableSize[];
 }

@@ -89,16 +89,17 @@ export class Round {
   }
 
   async #takeGroup(subtask: Subtask, group: ExportGroup, calls: CollectorCalls): Promise<void> {
-    const { ports, task, tables } = this.#parts;
+    const { ports, settings, task, tables } = this.#parts;
     const isFull = task.mode === "FULL";
-    // If the task resumes a deleted one, its first range may have ended days ago.
-    const isOnce = isFull && task.start !== "exact";
+    // If the task resumes a deleted one, its first range may have ended days ago. A single task is resumed later, so
+    // it must confirm its first range.
+    const isOnce = isFull && task.start !== "exact" && settings.single === undefined;
     const state = isFull ? "SUCCESS" : "RUNNING";
     const { finished } = subtask;
     const askedMs = ports.clock.monotonicMs();
-    // A deposed leader may wrongly report that there are no changes. Committing a note proves that it still leads.
     const news = finished && { finished: finished.border, note: finished.note };
-    const next = await this.#next(calls, group, news ?? (isFull ? { note: this.#noteOf({}) } : {}));
+    // A deposed leader may wrongly report that there are no changes. Committing a note proves that it still leads.
+    const next = await this.#next(calls, group, news ?? {}, isFull && news === undefined);
     subtask.finished = undefined;
     const { end } = next;
     if (end === undefined) {
@@ -114,12 +115,20 @@ export class Round {
     });
   }
 
-  /** Requests the next range, and checks that it continues from the tables' position. */
-  async #next(calls: CollectorCalls, group: ExportGroup, news: Parameters<CollectorCalls["next"]>[0]) {
+  /**
+   * Requests the next range, and checks that it continues from the tables' position. With `mustCommit`, it always
+   * commits a note, which keeps the table versions of the stored one.
+   */
+  async #next(
+    calls: CollectorCalls,
+    group: ExportGroup,
+    news: Parameters<CollectorCalls["next"]>[0],
+    mustCommit: boolean,
+  ) {
     const { tables } = this.#parts;
     let next = requireAnswer(await calls.next(news), group);
     await tables.requireKept(versionsIn(next.note));
-    if (tables.follow(group.slots, next)) return next;
+    if (!mustCommit && tables.follow(group.slots, next)) return next;
     next = requireAnswer(await calls.next({ note: this.#noteOf(versionsIn(next.note)) }), group);
     if (tables.follow(group.slots, next)) return next;
     throw new FeedBroken(

@@ -36,6 +36,12 @@ export class Subtask {
     return this.#completeMs !== undefined;
   }
 
+  /** Returns why the subtask is failing, if it has been failing for at least this long. */
+  reasonAfter(timeoutMs: number): string | undefined {
+    const trouble = this.#trouble;
+    return trouble && this.#clock.monotonicMs() - trouble.sinceMs >= timeoutMs ? trouble.reason : undefined;
+  }
+
   /** Returns the same collector as long as it works, and the next one after a failure. */
   chooseCollector(): ExportGroup["collectors"][number] | undefined {
     const { collectors } = this.group;

@@ -1,4 +1,12 @@
-import { asRingtideError, type Clock, Exclusive, randomId, randomUuid, sleep } from "@ringtide/common";
+import {
+  asRingtideError,
+  type Clock,
+  Exclusive,
+  type RingtideError,
+  randomId,
+  randomUuid,
+  sleep,
+} from "@ringtide/common";
 import type { ExportPlan, ToolProgress } from "@ringtide/proto";
 import { ClusterCalls } from "./cluster-calls.ts";
 import type { SyncToolPorts, SyncToolSettings } from "./ports.ts";
@@ -30,7 +38,7 @@ export class SyncTool {
   /** The cluster's time minus this machine's monotonic time. */
   #offsetMs = 0;
   /** Why the cluster does not respond. */
-  trouble: string | undefined;
+  failure: RingtideError | undefined;
 
   constructor(ports: SyncToolPorts, settings: SyncToolSettings) {
     this.#ports = ports;
@@ -39,6 +47,10 @@ export class SyncTool {
     this.#id = randomId(ports.random);
     this.#token = randomUuid(ports.random);
     this.#startedMs = Math.floor(ports.clock.wallMs());
+  }
+
+  get trouble(): string | undefined {
+    return this.failure && `${this.failure.code}: ${this.failure.message}`;
   }
 
   get progress(): ToolProgress {
@@ -76,12 +88,13 @@ export class SyncTool {
     try {
       const plan = await this.#cluster.ask<ExportPlan>({ do: "exportTurn", token: this.#token, tool: this.progress });
       const isFirst = this.#answeredMs === 0;
-      [this.#answeredMs, this.trouble] = [clock.monotonicMs(), undefined];
+      [this.#answeredMs, this.failure] = [clock.monotonicMs(), undefined];
       if (this.#role !== "stopped") this.#follow(plan, isFirst);
     } catch (error) {
-      const { code, message } = asRingtideError(error);
-      if (this.trouble === undefined) logger.warn("waiting for the cluster", { code, reason: message });
-      this.trouble = `${code}: ${message}`;
+      const failure = asRingtideError(error);
+      if (this.failure === undefined)
+        logger.warn("waiting for the cluster", { code: failure.code, reason: failure.message });
+      this.failure = failure;
       if (this.#role === "active" && clock.monotonicMs() - this.#answeredMs > LEASE_MS) this.#standBy();
     }
   }
@@ -96,9 +109,11 @@ export class SyncTool {
     }
     if (this.#role !== "active") logger.info("this SyncTool is now active", { tasks: plan.tasks.length });
     this.#role = "active";
+    const { single } = this.#settings;
+    const tasks = plan.tasks.filter(({ id }) => single === undefined || id === single.id());
     // A recreated task reuses its feed, but has a new id.
-    this.#stopRuns((feed, run) => !plan.tasks.some(({ id, feed: its }) => its === feed && id === run.progress.id));
-    for (const task of plan.tasks) {
+    this.#stopRuns((feed, run) => !tasks.some(({ id, feed: its }) => its === feed && id === run.progress.id));
+    for (const task of tasks) {
       const run = this.#runs.get(task.feed);
       if (run === undefined) this.#start(task, plan);
       else run.follow(task, plan);

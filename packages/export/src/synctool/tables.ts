@@ -31,9 +31,13 @@ type Version = readonly [id: string, commit: number];
 export class FeedBroken extends RingtideError {
   /** True if a table is missing. An operator may have removed it on purpose, or may restore it. */
   readonly isTableLost: boolean;
+  /** The message without its advice. */
+  readonly problem: string;
 
-  constructor(message: string, isTableLost: boolean) {
-    super("EXPORT_REFUSED", message);
+  constructor(problem: string, isTableLost: boolean) {
+    const advice = isTableLost ? ". Restore it, or leave it as it is to export all rows again" : "";
+    super("EXPORT_REFUSED", `${problem}${advice}`);
+    this.problem = problem;
     this.isTableLost = isTableLost;
   }
 }
@@ -219,10 +223,7 @@ function hasKept(table: TableExport, [id, commit]: Version): boolean {
 }
 
 function lost({ url }: TableExport): FeedBroken {
-  return new FeedBroken(
-    `${url} is missing or was rolled back. Restore it, or leave it as it is to export all rows again`,
-    true,
-  );
+  return new FeedBroken(`${url} is missing or was rolled back`, true);
 }
 
 function readAgain({ url }: TableExport): RingtideError {

@@ -1,8 +1,18 @@
-import { asRingtideError, type Clock, type ErrorCode, hasCode, RingtideError, randomId, sleep } from "@ringtide/common";
+import {
+  asRingtideError,
+  type Clock,
+  type ErrorCode,
+  hasCode,
+  msText,
+  RingtideError,
+  randomId,
+  sleep,
+} from "@ringtide/common";
 import { requireConditions } from "@ringtide/object-store";
 import { type ExportPlan, requireAllowedDestination, type TaskProgress } from "@ringtide/proto";
 import { requireNoTable } from "../table/owner.ts";
 import type { ClusterCalls } from "./cluster-calls.ts";
+import type { SingleResult } from "./ports.ts";
 import { Round, type RoundParts } from "./round.ts";
 import { Subtask } from "./subtask.ts";
 import { FeedBroken, Tables } from "./tables.ts";
@@ -46,12 +56,15 @@ export class TaskRun {
   /** All groups have been read, and none had rows for the task. */
   #isEmpty = false;
   /** An operator has asked to continue even though a table is lost. */
-  #mayBeginAnew = false;
+  #mayBeginAnew: boolean;
+  /** What the tables had when this SyncTool started the task. */
+  #first = { rows: 0, wasCompared: false };
 
   constructor(parts: TaskRunParts, task: PlannedTask, plan: ExportPlan) {
     this.#parts = parts;
     this.#task = task;
     this.#plan = plan;
+    this.#mayBeginAnew = parts.settings.single !== undefined;
     this.follow(task, plan);
   }
 
@@ -113,7 +126,26 @@ export class TaskRun {
       } catch (error) {
         if (!signal.aborted) await this.#failed(asRingtideError(error), due);
       }
+      const { single } = this.#parts.settings;
+      const outcome = single && !signal.aborted ? this.#outcome(due, single.retryTimeoutMs) : undefined;
+      if (outcome !== undefined) return single?.onEnd(outcome);
     }
+  }
+
+  /** Returns how a single task has ended, if it has. `tried` are the subtasks of the last round. */
+  #outcome(tried: readonly Subtask[], retryTimeoutMs: number): SingleResult | RingtideError | undefined {
+    if (this.#cause !== undefined) return this.#cause;
+    const [reason] = tried.flatMap((subtask) => subtask.reasonAfter(retryTimeoutMs) ?? []);
+    if (reason !== undefined)
+      return new RingtideError("NET_TIMEOUT", `the export has failed for ${msText(retryTimeoutMs)}: ${reason}`);
+    const tables = this.#tables;
+    if (tables === undefined || this.#subtasks.values().some(({ state }) => state !== "SUCCESS")) return undefined;
+    const sizes = tables.all.filter(({ version }) => version >= 0).map(({ size }) => size);
+    return { rows: this.#rowsIn(tables) - this.#first.rows, wasCompared: this.#first.wasCompared, tables: sizes };
+  }
+
+  #rowsIn(tables: Tables): number {
+    return this.#plan.groups.reduce((rows, { group }) => rows + tables.rowsOf(group), 0);
   }
 
   #pauseMs(subtasks: readonly Subtask[]): number {
@@ -147,6 +179,8 @@ export class TaskRun {
     const tables = new Tables({ ...ports, ...settings, clock: clusterClock, store, task, clusterUuid, precision });
     await tables.read(this.#plan.storageGroups);
     await requireConditions(store, String(randomId(ports.random)));
+    const rows = this.#rowsIn(tables);
+    this.#first = { rows, wasCompared: rows === 0 && !tables.isEmpty };
     [this.#tables, this.#isAccepted] = [tables, true];
     return tables;
   }
@@ -159,14 +193,24 @@ export class TaskRun {
     await cluster.ask({ do: "finishExport", id: this.#task.id, isEmpty: this.#isEmpty });
   }
 
+  /**
+   * Returns true if the error must not be retried. A single task has a user waiting, who learns of a full disk at once.
+   * After its last commit, no round would follow that repeats a failed maintenance step.
+   */
+  #isFinal(error: RingtideError): boolean {
+    if (hasCode(error, ...FOR_PEOPLE)) return true;
+    if (this.#parts.settings.single === undefined) return false;
+    return hasCode(error, "DISK_FULL") || this.#subtasks.values().every(({ state }) => state === "SUCCESS");
+  }
+
   async #failed(error: RingtideError, due: readonly Subtask[]): Promise<void> {
     const { id, feed, path, destination } = this.#task;
     const { logger, clock } = this.#parts.ports;
-    const facts = { path, destination, code: error.code, reason: error.message };
     this.#tables?.forget();
     const beginsAnew = error instanceof FeedBroken && (!error.isTableLost || this.#mayBeginAnew);
+    const facts = { path, destination, code: error.code, reason: beginsAnew ? error.problem : error.message };
     const isFirst = this.#tables === undefined;
-    if (!beginsAnew && (hasCode(error, ...FOR_PEOPLE) || (isFirst && hasCode(error, ...FOR_PEOPLE_AT_FIRST)))) {
+    if (!beginsAnew && (this.#isFinal(error) || (isFirst && hasCode(error, ...FOR_PEOPLE_AT_FIRST)))) {
       if (this.#failure?.code !== error.code)
         logger.error("task failed; fix the cause, then run synctool-helper.sh retry", facts);
       this.#failure = error;

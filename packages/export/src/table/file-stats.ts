@@ -16,7 +16,9 @@ export interface FileSpan extends TimeSpan {
   readonly lastDevice: string;
 }
 
-type Stats = Partial<Record<"minValues" | "maxValues", Readonly<Record<string, string | null>> | null>>;
+type Stats = Partial<Record<"minValues" | "maxValues", Readonly<Record<string, string | null>> | null>> & {
+  readonly numRecords?: number | null;
+};
 
 const MICROS_IN_MS = 1000n;
 /** A time without a zone is ambiguous, because it may be in the writer's local time. */
@@ -44,6 +46,11 @@ export function boundsIn(file: AddedFile): {
     times: first === undefined || last === undefined ? undefined : { firstMicros: first, lastMicros: last + rounding },
     devices: isOwn && lower && upper ? boundsOf(lower, upper) : undefined,
   };
+}
+
+/** Returns NaN if the file's statistics have no row count. */
+export function rowCountOf(file: AddedFile): number {
+  return parsed(file).numRecords ?? Number.NaN;
 }
 
 function microsIn(text: string | null | undefined): bigint | undefined {

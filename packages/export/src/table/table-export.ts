@@ -13,7 +13,7 @@ import type { ObjectStore } from "@ringtide/object-store";
 import { Changes } from "./changes.ts";
 import { MONTH, TableColumns } from "./columns.ts";
 import type { Deletion } from "./deletions.ts";
-import { withRepairedBounds } from "./file-stats.ts";
+import { rowCountOf, withRepairedBounds } from "./file-stats.ts";
 import { MonthWriter } from "./file-writer.ts";
 import { isConcerned, joinFiles, writeMonth } from "./month.ts";
 import { foreignChange, isOwnFile, objectOf, propertiesOf, requireOwn, type TableOwner, writerOf } from "./owner.ts";
@@ -39,6 +39,15 @@ export interface TableExportOptions {
   readonly keepRemovedMs: number;
   /** See `RowWriter`. */
   readonly groupValues?: number;
+}
+
+/** The current content of a table, without the files that were replaced. */
+export interface TableSize {
+  readonly folder: string;
+  /** Absent if another engine wrote a file without statistics. */
+  readonly rows?: number;
+  readonly files: number;
+  readonly bytes: number;
 }
 
 /** Keyed by device. */
@@ -96,6 +105,13 @@ export class TableExport {
 
   get renamed(): TableColumns["renamed"] {
     return this.#columns.renamed;
+  }
+
+  get size(): TableSize {
+    const files = Array.from(this.#table.state.files.values());
+    const rows = files.reduce((sum, file) => sum + rowCountOf(file), 0);
+    const bytes = files.reduce((sum, { size }) => sum + size, 0);
+    return { folder: this.#options.folder, files: files.length, bytes, ...(!Number.isNaN(rows) && { rows }) };
   }
 
   get rowsLeftOut(): number {
@@ -255,7 +271,7 @@ export class TableExport {
     const { files, removed } = this.#table.state;
     const untilMs = clock.wallMs() - keepRemovedMs;
     const old = Array.from(removed.values()).flatMap(({ path, deletionTimestamp }) =>
-      isTimeSure && (deletionTimestamp ?? untilMs) < untilMs ? [path] : [],
+      keepRemovedMs === 0 || (isTimeSure && (deletionTimestamp ?? untilMs) < untilMs) ? [path] : [],
     );
     if (this.#hasLeftovers && this.#hasCommitted) {
       // Another engine's checkpoint may spell a path with escapes.

@@ -4,6 +4,7 @@ import {
   type ExportHistory,
   type ExportOrder,
   type ExportsReport,
+  exportDifferences,
   type SubtaskProgress,
   type TaskReport,
 } from "@ringtide/proto";
@@ -56,7 +57,7 @@ export function statusText({ tasks }: ExportsReport): string {
 
 /** Returns the failures, waits and warnings of a task. */
 export function remarksOf(task: TaskReport): readonly string[] {
-  const { failure, subtasks, tables, start, lost, missesDeletions, isEmpty, from } = task;
+  const { failure, subtasks, start, isEmpty, from } = task;
   const waiting = Map.groupBy(subtasks, ({ reason }) => reason);
   waiting.delete(undefined);
   const waits = Array.from(waiting, ([reason, some]) => {
@@ -73,12 +74,7 @@ export function remarksOf(task: TaskReport): readonly string[] {
           "the tables are older than their change feed: all rows are compared once, and deletions made in the meantime are not applied",
         ]
       : []),
-    ...(lost === undefined ? [] : [`points from ${lost.from} to ${lost.to} expired before they were exported`]),
-    ...(missesDeletions ? ["some deletions will never reach the tables, because too many were pending"] : []),
-    ...tables.flatMap(({ url, renamed, rowsLeftOut }) => [
-      ...renamed.map(({ measurement, column }) => `${url} stores ${measurement} in column ${column}`),
-      ...(rowsLeftOut > 0 ? [`${url} omits ${rowsLeftOut} rows with timestamps outside the years 1 to 9999`] : []),
-    ]),
+    ...exportDifferences(task),
   ];
 }
 

@@ -1,0 +1,5 @@
+#!/bin/sh
+# Exports rows to Parquet files in a directory; see --help.
+set -eu
+. "$(dirname "$(readlink -f "$0")")/lib.sh"
+run_program export-parquet "$@"
