@@ -59,6 +59,14 @@ it("accepts the shell and nodetool with a password, and explains the error witho
   expect(asAnn).toMatchObject({ code: 1, err: expect.stringMatching(/^NO_PERMISSION: /) });
 });
 
+it("finds the node of the data directory without -h and -p", async () => {
+  const env = { RINGTIDE_NEW_PASSWORD: "found it" };
+  const done = await runScript("set-root-password.sh", ["--data", node(3).dataDirectory], { env });
+  expect(done).toEqual({ code: 0, out: "root has a new password\n", err: "" });
+  const session = await connect({ addresses: [node(3).address], user: "root", password: "found it" });
+  await session.close();
+});
+
 it("still lets the launcher restart nodes, whose new owner keys work", async () => {
   state = await restartNode(state.directory, 1);
   const env = { RINGTIDE_NEW_PASSWORD: "another one" };

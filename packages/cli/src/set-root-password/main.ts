@@ -1,13 +1,16 @@
+import { existsSync, readFileSync } from "node:fs";
 import { checkPassword, RingtideError } from "@ringtide/common";
-import { askSecret, hasTerminal, nodesToAsk, readPasswordFile, readTls, TLS_FLAGS } from "@ringtide/common/node";
 import {
-  checkPort,
-  commandLine,
-  requireFirstDataDirectory,
-  runProgram,
-  SESSION_FLAGS,
-  withHelpLast,
-} from "@ringtide/program";
+  asDiskError,
+  askSecret,
+  hasTerminal,
+  nodesToAsk,
+  readPasswordFile,
+  readTls,
+  TLS_FLAGS,
+} from "@ringtide/common/node";
+import { checkPort, commandLine, requireFirstDataDirectory, runProgram, withHelpLast } from "@ringtide/program";
+import type { OwnerDoor } from "@ringtide/proto";
 import { setRootPassword } from "./set-root-password.ts";
 
 function parse(argv: readonly string[]) {
@@ -16,8 +19,12 @@ function parse(argv: readonly string[]) {
       "$0 [--data DIR] [-h HOST] [-p PORT]\n\nSet a new password for the user root. Instead of the old password, this requires read access to the data directory of a running node.",
     )
     .option("data", { type: "string", default: "data", describe: "data_dirs of a running node, or the first of them" })
-    .option("host", { alias: "h", type: "string", default: "127.0.0.1", describe: "that node: HOST or HOST:PORT" })
-    .option("port", SESSION_FLAGS.port)
+    .option("host", {
+      alias: "h",
+      type: "string",
+      describe: "that node: HOST or HOST:PORT (default: the address that it recorded in DIR)",
+    })
+    .option("port", { alias: "p", type: "number", describe: "client port of the node (default with -h: 55560)" })
     .option("password-file", {
       type: "string",
       describe:
@@ -29,7 +36,7 @@ function parse(argv: readonly string[]) {
     .example("$0 --tls-ca certs/ca.crt", "connect to a node with tls=required")
     .demandCommand(0, 0)
     .check(({ port }) => {
-      checkPort(port);
+      if (port !== undefined) checkPort(port);
       return true;
     })
     .strict();
@@ -51,16 +58,27 @@ async function newPassword(file: string | undefined): Promise<string> {
   throw new RingtideError("ACCESS_INVALID", "the passwords do not match: nothing was changed");
 }
 
+/** A node records its client address at each start. Releases before 0.3.0 do not. */
+function recordedAddress(dataDirectory: string): string {
+  const file = `${dataDirectory}/owner-door.json`;
+  try {
+    return existsSync(file) ? (JSON.parse(readFileSync(file, "utf8")) as OwnerDoor).address : "127.0.0.1";
+  } catch (error) {
+    throw asDiskError(error);
+  }
+}
+
 async function run(argv: readonly string[]): Promise<void> {
   const args = await parse(argv).parseAsync();
-  const [node, ...others] = nodesToAsk({ host: args.host, port: args.port });
+  const [dataDirectory = ""] = args.data.split(",");
+  const host = args.host ?? (args.port === undefined ? recordedAddress(dataDirectory) : undefined);
+  const [node, ...others] = nodesToAsk({ host, port: args.port });
   if (node === undefined || others.length > 0)
     throw new RingtideError(
       "CONFIG_INVALID_VALUE",
       "--host must be a single node: the one that uses the --data directory",
     );
   const tls = readTls(args);
-  const [dataDirectory = ""] = args.data.split(",");
   requireFirstDataDirectory(dataDirectory, "--data");
   await setRootPassword({ ...node, tls }, dataDirectory, await newPassword(args.passwordFile));
   process.stdout.write("root has a new password\n");
