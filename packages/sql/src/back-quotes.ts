@@ -20,6 +20,17 @@ const QUOTED_KEYWORDS = new Set(
   ).split(" "),
 );
 
+const UP_TO_BACKQUOTE = /`[^`\n]*`/y;
+
+/**
+ * Returns the position after the closing backquote. A backquote that is not closed on its line counts as an ordinary
+ * character, so that a stray one does not join the rest of a script to its statement.
+ */
+export function endOfBackQuoted(text: string, from: number): number {
+  UP_TO_BACKQUOTE.lastIndex = from;
+  return UP_TO_BACKQUOTE.test(text) ? UP_TO_BACKQUOTE.lastIndex : from + 1;
+}
+
 /** Converts a path with backquotes to Ringtide's form. Inside double quotes, a backquote is an ordinary character. */
 export function ownPath(path: string, quotesKeywords = false): string {
   if (!path.includes("`")) return path;

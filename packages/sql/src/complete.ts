@@ -1,6 +1,7 @@
 import { endOfQuoted, PRIVILEGE_NAMES, skipBlank } from "@ringtide/common";
 import { type IToken, tokenMatcher } from "chevrotain";
 import type { Completion } from "./ast.ts";
+import { endOfBackQuoted } from "./back-quotes.ts";
 import { candidatesAfter } from "./expected.ts";
 import { CALLED } from "./functions.ts";
 import { scan } from "./scan.ts";
@@ -32,6 +33,8 @@ export function findStatements(text: string): {
     } else if (char === "'" || char === '"') {
       at = endOfQuoted(text, at);
       if (at < 0) break;
+    } else if (char === "`") {
+      at = endOfBackQuoted(text, at);
     } else {
       const end = char === "-" || char === "/" ? skipBlank(text, at) : at;
       if (end === at && text.startsWith("/*", at)) break;

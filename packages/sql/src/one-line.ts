@@ -1,4 +1,5 @@
 import { endOfQuoted, skipBlank } from "@ringtide/common";
+import { endOfBackQuoted } from "./back-quotes.ts";
 
 const ESCAPES: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r" };
 
@@ -13,7 +14,8 @@ export function oneLine(statement: string): string {
       continue;
     }
     const char = statement.charAt(at);
-    const end = char === "'" || char === '"' ? endOfQuoted(statement, at) : at + 1;
+    const isQuote = char === "'" || char === '"';
+    const end = isQuote ? endOfQuoted(statement, at) : char === "`" ? endOfBackQuoted(statement, at) : at + 1;
     line += statement.slice(at, end < 0 ? undefined : end).replaceAll(/[\r\n]/g, (found) => ESCAPES[found] ?? found);
     at = end < 0 ? statement.length : end;
   }

@@ -15,6 +15,8 @@ describe("splitStatements", () => {
     ["a; b 'x; y", ["a"], "b 'x; y"],
     ["a; /* b; c", ["a"], "/* b; c"],
     ["a;b /* c;", ["a"], "b /* c;"],
+    ["a root.`x;y`; b `it's`.`--``;`;", ["a root.`x;y`", "b `it's`.`--``;`"], ""],
+    ["a `x\\`; b `y;\nc `z`;", ["a `x\\`", "b `y", "c `z`"], ""],
     ["root.a-b/c;d", ["root.a-b/c"], "d"],
   ])("%j", (text, statements, rest) => {
     expect(splitStatements(text)).toEqual({ statements, rest });
@@ -27,6 +29,7 @@ describe("oneLine", () => {
     ["SELECT a,\r\n\t b\nFROM root.c\n", "SELECT a, b FROM root.c"],
     ["SELECT a -- the first\nFROM /* two\n lines */ root.c -- the end", "SELECT a FROM root.c"],
     ["INSERT INTO root.a(t) VALUES ('x  --\ny''\n')", "INSERT INTO root.a(t) VALUES ('x  --\\ny''\\n')"],
+    ["SELECT `a--b`, `it's  so`\nFROM root.c", "SELECT `a--b`, `it's  so` FROM root.c"],
     ["SELECT 'open\n", "SELECT 'open\\n"],
   ])("%j", (text, line) => {
     expect(oneLine(text)).toBe(line);
