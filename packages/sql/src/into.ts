@@ -134,7 +134,8 @@ function nodesIn(token: IToken): readonly string[] {
     refuse(place, `${quote(odd[0])} is not a valid placeholder: use a level number, such as \${1}`, {
       rule: "placeholderSyntax",
     });
-  locate(place, () => splitPath(`root.${text.replaceAll(/\$\{\d+\}/g, "x")}`));
+  const filled = text.replaceAll(/\$\{\d+\}/g, "x");
+  locate(place, () => splitPath(filled.startsWith("root.") ? filled : `root.${filled}`));
   return nodesOfTarget(text);
 }
 

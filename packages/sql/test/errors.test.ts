@@ -62,6 +62,7 @@ const TABLE: readonly [string, ErrorCode, string, string][] = [
   ["SELECT s1 FROM root..d1", "PATH_INVALID", "1:16", "'root..d1' is not a valid path"],
   ["SELECT s1 FROM root.d**", "PATH_INVALID", "1:16", "'root.d**' is not a valid path"],
   ["INSERT INTO root.sg.*(time, s1) VALUES (1, 2)", "PATH_INVALID", "1:13", "'root.sg.*' is not a valid path"],
+  ["SELECT s INTO root.o.*(p) FROM root.a", "PATH_INVALID", "1:15", "'root.o.*' is not a valid path"],
   ["CREATE STORAGE GROUP root", "PATH_INVALID", "1:22", "'root' alone is not a storage group"],
   ["CREATE TIMESERIES root.s WITH DATATYPE=TEXT", "PATH_INVALID", "1:19", "'root.s' is not a series"],
 
