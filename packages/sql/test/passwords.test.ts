@@ -26,6 +26,9 @@ describe("withoutPasswords", () => {
   it.each([
     "",
     "SELECT password, user FROM root.a WHERE user = 'jo'",
+    "EXPLAIN SELECT a FROM root.b WHERE TAGS(host) = 'web1'",
+    "explain analyze SELECT a FROM root.b WHERE user = 'jo'",
+    "TRACING SELECT a FROM root.b WHERE a = 'x'",
     "INSERT INTO root.a(time, password) VALUES (1, 'x')",
     "CREATE TIMESERIES root.a.b.password WITH DATATYPE='TEXT'",
     "CREATE ALIGNED TIMESERIES root.a.b(user TEXT ENCODING='PLAIN')",
