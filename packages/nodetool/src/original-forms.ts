@@ -1,5 +1,5 @@
 /** Options that can precede the command and take a value. */
-const WITH_VALUE = /^(-h|-p|-u|-c|--host|--port|--conf|--user|--password|--password-file|--format)$/;
+const WITH_VALUE = /^(-h|-p|-u|-c|--host|--port|--conf|--user|--password|--password-file|--tls-ca|--format)$/;
 
 /**
  * Flags of the original nodetool that change their meaning after the command, or that yargs would split into letters.
