@@ -6,20 +6,23 @@ import { wrapped } from "./text.ts";
 export const queries: Command = {
   usage: "queries",
   describe: "list the running queries of all nodes with user and memory, and the most recent slow ones",
-  options: { slow: { type: "number", default: 10, describe: "the number of slow queries to list, at most 1000" } },
+  options: { slow: { type: "number", default: 10, describe: "the number of slow queries to list, from 0 to 1000" } },
   run: async ({ address, access, args }) => {
-    const report = await operate<QueriesReport>(address, { do: "queries", slow: Number(args["slow"]) }, access);
-    return { json: report, text: queriesText(report) };
+    const slow = Number(args["slow"]);
+    const report = await operate<QueriesReport>(address, { do: "queries", slow }, access);
+    return { json: report, text: queriesText(report, slow > 0) };
   },
 };
 
-function queriesText({ running, slow, slowQueryMs, notes }: QueriesReport): string {
+function queriesText({ running, slow, slowQueryMs, notes }: QueriesReport, listsSlow: boolean): string {
+  const slowHeading =
+    slow.length === 0
+      ? `no query has taken ${msText(slowQueryMs)} (slow_query_ms) or longer`
+      : "slow queries, newest first:";
   return [
     running.length === 0 ? "no query is running" : "running queries (KILL QUERY 'id' ends one):",
     ...running.flatMap((query) => linesOf(query.id, query, query.bytes === undefined ? [] : [bytesText(query.bytes)])),
-    slow.length === 0
-      ? `no query has taken ${msText(slowQueryMs)} (slow_query_ms) or longer`
-      : "slow queries, newest first:",
+    ...(listsSlow ? [slowHeading] : []),
     ...slow.flatMap((query) =>
       linesOf(`${durationText(query.endedAgoMs)} ago`, query, [query.error ?? counted(query.rows, "row")]),
     ),

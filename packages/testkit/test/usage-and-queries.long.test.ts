@@ -127,4 +127,6 @@ it("slow queries have their rows, and SELECT INTO and continuous queries have th
   await expect(at.ask({ do: "queries", slow: 1001 })).rejects.toMatchObject({ code: "CONFIG_INVALID_VALUE" });
   const newest = await at.ask<QueriesReport>({ do: "queries", slow: 1 });
   expect([newest.slow.length, newest.notes]).toEqual([1, [expect.stringMatching(/^the newest 1 of \d+ slow queries/)]]);
+  const none = await at.ask<QueriesReport>({ do: "queries", slow: 0 });
+  expect([none.slow, none.notes]).toEqual([[], []]);
 });

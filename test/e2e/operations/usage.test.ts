@@ -76,6 +76,7 @@ it("a scan, an aggregate and a sort each show their memory, until KILL QUERY end
   expect(await nodetool("queries")).toMatch(
     /[KM]iB, node \d, user root from 127\.0\.0\.1:\d+ \(cluster_rpc_port\)\n +SELECT/,
   );
+  expect(await nodetool("queries", "--slow", "0")).toMatch(/^running queries(?!.*slow)/s);
   await expect.poll(bytesOnReplicas).toBeGreaterThan(0);
   for (const { id } of await running()) await session.execute(`KILL QUERY '${id}'`);
   await expect.poll(running).toEqual([]);

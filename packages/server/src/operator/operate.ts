@@ -40,10 +40,7 @@ const QUESTIONS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["config", (serving) => configReport(serving)],
   ["sync", async ({ cluster }) => syncReport(await collectFacts(cluster))],
   ["doctor", examine],
-  [
-    "queries",
-    (serving, fields) => queriesReport(serving, fields["slow"] === undefined ? undefined : numberOf(fields, "slow")),
-  ],
+  ["queries", (serving, fields) => queriesReport(serving, fields["slow"])],
   ["usage", usageReport],
   [
     "disks",

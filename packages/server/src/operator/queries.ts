@@ -9,9 +9,15 @@ const DEFAULT_SLOW = 100;
 const MAX_SLOW = 1000;
 
 /** Lists the running and the most recent slow queries of all nodes. The caller checks the privilege MONITOR. */
-export async function queriesReport({ cluster, sessions }: Serving, maxSlow = DEFAULT_SLOW): Promise<QueriesReport> {
-  if (maxSlow > MAX_SLOW)
-    throw new RingtideError("CONFIG_INVALID_VALUE", `'slow' must be at most ${MAX_SLOW}, not ${maxSlow}`);
+export async function queriesReport(
+  { cluster, sessions }: Serving,
+  maxSlow: unknown = DEFAULT_SLOW,
+): Promise<QueriesReport> {
+  if (typeof maxSlow !== "number" || !Number.isInteger(maxSlow) || maxSlow < 0 || maxSlow > MAX_SLOW)
+    throw new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      `'slow' must be an integer from 0 to ${MAX_SLOW}, not ${String(maxSlow)}`,
+    );
   const answers = await cluster.queries.report(maxSlow);
   const reports = Array.from(answers.values()).filter((answer) => typeof answer !== "string" && "running" in answer);
   const onReplicas = new Map<string, number>();
@@ -44,7 +50,7 @@ export async function queriesReport({ cluster, sessions }: Serving, maxSlow = DE
       `${counted(runningCount, "statement")} are running or waiting; the ${MAX_REPORTED_QUERIES} with the most memory are listed`,
     );
   const slowCount = reports.reduce((sum, report) => sum + report.slowCount, 0);
-  if (slowCount > maxSlow)
+  if (slowCount > maxSlow && maxSlow > 0)
     notes.push(
       `the newest ${maxSlow} of ${slowCount} slow queries are listed; nodetool queries --slow N lists up to ${MAX_SLOW}`,
     );
