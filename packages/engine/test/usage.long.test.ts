@@ -62,6 +62,13 @@ it("counts the files of a storage group that an earlier caller did not know", as
   expect(await usageOf(host.engine)).toMatchObject({ "root.a": { points: 2000 }, "root.ab": { points: 5 } });
 });
 
+it("counts a new storage group also if a concurrent caller does not know it yet", async () => {
+  const host = await start();
+  write(host, 0);
+  const [knowing] = await Promise.all([usageOf(host.engine), usageOf(host.engine, ["root.a"])]);
+  expect(knowing).toMatchObject({ "root.a": { points: 2000 }, "root.ab": { points: 5 } });
+});
+
 it("does not count the files of a dropped storage group for a new one of the same name", async () => {
   const host = await start();
   write(host, 0);

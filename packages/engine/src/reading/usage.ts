@@ -42,24 +42,30 @@ export class Usage {
   #ofFile = new WeakMap<DataFile, FileUsage>();
   /** The schema at the start of the last count of devices. */
   #counted: { readonly version: symbol; readonly nextId: number } | undefined;
-  #names: readonly string[] = [];
-  #running: Promise<unknown> = Promise.resolve();
-  #next: Promise<ReplicaUsage> | undefined;
+  /** Resolves when the last count in the queue has ended. */
+  #last: Promise<unknown> = Promise.resolve();
+  /** The counts that have not started yet, by their storage groups. */
+  readonly #queued = new Map<string, Promise<ReplicaUsage>>();
 
   constructor(parts: UsageParts) {
     this.#parts = parts;
   }
 
-  /** Returns counts that are newer than this call. Calls that arrive during one count share the next. */
+  /**
+   * Returns counts that are newer than this call. Calls that arrive during one count share the next, unless they name
+   * different storage groups, as they do while some nodes have not heard of a new one.
+   */
   of(storageGroups: readonly string[]): Promise<ReplicaUsage> {
-    this.#names = storageGroups;
-    this.#next ??= this.#running.then(() => {
-      this.#next = undefined;
-      const counting = this.#count(this.#names).finally(this.#parts.files.hold());
-      this.#running = Promise.allSettled([counting]);
-      return counting;
+    const key = storageGroups.join("\n");
+    const queued = this.#queued.get(key);
+    if (queued !== undefined) return queued;
+    const counting = this.#last.then(() => {
+      this.#queued.delete(key);
+      return this.#count(storageGroups).finally(this.#parts.files.hold());
     });
-    return this.#next;
+    this.#queued.set(key, counting);
+    this.#last = Promise.allSettled([counting]);
+    return counting;
   }
 
   async #count(names: readonly string[]): Promise<ReplicaUsage> {
