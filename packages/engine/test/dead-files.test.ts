@@ -90,6 +90,15 @@ describe("a file is worth rewriting", () => {
     expect(await rows(host)).toEqual(expectedRows(300, 1700));
   });
 
+  it("when it has expired, also if each of its blocks has a small deletion", async () => {
+    const { host, indexes } = await withFiles(range(0, 5).map((i) => rowsFrom(i * 1000, 1000)));
+    for (const i of range(0, 5)) remove(host, i * 1000 + 10, i * 1000 + 12);
+    expect(await expired(host, before(5000))).toEqual(indexes);
+    await deleteExpired(host, before(5000));
+    await host.compact(indexes);
+    expect(host.engine.files()).toEqual([]);
+  });
+
   it("by its rows, not by its time range", async () => {
     const at = (times: readonly number[]) => [block(DEVICE, times.map(BigInt), ["s", DataType.DOUBLE, times])];
     const late = await withFiles(at([0, ...range(1_000_000, 999)]));
