@@ -32,3 +32,12 @@ it.each([
     expect(rows.map(({ time }) => time)).toEqual(times);
   }
 });
+
+it("filters the nested devices that * finds by their own series, with ALIGN BY DEVICE", async () => {
+  const all = [series("root.a.d", [[1n, 7]]), series("root.a.d.in", [[2n, 7]]), series("root.a.d.out", [[1n, 0]])];
+  const cluster = TestCluster.naive(all, ["root.a"]);
+  for (const condition of ["s > 1", "s + 1 > 2"]) {
+    const { rows } = await cluster.rows(`SELECT * FROM root.a.d WHERE ${condition} ALIGN BY DEVICE`);
+    expect(rows.map(({ values }) => values[0])).toEqual(["root.a.d", "root.a.d.in"]);
+  }
+});
