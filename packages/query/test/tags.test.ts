@@ -127,6 +127,13 @@ describe("GROUP BY TAGS", () => {
     expect(result.notes).toEqual([expect.stringContaining("all its devices at the same time")]);
   });
 
+  it.each([false, true])("names a key that no series has (on the coordinator: %s)", async (computesHere) => {
+    const notesOf = async (keys: string) =>
+      (await cluster({ computesHere }).rows(`SELECT sum(idle) ${CPU} GROUP BY TAGS(${keys})`)).result.notes;
+    expect(await notesOf("zone, hosts")).toEqual(["series of root.t.cpu.**: none has a tag hosts, did you mean host?"]);
+    expect(await notesOf("zone, host")).toEqual([]);
+  });
+
   it("keeps its earlier meaning, and the new statements are refused, while some nodes are older", async () => {
     const mixed = cluster({ clusterVersion: 3 });
     expect(await rows(FILTERED, mixed)).toEqual([[null, null]]);
@@ -136,6 +143,51 @@ describe("GROUP BY TAGS", () => {
     ]);
     for (const sql of ["SHOW TAG KEYS", `SELECT idle ${CPU} WHERE TAGS(host) = 'a'`])
       await expect(rows(sql, mixed)).rejects.toMatchObject({ code: "UNSUPPORTED" });
+  });
+});
+
+describe("FROM path.**", () => {
+  const all = [...SERIES, series("cpu.idle", [1]), series("disk.free", [1]), series("cpu.plain.core.idle", [1])];
+  const notesOf = async (sql: string, settings: Partial<TestCluster> = {}) =>
+    (await cluster(settings, all).rows(sql)).result.notes;
+
+  it.each([
+    `SELECT idle ${CPU}`,
+    `SELECT * ${CPU} ALIGN BY DEVICE`,
+    `SELECT LAST heat, idle ${CPU}`,
+    `SELECT sum(idle) ${CPU} GROUP BY LEVEL = 2`,
+    `SELECT sum(idle) ${CPU} GROUP BY TAGS(host)`,
+    `SELECT sum(idle) ${CPU} ALIGN BY TAGS(host)`,
+    `SELECT TAGS('a b'), * ${CPU} ALIGN BY TAGS()`,
+  ])("says that it leaves out the series without tags: %s", async (sql) => {
+    expect(await notesOf(sql)).toEqual([
+      "root.t.cpu.idle has no tags in its path and is left out: to include it, write FROM root.t.cpu, root.t.cpu.**",
+    ]);
+  });
+
+  it.each(["SELECT free FROM root.t.disk.**", "SELECT free FROM root.t.disk.** ALIGN BY TAGS()"])(
+    "names the device if only it has the series: %s",
+    async (sql) => {
+      expect(await notesOf(sql)).toEqual([
+        "no series match root.t.disk.**.free: write FROM root.t.disk for the series of that device itself",
+      ]);
+    },
+  );
+
+  it.each([
+    "SELECT idle FROM root.t.cpu, root.t.cpu.**",
+    "SELECT sum(idle) FROM root.t.cpu, root.t.cpu.** ALIGN BY TAGS(host)",
+    `SELECT heat ${CPU}`,
+    `SELECT idle ${CPU} WHERE TAGS(host) = 'a'`,
+    `SELECT idle ${CPU} WHERE TAGS(host) = 'a' ALIGN BY TAGS(host)`,
+    "SELECT idle FROM root.t.cpu.plain.**",
+    "SELECT idle FROM root.t.**",
+  ])("has no note if nothing is missing, or the tree has no tags: %s", async (sql) => {
+    expect(await notesOf(sql)).toEqual([]);
+  });
+
+  it("does not name a series that the user may not read", async () => {
+    expect(await notesOf(`SELECT idle ${CPU}`, { visible: ["root.t.cpu.host:a"] })).toEqual([]);
   });
 });
 

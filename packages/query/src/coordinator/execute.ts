@@ -27,7 +27,7 @@ import { windowsOfRows } from "../operators/windows-of-rows.ts";
 import { rowsWithoutNull } from "../operators/without-null.ts";
 import { planOf } from "../plan/plan.ts";
 import { intersectRanges } from "../ranges.ts";
-import { checkFound, type Found, findSeries, missingNames } from "../series.ts";
+import { checkFound, type Found, findSeries } from "../series.ts";
 import { operationFor } from "../wire/fragment.ts";
 import { withChosenSeries } from "./chosen-series.ts";
 import { withFirstPoint } from "./clock.ts";
@@ -38,7 +38,7 @@ import { LastMerge } from "./merge-last.ts";
 import { mergePaths } from "./merge-paths.ts";
 import { mergeRuns } from "./merge-runs.ts";
 import { mergeTimes } from "./merge-times.ts";
-import { noteMissing, noteUnchosen } from "./notes.ts";
+import { noteGroupedKeys, noteSelected } from "./notes.ts";
 import { type Asked, closingBatches, type GroupReply, QueryRun } from "./reply.ts";
 import { executeSets } from "./sets/execute.ts";
 import { show } from "./show.ts";
@@ -123,12 +123,13 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
   windows: windowsOfRows,
   level: (rows, _, run) => foldLevels(rows, run),
   notes: async (rows, _, { query, source, found }) => {
-    const missing = source.answers.hasNotes ? missingNames(source, found) : [];
-    const condition = source.pathTags?.condition;
-    if (missing.length > 0) await (condition ? noteUnchosen(query, missing, condition) : noteMissing(query, missing));
+    await noteSelected(query, source, found);
     return rows;
   },
-  tags: rowsOfTags,
+  tags: async (rows, step, run) => {
+    await noteGroupedKeys(run.query, run.source, run.found);
+    return rowsOfTags(rows, step, run);
+  },
   columns: arrangeColumns,
   measurements: (rows, step, run) => alignMeasurements(rows, step, run, run.deviceBatches),
   compute: computeColumns,

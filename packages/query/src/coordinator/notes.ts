@@ -1,9 +1,10 @@
 import { editDistance, knows, PathPattern, splitPath } from "@ringtide/common";
 import { valuesIn } from "@ringtide/tsfile";
-import type { Predicate } from "../model.ts";
+import type { TagValues } from "../api.ts";
+import type { Predicate, Source } from "../model.ts";
 import { leafSeries } from "../plan/range.ts";
 import { ALL_TIMES } from "../ranges.ts";
-import { computationIn } from "../series.ts";
+import { computationIn, type Found, missingNames } from "../series.ts";
 import { type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
 import { MAX_NOTED_KEYS, tagKeysBelow } from "./tag-lists.ts";
 
@@ -13,13 +14,43 @@ export const NO_SERIES = "no series";
 const MAX_NOTES = 3;
 /** The maximum number of names to check with one request each. */
 const MAX_NAMES = 8;
+/** A query with more patterns is not checked for series without tags. */
+const MAX_PATTERNS = 256;
 /** How many series each group lists as candidates for a name that was not found. */
 const SERIES_A_GROUP = 512;
 /** The maximum number of path nodes to examine. */
 const MAX_NODES = 16;
 
+/** Adds the notes of a SELECT about the series that it has not found, or has left out. */
+export async function noteSelected(run: QueryRun, source: Source, found: Found): Promise<void> {
+  if (!source.answers.hasNotes) return;
+  const missing = missingNames(source, found);
+  const condition = source.pathTags?.condition;
+  if (condition !== undefined) return missing.length === 0 ? undefined : noteUnchosen(run, missing, condition);
+  if (missing.length > 0) return noteMissing(run, missing);
+  // The check costs a request, so it is made only if the first or last device may have tags in its path.
+  const tagged = source.patterns.filter((_, at) => [0, -1].some((end) => found[at]?.at(end)?.device.includes(":")));
+  if (tagged.length > 0 && knows(run.cluster, "pathTags")) await noteUntagged(run, source.patterns, tagged);
+}
+
+/** Adds a note if a key of GROUP BY TAGS is null in all groups because no series has it. */
+export async function noteGroupedKeys(run: QueryRun, source: Source, found: Found): Promise<void> {
+  const { answers, pathTags, tagKeys = [], patterns } = source;
+  if (!answers.hasNotes || pathTags === undefined) return;
+  const unseen = new Set(tagKeys);
+  for (const series of found)
+    for (const { tags = "[]" } of series) {
+      for (const [at, value] of (JSON.parse(tags) as TagValues).entries())
+        if (value !== null) unseen.delete(tagKeys[at] ?? "");
+      if (unseen.size === 0) return;
+      if (run.pacer.isDue) await run.pacer.pace();
+    }
+  const from = new Set(patterns.map((text) => parentOf(new PathPattern(text).nodes)));
+  await noteUnknownKeys(run, [...from], [...unseen]);
+}
+
 /** Adds notes about SELECT patterns that matched no series. */
-export async function noteMissing(run: QueryRun, missing: readonly string[]): Promise<void> {
+async function noteMissing(run: QueryRun, missing: readonly string[]): Promise<void> {
   for (const text of missing.slice(0, MAX_NOTES)) {
     const pattern = new PathPattern(text);
     // An exact path has one group, which has already been queried.
@@ -31,19 +62,61 @@ export async function noteMissing(run: QueryRun, missing: readonly string[]): Pr
 async function noteOnPattern(run: QueryRun, pattern: PathPattern): Promise<string | undefined> {
   const name = pattern.nodes.at(-1) ?? "";
   const mayBeTag = knows(run.cluster, "pathTags") && pattern.nodes.at(-2) === "**";
-  if (mayBeTag && (await tagKeysBelow(run, pattern.nodes.slice(0, -1).join("."))).has(name))
+  if (mayBeTag && (await tagKeysBelow(run, parentOf(pattern.nodes))).has(name))
     return `${NO_SERIES} match ${pattern.text}: ${name} is a tag, so write TAGS(${name})`;
+  const own = mayBeTag ? ownSeriesOf(pattern) : undefined;
+  if (own !== undefined && (await someSeries(run, [own.text], 1)).length > 0)
+    return `${NO_SERIES} match ${pattern.path}: write FROM ${parentOf(own.nodes)} for the series of that device itself`;
   return noteOn(run, pattern);
 }
 
+/** Turns `device.**.name` into a pattern for that measurement of the device itself, which `**` does not match. */
+function ownSeriesOf({ nodes }: PathPattern): PathPattern | undefined {
+  if (nodes.length < 4 || nodes.indexOf("**") !== nodes.length - 2) return undefined;
+  const { text, isExact } = new PathPattern(nodes.toSpliced(-2, 1).join("."));
+  return new PathPattern(isExact ? text : `${text}!`);
+}
+
+function parentOf(nodes: readonly string[]): string {
+  return nodes.slice(0, -1).join(".");
+}
+
+/**
+ * Adds a note if one of the `suspects` among the selected patterns leaves out a series without tags. Line protocol
+ * stores a line without tags in the device that is above those with tags.
+ */
+export async function noteUntagged(
+  run: QueryRun,
+  selected: readonly string[],
+  suspects: readonly string[] = selected,
+): Promise<void> {
+  if (suspects.length === 0 || selected.length > MAX_PATTERNS) return;
+  const patterns = selected.map((text) => new PathPattern(text));
+  const paths = new Set(patterns.map(({ path }) => path));
+  const own = suspects
+    .flatMap((text) => ownSeriesOf(new PathPattern(text)) ?? [])
+    .filter(({ path }) => !paths.has(path));
+  if (own.length === 0) return;
+  const groups = run.cluster.groupsOf(own.map(({ nodes }) => new PathPattern(parentOf(nodes))));
+  const texts = own.map(({ text }) => text);
+  const found = await someSeries(run, texts, 1, groups);
+  const omitted = found.find((nodes) => !patterns.some((pattern) => pattern.matches(nodes)));
+  if (omitted === undefined) return;
+  const device = parentOf(omitted);
+  addNote(
+    run,
+    `${omitted.join(".")} has no tags in its path and is left out: to include it, write FROM ${device}, ${device}.**`,
+  );
+}
+
 /** Like `noteMissing`, for a query in which the condition on tags may be the reason. */
-export async function noteUnchosen(run: QueryRun, missing: readonly string[], condition: Predicate): Promise<void> {
+async function noteUnchosen(run: QueryRun, missing: readonly string[], condition: Predicate): Promise<void> {
   const { path, nodes } = new PathPattern(missing[0] ?? "root");
   const note = (hint: string | undefined) =>
     addNote(run, `${NO_SERIES} match ${path} and the condition on tags${hint === undefined ? "" : `: ${hint}`}`);
   const known = await tagKeysBelow(run, path);
   if (known.size > 0) return note(hintOnKeys(known, leafSeries(condition).flat()));
-  const device = nodes.slice(0, -1).join(".");
+  const device = parentOf(nodes);
   if (nodes.length > 2 && !nodes.includes("**") && (await tagKeysBelow(run, `${device}.**.${nodes.at(-1)}`)).size > 0)
     return note(`write FROM ${device}.** for the devices with tags`);
   if ((await someSeries(run, [path], 1)).length > 0) return note(hintOnKeys(known, []));
@@ -129,10 +202,14 @@ function seriesAround(run: QueryRun, exact: readonly string[]): Promise<string[]
 }
 
 /** Returns up to `limit` matching series of each group, split into nodes. */
-async function someSeries(run: QueryRun, patterns: readonly string[], limit: number): Promise<string[][]> {
+async function someSeries(
+  run: QueryRun,
+  patterns: readonly string[],
+  limit: number,
+  groups = run.cluster.groupsOf([new PathPattern("root.**")]),
+): Promise<string[][]> {
   const operation = { kind: "listSeries", limit } as const;
-  const groups = new Set(run.cluster.groupsOf([new PathPattern("root.**")]));
-  const replies = run.openAll([...groups], plainFragment(run, { patterns, range: ALL_TIMES }, operation));
+  const replies = run.openAll([...new Set(groups)], plainFragment(run, { patterns, range: ALL_TIMES }, operation));
   const paths: string[][] = [];
   for (const reply of replies)
     for await (const { columns } of reply.batches())
