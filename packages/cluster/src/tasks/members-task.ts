@@ -28,6 +28,8 @@ interface MembersTaskParts {
 }
 
 const INTERVAL_MS = 200;
+/** A report is retried several times a second, and may fail for hours, for example while disks are full. */
+const WARNING_INTERVAL_MS = 60_000;
 /** A learner that is at most this many entries behind has caught up. */
 export const CAUGHT_UP_ENTRIES = 256;
 
@@ -73,6 +75,8 @@ export class MembersTask {
   #nextMs = 0;
   /** Groups with a report to the meta group in flight. */
   readonly #telling = new Set<GroupNumber>();
+  /** When the last failure of a group's report was logged. */
+  readonly #warnedAtMs = new Map<GroupNumber, number>();
   /** Groups whose leadership this node has tried to transfer since their last change. */
   readonly #handedOver = new Set<GroupNumber>();
 
@@ -174,10 +178,13 @@ export class MembersTask {
   #tell(group: GroupNumber, command: PlanCommand): void {
     if (this.#telling.has(group)) return;
     this.#telling.add(group);
-    const { coordinator, logger } = this.#parts;
+    const { coordinator, clock, logger } = this.#parts;
     coordinator
       .writeMeta(undefined, command)
       .catch((error: unknown) => {
+        const nowMs = clock.monotonicMs();
+        if (nowMs < (this.#warnedAtMs.get(group) ?? Number.NEGATIVE_INFINITY) + WARNING_INTERVAL_MS) return;
+        this.#warnedAtMs.set(group, nowMs);
         const { code, message } = asRingtideError(error);
         logger.warn("failed to report a group change to the meta group; retrying", {
           code,

@@ -1,5 +1,6 @@
+import { setImmediate } from "node:timers/promises";
 import type { FormationRecord } from "@ringtide/cluster";
-import { dataGroup, nullLogger } from "@ringtide/common";
+import { dataGroup, nullLogger, RingtideError } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import type { SlotRun } from "@ringtide/engine";
 import { EntryKind } from "@ringtide/raft";
@@ -87,4 +88,28 @@ it("does not mistake a repeated split for the next one, while older nodes are me
   apply({ kind: "splitGroups", parts: 2 });
   expect(tell(30, [0, 50])).toEqual([]);
   expect(state.partsOf(GROUP)).toHaveLength(2);
+});
+
+it("warns once a minute while the meta group refuses a report", async () => {
+  const { state } = make(3);
+  const configuration = { voters: [1], votersOutgoing: [], learners: [] };
+  const status = { leaderReady: true, transferTo: 0, configuration, configurationIndex: 1, commit: 1 };
+  const [warnedAt, reportedAt]: [number[], number[]] = [[], []];
+  let nowMs = 0;
+  const writeMeta = async () => {
+    reportedAt.push(nowMs);
+    throw new RingtideError("DISK_FULL", `${nowMs} bytes are left`);
+  };
+  const task = new MembersTask({
+    state,
+    coordinator: { writeMeta },
+    replicas: [{ raft: { group: GROUP, status: () => status }, storage: { epoch: 20, slots: [[0, 50]] } }],
+    clock: { ...systemClock, monotonicMs: () => nowMs },
+    logger: { ...nullLogger, warn: () => warnedAt.push(nowMs) },
+  } as unknown as ConstructorParameters<typeof MembersTask>[0]);
+  for (; nowMs < 130_000; nowMs += 200) {
+    task.tick();
+    await setImmediate();
+  }
+  expect([reportedAt.length, warnedAt]).toEqual([650, [0, 60_000, 120_000]]);
 });
