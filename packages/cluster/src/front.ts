@@ -42,7 +42,7 @@ export interface ClusterFront {
   /** Changes that state, or brings this node's copy up to date. */
   readonly coordinator: Pick<
     Coordinator,
-    "writeMeta" | "writeDeadline" | "catchUpMeta" | "catchUpMetaForWrite" | "isAlive" | "usage"
+    "writeMeta" | "writeDeadline" | "retryCause" | "catchUpMeta" | "catchUpMetaForWrite" | "isAlive" | "usage"
   >;
   readonly metaFreshness: Pick<MetaFreshness, "pending" | "hearsMajority">;
   readonly time: Pick<ClusterTime, "nowTicks" | "known" | "agreedMs" | "isSure">;

@@ -63,7 +63,8 @@ export class SessionService {
     const { clock, random } = options;
     const open = (request: OpenRequest) => this.open(request);
     const existing = (paths: readonly string[]) => existingSeries(options, paths);
-    this.shared = new SharedSessions({ clock, random, guard: this.#guard, open, existing });
+    const retryCause = (withinMs: number) => options.cluster.coordinator.retryCause(withinMs);
+    this.shared = new SharedSessions({ clock, random, guard: this.#guard, open, existing, retryCause });
     const gate = new QueryGate({
       clock: options.clock,
       queryMemoryBytes: options.queryMemoryBytes,

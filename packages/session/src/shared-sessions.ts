@@ -22,6 +22,7 @@ interface SharedSessionsParts {
   readonly guard: { requireCurrent(principal: Principal): void };
   readonly open: (request: OpenRequest) => Session;
   readonly existing: (paths: readonly string[]) => Promise<ReadonlySet<string>>;
+  readonly retryCause: (withinMs: number) => string | undefined;
 }
 
 /** The arguments for the inserts of one write. Its request numbers stay valid until the write ends. */
@@ -99,11 +100,14 @@ export class SharedSessions {
    * long the client has waited already.
    */
   inTime<T>(writing: Promise<T>, waitedMs = 0): Promise<T> {
-    const late = () =>
-      new RingtideError(
+    const late = () => {
+      const cause = this.#parts.retryCause(ANSWER_MS);
+      const likely = cause === undefined ? "" : ` Likely cause: ${cause}.`;
+      return new RingtideError(
         "WRITE_TIMEOUT",
-        `the write was not committed within ${msText(ANSWER_MS)}, and may still take effect: send it again. If this persists, nodetool doctor names the cause`,
+        `the write was not committed within ${msText(ANSWER_MS)}, and may still take effect: send it again.${likely} If this persists, run nodetool doctor`,
       );
+    };
     return within(writing, this.#parts.clock, Math.max(0, ANSWER_MS - waitedMs), late);
   }
 

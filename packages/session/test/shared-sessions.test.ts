@@ -27,6 +27,7 @@ function start(): { readonly sessions: OpenSessions; readonly shared: SharedSess
     guard: { requireCurrent: () => undefined },
     open: (request) => sessions.open(request),
     existing: async () => new Set(),
+    retryCause: () => undefined,
   });
   return { sessions, shared };
 }

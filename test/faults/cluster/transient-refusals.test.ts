@@ -70,7 +70,7 @@ const CAUSES: readonly Cause[] = [
   { name: "full disks on all nodes", says: /space|disk|not committed/, begin: () => fill([1, 2, 3]) },
   {
     name: "no leader",
-    says: /leader|not committed/,
+    says: /leader/,
     begin: async () => {
       const others = nodes.cluster.nodes.slice(1);
       await Promise.all(others.map((node) => node.kill()));

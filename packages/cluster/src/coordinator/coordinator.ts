@@ -88,6 +88,8 @@ export class Coordinator {
   readonly #metaRaft: RaftGroup;
   /** The size of the writes that are waiting to retry after OVERLOADED. */
   #waitingBytes = 0;
+  /** The last failed attempt of a write that was then retried. */
+  #lastRetry: { readonly group: GroupNumber; readonly error: RingtideError; readonly atMs: number } | undefined;
 
   constructor(parts: CoordinatorParts) {
     this.#parts = parts;
@@ -164,6 +166,7 @@ export class Coordinator {
         const mayRepeat = known.spec.retryable && (!isFull || waitsForRoom) && (!unknown || isOnce);
         if (!mayRepeat || leftMs <= pauseMs * 2) throw unresolved(known, retry);
         retry ||= unknown && request !== undefined;
+        this.#lastRetry = { group, error: known, atMs: clock.monotonicMs() };
         if (isFull) {
           await this.#waitForRoom(asked.payload.length, pauseMs, unresolved(known, retry));
           pauseMs = Math.min(pauseMs * 2, LONGEST_PAUSE_MS);
@@ -173,6 +176,17 @@ export class Coordinator {
       }
       await sleep(clock, pauseMs);
     }
+  }
+
+  /** Says why this node has retried a write in the last `withinMs`. It may be any user's, so no path is named. */
+  retryCause(withinMs: number): string | undefined {
+    const { clock } = this.#parts.options.ports;
+    if (this.#lastRetry === undefined || clock.monotonicMs() - this.#lastRetry.atMs > withinMs) return undefined;
+    const { group, error } = this.#lastRetry;
+    const { code, message } = error;
+    if (code === "DISK_FULL" || (code === "OVERLOADED" && group !== META_GROUP)) return message;
+    const hasLeader = this.#leaders.liveLeaderOf(group) !== 0 && code !== "NO_LEADER" && code !== "NOT_LEADER";
+    return hasLeader ? `a write to ${groupName(group)} failed with ${code}` : `${groupName(group)} has no leader`;
   }
 
   /** Makes a single attempt at the known leader. The payload carries its own request ids. */
