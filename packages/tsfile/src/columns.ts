@@ -31,6 +31,10 @@ export function setBit(present: Uint8Array, i: number): void {
   present[i >>> 3] = (present[i >>> 3] as number) | (1 << (i & 7));
 }
 
+export function clearBit(present: Uint8Array, i: number): void {
+  present[i >>> 3] = (present[i >>> 3] as number) & ~(1 << (i & 7));
+}
+
 /** How many of the rows [from, to) have a value. */
 export function countBits(present: Uint8Array, from: number, to: number): number {
   let count = 0;

@@ -21,6 +21,7 @@ export {
   bytesOf,
   canWiden,
   castColumn,
+  clearBit,
   columnFromValues,
   countBits,
   emptyColumn,

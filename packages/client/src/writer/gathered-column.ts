@@ -6,6 +6,7 @@ import {
   bytesOf,
   type Column,
   type ColumnValues,
+  clearBit,
   columnFromValues,
   DataType,
   type FixedType,
@@ -177,8 +178,7 @@ export class GatheredColumn {
   unset(row: number): void {
     if (!this.has(row)) return;
     this.count--;
-    if (this.#present !== undefined)
-      this.#present[row >>> 3] = (this.#present[row >>> 3] as number) & ~(1 << (row & 7));
+    if (this.#present !== undefined) clearBit(this.#present, row);
     if (this.#fixed === undefined) this.#texts.length = row;
     else if (this.#fixed.type === DataType.INT64) this.#fixed.values[row] = 0n;
     else this.#fixed.values[row] = 0;

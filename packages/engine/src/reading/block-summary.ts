@@ -3,6 +3,7 @@ import {
   aggregateRange,
   type ColumnBatch,
   type ColumnStatistics,
+  clearBit,
   columnAt,
   computeStatistics,
   EMPTY_STATISTICS,
@@ -124,8 +125,4 @@ function withoutDeleted({ source, column, statistics, deletions }: SummarizedSpa
 export function timesOf({ times }: ColumnBatch): TimeVector {
   assert(times !== undefined, "a source has times");
   return times;
-}
-
-function clearBit(bits: Uint8Array, row: number): void {
-  bits[row >> 3] = (bits[row >> 3] as number) & ~(1 << (row & 7));
 }

@@ -2,6 +2,7 @@ import { type Disk, RingtideError } from "@ringtide/common";
 import {
   type Column,
   type ColumnBatch,
+  clearBit,
   DataType,
   filterRows,
   isMeaning,
@@ -102,7 +103,7 @@ function without({ times, column }: Rows, deleted: readonly Deleted[]): Rows {
   for (const { from, to } of deleted)
     for (let row = firstFrom(times, from), end = firstFrom(times, to + 1n); row < end; row++) {
       keep ??= new Uint8Array(presenceBytes(times.length)).fill(0xff);
-      keep[row >>> 3] = (keep[row >>> 3] as number) & ~(1 << (row & 7));
+      clearBit(keep, row);
     }
   if (keep === undefined) return { times, column };
   const columns: ColumnBatch["columns"] = [{ type: DataType.INT64, values: times, present: undefined }, column];
