@@ -131,6 +131,27 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
   };
 }
 
+/** Finds the patterns of the items and their groups, as for ALIGN BY DEVICE without other clauses. */
+export function sourceOfDevices(
+  { from, items }: Pick<SelectStatement, "from" | "items">,
+  cluster: QueryCluster,
+  options: QueryOptions,
+): Source {
+  const none = {
+    where: undefined,
+    groupBy: undefined,
+    groupByLevels: undefined,
+    fill: [],
+    limit: undefined,
+    offset: 0,
+  };
+  return sourceOf(
+    { kind: "select", last: false, from, items, alignByDevice: true, descending: false, ...none },
+    cluster,
+    options,
+  );
+}
+
 /** Plans the range to read and its windows. `where` is the range of WHERE. */
 function timesOf(
   { groupBy, groupByClock: clock }: SelectStatement,

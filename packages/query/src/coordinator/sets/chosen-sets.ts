@@ -1,7 +1,7 @@
 import type { SelectStatement } from "@ringtide/sql";
 import type { SetsOperation } from "../../model.ts";
 import { choiceByTags } from "../../plan/path-tags.ts";
-import { sourceOf } from "../../plan/select.ts";
+import { sourceOfDevices } from "../../plan/select.ts";
 import { ALL_TIMES } from "../../ranges.ts";
 import type { SetBatch, TagSet } from "../../set-batch.ts";
 import { plainFragment, type QueryRun } from "../reply.ts";
@@ -32,15 +32,10 @@ async function listSets(
   { from, tagCondition, alignByTags }: SelectStatement,
 ): Promise<AsyncIterable<Pick<SetBatch, "sets">>> {
   const all = { kind: "series", path: { text: "*", place: { offset: 0, length: 0 } } } as const;
-  const { patterns, groups } = sourceOf(
-    {
-      ...{ kind: "select", last: false, items: [{ expression: all, alias: undefined }], from, alignByDevice: true },
-      ...{ where: undefined, groupBy: undefined, groupByLevels: undefined, fill: [] },
-      ...{ descending: false, limit: undefined, offset: 0 },
-    },
-    run.cluster,
-    { ...run.options, answers: { ...run.answers, fixesDepth: true } },
-  );
+  const { patterns, groups } = sourceOfDevices({ from, items: [{ expression: all, alias: undefined }] }, run.cluster, {
+    ...run.options,
+    answers: { ...run.answers, fixesDepth: true },
+  });
   const operation: SetsOperation = {
     ...{ kind: "sets", keys: alignByTags?.keys ?? [], items: [], tags: [], windows: undefined },
     ...{ mostRows: 0, reversesSets: false, keepsEmptySets: true },

@@ -20,7 +20,7 @@ import { typeOfMissing } from "../../operators/measurements.ts";
 import { foldRuns, SetLayout, type SetMeasurement } from "../../operators/set-layout.ts";
 import { choiceByTags } from "../../plan/path-tags.ts";
 import { predicateOf, splitByTime } from "../../plan/range.ts";
-import { semantic, sourceOf } from "../../plan/select.ts";
+import { semantic, sourceOfDevices } from "../../plan/select.ts";
 import { comparePaths, isExact } from "../../series.ts";
 import { type SetBatch, type SetRows, tagOperand } from "../../set-batch.ts";
 import type { WindowSpec } from "../../window-spec.ts";
@@ -103,27 +103,18 @@ export async function readSets(run: QueryRun, read: SetRead): Promise<SetRows> {
   return { columns: outputs.map(({ column }) => column), batches: resultBatches(merged, layout, outputs) };
 }
 
+export function isTag(expression: Expression): boolean {
+  return tagIn(expression) !== undefined;
+}
+
 function tagIn(expression: Expression): string | undefined {
   return expression.kind === "series" && expression.path.isTag === true ? expression.path.text : undefined;
 }
 
-/** Finds the patterns of the items and their groups, as for ALIGN BY DEVICE. */
 function sourceFor({ cluster, options }: QueryRun, { from, items, where }: SetRead): Source {
   const path = seriesIn(where).find(({ text, isTag }) => isTag !== true && (text.includes("*") || text === "root"));
   if (path !== undefined) throw semantic(`ALIGN BY TAGS filters on measurements, not on the path '${path.text}'`);
-  const clauses = {
-    where: undefined,
-    groupBy: undefined,
-    groupByLevels: undefined,
-    fill: [],
-    limit: undefined,
-    offset: 0,
-  };
-  return sourceOf(
-    { kind: "select", last: false, from, items, alignByDevice: true, descending: false, ...clauses },
-    cluster,
-    options,
-  );
+  return sourceOfDevices({ from, items }, cluster, options);
 }
 
 /** Gives the tags in a condition names that no measurement has. */

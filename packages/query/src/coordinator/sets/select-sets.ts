@@ -23,7 +23,7 @@ import { addEmptyWindows } from "./empty-windows.ts";
 import { fillSets } from "./fill.ts";
 import { limitEachSet, limitSets } from "./limits.ts";
 import { pickRows } from "./picks.ts";
-import { readSets } from "./read-sets.ts";
+import { isTag, readSets } from "./read-sets.ts";
 import { withRowTimes } from "./row-times.ts";
 import { readSubqueries, type SubqueryRows } from "./subqueries.ts";
 import { type SetWindows, windowsOfSets, withinRange } from "./windows.ts";
@@ -281,10 +281,6 @@ class SetSelect {
     const column = this.#rows.columns.findIndex(({ item }) => item === time);
     this.#add(undefined, withRowTimes(this.#rows.batches, typeof time === "bigint" ? time : { column }));
   }
-}
-
-function isTag(expression: Expression): boolean {
-  return expression.kind === "series" && expression.path.isTag === true;
 }
 
 /** True for an aggregate of a measurement that each replica can compute in part. */
