@@ -2,7 +2,6 @@ import {
   agreementKeys,
   checkStart,
   type ErrorCode,
-  firstDisagreement,
   loadConfig,
   RingtideError,
   type StartChecks,
@@ -120,16 +119,5 @@ describe("agreement between nodes", () => {
     expect(Object.keys(agreementKeys(config(), "form")).sort()).toEqual(
       [...always, "default_replica_num", "seed_nodes"].sort(),
     );
-  });
-
-  it("names the first key that differs, with both values", () => {
-    const mine = agreementKeys(config(), "form");
-    expect(firstDisagreement(mine, agreementKeys(config({ tick_ms: "20" }), "form"))).toBeUndefined();
-    expect(firstDisagreement(mine, agreementKeys(config({ slot_salt: "1" }), "form"))).toEqual({
-      key: "slot_salt",
-      mine: "2333",
-      theirs: "1",
-    });
-    expect(firstDisagreement({}, { later: "x" })).toEqual({ key: "later", mine: undefined, theirs: "x" });
   });
 });

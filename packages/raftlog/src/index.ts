@@ -2,7 +2,6 @@ export type { TermRun } from "@ringtide/raft";
 export { CHECK_RECORDS, checkRecords } from "./check-segments.ts";
 export {
   type AppendBatch,
-  DEFAULT_SEGMENT_BYTES,
   MIN_SEGMENT_BYTES,
   type RaftLogOptions,
   type RecoveredGroup,

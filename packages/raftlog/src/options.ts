@@ -1,9 +1,8 @@
 import type { Clock, Disk, GroupNumber, Logger, Metrics, RingtideError } from "@ringtide/common";
 import type { Entry, HardState, TermRun } from "@ringtide/raft";
 
-/** The minimum and default segment size. Small segments make truncation slow. */
+/** The minimum segment size. Small segments make truncation slow. */
 export const MIN_SEGMENT_BYTES = 64 * 1024 * 1024;
-export const DEFAULT_SEGMENT_BYTES = 1024 * 1024 * 1024;
 
 export interface RaftLogOptions {
   readonly disk: Disk;

@@ -18,21 +18,3 @@ function valueText(name: string, config: Config): string {
   if (name === "seed_nodes") return config.seedNodes.map(seedText).join(",");
   return String((config as Readonly<Record<string, unknown>>)[fieldName(name)]);
 }
-
-/** A key on which two nodes differ. A value is undefined if that node does not have the key. */
-export interface Disagreement {
-  readonly key: string;
-  readonly mine: string | undefined;
-  readonly theirs: string | undefined;
-}
-
-/** The first key whose values differ, in the order of `mine` and then of `theirs`. */
-export function firstDisagreement(
-  mine: Readonly<Record<string, string>>,
-  theirs: Readonly<Record<string, string>>,
-): Disagreement | undefined {
-  for (const key of [...Object.keys(mine), ...Object.keys(theirs)]) {
-    if (mine[key] !== theirs[key]) return { key, mine: mine[key], theirs: theirs[key] };
-  }
-  return undefined;
-}

@@ -1,4 +1,4 @@
-import { counted } from "@ringtide/common";
+import { counted, listed } from "@ringtide/common";
 import { quoted } from "@ringtide/program";
 import type { PlannedColumn } from "../columns/planned-columns.ts";
 import type { ColumnUse } from "../ingest/targets.ts";
@@ -10,11 +10,6 @@ import { mixedSourcesIn } from "./duplicate-advice.ts";
 /* Checks a file's values: errors stop the import before the first write, and notices follow at the end. */
 
 const MAX_NAMED = 5;
-
-function listOf(items: readonly string[]): string {
-  const more = items.length - MAX_NAMED;
-  return `${items.slice(0, MAX_NAMED).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
-}
 
 /** Whether a column may be ambiguous, depending on the type of its series. */
 export function mayBeInDoubt({ type, values }: PlannedColumn, { isExported }: Plan): boolean {
@@ -44,7 +39,13 @@ export function checkValues(plan: Plan, uses: readonly ColumnUse[]): void {
     );
   }
   const words = [...new Set(columns.flatMap(({ values }) => values.doubt?.words ?? []))].slice(0, 20);
-  const others = columns.length === 1 ? "" : ` (also in ${listOf(columns.slice(1).map(({ name }) => shown(name)))})`;
+  const others =
+    columns.length === 1
+      ? ""
+      : ` (also in ${listed(
+          columns.slice(1).map(({ name }) => shown(name)),
+          MAX_NAMED,
+        )})`;
   const [effect, keep] =
     doubt.kind === "notFinite"
       ? ["which would distort its sums and averages", `To store it, pass ${typed("DOUBLE")}`]
@@ -62,14 +63,14 @@ export function* valueNotices(plan: Plan, uses: readonly ColumnUse[]): Generator
     yield `${name} becomes TEXT, because ${values.whyText}. To store numbers, delete the series and import again with --type ${quoted(`${name}=DOUBLE`)}`;
   if (texts.length > MAX_NAMED) yield `${texts.length - MAX_NAMED} more columns with some numbers become TEXT`;
   const units = others.filter(({ unit }) => unit !== undefined).map(({ name, unit }) => `${name} (${unit})`);
-  if (units.length > 0) yield `numbers are stored without their unit: ${listOf(units)}`;
+  if (units.length > 0) yield `numbers are stored without their unit: ${listed(units, MAX_NAMED)}`;
   const missing = Map.groupBy(
     others.flatMap(({ values }) => [...(values.missing ?? [])]),
     ([word]) => word,
   );
   const sum = (counts: readonly (readonly [unknown, number])[]) => counts.reduce((all, [, count]) => all + count, 0);
   const dropped = Array.from(missing, ([word, counts]) => `${shown(word)} in ${counted(sum(counts), "field")}`);
-  if (dropped.length > 0) yield `read as null: ${listOf(dropped)}`;
+  if (dropped.length > 0) yield `read as null: ${listed(dropped, MAX_NAMED)}`;
   if (plan.isExported) return;
   const found = others.flatMap(({ name, values }) =>
     values.sentinels.map(([value, count]) => ({ name, value, count })),
@@ -78,7 +79,10 @@ export function* valueNotices(plan: Plan, uses: readonly ColumnUse[]): Generator
     // In other columns, a number such as 99 may be a real value.
     const flags = value < -99 && places.length > 1 ? [String(value)] : places.map(({ name }) => `${name}=${value}`);
     const fields = counted(sum(places.map(({ count }) => [value, count])), "field");
-    yield `${value} is stored as a number in ${fields} of ${listOf(places.map(({ name }) => name))}, far from the other values. If it means null, ${REDO} ${flags
+    yield `${value} is stored as a number in ${fields} of ${listed(
+      places.map(({ name }) => name),
+      MAX_NAMED,
+    )}, far from the other values. If it means null, ${REDO} ${flags
       .slice(0, 20)
       .map((flag) => `--null ${quoted(flag)}`)
       .join(" ")}`;
