@@ -183,6 +183,7 @@ it("reads -p after host and partition as the path, as the original nodetool does
   expect(read("host -sg root.sg --format json")).toBe("host --storage-group root.sg --format json");
   expect(read("partition -p=root.sg.d -st 1 -et 2")).toBe("partition --path=root.sg.d --start-time 1 --end-time 2");
   expect(read("-h host status -p 55560")).toBe("-h host status -p 55560");
+  expect(read("--tls-ca ca.crt --json host -p root.sg")).toBe("--tls-ca ca.crt --json host --path root.sg");
   expect(read("-p 55560 ring")).toBe("-p 55560 ring");
   expect(read("partition -path root.sg.d -m")).toBe("partition --path root.sg.d -m");
   expect(read("partition -path root.sg.d -st 1 --endtime 2")).toBe(
