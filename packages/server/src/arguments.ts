@@ -1,13 +1,14 @@
 import { resolve } from "node:path";
-import { parseFlags, VERSION } from "@ringtide/common";
+import { parseFlags, RingtideError, VERSION } from "@ringtide/common";
 import type { ConfigPlace } from "@ringtide/common/node";
 import type { NodeOptions } from "./node-options.ts";
 
-const USAGE = `Usage: start-node.sh [-c CONF_DIR] [--KEY VALUE ...]
+const USAGE = `Usage: start-node.sh [--single] [-c CONF_DIR] [--KEY VALUE ...]
 
 Starts one node in the foreground. On its first start, the node waits for the other nodes in seed_nodes and forms the
 cluster with them. Later starts resume from the data directory. SIGTERM or Ctrl-C stops the node cleanly.
 
+  --single              forms a cluster of this node alone, which others can join later; same as --seed_nodes self
   -c, --conf CONF_DIR   directory of ringtide-cluster.properties and ringtide-engine.properties (default: conf)
   --home DIR            base directory for relative paths (default: the current directory)
   --KEY VALUE           overrides a configuration key (see docs/configuration.md)
@@ -17,7 +18,7 @@ RINGTIDE_ROOT_PASSWORD_FILE names a file with the first password for root. If it
 until root has a password.
 
 Examples:
-  sbin/start-node.sh
+  sbin/start-node.sh --single
   sbin/start-node.sh -c /etc/ringtide --data_dirs /var/lib/ringtide
   sbin/start-node.sh --internal_meta_port 9005 --internal_data_port 40012 --cluster_rpc_port 55561 --data_dirs data2
 `;
@@ -41,6 +42,7 @@ Examples:
 /** The first argument that add-node.sh passes to the program. */
 const ADD = "add";
 const REPLACE = "--replace";
+const SINGLE = "--single";
 
 /** Returns the help or version text if the arguments ask for one, else undefined. */
 export function textFor(argv: readonly string[]): string | undefined {
@@ -56,11 +58,18 @@ export interface Arguments extends ConfigPlace {
 
 export function readArguments(argv: readonly string[]): Arguments {
   const isAdd = argv[0] === ADD;
-  const given = isAdd ? argv.slice(1).filter((argument) => argument !== REPLACE) : argv;
+  const given = isAdd
+    ? argv.slice(1).filter((argument) => argument !== REPLACE)
+    : argv.filter((argument) => argument !== SINGLE);
   const join = isAdd ? { replace: argv.includes(REPLACE) } : undefined;
   // IoTDB's scripts take the configuration directory as a positional argument.
   const first = given[0]?.startsWith("-") === false ? ["-c"] : [];
   const flags = { ...parseFlags([...first, ...given]) };
+  if (!isAdd && argv.includes(SINGLE)) {
+    if ("seed_nodes" in flags)
+      throw new RingtideError("CONFIG_CONFLICT", "command line: --single and --seed_nodes exclude each other");
+    flags["seed_nodes"] = "self";
+  }
   const directory = flags["c"] ?? flags["conf"] ?? "conf";
   const home = resolve(flags["home"] ?? ".");
   delete flags["c"];

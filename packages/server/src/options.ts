@@ -7,7 +7,7 @@ import {
   type NodeAddresses,
 } from "@ringtide/cluster";
 import type { Config } from "@ringtide/common";
-import { agreementKeys, bindHostOf } from "@ringtide/common";
+import { agreementKeys, bindHostOf, foundingConfig } from "@ringtide/common";
 import { type FragmentMemory, runFragment } from "@ringtide/query";
 import type { SessionServiceOptions } from "@ringtide/session";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
@@ -35,6 +35,7 @@ export function clusterOptions(
   queryMemory: FragmentMemory,
 ): ClusterOptions {
   const host = { clock: ports.clock, memory: queryMemory, threads: others.scans };
+  const founding = foundingConfig(config);
   return {
     ports,
     ...directoryOptions(config, home),
@@ -42,11 +43,11 @@ export function clusterOptions(
     addresses: addressesOf(config),
     location: config.location === "" ? undefined : config.location,
     bindHost: bindHostOf(config),
-    seeds: config.seedNodes.map((seed): NodeAddresses => seed),
-    agreement: agreementKeys(config, others.join === undefined ? "form" : "join"),
+    seeds: founding.seedNodes.map((seed): NodeAddresses => seed),
+    agreement: agreementKeys(founding, others.join === undefined ? "form" : "join"),
     internalSecret: config.internalSecret,
     tls: config.tls,
-    replicas: config.defaultReplicaNum,
+    replicas: founding.defaultReplicaNum,
     groupsPerHeader: config.multiRaftFactor,
     minGroupsPerNode: config.minGroupsPerNode,
     groupSplitBytes: config.groupSplitBytes,

@@ -34,6 +34,7 @@ import { CLIENT_SERVICE } from "@ringtide/proto";
 import { createNet } from "@ringtide/rpc";
 import { readArguments, textFor } from "./arguments.ts";
 import { auditTo } from "./audit-log.ts";
+import { consoleUrl } from "./console/files.ts";
 import { checkDirectories, hasCluster } from "./directories.ts";
 import { openDoorRules } from "./doors/door-rules.ts";
 import { RealSockets } from "./doors/sockets.ts";
@@ -130,6 +131,9 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   warnWhenOpen(cluster, config, logger);
   // Scripts wait for this exact line.
   process.stderr.write(`ready: clients on ${config.clusterRpcIp}:${config.clusterRpcPort}\n`);
+  // The first user of a single node reads the terminal, where the log line with this address is hard to find.
+  if (config.seedNodes.length === 0 && config.httpPort > 0 && cluster.localStatus().unopenedPorts?.http === undefined)
+    process.stderr.write(`web console: ${consoleUrl({ host: bindHostOf(config), port: config.httpPort }, config)}\n`);
   // The compaction thread starts later, under load, and can reuse the code compiled so far.
   flushCompileCache();
 }

@@ -108,6 +108,25 @@ describe("start-node.sh and stop-node.sh", () => {
     expect((await second.finished()).code).toBe(0);
   });
 
+  it("start a single node with one flag, which reports no problem and is told to replicate once it can", async () => {
+    const [first, ...others] = await portsFor(3);
+    if (first === undefined) throw new Error("no ports");
+    const portFlags = (ports: NodePorts) => [...nodeFlags(ports).slice(0, 8), "--rpc_port", "0"];
+    const http = await freePort();
+    const single = startNode(directory(), ["--single", ...portFlags(first), "--http_port", `${http}`]);
+    await eventually(`the console's address: ${single.err}`, () => single.err.includes(`http://127.0.0.1:${http}/`));
+    await sql(first.rpc, "INSERT INTO root.hand.d(time, s) VALUES (1, 4.25)");
+    const doctor = async () => (await runScript("nodetool.sh", ["-p", `${first.rpc}`, "doctor"])).out;
+    expect(await doctor()).not.toMatch(/replicas/);
+
+    for (const ports of others) {
+      const seed = ["--seed_nodes", `127.0.0.1:${first.meta}:${first.data}:${first.rpc}`, "--http_port", "0"];
+      const args = ["-c", `${PROJECT}/conf`, "--cluster_name", "by_hand", ...portFlags(ports), ...seed];
+      await isReady(start("add-node.sh", args, { cwd: directory() }));
+    }
+    expect(await doctor()).toMatch(/replicas-differ[\s\S]*nodetool replicas 3/);
+  });
+
   it("stop the nodes of a directory, whether ready or waiting for seeds, and no other process", async () => {
     const home = directory();
     const otherHome = directory();

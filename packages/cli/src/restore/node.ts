@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { type Backup, contentOfDirectory, Repository, restoreNode } from "@ringtide/backup";
-import { bytesText, type Config, checkSeeds, counted, nullLogger, parseFlags } from "@ringtide/common";
+import { bytesText, type Config, checkSeeds, counted, foundingConfig, nullLogger, parseFlags } from "@ringtide/common";
 import { createCompute, createMetrics, openLevelKv, readConfigFiles } from "@ringtide/common/node";
 import { byteProgress, print, quoted, say } from "@ringtide/program";
 import { CHOICE_FLAGS, MACHINE, PLACE, repositoryOptions, STORE_FLAGS, storeCommandLine } from "../backup/program.ts";
@@ -82,7 +82,7 @@ export async function restoreOwnNode(words: readonly string[], signal: AbortSign
     ...(seeds !== undefined && { seed_nodes: seeds }),
     ...(name !== undefined && { cluster_name: name }),
   };
-  const given = readConfigFiles({ directory: flags.conf, flags: keys }).config;
+  const given = foundingConfig(readConfigFiles({ directory: flags.conf, flags: keys }).config);
   const place = placeOf(given, home);
   // Without --backup, the newest backup may have changed since the directory was restored, so accept any. With it,
   // `restoreAs` rejects a directory that was restored differently.

@@ -29,8 +29,25 @@ export async function checkStart(config: Config, checks: StartChecks): Promise<v
     );
 }
 
+/** Resolves `seed_nodes=self`: the node is then its only seed, and its cluster begins with one replica. */
+export function foundingConfig(config: Config): Config {
+  return config.seedNodes.length > 0 ? config : { ...config, seedNodes: [ownSeed(config)], defaultReplicaNum: 1 };
+}
+
+function ownSeed(config: Config): Seed {
+  return {
+    host: config.clusterRpcIp,
+    metaPort: config.internalMetaPort,
+    dataPort: config.internalDataPort,
+    clientPort: config.clusterRpcPort,
+  };
+}
+
 /** The part of `checkStart` that needs no other machine. */
-export function checkSeeds(config: Config, mode: "seed" | "add"): void {
+export function checkSeeds(given: Config, mode: "seed" | "add"): void {
+  if (mode === "add" && given.seedNodes.length === 0)
+    throw conflict("seed_nodes=self names no cluster to join: set seed_nodes to a node of the running cluster");
+  const config = foundingConfig(given);
   const seeds = config.seedNodes;
   checkRepeated(seeds);
   checkLoopback(config.clusterRpcIp, seeds);
@@ -38,14 +55,9 @@ export function checkSeeds(config: Config, mode: "seed" | "add"): void {
   const quorum = Math.floor(config.defaultReplicaNum / 2) + 1;
   if (seeds.length < quorum)
     throw conflict(
-      `seed_nodes has ${seeds.length} nodes, fewer than the quorum ${quorum} of default_replica_num ${config.defaultReplicaNum}`,
+      `seed_nodes has ${seeds.length} nodes, fewer than the quorum ${quorum} of default_replica_num ${config.defaultReplicaNum}: list all nodes of the new cluster, or set seed_nodes=self for a single node`,
     );
-  const self: Seed = {
-    host: config.clusterRpcIp,
-    metaPort: config.internalMetaPort,
-    dataPort: config.internalDataPort,
-    clientPort: config.clusterRpcPort,
-  };
+  const self = ownSeed(config);
   if (!seeds.some((seed) => seedText(seed).toLowerCase() === seedText(self).toLowerCase()))
     throw conflict(
       `this node ${seedText(self)} is not among seed_nodes ${seeds.map(seedText).join(",")}: add it to the list, or add the node to a running cluster with add-node.sh`,

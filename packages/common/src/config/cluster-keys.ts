@@ -1,5 +1,5 @@
 import { MAX_GROUPS_PER_HEADER } from "../names.ts";
-import { isHost, parseSeed } from "./addresses.ts";
+import { isHost, parseSeed, type Seed } from "./addresses.ts";
 import { ALLOW_KEYS, PORT_KEYS, whiteList } from "./doors.ts";
 import { ANY_DELAY, ANY_SIZE, boolean, choice, integer, list, PORT_PAIR, text } from "./key.ts";
 
@@ -24,6 +24,16 @@ const ACCESS = {
   ...OWN_ALLOW_KEYS,
 } as const;
 
+const SEED_LIST = list(
+  "127.0.0.1:9003:40010:55560,127.0.0.1:9005:40012:55561,127.0.0.1:9007:40014:55562",
+  "a comma-separated list of host:meta_port:data_port:client_port",
+  parseSeed,
+  {
+    agree: "form",
+    help: "For start-node: the nodes that form the cluster, identical on all of them. self: this node forms a cluster on its own, with one replica. For add-node: any nodes of the running cluster. Afterward it is used only if all nodes have changed their addresses.",
+  },
+);
+
 /** The keys of conf/ringtide-cluster.properties. */
 export const CLUSTER_KEYS = {
   cluster_rpc_ip: text("127.0.0.1", "a host name or IP address", isHost, {
@@ -44,15 +54,12 @@ export const CLUSTER_KEYS = {
       help: "Failure domain of the node: site, site/rack or site/rack/machine. Replicas of a slot are spread across sites if possible, then across racks, then across machines. Empty: nodes with the same cluster_rpc_ip count as one machine.",
     },
   ),
-  seed_nodes: list(
-    "127.0.0.1:9003:40010:55560,127.0.0.1:9005:40012:55561,127.0.0.1:9007:40014:55562",
-    "a comma-separated list of host:meta_port:data_port:client_port",
-    parseSeed,
-    {
-      agree: "form",
-      help: "For start-node: the nodes that form the cluster, identical on all of them. For add-node: any nodes of the running cluster. Afterward it is used only if all nodes have changed their addresses.",
-    },
-  ),
+  seed_nodes: {
+    ...SEED_LIST,
+    allowed: `${SEED_LIST.allowed}, or self`,
+    // `self` becomes the empty list, which `foundingConfig` resolves.
+    parse: (given: string): readonly Seed[] | undefined => (given === "self" ? [] : SEED_LIST.parse(given)),
+  },
   default_replica_num: integer(
     3,
     { min: 1, max: 9 },

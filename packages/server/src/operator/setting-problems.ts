@@ -80,10 +80,12 @@ function tlsDiffers(evidence: Evidence): readonly Problem[] {
 }
 
 function replicasDiffer(evidence: Evidence): readonly Problem[] {
-  const { replicas } = evidence;
+  const { replicas, nodes } = evidence;
   const configured = nodesBy(evidence, ({ settings }) => settings?.replicas);
+  // A cluster that began as a single node cannot have more replicas until enough nodes have joined.
+  const isTooEarly = (number: number | undefined) => replicas === 1 && nodes.length < (number ?? 0);
   return Array.from(configured)
-    .filter(([number]) => number !== replicas)
+    .filter(([number]) => number !== replicas && !isTooEarly(number))
     .map(([number, ids]) => ({
       problem: "replicas-differ",
       text: `default_replica_num is ${number} on ${nodesText(ids)}, but the cluster has ${replicas} replicas of each slot`,
