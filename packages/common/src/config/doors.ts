@@ -51,7 +51,7 @@ export const DOORS = {
     port: "http_port",
     portKey: optionalPort(
       18080,
-      "HTTP port for the web console (docs/console.md), for monitoring (docs/monitoring.md), and for SQL, IoTDB's REST API and line protocol (docs/http.md).",
+      "HTTP port for the web console (docs/console.md), for monitoring (docs/monitoring.md), and for SQL, InfluxQL, IoTDB's REST API and line protocol (docs/http.md).",
     ),
     address: "bind_address",
     enable: undefined,

@@ -102,7 +102,7 @@ const MEMORY = {
     { min: 64 * MIB, max: Number.MAX_SAFE_INTEGER },
     {
       unit: "bytes",
-      help: "Memory shared by series, memtables, caches and queries. The process needs about 200 MiB more.",
+      help: "Memory shared by series, memtables, caches and queries. The process needs about 200 MiB more, and 100 MiB for each query thread.",
     },
   ),
   memtable_memory_percent: integer(50, PERCENT, {

@@ -10,6 +10,7 @@ export {
 } from "./addresses.ts";
 export * from "./agreement.ts";
 export * from "./check-start.ts";
+export { CLUSTER_KEYS } from "./cluster-keys.ts";
 export { bindHostOf, type DoorSettings, doorSettings } from "./door-settings.ts";
 export { DOOR_NAMES, DOORS, type DoorName } from "./doors.ts";
 export * from "./load.ts";

@@ -1,0 +1,110 @@
+import { randomBytes } from "node:crypto";
+import { existsSync, statSync } from "node:fs";
+import { resolve } from "node:path";
+import { parseKeep } from "@ringtide/backup";
+import { type Config, hasCode, RingtideError } from "@ringtide/common";
+import { readConfigFiles, readTls } from "@ringtide/common/node";
+import { openSession, ownerOf, print, say } from "@ringtide/program";
+import { HOME } from "../installation.ts";
+import { CLUSTER_FILE } from "./node-config.ts";
+import {
+  accessTo,
+  BACKUP_KEY,
+  CONF,
+  checkDirectory,
+  command,
+  giveDirectory,
+  installUnit,
+  invalid,
+  isEmpty,
+  outputOf,
+  propertyOf,
+  requireSystemd,
+  STATE,
+  setDropIn,
+  succeeds,
+  USER,
+  writePrivate,
+} from "./system.ts";
+
+const SERVICE = "ringtide-backup.service";
+const TIMER = "ringtide-backup.timer";
+/** The database user that the service logs in as. */
+const BACKUP_USER = "ringtide_backup";
+
+interface BackupFlags {
+  readonly directory: string;
+  readonly at: string;
+  readonly keep: string;
+}
+
+/** Installs the service and its timer, and runs the service once. */
+export async function setUpBackup({ at, keep, ...flags }: BackupFlags): Promise<void> {
+  if (flags.directory.includes("://")) throw invalid("this command takes a directory; for S3, see docs/backup.md");
+  if (!/^([01]?\d|2[0-3]):[0-5]\d$/.test(at)) throw invalid(`--at ${at}: expected a time of day, such as 02:00`);
+  parseKeep(keep);
+  requireSystemd();
+  const directory = resolve(flags.directory);
+  checkDirectory(directory);
+  // The command changes the owner of all files in it.
+  const list = ["backup", "list", "--from", directory, "--key-file", BACKUP_KEY];
+  if (!isEmpty(directory) && !succeeds(`${HOME}/bin/ringtide`, ...list))
+    throw invalid(
+      `${directory} has other files, or backups that ${BACKUP_KEY} does not open: choose a new directory, such as ${directory}/ringtide`,
+    );
+  if (!existsSync(CLUSTER_FILE)) throw invalid(`${CONF} has no configuration: run setup.sh node first`);
+  const { config } = readConfigFiles({ directory: CONF, flags: {} });
+  const dataDirectory = resolve(STATE, config.dataDirs[0] ?? "data");
+  const authorities = config.tls === "required" ? resolve(STATE, config.tlsAuthorities) : undefined;
+
+  const password = await createBackupUser(config, dataDirectory, authorities);
+  const variables = { DEST: directory, KEEP: keep, RINGTIDE_USER: BACKUP_USER, RINGTIDE_PASSWORD: password };
+  const lines = Object.entries({ ...variables, ...(authorities !== undefined && { RINGTIDE_TLS_CA: authorities }) });
+  writePrivate(`${CONF}/backup.env`, lines.map(([name, value]) => `${name}="${value}"\n`).join(""), "root", "0600");
+  if (!existsSync(BACKUP_KEY)) writePrivate(BACKUP_KEY, `${randomBytes(32).toString("hex")}\n`, USER, "0600");
+  giveDirectory(directory);
+  installTimer(directory, at);
+  backUpNow();
+  print(`The cluster is backed up to ${directory} every day at ${at}.`);
+  print(`Copy ${BACKUP_KEY} to another machine now: a restore needs it.`);
+  if (statSync(directory).dev === statSync(dataDirectory).dev)
+    say(`warning: ${directory} is on the same file system as the data, so a disk failure would destroy both`);
+}
+
+/** Returns the user's new password. */
+async function createBackupUser(config: Config, dataDirectory: string, tlsCa: string | undefined): Promise<string> {
+  const owner = ownerOf(dataDirectory);
+  if (owner === undefined)
+    throw new RingtideError("SETUP_FAILED", "the node has not run yet: start it with systemctl start ringtide");
+  const password = randomBytes(16).toString("hex");
+  const node = { host: config.clusterRpcIp, port: config.clusterRpcPort };
+  const session = await openSession(node, owner, readTls({ tls: false, tlsUnverified: false, tlsCa }));
+  try {
+    await session.execute(`CREATE USER ${BACKUP_USER} '${password}'`).catch((error: unknown) => {
+      if (!hasCode(error, "ACCESS_EXISTS")) throw error;
+      say(`the user ${BACKUP_USER} gets a new password; a backup timer on another machine will fail from now on`);
+      return session.execute(`ALTER USER ${BACKUP_USER} SET PASSWORD '${password}'`);
+    });
+    await session.execute(`GRANT USER ${BACKUP_USER} PRIVILEGES MAINTAIN, READ_TIMESERIES ON root`);
+  } finally {
+    await session.close();
+  }
+  return password;
+}
+
+function installTimer(directory: string, at: string): void {
+  for (const unit of [SERVICE, TIMER]) installUnit(unit);
+  setDropIn(SERVICE, "directories", accessTo([directory]));
+  // Persistent makes up for a run that was due while the machine was off.
+  const schedule = `[Unit]\nDescription=Nightly Ringtide backup\n\n[Timer]\nOnCalendar=\nOnCalendar=${at}\nPersistent=true\n`;
+  setDropIn(TIMER, "nightly", schedule);
+  command("systemctl", "daemon-reload");
+  command("systemctl", "enable", "--now", TIMER);
+}
+
+function backUpNow(): void {
+  say("making a backup now; this takes a while if there is much data");
+  if (succeeds("systemctl", "start", SERVICE)) return;
+  const reason = outputOf(propertyOf(SERVICE, "InvocationID")).at(-1);
+  throw new RingtideError("SETUP_FAILED", `the timer is installed, but the backup failed: ${reason}`);
+}

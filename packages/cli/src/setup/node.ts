@@ -1,0 +1,166 @@
+import { spawnSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { existsSync, readFileSync, rmSync } from "node:fs";
+import { resolve } from "node:path";
+import { addressText, type Config, checkSeeds, RingtideError, sleep } from "@ringtide/common";
+import { askSecret, hasTerminal, holdingClock } from "@ringtide/common/node";
+import { ownerOf, print, say } from "@ringtide/program";
+import { HOME } from "../installation.ts";
+import { newPassword } from "../set-root-password/new-password.ts";
+import { CLUSTER_FILE, configOf, ENGINE_FILE, filesOf, keysOf, requirePorts } from "./node-config.ts";
+import {
+  accessTo,
+  BACKUP_KEY,
+  CONF,
+  checkDirectory,
+  command,
+  createUser,
+  giveDirectory,
+  installUnit,
+  invalid,
+  isEmpty,
+  outputOf,
+  propertyOf,
+  requireSystemd,
+  STATE,
+  setDropIn,
+  USER,
+  writePrivate,
+} from "./system.ts";
+
+const UNIT = "ringtide.service";
+const PASSWORD_FILE = `${STATE}/first-password`;
+/** Each kind of directory of a node has one of these files. */
+const MARKERS = ["identity.json", "disk.json", "restore.json", "hardstate"];
+const MAX_WAIT_MS = 60_000;
+const POLL_MS = 200;
+
+interface NodeFlags {
+  readonly address: string;
+  readonly join: string | undefined;
+  readonly set: readonly string[];
+  readonly passwordFile: string | undefined;
+  readonly restore: string | undefined;
+  readonly keyFile: string | undefined;
+}
+
+/** Installs and starts the service. If the node exits instead, the command can be run again. It never deletes data. */
+export async function setUpNode(flags: NodeFlags): Promise<void> {
+  const { join, restore, keyFile } = flags;
+  const keys = keysOf(flags.address, join, flags.set);
+  const config = configOf(keys);
+  checkSeeds(config, join === undefined ? "seed" : "add");
+  requireSystemd();
+  if (existsSync(CLUSTER_FILE) || existsSync(ENGINE_FILE))
+    throw new RingtideError(
+      "SETUP_FAILED",
+      `${CONF} already has a configuration: edit it and run systemctl restart ringtide`,
+    );
+  await requirePorts(config);
+  const directories = directoriesOf(config);
+  const [first = ""] = directories;
+  const hasData = existsSync(`${first}/owner-key`);
+  if (hasData) say(`${first} has the data of a node, which keeps its rows and passwords`);
+  const isNewCluster = join === undefined && restore === undefined && !hasData;
+  const password = isNewCluster ? await newPassword(flags.passwordFile) : undefined;
+  const secret = keys["internal_secret"] ?? (join === undefined ? randomBytes(32).toString("hex") : await askFor(join));
+  const files = filesOf({ ...keys, internal_secret: secret });
+
+  createUser();
+  try {
+    for (const [path, text] of files) writePrivate(path, text, `root:${USER}`, "0640");
+    if (restore !== undefined && keyFile !== undefined) restoreFrom(restore, keyFile);
+    for (const directory of [STATE, ...directories]) giveDirectory(directory);
+    installService(directories, join !== undefined, password);
+    await start(first);
+  } catch (error) {
+    if (!(error instanceof RingtideError && error.code === "NOT_FORMED")) uninstall();
+    throw error;
+  }
+  forgetPassword();
+  printAddresses(config);
+}
+
+/** Returns the node's directories, with the first data directory first. */
+function directoriesOf({ dataDirs, logDir }: Config): readonly string[] {
+  const all = [...dataDirs, ...(logDir === "" ? [] : [logDir])].map((directory) => resolve(STATE, directory));
+  for (const directory of all.filter(isOutsideState)) {
+    checkDirectory(directory);
+    // The command changes the owner of all files in it.
+    if (!isEmpty(directory) && !MARKERS.some((name) => existsSync(`${directory}/${name}`)))
+      throw invalid(`${directory} has other files: choose a new directory, such as ${directory}/ringtide`);
+  }
+  return all;
+}
+
+const isOutsideState = (directory: string): boolean => !directory.startsWith(`${STATE}/`);
+
+async function askFor(join: string): Promise<string> {
+  if (!hasTerminal()) throw invalid("cannot prompt without a terminal: add --set internal_secret=SECRET");
+  const answer = await askSecret(`internal_secret from ${ENGINE_FILE} on ${join}: `);
+  return answer.trim().replace(/^internal_secret=/, "");
+}
+
+function restoreFrom(directory: string, keyFile: string): void {
+  const args = ["restore", "--from", directory, "--key-file", keyFile, "-c", CONF, "--home", STATE];
+  if (spawnSync(`${HOME}/bin/ringtide`, args, { stdio: "inherit" }).status !== 0)
+    throw new RingtideError("SETUP_FAILED", "the restore failed, so no service was installed");
+  // Later backups to the same directory need the same key.
+  writePrivate(BACKUP_KEY, readFileSync(keyFile, "utf8"), USER, "0600");
+}
+
+function installService(directories: readonly string[], joins: boolean, password: string | undefined): void {
+  installUnit(UNIT);
+  const outside = directories.filter(isOutsideState);
+  if (outside.length > 0) setDropIn(UNIT, "directories", accessTo(outside));
+  if (joins) setDropIn(UNIT, "add", `[Service]\nExecStart=\nExecStart=ringtide add -c ${CONF} --home ${STATE}\n`);
+  if (password !== undefined) {
+    // With this file, the node serves no client before root has its password.
+    writePrivate(PASSWORD_FILE, `${password}\n`, USER, "0600");
+    setDropIn(UNIT, "first-password", `[Service]\nEnvironment=RINGTIDE_ROOT_PASSWORD_FILE=${PASSWORD_FILE}\n`);
+  }
+  command("systemctl", "daemon-reload");
+}
+
+/** Starts the service and waits until the node serves clients, which is when it writes a new owner key. */
+async function start(dataDirectory: string): Promise<void> {
+  const oldKey = ownerOf(dataDirectory)?.password;
+  command("systemctl", "enable", "--now", UNIT);
+  const invocation = propertyOf(UNIT, "InvocationID");
+  const untilMs = holdingClock.monotonicMs() + MAX_WAIT_MS;
+  while (ownerOf(dataDirectory)?.password === oldKey) {
+    if (propertyOf(UNIT, "SubState") !== "running" || propertyOf(UNIT, "InvocationID") !== invocation)
+      throw new RingtideError("SETUP_FAILED", `the node did not start: ${outputOf(invocation).at(-1)}`);
+    if (holdingClock.monotonicMs() > untilMs)
+      throw new RingtideError(
+        "NOT_FORMED",
+        `the node is not ready after ${MAX_WAIT_MS / 1000} s, and keeps trying; follow it with journalctl -fu ringtide. Its last message: ${outputOf(invocation).at(-1)}`,
+      );
+    await sleep(holdingClock, POLL_MS);
+  }
+}
+
+function forgetPassword(): void {
+  setDropIn(UNIT, "first-password");
+  rmSync(PASSWORD_FILE, { force: true });
+  command("systemctl", "daemon-reload");
+}
+
+function uninstall(): void {
+  if (propertyOf(UNIT, "LoadState") === "loaded") command("systemctl", "disable", "--now", UNIT);
+  for (const file of [CLUSTER_FILE, ENGINE_FILE]) rmSync(file, { force: true });
+  for (const name of ["directories", "add"]) setDropIn(UNIT, name);
+  forgetPassword();
+}
+
+function printAddresses({ clusterRpcIp: host, clusterRpcPort, httpPort, influxPort, mqttPort, tls }: Config): void {
+  const at = (port: number) => addressText({ host, port });
+  const http = tls === "required" ? "https" : "http";
+  print("The service ringtide is running, and starts with the machine.");
+  if (httpPort > 0) print(`  web console         ${http}://${at(httpPort)}/`);
+  if (influxPort > 0) print(`  Telegraf, Grafana   ${http}://${at(influxPort)}`);
+  if (mqttPort > 0) print(`  MQTT                ${at(mqttPort)}`);
+  print(`  SQL shell           start-cli.sh -h ${clusterRpcPort === 55560 ? host : at(clusterRpcPort)} -u root`);
+  print(`  configuration       ${CONF}`);
+  print("  log                 journalctl -u ringtide");
+}

@@ -1,0 +1,114 @@
+import { spawnSync } from "node:child_process";
+import { copyFileSync, existsSync, mkdirSync, readdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { RingtideError } from "@ringtide/common";
+import { HOME } from "../installation.ts";
+
+/* The user, directories and units of Ringtide's systemd services. The paths are those of the units in conf/systemd. */
+
+export const USER = "ringtide";
+export const CONF = "/etc/ringtide";
+export const STATE = "/var/lib/ringtide";
+export const BACKUP_KEY = `${CONF}/backup.key`;
+
+const UNITS = "/etc/systemd/system";
+/** Where systemd looks for a command. */
+const SERVICE_PATH = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin"];
+/** The units hide these directories with ProtectHome and PrivateTmp. */
+const HIDDEN = /^\/(home|root|run\/user|tmp|var\/tmp)(\/|$)/;
+
+export const invalid = (message: string): RingtideError => new RingtideError("CONFIG_INVALID_VALUE", message);
+
+/** Runs a command, and returns its output. */
+export function command(program: string, ...args: readonly string[]): string {
+  const { status, stdout, stderr, error } = spawnSync(program, args, { encoding: "utf8" });
+  if (status === 0) return stdout.trim();
+  throw new RingtideError("SETUP_FAILED", `${[program, ...args].join(" ")} failed: ${error?.message ?? stderr.trim()}`);
+}
+
+export const succeeds = (program: string, ...args: readonly string[]): boolean =>
+  spawnSync(program, args, { stdio: "ignore" }).status === 0;
+
+/** Throws unless this process can install services, and these can run this installation. */
+export function requireSystemd(): void {
+  if (!existsSync("/run/systemd/system"))
+    throw new RingtideError("SETUP_FAILED", "this machine does not run systemd: use start-node.sh --single instead");
+  if (process.getuid?.() !== 0) throw new RingtideError("SETUP_FAILED", "only root can install services: use sudo");
+  const own = realpathSync(`${HOME}/bin/ringtide`);
+  if (HIDDEN.test(own))
+    throw new RingtideError(
+      "SETUP_FAILED",
+      `services cannot read ${HOME}: install the package for all users, with npm install -g --prefix /usr/local`,
+    );
+  const found = SERVICE_PATH.map((directory) => `${directory}/ringtide`).find((path) => existsSync(path));
+  if (found === undefined || realpathSync(found) !== own)
+    throw new RingtideError(
+      "SETUP_FAILED",
+      `systemd would find ${found ?? "no command ringtide"} instead of this installation: run ln -sf ${own} ${found ?? "/usr/local/bin/ringtide"}`,
+    );
+}
+
+export function createUser(): void {
+  if (!succeeds("id", USER)) {
+    const home = ["--home-dir", STATE, "--no-create-home", "--shell", "/usr/sbin/nologin"];
+    command("useradd", "--system", "--user-group", ...home, USER);
+  }
+  command("install", "-d", "-g", USER, "-m", "0750", CONF);
+  command("install", "-d", "-o", USER, "-g", USER, "-m", "0750", STATE);
+}
+
+/** Replaces a file with one that others cannot read. `owner` is an argument of chown. */
+export function writePrivate(path: string, text: string, owner: string, mode: "0600" | "0640"): void {
+  rmSync(path, { force: true });
+  writeFileSync(path, text, { mode: 0o600, flag: "wx" });
+  command("chown", owner, path);
+  command("chmod", mode, path);
+}
+
+/** Throws unless a unit can name and reach this absolute path. */
+export function checkDirectory(path: string): void {
+  if (HIDDEN.test(path))
+    throw invalid(`services cannot reach ${path}: choose a directory outside of home and temporary directories`);
+  if (/["'\\%$\p{Cc}]/u.test(path))
+    throw invalid(`${path}: choose a directory without quotes, \\, % and $ in its name`);
+  if (!existsSync(dirname(path)))
+    throw new RingtideError("DISK_NOT_FOUND", `${dirname(path)} does not exist: mount or create it`);
+}
+
+export const isEmpty = (path: string): boolean => !existsSync(path) || readdirSync(path).length === 0;
+
+/** Creates the directory if it is missing, and gives it and its files to the services' user. */
+export function giveDirectory(path: string): void {
+  command("install", "-d", "-m", "0750", path);
+  command("chown", "-R", `${USER}:${USER}`, path);
+}
+
+/** The lines of a drop-in that let a service write to these directories, once their disks are mounted. */
+export function accessTo(directories: readonly string[]): string {
+  const list = directories.map((directory) => `"${directory}"`).join(" ");
+  return `[Unit]\nRequiresMountsFor=${list}\n\n[Service]\nReadWritePaths=${list}\n`;
+}
+
+export function installUnit(unit: string): void {
+  copyFileSync(`${HOME}/conf/systemd/${unit}`, `${UNITS}/${unit}`);
+}
+
+/** Writes a drop-in file of a unit, or removes it if there is no text. */
+export function setDropIn(unit: string, name: string, text?: string): void {
+  const path = `${UNITS}/${unit}.d/${name}.conf`;
+  if (text === undefined) {
+    rmSync(path, { force: true });
+    return;
+  }
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, text);
+}
+
+export const propertyOf = (unit: string, name: string): string =>
+  command("systemctl", "show", "--value", "--property", name, unit);
+
+/** Returns the last lines that one run of a unit has printed. */
+export function outputOf(invocation: string): readonly string[] {
+  command("journalctl", "--sync");
+  return command("journalctl", "-q", "-o", "cat", "-n", "50", `_SYSTEMD_INVOCATION_ID=${invocation}`).split("\n");
+}
