@@ -7,8 +7,9 @@ export const CHROMIUM = ["chromium", "chromium-browser", "google-chrome"]
   .find((path) => path !== "");
 
 /** The browser resolves `*.test` and `testhost` to this machine, and no other name. Neither is a secure context. */
+const HOST_RULES = "MAP *.test 127.0.0.1, MAP testhost 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE localhost";
+
 const FLAGS = [
-  "--host-resolver-rules=MAP *.test 127.0.0.1, MAP testhost 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
   "--no-proxy-server",
   "--disable-background-networking",
   "--disable-component-update",
@@ -17,6 +18,8 @@ const FLAGS = [
   "--no-first-run",
 ];
 
-export function launchChromium(): Promise<Browser> {
-  return chromium.launch({ executablePath: CHROMIUM ?? "chromium", args: FLAGS });
+/** `address` is the only one that pages can reach. A test in its own network namespace may name one of that network. */
+export function launchChromium(address = "127.0.0.1"): Promise<Browser> {
+  const args = [`--host-resolver-rules=${HOST_RULES}, EXCLUDE ${address}`, ...FLAGS];
+  return chromium.launch({ executablePath: CHROMIUM ?? "chromium", args });
 }

@@ -1,22 +1,28 @@
-import { execFile } from "node:child_process";
-import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { canTest, skipOrFail } from "../../robustness/support/capabilities.ts";
+import { fetchWith, isOnPath } from "../../compat/guides/kits.ts";
+import { canTest } from "../../robustness/support/capabilities.ts";
+import { follow } from "./site.ts";
 
-/** Everything that the test sets up and starts disappears with these namespaces. */
-const IN_NAMESPACES = ["--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"];
+/** Each test takes one to two minutes on an idle machine. */
+const MOST_MS = 900_000;
 
-/** The test takes 20 s on an idle machine. */
-const MOST_MS = 600_000;
+const canRun = canTest("the guides for systemd", "namespaces") && canTest("the guides for systemd", "systemd");
 
-it.runIf(canTest("docs/deployment.md, followed on three machines", "namespaces"))(
+it.runIf(canRun)(
   "the deployment guide yields a cluster that survives a partition and reboots, and accepts a fourth machine",
   async () => {
-    const program = [process.execPath, `${import.meta.dirname}/follow.ts`];
-    const { stdout } = await promisify(execFile)("unshare", [...IN_NAMESPACES, ...program]);
-    console.log(stdout);
-    expect(stdout).toContain("rows at the end: 5");
-    for (const [, reason = ""] of stdout.matchAll(/SKIPPED: (.*)/g)) skipOrFail("a step of docs/deployment.md", reason);
+    const out = await follow("docs/deployment.md", `${import.meta.dirname}/follow-deployment.ts`);
+    expect(out).toContain("rows at the end: 5");
+  },
+  MOST_MS,
+);
+
+it.runIf(canRun)(
+  "the guide for a plant yields a node that stores, draws and backs up readings, and grows to three without a stop",
+  async () => {
+    await fetchWith(new Set(["go", "python3"].filter(isOnPath)));
+    const out = await follow("docs/plant.md", `${import.meta.dirname}/follow-plant.ts`);
+    expect(out).toContain("readings lost at the end: 0");
   },
   MOST_MS,
 );

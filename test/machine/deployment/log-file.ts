@@ -1,6 +1,7 @@
 import { eventually } from "@ringtide/testkit/testing";
 import type { Machine } from "./machine.ts";
-import { blocks } from "./page.ts";
+import type { Page } from "./page.ts";
+import { say } from "./steps.ts";
 
 const DIRECTORY = "/var/log/ringtide";
 /** Makes a running node log a line, by sending HTTP/1 to its client port, which does not support it. */
@@ -10,14 +11,14 @@ const ROTATIONS = 3;
 /** How long the node may take to start. Once running, it checks its log file every second. */
 const MOST_MS = 60_000;
 
-/** Configures the service to log to a file, as the page describes, and rotates the file. `say` reports each step. */
-export async function logToFile(machine: Machine, say: (what: string) => void): Promise<void> {
-  const [directory = "", rotate = ""] = blocks("Logs");
-  const [settings = ""] = blocks("Logs", "ini");
+/** Configures the service to log to a file, as the page describes, and rotates the file. */
+export async function logToFile(machine: Machine, page: Page): Promise<void> {
+  const [directory = "", rotate = ""] = page.blocks("Logs");
+  const [settings = ""] = page.blocks("Logs", "ini");
   const dropIns = "/etc/systemd/system/ringtide.service.d";
   await machine.run(directory);
   await machine.run(`mkdir -p ${dropIns} && cat >${dropIns}/override.conf <<'END'\n${settings}END`); // systemctl edit
-  await machine.run("systemctl restart ringtide");
+  await machine.run("systemctl daemon-reload && systemctl restart ringtide");
   say(`${machine.address} logs to a file`);
   if ((await machine.run("type -P logrotate || true")) === "") {
     say("SKIPPED: there is no logrotate to rotate the file");

@@ -1,126 +1,139 @@
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { type ChildProcess, execFile, execFileSync, spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { chmodSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
-import { dirname } from "node:path";
+import { mkdirSync, readFileSync } from "node:fs";
 import { promisify } from "node:util";
-import { PROJECT } from "../../support/scripts.ts";
+import { eventually } from "@ringtide/testkit/testing";
 
 const run = promisify(execFile);
 
-/** The links to services that start at boot. */
-const WANTED = "/etc/systemd/system/multi-user.target.wants";
-/** Directories that each machine overlays with its own changes. Unchanged files come from the host. */
-const OWN = ["/etc", "/usr/local", "/var"];
-/** The installed project. It is not below node_modules, because Node.js does not run TypeScript there. */
-const INSTALLED = "/usr/local/lib/ringtide";
+/** The directory with the package and npm's cache, and the cgroup for the machines. `follow` sets both. */
+const { SITE_KIT: KIT = "", SITE_CGROUP: CGROUP = "" } = process.env;
 
-/** A stub for `npm install -g`, which links the package and its command. */
-const NPM = `#!/bin/bash
-set -e
-modules=/usr/local/lib/node_modules
-case "$1" in
-  root) echo $modules ;;
-  install)
-    mkdir -p $modules
-    ln -sfn ${INSTALLED} $modules/ringtide
-    ln -sfn ${INSTALLED}/bin/ringtide /usr/local/bin/ringtide ;;
-esac
-`;
-const SYSTEMCTL = `#!/bin/bash
-[ "$1" != daemon-reload ] || exit 0
-exec ${INSTALLED}/node_modules/.bin/node ${INSTALLED}/test/machine/deployment/systemctl.ts "$@"
-`;
+const ENVIRONMENT = {
+  PATH: "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+  HOME: "/root",
+  LANG: "C.UTF-8",
+  // The machines cannot reach a registry.
+  npm_config_offline: "true",
+  npm_config_cache: "/root/npm-cache",
+  npm_config_registry: process.env["SITE_REGISTRY"],
+};
+
+/** Creates the network of the machines, on which this process has 10.0.0.254, and the space for their disks. */
+export function prepareSite(): void {
+  const script = `
+    mount -t tmpfs tmpfs /mnt && mount -t tmpfs tmpfs /run && mount -t cgroup2 cgroup2 /sys/fs/cgroup
+    ip link set lo up && ip link add br0 type bridge && ip link set br0 up && ip addr add 10.0.0.254/24 dev br0`;
+  execFileSync("bash", ["-ec", script], { stdio: "inherit" });
+}
+
+let machineCount = 0;
 
 /**
- * A simulated machine with its own network, processes and system directories, connected to the bridge `br0`. It can be
- * shut down and booted.
+ * A container that boots systemd, connected to the bridge `br0`. Its disk is an overlay on the host's root directory,
+ * without the host's services. The package is in root's home directory, where commands run.
  */
 export class Machine {
   readonly address: string;
-  readonly #directory: string;
-  readonly #port: string;
-  #init: ChildProcess | undefined;
+  /** Its root directory, as this process sees it. */
+  readonly root: string;
+  readonly #name = `m${++machineCount}`;
+  #container: ChildProcess | undefined;
 
-  constructor(address: string, directory: string) {
+  constructor(address: string) {
     this.address = address;
-    this.#directory = directory;
-    this.#port = `m${address.split(".").at(-1)}`;
+    const name = this.#name;
+    const [root, changes, work] = [`/mnt/${name}/root`, `/mnt/${name}/changes`, `/mnt/${name}/work`];
+    this.root = root;
+    for (const directory of [root, changes, work]) mkdirSync(directory, { recursive: true });
+    const script = `
+      mount -t overlay overlay -o lowerdir=/,upperdir=${changes},workdir=${work} ${root}
+      rm -rf ${root}/etc/systemd/system/* ${root}/etc/rc?.d ${root}/etc/fstab ${root}/{etc,var/lib}/ringtide
+      echo ${randomBytes(16).toString("hex")} >${root}/etc/machine-id
+      cp -a ${KIT}/ringtide-*.tgz ${KIT}/npm-cache ${root}/root/
+      ip netns add ${name}
+      ip link add ${name} type veth peer name eth0 netns ${name}
+      ip link set ${name} master br0 up
+      ip -n ${name} addr add ${address}/24 dev eth0 && ip -n ${name} link set eth0 up && ip -n ${name} link set lo up`;
+    execFileSync("bash", ["-ec", script], { stdio: "inherit" });
   }
 
   async boot(): Promise<void> {
-    const layers = OWN.map((path) => {
-      const [own, work] = ["own", "work"].map((kind) => `${this.#directory}/${kind}${path}`);
-      for (const each of [own ?? "", work ?? ""]) mkdirSync(each, { recursive: true });
-      return `mount -t overlay overlay -o lowerdir=${path},upperdir=${own},workdir=${work} ${path}`;
+    // nspawn uses the cgroup that it is started in, so each boot needs its own.
+    const cgroup = `/sys/fs/cgroup${CGROUP}/${this.#name}-${randomBytes(4).toString("hex")}`;
+    const flags = `--quiet --register=no --keep-unit --link-journal=no --console=passive --machine=${this.#name}`;
+    const script = `mkdir -p ${cgroup} && echo $$ >${cgroup}/cgroup.procs
+      exec systemd-nspawn ${flags} --directory=${this.root} --network-namespace-path=/run/netns/${this.#name} \\
+        --boot -- systemd.unit=multi-user.target`;
+    this.#container = spawn("bash", ["-ec", script], { stdio: ["ignore", "inherit", "inherit"] });
+    await eventually(`${this.address} has booted`, async () => {
+      if (this.#container?.exitCode !== null) throw new Error(`${this.address} does not boot`);
+      // Until nspawn has started systemd, its child still has the host's root directory.
+      if (this.#initPid() === undefined) return false;
+      return /^(running|degraded)/.test(await this.run("systemctl is-system-running 2>&1 || true"));
     });
-    this.#install("sbin/npm", NPM);
-    this.#install("sbin/systemctl", SYSTEMCTL);
-    mkdirSync(`${this.#directory}/own/usr/local/lib/ringtide`, { recursive: true });
-    const script = [
-      "set -e",
-      ...layers,
-      "mount -t tmpfs tmpfs /run",
-      `mount --bind ${PROJECT} ${INSTALLED}`,
-      "ip link set lo up",
-      "echo up",
-      "while true; do sleep 1000 & wait; done",
-    ].join("\n");
-    const init = spawn(
-      "unshare",
-      ["--net", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child", "bash", "-c", script],
-      { stdio: ["ignore", "pipe", "inherit"] },
-    );
-    this.#init = init;
-    await Promise.race([
-      once(init.stdout, "data"),
-      once(init, "exit").then(() => Promise.reject(new Error("no boot"))),
-    ]);
-    await this.#plugIn();
-    if (existsSync(`${this.#directory}/own${WANTED}/ringtide.service`)) await this.run("systemctl start ringtide");
   }
 
-  #install(file: string, text: string): void {
-    const path = `${this.#directory}/own/usr/local/${file}`;
-    if (existsSync(path)) return;
-    mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, text);
-    chmodSync(path, 0o755);
+  #initPid(): string | undefined {
+    const { pid } = this.#container ?? {};
+    const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ");
+    return children.find((child) => child !== "" && commandOf(child) === "systemd");
   }
 
-  async #plugIn(): Promise<void> {
-    const ip = (text: string) => run("ip", text.split(" "));
-    await ip(`link add ${this.#port} type veth peer name eth0 netns ${await this.#pid()}`);
-    await ip(`link set ${this.#port} master br0 up`);
-    await this.run(`ip addr add ${this.address}/24 dev eth0 && ip link set eth0 up`);
+  #enter(...command: readonly string[]): string[] {
+    const pid = this.#initPid();
+    if (pid === undefined) throw new Error(`${this.address} is not running`);
+    return ["--target", pid, "--all", "env", "--chdir=/root", ...command];
   }
 
-  /** The pid of the first process in the machine. */
-  async #pid(): Promise<string> {
-    const { stdout } = await run("pgrep", ["-P", String(this.#init?.pid)]);
-    return stdout.trim();
-  }
-
-  /** Runs a script as root on the machine. Returns its output. */
+  /** Runs a script as root on the machine. Returns its standard output. */
   async run(script: string): Promise<string> {
-    const enter = ["-t", await this.#pid(), "--net", "--mount", "--pid", "bash", "-ec", script];
-    const env = { PATH: "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", HOME: "/root" };
-    const { stdout } = await run("nsenter", enter, { cwd: "/", env });
+    const { stdout } = await run("nsenter", this.#enter("bash", "-ec", script), { env: ENVIRONMENT });
     return stdout;
+  }
+
+  /**
+   * Runs a script on a terminal, and types an answer whenever the output ends with a prompt. Returns all output. The
+   * answers are used in order, and the last one is repeated.
+   */
+  async type(script: string, ...answers: readonly string[]): Promise<{ code: number; out: string }> {
+    const env = { ...ENVIRONMENT, SHELL: "/bin/bash", TERM: "dumb", npm_config_progress: "false" };
+    const child = spawn("nsenter", this.#enter("script", "-qec", `set -e\n${script}`, "/dev/null"), { env });
+    const left = [...answers];
+    let out = "";
+    child.stdout.setEncoding("utf8").on("data", (text: string) => {
+      out += text.replaceAll("\r", "");
+      if (/(password|again|secret)[^\n]*: $|> $/i.test(out))
+        child.stdin.write(`${left.length > 1 ? left.shift() : left[0]}\n`);
+    });
+    const [code] = await once(child, "close");
+    return { code, out };
   }
 
   /** Disconnects the machine. Packets in both directions are dropped silently. */
   async unplug(): Promise<void> {
-    await run("ip", ["link", "set", this.#port, "nomaster"]);
+    await run("ip", ["link", "set", this.#name, "nomaster"]);
   }
 
   async plugInAgain(): Promise<void> {
-    await run("ip", ["link", "set", this.#port, "master", "br0"]);
+    await run("ip", ["link", "set", this.#name, "master", "br0"]);
   }
 
-  /** Stops the service, then ends everything else. */
+  /** Shuts the machine down. nspawn takes SIGTERM as the power button. */
   async shutDown(): Promise<void> {
-    await this.run("systemctl stop ringtide");
-    this.#init?.kill("SIGKILL");
-    await once(this.#init ?? process, "exit");
+    const container = this.#container;
+    if (container === undefined) throw new Error(`${this.address} is not running`);
+    container.kill("SIGTERM");
+    await once(container, "exit");
+  }
+}
+
+function commandOf(pid: string): string | undefined {
+  try {
+    return readFileSync(`/proc/${pid}/comm`, "utf8").trim();
+  } catch {
+    // The process has exited since it was listed.
+    return undefined;
   }
 }

@@ -3,19 +3,34 @@ import { PROJECT } from "../../support/scripts.ts";
 
 const BLOCK = /^```(\w+)\n([\s\S]*?)^```$/gm;
 
-/** The page that the test follows. The commands are read from it, so they cannot become outdated. */
-const page = readFileSync(`${PROJECT}/docs/deployment.md`, "utf8");
+/** A page that a test follows. The commands are read from it, so they cannot become outdated. */
+export class Page {
+  readonly #path: string;
+  readonly #text: string;
+  readonly #used = new Set<string>();
 
-/** The code blocks of one language below a heading. */
-export function blocks(heading: string, language = "sh"): string[] {
-  const section = page.split(/^## /m).find((part) => part.startsWith(`${heading}\n`));
-  const found = [...(section ?? "").matchAll(BLOCK)].filter(([, name]) => name === language);
-  if (found.length === 0) throw new Error(`docs/deployment.md has no block of ${language} below '${heading}'`);
-  return found.map(([, , text = ""]) => text);
-}
+  constructor(path: string) {
+    this.#path = path;
+    this.#text = readFileSync(`${PROJECT}/${path}`, "utf8");
+  }
 
-/** The ports in the page's table. */
-export function ports(): number[] {
-  const rows = page.matchAll(/^\| ([\d, ]+) \| /gm);
-  return [...rows].flatMap(([, list = ""]) => list.split(",").map(Number)).sort((a, b) => a - b);
+  /** The code blocks of one language below a heading. */
+  blocks(heading: string, language = "sh"): string[] {
+    const section = this.#text.split(/^## /m).find((part) => part.startsWith(`${heading}\n`));
+    const found = [...(section ?? "").matchAll(BLOCK)].filter(([, name]) => name === language);
+    if (found.length === 0) throw new Error(`${this.#path} has no block of ${language} below '${heading}'`);
+    for (const [block] of found) this.#used.add(block);
+    return found.map(([, , text = ""]) => text);
+  }
+
+  /** The code blocks that `blocks` has not returned. */
+  unused(): string[] {
+    return [...this.#text.matchAll(BLOCK)].map(([block]) => block).filter((block) => !this.#used.has(block));
+  }
+
+  /** The ports in the page's table. */
+  ports(): number[] {
+    const rows = this.#text.matchAll(/^\| ([\d, ]+) \| /gm);
+    return [...rows].flatMap(([, list = ""]) => list.split(",").map(Number)).sort((a, b) => a - b);
+  }
 }

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 
 /** Features that only some machines offer to tests. */
-export type Capability = "namespaces" | "mounts";
+export type Capability = "namespaces" | "mounts" | "systemd";
 
 const PROBES: Readonly<Record<Capability, { readonly needs: string; readonly commands: readonly string[][] }>> = {
   namespaces: {
@@ -9,6 +9,15 @@ const PROBES: Readonly<Record<Capability, { readonly needs: string; readonly com
     commands: [
       ["ip", "netns", "add", `rtprobe${process.pid}`],
       ["ip", "netns", "del", `rtprobe${process.pid}`],
+    ],
+  },
+  systemd: {
+    needs: "systemd-nspawn (the package systemd-container), script, cgroup2, and npm in /usr",
+    commands: [
+      ["systemd-nspawn", "--version"],
+      ["script", "--version"],
+      ["env", "PATH=/usr/local/bin:/usr/bin", "npm", "--version"],
+      ["unshare", "--mount", "mount", "-t", "cgroup2", "cgroup2", "/sys/fs/cgroup"],
     ],
   },
   mounts: {

@@ -1,15 +1,13 @@
-import { execFileSync } from "node:child_process";
-import { mkdtempSync } from "node:fs";
-import { join } from "node:path";
 import { connect, fetchStatus } from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { logToFile } from "./log-file.ts";
-import { Machine } from "./machine.ts";
-import { blocks, ports } from "./page.ts";
+import { Machine, prepareSite } from "./machine.ts";
+import { Page } from "./page.ts";
+import { check, say } from "./steps.ts";
 
 /*
- * Follows docs/deployment.md on three machines that are simulated with namespaces. Partitions one for a while, reboots
- * each, and adds a fourth. It must run in its own network, mount and PID namespaces, as deployment.test.ts starts it,
+ * Follows docs/deployment.md on three containers. Partitions one for a while, reboots
+ * each, and adds a fourth. It must run in its own network, mount and PID namespaces, as site.ts starts it,
  * so that it leaves nothing on the host.
  */
 const ADDRESSES = ["10.0.0.1", "10.0.0.2", "10.0.0.3"];
@@ -17,27 +15,9 @@ const CLIENT_PORT = 55560;
 const UNIT = "/etc/systemd/system/ringtide.service";
 const UP_MS = 60_000;
 
-const began = performance.now();
-function say(what: string): void {
-  console.log(`${((performance.now() - began) / 1000).toFixed(1).padStart(5)} s  ${what}`);
-}
-
-function check(what: string, actual: unknown, expected: unknown): void {
-  const [is, should] = [JSON.stringify(actual), JSON.stringify(expected)];
-  if (is !== should) throw new Error(`${what}: ${is} instead of ${should}`);
-  say(`${what}: ${is}`);
-}
-
-process.on("uncaughtExceptionMonitor", () => {
-  for (const { address } of machines) sh(`tail -n 9 ${directory}/${address}/own/var/log/journal-of-ringtide || true`);
-});
-
-const sh = (script: string) => execFileSync("bash", ["-ec", script], { stdio: "inherit" });
-sh(
-  "mount -t tmpfs tmpfs /mnt && ip link set lo up && ip link add br0 type bridge && ip link set br0 up && ip addr add 10.0.0.254/24 dev br0",
-);
-const directory = mkdtempSync(join("/mnt", "machines-"));
-const machines = ADDRESSES.map((address) => new Machine(address, `${directory}/${address}`));
+const page = new Page("docs/deployment.md");
+prepareSite();
+const machines = ADDRESSES.map((address) => new Machine(address));
 const [first, , third] = machines;
 if (first === undefined || third === undefined) throw new Error("no machines");
 
@@ -67,13 +47,11 @@ async function onEach(script: string): Promise<void> {
 
 await Promise.all(machines.map((machine) => machine.boot()));
 say(`three machines, ${ADDRESSES.join(", ")}`);
-for (const script of [...blocks("Install"), ...blocks("Configure")]) await onEach(script);
-const [startService = "", look = ""] = blocks("Start");
+for (const script of [...page.blocks("Install"), ...page.blocks("Configure")]) await onEach(script);
+const [startService = "", look = ""] = page.blocks("Start");
 await onEach(startService);
 say("installed, configured and started as the page says");
-if ((await first.run("type -P systemd-analyze || true")) === "")
-  say("SKIPPED: there is no systemd-analyze to check the unit");
-else check("what systemd has against the unit", await first.run(`systemd-analyze verify ${UNIT} 2>&1`), "");
+check("what systemd has against the unit", await first.run(`systemd-analyze verify ${UNIT} 2>&1`), "");
 await eventually("the cluster is there", isWhole, { limitMs: UP_MS });
 const shown = await first.run(look);
 check("the row that the page writes comes back", shown.includes("21.5"), true);
@@ -82,7 +60,7 @@ const listening = await first.run("cat /proc/net/tcp");
 const open = [...listening.matchAll(/: \w+:(\w{4}) \w+:0000 0A/g)].map(([, port = ""]) => Number.parseInt(port, 16));
 check(
   "ports of the page's table that are closed",
-  ports().filter((port) => !open.includes(port)),
+  page.ports().filter((port) => !open.includes(port)),
   [],
 );
 
@@ -126,14 +104,14 @@ for (const machine of machines) {
   say(`${machine.address} rebooted: a row was written meanwhile, and the node is back`);
 }
 
-await logToFile(first, say);
+await logToFile(first, page);
 await eventually(`${first.address} is back`, isWhole, { limitMs: UP_MS });
 
-const fourth = new Machine("10.0.0.4", `${directory}/10.0.0.4`);
+const fourth = new Machine("10.0.0.4");
 await fourth.boot();
 machines.push(fourth);
-const [toJoin = ""] = blocks("Add a machine");
-for (const script of [...blocks("Install"), ...blocks("Configure"), toJoin, startService])
+const [toJoin = ""] = page.blocks("Add a machine");
+for (const script of [...page.blocks("Install"), ...page.blocks("Configure"), toJoin, startService])
   await fourth.run(withAddress(script, fourth));
 await eventually("the fourth machine has joined", async () => (await isWhole()) && (await hasReplicas(4)), {
   limitMs: UP_MS,
