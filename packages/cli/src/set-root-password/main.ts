@@ -1,16 +1,9 @@
 import { existsSync, readFileSync } from "node:fs";
-import { checkPassword, RingtideError } from "@ringtide/common";
-import {
-  asDiskError,
-  askSecret,
-  hasTerminal,
-  nodesToAsk,
-  readPasswordFile,
-  readTls,
-  TLS_FLAGS,
-} from "@ringtide/common/node";
+import { RingtideError } from "@ringtide/common";
+import { asDiskError, nodesToAsk, readTls, TLS_FLAGS } from "@ringtide/common/node";
 import { checkPort, commandLine, requireFirstDataDirectory, runProgram, withHelpLast } from "@ringtide/program";
 import type { OwnerDoor } from "@ringtide/proto";
+import { newPassword } from "./new-password.ts";
 import { setRootPassword } from "./set-root-password.ts";
 
 function parse(argv: readonly string[]) {
@@ -41,21 +34,6 @@ function parse(argv: readonly string[]) {
     })
     .strict();
   return withHelpLast(parser);
-}
-
-async function newPassword(file: string | undefined): Promise<string> {
-  if (file !== undefined) return readPasswordFile(file);
-  const given = process.env["RINGTIDE_NEW_PASSWORD"];
-  if (given !== undefined) return given;
-  if (!hasTerminal())
-    throw new RingtideError(
-      "CONFIG_INVALID_VALUE",
-      "cannot prompt without a terminal: pass the new password with --password-file FILE or in RINGTIDE_NEW_PASSWORD",
-    );
-  const password = await askSecret("New password for root: ");
-  checkPassword(password);
-  if ((await askSecret("Enter it again: ")) === password) return password;
-  throw new RingtideError("ACCESS_INVALID", "the passwords do not match: nothing was changed");
 }
 
 /** A node records its client address at each start. Releases before 0.3.0 do not. */
