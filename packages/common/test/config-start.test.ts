@@ -28,6 +28,12 @@ describe("checks at start", () => {
     expect(await start({})).toBe("starts");
   });
 
+  it("accept seed_nodes=self with any replication factor, but not for a node that joins", async () => {
+    expect(await start({ seed_nodes: "self", cluster_rpc_ip: "10.0.0.1", default_replica_num: "5" })).toBe("starts");
+    expect(await start({ seed_nodes: "self" }, { mode: "add" })).toMatch(/^CONFIG_CONFLICT: .* no cluster to join/);
+    expect(await start({ seed_nodes: "self" }, { mode: "add", firstFormation: false })).toBe("starts");
+  });
+
   const elsewhere = { cluster_rpc_ip: "10.0.0.1", seed_nodes: "10.0.0.2:9003:40010:55560" };
   const refused: readonly (readonly [what: string, flags: Record<string, string>, code: ErrorCode, parts: string[]])[] =
     [
