@@ -138,6 +138,10 @@ describe.skipIf(!hasChromium)("the explorer's tree", () => {
     expect(await page.locator("mark").allTextContents()).toEqual(["temp", "pump", "17"]);
     await search(page, "it's \\ (");
     await page.getByText("No series match").waitFor();
+    for (const pattern of ["root.**.temp;", 'root.*."te', "root.*.it's", "root..*", "root.d**"]) {
+      await search(page, pattern);
+      await page.getByText(`${pattern} is not a path pattern`).waitFor();
+    }
     await search(page, "root.plant.*.temp hea");
     await expectRows(page, [pump]);
     await search(page, "");

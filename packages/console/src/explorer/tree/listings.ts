@@ -119,14 +119,24 @@ async function withSeveralSeries(parent: string, limit: number, signal: AbortSig
   return found;
 }
 
-/** Splits a filter into its words, and the part of SHOW or COUNT that applies it. */
-export function searchOf({ text, tags }: Filter): { readonly words: readonly string[]; readonly subject: string } {
+const PATTERN = /^root(?:\.(?:\*\*|(?:[\w\-:@#$%&+/\u0080-\uffff]|\*(?!\*))+|(?:"[^"]*")+|(?:`[^`]*`)+))*\.?$/;
+
+interface Search {
+  readonly words: readonly string[];
+  /** The part of SHOW or COUNT that applies the filter. */
+  readonly subject: string;
+  /** The typed pattern, if it is not valid. */
+  readonly invalid: string | undefined;
+}
+
+export function searchOf({ text, tags }: Filter): Search {
   const [first = ""] = /^root\.(?:"[^"]*"|\S)*/.exec(text.trim()) ?? [];
   const pattern = first.includes("*") ? first : "";
   const words = text.trim().slice(pattern.length).match(/\S+/g) ?? [];
   const terms = [...words.map(sqlText), ...tags.map((tag) => tag.map(sqlText).join(" = "))];
   const where = terms.length === 0 ? "" : `\nWHERE TIMESERIES CONTAINS ALL (${terms.join(", ")})`;
-  return { words, subject: `TIMESERIES ${sqlPath(pattern.replace(/\.$/, ""))}${where}` };
+  const invalid = pattern === "" || PATTERN.test(pattern) ? undefined : pattern;
+  return { words, subject: `TIMESERIES ${sqlPath(pattern.replace(/\.$/, ""))}${where}`, invalid };
 }
 
 export async function matchesOf(subject: string, signal: AbortSignal): Promise<Listing<Series>> {

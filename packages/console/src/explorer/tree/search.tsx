@@ -12,8 +12,18 @@ import { NodeRow, Tree } from "./rows.tsx";
 import { TreeContext, useRead } from "./state.ts";
 
 export function Results({ filter }: { readonly filter: Filter }): JSX.Element {
+  const { words, subject, invalid } = searchOf(filter);
+  if (invalid === undefined) return <Matches words={words} subject={subject} />;
+  return (
+    <Notice tone="info">
+      {invalid} is not a path pattern. Separate names or * by dots, and put a name with special characters in double
+      quotes, as in root.**."flow (l/s)"
+    </Notice>
+  );
+}
+
+function Matches({ words, subject }: { readonly words: readonly string[]; readonly subject: string }): JSX.Element {
   const { onToggle } = useContext(TreeContext);
-  const { words, subject } = searchOf(filter);
   const found = useRead((signal) => matchesOf(subject, signal), subject);
   const { items = [], hasMore = false } = found.data ?? {};
   const counted = useRead(async (signal) => (hasMore ? await count(subject, signal) : 0), `${hasMore} ${subject}`);
