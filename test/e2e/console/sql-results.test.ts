@@ -107,6 +107,9 @@ describe.skipIf(!hasChromium)("results on the SQL page", () => {
     for (const key of ["Shift+ArrowRight", "Shift+ArrowDown", "ControlOrMeta+c"]) await page.keyboard.press(key);
     const copied = await page.evaluate("navigator.clipboard.readText()");
     expect(copied).toBe("NaN\t9007199254740993\nInfinity\t-9223372036854775808");
+    await page.getByRole("gridcell", { name: "-0", exact: true }).click();
+    for (const key of ["Shift+End", "ControlOrMeta+c"]) await page.keyboard.press(key);
+    expect(await page.evaluate("navigator.clipboard.readText()")).toMatch(/^-0\t0\t"?'=long/);
     expect(await accessibilityProblems(page)).toEqual([]);
     expect(readFileSync((await downloaded(page)).path, "utf8")).toMatch(/00\.002\+09:00,-0,0,"?'=long/);
   });

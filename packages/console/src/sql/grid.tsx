@@ -62,12 +62,20 @@ function spanOf({ anchor, head }: Selection, axis: 0 | 1): readonly [from: numbe
   return [Math.min(anchor[axis], head[axis]), Math.max(anchor[axis], head[axis]) + 1];
 }
 
-/** One cell is copied as it is, and several as lines of tab-separated values. */
+/** Matches up to a sign that starts a formula, also after a tab or line break, where a spreadsheet may begin a cell. */
+const BEFORE_FORMULA = /(?:^|[\t\r\n])[" ]*(?=[=+\-@\uff1d\uff0b\uff0d\uff20])/g;
+
+/** Inserts an apostrophe so that a spreadsheet takes the text as text, like the node does in a CSV download. */
+function withoutFormulas(text: string): string {
+  return Number.isNaN(Number(text)) ? text.replaceAll(BEFORE_FORMULA, "$&'") : text;
+}
+
+/** One cell is copied as it is, and several as lines of tab-separated values for a spreadsheet. */
 function selectedText(rows: readonly Row[], selection: Selection): string {
   const cells = rows.slice(...spanOf(selection, 0)).map((row) => row.slice(...spanOf(selection, 1)).map(textOf));
   if (cells.length === 1 && cells[0]?.length === 1) return cells.join("");
   const quoted = (text: string): string => (/[\t\r\n"]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text);
-  return cells.map((row) => row.map(quoted).join("\t")).join("\n");
+  return cells.map((row) => row.map(withoutFormulas).map(quoted).join("\t")).join("\n");
 }
 
 /** Returns where a key leads, which may be outside the table, or undefined for other keys. */
