@@ -1,11 +1,14 @@
 /** The SQL page of a cluster with passwords and nanoseconds, whose serving node dies. */
 import { killNode, type LocalClusterState, restartNode } from "@ringtide/cli";
+import type { Request } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { button, cells, editor, execute, openSql, run, stored, tabs, write } from "./sql-support.ts";
 import { consoleUrl, hasChromium, logIn, NODE_DOWN } from "./support.ts";
 
 const LOGGED_OUT = /status of 401/;
+
+const SLOW = "SELECT count(s) FROM root.open.d";
 
 describe.skipIf(!hasChromium)("the SQL page with passwords", () => {
   let cluster: LocalClusterState;
@@ -40,6 +43,16 @@ describe.skipIf(!hasChromium)("the SQL page with passwords", () => {
     await button(page, "Log out").click();
     await logIn(page, "root", "password of root");
     expect(await editor(page).textContent()).toBe("SELECT s FROM root.open.d");
+  });
+
+  it("stops a running query at the logout", async () => {
+    const page = await openSql(cluster, { expectedErrors: [LOGGED_OUT] });
+    await logIn(page, "root", "password of root");
+    const isSlow = (request: Request) => request.postData() === SLOW;
+    // The request is held, so the query cannot end by itself.
+    await page.route("**/sql?*", (route) => (isSlow(route.request()) ? undefined : route.continue()));
+    await Promise.all([page.waitForRequest(isSlow), run(page, SLOW)]);
+    await Promise.all([page.waitForEvent("requestfailed", isSlow), button(page, "Log out").click()]);
   });
 
   it("says that a change has an unknown outcome when the node dies, and keeps the text", async () => {

@@ -27,7 +27,10 @@ export interface ErrorJson {
   readonly details?: Readonly<Record<string, unknown>>;
 }
 
-/** Dispatches `lost` when a request finds that the login has ended or that the node is gone. */
+/**
+ * Dispatches `lost` when a request finds that the login has ended or that the node is gone, and `logout` when the user
+ * logs out.
+ */
 export const connection = new EventTarget();
 
 export function asCallError(thrown: unknown): CallError {

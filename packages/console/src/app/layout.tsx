@@ -3,7 +3,7 @@
 import type { ConsoleSession } from "@ringtide/proto";
 import type { JSX } from "preact";
 import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
-import { asCallError, type CallError, call } from "../api/calls.ts";
+import { asCallError, type CallError, call, connection } from "../api/calls.ts";
 import type { Polled } from "../api/poll.ts";
 import { useConsole } from "../ui/context.ts";
 import { Code } from "../ui/copy.tsx";
@@ -75,8 +75,10 @@ function PageView({ page: { View, needs } }: { readonly page: Page }): JSX.Eleme
 function Footer({ session, settings }: LayoutProps): JSX.Element {
   const { user, node, clusterName, hasPassword } = useConsole();
   const [failure, setFailure] = useState<CallError | undefined>(undefined);
-  const logOut = (): void =>
-    void call("logout", { body: {} }).then(session.refresh, (thrown: unknown) => setFailure(asCallError(thrown)));
+  const logOut = (): void => {
+    connection.dispatchEvent(new Event("logout"));
+    call("logout", { body: {} }).then(session.refresh, (thrown: unknown) => setFailure(asCallError(thrown)));
+  };
   return (
     <footer class="side">
       <SettingField label="Time zone" of={settings.zone} />

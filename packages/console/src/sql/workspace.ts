@@ -1,6 +1,7 @@
 /* A user's tabs. They outlive the page, and their text is shared with other browser tabs through local storage. */
 
 import type { EditorState } from "@codemirror/state";
+import { connection } from "../api/calls.ts";
 import { readStored, writeStored } from "../ui/storage.ts";
 import { addToHistory } from "./history.tsx";
 import { withoutPasswords } from "./passwords.ts";
@@ -172,11 +173,16 @@ let current: Workspace | undefined;
 addEventListener("storage", () => current?.merge());
 addEventListener("pagehide", () => current?.saveChanges());
 document.addEventListener("visibilitychange", () => current?.saveChanges());
+connection.addEventListener("logout", stopRuns);
+
+function stopRuns(): void {
+  for (const { run } of current?.tabs ?? []) run?.stop();
+}
 
 /** Returns the user's workspace, and discards that of the previous user with its results. */
 export function workspaceOf(user: string): Workspace {
   if (current?.user === user) return current;
-  for (const { run } of current?.tabs ?? []) run?.stop();
+  stopRuns();
   current = new Workspace(user);
   return current;
 }
