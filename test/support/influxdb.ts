@@ -1,13 +1,26 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { eventually, freePort } from "@ringtide/testkit/testing";
-import { expect, onTestFinished } from "vitest";
+import { onTestFinished } from "vitest";
+import { atExit } from "../robustness/support/at-exit.ts";
 
-/** Starts the `influxd` on the PATH for the current test, and returns its URL. */
+export interface InfluxDb {
+  readonly url: string;
+  readonly stop: () => Promise<void>;
+}
+
+/** Starts InfluxDB for the current test, and returns its URL. */
 export async function startInflux(): Promise<string> {
+  const { url, stop } = await startEmptyInfluxDb();
+  onTestFinished(stop);
+  return url;
+}
+
+/** Starts the `influxd` on the PATH, on loopback and without data. */
+export async function startEmptyInfluxDb(): Promise<InfluxDb> {
   const directory = mkdtempSync(join(tmpdir(), "influxdb-"));
   const [http, backup] = [await freePort(), await freePort()];
   const settings = `reporting-disabled = true
@@ -17,22 +30,38 @@ dir = "${directory}/meta"
 [data]
 dir = "${directory}/data"
 wal-dir = "${directory}/wal"
+query-log-enabled = false
+[coordinator]
+query-timeout = "20s"
 [monitor]
 store-enabled = false
 [http]
 bind-address = "127.0.0.1:${http}"
+log-enabled = false
 `;
   writeFileSync(join(directory, "conf"), settings);
-  const server: ChildProcess = spawn("influxd", ["run", "-config", join(directory, "conf")], { stdio: "ignore" });
-  const exited = once(server, "exit");
-  onTestFinished(async () => {
-    server.kill("SIGKILL");
+  // Variables named INFLUXDB_… would override the settings.
+  const env = { PATH: process.env["PATH"] };
+  const child = spawn("influxd", ["run", "-config", join(directory, "conf")], {
+    env,
+    stdio: ["ignore", "ignore", "pipe"],
+  });
+  const exited = once(child, "exit");
+  const remove = (): void => {
+    child.kill("SIGKILL");
+    rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
+  };
+  const cancel = atExit(remove);
+  let log = "";
+  child.stderr.setEncoding("utf8").on("data", (text: string) => {
+    log = log.slice(-10_000) + text;
+  });
+  await eventually("InfluxDB listens", () => child.exitCode !== null || log.includes("Listening for signals"));
+  if (child.exitCode !== null) throw new Error(`influxd has exited:\n${log}`);
+  const stop = async (): Promise<void> => {
+    cancel();
+    remove();
     await exited;
-  });
-  const url = `http://127.0.0.1:${http}`;
-  await eventually("InfluxDB listens", () => {
-    expect(server.exitCode).toBeNull();
-    return fetch(`${url}/ping`).then(Boolean, () => false);
-  });
-  return url;
+  };
+  return { url: `http://127.0.0.1:${http}`, stop };
 }

@@ -1,10 +1,6 @@
-import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { eventually, freePort } from "@ringtide/testkit/testing";
-import { atExit } from "../../robustness/support/at-exit.ts";
+import { spawnSync } from "node:child_process";
+import { eventually } from "@ringtide/testkit/testing";
+import { type InfluxDb, startEmptyInfluxDb } from "../../support/influxdb.ts";
 
 export const DATABASE = "compat";
 
@@ -56,14 +52,9 @@ export async function loadRingtide(url: string, data: Data): Promise<void> {
 
 export const hasInfluxDb = (): boolean => spawnSync("influxd", ["version"]).status === 0;
 
-export interface InfluxDb {
-  readonly url: string;
-  stop(): Promise<void>;
-}
-
 /** Starts `influxd` on loopback with the data in one shard per policy, so that no result depends on shard boundaries. */
 export async function startInfluxDb(data: Data): Promise<InfluxDb> {
-  const server = await startEmpty();
+  const server = await startEmptyInfluxDb();
   await administer(server.url, `CREATE DATABASE ${DATABASE}`);
   for (const [policy, lines] of Object.entries(data)) {
     const named = `RETENTION POLICY "${policy}" ON ${DATABASE}`;
@@ -74,50 +65,4 @@ export async function startInfluxDb(data: Data): Promise<InfluxDb> {
     await administer(server.url, `ALTER ${named} SHARD DURATION 1w`);
   }
   return server;
-}
-
-async function startEmpty(): Promise<InfluxDb> {
-  const directory = mkdtempSync(join(tmpdir(), "influxdb-"));
-  const [http, backup] = [await freePort(), await freePort()];
-  const settings = `reporting-disabled = true
-bind-address = "127.0.0.1:${backup}"
-[meta]
-dir = "${directory}/meta"
-[data]
-dir = "${directory}/data"
-wal-dir = "${directory}/wal"
-query-log-enabled = false
-[coordinator]
-query-timeout = "20s"
-[monitor]
-store-enabled = false
-[http]
-bind-address = "127.0.0.1:${http}"
-log-enabled = false
-`;
-  writeFileSync(join(directory, "conf"), settings);
-  // Variables named INFLUXDB_… would override the settings.
-  const env = { PATH: process.env["PATH"] };
-  const child = spawn("influxd", ["run", "-config", join(directory, "conf")], {
-    env,
-    stdio: ["ignore", "ignore", "pipe"],
-  });
-  const exited = once(child, "exit");
-  const remove = (): void => {
-    child.kill("SIGKILL");
-    rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
-  };
-  const cancel = atExit(remove);
-  let log = "";
-  child.stderr.setEncoding("utf8").on("data", (text: string) => {
-    log = log.slice(-10_000) + text;
-  });
-  await eventually("InfluxDB listens", () => child.exitCode !== null || log.includes("Listening for signals"));
-  if (child.exitCode !== null) throw new Error(`influxd has exited:\n${log}`);
-  const stop = async (): Promise<void> => {
-    cancel();
-    remove();
-    await exited;
-  };
-  return { url: `http://127.0.0.1:${http}`, stop };
 }

@@ -1,7 +1,8 @@
 import type { LocalClusterState } from "@ringtide/cli";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { DATABASE, hasInfluxDb, type InfluxDb, startInfluxDb } from "../../compat/influxql/servers.ts";
+import { DATABASE, hasInfluxDb, startInfluxDb } from "../../compat/influxql/servers.ts";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
+import type { InfluxDb } from "../../support/influxdb.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 import { LINES, RULES } from "./select-rules.ts";
 import { type Cell, InfluxClient } from "./support.ts";
