@@ -7,6 +7,7 @@ import { SessionService, type SessionServiceOptions } from "@ringtide/session";
 import { Doors } from "./doors/doors.ts";
 import { setFirstPassword } from "./first-password.ts";
 import { NodeMetrics } from "./monitoring/node-metrics.ts";
+import { measuredScans } from "./monitoring/scan-metrics.ts";
 import { NameWait } from "./name-wait.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { clusterLimits, clusterOptions, queryShareBytes, sessionLimits } from "./options.ts";
@@ -29,6 +30,7 @@ export class Node {
   static async start(options: NodeOptions): Promise<Node> {
     const { config, ports, signal, reload, compression = zstdCompression } = options;
     const queryMemory = new FragmentMemory(queryShareBytes(config));
+    const scans = measuredScans(options.scans, options.ports.metrics);
     const readiness = new Readiness(ports.clock);
     const metrics = new NodeMetrics({ ...ports, config, queryMemory, readiness });
     const dataDirectory = resolve(options.home, config.dataDirs[0] ?? "data");
@@ -61,7 +63,7 @@ export class Node {
         history: () => doors.activity.history,
       };
       node = await ClusterNode.start(
-        { ...clusterOptions(options, queryMemory), onWait, unresolvedOf, ...ofDoors },
+        { ...clusterOptions({ ...options, scans }, queryMemory), onWait, unresolvedOf, ...ofDoors },
         signal,
       );
       const { cluster } = node;

@@ -30,4 +30,7 @@ it.runIf(process.platform === "linux")("a node runs a large aggregate on query_t
   const tens = (TABLETS * TABLET_ROWS) / 10;
   expect(row?.values.map(Number)).toEqual([2 * tens, (8 + 9) * tens]);
   expect(workerThreads(pid) - before).toBeGreaterThanOrEqual(3);
+  const metrics = await (await fetch(`http://${state.nodes[0]?.http}/metrics`)).text();
+  expect(Number(/^ringtide_scan_tasks_total\S* (\d+)$/m.exec(metrics)?.[1])).toBeGreaterThanOrEqual(3);
+  expect(metrics).toMatch(/^ringtide_scan_tasks_pending\S* 0$/m);
 });
