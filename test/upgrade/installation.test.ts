@@ -151,6 +151,7 @@ describe("the installed command", () => {
       "local",
       "quickstart",
       "set-root-password",
+      "setup",
       "sync",
       "stop-sync",
       "load",
