@@ -1,10 +1,11 @@
 #!/bin/sh
-# try.sh SPEC: installs ringtide in a new directory as a user would, with node and npm from the PATH. Then starts three
-# nodes and uses them from JavaScript, TypeScript, the command line and the web console.
+# try.sh SPEC [FLAG...]: installs ringtide in a new directory as a user would, with node and npm from the PATH. Then
+# starts three nodes, and uses them from JavaScript, TypeScript, the command line, line protocol and the web console.
 # SPEC is an argument of `npm install`: a tarball, or git+file:///path/to/clone (for which npm 12 needs
-# npm_config_allow_git=all).
+# npm_config_allow_git=all). The flags go to `ringtide local start`.
 set -eu
 spec="$1"
+shift
 [ ! -e "$spec" ] || spec="$(readlink -f "$spec")"
 directory="$(mktemp -d)"
 cd "$directory"
@@ -17,10 +18,12 @@ say npm install "$spec"
 echo "took $(($(date +%s) - began)) s, $(du -sm node_modules | cut -f 1) MB"
 say npm ls
 say npx ringtide --version
-say npx ringtide local start
+say npx ringtide local start "$@"
 # Also stops the nodes if a step fails.
 trap 'npx ringtide local stop' EXIT
-address="$(sed -n 's/.*"rpc": "\(.*\)".*/\1/p' ringtide-local/cluster.json | head -n 1)"
+# address_of PORT_NAME: prints that address of the first node.
+address_of() { sed -n "s/.*\"$1\": \"\(.*\)\".*/\1/p" ringtide-local/cluster.json | head -n 1; }
+address="$(address_of rpc)"
 
 cat >write.mjs <<'JS'
 import { connect, tabletFromArrays } from "ringtide";
@@ -47,7 +50,21 @@ say node read.js "$address"
 
 say npx ringtide sql -p "${address##*:}" -e "SELECT * FROM root.home"
 
-console="http://$(sed -n 's/.*"http": "\(.*\)".*/\1/p' ringtide-local/cluster.json | head -n 1)/"
+cat >lines.mjs <<'JS'
+const [influx, http] = process.argv.slice(2);
+const body = "climate,room=cellar temperature=11.5";
+const written = await fetch(`http://${influx}/write?db=home`, { method: "POST", body });
+const read = await fetch(`http://${http}/sql?format=csv`, { method: "POST", body: "SELECT * FROM root.home.climate.*" });
+const csv = await read.text();
+console.log(`write: ${written.status}, read: ${read.status}\n${csv.trim()}`);
+if (written.status !== 204 || !/room:cellar\.temperature\s+\S+,11\.5\s*$/.test(csv)) process.exit(1);
+JS
+say node lines.mjs "$(address_of influx)" "$(address_of http)"
+
+say npx ringtide export-parquet lake -p "${address##*:}"
+say ls lake/root.home
+
+console="http://$(address_of http)/"
 cat >console.mjs <<'JS'
 for (const path of ["", "console/app.js", "console/sql.js", "console/app.css"]) {
   const { status, url } = await fetch(process.argv[2] + path);

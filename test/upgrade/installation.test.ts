@@ -5,6 +5,7 @@ import {
   chownSync,
   cpSync,
   existsSync,
+  globSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -12,7 +13,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { delimiter, join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { addressOf } from "@ringtide/cli";
 import { eventually, freePort } from "@ringtide/testkit/testing";
@@ -123,6 +124,28 @@ describe("the installed command", () => {
     await expect(toItself).rejects.toThrow("CONFIG_CONFLICT");
   });
 
+  it("takes line protocol, and exports the rows to a directory", async () => {
+    const [{ rpc, http }] = JSON.parse(readFileSync(`${directory}/ringtide-local/cluster.json`, "utf8")).nodes;
+    const post = (path: string, body: string) => fetch(`http://${http}${path}`, { method: "POST", body });
+    expect((await post("/write?db=home", "climate,room=cellar temperature=11.5")).status).toBe(204);
+    const csv = await (await post("/sql?format=csv", "SELECT * FROM root.home.climate.*")).text();
+    expect(csv).toMatch(/room:cellar\.temperature\s+\S+,11\.5\s+$/);
+    const exported = await ringtide("export-parquet", "lake", "-t", "root.home", "-h", rpc);
+    expect(exported).toContain("lake/root.home: 1 row in 1 file");
+  });
+
+  it("has the pages, pictures and configuration files that its manual links", () => {
+    // These are of use only in a checkout: sources, tests, and the files that build and run an image.
+    const ofCheckout = /^(?:packages|test|bench|scripts|deploy)\/|^(?:Dockerfile|docker-compose\.yml)$/;
+    const pages = globSync(["README*.md", "docs/**/*.md"], { cwd: installed });
+    const targets = pages.flatMap((page) => {
+      const links = readFileSync(join(installed, page), "utf8").matchAll(/\]\((?!\w+:|#)([^)#\s]+)/g);
+      return Array.from(links, ([, target = ""]) => join(dirname(page), target));
+    });
+    expect(targets).toContain("docs/images/console-explorer.png");
+    expect(targets.filter((path) => !ofCheckout.test(path) && !existsSync(join(installed, path)))).toEqual([]);
+  });
+
   it("bundles @grpc/grpc-js with its license, for the sync client only", () => {
     const programs = `${installed}/dist/programs`;
     const textOf = (name: string): string => readFileSync(`${programs}/${name}`, "utf8");
@@ -155,7 +178,7 @@ describe("the installed command", () => {
       "sync",
       "stop-sync",
       "load",
-      ...["import-csv", "export-csv"],
+      ...["import-csv", "export-csv", "export-parquet"],
       ...["backup", "restore"],
       ...["export", "collector", "stop-collector", "synctool", "stop-synctool"],
     ].map((name) => ringtide(name, "--help"));
