@@ -84,7 +84,7 @@ export class ExportRun {
       if (obstacle === undefined) workedMs = performance.now();
       const waitedMs = performance.now() - workedMs;
       if (obstacle === undefined || waitedMs < NORMAL_WAIT_MS)
-        progress.update(() => `exporting: ${bytesText(collector.status.sentBytes)} read`);
+        progress.update(() => `writing tables; ${bytesText(collector.status.sentBytes)} read so far`);
       else if (waitedMs >= retryTimeoutMs)
         throw new RingtideError(obstacle.code, `gave up after ${msText(Math.round(waitedMs))}: ${obstacle.message}`);
       else if (!hasSaid) {
