@@ -1,11 +1,15 @@
 import type { Script } from "../scripts/named-programs.ts";
 
 export const BENCH: Script = {
-  usage: "Usage: npm run bench -- [NAME] [FLAGS]\n\ndocs/benchmarks.md describes the benchmarks and their flags.",
+  usage: "Usage: npm run bench -- [NAME] [FLAGS]\n\nbench/README.md describes the benchmarks and their flags.",
   programs: {
     all: {
       file: "bench/all.ts",
-      description: "the main benchmarks, compared with the baseline (--record, --publish); the default",
+      description: "the main benchmarks, compared with the baseline (--record); the default",
+    },
+    publish: {
+      file: "bench/publish.ts",
+      description: "measures all figures of docs/benchmarks.md, in about 50 minutes; the same as --publish",
     },
     ingest: { file: "bench/cluster/ingest.ts", description: "ingest rate, tablet latency, bytes per point and memory" },
     rows: { file: "bench/cluster/single-rows.ts", description: "single-row writes from 1, 16 and 256 clients" },

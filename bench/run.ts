@@ -2,11 +2,12 @@
 import { asksForHelp, helpOf, printLine, programOf, replaceProcess, splitName } from "../scripts/named-programs.ts";
 import { BENCH } from "./programs.ts";
 
-const { name, flags } = splitName(process.argv.slice(2));
+const args = process.argv.slice(2);
+const { name, flags } = splitName(args[0] === "--publish" ? ["publish", ...args.slice(1)] : args);
 const program = programOf(BENCH, name ?? "all");
 
 if (name === undefined && (asksForHelp(flags) || flags.includes("--list"))) printLine(helpOf(BENCH));
 // The benchmarks have no help of their own, and some would ignore the flag and start.
 else if (asksForHelp(flags))
-  printLine(`${name}: ${program.description}\nFor its flags, see docs/benchmarks.md and ${program.file}.`);
+  printLine(`${name}: ${program.description}\nFor its flags, see bench/README.md and ${program.file}.`);
 else replaceProcess(program, flags);

@@ -54,6 +54,7 @@ const { values: flags } = parseArgs({
   options: {
     "cpu-ms": { type: "string", default: "500" },
     dir: { type: "string", default: ".bench" },
+    json: { type: "boolean", default: false },
     nodes: { type: "string", default: "1" },
     only: { type: "string" },
     points: { type: "string", default: "1e8,1e9" },
@@ -109,7 +110,8 @@ async function runCase(cluster: WatchedCluster, directory: string, history: Hist
   return times;
 }
 
-async function runSize(points: number): Promise<void> {
+/** Returns the CPU times in ms, by case. */
+async function runSize(points: number): Promise<object> {
   console.log(`\n${points / 1e6} M points, machine load ${loadAverage()}`);
   const history = new History(points);
   const results = new Map<Case, readonly number[]>();
@@ -134,9 +136,12 @@ async function runSize(points: number): Promise<void> {
     ["CPU ms per query", "last hour", "count"],
     ...[...results].map(([each, times]) => [each.name, ...times.map((ms, query) => cellOf(each, ms, query))]),
   ]);
+  return Object.fromEntries([...results].map(([{ name }, [lastHourMs, countMs]]) => [name, { lastHourMs, countMs }]));
 }
 
-printHeader();
+const header = printHeader();
 console.log(`Ringtide${flags.project === undefined ? "" : ` of ${flags.project}`} with ${nodes} node(s)`);
 console.log(`medians of ${turns} round(s); in parentheses, relative to the plain case`);
-for (const points of sizes) await runSize(points);
+const bySize: Record<number, object> = {};
+for (const points of sizes) bySize[points] = await runSize(points);
+if (flags.json) console.log(JSON.stringify({ ...header, ...bySize }));

@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { cpuMsPerCall } from "../support/cpu-per-call.ts";
-import { percentile, printColumns, short } from "../support/figures.ts";
+import { mediansOf, percentile, printColumns, short } from "../support/figures.ts";
 import { countOf, onlyOf } from "../support/flags.ts";
 import { FIELDS } from "../support/fleet/data.ts";
 import { printHeader } from "../support/header.ts";
@@ -32,6 +32,7 @@ const { values: flags } = parseArgs({
   options: {
     "cpu-ms": { type: "string", default: "300" },
     dir: { type: "string", default: ".bench" },
+    json: { type: "boolean", default: false },
     only: { type: "string" },
     profile: { type: "string" },
     project: { type: "string" },
@@ -52,6 +53,9 @@ interface Round {
   readonly cpuNsPerPoint: number;
   readonly pauseMs: number;
 }
+
+/** The medians, by shape and sender. */
+const results: Record<string, object> = {};
 
 /** Runs `work` on a new node, and then checks that the node has every point. */
 function onNewNode<T>(work: (node: Node) => Promise<T>): Promise<T> {
@@ -90,6 +94,7 @@ async function compare({ cluster, batches }: Node, shape: Shape, senders: readon
       rounds.push({ cpuNsPerPoint, pauseMs: pause?.cpuMs ?? Number.NaN });
     }
   }
+  results[shape.name] = Object.fromEntries(runs.map(({ sender, rounds }) => [sender.name, mediansOf(rounds)]));
   const baseline = runs[0]?.rounds ?? [];
   const cellsOf = (rounds: readonly Round[], key: keyof Round) => {
     const values = rounds.map((round) => round[key]);
@@ -145,8 +150,9 @@ async function runMemory(): Promise<void> {
 }
 
 const parts = onlyOf([...SHAPES, MEMORY], flags.only);
-printHeader();
+const header = printHeader();
 console.log(
   `medians of ${turns} round(s); a ratio is relative to the client library in the same round, with its range`,
 );
 for (const part of parts) await (part === MEMORY ? runMemory() : onNewNode((node) => runShape(node, part)));
+if (flags.json) console.log(JSON.stringify({ ...header, ...results }));

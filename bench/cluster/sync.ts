@@ -1,4 +1,7 @@
-/** Measures sync from a one-node to a three-node cluster: backlog throughput, and the effect on source writes. */
+/**
+ * Measures sync from a one-node to a three-node cluster: backlog throughput, the effect on source writes, and the bytes
+ * per point at several periods.
+ */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { parseArgs } from "node:util";
@@ -10,8 +13,10 @@ import { closedLoop, type LoopResult } from "../support/closed-loop.ts";
 import { percentile, printTable, round } from "../support/figures.ts";
 import { printHeader } from "../support/header.ts";
 import { generate, Loader } from "../support/load.ts";
+import { endPlants, Plant } from "../support/plant.ts";
 import { inRunDirectory } from "../support/run-directory.ts";
 import { cpuSecondsOfAll, diskBytes, loadAverage, rssMb } from "../support/usage.ts";
+import { SERIES_NAMES } from "../support/workload.ts";
 
 const { values: args } = parseArgs({
   options: {
@@ -28,6 +33,7 @@ const header = printHeader();
 const states: LocalClusterState[] = [];
 const end = async () => {
   for (const { directory } of states.splice(0)) await destroyCluster(directory);
+  await endPlants();
 };
 const median = (samples: readonly number[]) => percentile(samples, 0.5);
 
@@ -127,11 +133,34 @@ async function singleRows(edge: LocalClusterState, port: number) {
   return { cpuShare: share(({ cpuMicros }) => cpuMicros), p99Share: share(({ loop }) => loop.p99Ms) };
 }
 
+const PERIODS_SECONDS = [10, 60, 600, 3600];
+const PLANT_DEVICES = 100;
+
+/** Returns the bytes per point of one round, by period. Each device has ten series and a row per second. */
+async function bytesByPeriod(directory: string, port: number): Promise<Record<number, number>> {
+  const plant = await Plant.start(`${directory}/plant`, { nodes: 1, flags: { cluster_name: "plant" } });
+  const link = await Link.to(port);
+  const sendRows = async (rows: number) => {
+    const before = link.sentBytes;
+    await plant.write(PLANT_DEVICES, rows);
+    await sendAll(plant.state, link.port);
+    return (link.sentBytes - before) / (PLANT_DEVICES * SERIES_NAMES.length * rows);
+  };
+  await sendRows(1); // sends the schema
+  const bytes: Record<number, number> = {};
+  for (const seconds of PERIODS_SECONDS) bytes[seconds] = await sendRows(seconds);
+  await link.close();
+  await plant.end();
+  return bytes;
+}
+
 async function run(directory: string): Promise<void> {
   const edge = await start(directory, "edge", 1);
   const centre = await start(directory, "centre", 3);
   const sent = await backlog(edge, centre);
-  const rows = await singleRows(edge, addressOf(centre.nodes[0]?.sync ?? "").port);
+  const { port } = addressOf(centre.nodes[0]?.sync ?? "");
+  const rows = await singleRows(edge, port);
+  const bytesPerPoint = await bytesByPeriod(directory, port);
   printTable([
     ["backlog rate, relative to the client library", String(sent.speedToClient)],
     ["backlog rate", `${round(sent.pointsPerSecond / 1e6)} M points/s`],
@@ -139,9 +168,13 @@ async function run(directory: string): Promise<void> {
     ["sync client peak memory, per round", `${sent.senderMb.join(", ")} MB`],
     ["source CPU time per single row, relative to no sync", String(rows.cpuShare)],
     ["single-row p99, relative to no sync", String(rows.p99Share)],
+    [
+      `bytes per point at periods of ${PERIODS_SECONDS.join(", ")} s`,
+      Object.values(bytesPerPoint).map(round).join(", "),
+    ],
     ["machine load at the end", loadAverage()],
   ]);
-  if (args.json) console.log(JSON.stringify({ ...header, ...sent, ...rows }));
+  if (args.json) console.log(JSON.stringify({ ...header, ...sent, ...rows, bytesPerPoint }));
 }
 
 await inRunDirectory(args.dir, run, end);

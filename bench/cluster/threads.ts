@@ -16,7 +16,7 @@ import { printHeader } from "../support/header.ts";
 import { inRunDirectory } from "../support/run-directory.ts";
 import { type Pair, runBoth } from "../support/turns.ts";
 import { startBuild, THIS_BUILD } from "../support/two-builds.ts";
-import { cpuMsOfAll } from "../support/usage.ts";
+import { cpuMsOfAll, peakRssMb } from "../support/usage.ts";
 
 const { values: args } = parseArgs({
   options: {
@@ -187,7 +187,9 @@ async function run(directory: string): Promise<void> {
       `single writes, ${names[side as keyof typeof names]}: p50 ${alone.p50Ms} ms and p99 ${alone.p99Ms} ms alone, ` +
         `${beside.p50Ms} ms and ${beside.p99Ms} ms beside a scan: p99 ${short(ratio)}x; target: at most 1.5x`,
     );
-  if (args.json) console.log(JSON.stringify({ ...header, queries, writes }));
+  const peakMb = { theirs: peakRssMb(theirs.pid), ours: peakRssMb(ours.pid) };
+  console.log(`peak memory, ${names.theirs}: ${peakMb.theirs} MB; ${names.ours}: ${peakMb.ours} MB`);
+  if (args.json) console.log(JSON.stringify({ ...header, queries, writes, peakMb }));
   for (const { reads, writes: session } of [ours, theirs]) await Promise.all([reads.close(), session.close()]);
 }
 

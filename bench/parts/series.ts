@@ -20,7 +20,11 @@ import {
 import { DataType, NEWEST_ENCODER_VERSION, plainRow } from "@ringtide/tsfile";
 
 const { values: flags } = parseArgs({
-  options: { devices: { type: "string", default: "100000" }, series: { type: "string", default: "10" } },
+  options: {
+    json: { type: "boolean", default: false },
+    devices: { type: "string", default: "100000" },
+    series: { type: "string", default: "10" },
+  },
 });
 const [DEVICES, SERIES] = [Number(flags.devices), Number(flags.series)];
 const DEVICES_PER_INSERT = 1000;
@@ -143,3 +147,4 @@ await timed("delete all series, in one step", () =>
 await engine.close();
 await Promise.all([kv.close(), compute.close()]);
 await rm(directory, { recursive: true });
+if (flags.json) console.log(JSON.stringify({ bytesPerDevice: fullBytes / DEVICES }));

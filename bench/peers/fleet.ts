@@ -37,6 +37,7 @@ const { values: flags } = parseArgs({
     dir: { type: "string", default: ".bench" },
     hosts: { type: "string", default: "4000,40000,100000" },
     influxql: { type: "boolean", default: false },
+    json: { type: "boolean", default: false },
     keep: { type: "string" },
     "load-only": { type: "boolean", default: false },
     memory: { type: "boolean", default: false },
@@ -106,17 +107,22 @@ function cellOf(outcome: Outcome, ours: Outcome | undefined): string {
   return `${median} (${short(percentile(ratios, 0.5))}x)`;
 }
 
+/** Returns the median CPU time in ms, by query and system. */
 async function compare(
   cluster: WatchedCluster,
   systems: readonly [System, ...System[]],
   fleet: Fleet,
   queries: readonly FleetQuery[],
-): Promise<void> {
+): Promise<object> {
+  const medians: Record<string, object> = {};
   const rows = [["CPU ms per query", ...systems.map(({ title }) => title), ...(flags.memory ? ["Ringtide, MB"] : [])]];
   for (const query of queries) {
     const outcomes = await measureQuery(systems, fleet, query, effort);
     const row = [query.name, ...outcomes.map((outcome, i) => cellOf(outcome, i === 0 ? undefined : outcomes[0]))];
     rows.push(row);
+    medians[query.name] = Object.fromEntries(
+      outcomes.map((each, i) => [systems[i]?.title, typeof each === "string" ? each : percentile(each, 0.5)]),
+    );
     if (outcomes.includes("FAILED")) process.exitCode = 1;
     if (outcomes[0] === "FAILED") continue;
     // Both slow the nodes down, so they have their own runs.
@@ -130,12 +136,13 @@ async function compare(
   }
   console.log();
   printColumns(rows);
+  return medians;
 }
 
 /** Ringtide's load at each size. */
 const ownLoads: SystemLoad[] = [];
 
-async function runSize({ hosts, minutes, queries }: (typeof sizes)[number]): Promise<void> {
+async function runSize({ hosts, minutes, queries }: (typeof sizes)[number]): Promise<object> {
   const fleet = new Fleet(hosts, minutes);
   console.log(`\n${hosts} hosts, ${minutes} minutes, ${fleet.points / 1e6} M points, machine load ${loadAverage()}`);
   if (flags["load-only"])
@@ -172,16 +179,19 @@ async function runSize({ hosts, minutes, queries }: (typeof sizes)[number]): Pro
     }
     printPeerLoads(loads);
     await measureHostLists(systems, fleet);
-    await compare(cluster, systems, fleet, queries);
+    const load = Object.fromEntries(loads.map(({ title, ...figures }) => [title, figures]));
+    return { load, queries: await compare(cluster, systems, fleet, queries) };
   };
-  await inRunDirectory(flags.dir, run, async () => {
+  return inRunDirectory(flags.dir, run, async () => {
     for (const end of ends.toReversed()) await end();
   });
 }
 
-printHeader();
+const header = printHeader();
 const own = `Ringtide${flags.project === undefined ? "" : ` of ${flags.project}`} with ${nodes} node(s)`;
 console.log([own, ...installed.map(({ peer, version }) => `${peer.title} ${version}`)].join(", "));
 console.log(`medians of ${effort.turns} round(s); in parentheses, Ringtide's figure divided by the peer's`);
-for (const size of sizes) await runSize(size);
+const results: Record<number, object> = {};
+for (const size of sizes) results[size.hosts] = await runSize(size);
 printFleetLoads(ownLoads);
+if (flags.json) console.log(JSON.stringify({ ...header, ...results }));

@@ -33,6 +33,12 @@ export function percentile(samples: readonly number[], share: number): number {
   return round(sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] ?? 0);
 }
 
+/** Returns the median of each figure over the rounds, which must all have the same figures. */
+export function mediansOf<Round extends Record<keyof Round, number>>(rounds: readonly Round[]): Round {
+  const keys = Object.keys(rounds[0] ?? {}) as (keyof Round)[];
+  return Object.fromEntries(keys.map((key) => [key, range(rounds.map((each) => each[key])).median])) as Round;
+}
+
 export function round(value: number): number {
   return Math.round(value * 1000) / 1000;
 }

@@ -13,11 +13,13 @@ export function printHeader(): Header {
   return header;
 }
 
-/** Returns the short commit hash, with a suffix if there are uncommitted changes. */
+/** Returns the short commit hash, with a suffix if there are uncommitted changes to the code. */
 function commitOfSources(): string {
   const git = (...args: string[]) => execFileSync("git", args, { cwd: import.meta.dirname, encoding: "utf8" }).trim();
   try {
-    const isChanged = git("status", "--porcelain", "--untracked-files=no") !== "";
+    // A resumed `publish` has already changed its own output.
+    const outputs = ["bench/published.json", "*.md"].map((path) => `:(top,exclude)${path}`);
+    const isChanged = git("status", "--porcelain", "--untracked-files=no", "--", ":/", ...outputs) !== "";
     return `${git("rev-parse", "--short", "HEAD")}${isChanged ? " with changes" : ""}`;
   } catch {
     return "unknown";

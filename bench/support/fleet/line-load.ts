@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { percentile, printColumns, short } from "../figures.ts";
+import { mediansOf, percentile, printColumns, short } from "../figures.ts";
 import type { Database, DatabasePeer } from "../peers/peer.ts";
 import { settle } from "../peers/side.ts";
 import { countPointsIn, startWithHttp } from "../ready-node.ts";
@@ -101,12 +101,15 @@ async function measure(server: Server, bodies: readonly Buffer[], points: number
   }
 }
 
-/** Sends the same bodies to Ringtide and to each peer. Every round starts each system alone, on an empty directory. */
+/**
+ * Sends the same bodies to Ringtide and to each peer. Every round starts each system alone, on an empty directory.
+ * Returns the medians of each system, by its title.
+ */
 export async function compareLineLoad(
   fleet: Fleet,
   peers: readonly DatabasePeer[],
   options: LineLoadOptions,
-): Promise<void> {
+): Promise<Record<string, Figures>> {
   const bodies = bodiesOf(fleet);
   const ours: Figures[] = [];
   const systems = [
@@ -145,4 +148,5 @@ export async function compareLineLoad(
     rowOf("CPU ns per point", "cpuNsPerPoint"),
     rowOf("peak memory, MB", "peakMb"),
   ]);
+  return Object.fromEntries(systems.map(({ title, rounds }) => [title, mediansOf(rounds)]));
 }

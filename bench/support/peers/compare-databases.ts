@@ -45,7 +45,7 @@ export async function compareDatabases(sides: Pair<Side>, options: ComparisonOpt
   return [
     ingestFigure("ingest, M points/s acknowledged", "higher", "acknowledgedMillionsPerSecond"),
     ingestFigure("ingest, M points/s until readable", "higher", "readableMillionsPerSecond"),
-    ingestFigure("CPU s of the servers a M points", "lower", "cpuSecondsPerMillion"),
+    ingestFigure("server CPU seconds per M points", "lower", "cpuSecondsPerMillion"),
     ...queries.map(({ query, turns }): Figure => ({ name: `${query.name}, ms`, isBetter: "lower", turns })),
   ];
 }

@@ -40,7 +40,9 @@ export async function comparePuts(
     });
     return [
       figure("writes/s", "higher", "perSecond"),
-      figure("CPU µs of the servers a write", "lower", "serverCpuMicros"),
+      figure("p50, ms", "lower", "p50Ms"),
+      figure("p99, ms", "lower", "p99Ms"),
+      figure("server CPU µs per write", "lower", "serverCpuMicros"),
     ];
   });
 }

@@ -1,0 +1,56 @@
+/** The run behind docs/benchmarks.md. That page describes these sizes, so change both together. */
+export interface Part {
+  readonly name: string;
+  /** The words after `npm run`, without `--`. */
+  readonly command: string;
+  /** Flags that override the sizes, for `--trial`. */
+  readonly trial: string;
+  /** Runs of the whole command; each figure is their median. The others take medians of their own rounds. */
+  readonly runs?: number;
+}
+
+const FEW_ROUNDS = "--turns 1 --cpu-ms 10";
+const FEW_HOSTS = `--hosts 100 --minutes 10 ${FEW_ROUNDS}`;
+const KINDS = "walk walk-6-decimals full-entropy weather float-walk counter set-point switch words log-lines";
+
+/** The most important come first. */
+export const PARTS: readonly Part[] = [
+  { name: "ingest", command: "bench ingest", trial: "--seconds 1", runs: 3 },
+  {
+    name: "peers",
+    command: "bench peers --peers influxdb,victoria-metrics,questdb",
+    trial: "--turns 1 --share 0.05 --repetitions 1 --queries raw1k",
+  },
+  { name: "etcd", command: "bench peers --peers etcd --turns 5 --seconds 3", trial: "--turns 1 --seconds 0.2" },
+  { name: "fleet", command: "bench fleet --hosts 40000", trial: FEW_HOSTS },
+  { name: "lines", command: "bench fleet --load-only --hosts 4000 --minutes 20", trial: FEW_HOSTS },
+  { name: "influxql", command: "bench fleet --influxql --hosts 4000 --minutes 20", trial: FEW_HOSTS },
+  { name: "fleet-100000", command: "bench fleet --hosts 100000 --peers none", trial: FEW_HOSTS },
+  { name: "fleet-3-nodes", command: "bench fleet --hosts 40000 --nodes 3 --peers none", trial: FEW_HOSTS },
+  {
+    name: "lines-3-nodes",
+    command: "bench fleet --load-only --hosts 4000 --minutes 20 --nodes 3 --peers none",
+    trial: FEW_HOSTS,
+  },
+  { name: "failover", command: "robustness leader --runs 5", trial: "--runs 1" },
+  { name: "failover-fast", command: "robustness leader --runs 5 --fault kill --fast", trial: "--runs 1" },
+  { name: "protocols", command: "bench protocols --only devices,rows,single", trial: FEW_ROUNDS },
+  {
+    name: "history",
+    command: "bench history --points 1e8 --only plain,late-rows,deletions,ttl",
+    trial: `--points 2e6 ${FEW_ROUNDS}`,
+  },
+  { name: "schema", command: "bench schema", trial: "--devices 1000" },
+  { name: "series", command: "bench series", trial: "--devices 2000" },
+  { name: "encodings", command: `bench tsfile ${KINDS}`, trial: "" },
+  {
+    name: "threads",
+    command: "bench threads --only long,plant,fleet,writes --repetitions 5",
+    trial: "--points 4e5 --repetitions 1",
+  },
+  { name: "sync", command: "bench sync --turns 2 --seconds 1", trial: "" },
+  { name: "backup", command: "bench backup --only speed --turns 1", trial: "--points 1e6" },
+  { name: "csv", command: "bench csv --turns 1", trial: "--rows 20000" },
+  { name: "export", command: "bench export --full-only", trial: "" },
+  { name: "history-1e9", command: "bench history --points 1e9 --only plain", trial: `--points 2e6 ${FEW_ROUNDS}` },
+];
