@@ -112,6 +112,8 @@ export const FEATURES = {
   severalDisks: 4,
   /** Groups split by size, with a command that names the number of groups on which it was decided. */
   sizeSplits: 4,
+  /** Replicas restrict a wildcard to series of certain types. */
+  wildcardTypes: 4,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -56,6 +56,8 @@ export interface PathTags {
   readonly fullPatterns: readonly string[];
   /** With GROUP BY TAGS, the predicate refers to measurements, and each device is filtered by its own rows. */
   readonly filtersDevices: boolean;
+  /** If set, a selected pattern whose measurement is a wildcard matches only series of these types. */
+  readonly wildcardTypes?: readonly SeriesType[] | undefined;
 }
 
 /** An item of the SELECT clause. */

@@ -183,6 +183,8 @@ export interface SelectStatement {
   readonly where: Expression | undefined;
   /** The part of WHERE that chooses series: tests of tags against strings, joined by AND, OR and NOT. */
   readonly tagCondition?: Expression;
+  /** If set, a wildcard for the measurement matches only series of these types. Set by SELECT INTO, not by the parser. */
+  readonly wildcardTypes?: readonly TypeName[];
   readonly groupBy: GroupByTime | undefined;
   /** GROUP BY LEVEL = n, m, in ascending order and without duplicates. Requires aggregates. */
   readonly groupByLevels: readonly number[] | undefined;

@@ -3,7 +3,7 @@ export { ownPath, spelledName, spellingsIn, withOwnQuotes } from "./back-quotes.
 export { type AddToCalendar, type CalendarOptions, cachedOffsetsOf, monthAdder } from "./calendar.ts";
 export { complete, findStatements, splitStatements } from "./complete.ts";
 export { roughTicks } from "./continuous.ts";
-export type { TypeName } from "./data-types.ts";
+export { DATA_TYPES, type TypeName } from "./data-types.ts";
 export { isKnownSetting } from "./definitions.ts";
 export { COMPRESSIONS, ENCODINGS, encodingsFor, OLD_DICTIONARY } from "./encodings.ts";
 export { callOf, isDevice, literalIn, selectedSeries, seriesIn, singleTime, timeIn } from "./expressions.ts";

@@ -125,6 +125,8 @@ describe("start-node.sh and stop-node.sh", () => {
       await isReady(start("add-node.sh", args, { cwd: directory() }));
     }
     expect(await doctor()).toMatch(/replicas-differ[\s\S]*nodetool replicas 3/);
+    expect((await runScript("nodetool.sh", ["-p", `${first.rpc}`, "replicas", "3"])).code).toBe(0);
+    expect(await doctor()).not.toMatch(/replicas-differ/);
   });
 
   it("stop the nodes of a directory, whether ready or waiting for seeds, and no other process", async () => {

@@ -167,6 +167,9 @@ await sendValues(machine);
 await drawInConsole();
 await checkMeans();
 await readWithPandas(page);
+say(`the export prints: ${await type(machine, page.blocks("Analyze in Python").join(""))}`);
+shows("its files", await machine.run("find /srv/parquet"), /root\.mqtt\/\S+\.parquet/);
+check("files that the node does not own", await machine.run("find /var/lib/ringtide ! -user ringtide"), "");
 await addTwoMachines(await backUpAndRestore(machine));
 check("blocks of the page that were not run", page.unused(), []);
 process.exit(); // this ends the machines with their namespaces

@@ -56,6 +56,8 @@ export interface ClusterOptions {
   /** For the node's status only; the `Net` interface implements TLS. */
   readonly tls?: NodeSettings["tls"];
   readonly replicas: number;
+  /** Replaces `replicas` when the cluster forms. A single node begins with one, and keeps reporting its setting. */
+  readonly firstReplicas?: number;
   readonly groupsPerHeader: number;
   /** When nodes join, groups split until there are this many per node. 0 disables splitting. */
   readonly minGroupsPerNode: number;

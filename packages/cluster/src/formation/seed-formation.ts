@@ -34,6 +34,7 @@ export interface FormationOptions {
   readonly selfAddresses: NodeAddresses;
   readonly seeds: readonly NodeAddresses[];
   readonly replicas: number;
+  readonly firstReplicas?: number;
   readonly groupsPerHeader: number;
   readonly slotStrategy: SlotStrategy;
   readonly precision: Precision;
@@ -203,7 +204,7 @@ function mint(options: FormationOptions, answers: readonly Answer[]): FormationR
       uuid: uuids.get(addressText(addresses)) ?? "",
       addresses,
     })),
-    replicas: options.replicas,
+    replicas: options.firstReplicas ?? options.replicas,
     groupsPerHeader: options.groupsPerHeader,
     slotStrategy: options.slotStrategy,
     precision: options.precision,

@@ -1,17 +1,23 @@
 import { knows, RingtideError } from "@ringtide/common";
 import { type Expression, nodesOfTarget, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { seriesTypeNamed } from "@ringtide/tsfile";
 import type { QueryCluster } from "../api.ts";
 import type { PathTags } from "../model.ts";
 import { predicateOf } from "./range.ts";
 
 /** Describes how replicas choose series by a condition on tags, or by none. Throws if some nodes cannot. */
-export function choiceByTags(condition: Expression | undefined, cluster: QueryCluster): PathTags {
+export function choiceByTags(
+  condition: Expression | undefined,
+  cluster: QueryCluster,
+  wildcardTypes?: SelectStatement["wildcardTypes"],
+): PathTags {
   if (!knows(cluster, "pathTags"))
     throw new RingtideError("UNSUPPORTED", "queries by tag are not supported until all nodes have this version");
   return {
     condition: condition && predicateOf(condition, { now: 0n, expand: (key) => [key] }),
     fullPatterns: [],
     filtersDevices: false,
+    ...(wildcardTypes && { wildcardTypes: wildcardTypes.map(seriesTypeNamed) }),
   };
 }
 
@@ -20,14 +26,14 @@ export function choiceByTags(condition: Expression | undefined, cluster: QueryCl
  * its earlier meaning in all groups: it sees only stored tags, and a filter must hold for all devices at once.
  */
 export function pathTagsOf(statement: SelectStatement, cluster: QueryCluster): PathTags | undefined {
-  const { items, where, tagCondition, groupByTags } = statement;
+  const { items, where, tagCondition, groupByTags, wildcardTypes } = statement;
   const isGrouped = groupByTags !== undefined && knows(cluster, "pathTags");
-  if (tagCondition === undefined && !isGrouped) return undefined;
+  if (tagCondition === undefined && !isGrouped && wildcardTypes === undefined) return undefined;
   // With deeper paths, the device's own series would not be those that the statement names and has privileges for.
   const namesMeasurements = () =>
     seriesIn(where).every(({ text }) => isOneNode(text) && !text.includes("*")) &&
     items.every(({ expression }) => seriesIn(expression).every(({ text }) => isOneNode(text)));
-  return { ...choiceByTags(tagCondition, cluster), filtersDevices: isGrouped && namesMeasurements() };
+  return { ...choiceByTags(tagCondition, cluster, wildcardTypes), filtersDevices: isGrouped && namesMeasurements() };
 }
 
 function isOneNode(path: string): boolean {

@@ -7,7 +7,7 @@ import { measurementKey } from "../resumed.ts";
 import { comparePaths, filtersEachDevice, seriesBytes } from "../series.ts";
 import type { NamedSeries } from "./alias-reader.ts";
 import { nodesOf, type SeriesPattern } from "./device-paths.ts";
-import { type ReplicaContext, resolvedAs } from "./resolve.ts";
+import { isForWildcards, type ReplicaContext, resolvedAs } from "./resolve.ts";
 import { storedTagOf, tagGroupOf } from "./series-tags.ts";
 
 /**
@@ -139,7 +139,7 @@ export class DeviceKinds {
     const named = Map.groupBy(patterns, ({ measurement }) => measurement);
     const byName = new Map<string, ResolvedSeries>();
     for (const one of found.slice(0, candidates)) {
-      const wild = one.storedPath === undefined ? (named.get(undefined) ?? []) : [];
+      const wild = one.storedPath === undefined && isForWildcards(one, fragment) ? (named.get(undefined) ?? []) : [];
       const matching = [
         ...(named.get(one.measurement) ?? []),
         ...wild.filter((w) => w.matchesMeasurement(one.measurement)),

@@ -70,13 +70,19 @@ export async function resolveSeries(context: ReplicaContext): Promise<readonly R
 async function matchesOf(context: ReplicaContext, text: string, at: number): Promise<Matched[]> {
   const { fragment, reader, budget, pacer } = context;
   const found: Matched[] = [];
+  const isWildcard = at < fragment.patterns.length && new PathPattern(text).nodes.at(-1)?.includes("*") === true;
   for (const series of matching(text, reader)) {
     if (pacer.isDue) await pacer.pace();
+    if (isWildcard && !isForWildcards(series, fragment)) continue;
     const resolved = resolvedAs(series, [at], fragment);
     budget.reserve(resolvedBytes(resolved, fragment));
     found.push(resolved);
   }
   return found;
+}
+
+export function isForWildcards(series: Series, { pathTags }: Fragment): boolean {
+  return pathTags?.wildcardTypes?.includes(seriesTypeOf(series)) !== false;
 }
 
 export function resolvedBytes(series: ResolvedSeries, fragment: Fragment): number {

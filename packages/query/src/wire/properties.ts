@@ -16,6 +16,10 @@ const HAS_PATH_TAGS = 2;
 /** `Resumed` follows all other properties. Requires cluster version 4. */
 const IS_RESUMED = 4;
 
+/** The flags of `PathTags`. */
+const FILTERS_DEVICES = 1;
+const HAS_TYPES = 2;
+
 type Properties = AskedProperties & Pick<Fragment, "pathTags" | "resumed">;
 
 export function writeProperties(out: ByteWriter, { search, needsPoint, tagKeys, pathTags, resumed }: Properties): void {
@@ -30,7 +34,12 @@ export function writeProperties(out: ByteWriter, { search, needsPoint, tagKeys, 
 function writePathTags(out: ByteWriter, pathTags: PathTags): void {
   writeOptional(out, pathTags.condition, (condition) => writePredicate(out, condition));
   writeList(out, pathTags.fullPatterns, (text) => out.text(text));
-  out.u8(pathTags.filtersDevices ? 1 : 0);
+  out.u8((pathTags.filtersDevices ? FILTERS_DEVICES : 0) + (pathTags.wildcardTypes === undefined ? 0 : HAS_TYPES));
+  writeTypes(out, pathTags);
+}
+
+function writeTypes(out: ByteWriter, { wildcardTypes }: PathTags): void {
+  if (wildcardTypes !== undefined) writeList(out, wildcardTypes, (type) => out.text(typeName(type)));
 }
 
 export function readProperties(input: ByteReader): Properties {
@@ -48,10 +57,14 @@ export function readProperties(input: ByteReader): Properties {
 }
 
 function readPathTags(input: ByteReader): PathTags {
+  const condition = readOptional(input, () => readPredicate(input));
+  const fullPatterns = readList(input, 4, () => input.text());
+  const flags = input.u8();
   return {
-    condition: readOptional(input, () => readPredicate(input)),
-    fullPatterns: readList(input, 4, () => input.text()),
-    filtersDevices: input.u8() === 1,
+    condition,
+    fullPatterns,
+    filtersDevices: (flags & FILTERS_DEVICES) !== 0,
+    ...((flags & HAS_TYPES) !== 0 && { wildcardTypes: readList(input, 4, () => seriesTypeNamed(input.text())) }),
   };
 }
 
@@ -60,6 +73,7 @@ export function choiceKey({ pathTags }: Pick<Fragment, "pathTags">): string | un
   if (pathTags === undefined) return undefined;
   const out = new ByteWriter();
   writeOptional(out, pathTags.condition, (condition) => writePredicate(out, condition));
+  writeTypes(out, pathTags);
   return out.view().join();
 }
 

@@ -27,6 +27,7 @@ import { SetBlocks } from "./set-blocks.ts";
 import { SetTargets } from "./set-targets.ts";
 import { bytesOf, TargetWriter } from "./target-writer.ts";
 import { type RangeOf, TARGET_BYTES, type Target, targetsOf } from "./targets.ts";
+import { skippingOtherTypes } from "./wildcard-types.ts";
 import { WriteNumbers } from "./write-numbers.ts";
 
 type Templates = ClusterFront["metaState"]["templates"];
@@ -51,6 +52,8 @@ interface Run {
   readonly query: WorkingQuery;
   readonly pacer: Pacer;
   readonly onTargets: OnTargets | undefined;
+  /** Notes about the statement itself. */
+  readonly notes: readonly string[];
 }
 
 /** Executes SELECT INTO, as a query that keeps its concurrency slot until its rows are written as blocks. */
@@ -76,10 +79,10 @@ export class SelectInto {
   ): Promise<StatementResult> {
     const numbers = this.#unusedNumbers.pop() ?? new WriteNumbers(randomId(this.#options.random));
     try {
-      const notes: string[] = [];
+      const notes = [...this.#narrowed(session, statement).notes];
       const { targets, expired } = await this.run(session, statement, request, now, numbers, (_, __, ofQuery) => {
         // A misspelled key would otherwise merge all sets unnoticed, because the result does not list them.
-        if (statement.select.alignByTags !== undefined) notes.push(...ofQuery);
+        if (statement.select.alignByTags !== undefined) notes.push(...ofQuery.filter((note) => !notes.includes(note)));
         return () => undefined;
       });
       if (expired !== undefined) notes.push(expiredNote(expired, this.#options.precision, session.zone));
@@ -102,7 +105,7 @@ export class SelectInto {
   /** Settles only when no write is in flight any more. An error reports what was already written. */
   async run(
     session: Session,
-    statement: SelectIntoStatement,
+    written: SelectIntoStatement,
     request: StatementRequest,
     now: bigint,
     numbers: WriteNumbers,
@@ -110,6 +113,7 @@ export class SelectInto {
   ): Promise<{ readonly targets: readonly Target[]; readonly expired: ExpiredRows | undefined }> {
     const { cluster, clock } = this.#options;
     requireWritable(cluster.metaState);
+    const { statement, notes } = this.#narrowed(session, written);
     const writer = new TargetWriter(async (blocks, isAligned) => {
       await this.#requireRights(session, blocks, request.sql);
       return numbers.write((id) => cluster.data.write({ kind: "blocks", blocks, isAligned }, id));
@@ -117,12 +121,16 @@ export class SelectInto {
     const watch = this.#guard.watch(session.principal, statement.select);
     try {
       const targets = await this.#queries.use({ session, statement: statement.select, request, now, watch }, (query) =>
-        this.#write({ session, statement, request, writer, query, pacer: new Pacer(clock), onTargets }),
+        this.#write({ session, statement, request, writer, query, pacer: new Pacer(clock), onTargets, notes }),
       );
       return { targets, expired: writer.expired };
     } catch (error) {
       throw await writer.explain(error);
     }
+  }
+
+  #narrowed({ dialect }: Session, statement: SelectIntoStatement): ReturnType<typeof skippingOtherTypes> {
+    return skippingOtherTypes(statement, dialect.answers, this.#options.cluster.metaState);
   }
 
   #requireRights(
@@ -160,7 +168,7 @@ export class SelectInto {
     const named = targets.map(({ device, measurement }) => ({ device, measurements: [measurement] }));
     await this.#requireRights(session, named, request.sql);
     const existing = await this.#fit(targets, run);
-    const rangeOf = run.onTargets?.(targets, sources, query.rows.notes ?? []);
+    const rangeOf = run.onTargets?.(targets, sources, [...run.notes, ...(query.rows.notes ?? [])]);
     for (const target of targets) target.range = rangeOf?.(target);
     return { targets, blocks: this.#blocksOf(targets, run), isRead: await readsAny(existing, sources, run) };
   }
@@ -173,7 +181,7 @@ export class SelectInto {
       targets,
       pacer,
       style: this.#styleOf(query),
-      rangeOf: run.onTargets?.(targets.totals, sources, query.rows.notes ?? []),
+      rangeOf: run.onTargets?.(targets.totals, sources, [...run.notes, ...(query.rows.notes ?? [])]),
       fit: (some) => this.#fit(some, run),
       timeText: (ticks) => formatTimestamp(ticks, this.#options.precision, session.zone),
     });
