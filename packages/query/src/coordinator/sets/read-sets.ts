@@ -28,7 +28,8 @@ import { plainFragment, type QueryRun } from "../reply.ts";
 import { type MergedRows, mergeSets } from "./merge-groups.ts";
 
 /** What ALIGN BY TAGS reads from the replicas. */
-export interface SetRead extends Pick<SelectStatement, "from" | "items" | "where" | "tagCondition" | "descending"> {
+export interface SetRead
+  extends Pick<SelectStatement, "from" | "items" | "where" | "tagCondition" | "wildcardTypes" | "descending"> {
   readonly keys: readonly string[];
   /** The windows of the aggregates. They may reach beyond the range of `where`, which limits the points. */
   readonly windows: WindowSpec | undefined;
@@ -71,7 +72,7 @@ export async function readSets(run: QueryRun, read: SetRead): Promise<SetRows> {
   const { range, rest: predicate } = splitByTime(
     read.where && predicateOf(withNamedTags(read.where), { now: run.options.now, expand: (name) => [name] }),
   );
-  const pathTags = { ...choiceByTags(read.tagCondition, run.cluster), filtersDevices: true };
+  const pathTags = { ...choiceByTags(read.tagCondition, run.cluster, read.wildcardTypes), filtersDevices: true };
   const fragment = {
     ...plainFragment(run, { patterns: source.patterns, range }, operation),
     predicate,

@@ -203,10 +203,10 @@ class SetSelect {
       }
       return this.#add("merge subqueries", readSubqueries(all, { ...read, ...subqueries }, this.#run));
     }
-    const { from, tagCondition } = this.#statement;
+    const { from, tagCondition, wildcardTypes } = this.#statement;
     const rows = await readSets(this.#run, {
       ...read,
-      ...{ from, where: this.#where, ...(tagCondition && { tagCondition }) },
+      ...{ from, where: this.#where, ...(tagCondition && { tagCondition }), ...(wildcardTypes && { wildcardTypes }) },
       windows: reduces ? undefined : this.#windows.windows,
       mostRows: reduces ? undefined : this.#mostInputRows,
     });
