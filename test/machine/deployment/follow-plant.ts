@@ -167,7 +167,7 @@ await sendValues(machine);
 await drawInConsole();
 await checkMeans();
 await readWithPandas(page);
-say(`the export prints: ${await type(machine, page.blocks("Analyze in Python").join(""))}`);
+shows("the export prints", await type(machine, page.blocks("Analyze in Python").join("")), /exported \d+ new/);
 shows("its files", await machine.run("find /srv/parquet"), /root\.mqtt\/\S+\.parquet/);
 check("files that the node does not own", await machine.run("find /var/lib/ringtide ! -user ringtide"), "");
 await addTwoMachines(await backUpAndRestore(machine));

@@ -1,7 +1,7 @@
 import { type ChildProcess, execFile, execFileSync, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdirSync, readFileSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { promisify } from "node:util";
 import { eventually } from "@ringtide/testkit/testing";
 
@@ -66,9 +66,13 @@ export class Machine {
     const script = `mkdir -p ${cgroup} && echo $$ >${cgroup}/cgroup.procs
       exec systemd-nspawn ${flags} --directory=${this.root} --network-namespace-path=/run/netns/${this.#name} \\
         --boot -- systemd.unit=multi-user.target`;
-    this.#container = spawn("bash", ["-ec", script], { stdio: ["ignore", "inherit", "inherit"] });
+    const logFile = `/mnt/${this.#name}/boot.log`;
+    const log = openSync(logFile, "w");
+    this.#container = spawn("bash", ["-ec", script], { stdio: ["ignore", log, log] });
+    closeSync(log);
     await eventually(`${this.address} has booted`, async () => {
-      if (this.#container?.exitCode !== null) throw new Error(`${this.address} does not boot`);
+      if (this.#container?.exitCode !== null)
+        throw new Error(`${this.address} does not boot: ${readFileSync(logFile, "utf8")}`);
       // Until nspawn has started systemd, its child still has the host's root directory.
       if (this.#initPid() === undefined) return false;
       return /^(running|degraded)/.test(await this.run("systemctl is-system-running 2>&1 || true"));

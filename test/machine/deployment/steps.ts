@@ -16,5 +16,5 @@ export function check(what: string, actual: unknown, expected: unknown): void {
 export function shows(what: string, text: string, pattern: RegExp): void {
   const [match] = pattern.exec(text) ?? [];
   if (match === undefined) throw new Error(`${what}: no ${pattern} in:\n${text}`);
-  say(`${what}: ${match.replace(/\s+/g, " ")}`);
+  say(`${what}: ${match.replace(/\s+/g, " ").slice(0, 200)}`);
 }

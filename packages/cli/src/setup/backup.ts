@@ -80,10 +80,12 @@ async function createBackupUser(config: Config, dataDirectory: string, tlsCa: st
   const node = { host: config.clusterRpcIp, port: config.clusterRpcPort };
   const session = await openSession(node, owner, readTls({ tls: false, tlsUnverified: false, tlsCa }));
   try {
-    await session.execute(`CREATE USER ${BACKUP_USER} '${password}'`).catch((error: unknown) => {
+    const create = () => session.execute(`CREATE USER ${BACKUP_USER} '${password}'`);
+    await create().catch(async (error: unknown) => {
       if (!hasCode(error, "ACCESS_EXISTS")) throw error;
-      say(`the user ${BACKUP_USER} gets a new password; a backup timer on another machine will fail from now on`);
-      return session.execute(`ALTER USER ${BACKUP_USER} SET PASSWORD '${password}'`);
+      say(`replacing the user ${BACKUP_USER}: if another machine has a backup timer too, disable it there`);
+      await session.execute(`DROP USER ${BACKUP_USER}`);
+      await create();
     });
     await session.execute(`GRANT USER ${BACKUP_USER} PRIVILEGES MAINTAIN, READ_TIMESERIES ON root`);
   } finally {
