@@ -45,6 +45,8 @@ export async function gatherFleet(
   list: DeviceList,
   receiver: Receiver,
 ): Promise<Uint32Array> {
+  // A scan yields only after it has worked for a while itself, so the short scans of many chunks never would.
+  if (context.pacer.isDue) await context.pacer.pace();
   const { paths, kinds } = list;
   const range = rangeOfChunk(context, chunk);
   const threads = isEmptyRange(range) ? undefined : threadsFor(context);
