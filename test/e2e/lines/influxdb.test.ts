@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import type { LocalClusterState } from "@ringtide/cli";
 import { connect } from "@ringtide/client";
 import { nameOfPlainNode, splitPath, tagOfNode } from "@ringtide/common";
-import { SEED, SeededRandom } from "@ringtide/testkit/testing";
+import { eventually, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { endTestCluster, NO_TIMEOUTS, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { startInflux } from "../../support/influxdb.ts";
@@ -194,8 +194,13 @@ it.skipIf(!hasInflux)(`10,000 random lines mean the same as in InfluxDB (seed ${
     const unit = random.pick(UNITS);
     const body = Array.from({ length: count }, () => line(unit)).join("\n");
     const theirs = await send(`${influx}/write?db=db&precision=${unit}`, body);
-    const ours = await send(`${urlOf(state)}/write?db=db&precision=${unit}`, body);
-    expect(ours.status, `${body.slice(0, 300)}\n${ours.text}${theirs.text}`).toBe(theirs.status);
+    // A slow machine answers 503, which asks to send the body again.
+    await eventually("the node has committed the body", async () => {
+      const ours = await send(`${urlOf(state)}/write?db=db&precision=${unit}`, body);
+      if (ours.status === 503) return false;
+      expect(ours.status, `${body.slice(0, 300)}\n${ours.text}${theirs.text}`).toBe(theirs.status);
+      return true;
+    });
   }
   const theirs = new Set(await pointsOfInflux(influx));
   const ours = new Set(await ownPoints(state));
