@@ -60,6 +60,7 @@ async function leaveTemporary(disk: Disk, path: string, content: Uint8Array): Pr
   await disk.unlink(temporary);
   const file = await disk.open(temporary, "create");
   await file.write([content], 0);
+  await file.close();
   await file.datasync();
 }
 
