@@ -60,8 +60,8 @@ async function leaveTemporary(disk: Disk, path: string, content: Uint8Array): Pr
   await disk.unlink(temporary);
   const file = await disk.open(temporary, "create");
   await file.write([content], 0);
-  await file.close();
   await file.datasync();
+  await file.close();
 }
 
 function requireRoom(failpoints: Failpoints, path: string): void {
