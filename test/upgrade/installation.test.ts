@@ -139,7 +139,7 @@ describe("the installed command", () => {
     const ofCheckout = /^(?:packages|test|bench|scripts|deploy)\/|^(?:Dockerfile|docker-compose\.yml)$/;
     const pages = globSync(["README*.md", "docs/**/*.md"], { cwd: installed });
     const targets = pages.flatMap((page) => {
-      const links = readFileSync(join(installed, page), "utf8").matchAll(/\]\((?!\w+:|#)([^)#\s]+)/g);
+      const links = readFileSync(join(installed, page), "utf8").matchAll(/\]\((?!\w+:|#)([^)#\s]+)[)#]/g);
       return Array.from(links, ([, target = ""]) => join(dirname(page), target));
     });
     expect(targets).toContain("docs/images/console-explorer.png");

@@ -9,7 +9,7 @@ import { parquetMetadata } from "hyparquet";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { endTestCluster, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { columnOf, ExportPrograms } from "../../support/export/programs.ts";
-import { runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
+import { type Finished, runScript, Script, temporaryDirectory } from "../../support/scripts.ts";
 import { authority, CertificateDirectory, LOCAL } from "../../support/tls.ts";
 
 const cwd = temporaryDirectory();
@@ -17,7 +17,8 @@ let state: LocalClusterState;
 let session: Session;
 let address: string;
 beforeAll(async () => {
-  state = await startTestCluster({ nodes: 1 });
+  // Without compaction, a data file disappears only when it expires.
+  state = await startTestCluster({ nodes: 1, flags: { expiry_interval_ms: "200", compaction_files: "64" } });
   session = await connect({ addresses: rpcAddresses(state) });
   address = rpcAddresses(state).join();
 });
@@ -27,7 +28,12 @@ afterAll(async () => {
   rmSync(cwd, { recursive: true });
 });
 
-const exportTo = (...words: string[]) => runScript("export-parquet.sh", ["-h", address, ...words], { cwd });
+/** Omits the progress lines, which appear on a slow machine. */
+async function exportTo(...words: string[]): Promise<Finished> {
+  const finished = await runScript("export-parquet.sh", ["-h", address, ...words], { cwd });
+  return { ...finished, err: finished.err.replace(/^(?:writing tables;|waiting:) .*\n/gm, "") };
+}
+
 const report = () => operate<ExportsReport>(addressOf(address), { do: "exports" });
 const valuesOf = async (lake: string, table: string) => (await columnOf(join(cwd, lake), table, "s")).toSorted();
 
@@ -62,8 +68,10 @@ it("exports all rows, then only the changes, and starts over if the directory is
   expect([await valuesOf(lake, "root.plant"), await valuesOf(lake, "root.office")]).toEqual([[2, 4, 5], [9]]);
 
   expect(await report()).toMatchObject({ tasks: [], tools: [] });
-  const linked = globSync("{export,sync-client}/**/*.tsfile", { cwd: state.nodes[0]?.dataDirectory ?? "" });
+  const linked = globSync("sync-client/**/*.tsfile", { cwd: state.nodes[0]?.dataDirectory ?? "" });
   expect(linked).toEqual([]);
+  // The program may run as root, so it must create nothing in the node's directory.
+  expect(readdirSync(state.nodes[0]?.dataDirectory ?? "")).not.toContain("export");
   expect(await exportTo(lake, "-t", "root.plant")).toMatchObject({
     code: 1,
     err: expect.stringMatching(/^EXPORT_REFUSED: .*has the table of another task, which exports root:/),
@@ -103,6 +111,23 @@ it("deletes its task when it is interrupted, and rejects a second run into the s
     [1],
     ["root.stopped"],
   ]);
+});
+
+it("reports once that rows expired between two runs", async () => {
+  const words = ["expiring", "-t", "root.expiring"];
+  const dataFiles = () => globSync("groups/**/*.tsfile", { cwd: state.nodes[0]?.dataDirectory ?? "" });
+  await session.execute("INSERT INTO root.expiring.a(time, s) VALUES (now(), 1)");
+  expect(await exportTo(...words)).toMatchObject({ code: 0, err: "" });
+  const before = dataFiles();
+  await session.execute("INSERT INTO root.expiring.a(time, s) VALUES (1000, 2)");
+  await session.execute("FLUSH");
+  const added = dataFiles().filter((name) => !before.includes(name));
+  expect(added).toHaveLength(1);
+  await session.execute("SET TTL TO root.expiring 30d");
+  await eventually("the expired file is deleted", () => !dataFiles().includes(added[0] ?? ""));
+  expect((await exportTo(...words)).err).toMatch(/^note: points from 1970-.* expired before they were exported\n$/);
+  expect(await exportTo(...words)).toMatchObject({ code: 0, err: "" });
+  expect(await valuesOf("expiring", "root.expiring")).toEqual([1]);
 });
 
 it("says that a path has no rows, and suggests the closest one", async () => {

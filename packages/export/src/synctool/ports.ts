@@ -41,7 +41,7 @@ export interface SyncToolSettings {
  * A task of mode FULL that a program runs to its end and then deletes. The cluster keeps the position of a deleted
  * task, so the next run exports only the changes.
  */
-export interface SingleTask {
+interface SingleTask {
   /** Undefined until the task has been created. */
   readonly id: () => number | undefined;
   /** A subtask that fails for this long ends the run. */
