@@ -143,10 +143,8 @@ async function addTwoMachines(first: Machine): Promise<void> {
   }
   shows("doctor reminds", (await first.type(doctor, ROOT_PASSWORD)).out, /run: nodetool replicas 3/);
   await type(first, replicate);
-  await eventually("doctor finds no problem", async () =>
-    /^no problem/im.test((await first.type(doctor, ROOT_PASSWORD)).out),
-  );
-  say(`doctor prints: ${await type(first, doctor)}`);
+  await eventually("doctor finds no problem", async () => (await first.type(doctor, ROOT_PASSWORD)).code === 0);
+  shows("doctor prints", await type(first, doctor), /nothing is wrong.*/);
   const { sent, failed } = await stopSending();
   check(`writes that failed, beside ${sent} that succeeded`, failed, []);
   await first.run("systemctl start ringtide-backup");
