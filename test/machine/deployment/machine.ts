@@ -7,8 +7,8 @@ import { eventually } from "@ringtide/testkit/testing";
 
 const run = promisify(execFile);
 
-/** The directory with the package and npm's cache, and the cgroup for the machines. `follow` sets both. */
-const { SITE_KIT: KIT = "", SITE_CGROUP: CGROUP = "" } = process.env;
+/** The parent of the machines' cgroups. `follow` sets it, and SITE_KIT, the directory with the package and npm's cache. */
+const CGROUP = process.env["SITE_CGROUP"] ?? "";
 
 const ENVIRONMENT = {
   PATH: "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
@@ -51,7 +51,7 @@ export class Machine {
       mount -t overlay overlay -o lowerdir=/,upperdir=${changes},workdir=${work} ${root}
       rm -rf ${root}/etc/systemd/system/* ${root}/etc/rc?.d ${root}/etc/fstab ${root}/{etc,var/lib}/ringtide
       echo ${randomBytes(16).toString("hex")} >${root}/etc/machine-id
-      cp -a ${KIT}/ringtide-*.tgz ${KIT}/npm-cache ${root}/root/
+      cp -a "$SITE_KIT"/ringtide-*.tgz "$SITE_KIT"/npm-cache ${root}/root/
       ip netns add ${name}
       ip link add ${name} type veth peer name eth0 netns ${name}
       ip link set ${name} master br0 up

@@ -23,10 +23,13 @@ export async function follow(guide: string, program: string): Promise<string> {
   });
   // The test's own NODE_OPTIONS would replace the package's programs.
   const { NODE_OPTIONS: _, ...env } = process.env;
-  const fillCache = `npm pack --silent --pack-destination ${kit}
-    npm install --global --silent --prefix ${kit}/trial --cache ${kit}/npm-cache ${kit}/ringtide-*.tgz
+  const fillCache = `npm pack --loglevel error --pack-destination "$1"
+    npm install --global --loglevel error --prefix "$1"/trial --cache "$1"/npm-cache "$1"/ringtide-*.tgz
     npm config get registry`;
-  const registry = (await run("sh", ["-ec", fillCache], { cwd: PROJECT, env })).stdout.trim().split("\n").at(-1);
+  const registry = (await run("sh", ["-ec", fillCache, "sh", kit], { cwd: PROJECT, env })).stdout
+    .trim()
+    .split("\n")
+    .at(-1);
   const site = { ...env, SITE_KIT: kit, SITE_CGROUP: cgroup, SITE_REGISTRY: registry };
   const { stdout } = await run("unshare", [...IN_NAMESPACES, process.execPath, program], { env: site }).catch(
     (error: Error & { stdout: string }) => Promise.reject(new Error(`${error.stdout}\n${error.message}`)),
