@@ -53,12 +53,18 @@ describe("an aggregate of a wildcard in SELECT INTO", () => {
     await expect(at.sql(statement)).rejects.toMatchObject({ code: "SQL_SEMANTIC" });
   });
 
-  it("keeps a continuous query running when a text series appears", async () => {
-    await at.sql("CREATE CQ means BEGIN SELECT avg(*) INTO root.means.::(::) FROM root.live.** GROUP BY time(1s) END");
+  it.each([
+    ["plain", ""],
+    // With a short TTL, each run first looks for the value before its range.
+    ["filled", "FILL(previous)"],
+  ])("keeps a %s continuous query running when a text series appears", async (name, fill) => {
+    const select = `SELECT avg(*) INTO root.${name}_means.::(::) FROM root.${name}.** GROUP BY time(1s) ${fill}`;
+    await at.sql(`CREATE DATABASE root.${name} WITH TTL=20s`, `CREATE CQ ${name} RESAMPLE FOR 3s BEGIN ${select} END`);
     await at.cluster.run(2000);
     const nowMs = Math.floor(EPOCH_MS + at.cluster.world.nowMs);
-    await at.sql(`INSERT INTO root.live.d(time, heat, state) VALUES (${nowMs + 1000}, 1.5, 'on')`);
+    await at.sql(`INSERT INTO root.${name}.d(time, heat, state) VALUES (${nowMs + 1000}, 1.5, 'on')`);
     await at.cluster.run(10_000);
-    expect(await written("root.means")).toEqual(["d.heat 1.5"]);
+    expect(await written(`root.${name}_means`)).toEqual(["d.heat 1.5"]);
+    expect((await at.rows("SHOW CQS")).join()).not.toContain("needs numbers");
   });
 });

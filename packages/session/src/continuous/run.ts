@@ -4,6 +4,7 @@ import { formatTimestamp } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
 import { expiredNote } from "../expired-rows.ts";
 import type { OnTargets, SelectInto } from "../into/select-into.ts";
+import { skippingOtherTypes } from "../into/wildcard-types.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Queries } from "../queries.ts";
 import { Session } from "../session.ts";
@@ -48,7 +49,10 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
   const how = { statementId: 1, numbering: undefined, timeoutMs: 0, consistency: "strong" } as const;
   const request = { ...how, sql, signal, origin: `continuous query ${assignment.query.order.name}` };
   await guard.requireFor(session, statement.body, sql);
-  const ask: Ask = (select, read) => {
+  const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.answers, options.cluster.metaState).statement
+    .select;
+  const ask: Ask = (given, read) => {
+    const select = { ...given, ...(wildcardTypes && { wildcardTypes }) };
     const asked = { session, statement: select, request, now: border, watch: guard.watch(principal, select) };
     return queries.use(asked, (query) => read(query.rows));
   };
