@@ -13,7 +13,7 @@ const HIDDEN = `'${MASK}'`;
 
 /** Matches the first keywords of statements that never contain a password. */
 const WITHOUT_PASSWORD =
-  /^(?:SELECT|(?:EXPLAIN|TRACING) SELECT|EXPLAIN ANALYZE|INSERT|DELETE|DROP|SHOW|COUNT|FLUSH|FULL|MERGE|CLEAR|KILL|UNSET|GRANT|REVOKE|LIST|ALTER (?:STORAGE|DATABASE)|(?:CREATE|SET) (?:STORAGE|DATABASE|CONTINUOUS|CQ|TIMESERIES|ALIGNED|ROLE|TTL)) /;
+  /^(?:SELECT|(?:EXPLAIN|EXPLAIN ANALYZE|TRACING) SELECT|INSERT|DELETE|DROP|SHOW|COUNT|FLUSH|FULL|MERGE|CLEAR|KILL|UNSET|GRANT|REVOKE|LIST|ALTER (?:STORAGE|DATABASE)|(?:CREATE|SET) (?:STORAGE|DATABASE|CONTINUOUS|CQ|TIMESERIES|ALIGNED|ROLE|TTL)) /;
 
 /**
  * Replaces the password, and everything after it, with `'***'`, for logs and query lists. Statements without a password
@@ -56,9 +56,9 @@ function findPassword(text: string, escapes: boolean): Piece | undefined {
 }
 
 function passwordOf(statement: readonly Piece[]): Piece | undefined {
-  const [first, second] = statement;
+  const [first, second, third] = statement;
   const beginning = `${upper(first)} ${upper(second)} `;
-  if (WITHOUT_PASSWORD.test(beginning)) return undefined;
+  if (WITHOUT_PASSWORD.test(`${beginning}${upper(third)} `)) return undefined;
   if (beginning === "CREATE USER " || beginning === "ALTER USER ") return behindName(statement.slice(2));
   // This may be a mistyped user statement: `CRAETE USER jo 'password'`.
   for (const [at, piece] of statement.entries()) {

@@ -40,6 +40,10 @@ describe("withoutPasswords", () => {
     expect(withoutPasswords(sql)).toBe(sql);
   });
 
+  it.each(["EXPLAIN", "EXPLAIN ANALYZE", "TRACING"])("masks a user statement after %s", (prefix) => {
+    expect(withoutPasswords(`${prefix} CREATE USER jo 'secret'`)).not.toContain("secret");
+  });
+
   it("knows where a string ends in the dialect", () => {
     const sql = "SELECT a FROM root.a WHERE b = 'C:\\'; CREATE USER jo 'secret'";
     expect(withoutPasswords(sql, syntaxOf("iotdb-1"))).toBe(
