@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { MixedCluster } from "./mixed-cluster.ts";
-import { addNode, type LaterSteps, replaceFirstNode } from "./scenario.ts";
+import { addNode, type LaterSteps, type MixedStep, replaceFirstNode } from "./scenario.ts";
 
 describe("a cluster of version 7a5a97a", () => {
   let cluster: MixedCluster;
@@ -9,14 +9,19 @@ describe("a cluster of version 7a5a97a", () => {
   });
   afterAll(() => cluster.end());
 
+  let mixed: MixedStep;
   let later: LaterSteps;
 
   it("serves its load with one node upgraded, with no rejected request or wrong result", async () => {
-    later = await replaceFirstNode(cluster, {
+    mixed = await replaceFirstNode(cluster, {
       reports: { itself: null, others: undefined },
       wildcard: 703,
       user: "UNSUPPORTED",
     });
+  });
+
+  it("syncs, exports and backs up as far as its release allows", async () => {
+    later = await mixed.operateMixed();
   });
 
   it("is upgraded node by node under load, with no rejected request, lost or duplicate row, or wrong result", () =>

@@ -105,14 +105,19 @@ async function startsVersion3AndRestarts(site: Site): Promise<CountingQuery> {
   return counting;
 }
 
-/** The steps that follow the first one, in their order. */
+/** The second step: sync, export and backup with one node upgraded. */
+export interface MixedStep {
+  operateMixed(): Promise<LaterSteps>;
+}
+
+/** The steps that follow the second one, in their order. */
 export interface LaterSteps {
   replaceOtherNodes(): Promise<void>;
   useNewFeatures(): Promise<void>;
 }
 
 /** Starts the cluster, and upgrades its first node. */
-export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileMixed): Promise<LaterSteps> {
+export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileMixed): Promise<MixedStep> {
   const { release, nodes } = cluster;
   const [first, second, third] = await cluster.start();
 
@@ -131,6 +136,16 @@ export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileM
   await tagSetsAreRefused(first, !isBefore(release, "0.3.0"));
   cluster.say("tag sets, the new functions and InfluxQL are refused");
   await usageIsRefused(first, !isBefore(release, "0.3.0"));
+  expect(cluster.failures).toEqual([]);
+  return { operateMixed: () => operateMixed(cluster, [first, second, third], whileMixed) };
+}
+
+async function operateMixed(
+  cluster: MixedCluster,
+  [first, second, third]: readonly [UpgradableNode, UpgradableNode, UpgradableNode],
+  whileMixed: WhileMixed,
+): Promise<LaterSteps> {
+  const { release, nodes } = cluster;
   const partner = await SyncPartner.start(first, ["root.iotdb", "root.load", HOSTS]);
   cluster.beforeEnd.push(() => partner.end());
   const exporter = await Exporter.start(cluster.home, nodes);
