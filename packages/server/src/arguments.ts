@@ -58,6 +58,11 @@ export interface Arguments extends ConfigPlace {
 
 export function readArguments(argv: readonly string[]): Arguments {
   const isAdd = argv[0] === ADD;
+  if (isAdd && argv.includes(SINGLE))
+    throw new RingtideError(
+      "CONFIG_CONFLICT",
+      "command line: --single forms a new cluster, so use it with start-node.sh",
+    );
   const given = isAdd
     ? argv.slice(1).filter((argument) => argument !== REPLACE)
     : argv.filter((argument) => argument !== SINGLE);
@@ -65,7 +70,7 @@ export function readArguments(argv: readonly string[]): Arguments {
   // IoTDB's scripts take the configuration directory as a positional argument.
   const first = given[0]?.startsWith("-") === false ? ["-c"] : [];
   const flags = { ...parseFlags([...first, ...given]) };
-  if (!isAdd && argv.includes(SINGLE)) {
+  if (argv.includes(SINGLE)) {
     if ("seed_nodes" in flags)
       throw new RingtideError("CONFIG_CONFLICT", "command line: --single and --seed_nodes exclude each other");
     flags["seed_nodes"] = "self";

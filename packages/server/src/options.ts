@@ -35,7 +35,6 @@ export function clusterOptions(
   queryMemory: FragmentMemory,
 ): ClusterOptions {
   const host = { clock: ports.clock, memory: queryMemory, threads: others.scans };
-  const founding = foundingConfig(config);
   return {
     ports,
     ...directoryOptions(config, home),
@@ -43,12 +42,10 @@ export function clusterOptions(
     addresses: addressesOf(config),
     location: config.location === "" ? undefined : config.location,
     bindHost: bindHostOf(config),
-    seeds: founding.seedNodes.map((seed): NodeAddresses => seed),
-    agreement: agreementKeys(founding, others.join === undefined ? "form" : "join"),
+    ...formationOptions(foundingConfig(config), others),
     internalSecret: config.internalSecret,
     tls: config.tls,
     replicas: config.defaultReplicaNum,
-    firstReplicas: founding.defaultReplicaNum,
     groupsPerHeader: config.multiRaftFactor,
     minGroupsPerNode: config.minGroupsPerNode,
     groupSplitBytes: config.groupSplitBytes,
@@ -92,6 +89,14 @@ export function clusterOptions(
     onFatal,
     ...membershipOptions(others),
   };
+}
+
+function formationOptions(
+  config: Config,
+  { join }: Pick<NodeOptions, "join">,
+): Pick<ClusterOptions, "seeds" | "agreement" | "firstReplicas"> {
+  const agreement = agreementKeys(config, join === undefined ? "form" : "join");
+  return { seeds: config.seedNodes, agreement, firstReplicas: config.defaultReplicaNum };
 }
 
 function directoryOptions(

@@ -89,11 +89,16 @@ async function backUpAndRestore(machine: Machine): Promise<Machine> {
   shows("setup prints", await type(machine, backUp), /backed up to \S+ every day at 02:00[\s\S]*same file system/);
   await machine.shutDown();
   await machine.boot();
-  await eventually("the node is back", async () => (await machine.run("systemctl is-active ringtide")) === "active\n");
-  await eventually("the node serves", () => asViewer("SHOW DATABASES").then(Boolean, () => false));
+  // As for a backup that was due while the machine was off, the node may not serve yet.
+  await machine.run("systemctl start ringtide-backup");
   shows("after a reboot", await machine.run("systemctl list-timers"), /02:00:00.*ringtide-backup\.timer/);
-  await eventually("a nightly run succeeds", () => machine.run("systemctl start ringtide-backup").then(() => true));
+  await type(machine, `${backUp.trim()} --keep 9,10y`);
+  shows("a second setup", await type(machine, `${backUp.trim()} --at 3:30`), /at 3:30, with --keep 9,10y/);
   const before = await asViewer("SELECT count(*) FROM root.**");
+  await machine.run("systemctl stop ringtide; rm -r /var/lib/ringtide; systemctl start ringtide");
+  await eventually("the node refuses an empty data directory", async () =>
+    (await machine.run("journalctl -u ringtide")).includes("the data directory is empty"),
+  );
   await machine.shutDown();
   await machine.unplug();
 
@@ -131,7 +136,7 @@ function keepSending(): () => Promise<{ sent: number; failed: string[] }> {
 }
 
 async function addTwoMachines(first: Machine): Promise<void> {
-  const [printSecret = "", join = "", replicate = "", doctor = ""] = page.blocks("Add two machines");
+  const [printSecret = "", join = "", replicate = "", doctor = "", replace = ""] = page.blocks("Add two machines");
   const others = [await booted("10.0.0.2"), await booted("10.0.0.3")];
   const stopSending = keepSending();
   const secret = (await type(first, printSecret)).trim();
@@ -150,11 +155,20 @@ async function addTwoMachines(first: Machine): Promise<void> {
   await first.run("systemctl start ringtide-backup");
 
   await first.unplug();
-  const count = "SELECT count(speed) FROM root.telegraf.line.** GROUP BY LEVEL = 2";
-  const atSecond = (statement: string) => sql(ROOT, statement, "http://10.0.0.2:18080/");
   const insert = "INSERT INTO root.telegraf.line.after(time, speed) VALUES (now(), 1.0)";
-  shows("a write without the first machine", await atSecond(insert), /affected.*\s*1/);
-  check("readings lost at the end", sent + 1 - Number((await atSecond(count)).trim().split("\n").at(-1)), 0);
+  check("the error of a write without the first machine", await sql(ROOT, insert, "http://10.0.0.2:18080/"), "");
+  await first.shutDown();
+  const next = await booted(first.address);
+  execFileSync("ip", ["neigh", "flush", "dev", "br0"]);
+  await type(next, replace, secret);
+  check(
+    "units that would replace a node again",
+    await next.run("grep -rl -e --replace /etc/systemd/system || true"),
+    "",
+  );
+  await eventually("the new machine has its data", async () => (await next.type(doctor, ROOT_PASSWORD)).code === 0);
+  const count = await sql(ROOT, "SELECT count(speed) FROM root.telegraf.line.** GROUP BY LEVEL = 2");
+  check("readings lost at the end", sent + 1 - Number(count.trim().split("\n").at(-1)), 0);
 }
 
 prepareSite();

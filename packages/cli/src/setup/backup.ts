@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { existsSync, statSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseKeep } from "@ringtide/backup";
 import { type Config, hasCode, RingtideError } from "@ringtide/common";
@@ -13,12 +13,14 @@ import {
   CONF,
   checkDirectory,
   command,
+  dropInPath,
   giveDirectory,
   installUnit,
   invalid,
   isEmpty,
   outputOf,
   propertyOf,
+  realPathOf,
   requireSystemd,
   STATE,
   setDropIn,
@@ -29,22 +31,30 @@ import {
 
 const SERVICE = "ringtide-backup.service";
 const TIMER = "ringtide-backup.timer";
+const ENVIRONMENT = `${CONF}/backup.env`;
+/** A backup that was due while the machine was off starts at boot, before the node serves. */
+const WAIT_FOR_NODE = `ExecStartPre=-timeout 120 sh -c "until ringtide sql -c ${CONF} -e 'SHOW DATABASES' >/dev/null; do sleep 2; done"`;
 /** The database user that the service logs in as. */
 const BACKUP_USER = "ringtide_backup";
 
 interface BackupFlags {
   readonly directory: string;
-  readonly at: string;
-  readonly keep: string;
+  readonly at: string | undefined;
+  readonly keep: string | undefined;
 }
 
 /** Installs the service and its timer, and runs the service once. */
-export async function setUpBackup({ at, keep, ...flags }: BackupFlags): Promise<void> {
+export async function setUpBackup(flags: BackupFlags): Promise<void> {
+  requireSystemd();
+  if (existsSync(ENVIRONMENT) && settingIn(ENVIRONMENT, "RINGTIDE_USER") !== BACKUP_USER)
+    throw new RingtideError("SETUP_FAILED", `backups were set up by hand: change ${ENVIRONMENT}, or move it away`);
+  const at = flags.at ?? settingIn(dropInPath(TIMER, "nightly"), "OnCalendar") ?? "02:00";
+  // The count keeps the backups of one day, so that a second one does not replace the night's.
+  const keep = flags.keep ?? settingIn(ENVIRONMENT, "KEEP") ?? "7,7d,4w,12m";
   if (flags.directory.includes("://")) throw invalid("this command takes a directory; for S3, see docs/backup.md");
   if (!/^([01]?\d|2[0-3]):[0-5]\d$/.test(at)) throw invalid(`--at ${at}: expected a time of day, such as 02:00`);
   parseKeep(keep);
-  requireSystemd();
-  const directory = resolve(flags.directory);
+  const directory = realPathOf(resolve(flags.directory));
   checkDirectory(directory);
   // The command changes the owner of all files in it.
   const list = ["backup", "list", "--from", directory, "--key-file", BACKUP_KEY];
@@ -55,20 +65,25 @@ export async function setUpBackup({ at, keep, ...flags }: BackupFlags): Promise<
   if (!existsSync(CLUSTER_FILE)) throw invalid(`${CONF} has no configuration: run setup.sh node first`);
   const { config } = readConfigFiles({ directory: CONF, flags: {} });
   const dataDirectory = resolve(STATE, config.dataDirs[0] ?? "data");
-  const authorities = config.tls === "required" ? resolve(STATE, config.tlsAuthorities) : undefined;
+  const authorities = config.tls === "off" ? undefined : resolve(STATE, config.tlsAuthorities);
 
+  giveDirectory(directory);
   const password = await createBackupUser(config, dataDirectory, authorities);
   const variables = { DEST: directory, KEEP: keep, RINGTIDE_USER: BACKUP_USER, RINGTIDE_PASSWORD: password };
   const lines = Object.entries({ ...variables, ...(authorities !== undefined && { RINGTIDE_TLS_CA: authorities }) });
-  writePrivate(`${CONF}/backup.env`, lines.map(([name, value]) => `${name}="${value}"\n`).join(""), "root", "0600");
-  if (!existsSync(BACKUP_KEY)) writePrivate(BACKUP_KEY, `${randomBytes(32).toString("hex")}\n`, USER, "0600");
-  giveDirectory(directory);
+  writePrivate(ENVIRONMENT, lines.map(([name, value]) => `${name}="${value}"\n`).join(""), "root", "0600");
+  if (existsSync(BACKUP_KEY)) command("chown", USER, BACKUP_KEY);
+  else writePrivate(BACKUP_KEY, `${randomBytes(32).toString("hex")}\n`, USER, "0600");
   installTimer(directory, at);
   backUpNow();
-  print(`The cluster is backed up to ${directory} every day at ${at}.`);
+  print(`The cluster is backed up to ${directory} every day at ${at}, with --keep ${keep}.`);
   print(`Copy ${BACKUP_KEY} to another machine now: a restore needs it.`);
   if (statSync(directory).dev === statSync(dataDirectory).dev)
     say(`warning: ${directory} is on the same file system as the data, so a disk failure would destroy both`);
+}
+
+function settingIn(file: string, name: string): string | undefined {
+  return existsSync(file) ? new RegExp(`^${name}="?([^"\\n]+)`, "m").exec(readFileSync(file, "utf8"))?.[1] : undefined;
 }
 
 /** Returns the user's new password. */
@@ -96,7 +111,7 @@ async function createBackupUser(config: Config, dataDirectory: string, tlsCa: st
 
 function installTimer(directory: string, at: string): void {
   for (const unit of [SERVICE, TIMER]) installUnit(unit);
-  setDropIn(SERVICE, "directories", accessTo([directory]));
+  setDropIn(SERVICE, "directories", `${accessTo([directory])}${WAIT_FOR_NODE}\n`);
   // Persistent makes up for a run that was due while the machine was off.
   const schedule = `[Unit]\nDescription=Nightly Ringtide backup\n\n[Timer]\nOnCalendar=\nOnCalendar=${at}\nPersistent=true\n`;
   setDropIn(TIMER, "nightly", schedule);

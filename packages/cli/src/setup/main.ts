@@ -11,7 +11,7 @@ Without --join, the node forms a cluster on its own, and the command asks for a 
 
 const BACKUP = `$0 backup DIRECTORY [--at HH:MM] [--keep LIST]
 
-Installs a systemd timer that backs up the cluster of this machine's node every night, and makes the first backup. The backups are encrypted with the key in /etc/ringtide/backup.key. Run it again to change the settings.`;
+Installs a systemd timer that backs up the cluster of this machine's node every night, and makes the first backup. The backups are encrypted with the key in /etc/ringtide/backup.key. Run it again to change a setting; the others stay.`;
 
 const text = (describe: string) => ({ type: "string", requiresArg: true, describe }) as const;
 
@@ -26,6 +26,12 @@ async function run(argv: readonly string[]): Promise<void> {
           .usage(NODE)
           .positional("address", { type: "string", demandOption: true })
           .option("join", text("a node of the cluster to join. The command asks for the cluster's internal_secret"))
+          .option("replace", {
+            type: "boolean",
+            implies: "join",
+            describe: "take the place of the cluster's lost node that had this address",
+          })
+          .option("secret-file", { ...text("read internal_secret from this private file"), implies: "join" })
           .option("set", {
             ...text("a configuration key (see docs/configuration.md)"),
             array: true,
@@ -48,8 +54,8 @@ async function run(argv: readonly string[]): Promise<void> {
         backup
           .usage(BACKUP)
           .positional("directory", { type: "string", demandOption: true })
-          .option("at", { ...text("time of day, in the machine's time zone"), default: "02:00" })
-          .option("keep", { ...text("backups to keep, as for backup.sh tidy"), default: "7d,4w,12m" })
+          .option("at", text("time of day, in the machine's time zone (default: 02:00)"))
+          .option("keep", text("backups to keep, as for backup.sh tidy (default: 7,7d,4w,12m)"))
           .check(onlyOnce),
       (flags) => setUpBackup(flags),
     )

@@ -1,10 +1,12 @@
 import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { lookup } from "node:dns/promises";
+import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
-import { addressText, type Config, checkSeeds, RingtideError, sleep } from "@ringtide/common";
-import { askSecret, hasTerminal, holdingClock } from "@ringtide/common/node";
-import { ownerOf, print, say } from "@ringtide/program";
+import { connect } from "@ringtide/client";
+import { addressText, type Config, checkSeeds, hasCode, isLoopback, RingtideError, sleep } from "@ringtide/common";
+import { askSecret, hasTerminal, holdingClock, readPasswordFile } from "@ringtide/common/node";
+import { abortOnInterrupt, ownerOf, print, say } from "@ringtide/program";
 import { HOME } from "../installation.ts";
 import { newPassword } from "../set-root-password/new-password.ts";
 import { CLUSTER_FILE, configOf, ENGINE_FILE, filesOf, keysOf, requirePorts } from "./node-config.ts";
@@ -21,6 +23,7 @@ import {
   isEmpty,
   outputOf,
   propertyOf,
+  realPathOf,
   requireSystemd,
   STATE,
   setDropIn,
@@ -38,6 +41,8 @@ const POLL_MS = 200;
 interface NodeFlags {
   readonly address: string;
   readonly join: string | undefined;
+  readonly replace: boolean | undefined;
+  readonly secretFile: string | undefined;
   readonly set: readonly string[];
   readonly passwordFile: string | undefined;
   readonly restore: string | undefined;
@@ -54,7 +59,7 @@ export async function setUpNode(flags: NodeFlags): Promise<void> {
   if (existsSync(CLUSTER_FILE) || existsSync(ENGINE_FILE))
     throw new RingtideError(
       "SETUP_FAILED",
-      `${CONF} already has a configuration: edit it and run systemctl restart ringtide`,
+      `${CONF} already has a configuration: edit it and run systemctl restart ringtide. To begin again, move its .properties files away`,
     );
   await requirePorts(config);
   const directories = directoriesOf(config);
@@ -63,27 +68,34 @@ export async function setUpNode(flags: NodeFlags): Promise<void> {
   if (hasData) say(`${first} has the data of a node, which keeps its rows and passwords`);
   const isNewCluster = join === undefined && restore === undefined && !hasData;
   const password = isNewCluster ? await newPassword(flags.passwordFile) : undefined;
-  const secret = keys["internal_secret"] ?? (join === undefined ? randomBytes(32).toString("hex") : await askFor(join));
+  const secret = keys["internal_secret"] ?? (await secretFor(flags));
   const files = filesOf({ ...keys, internal_secret: secret });
 
+  const stop = new AbortController();
+  abortOnInterrupt(stop, { signals: ["SIGINT", "SIGTERM", "SIGHUP"], graceMs: MAX_WAIT_MS });
   createUser();
   try {
     for (const [path, text] of files) writePrivate(path, text, `root:${USER}`, "0640");
     if (restore !== undefined && keyFile !== undefined) restoreFrom(restore, keyFile);
-    for (const directory of [STATE, ...directories]) giveDirectory(directory);
-    installService(directories, join !== undefined, password);
-    await start(first);
+    for (const directory of [realPathOf(STATE), ...directories]) giveDirectory(directory);
+    installService(directories, flags, password);
+    await start(first, stop.signal);
   } catch (error) {
-    if (!(error instanceof RingtideError && error.code === "NOT_FORMED")) uninstall();
+    // A node that is slow to join may already be a member, which the cluster needs.
+    if (join === undefined || !hasCode(error, "NOT_FORMED")) uninstall();
     throw error;
+  } finally {
+    endFirstStart();
   }
-  forgetPassword();
   printAddresses(config);
+  await warnOfAccess(config, !isNewCluster && join === undefined);
 }
 
 /** Returns the node's directories, with the first data directory first. */
 function directoriesOf({ dataDirs, logDir }: Config): readonly string[] {
-  const all = [...dataDirs, ...(logDir === "" ? [] : [logDir])].map((directory) => resolve(STATE, directory));
+  const all = [...dataDirs, ...(logDir === "" ? [] : [logDir])].map((directory) =>
+    realPathOf(resolve(STATE, directory)),
+  );
   for (const directory of all.filter(isOutsideState)) {
     checkDirectory(directory);
     // The command changes the owner of all files in it.
@@ -95,9 +107,11 @@ function directoriesOf({ dataDirs, logDir }: Config): readonly string[] {
 
 const isOutsideState = (directory: string): boolean => !directory.startsWith(`${STATE}/`);
 
-async function askFor(join: string): Promise<string> {
-  if (!hasTerminal()) throw invalid("cannot prompt without a terminal: add --set internal_secret=SECRET");
-  const answer = await askSecret(`internal_secret from ${ENGINE_FILE} on ${join}: `);
+async function secretFor({ join, secretFile }: NodeFlags): Promise<string> {
+  if (join === undefined) return randomBytes(32).toString("hex");
+  if (secretFile === undefined && !hasTerminal()) throw invalid("cannot prompt without a terminal: use --secret-file");
+  const question = `internal_secret from ${ENGINE_FILE} on ${join}: `;
+  const answer = secretFile === undefined ? await askSecret(question) : readPasswordFile(secretFile);
   return answer.trim().replace(/^internal_secret=/, "");
 }
 
@@ -106,14 +120,23 @@ function restoreFrom(directory: string, keyFile: string): void {
   if (spawnSync(`${HOME}/bin/ringtide`, args, { stdio: "inherit" }).status !== 0)
     throw new RingtideError("SETUP_FAILED", "the restore failed, so no service was installed");
   // Later backups to the same directory need the same key.
-  writePrivate(BACKUP_KEY, readFileSync(keyFile, "utf8"), USER, "0600");
+  const key = readFileSync(keyFile, "utf8");
+  if (existsSync(BACKUP_KEY) && readFileSync(BACKUP_KEY, "utf8").trim() !== key.trim()) {
+    const kept = `${BACKUP_KEY}.${holdingClock.wallMs()}`;
+    renameSync(BACKUP_KEY, kept);
+    say(`${BACKUP_KEY} held another key, which is now in ${kept}`);
+  }
+  writePrivate(BACKUP_KEY, key, USER, "0600");
 }
 
-function installService(directories: readonly string[], joins: boolean, password: string | undefined): void {
+const execStart = (words: string): string =>
+  `[Service]\nExecStart=\nExecStart=ringtide ${words} -c ${CONF} --home ${STATE}\n`;
+
+function installService(directories: readonly string[], flags: NodeFlags, password: string | undefined): void {
   installUnit(UNIT);
   const outside = directories.filter(isOutsideState);
   if (outside.length > 0) setDropIn(UNIT, "directories", accessTo(outside));
-  if (joins) setDropIn(UNIT, "add", `[Service]\nExecStart=\nExecStart=ringtide add -c ${CONF} --home ${STATE}\n`);
+  setDropIn(UNIT, "add", execStart(flags.join === undefined ? "start" : `add${flags.replace ? " --replace" : ""}`));
   if (password !== undefined) {
     // With this file, the node serves no client before root has its password.
     writePrivate(PASSWORD_FILE, `${password}\n`, USER, "0600");
@@ -123,7 +146,7 @@ function installService(directories: readonly string[], joins: boolean, password
 }
 
 /** Starts the service and waits until the node serves clients, which is when it writes a new owner key. */
-async function start(dataDirectory: string): Promise<void> {
+async function start(dataDirectory: string, signal: AbortSignal): Promise<void> {
   const oldKey = ownerOf(dataDirectory)?.password;
   command("systemctl", "enable", "--now", UNIT);
   const invocation = propertyOf(UNIT, "InvocationID");
@@ -131,16 +154,21 @@ async function start(dataDirectory: string): Promise<void> {
   while (ownerOf(dataDirectory)?.password === oldKey) {
     if (propertyOf(UNIT, "SubState") !== "running" || propertyOf(UNIT, "InvocationID") !== invocation)
       throw new RingtideError("SETUP_FAILED", `the node did not start: ${outputOf(invocation).at(-1)}`);
-    if (holdingClock.monotonicMs() > untilMs)
+    if (holdingClock.monotonicMs() > untilMs || signal.aborted)
       throw new RingtideError(
         "NOT_FORMED",
-        `the node is not ready after ${MAX_WAIT_MS / 1000} s, and keeps trying; follow it with journalctl -fu ringtide. Its last message: ${outputOf(invocation).at(-1)}`,
+        `the node is not ready yet; see systemctl status ringtide. Its last message: ${outputOf(invocation).at(-1)}`,
       );
     await sleep(holdingClock, POLL_MS);
   }
 }
 
-function forgetPassword(): void {
+/**
+ * Removes what only the first start may use. From now on the service runs `add`, which starts a member as usual. With an
+ * empty data directory it fails, where `start` would form a new cluster without a password.
+ */
+function endFirstStart(): void {
+  setDropIn(UNIT, "add", existsSync(CLUSTER_FILE) ? execStart("add") : undefined);
   setDropIn(UNIT, "first-password");
   rmSync(PASSWORD_FILE, { force: true });
   command("systemctl", "daemon-reload");
@@ -149,8 +177,23 @@ function forgetPassword(): void {
 function uninstall(): void {
   if (propertyOf(UNIT, "LoadState") === "loaded") command("systemctl", "disable", "--now", UNIT);
   for (const file of [CLUSTER_FILE, ENGINE_FILE]) rmSync(file, { force: true });
-  for (const name of ["directories", "add"]) setDropIn(UNIT, name);
-  forgetPassword();
+  setDropIn(UNIT, "directories");
+}
+
+/** Warns if other machines cannot connect, or if anyone can. */
+async function warnOfAccess(
+  { clusterRpcIp: host, clusterRpcPort: port, tls }: Config,
+  hasOldUsers: boolean,
+): Promise<void> {
+  const { address } = await lookup(host);
+  if (isLoopback(address)) say(`warning: the node listens on ${address}, so only this machine can connect to it`);
+  if (!hasOldUsers || tls === "required") return;
+  try {
+    await (await connect({ addresses: [{ host, port }] })).close();
+    say(`warning: root has no password. Set one with: set-root-password.sh --data ${STATE}/data`);
+  } catch (error) {
+    if (!hasCode(error, "UNAUTHENTICATED")) throw error;
+  }
 }
 
 function printAddresses({ clusterRpcIp: host, clusterRpcPort, httpPort, influxPort, mqttPort, tls }: Config): void {

@@ -1,7 +1,17 @@
 import { spawnSync } from "node:child_process";
-import { copyFileSync, existsSync, mkdirSync, readdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
-import { dirname } from "node:path";
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { RingtideError } from "@ringtide/common";
+import { say } from "@ringtide/program";
 import { HOME } from "../installation.ts";
 
 /* The user, directories and units of Ringtide's systemd services. The paths are those of the units in conf/systemd. */
@@ -65,7 +75,13 @@ export function writePrivate(path: string, text: string, owner: string, mode: "0
   command("chmod", mode, path);
 }
 
-/** Throws unless a unit can name and reach this absolute path. */
+/** Resolves symbolic links, which chown and the units would not follow. The last name need not exist. */
+export function realPathOf(path: string): string {
+  if (existsSync(path)) return realpathSync(path);
+  return existsSync(dirname(path)) ? join(realpathSync(dirname(path)), basename(path)) : path;
+}
+
+/** Throws unless a unit can name and reach this real path. */
 export function checkDirectory(path: string): void {
   if (HIDDEN.test(path))
     throw invalid(`services cannot reach ${path}: choose a directory outside of home and temporary directories`);
@@ -79,8 +95,11 @@ export const isEmpty = (path: string): boolean => !existsSync(path) || readdirSy
 
 /** Creates the directory if it is missing, and gives it and its files to the services' user. */
 export function giveDirectory(path: string): void {
-  command("install", "-d", "-m", "0750", path);
-  command("chown", "-R", `${USER}:${USER}`, path);
+  // On a network share, root may not be allowed to change owners, while the user can create its own directory.
+  if (!succeeds("runuser", "-u", USER, "--", "mkdir", "-m", "0750", path))
+    mkdirSync(path, { recursive: true, mode: 0o750 });
+  if (command("find", path, "!", "-user", USER, "-print", "-quit") !== "")
+    command("chown", "-R", `${USER}:${USER}`, path);
 }
 
 /** The lines of a drop-in that let a service write to these directories, once their disks are mounted. */
@@ -89,13 +108,22 @@ export function accessTo(directories: readonly string[]): string {
   return `[Unit]\nRequiresMountsFor=${list}\n\n[Service]\nReadWritePaths=${list}\n`;
 }
 
+/** Copies a shipped unit. A different file of that name is kept beside it. */
 export function installUnit(unit: string): void {
-  copyFileSync(`${HOME}/conf/systemd/${unit}`, `${UNITS}/${unit}`);
+  const path = `${UNITS}/${unit}`;
+  const shipped = readFileSync(`${HOME}/conf/systemd/${unit}`, "utf8");
+  if (existsSync(path) && readFileSync(path, "utf8") !== shipped) {
+    copyFileSync(path, `${path}.old`);
+    say(`replacing ${path}; the previous file is ${path}.old`);
+  }
+  writeFileSync(path, shipped);
 }
+
+export const dropInPath = (unit: string, name: string): string => `${UNITS}/${unit}.d/${name}.conf`;
 
 /** Writes a drop-in file of a unit, or removes it if there is no text. */
 export function setDropIn(unit: string, name: string, text?: string): void {
-  const path = `${UNITS}/${unit}.d/${name}.conf`;
+  const path = dropInPath(unit, name);
   if (text === undefined) {
     rmSync(path, { force: true });
     return;

@@ -46,7 +46,9 @@ function ownSeed(config: Config): Seed {
 /** The part of `checkStart` that needs no other machine. */
 export function checkSeeds(given: Config, mode: "seed" | "add"): void {
   if (mode === "add" && given.seedNodes.length === 0)
-    throw conflict("seed_nodes=self names no cluster to join: set seed_nodes to a node of the running cluster");
+    throw conflict(
+      "the data directory is empty, and seed_nodes=self names no cluster to join: mount the node's disk, restore a backup, or set seed_nodes to a node of the running cluster",
+    );
   const config = foundingConfig(given);
   const seeds = config.seedNodes;
   checkRepeated(seeds);
