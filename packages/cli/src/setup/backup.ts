@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseKeep } from "@ringtide/backup";
-import { type Config, hasCode, RingtideError } from "@ringtide/common";
+import { addressText, type Config, hasCode, RingtideError } from "@ringtide/common";
 import { readConfigFiles, readTls } from "@ringtide/common/node";
 import { openSession, ownerOf, print, say } from "@ringtide/program";
 import { HOME } from "../installation.ts";
@@ -32,8 +32,6 @@ import {
 const SERVICE = "ringtide-backup.service";
 const TIMER = "ringtide-backup.timer";
 const ENVIRONMENT = `${CONF}/backup.env`;
-/** A backup that was due while the machine was off starts at boot, before the node serves. */
-const WAIT_FOR_NODE = `ExecStartPre=-timeout 120 sh -c "until ringtide sql -c ${CONF} -e 'SHOW DATABASES' >/dev/null; do sleep 2; done"`;
 /** The database user that the service logs in as. */
 const BACKUP_USER = "ringtide_backup";
 
@@ -74,7 +72,7 @@ export async function setUpBackup(flags: BackupFlags): Promise<void> {
   writePrivate(ENVIRONMENT, lines.map(([name, value]) => `${name}="${value}"\n`).join(""), "root", "0600");
   if (existsSync(BACKUP_KEY)) command("chown", USER, BACKUP_KEY);
   else writePrivate(BACKUP_KEY, `${randomBytes(32).toString("hex")}\n`, USER, "0600");
-  installTimer(directory, at);
+  installTimer(config, directory, at);
   backUpNow();
   print(`The cluster is backed up to ${directory} every day at ${at}, with --keep ${keep}.`);
   print(`Copy ${BACKUP_KEY} to another machine now: a restore needs it.`);
@@ -109,9 +107,11 @@ async function createBackupUser(config: Config, dataDirectory: string, tlsCa: st
   return password;
 }
 
-function installTimer(directory: string, at: string): void {
+function installTimer({ clusterRpcIp: host, clusterRpcPort: port }: Config, directory: string, at: string): void {
   for (const unit of [SERVICE, TIMER]) installUnit(unit);
-  setDropIn(SERVICE, "directories", `${accessTo([directory])}${WAIT_FOR_NODE}\n`);
+  // A backup that was due while the machine was off starts at boot, before the node serves.
+  const wait = `until ringtide sql -h '${addressText({ host, port })}' -e 'SHOW DATABASES' >/dev/null; do sleep 2; done`;
+  setDropIn(SERVICE, "directories", `${accessTo([directory])}ExecStartPre=-timeout 120 sh -c "${wait}"\n`);
   // Persistent makes up for a run that was due while the machine was off.
   const schedule = `[Unit]\nDescription=Nightly Ringtide backup\n\n[Timer]\nOnCalendar=\nOnCalendar=${at}\nPersistent=true\n`;
   setDropIn(TIMER, "nightly", schedule);
