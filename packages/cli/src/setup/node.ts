@@ -74,15 +74,18 @@ export async function setUpNode(flags: NodeFlags): Promise<void> {
   const stop = new AbortController();
   abortOnInterrupt(stop, { signals: ["SIGINT", "SIGTERM", "SIGHUP"], graceMs: MAX_WAIT_MS });
   createUser();
+  let isInstalled = false;
   try {
     for (const [path, text] of files) writePrivate(path, text, `root:${USER}`, "0640");
     if (restore !== undefined && keyFile !== undefined) restoreFrom(restore, keyFile);
     for (const directory of [realPathOf(STATE), ...directories]) giveDirectory(directory);
     installService(directories, flags, password);
+    isInstalled = true;
     await start(first, stop.signal);
   } catch (error) {
-    // A node that is slow to join may already be a member, which the cluster needs.
-    if (join === undefined || !hasCode(error, "NOT_FORMED")) uninstall();
+    // A node that is only slow may already be a member, which its cluster needs. A new cluster may still lack its password.
+    const mayRun = isInstalled && !isNewCluster && (hasCode(error, "NOT_FORMED") || stop.signal.aborted);
+    if (!mayRun) uninstall();
     throw error;
   } finally {
     endFirstStart();
@@ -157,7 +160,7 @@ async function start(dataDirectory: string, signal: AbortSignal): Promise<void> 
     if (holdingClock.monotonicMs() > untilMs || signal.aborted)
       throw new RingtideError(
         "NOT_FORMED",
-        `the node is not ready yet; see systemctl status ringtide. Its last message: ${outputOf(invocation).at(-1)}`,
+        `the node is not ready yet; see journalctl -u ringtide. Its last message: ${outputOf(invocation).at(-1)}`,
       );
     await sleep(holdingClock, POLL_MS);
   }

@@ -95,11 +95,8 @@ export const isEmpty = (path: string): boolean => !existsSync(path) || readdirSy
 
 /** Creates the directory if it is missing, and gives it and its files to the services' user. */
 export function giveDirectory(path: string): void {
-  // On a network share, root may not be allowed to change owners, while the user can create its own directory.
-  if (!succeeds("runuser", "-u", USER, "--", "mkdir", "-m", "0750", path))
-    mkdirSync(path, { recursive: true, mode: 0o750 });
-  if (command("find", path, "!", "-user", USER, "-print", "-quit") !== "")
-    command("chown", "-R", `${USER}:${USER}`, path);
+  mkdirSync(path, { recursive: true, mode: 0o750 });
+  command("chown", "-R", `${USER}:${USER}`, path);
 }
 
 /** The lines of a drop-in that let a service write to these directories, once their disks are mounted. */

@@ -47,7 +47,7 @@ function ownSeed(config: Config): Seed {
 export function checkSeeds(given: Config, mode: "seed" | "add"): void {
   if (mode === "add" && given.seedNodes.length === 0)
     throw conflict(
-      "the data directory is empty, and seed_nodes=self names no cluster to join: mount the node's disk, restore a backup, or set seed_nodes to a node of the running cluster",
+      "the data directory is empty, and seed_nodes=self names no cluster to join: mount the node's disk, or set seed_nodes to a node of the running cluster",
     );
   const config = foundingConfig(given);
   const seeds = config.seedNodes;
