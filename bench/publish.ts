@@ -1,12 +1,14 @@
 /**
- * Measures the figures of docs/benchmarks.md and writes them to bench/published.json. Each part saves its output and
- * its result below .bench/publish, so a failure costs only that part: a second run of the same commit measures the rest.
+ * Measures the figures of docs/benchmarks.md and writes them to bench/published.json and into the pages. Each part
+ * saves its output and its result below .bench/publish, so a failure costs only that part: a second run of the same
+ * commit measures the rest.
  */
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus, totalmem } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { VERSION } from "@ringtide/common";
+import { writeFigures } from "../scripts/figures.ts";
 import { programOf, ROOT } from "../scripts/named-programs.ts";
 import { ROBUSTNESS } from "../test/robustness/programs.ts";
 import { BENCH } from "./programs.ts";
@@ -82,3 +84,4 @@ const parts = Object.fromEntries(done.map((part) => [part.name, JSON.parse(readF
 const output = flags.trial ? join(directory, "published.json") : join(ROOT, "bench/published.json");
 writeFileSync(output, `${JSON.stringify({ ...context, parts }, null, 2)}\n`);
 console.log(`wrote ${done.length} of ${PARTS.length} parts to ${output}; their output is in ${directory}`);
+if (!flags.trial && done.length === PARTS.length) writeFigures();

@@ -32,8 +32,8 @@ export const GENERATE: Script<Generator> = {
       description: "docs/internals/structure.md, from the dependencies of the packages",
     },
     figures: {
-      file: "scripts/readme-figures.ts",
-      description: "the figures in README.md, from docs/benchmarks.md",
+      file: "scripts/figures.ts",
+      description: "the figures in docs/benchmarks.md and the READMEs, from bench/published.json",
     },
     config: {
       ...byTests(["packages/common/test/generated.test.ts"]),

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { commandOf, killNode, type LocalClusterState, type LocalNode, startCluster, stopCluster } from "@ringtide/cli";
 import { measureDay } from "../support/backup-day.ts";
-import { mediansOf, percentile, printTable, range, rangeText, short } from "../support/figures.ts";
+import { percentile, printTable, range, rangeText, short } from "../support/figures.ts";
 import { printHeader } from "../support/header.ts";
 import { generate, Loader } from "../support/load.ts";
 import { logLines } from "../support/node-log.ts";
@@ -21,7 +21,6 @@ import { cpuMsOfAll, loadAverage } from "../support/usage.ts";
 const { values: args } = parseArgs({
   options: {
     dir: { type: "string", default: ".bench" },
-    json: { type: "boolean", default: false },
     turns: { type: "string", default: "3" },
     /** Points in the cluster. The part `large` uses 10x as many. */
     points: { type: "string", default: "100e6" },
@@ -43,9 +42,7 @@ if (args.only !== undefined && !PARTS.includes(args.only))
   throw new Error(`--only takes one of ${PARTS.join(", ")}, not '${args.only}'`);
 const isAsked = (part: string) => (args.only ?? part) === part;
 
-const header = printHeader();
-/** The medians of the part `speed`, for `--json`. */
-let speed: object | undefined;
+printHeader();
 
 async function backUp({ addresses }: Plant, store: string, nice = 0) {
   const run = await runScript("backup.sh", ["--to", store, "-h", addresses.join(","), "--json"], nice);
@@ -132,13 +129,7 @@ async function ofSize(plant: Plant, directory: string) {
     ["peak memory of verify --deep, MB", rangeText(all.map(({ verify }) => verify.mostMb))],
     ["peak memory of restore, MB", rangeText(all.map(({ restore }) => restore.mostMb))],
   ]);
-  const figuresOf = (runs: readonly Omit<ScriptRun, "out">[]) =>
-    mediansOf(runs.map(({ seconds, mostMb }) => ({ mbPerSecond: mb(sizeBytes / seconds), seconds, peakMb: mostMb })));
-  const figures = {
-    backup: figuresOf(all.map(({ backup }) => backup)),
-    restore: figuresOf(all.map(({ restore }) => restore)),
-  };
-  return { store, figures };
+  return store;
 }
 
 /** Compares insert latency and node CPU usage at a steady ingest rate, with and without `work` running. */
@@ -202,11 +193,10 @@ async function run(directory: string): Promise<void> {
   if (isAsked("speed") || isAsked("inserts")) {
     const plant = await plantOf(directory, ROWS);
     if (isAsked("speed")) {
-      const { store, figures } = await ofSize(plant, directory);
+      const store = await ofSize(plant, directory);
       await plant.write(DEVICES, ROWS / 100);
       const { sentBytes, sizeBytes } = await backUp(plant, store);
       printTable([["second backup after 1% new rows, % of bytes sent", short((100 * sentBytes) / sizeBytes)]]);
-      speed = { ...figures, secondBackupPercent: (100 * sentBytes) / sizeBytes };
     }
     if (isAsked("inserts")) await besideInserts(plant, directory);
     await plant.end();
@@ -218,7 +208,6 @@ async function run(directory: string): Promise<void> {
   }
   if (isAsked("day")) await measureDay(`${directory}/day`);
   printTable([["machine load at the end", loadAverage()]]);
-  if (args.json) console.log(JSON.stringify({ ...header, ...speed }));
 }
 
 await inRunDirectory(args.dir, run, endPlants);

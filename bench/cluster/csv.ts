@@ -3,7 +3,7 @@ import { appendFileSync, statSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { addressOf, destroyCluster, startCluster } from "@ringtide/cli";
 import { connect, type Session, tabletFromArrays } from "@ringtide/client";
-import { mediansOf, printTable, rangeText, short } from "../support/figures.ts";
+import { printTable, rangeText, short } from "../support/figures.ts";
 import { printHeader } from "../support/header.ts";
 import { inRunDirectory } from "../support/run-directory.ts";
 import { runScript, type ScriptRun } from "../support/run-script.ts";
@@ -13,7 +13,6 @@ import { loadAverage } from "../support/usage.ts";
 const { values: args } = parseArgs({
   options: {
     dir: { type: "string", default: ".bench" },
-    json: { type: "boolean", default: false },
     turns: { type: "string", default: "3" },
     rows: { type: "string", default: "2000000" },
   },
@@ -52,7 +51,6 @@ async function sendTablets(session: Session): Promise<Cost> {
   return { seconds: (performance.now() - sinceMs) / 1000, mostMb: 0 };
 }
 
-const header = printHeader();
 let running: string | undefined;
 
 async function measure(directory: string): Promise<void> {
@@ -99,13 +97,9 @@ async function measure(directory: string): Promise<void> {
     ],
     ["machine load at the end", loadAverage()],
   ]);
-  const figuresOf = (pairs: readonly Pair<Cost>[]) =>
-    mediansOf(
-      pairs.map(({ ours }) => ({ pointsPerSecond: (ROWS * NAMES.length) / ours.seconds, peakMb: ours.mostMb })),
-    );
-  if (args.json) console.log(JSON.stringify({ ...header, import: figuresOf(imports), export: figuresOf(exports) }));
 }
 
+printHeader();
 await inRunDirectory(args.dir, measure, async () => {
   if (running !== undefined) await destroyCluster(running);
 });

@@ -18,8 +18,6 @@ import { cpuSeconds, cpuSecondsOfAll, diskBytes, loadAverage } from "../support/
 const { values: args } = parseArgs({
   options: {
     dir: { type: "string", default: ".bench" },
-    /** Skips the comparison with DuckDB, and the effect on ingest. */
-    "full-only": { type: "boolean", default: false },
     turns: { type: "string", default: "3" },
     json: { type: "boolean", default: false },
   },
@@ -120,19 +118,12 @@ async function end(): Promise<void> {
 }
 
 async function run(directory: string): Promise<void> {
-  const python = args["full-only"] ? undefined : readersPython();
+  const python = readersPython();
   const { state, programs, loader } = await start(`${directory}/full`);
   await loader.pass(0);
   const small = await fullExport(programs, state, `${programs.lake}/small`);
   for (let pass = 1; pass < 10; pass++) await loader.pass(pass);
   const large = await fullExport(programs, state, `${programs.lake}/large`);
-  if (python === undefined) {
-    const pointsPerCpuSecond = Math.round(loader.points / large.seconds);
-    await loader.close();
-    console.log(`SyncTool: ${pointsPerCpuSecond} points per CPU second, peak memory ${large.toolMb} MB`);
-    if (args.json) console.log(JSON.stringify({ ...header, small, large, pointsPerCpuSecond }));
-    return;
-  }
   const script = [
     `${import.meta.dirname}/../support/duckdb_copy.py`,
     `${programs.lake}/large`,

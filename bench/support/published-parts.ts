@@ -49,8 +49,4 @@ export const PARTS: readonly Part[] = [
     trial: "--points 4e5 --repetitions 1",
   },
   { name: "sync", command: "bench sync --turns 2 --seconds 1", trial: "" },
-  { name: "backup", command: "bench backup --only speed --turns 1", trial: "--points 1e6" },
-  { name: "csv", command: "bench csv --turns 1", trial: "--rows 20000" },
-  { name: "export", command: "bench export --full-only", trial: "" },
-  { name: "history-1e9", command: "bench history --points 1e9 --only plain", trial: `--points 2e6 ${FEW_ROUNDS}` },
 ];

@@ -18,6 +18,9 @@ export interface ScriptRun {
 export async function runScript(name: string, words: readonly string[], nice = 0): Promise<ScriptRun> {
   const sinceMs = performance.now();
   const child = spawn(`${PROJECT}/sbin/${name}`, words, { stdio: ["ignore", "pipe", "pipe"] });
+  // After a signal, the benchmark exits without waiting for the script.
+  const kill = () => child.kill("SIGKILL");
+  process.once("exit", kill);
   if (child.pid !== undefined && nice > 0) setPriority(child.pid, nice);
   const said = { out: "", err: "" };
   child.stdout.on("data", (text) => (said.out += text));
@@ -29,6 +32,7 @@ export async function runScript(name: string, words: readonly string[], nice = 0
   }, LOOK_MS);
   child.once("exit", () => clearInterval(timer));
   const [code] = await once(child, "close");
+  process.off("exit", kill);
   if (code !== 0) throw new Error(`${name} exited with code ${code}: ${said.err}`);
   return { seconds: (performance.now() - sinceMs) / 1000, mostMb, out: said.out };
 }

@@ -1,72 +1,39 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, it } from "vitest";
-import { publish, readCurrentFigures } from "../../bench/support/current-figures.ts";
-import { compareReadme, fillReadme } from "../../scripts/readme-figures.ts";
+import { expect, it } from "vitest";
+import { PARTS } from "../../bench/support/published-parts.ts";
+import { type Published, ranked, rounded } from "../../scripts/figures/published.ts";
+import { FILLERS, readPublished } from "../../scripts/figures.ts";
+import { ROOT } from "../../scripts/named-programs.ts";
 
-const PAGE = readFileSync(join(import.meta.dirname, "../../docs/benchmarks.md"), "utf8");
-const SECTIONS = PAGE.split(/^## /m);
-
-it("the README has the current figures, as npm run generate writes them", () => {
-  const { is, shouldBe } = compareReadme();
-  expect(is).toBe(shouldBe);
+const RUN = readPublished();
+const PAGES = Object.entries(FILLERS).map(([name, fill]) => {
+  const text = readFileSync(join(ROOT, name), "utf8");
+  return { name, text, fill: (run: Published, page = text) => fill(page, run) };
 });
 
-describe("the table of current figures", () => {
-  it("has what the sections say, where it does not come from npm run bench", () => {
-    // These figures appear only in their sections, so changing one there must change the README.
-    const edits: readonly (readonly [section: string, from: RegExp, to: string, expected: string])[] = [
-      ["After kill -9", /(median stall, ms \| )\S+/, "111", "of a node: 111 ms"],
-      ["After kill -9", /(p99 stall, ms \| )\S+/, "222", "p99: 222 ms"],
-      ["After kill -9", /(Measured on version )\S+/, "7.7.7", "ms (version 7.7.7)"],
-      ["Comparison with Apache", /(\| ingest, .* )\S+ \|$/m, "3.3 |", "3.3x the ingest rate"],
-      ["Comparison with Apache", /(\| single rows\/s, 1 client .* )\S+ \|$/m, "0.11 |", "0.11x the rate of single"],
-      ["Comparison with other", /(\| ingest, .*?\()[^)]+/, "44.44x", "44.4x InfluxDB"],
-      ["Comparison with other", /(\| ingest, .*?\(.*?\()[^)]+/, "55.51x", "55.5x VictoriaMetrics"],
-      ["Comparison with other", /(\| ingest, .*\()[^)]+/, "66.66x", "66.7x QuestDB"],
-      ["Comparison with other", /(\| last1000, .*\()[^)]+/, "0.123x", "0.12x the speed of QuestDB"],
-      ["Comparison with other", /(repeated on version )\S+/, "8.8.8", "QuestDB (version 8.8.8)"],
-    ];
-    const { is } = compareReadme();
-    for (const [heading, from, to, expected] of edits) {
-      const page = SECTIONS.map((text) =>
-        text.startsWith(heading) ? text.replace(from, (_, before) => before + to) : text,
-      ).join("## ");
-      expect(fillReadme(is, page).replace(/\s+/g, " ")).toContain(expected);
-    }
-  });
+it("the published run has every part", () => {
+  expect(Object.keys(RUN.parts)).toEqual(PARTS.map(({ name }) => name));
+});
 
-  it("gets the range of the runs, with version and date, where npm run bench has measured", () => {
-    const samples = new Map([
-      ["ingest pointsPerSecond", [9_284_000, 12_345_678]],
-      ["ingest fileBytesPerPoint", [1.236, 1.2361]],
-      ["ingest coldRssMb 0", [191, 182]],
-      ["ingest coldRssMb 1", [205, 190]],
-      ["ingest rssMb 0", [680]],
-      ["single rows clients256 perSecond", [11_870.4]],
-      ["query queries avg1000 minMs", [6.512]],
-      ["query queries avg1000 medianMs", [7.1, 11]],
-      ["query queries avg1000 maxMs", [26.44]],
-      ["query queries raw1k minMs", [1]],
-    ]);
-    const before = readCurrentFigures(PAGE);
-    const after = readCurrentFigures(publish(PAGE, samples, { version: "9.9.9", date: "2031-01-02" }));
-    expect(after.map(({ name }) => name)).toEqual(before.map(({ name }) => name));
-    const isNew = ({ version }: { readonly version: string }) => version === "9.9.9";
-    expect(after.filter(isNew).map(({ name, value, by, date }) => [name, value, by, date])).toEqual([
-      ["ingest, M points/s", "9.28 to 12.3", "`bench:ingest`", "2031-01-02"],
-      ["data files, bytes per point", "1.24", "`bench:ingest`", "2031-01-02"],
-      ["node memory after 10.9 M points / at the end, MB", "182 to 205 / 680", "`bench:ingest`", "2031-01-02"],
-      ["single rows/s, 256 clients", "11,870", "`bench -- rows`", "2031-01-02"],
-      ["query avg1000, ms", "6.51 / 7.1 to 11 / 26.4", "`bench:query`", "2031-01-02"],
-    ]);
-    expect(after.filter((row) => !isNew(row))).toEqual(before.filter((_, i) => !isNew(after[i] ?? { version: "" })));
-  });
+it.each(PAGES)("$name has the figures of the published run, as npm run generate writes them", ({ text, fill }) => {
+  expect(text).toBe(fill(RUN));
+});
 
-  it("is refused without its marks or without a row that npm run bench writes", () => {
-    const stamp = { version: "9.9.9", date: "2031-01-02" };
-    expect(() => publish("# Benchmarks\n", new Map(), stamp)).toThrow(/needs '<!-- begin/);
-    const short = PAGE.replace("| query raw1k, ms |", "| raw1k |");
-    expect(() => publish(short, new Map(), stamp)).toThrow("needs rows for: query raw1k, ms");
-  });
+it.each(PAGES)("$name follows a new measurement", ({ fill }) => {
+  const failover = { ...RUN.parts["failover"], "kill / longestPauseMs / median": 77_200 };
+  const text = fill({ ...RUN, version: "9.9.9", parts: { ...RUN.parts, failover } });
+  expect(text).toContain("9.9.9");
+  expect(text).toMatch(/`kill -9`.* 77 /);
+});
+
+it.each(PAGES)("$name is not written with a missing figure or marker", ({ fill }) => {
+  expect(() => fill({ ...RUN, parts: { ...RUN.parts, lines: {} } })).toThrow(/has no figure '.+' in 'lines'/);
+  expect(() => fill(RUN, "# Empty\n")).toThrow("the page needs '<!--");
+});
+
+it("figures have two significant digits, and all that round to the best are bold", () => {
+  expect([13_249, 4.04, 0.7731].map(rounded)).toEqual(["13,000", "4.0", "0.77"]);
+  expect(ranked("lowest", [1.24, undefined, 1.16, 30])).toEqual(["**1.2**", undefined, "**1.2**", 30]);
+  expect(ranked("highest", [1.24, 30])).toEqual([1.24, "**30**"]);
 });

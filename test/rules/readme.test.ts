@@ -6,7 +6,7 @@ import { expect, it } from "vitest";
 
 const [ENGLISH, CHINESE] = ["README.md", "README.zh-CN.md"];
 const BLOCK = /^```(\w*)\n([\s\S]*?)^```/gm;
-/** scripts/readme-figures.ts writes this part of both pages. */
+/** scripts/figures.ts writes this part of both pages. */
 const FIGURES = /<!-- begin of the figures[\s\S]*?<!-- end of the figures -->/;
 
 const read = (page: string): string => readFileSync(join(import.meta.dirname, "../..", page), "utf8");

@@ -1,0 +1,281 @@
+/** The generated parts of docs/benchmarks.md, by the name in their markers. */
+import {
+  type Compared,
+  FLEET_HOSTS,
+  HISTORY_POINTS,
+  LINES_HOSTS,
+  ofFleetLoad,
+  ofFleetQuery,
+  ofLines,
+  ofTablets,
+  SYSTEMS,
+} from "./comparisons.ts";
+import { figureOf, type Published, ranked, rounded, table } from "./published.ts";
+
+const TABLET_QUERIES = {
+  raw100kx10: "100,000 rows of ten series",
+  raw1k: "1,000 rows of ten series",
+  filter: "ten series, with a condition that a sixth of the rows meet",
+  agg1: "count, average and maximum of one series",
+  aggPart1: "the same for a range that cuts through blocks",
+  groupBy1000: "one series in 1,000 windows",
+  count1000: "count of each of 1,000 series",
+  avg1000: "average of each of 1,000 series",
+  max1000: "maximum of each of 1,000 series",
+  last1000: "last value of each of 1,000 series",
+};
+
+const FLEET_QUERIES = [
+  ...["single-groupby-1-1-1", "single-groupby-1-8-1", "single-groupby-5-1-1", "single-groupby-5-8-1"],
+  ...["cpu-max-all-1", "cpu-max-all-8", "high-cpu-1"],
+  ...["double-groupby-1", "double-groupby-5", "double-groupby-all", "high-cpu-all", "lastpoint"],
+  "groupby-orderby-limit",
+];
+
+const SENDERS = {
+  library: "client library",
+  "raw-tablets": "client library, `rawTabletFromArrays`",
+  "line-protocol": "line protocol",
+  "mqtt-json": "MQTT, JSON",
+  "mqtt-line": "MQTT, line protocol",
+  "rest-records": "REST `insertRecords`",
+  "rest-tablet": "REST `insertTablet`",
+  sql: "`INSERT` on `/sql`",
+};
+const FOR_ONE_DEVICE = ["rest-tablet", "sql"];
+
+const HISTORY_CASES = {
+  plain: "written in time order",
+  "late-rows": "with 5% more rows that arrived late",
+  "late-rows-compacted": "the same after compaction",
+  deletions: "with 10,000 deletions of ten points each",
+  "deletions-compacted": "the same after compaction",
+  ttl: "with a TTL that hides the oldest tenth",
+};
+
+const FAULTS = {
+  kill: "`kill -9`",
+  pause: "process suspended (SIGSTOP)",
+  hang: "`fdatasync` hangs",
+  full: "disk full",
+};
+
+const SCANS = {
+  "long series: filter": "one series, with a value filter",
+  "long series: stddev": "one series, `stddev`",
+  "long series: GROUP BY time": "one series, GROUP BY time",
+  "plant: filter BY DEVICE": "200 devices, value filter, ALIGN BY DEVICE",
+  "fleet: GROUP BY time LEVEL": "50,000 devices, GROUP BY time and LEVEL",
+  "fleet: filter BY DEVICE": "50,000 devices, value filter, ALIGN BY DEVICE",
+};
+
+const KINDS = {
+  switch: "BOOLEAN that rarely changes",
+  "set-point": "DOUBLE set point, held for 100 rows on average",
+  counter: "INT32 counter",
+  weather: "DOUBLE, hourly weather in Seattle",
+  "float-walk": "FLOAT random walk, one decimal",
+  walk: "DOUBLE random walk, two decimals",
+  "walk-6-decimals": "DOUBLE random walk, six decimals",
+  "full-entropy": "DOUBLE noise with all digits",
+  words: "TEXT, one of five words",
+  "log-lines": "TEXT, log lines",
+};
+
+const rowsOf = <Row>(labels: Readonly<Record<string, string>>, cellsOf: (key: string) => readonly Row[]) =>
+  Object.entries(labels).map(([key, label]) => [label, ...cellsOf(key)]);
+
+const largestNodeMb = (run: Published, part: string): number =>
+  Math.max(...[0, 1, 2].map((node) => figureOf(run, part, "rssMb", node)));
+
+function theRun({ version, commit, date, machine, peers }: Published): string {
+  const { cores, cpu, memoryGib, fileSystem, node } = machine;
+  const versions = Object.entries(peers).map((titleAndVersion) => titleAndVersion.join(" "));
+  return [
+    `- Version: Ringtide ${version} (commit \`${commit}\`) on Node.js ${node}, measured on ${date}.`,
+    `- Machine: ${cores} cores (${cpu}), ${memoryGib} GiB of memory, ${fileSystem}.`,
+    `- Compared with: ${versions.join(", ")}.`,
+  ].join("\n");
+}
+
+function ingest(run: Published): string {
+  const of = (figure: string) => figureOf(run, "ingest", figure);
+  return table(
+    ["M points/s", "tablet p50, ms", "tablet p99, ms", "longest write stall, ms", "bytes per point in data files"],
+    [[of("pointsPerSecond") / 1e6, ...["tabletP50Ms", "tabletP99Ms", "longestPauseMs", "fileBytesPerPoint"].map(of)]],
+    0,
+  );
+}
+
+function tablets(run: Published): string {
+  return table(
+    ["", ...SYSTEMS],
+    [
+      ["ingest, M points/s", ...ranked("highest", ofTablets(run, "ingest, M points/s acknowledged"))],
+      ["ingest, server CPU µs per point", ...ranked("lowest", ofTablets(run, "server CPU seconds per M points"))],
+      ...Object.entries(TABLET_QUERIES).map(([query, label]) => [
+        `${label}, ms`,
+        ...ranked("lowest", ofTablets(run, `${query}, ms`)),
+      ]),
+    ],
+  );
+}
+
+function singleRows(run: Published): string {
+  const figures = ["writes/s", "p50, ms", "p99, ms", "server CPU µs per write"];
+  const rows = ["1 client", "16 clients", "256 clients"].map((clients) => [
+    clients,
+    ...figures.map((figure) => {
+      const pair = ["ours", "theirs"].map((side) =>
+        figureOf(run, "etcd", "peers", "etcd", "figures", `${figure}, ${clients}`, side, "median"),
+      );
+      const cells = ranked(figure === "writes/s" ? "highest" : "lowest", pair);
+      return cells.map((cell) => (typeof cell === "number" ? rounded(cell) : cell)).join(" / ");
+    }),
+  ]);
+  return table(["Ringtide / etcd", ...figures], rows);
+}
+
+function lines(run: Published): string {
+  const row = (label: string, best: "highest" | "lowest", figure: string) => [
+    label,
+    ...ranked(best, ofLines(run, figure)),
+    figureOf(run, "lines-3-nodes", LINES_HOSTS, "Ringtide", figure),
+  ];
+  return table(
+    ["4,000 hosts", ...SYSTEMS, "Ringtide, three nodes"],
+    [
+      row("M points/s", "highest", "millionsPerSecond"),
+      row("CPU ns per point", "lowest", "cpuNsPerPoint"),
+      row("peak memory of a process, MB", "lowest", "peakMb"),
+    ],
+  );
+}
+
+function fleet(run: Published): string {
+  const row = (label: string, compared: Compared, ...path: readonly string[]) => [
+    label,
+    ...ranked("lowest", compared.toSpliced(SYSTEMS.indexOf("InfluxDB"), 1)),
+    figureOf(run, "fleet-3-nodes", FLEET_HOSTS, ...path),
+    figureOf(run, "fleet-100000", 100_000, ...path),
+  ];
+  const load = (label: string, figure: string) => row(label, ofFleetLoad(run, figure), "load", "Ringtide", figure);
+  return table(
+    ["40,000 hosts", "Ringtide", "VictoriaMetrics", "QuestDB", "Ringtide, three nodes", "Ringtide, 100,000 hosts"],
+    [
+      load("load, CPU ns per point", "cpuNsPerPoint"),
+      load("load, peak memory of a process, MB", "peakMb"),
+      load("bytes per point in data files", "bytesPerPoint"),
+      ...FLEET_QUERIES.map((query) => row(query, ofFleetQuery(run, query), "queries", query, "Ringtide")),
+    ],
+  );
+}
+
+function influxQl(run: Published): string {
+  const of = (query: string) =>
+    ["Ringtide, InfluxQL", "InfluxDB"].map((system) =>
+      figureOf(run, "influxql", LINES_HOSTS, "queries", query, system),
+    );
+  const rows = FLEET_QUERIES.map((query) => [query, ...ranked("lowest", of(query))]);
+  return table(["4,000 hosts, CPU ms per query", "Ringtide", "InfluxDB"], rows);
+}
+
+function protocols(run: Published): string {
+  const cellOf = (shape: string, sender: string) =>
+    shape === "devices" && FOR_ONE_DEVICE.includes(sender)
+      ? undefined
+      : figureOf(run, "protocols", shape, sender, "cpuNsPerPoint") / 1000;
+  return table(
+    ["CPU µs per point, for a batch of", "one row", "1,000 devices, one row each", "one device, 10,000 rows"],
+    rowsOf(SENDERS, (sender) => ["single", "devices", "rows"].map((shape) => cellOf(shape, sender))),
+  );
+}
+
+function history(run: Published): string {
+  const of = (name: string) =>
+    ["lastHourMs", "countMs"].map((query) => figureOf(run, "history", HISTORY_POINTS, name, query));
+  return table(
+    ["100 M points", "all rows of the last hour, CPU ms", "count of all points, CPU ms"],
+    rowsOf(HISTORY_CASES, of),
+  );
+}
+
+function failover(run: Published): string {
+  const of = (part: string, fault: string) =>
+    [
+      ["otherLeadsMs", "median"],
+      ["longestPauseMs", "median"],
+      ["longestPauseMs", "max"],
+    ].map((path) => figureOf(run, part, fault, ...path) / 1000);
+  return table(
+    ["failure of the leader", "median failover, s", "median stall, s", "longest stall, s"],
+    [
+      ...rowsOf(FAULTS, (fault) => of("failover", fault)),
+      ["`kill -9` with [shorter timeouts](operations.md#faster-failover)", ...of("failover-fast", "kill")],
+    ],
+  );
+}
+
+function threads(run: Published): string {
+  const of = (...path: readonly string[]) => figureOf(run, "threads", ...path);
+  const scan = (name: string) => [
+    ...["base", "threads"].map((side) => of("queries", name, side, "ms")),
+    `${rounded((100 * of("queries", name, "threads", "loopMs")) / of("queries", name, "threads", "cpuMs"))}%`,
+  ];
+  const bySide = (label: string, figureFor: (side: string) => number) => [
+    label,
+    figureFor("theirs"),
+    figureFor("ours"),
+    "",
+  ];
+  return table(
+    ["", "one thread", "two threads", "event loop's share of the CPU time"],
+    [
+      ...rowsOf(SCANS, scan).map(([label, ...cells]) => [`${label}, ms`, ...cells]),
+      bySide("p99 of single writes on an idle node, ms", (side) => of("writes", side, "alone", "p99Ms")),
+      bySide("p99 of single writes during a continuous scan, ms", (side) => of("writes", side, "beside", "p99Ms")),
+      bySide("peak memory of the node, MB", (side) => of("peakMb", side)),
+    ],
+  );
+}
+
+function encodings(run: Published): string {
+  const rows = rowsOf(KINDS, (kind) => [figureOf(run, "encodings", "kinds", kind, "compactedBytesPerPoint")]);
+  return table(["values", "bytes per point"], rows);
+}
+
+function memory(run: Published): string {
+  const of = (...path: readonly string[]) => figureOf(run, "schema", ...path);
+  return table(
+    ["", "per node"],
+    [
+      ["memory after the sustained ingest of [tablets](#tablets), MB", largestNodeMb(run, "ingest")],
+      ["memory for the schema of a device with ten series, bytes", figureOf(run, "series", "bytesPerDevice")],
+      ["a million series: time to create them, s", of("series") / of("seriesPerSecond")],
+      ["a million series: memory after creating them, MB", largestNodeMb(run, "schema")],
+      ["a million series: data directory with one point each, MB", of("nodeBytes") / 1e6],
+      ["a million series: restart after `kill -9`, s", of("restarted", "seconds")],
+      ["a million series: memory after that restart, MB", of("restarted", "rssMb")],
+    ],
+  );
+}
+
+function sync(run: Published): string {
+  const of = (...path: readonly (string | number)[]) => figureOf(run, "sync", ...path);
+  return table(
+    ["sync", ""],
+    [
+      ["backlog, M points/s", of("pointsPerSecond") / 1e6],
+      ["peak memory of the sync client, MB", Math.max(of("senderMb", 0), of("senderMb", 1))],
+      ...[10, 60, 600, 3600].map((period) => [
+        `bytes sent per point, with a period of ${period} s`,
+        of("bytesPerPoint", period),
+      ]),
+    ],
+  );
+}
+
+export const TABLES: Readonly<Record<string, (run: Published) => string>> = {
+  ...{ run: theRun, ingest, tablets, rows: singleRows, lines, fleet, influxql: influxQl, protocols, history },
+  ...{ failover, threads, encodings, memory, sync },
+};
