@@ -213,8 +213,11 @@ const SEMANTIC: readonly (readonly [sql: string, sentence: string, dialect?: Dia
     "An expression can't be used in group by tag. It will be supported in the future.",
   ],
   // A quoted string in these statements might be a password, so the sentence must not repeat it either.
-  ["EXPLAIN SELECT count(s) FROM root.a.** GROUP BY TAGS('secret', 'secret')", "duplicated key in GROUP BY TAGS: ***"],
-  ["EXPLAIN SELECT 'x', secret(s) FROM root.a.d", ""],
+  [
+    "EXPLAIN ANALYZE VERBOSE SELECT count(s) FROM root.a.** GROUP BY TAGS('secret', 'secret')",
+    "duplicated key in GROUP BY TAGS: ***",
+  ],
+  ["EXPLAIN ANALYZE VERBOSE SELECT 'x', secret(s) FROM root.a.d", ""],
 ];
 
 it.each(SEMANTIC.map(([sql, sentence, dialect = "iotdb-1"]) => ({ sql, sentence, dialect })))(
