@@ -1,3 +1,4 @@
+import { hasCode } from "@ringtide/common";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { type Asked, differenceOf, randomQuestion, UNDECIDED } from "@ringtide/testkit/sql-model/random-answers";
 import { askFixed, randomLast } from "@ringtide/testkit/sql-model/random-last";
@@ -34,6 +35,18 @@ async function expectModelAnswer(seed: number, cluster: TestCluster, asked: Aske
   expect([cluster.openStreams, cluster.memory.usedBytes]).toEqual([0, 0]);
 }
 
+/** A few random queries need more than the test's little memory, whether or not replicas fail. */
+function isTooLargeWithoutFailures(failing: TestCluster, { question, data }: Asked): Promise<boolean> {
+  const cluster = new TestCluster([...failing.readers.values()], failing.storageGroups());
+  cluster.expiredNow = failing.expiredNow;
+  cluster.maxMemoryBytes = failing.maxMemoryBytes;
+  return answerOf(cluster, sqlOf(question), data.zone).then(
+    () => false,
+    // The run with failures reports any other error.
+    (error: unknown) => hasCode(error, "QUERY_TOO_LARGE"),
+  );
+}
+
 it("random queries return the model's rows although their replicas keep failing", async () => {
   let failures = 0;
   for (const seed of SEEDS) {
@@ -53,16 +66,20 @@ it("random queries return the model's rows although their replicas keep failing"
 });
 
 it("so do random queries with ALIGN BY TAGS", async () => {
-  let failures = 0;
+  let [failures, tooLarge] = [0, 0];
   for (const seed of SEEDS) {
     const dice = new Dice(seed);
     const data = randomSetData(dice);
     const cluster = failingCluster(dice, data);
     // A message takes a 64th of the memory, so sets span several.
     cluster.maxMemoryBytes = 200_000;
-    for (let number = 0; number < QUERIES_PER_SEED; number++)
-      await expectModelAnswer(seed, cluster, randomSetQuestion(dice, data, { knowsNow: true }));
+    for (let number = 0; number < QUERIES_PER_SEED; number++) {
+      const asked = randomSetQuestion(dice, data, { knowsNow: true });
+      if (await isTooLargeWithoutFailures(cluster, asked)) tooLarge++;
+      else await expectModelAnswer(seed, cluster, asked);
+    }
     failures += cluster.failures;
   }
+  expect(tooLarge).toBeLessThan(0.02 * SEEDS.length * QUERIES_PER_SEED);
   expect(failures).toBeGreaterThan(SEEDS.length * QUERIES_PER_SEED);
 });
