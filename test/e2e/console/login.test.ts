@@ -71,6 +71,8 @@ describe.skipIf(!hasChromium)("the login form", () => {
     expect(await accessibilityProblems(page)).toEqual([]);
     await page.keyboard.type(`${PASSWORD}\n`);
     await page.getByRole("heading", { name: "SQL", exact: true }).waitFor();
+    // The editor loads later and takes the focus, which would send the key for the logout to it.
+    await page.locator(".cm-content:focus").waitFor();
     const name = `ringtide-${new URL(page.url()).port}`;
     const cookies = await page.context().cookies();
     expect(cookies).toMatchObject([{ name, httpOnly: true, sameSite: "Strict", secure: false }]);
