@@ -34,16 +34,23 @@ export async function tryQuery(
   const statement = statementOver(definition, { start, end: start + 1n });
   const asked = { ...request, numbering: undefined, timeoutMs: TIMEOUT_MS };
   try {
-    await into.run(session, statement, asked, schedule.first, new WriteNumbers(0), (targets, sources, missing) => {
-      const paths = targets.flatMap(({ path, column }) => (column.isMissing ? [] : path));
-      const matched =
-        statement.select.alignByTags === undefined
-          ? `the query now reads ${new Set(sources.series).size} series and writes ${paths.length}: ${listed(paths, MAX_LISTED)}`
-          : `the query writes these series for each tag set: ${listed(paths, MAX_LISTED)}`;
-      notes.push(paths.length > 0 ? matched : "the query matches no series now, and writes nothing until it does");
-      notes.push(...missing);
-      return () => ({ start, end: start });
-    });
+    await into.run(
+      session,
+      statement,
+      asked,
+      schedule.first,
+      new WriteNumbers(0),
+      (targets, sources, missing, skipped) => {
+        const paths = targets.flatMap(({ path, column }) => (column.isMissing ? [] : path));
+        const matched =
+          statement.select.alignByTags === undefined
+            ? `the query now reads ${new Set(sources.series).size} series and writes ${paths.length}: ${listed(paths, MAX_LISTED)}`
+            : `the query writes these series for each tag set: ${listed(paths, MAX_LISTED)}`;
+        notes.push(paths.length > 0 ? matched : "the query matches no series now, and writes nothing until it does");
+        notes.push(...skipped, ...missing);
+        return () => ({ start, end: start });
+      },
+    );
   } catch (cause) {
     const error = asRingtideError(cause);
     const effect = isLasting(error) ? "its runs fail until this is corrected" : "its dry run failed";

@@ -33,7 +33,12 @@ import { WriteNumbers } from "./write-numbers.ts";
 type Templates = ClusterFront["metaState"]["templates"];
 
 /** Called when the targets are known, before the first write. With ALIGN BY TAGS, it gets one entry per column. */
-export type OnTargets = (targets: readonly Target[], sources: ResultSources, notes: readonly string[]) => RangeOf;
+export type OnTargets = (
+  targets: readonly Target[],
+  sources: ResultSources,
+  notesOfQuery: readonly string[],
+  notesOfStatement: readonly string[],
+) => RangeOf;
 
 /** What a statement is about to write. */
 interface Output {
@@ -79,12 +84,20 @@ export class SelectInto {
   ): Promise<StatementResult> {
     const numbers = this.#unusedNumbers.pop() ?? new WriteNumbers(randomId(this.#options.random));
     try {
-      const notes = [...this.#narrowed(session, statement).notes];
-      const { targets, expired } = await this.run(session, statement, request, now, numbers, (_, __, ofQuery) => {
-        // A misspelled key would otherwise merge all sets unnoticed, because the result does not list them.
-        if (statement.select.alignByTags !== undefined) notes.push(...ofQuery.filter((note) => !notes.includes(note)));
-        return () => undefined;
-      });
+      const notes: string[] = [];
+      const { targets, expired } = await this.run(
+        session,
+        statement,
+        request,
+        now,
+        numbers,
+        (_, __, ofQuery, ofStatement) => {
+          notes.push(...ofStatement);
+          // A misspelled key would otherwise merge all sets unnoticed, because the result does not list them.
+          if (statement.select.alignByTags !== undefined) notes.push(...ofQuery);
+          return () => undefined;
+        },
+      );
       if (expired !== undefined) notes.push(expiredNote(expired, this.#options.precision, session.zone));
       const { writes, lists } = session.dialect;
       if (writes.separatesQueries)
@@ -113,7 +126,7 @@ export class SelectInto {
   ): Promise<{ readonly targets: readonly Target[]; readonly expired: ExpiredRows | undefined }> {
     const { cluster, clock } = this.#options;
     requireWritable(cluster.metaState);
-    const { statement, notes } = this.#narrowed(session, written);
+    const { statement, notes } = skippingOtherTypes(written, session.dialect.answers, cluster.metaState);
     const writer = new TargetWriter(async (blocks, isAligned) => {
       await this.#requireRights(session, blocks, request.sql);
       return numbers.write((id) => cluster.data.write({ kind: "blocks", blocks, isAligned }, id));
@@ -127,10 +140,6 @@ export class SelectInto {
     } catch (error) {
       throw await writer.explain(error);
     }
-  }
-
-  #narrowed({ dialect }: Session, statement: SelectIntoStatement): ReturnType<typeof skippingOtherTypes> {
-    return skippingOtherTypes(statement, dialect.answers, this.#options.cluster.metaState);
   }
 
   #requireRights(
@@ -168,7 +177,7 @@ export class SelectInto {
     const named = targets.map(({ device, measurement }) => ({ device, measurements: [measurement] }));
     await this.#requireRights(session, named, request.sql);
     const existing = await this.#fit(targets, run);
-    const rangeOf = run.onTargets?.(targets, sources, [...run.notes, ...(query.rows.notes ?? [])]);
+    const rangeOf = run.onTargets?.(targets, sources, query.rows.notes ?? [], run.notes);
     for (const target of targets) target.range = rangeOf?.(target);
     return { targets, blocks: this.#blocksOf(targets, run), isRead: await readsAny(existing, sources, run) };
   }
@@ -181,7 +190,7 @@ export class SelectInto {
       targets,
       pacer,
       style: this.#styleOf(query),
-      rangeOf: run.onTargets?.(targets.totals, sources, [...run.notes, ...(query.rows.notes ?? [])]),
+      rangeOf: run.onTargets?.(targets.totals, sources, query.rows.notes ?? [], run.notes),
       fit: (some) => this.#fit(some, run),
       timeText: (ticks) => formatTimestamp(ticks, this.#options.precision, session.zone),
     });
