@@ -18,7 +18,7 @@ import {
   installUnit,
   invalid,
   isEmpty,
-  outputOf,
+  lastLineOf,
   propertyOf,
   realPathOf,
   requireSystemd,
@@ -122,6 +122,6 @@ function installTimer({ clusterRpcIp: host, clusterRpcPort: port }: Config, dire
 function backUpNow(): void {
   say("making a backup now; this takes a while if there is much data");
   if (succeeds("systemctl", "start", SERVICE)) return;
-  const reason = outputOf(propertyOf(SERVICE, "InvocationID")).at(-1);
+  const reason = lastLineOf(propertyOf(SERVICE, "InvocationID"));
   throw new RingtideError("SETUP_FAILED", `the timer is installed, but the backup failed: ${reason}`);
 }

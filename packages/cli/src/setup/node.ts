@@ -21,7 +21,7 @@ import {
   installUnit,
   invalid,
   isEmpty,
-  outputOf,
+  lastLineOf,
   propertyOf,
   realPathOf,
   requireSystemd,
@@ -156,11 +156,11 @@ async function start(dataDirectory: string, signal: AbortSignal): Promise<void> 
   const untilMs = holdingClock.monotonicMs() + MAX_WAIT_MS;
   while (ownerOf(dataDirectory)?.password === oldKey) {
     if (propertyOf(UNIT, "SubState") !== "running" || propertyOf(UNIT, "InvocationID") !== invocation)
-      throw new RingtideError("SETUP_FAILED", `the node did not start: ${outputOf(invocation).at(-1)}`);
+      throw new RingtideError("SETUP_FAILED", `the node did not start: ${lastLineOf(invocation)}`);
     if (holdingClock.monotonicMs() > untilMs || signal.aborted)
       throw new RingtideError(
         "NOT_FORMED",
-        `the node is not ready yet; see journalctl -u ringtide. Its last message: ${outputOf(invocation).at(-1)}`,
+        `the node is not ready yet; see journalctl -u ringtide. Its last message: ${lastLineOf(invocation)}`,
       );
     await sleep(holdingClock, POLL_MS);
   }

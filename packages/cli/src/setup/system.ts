@@ -132,8 +132,8 @@ export function setDropIn(unit: string, name: string, text?: string): void {
 export const propertyOf = (unit: string, name: string): string =>
   command("systemctl", "show", "--value", "--property", name, unit);
 
-/** Returns the last lines that one run of a unit has printed. */
-export function outputOf(invocation: string): readonly string[] {
+/** Returns the last line that one run of a unit has printed. */
+export function lastLineOf(invocation: string): string {
   command("journalctl", "--sync");
-  return command("journalctl", "-q", "-o", "cat", "-n", "50", `_SYSTEMD_INVOCATION_ID=${invocation}`).split("\n");
+  return command("journalctl", "-q", "-o", "cat", "-n", "1", `_SYSTEMD_INVOCATION_ID=${invocation}`);
 }
