@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { operate } from "@ringtide/client";
 import { hasCode, type Logger, parseAddress, sleep } from "@ringtide/common";
@@ -15,8 +14,9 @@ import {
 } from "@ringtide/common/node";
 import { Collector, type CollectorStatus } from "@ringtide/export";
 import { netToNode, runService, type ServiceArguments, statusServer, takeLock } from "@ringtide/program";
-import type { ExportsReport, OwnerDoor } from "@ringtide/proto";
+import type { ExportsReport } from "@ringtide/proto";
 import { Certificates, createNet, type Guests, type PortRules } from "@ringtide/rpc";
+import { ownerDoorOf } from "../owner-door.ts";
 import { directoriesOf, requireSameDisk } from "./directories.ts";
 
 /* Entry point of start-data-collector.sh. */
@@ -74,7 +74,7 @@ async function rulesOf(config: CollectorConfig, home: string, logger: Logger): P
 async function shownTo(visitor: Credentials | undefined, status: CollectorStatus): Promise<CollectorStatus> {
   const doors = status.nodes
     .filter(({ trouble }) => trouble === undefined)
-    .map(({ directory }) => JSON.parse(readFileSync(`${directory}/owner-door.json`, "utf8")) as OwnerDoor);
+    .map(({ directory }) => ownerDoorOf(directory));
   const net = netToNode(doors[0]?.authorities);
   const { tasks } = await askInTurn(
     doors.map(({ address }) => parseAddress(address)),

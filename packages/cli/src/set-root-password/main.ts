@@ -1,8 +1,8 @@
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { RingtideError } from "@ringtide/common";
 import { asDiskError, nodesToAsk, readTls, TLS_FLAGS } from "@ringtide/common/node";
 import { checkPort, commandLine, requireFirstDataDirectory, runProgram, withHelpLast } from "@ringtide/program";
-import type { OwnerDoor } from "@ringtide/proto";
+import { ownerDoorFile, ownerDoorOf } from "../owner-door.ts";
 import { newPassword } from "./new-password.ts";
 import { setRootPassword } from "./set-root-password.ts";
 
@@ -36,11 +36,10 @@ function parse(argv: readonly string[]) {
   return withHelpLast(parser);
 }
 
-/** A node records its client address at each start. Releases before 0.3.0 do not. */
+/** Releases before 0.3.0 record no address. */
 function recordedAddress(dataDirectory: string): string {
-  const file = `${dataDirectory}/owner-door.json`;
   try {
-    return existsSync(file) ? (JSON.parse(readFileSync(file, "utf8")) as OwnerDoor).address : "127.0.0.1";
+    return existsSync(ownerDoorFile(dataDirectory)) ? ownerDoorOf(dataDirectory).address : "127.0.0.1";
   } catch (error) {
     throw asDiskError(error);
   }

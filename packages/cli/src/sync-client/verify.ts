@@ -3,8 +3,8 @@ import { ttlsOf } from "@ringtide/bulk";
 import { connect } from "@ringtide/client";
 import { RingtideError, type Ttl, ttlFinder } from "@ringtide/common";
 import { ownerOf } from "@ringtide/program";
-import type { OwnerDoor } from "@ringtide/proto";
 import { type Difference, readNoted, type Sender, type SenderPorts, type SenderSettings } from "@ringtide/sync-client";
+import { ownerDoorOf } from "../owner-door.ts";
 
 const DAY_MS = 86_400_000;
 const MAX_LINES = 1000;
@@ -76,7 +76,7 @@ export async function verifyRows(options: VerifyOptions): Promise<boolean> {
 }
 
 async function ttlsOfOwner(dataDirectory: string): Promise<readonly Ttl[]> {
-  const { address, authorities } = JSON.parse(readFileSync(`${dataDirectory}/owner-door.json`, "utf8")) as OwnerDoor;
+  const { address, authorities } = ownerDoorOf(dataDirectory);
   const tls = authorities === undefined ? false : { authorities: readFileSync(authorities, "utf8") };
   const session = await connect({ addresses: [address], tls, ...ownerOf(dataDirectory) });
   try {
