@@ -19,8 +19,11 @@ import { Script, temporaryDirectory } from "../../support/scripts.ts";
 /** The short result has more columns, so that the rows between two kills still exceed the network's buffers. */
 const SIZE = { rows: amount(2_000_000, 20_000_000), columns: amount(4, 1) };
 const DEVICES = 2;
-/** The shares of the result after which its replica is killed. */
-const KILLS = [0.05, 0.35, 0.65];
+/**
+ * The shares of the result after which its replica is killed. A resumed read by device asks the leader again for the next
+ * device. The second device therefore begins while the first victim is down, and cannot have taken the leadership back.
+ */
+const KILLS = [0.05, 0.5, 0.75];
 
 let cluster: LocalClusterState;
 /** All devices are in one group. Of the four nodes, the one without a replica of it runs the queries. */
