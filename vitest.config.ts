@@ -2,7 +2,7 @@ import { randomInt } from "node:crypto";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { HANG_LIMIT_MS, isFull } from "@ringtide/testkit/testing";
+import { HANG_LIMIT_MS, HEAP_FLAGS, isFull } from "@ringtide/testkit/testing";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
 
 /** The test tiers. CONTRIBUTING.md says what belongs in each, and which ones a change needs. */
@@ -37,6 +37,7 @@ function inProcess(name: string, include: string[], exclude: string[] = []): Tie
     // Node runs the sources itself, as in production, and the files of a worker share the modules that they load.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     isolate: false,
+    execArgv: [...HEAP_FLAGS],
     maxWorkers: MAX_WORKERS,
     testTimeout: TEST_LIMIT_MS,
     hookTimeout: TEST_LIMIT_MS,

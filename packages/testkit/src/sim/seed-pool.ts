@@ -1,4 +1,5 @@
 import { type ChildProcess, type ForkOptions, fork } from "node:child_process";
+import { HEAP_FLAGS } from "../testing/heap-flags.ts";
 import type { SeedResult } from "./run-seed.ts";
 import type { Scenario } from "./scenarios.ts";
 
@@ -60,8 +61,8 @@ export async function runSeeds(options: SeedPoolOptions): Promise<void> {
 
 /** Returns the options that start a process with the bug injected. */
 function planted(mutation: string | undefined): Pick<ForkOptions, "execArgv" | "env"> {
-  if (mutation === undefined) return { execArgv: [] };
-  return { execArgv: ["--import", HOOK.href], env: { ...process.env, MUTATION: mutation } };
+  if (mutation === undefined) return { execArgv: [...HEAP_FLAGS] };
+  return { execArgv: [...HEAP_FLAGS, "--import", HOOK.href], env: { ...process.env, MUTATION: mutation } };
 }
 
 function startWorker({ mutation, trace = false, scenario = "cluster" }: SeedPoolOptions): ChildProcess {
