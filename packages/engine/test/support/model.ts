@@ -66,7 +66,7 @@ export class Model {
         this.apply({ kind: "deleteSeries", patterns: [command.storageGroup] });
         break;
       case "insertPlain":
-        throw new Error("plain rows are compared with blocks, in plain-inserts.test.ts");
+        throw new Error("plain rows are compared with blocks, in plain-inserts.long.test.ts");
       case "import":
         throw new Error("imports are compared with the group that they come from");
       case "replaceFile":
