@@ -91,7 +91,7 @@ async function killAtAll(
   for (const targets of chunks(all, TARGETS_PER_LOAD)) {
     const result = await run(targets);
     results.push(result);
-    expect(result.missed, "nobody came by").toEqual([]);
+    expect.soft(result.missed, "failpoints that no node reached").toEqual([]);
   }
 }
 
@@ -124,7 +124,7 @@ describe("a node that is killed between two durable steps and restarted", () => 
         }
         left = missed;
       }
-      expect(left, "nobody came by").toEqual([]);
+      expect(left, "failpoints that no node reached").toEqual([]);
     },
     isFull ? FULL_MS : SHORT_MS,
   );

@@ -59,8 +59,8 @@ const ROWS: readonly Row[] = [
   ["log.hardstate.replace.partial", "formation", "half a hard state file under a temporary name"],
   ["log.hardstate.replace.written", "formation", "a complete hard state file under a temporary name"],
   ["log.hardstate.replace.after", "formation", "hard state, and no cuts file"],
-  ["group.dir.make.before", "formation start", "some groups have no directory"],
-  ["group.dir.make.after", "formation start", "a group's directory, and nothing of the group in the log"],
+  ["group.dir.make.before", "formation", "some groups have no directory"],
+  ["group.dir.make.after", "formation", "a group's directory, and nothing of the group in the log"],
 
   ["log.cuts.replace.before", "formation load snapshot", "entries that are truncated in memory only"],
   ["log.cuts.replace.partial", "formation load snapshot", "half a cuts file under a temporary name"],
