@@ -20,6 +20,10 @@ function series(device: string, measurement: string, points: Readonly<Record<num
 describe("GROUP BY LEVEL", () => {
   it.each([
     ["SELECT sum(s + 1) FROM root.*.* GROUP BY LEVEL = 1", ["sum(root.a.*.s + 1) sum(root.b.*.s + 1)", " 43 8"]],
+    // Both paths match the series of root.a.d1, which still count once.
+    ["SELECT sum(s + 1) FROM root.a.*, root.*.d1 GROUP BY LEVEL = 0", ["sum(root.*.*.s + 1)", " 51"]],
+    ["SELECT sum(s + t) FROM root.b.*, root.b.d1 GROUP BY LEVEL = 0", ["sum(root.*.*.s + root.*.*.t)", " 10"]],
+    ["SELECT count_if(s > 0, 1) AS x FROM root.a.*, root.a.d1 GROUP BY LEVEL = 0", ["x", " 2"]],
     ["SELECT sum(s + 1) * 2 AS x FROM root.a.* GROUP BY LEVEL = 1", ["x", " 86"]],
     // Each s is combined with each t.
     ["SELECT sum(s + t) FROM root.*.* GROUP BY LEVEL = 0", ["sum(root.*.*.s + root.*.*.t)", " 15"]],
@@ -57,7 +61,8 @@ describe("GROUP BY LEVEL", () => {
       });
       const cluster = TestCluster.naive(all, PLACES, 1 + dice.below(20));
       const windows = dice.chance(0.5) ? `([0, 60), ${dice.pick([7, 20, 60])}ms), ` : "";
-      const end = `FROM root.** GROUP BY ${windows}LEVEL = ${dice.pick(["0", "1", "2", "1, 2", "3"])}`;
+      const from = dice.pick(["root.**", "root.*.x.*, root.a.**", "root.**, root.a.x.d1"]);
+      const end = `FROM ${from} GROUP BY ${windows}LEVEL = ${dice.pick(["0", "1", "2", "1, 2", "3"])}`;
       const valuesOf = async (input: string) => {
         const { rows } = await cluster.rows(`SELECT ${names.map((name) => `${name}(${input})`).join(", ")} ${end}`);
         return rows.map(({ values }) => values.map((value) => (value === null ? null : Number(value).toPrecision(10))));

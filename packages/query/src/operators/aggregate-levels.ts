@@ -26,9 +26,11 @@ export function aggregateLevels(rows: Rows, step: AggregateLevelsStep, run: Aske
     const series = taggedOf(column);
     return { ...column, key: series === undefined ? nameOfColumn(column, step, answers) : seriesKey(series, levels) };
   });
-  const inputs = [...read, ...collectedColumns(items, read)].map((column): RowColumn => {
+  const isRepeated = repeatsIn([...rows.columns, ...collectedColumns(items, rows.columns)]);
+  const inputs = [...read, ...collectedColumns(items, read)].map((column, at): RowColumn => {
     const { key, type, item } = column;
-    return { ...column, series: { path: key, device: "", measurement: key, type, patterns: [item] } };
+    const patterns = isRepeated[at] === true ? [] : [item];
+    return { ...column, series: { path: key, device: "", measurement: key, type, patterns } };
   });
   const functions = items.map((one, item) => ({ name: one.name, pattern: inputOf(one, item), item }));
   const gathered = windowsOfRows(
@@ -63,6 +65,12 @@ export function aggregateLevels(rows: Rows, step: AggregateLevelsStep, run: Aske
     columns: columns.map(withName),
     batches: projected(batches, [...columns.keys()], windows !== undefined),
   };
+}
+
+/** Marks the columns that repeat an earlier one of their item, because several paths of FROM match their series. */
+function repeatsIn(columns: readonly RowColumn[]): readonly boolean[] {
+  const seen = new Set<string>();
+  return columns.map(({ item, key }) => seen.size === seen.add(`${item} ${key}`).size);
 }
 
 /** Returns the name of a computed column, with its series replaced by their level names. */
