@@ -1,5 +1,5 @@
 import { systemClock } from "@ringtide/common/node";
-import type { RowWindows } from "@ringtide/sql";
+import { AGGREGATES, type RowWindows } from "@ringtide/sql";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { cutRows, type PlainRow } from "@ringtide/testkit/sql-model/row-windows";
 import { amount, seeds } from "@ringtide/testkit/testing";
@@ -15,7 +15,9 @@ import {
 } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { MemoryBudget, QueryPacer } from "../src/budget.ts";
+import { isCollected } from "../src/functions/collectors.ts";
 import { windowsByRows } from "../src/operators/row-windows.ts";
+import { TestCluster } from "./support/test-cluster.ts";
 
 interface Row extends PlainRow {
   readonly text: string | null;
@@ -131,3 +133,21 @@ it("forms the same windows as a row-by-row evaluation, in both time orders", asy
   console.log(`${runs} seeds: ${cut} windows compared`);
   expect(cut).toBeGreaterThan(runs);
 });
+
+// One function per query, because a function that needs more than statistics changes how all of them are computed.
+it.each(AGGREGATES.filter((name) => !isCollected(name)))(
+  "%s of a session is the same in both time orders",
+  async (name) => {
+    const points = [3, -7, 3, 5, -7, 5, 2, 2, 9].map((value, at) => ({ time: BigInt(at < 6 ? at : 100 + at), value }));
+    for (const type of [DataType.INT32, DataType.DOUBLE]) {
+      const cluster = TestCluster.naive([{ device: "root.a.d", measurement: "s", type, points }], ["root.a"], 4);
+      const rowsIn = async (order: string) => {
+        const { rows } = await cluster.rows(
+          `SELECT ${name}(s) FROM root.a.d GROUP BY SESSION(5ms) ORDER BY TIME ${order}`,
+        );
+        return rows.map(({ time, values: [value] }) => [time, value === null ? null : Number(value).toPrecision(10)]);
+      };
+      expect(await rowsIn("DESC")).toEqual((await rowsIn("ASC")).reverse());
+    }
+  },
+);

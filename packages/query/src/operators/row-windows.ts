@@ -199,12 +199,13 @@ class OpenWindow {
 
 /** Converts a summary that was built in descending time order to its ascending equivalent. */
 function turned({ firstBase, lastBase, statistics, ...parts }: Gathered): Gathered {
-  const { first, last, firstTime, lastTime } = statistics;
+  // A NumberSummary computes its extremes in getters, which spreading does not copy.
+  const { first, last, firstTime, lastTime, min, max } = statistics;
   return {
     ...parts,
     firstBase: lastBase,
     lastBase: firstBase,
-    statistics: { ...statistics, first: last, last: first, firstTime: lastTime, lastTime: firstTime },
+    statistics: { ...statistics, min, max, first: last, last: first, firstTime: lastTime, lastTime: firstTime },
   };
 }
 
