@@ -113,7 +113,7 @@ function total(values: readonly NonNullable<Cell["value"]>[], { nearly }: Place)
   return sumOf(values.map(Number), nearly);
 }
 
-type Span = Pick<Window, "start" | "stop">;
+type Span = Omit<Window, "label">;
 
 interface WindowRows {
   readonly time: bigint;
@@ -147,9 +147,9 @@ function windowsIn(
   const around = side === "inside" ? [] : rows;
   const [oldest = 2n ** 62n, newest = -(2n ** 62n)] = [around[0]?.time, around.at(-1)?.time];
   const windows = groupBy === undefined ? (clock ?? []) : windowsOf(groupBy, zone, [oldest, newest])[side];
-  return windows.map(({ label, start, stop }) => ({
+  return windows.map(({ label, start, stop, isCut = false }) => ({
     time: label,
-    span: { start, stop },
+    span: { start, stop, isCut },
     rows: rows.filter(({ time }) => time >= start && time < stop),
   }));
 }

@@ -48,6 +48,7 @@ function pointsIn(rows: readonly AggregatedRow[]): readonly Point[] {
 interface TimeWindow {
   readonly start: bigint;
   readonly stop: bigint;
+  readonly isCut?: boolean;
   readonly rows: readonly AggregatedRow[];
 }
 
@@ -66,7 +67,8 @@ export function integralsIn(call: Call, windows: readonly TimeWindow[], nearly: 
   });
   return filled.map((window) => {
     const at = some.indexOf(window);
-    if (at < 0 || (at === some.length - 1 && window.points.at(-1)?.time === window.start)) return null;
+    const endsAtStart = window.isCut !== true && window.points.at(-1)?.time === window.start;
+    if (at < 0 || (at === some.length - 1 && endsAtStart)) return null;
     const line = [cuts[at - 1] ?? [], window.points, cuts[at] ?? []].flat();
     return areaUnder(line, nearly, call.parameters);
   });

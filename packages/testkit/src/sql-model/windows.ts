@@ -5,6 +5,8 @@ export interface Window {
   readonly start: bigint;
   readonly stop: bigint;
   readonly label: bigint;
+  /** Set if the range of the query begins inside the window, so that `start` is not the window's own. */
+  readonly isCut?: boolean;
 }
 
 const HOUR = 3_600_000;

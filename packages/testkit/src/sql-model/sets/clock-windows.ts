@@ -33,7 +33,12 @@ export function clockWindows(statement: SelectStatement, zone: string, firstPoin
   let label: bigint | undefined;
   for (const boundary of boundariesFrom(from, statement.groupByClock, zone)) {
     if (label !== undefined && boundary > from)
-      windows.push({ label, start: label < from ? from : label, stop: boundary > to ? to + 1n : boundary });
+      windows.push({
+        label,
+        start: label < from ? from : label,
+        stop: boundary > to ? to + 1n : boundary,
+        isCut: label < from,
+      });
     if (boundary > to) break;
     if (windows.length > MOST_WINDOWS) throw new Unspecified("the model would be too slow");
     label = boundary;
