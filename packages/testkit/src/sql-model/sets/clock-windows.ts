@@ -17,8 +17,8 @@ interface Range {
 }
 
 /**
- * Returns the windows of GROUP BY time(), truncated to the range of WHERE. Without a start, the range begins at the
- * first point. Without an end, it ends at now().
+ * Returns the windows of GROUP BY time(), truncated to the range of WHERE. Without a start, the range begins with
+ * the window of the first point. Without an end, it ends at now().
  */
 export function clockWindows(statement: SelectStatement, zone: string, firstPoint: bigint | undefined): Window[] {
   const range = rangeOf(statement.where);
@@ -32,13 +32,10 @@ export function clockWindows(statement: SelectStatement, zone: string, firstPoin
   const windows: Window[] = [];
   let label: bigint | undefined;
   for (const boundary of boundariesFrom(from, statement.groupByClock, zone)) {
-    if (label !== undefined && boundary > from)
-      windows.push({
-        label,
-        start: label < from ? from : label,
-        stop: boundary > to ? to + 1n : boundary,
-        isCut: label < from,
-      });
+    if (label !== undefined && boundary > from) {
+      const isCut = range.from !== undefined && label < from;
+      windows.push({ label, start: isCut ? from : label, stop: boundary > to ? to + 1n : boundary, isCut });
+    }
     if (boundary > to) break;
     if (windows.length > MOST_WINDOWS) throw new Unspecified("the model would be too slow");
     label = boundary;
