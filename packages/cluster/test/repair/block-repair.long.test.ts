@@ -1,5 +1,6 @@
-import { type Connection, type Net, RingtideError } from "@ringtide/common";
+import { type Net, RingtideError } from "@ringtide/common";
 import { expect, it } from "vitest";
+import { withServerStreams } from "../support/changed-streams.ts";
 import { GROUP } from "../support/nodes.ts";
 import { formSmall, range, SHORT, timesAt, writeLarge } from "../support/small-logs.ts";
 import { simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
@@ -26,24 +27,16 @@ const isWhole = (nodes: VirtualNodes, id: number) => nodes.replica(id).storage.d
 
 /** Counts the response bytes that the node receives. The named method fails as on a node that does not support it. */
 function counting(received: Map<string, number>, unknown = ""): (net: Net) => Net {
-  return (net) => ({
-    ...{ listen: (address, options) => net.listen(address, options), resolves: (host) => net.resolves(host) },
-    connect: (address, options): Connection => {
-      const connection = net.connect(address, options);
-      return {
-        unary: (...call) => connection.unary(...call),
-        duplex: (...call) => connection.duplex(...call),
-        close: () => connection.close(),
-        async *serverStream(method, ...call) {
-          if (method === unknown) throw new RingtideError("UNSUPPORTED", `${method} is not known here`);
-          for await (const message of connection.serverStream(method, ...call)) {
-            received.set(method, (received.get(method) ?? 0) + message.length);
-            yield message;
-          }
-        },
-      };
-    },
-  });
+  return (net) =>
+    withServerStreams(net, (connection) => ({
+      async *serverStream(method, ...call) {
+        if (method === unknown) throw new RingtideError("UNSUPPORTED", `${method} is not known here`);
+        for await (const message of connection.serverStream(method, ...call)) {
+          received.set(method, (received.get(method) ?? 0) + message.length);
+          yield message;
+        }
+      },
+    }));
 }
 
 it("fetches only the damaged blocks, and hardly any other byte", () =>

@@ -1,5 +1,6 @@
 import { type Net, RingtideError } from "@ringtide/common";
 import { expect, it } from "vitest";
+import { withServerStreams } from "../support/changed-streams.ts";
 import { GROUP, writeCommand } from "../support/nodes.ts";
 import { formSmall, leaveBehind, SHORT } from "../support/small-logs.ts";
 import { type Start, simulate, type VirtualNodes } from "../support/virtual-nodes.ts";
@@ -131,21 +132,12 @@ it("refuses while another node may have the missing data, unless the operator ac
 
 /** Nodes respond to each other, but every file transfer fails. */
 function withoutFileParts(net: Net): Net {
-  return {
-    ...{ listen: (address, options) => net.listen(address, options), resolves: (host) => net.resolves(host) },
-    connect: (address, options) => {
-      const connection = net.connect(address, options);
-      return {
-        unary: (...call) => connection.unary(...call),
-        duplex: (...call) => connection.duplex(...call),
-        close: () => connection.close(),
-        async *serverStream(method, ...call) {
-          if (method === "FilePart") throw new RingtideError("NET_CLOSED", "the connection broke");
-          yield* connection.serverStream(method, ...call);
-        },
-      };
+  return withServerStreams(net, (connection) => ({
+    async *serverStream(method, ...call) {
+      if (method === "FilePart") throw new RingtideError("NET_CLOSED", "the connection broke");
+      yield* connection.serverStream(method, ...call);
     },
-  };
+  }));
 }
 
 it("refuses while another node's copy cannot be fetched, unless the operator accepts losing it", () =>
