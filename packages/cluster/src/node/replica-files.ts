@@ -67,7 +67,8 @@ export class ReplicaFiles {
     this.repairRate = new RepairRate(clock);
     const transfer = { disk, disks, clock, logger, replicas, connectionTo, roomBytes, passed };
     const limits = { catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond };
-    const snapshots = new Snapshots({ ...transfer, ...limits, beforeGiving, onRotten });
+    const onInstalled = (group: GroupNumber) => this.aside.noteInstalled(group);
+    const snapshots = new Snapshots({ ...transfer, ...limits, beforeGiving, onInstalled, onRotten });
     this.snapshots = snapshots;
     const repair = { ...transfer, self, compute, partTimeoutMs: readTimeoutMs };
     this.fileRepair = new FileRepair({

@@ -2,6 +2,7 @@ import {
   asRingtideError,
   type Clock,
   type Disk,
+  Exclusive,
   type GroupNumber,
   groupName,
   type Logger,
@@ -29,6 +30,8 @@ interface Mark {
   readonly is: "begun" | "done" | "out";
   /** Wall clock time. */
   readonly sinceMs: number;
+  /** The replica has installed a snapshot since it was last found to differ. */
+  readonly isReplaced?: boolean;
 }
 
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -44,6 +47,7 @@ const MARKS = "marks.json";
 export class SetAside {
   readonly #parts: SetAsideParts;
   #marks: ReadonlyMap<GroupNumber, Mark> = new Map();
+  readonly #writing = new Exclusive();
   #count = 0;
   #nextLookMs = 0;
   #pruning: Promise<void> | undefined;
@@ -77,6 +81,22 @@ export class SetAside {
     return this.#marks.get(group)?.is === "out";
   }
 
+  /** Whether the replica no longer has the state that was found to differ. */
+  isReplaced(group: GroupNumber): boolean {
+    return this.#marks.get(group)?.isReplaced === true;
+  }
+
+  /** Called after the replica has installed a snapshot. A failure is only logged. */
+  noteInstalled(group: GroupNumber): Promise<void> {
+    const note = async () => {
+      const mark = this.#marks.get(group);
+      if (mark !== undefined && mark.is !== "done") await this.#write(group, { ...mark, isReplaced: true });
+    };
+    return this.#writing.run(note).catch((error: unknown) => {
+      this.#parts.logger.warn("failed to write the list of replicas that differed", { reason: String(error) });
+    });
+  }
+
   /**
    * Marks a replica as being replaced, and tries to keep its current state. Call it before the replacement, and
    * repeatedly until that is done. Returns false if the replica must stay out of service, because it was already
@@ -85,6 +105,7 @@ export class SetAside {
   async begin(group: GroupNumber, exporter: SnapshotExporter): Promise<boolean> {
     const { clock, logger } = this.#parts;
     const mark = this.#marks.get(group);
+    if (mark?.isReplaced === true) await this.#mark(group, { ...mark, isReplaced: false });
     if (mark?.is === "out") return false;
     if (mark?.is === "begun") return true;
     const sinceMs = Math.round(clock.wallMs());
@@ -139,7 +160,11 @@ export class SetAside {
     for (const group of this.#marks.keys()) if (!groups.has(group)) await this.#mark(group, undefined);
   }
 
-  async #mark(group: GroupNumber, mark: Mark | undefined): Promise<void> {
+  #mark(group: GroupNumber, mark: Mark | undefined): Promise<void> {
+    return this.#writing.run(() => this.#write(group, mark));
+  }
+
+  async #write(group: GroupNumber, mark: Mark | undefined): Promise<void> {
     const { disk, dataDirectory } = this.#parts;
     const directory = `${dataDirectory}/${FOLDER}`;
     const marks = new Map(this.#marks);

@@ -254,8 +254,9 @@ export class StateWatch {
     const content = await this.#content(group, voters, wasOut);
     if (content === undefined) return standing;
     const { is, in: kinds, from } = content;
-    // The state digests may agree although the difference that took the replica out of service persists.
-    if (wasOut && (is === "unknown" || from.length === 0)) return { is: "unknown" };
+    // The state digests may agree although the difference that took the replica out of service persists. A replaced
+    // replica does not wait for the content of the others, because they may need its snapshot to repair their files.
+    if (wasOut && !aside.isReplaced(group) && (is === "unknown" || from.length === 0)) return { is: "unknown" };
     if (is !== "differs" || from.length === 0) return standing;
     logger.error("replica content differs from the majority", { group: groupName(group), differs: kinds.join() });
     return { is, from };
@@ -292,10 +293,12 @@ export class StateWatch {
     const { replicas, logger } = this.#parts;
     const { is, peerCount } = await this.#untilCompared(group, CONFIRM_MS);
     // If the receiver is the only other voter, there is no third replica that the two could wrongly outvote.
-    if (is === "agrees" || peerCount < 2) return;
+    if (is === "agrees" || replicas.require(group).raft.status().configuration.voters.length < 3) return;
     logger.warn("sending a snapshot not compared with a majority of replicas; any divergence is copied too", {
       group: groupName(group),
     });
+    // A third replica that is known to be wrong needs the two as a majority, or it could never be replaced.
+    if (peerCount < 2) return;
     this.#suspects.noteGiven(group, replicas.get(group)?.storage?.checkpointIndex ?? 0);
     await this.#suspects.save();
   }

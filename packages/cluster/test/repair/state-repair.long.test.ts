@@ -117,6 +117,45 @@ it("keeps a replica out of service that differs again within a day, across resta
   expect(told()).toMatchObject({ differs: undefined });
 });
 
+it.each(["keeps running", "restarts"])(
+  "returns a replaced replica to service that %s, although the others are too damaged to be compared",
+  async (what) => {
+    const { nodes, node, spoil, restart, states, isOut, isMended } = await startThree();
+    await spoil();
+    await nodes.until("node 3 has the state of the others", () => states() === 1, 120_000);
+    await nodes.pass(200);
+    expect(isOut()).toBe(true);
+    const storageOf = (id: number) => replicaOf(node(id), GROUP).storage;
+    for (const id of [1, 2]) nodes.files(id).flipBit(`groups/${GROUP}/${storageOf(3).files()[0]?.name}`, 20);
+    for (const id of [1, 2]) node(id).cluster.clearCaches();
+    // Only a snapshot of node 3 can repair the others once it has compacted the file.
+    await nodes.during(node(1).cluster.coordinator.compactFiles(GROUP, true));
+    const damaged = () => [1, 2].filter((id) => storageOf(id).damagedFiles().length > 0);
+    await nodes.until("the compaction has found the damage", () => damaged().length === 2);
+    if (what === "restarts") await restart();
+    await isMended();
+    await nodes.until("the files are repaired", () => damaged().length === 0);
+  },
+);
+
+it("warns about an unverified snapshot also when the third replica is out of service", async () => {
+  const { nodes, node, write, close, spoil, isOut, isMended } = await startThree();
+  await spoil();
+  await isMended();
+  await nodes.pass(10_000);
+  await spoil();
+  await nodes.until("node 3 says that its replica differs", isOut, 120_000);
+  const warnings = () => nodes.logged("sending a snapshot not compared").length;
+  const open = () => nodes.during(node(1).cluster.snapshots.open({ group: GROUP, fromIndex: 0 }));
+  await open();
+  expect(warnings()).toBe(0);
+  nodes.kill(2);
+  await write();
+  await close();
+  await open();
+  expect(warnings()).toBe(1);
+});
+
 it("sends no snapshot of a replica that differs, even before it was compared", async () => {
   const { nodes, node, spoil } = await startThree();
   await spoil();
