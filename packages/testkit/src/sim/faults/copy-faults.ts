@@ -1,4 +1,4 @@
-import { utf8Text } from "@ringtide/common";
+import { META_GROUP, utf8Text } from "@ringtide/common";
 import { DiskImage } from "../../ports/disk/disk-image.ts";
 import { AGE_INTERVAL_MS, type SimNode } from "../sim-node.ts";
 import { type Scene, type StartFault, spareNode, upNodes } from "./fault.ts";
@@ -20,8 +20,16 @@ function agesOn({ machine }: SimNode): {
 interface Copied {
   readonly age: number;
   readonly atMs: number;
-  /** When the node's current process began to serve. */
+  /** When the node's current process was first seen to take part in the cluster. */
   servesSinceMs: number;
+}
+
+/**
+ * Returns the node's process if it knows a leader. A node that was cut off since its start has met no member yet, and
+ * must not increase its generation.
+ */
+function takingPart({ node }: SimNode): SimNode["node"] {
+  return node?.cluster.replica(META_GROUP)?.raft.status().leader ? node : undefined;
 }
 
 /**
@@ -52,14 +60,16 @@ export const olderCopy: StartFault = (scene) => {
   const copy = new DiskImage(disk);
   const { nowMs } = cluster.world;
   const copied: Copied = { age: agesOn(node).age, atMs: nowMs, servesSinceMs: nowMs };
-  let running = node.node;
+  let running = takingPart(node);
   let newest: DiskImage | undefined;
   let isOver = false;
   say(`the disk of ${node.name} is copied`);
   const look = () => {
     if (isOver) return;
-    if (running !== node.node) copied.servesSinceMs = cluster.world.nowMs;
-    running = node.node;
+    if (running === undefined || running !== node.node) {
+      copied.servesSinceMs = cluster.world.nowMs;
+      running = takingPart(node);
+    }
     const isFree = damaged.size === 0 && olderCopies.size === 0 && upNodes(scene).includes(node);
     if (!isFree || running?.cluster.self !== self || !isOutdated(scene, node, copied)) {
       owner.after(LOOK_MS, "older copy", look);
