@@ -169,7 +169,18 @@ function aggregateSet(read: readonly Row[], query: Resolved): readonly Row[] {
 function inputRows({ function: name }: Call, inputs: readonly Expression[], rows: readonly Row[]): AggregatedRow[] {
   const counts = (row: Row) => name === "count_if" || valueIn(inputs.at(-1) as Expression, row).value !== null;
   if (ORDERED.includes(name)) requireInterchangeable(rows.filter(counts), inputs);
-  return rows.map((row) => ({ time: row.time, inputs: inputs.map((input) => valueIn(input, row)) }));
+  const all = rows.map((row) => ({ time: row.time, inputs: inputs.map((input) => valueIn(input, row)) }));
+  if (name === "time_of_min" || name === "time_of_max") requireNoRoundedTie(all, name === "time_of_max" ? 1 : -1);
+  return all;
+}
+
+/** A column with integers and decimals is DOUBLE, but a replica compares the integers of a series before rounding them. */
+function requireNoRoundedTie(rows: readonly AggregatedRow[], sign: 1 | -1): void {
+  const values = rows.flatMap(({ inputs: [input] }) => (typeof input?.value === "number" ? [sign * input.value] : []));
+  const extreme = values.reduce((best, value) => (value > best ? value : best), Number.NEGATIVE_INFINITY);
+  const mayBeRounded = Math.abs(extreme) >= 2 ** 53 && Math.abs(extreme) <= 2 ** 63;
+  if (mayBeRounded && values.filter((value) => value === extreme).length > 1)
+    throw new Unspecified("different integers may have been rounded to the extreme");
 }
 
 const ALL_TIME: Window = { label: 0n, start: -(2n ** 63n), stop: 2n ** 63n };
