@@ -8,7 +8,8 @@ import { textOf } from "./expression-text.ts";
 import { type Question, sqlOf } from "./random-selects.ts";
 import { answerTo, namesNothing, type Series, seriesTexts } from "./selects.ts";
 import { looksAround } from "./series-columns.ts";
-import { clockWindows } from "./sets/clock-windows.ts";
+import { clockWindows, rangeOf } from "./sets/clock-windows.ts";
+import { Unspecified } from "./sets/unspecified.ts";
 
 /** The errors that depend on which series exist. */
 type Refusal = Extract<ErrorCode, "PATH_NOT_FOUND" | "SQL_SEMANTIC">;
@@ -55,6 +56,13 @@ export function expectedAnswer(
   const valueColumns = answer.items.filter((item) => item < texts.length).length;
   // The columns are known only at this point.
   if (clauses.columns !== undefined && clauses.columns.offset >= valueColumns) return "SQL_SEMANTIC";
+  if (
+    clock?.[0] !== undefined &&
+    clauses.columns !== undefined &&
+    !question.byDevice &&
+    rangeOf(where)?.from === undefined
+  )
+    requirePointInFirstWindow(resultRows(answer)[0], clock[0].label, clauses.columns, valueColumns);
   const all = {
     names,
     types: names.map((_, column) => answerType(answer.rows[0]?.cells[column]?.type ?? "TEXT")),
@@ -82,6 +90,18 @@ function firstPoint(
   const items = Array.from(names, (name) => ({ expression: columnOf(name), alias: undefined }));
   const times = answerTo({ ...statement, items }, series, place).rows.flatMap(({ time }) => time ?? []);
   return times.sort((a, b) => (a < b ? -1 : 1))[0];
+}
+
+/** Without a lower bound, the windows may start at the first point of only those series that SLIMIT chooses. */
+function requirePointInFirstWindow(
+  row: ResultRow | undefined,
+  label: bigint,
+  { offset, limit }: NonNullable<Clauses["columns"]>,
+  valueColumns: number,
+): void {
+  // An empty window has null, or a count of 0.
+  if (row?.time !== label || !row.values.slice(offset, Math.min(valueColumns, offset + limit)).some(Boolean))
+    throw new Unspecified("the series that SLIMIT leaves out may decide where the windows start");
 }
 
 function joinsWindows(expression: Expression): boolean {

@@ -71,6 +71,8 @@ export function windowsOf(
  * days are used, all times are in whole hours.
  */
 function add(time: bigint, { months, ticks, days = 0 }: Duration, times: number, zone: string): bigint {
+  // A time in the hour that a clock change repeats must not move to the first of the two.
+  if (times === 0) return time;
   const rest = (ticks - BigInt(days) * BigInt(DAY)) * BigInt(times);
   if (months === 0 && (days === 0 || zone === "UTC")) return time + ticks * BigInt(times);
   const wall = new Date(wallOf(Number(time), zone));

@@ -41,6 +41,13 @@ export function requireInterchangeable(rows: readonly Row[], expressions: readon
 const OF_FIRST_ROWS = /^(?:non_negative_)?(?:diff|difference|derivative)$/;
 const INPUT = "#input";
 
+/** Keeps the first value of each time, and the rows without a value. */
+function withoutRepeatedValues(rows: readonly Row[], input: Expression): readonly Row[] {
+  const valued = rows.filter((row) => valueIn(input, row).value !== null);
+  const repeated = new Set(valued.filter(({ time }, at) => valued[at - 1]?.time === time));
+  return rows.filter((row) => !repeated.has(row));
+}
+
 /** Like `withSeriesColumns`, for rows whose times may repeat. */
 export function withPrecedingRows(
   expressions: readonly Expression[],
@@ -67,15 +74,17 @@ export function withPrecedingRows(
       return replaced(callOf("difference", [times]), false);
     }
     const usesFirstRows = skipsRepeats && OF_FIRST_ROWS.test(call.function);
-    const used = left.filter(({ time }, at) => !usesFirstRows || left[at - 1]?.time !== time);
-    // The other functions ignore times, so the row's number can identify it.
+    const kept = usesFirstRows ? withoutRepeatedValues(left, input) : left;
+    // Derivatives need distinct times. The other functions ignore times, so the row's number can identify it.
+    const usesTimes = call.function.endsWith("derivative");
+    const used = usesTimes ? kept.filter((row) => valueIn(input, row).value !== null) : kept;
     const inputs = used.map((row, at): Row => {
-      return { time: usesFirstRows ? row.time : BigInt(at), series: new Map([[INPUT, valueIn(input, row)]]) };
+      return { time: usesTimes ? row.time : BigInt(at), series: new Map([[INPUT, valueIn(input, row)]]) };
     });
     const computed = withSeriesColumns([{ ...call, inputs: [columnOf(INPUT), ...others] }], inputs);
     const cells = computed.rows.map((row) => valueIn(computed.expressions[0] as Expression, row));
     const cellOf = new Map(used.map((row, at) => [row, cells[at]]));
-    return added((row) => cellOf.get(row) ?? { type: cells[0]?.type ?? "TEXT", value: null });
+    return added((row) => cellOf.get(row) ?? { type: usesTimes ? "DOUBLE" : (cells[0]?.type ?? "TEXT"), value: null });
   };
   return { expressions: expressions.map((one) => replaced(one)), rows: left };
 }

@@ -177,7 +177,7 @@ function inputRows({ function: name }: Call, inputs: readonly Expression[], rows
 /** A column with integers and decimals is DOUBLE, but a replica compares the integers of a series before rounding them. */
 function requireNoRoundedTie(rows: readonly AggregatedRow[], sign: 1 | -1): void {
   const values = rows.flatMap(({ inputs: [input] }) => (typeof input?.value === "number" ? [sign * input.value] : []));
-  const extreme = values.reduce((best, value) => (value > best ? value : best), Number.NEGATIVE_INFINITY);
+  const extreme = Math.max(...values.filter((value) => !Number.isNaN(value)));
   const mayBeRounded = Math.abs(extreme) >= 2 ** 53 && Math.abs(extreme) <= 2 ** 63;
   if (mayBeRounded && values.filter((value) => value === extreme).length > 1)
     throw new Unspecified("different integers may have been rounded to the extreme");
