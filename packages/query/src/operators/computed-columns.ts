@@ -93,7 +93,9 @@ function computedColumn(
     return isOther ? { ...operand, type: SeriesType[typeIfMissing] } : operand;
   });
   const compiled = compiledFor(expression, typed, (bound) => {
-    const { rest, calls } = withoutChoices(bound, firstPlace);
+    // A function of a missing series is missing too, and as a condition it must be BOOLEAN.
+    const isCondition = bound.kind === "missing" && typeIfMissing === "BOOLEAN";
+    const { rest, calls } = withoutChoices(isCondition ? { ...bound, type: SeriesType.BOOLEAN } : bound, firstPlace);
     return { program: programOf(rest), reads: columnsIn(rest), calls, isMissing: rest.kind === "missing" };
   });
   const key = nameOf(
