@@ -40,11 +40,13 @@ export function expectedAnswer(
   const hidden = hiddenItems(statement, clauses, texts);
   const items = [...shown, ...hidden.map(({ expression }) => ({ expression, alias: undefined }))];
   const asked = { ...statement, items, where, ...(tagCondition && { tagCondition }), ...(having && { having }) };
+  const { having: _having, ...selected } = { ...asked, items: shown };
   if (tagCondition === undefined && namesNothing(asked, series)) return "PATH_NOT_FOUND";
+  if (statement.groupByClock !== undefined && tagCondition === undefined && namesNothing(selected, series))
+    throw new Unspecified("only the query for the first point, which has no HAVING, would find no series");
   const { zone } = options;
   const inside = { zone, nearly, cutsBackwards, side: "inside" } as const;
-  const clock =
-    statement.groupByClock && clockWindows(asked, zone, firstPoint({ ...asked, items: shown }, series, inside));
+  const clock = statement.groupByClock && clockWindows(asked, zone, firstPoint(selected, series, inside));
   const answer = answerTo(asked, series, { ...inside, clock });
   // With GROUP BY, FILL also uses windows outside the range.
   const joinsRows = [...items.map(({ expression }) => expression), ...(having ? [having] : [])].some(joinsWindows);
@@ -81,11 +83,7 @@ export function expectedAnswer(
 }
 
 /** Returns the time of the first point of the selected series that passes WHERE. */
-function firstPoint(
-  { having, ...statement }: SelectStatement,
-  series: readonly Series[],
-  place: Place,
-): bigint | undefined {
+function firstPoint(statement: SelectStatement, series: readonly Series[], place: Place): bigint | undefined {
   const names = new Set(statement.items.flatMap(({ expression }) => seriesTexts(expression)));
   const items = Array.from(names, (name) => ({ expression: columnOf(name), alias: undefined }));
   const times = answerTo({ ...statement, items }, series, place).rows.flatMap(({ time }) => time ?? []);
