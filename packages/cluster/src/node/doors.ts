@@ -26,7 +26,7 @@ import {
 } from "@ringtide/proto";
 import type { GroupPort } from "../base/group-port.ts";
 import { DATA_SERVICE, HEARTBEAT_SERVICE, META_SERVICE } from "../base/group-port.ts";
-import { type FormationRecord, memberOf } from "../base/members.ts";
+import { addressText, type FormationRecord, memberOf } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import type { QueriesQuestion } from "../coordinator/node-queries.ts";
 import type { UsageQuestion } from "../coordinator/usage.ts";
@@ -276,7 +276,14 @@ export class InternalDoors {
   #hello(request: Uint8Array, caller: Caller): Uint8Array {
     const other = decodeMessage(HelloMessage, request, `hello of ${caller.remote}`);
     const record = this.#record;
-    checkAgreement(this.#self, other, caller.remote, record !== undefined || other.clusterUuid !== "");
+    const isForming = record === undefined && other.clusterUuid === "";
+    const joins = this.#options.join !== undefined;
+    checkAgreement(this.#self, other, caller.remote, !isForming || joins);
+    if (isForming && joins)
+      throw new RingtideError(
+        "ALREADY_FORMED",
+        `seed ${addressText(this.#options.addresses)} was started to join an existing cluster, so no new cluster can form with it. If the cluster exists, restore this node's data directory, or add the node with add-node.sh. Otherwise start all seeds with start-node.sh`,
+      );
     if (record === undefined) return encodeMessage(HelloMessage, helloOf(this.#self));
     const known = memberOf(record.members, other.nodeUuid) !== undefined;
     // A node with a stale data directory does not start, so it sends no heartbeat from which others could detect it.

@@ -1,4 +1,4 @@
-import { type ClusterNode, NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
+import { addressText, type ClusterNode, NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { hasCode, META_GROUP, type Net } from "@ringtide/common";
 import { BeatBatch, encodeMessage, RaftMessageType } from "@ringtide/proto";
 import { expect, it } from "vitest";
@@ -103,6 +103,20 @@ it("does not form while a seed is missing", () =>
     await nodes.pass(1500);
     stop.abort(Object.assign(new Error("stopped"), { code: "stopped" }));
     expect(await Promise.all(starts)).toEqual(["stopped", "stopped"]);
+  }));
+
+it("does not form with a seed that was started to join a cluster, and says so", () =>
+  simulate(async (nodes) => {
+    const stop = new AbortController();
+    const joining = codeOf(
+      nodes.start(2, { changes: { join: { replace: false }, agreement: {} }, signal: stop.signal }),
+    );
+    await expect(nodes.start(1)).rejects.toMatchObject({
+      code: "ALREADY_FORMED",
+      message: expect.stringContaining(`seed ${addressText(addressesOf(2))} was started to join an existing cluster`),
+    });
+    stop.abort(Object.assign(new Error("stopped"), { code: "stopped" }));
+    await joining;
   }));
 
 it("refuses a seed whose configuration differs, naming the key", () =>
