@@ -195,11 +195,14 @@ async function lostDiskReturns(site: DiskSite, node: SimNode, directory: string,
   site.crash(node);
   mount();
   site.list(node, [...node.config.dataDirs, directory]);
+  const disk = node.machine.diskAt(directory);
+  // A disk that never had a replica has nothing that could be outdated, and counts as new.
+  const hasOnlyMarker = String(disk.files(directory).map(({ path }) => path)) === `${directory}/disk.json`;
   const failure = await site.tryStart(node);
+  if (failure === undefined && hasOnlyMarker) return;
   if (failure?.code !== "DATA_DIR_FOREIGN")
     throw new Violation("a lost disk is refused until it is empty", failure?.message ?? "the node runs");
   site.coverage.add("returned disk refused");
-  const disk = node.machine.diskAt(directory);
   disk.clear();
   disk.prepareDirectory(directory);
   await site.start(node);
