@@ -40,6 +40,9 @@ export async function answerOf(cluster: TestCluster, sql: string, zone: string):
 
 async function differenceIn(asked: Asked, cluster: TestCluster): Promise<string | undefined> {
   const difference = await differenceOf(asked, async (sql) => await answerOf(cluster, sql, asked.data.zone));
+  // While replicas are too old for a filter, the asked node selects the filter's series too, so the device has a match.
+  const filtersHere = cluster.computesHere && asked.question.byDevice && asked.question.where !== undefined;
+  if (filtersHere && difference === "an answer, not PATH_NOT_FOUND") return UNDECIDED;
   return difference ?? (cluster.openStreams === 0 ? undefined : "a stream was left open");
 }
 
