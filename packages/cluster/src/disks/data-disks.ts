@@ -80,10 +80,10 @@ export class DataDisks implements GroupDisks {
   /** Call it after a replica's files were removed. */
   async forget(group: GroupNumber): Promise<void> {
     const { disk, dataDirectory } = this.#parts;
-    const directory = this.directoryOf(group);
-    // Otherwise a power failure could bring back a folder that nothing refers to.
-    await disk.syncDir(`${directory}/groups`);
-    if (directory !== dataDirectory) await this.note([group], dataDirectory);
+    // Otherwise a power failure could bring back a folder that nothing refers to, also on a disk that the replica left.
+    for (const directory of this.directories)
+      if ((await disk.stat(`${directory}/groups`)) !== undefined) await disk.syncDir(`${directory}/groups`);
+    if (this.directoryOf(group) !== dataDirectory) await this.note([group], dataDirectory);
   }
 }
 

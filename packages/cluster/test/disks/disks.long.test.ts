@@ -48,6 +48,17 @@ it("keeps the layout of earlier releases with one directory", () =>
     expect(JSON.parse(nodes.files(1).read("identity.json").toString())).not.toHaveProperty("disks");
   }));
 
+it("gets no folder back after a power failure, when a replica has changed its disk and then left the node", () =>
+  simulate(async (nodes) => {
+    const second = await withSecondDisk(nodes);
+    await nodes.node(1).cluster.coordinator.writeMeta(undefined, { kind: "setReplicas", replicas: 2 });
+    const hasLeft = () => nodes.logged("removed a replica").some(({ fields }) => fields["group"] === "data(1,0)");
+    await nodes.until("the replica has left", hasLeft);
+    nodes.kill(3);
+    nodes.machine(3).losePower();
+    expect([nodes.files(3), second].filter((files) => files.exists(`groups/${GROUP}`))).toEqual([]);
+  }));
+
 it("refuses a list of directories that would lose or mix up files, and says what to do", () =>
   simulate(async (nodes) => {
     await withSecondDisk(nodes);
