@@ -98,6 +98,12 @@ export function withGroups(
   });
 }
 
+/** Removes the folder that a move left behind. If it came back after the new disk was lost, it would be kept aside. */
+export async function removeOldFolder(disk: Disk, directory: string, group: GroupNumber): Promise<void> {
+  await disk.removeDir(`${directory}/groups/${group}`);
+  await disk.syncDir(`${directory}/groups`);
+}
+
 /** The groups that have a folder in `parent`, which may not exist. */
 export async function groupFolders(disk: Disk, parent: string): Promise<readonly GroupNumber[]> {
   if ((await disk.stat(parent)) === undefined) return [];

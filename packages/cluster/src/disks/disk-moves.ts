@@ -16,7 +16,7 @@ import type { Replicas } from "../group/replicas.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Peers } from "../health/peers.ts";
 import { hasRoomFor, nextMove } from "./balance.ts";
-import type { DataDisks } from "./data-disks.ts";
+import { type DataDisks, removeOldFolder } from "./data-disks.ts";
 import type { DiskGuard } from "./disk-guard.ts";
 import { ReplicaCopy } from "./replica-copy.ts";
 
@@ -257,7 +257,7 @@ export class DiskMoves {
     await guard.requireMounted(to);
     // A failed write may still have replaced the record, so the replica must not continue in its old folder.
     await new RoomWait({ clock, ...NOTE_PAUSES }).repeat(() => disks.note([group], to), this.#closed.signal);
-    await this.#remove(disk.removeDir(`${from}/groups/${group}`), from);
+    await this.#remove(removeOldFolder(disk, from, group), from);
   }
 
   async #remove(removal: Promise<void>, directory: string): Promise<void> {

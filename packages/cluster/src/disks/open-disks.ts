@@ -4,7 +4,7 @@ import type { ClusterOptions, Ports } from "../base/options.ts";
 import { replacedIn } from "../base/replaced.ts";
 import { IDENTITY_FILE, type Identity, type IdentityFile, type NotedDisk } from "../formation/identity.ts";
 import { roomiest } from "./balance.ts";
-import { DataDisks, groupFolders, withGroups } from "./data-disks.ts";
+import { DataDisks, groupFolders, removeOldFolder, withGroups } from "./data-disks.ts";
 import { ifLost } from "./failures.ts";
 import { MARKER_FILE, markerPath, readMarker, writeMarker } from "./marker.ts";
 import { movingIn } from "./replica-copy.ts";
@@ -221,7 +221,7 @@ async function removeLeftovers({ ports: { disk, clock, logger } }: DiskOptions, 
       const folder = `${directory}/groups/${group}`;
       const recorded = `${disks.directoryOf(group)}/groups/${group}`;
       if ((await disk.stat(recorded)) !== undefined) {
-        await disk.removeDir(folder);
+        await removeOldFolder(disk, directory, group);
         logger.info("removed a folder that an interrupted move left behind", { folder, recorded });
         continue;
       }

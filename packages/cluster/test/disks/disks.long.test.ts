@@ -48,6 +48,14 @@ it("keeps the layout of earlier releases with one directory", () =>
     expect(JSON.parse(nodes.files(1).read("identity.json").toString())).not.toHaveProperty("disks");
   }));
 
+it("does not get the old folder of a moved replica back after a power failure", () =>
+  simulate(async (nodes) => {
+    await withSecondDisk(nodes);
+    nodes.kill(3);
+    nodes.machine(3).losePower();
+    expect(nodes.files(3).exists(`groups/${GROUP}`)).toBe(false);
+  }));
+
 it("gets no folder back after a power failure, when a replica has changed its disk and then left the node", () =>
   simulate(async (nodes) => {
     const second = await withSecondDisk(nodes);
