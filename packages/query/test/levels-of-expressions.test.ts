@@ -71,3 +71,12 @@ describe("GROUP BY LEVEL", () => {
     }
   });
 });
+
+it.each([
+  [Number.NaN, 0.5],
+  [0.5, Number.NaN],
+])("mode chooses between equally frequent values of one time whatever their order: %d, %d", async (...values) => {
+  const all = values.map((value, at) => series(`root.a.d${at}`, "x", { 1: value }));
+  const { rows } = await TestCluster.naive(all, PLACES).rows("SELECT mode(x) FROM root.a.* GROUP BY LEVEL = 1");
+  expect(rows.map((row) => row.values)).toEqual([[Number.NaN]]);
+});

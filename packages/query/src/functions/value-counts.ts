@@ -63,7 +63,7 @@ export class ValueCounts {
     this.#seen.set(key, seen);
   }
 
-  /** Ties go to the value that occurred first, and then to the greatest. */
+  /** Ties go to the value that occurred first, and then to the greatest, with NaN above all. */
   mostFrequent(): Value | undefined {
     let found: Key | undefined;
     let most: Seen = { count: 0, base: 0n, offset: 0 };
@@ -71,7 +71,8 @@ export class ValueCounts {
       if (seen.count < most.count) continue;
       if (seen.count === most.count) {
         if (seen.base > most.base || (seen.base === most.base && seen.offset > most.offset)) continue;
-        if (seen.base === most.base && seen.offset === most.offset && found !== undefined && key < found) continue;
+        const isLess = found !== undefined && (key < found || Number.isNaN(found));
+        if (seen.base === most.base && seen.offset === most.offset && isLess) continue;
       }
       found = key;
       most = seen;

@@ -220,7 +220,7 @@ function mostFrequent(points: readonly Point[]): Value | null {
 
 function isEarlier(a: Point | undefined, b: Point | undefined): boolean {
   if (a === undefined || b === undefined) return false;
-  return a.time < b.time || (a.time === b.time && a.value > b.value);
+  return a.time < b.time || (a.time === b.time && (a.value > b.value || Number.isNaN(a.value)));
 }
 
 function variance(values: readonly number[], fewer: 0 | 1, nearly: Nearly): number | null {
