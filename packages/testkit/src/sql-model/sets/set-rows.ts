@@ -1,4 +1,4 @@
-import type { Expression, SelectStatement, TypeName } from "@ringtide/sql";
+import { callOf, type Expression, type FunctionName, type SelectStatement, type TypeName } from "@ringtide/sql";
 import { columnOf, type Operand } from "../expand.ts";
 import { type Cell, type Row, valueIn } from "../expressions.ts";
 import { allTags, isChosen } from "../random-tags.ts";
@@ -51,7 +51,7 @@ export function readSets(statement: SelectStatement, expressions: readonly Expre
     const valuesOf = (series: Series) => (alignByTags?.keys ?? []).map((key) => tagsOf(series).get(key) ?? "");
     const ofSets = Map.groupBy(selected, (series) => JSON.stringify(valuesOf(series)));
     const byPath = new Map(all.map((one) => [one.path, one]));
-    const where = statement.where && withTagColumns(statement.where);
+    const where = statement.where && withTagColumns(withInverseTests(statement.where));
     return Array.from(ofSets.values(), (members): TagSet => {
       const devices = [...Map.groupBy(members, ({ device }) => device).values()];
       const rows = devices.flatMap((own) => rowsOfDevice(own, { where, byPath, types }));
@@ -114,4 +114,21 @@ function rowsOfDevice(own: readonly Series[], { where, byPath, types }: Source):
     };
     return { time, series: { get } };
   });
+}
+
+const INVERSE: Partial<Record<FunctionName, FunctionName>> = { "<": ">=", "<=": ">", ">": "<=", ">=": "<" };
+
+/** Moves NOT down to the tests. `NOT s > 5` means `s <= 5`, which differs from the negation if either side is NaN. */
+function withInverseTests(condition: Expression, negated = false): Expression {
+  const kept = negated ? callOf("not", [condition]) : condition;
+  if (condition.kind !== "call") return kept;
+  const { function: name, inputs } = condition;
+  if (name === "not") return withInverseTests(inputs[0] as Expression, !negated);
+  if (name === "and" || name === "or") {
+    const parts = inputs.map((input) => withInverseTests(input, negated));
+    return callOf((name === "and") === negated ? "or" : "and", parts);
+  }
+  const inverse = INVERSE[name];
+  const isTest = ["series", "constant"].every((kind) => inputs.some((input) => input.kind === kind));
+  return negated && isTest && inverse !== undefined ? callOf(inverse, inputs) : kept;
 }
