@@ -10,12 +10,9 @@ const CHECKS: Readonly<Record<string, string>> = {
   "rules of the repository": "vitest run --project rules",
 };
 
-/** The type checker is written in Go. By default, it spends a seventh of its time collecting garbage. */
-const env = { GOGC: "400", ...process.env };
-
 async function passes(name: string, command: string): Promise<boolean> {
   const [program = "", ...args] = command.split(" ");
-  const child = spawn(program, args, { env, stdio: ["ignore", "pipe", "pipe"] });
+  const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"] });
   const output: Buffer[] = [];
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk: Buffer) => output.push(chunk));
   const [code] = await once(child, "close");
