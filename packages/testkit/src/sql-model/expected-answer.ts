@@ -58,17 +58,18 @@ export function expectedAnswer(
   const valueColumns = answer.items.filter((item) => item < texts.length).length;
   // The columns are known only at this point.
   if (clauses.columns !== undefined && clauses.columns.offset >= valueColumns) return "SQL_SEMANTIC";
+  const rows = resultRows(answer);
   if (
     clock?.[0] !== undefined &&
     clauses.columns !== undefined &&
     !question.byDevice &&
     rangeOf(where)?.from === undefined
   )
-    requirePointInFirstWindow(resultRows(answer)[0], clock[0].label, clauses.columns, valueColumns);
+    requirePointInFirstWindow(rows[0], clock[0].label, clauses.columns, valueColumns);
   const all = {
     names,
     types: names.map((_, column) => answerType(answer.rows[0]?.cells[column]?.type ?? "TEXT")),
-    rows: resultRows(answer),
+    rows,
     before: outside("before").toReversed(),
     after: outside("after"),
   };
