@@ -68,11 +68,11 @@ async function rowsIn(folder: string, precision: Precision = "ms"): Promise<stri
   return rows.sort();
 }
 
-async function commit(table: TableExport, version: number, fill: (changes: Changes) => unknown): Promise<void> {
+async function commit(table: TableExport, version: number, fill: (changes: Changes) => unknown): Promise<number> {
   const changes = await table.begin();
   try {
     await fill(changes);
-    await table.commit(changes, [{ appId: "feed", version }]);
+    return await table.commit(changes, [{ appId: "feed", version }]);
   } finally {
     await changes.close();
   }
@@ -99,11 +99,13 @@ it("adds new rows, replaces changed ones, and leaves out what was deleted", asyn
     `root.a.d1 ${DEC + 1000n} t=2`,
     "root.a.d2 5 t=9",
   ]);
-  await commit(table, 2, async (changes) => {
+  const deletedValues = await commit(table, 2, async (changes) => {
     changes.addDeletion({ device: "root.a.d1", measurements: ["t"], from: 0n, to: 2n * DEC });
+    changes.addDeletion({ device: "root.a.d1", measurements: ["t"], from: DEC, to: DEC });
     await add(changes, "root.a.d1", [DEC], [["n", "INT32", [7]]]);
     await add(changes, "root.a.d2", [4n, 6n], [["t", "DOUBLE", [8, 10]]]);
   });
+  expect(deletedValues).toBe(2);
   expect(await rowsIn("root.a")).toEqual([
     `root.a.d1 ${DEC} n=7`,
     "root.a.d2 4 t=8",

@@ -58,10 +58,16 @@ it("exports all rows, then only the changes, and starts over if the directory is
   expect(await exportTo(join(cwd, lake))).toMatchObject({
     code: 0,
     err: "",
-    out: expect.stringMatching(/^exported 2 new/),
+    out: expect.stringMatching(/^exported 2 new or changed rows of root, and removed 1 value because of DELETE FROM\./),
   });
   expect([await valuesOf(lake, "root.plant"), plainRowsOf(`${lake}/root.plant`)]).toEqual([[2, 4, 5], 3]);
-  expect((await exportTo(lake)).out).toMatch(/^exported 0 new.*root\.plant: 3 rows/s);
+  expect((await exportTo(lake)).out).toMatch(/^exported 0 new or changed rows of root\..*root\.plant: 3 rows/s);
+
+  // The table of properties loses a value too, but not through DELETE FROM.
+  for (const change of ["ADD TAGS unit=m", "DROP unit"]) {
+    await session.execute(`ALTER TIMESERIES root.plant.a.s ${change}`);
+    expect((await exportTo(lake)).out).toMatch(/^exported 0 new or changed rows of root\./);
+  }
 
   rmSync(join(cwd, lake), { recursive: true });
   expect(await exportTo(lake)).toMatchObject({ code: 0, err: expect.stringContaining("is missing") });

@@ -58,13 +58,15 @@ async function exportRows(flags: Flags, cluster: Cluster): Promise<Exported> {
   }
 }
 
-function printResult({ directory, path }: Flags, { rows, wasCompared, tables, notes }: Exported): void {
+function printResult({ directory, path }: Flags, { rows, deletedValues, wasCompared, tables, notes }: Exported): void {
   for (const note of notes) progress.say(`note: ${note}`);
   if (tables.length === 0) {
     print(`exported nothing: ${path} has no rows`);
     return;
   }
-  print(`exported ${counted(rows, wasCompared ? "row" : "new or changed row")} of ${path}. The tables now have:`);
+  const exported = `exported ${counted(rows, wasCompared ? "row" : "new or changed row")} of ${path}`;
+  const removed = deletedValues === 0 ? "" : `, and removed ${counted(deletedValues, "value")} because of DELETE FROM`;
+  print(`${exported}${removed}. The tables now have:`);
   for (const table of tables) {
     const counts = [...(table.rows === undefined ? [] : [counted(table.rows, "row")]), counted(table.files, "file")];
     print(`  ${join(directory, table.folder)}: ${counts.join(" in ")}, ${bytesText(table.bytes)}`);

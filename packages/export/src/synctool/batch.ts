@@ -18,6 +18,8 @@ interface SlotBatch {
 
 interface Planned {
   readonly changes: Changes;
+  /** The table has the properties of series, whose changes are not counted. */
+  readonly isOfSeries: boolean;
   readonly reached: Reached[];
   /** The number of new rows per group. */
   readonly rows: Map<number, number>;
@@ -54,13 +56,13 @@ export class Batch {
           }
           return entry;
         }
-        const planned = await this.#plannedFor(await this.#tables.of(entry.table));
+        const planned = await this.#plannedFor(entry.table);
         const before = touched.get(planned) ?? 0;
         touched.set(planned, before);
         if (entry.kind === "deletion") planned.changes.addDeletion(entry);
         else {
           const added = await planned.changes.addRows(entry.device, entry.measurements, entry.block, entry.meanings);
-          if (!isSeriesTable(entry.table)) touched.set(planned, before + added);
+          if (!planned.isOfSeries) touched.set(planned, before + added);
         }
       }
       throw new RingtideError("INTERNAL", "a slot batch has no end entry");
@@ -69,8 +71,16 @@ export class Batch {
     }
   }
 
-  async #plannedFor(table: TableExport): Promise<Planned> {
-    const planned = this.#planned.get(table) ?? { changes: await table.begin(), reached: [], rows: new Map() };
+  async #plannedFor(name: string): Promise<Planned> {
+    const table = await this.#tables.of(name);
+    const known = this.#planned.get(table);
+    if (known !== undefined) return known;
+    const planned: Planned = {
+      changes: await table.begin(),
+      isOfSeries: isSeriesTable(name),
+      reached: [],
+      rows: new Map(),
+    };
     this.#planned.set(table, planned);
     return planned;
   }
@@ -85,13 +95,15 @@ export class Batch {
    * of which this one has seen only the deletion.
    */
   async commit(): Promise<void> {
-    for (const [table, { changes, reached, rows }] of this.#planned) {
+    for (const [table, { changes, isOfSeries, reached, rows }] of this.#planned) {
       const progress = reached.flatMap((one) => transactionsOf(this.#feed, one));
       for (const [group, added] of rows) {
         const appId = rowCounterOf(this.#feed, group);
         progress.push({ appId, version: (table.transactions.get(appId) ?? 0) + added });
       }
-      if (reached.length > 0) await table.commit(changes, progress);
+      if (reached.length === 0) continue;
+      const deletedValues = await table.commit(changes, progress);
+      if (!isOfSeries) this.#tables.deletedValues += deletedValues;
     }
     const acts = this.#afterwards;
     await this.clear();

@@ -52,6 +52,8 @@ interface SingleTask {
 export interface SingleResult {
   /** The new and changed rows that this run exported. */
   readonly rows: number;
+  /** The values that this run removed from the tables because of `DELETE FROM`. */
+  readonly deletedValues: number;
   /** The tables were older than the task's feed, so they miss the deletions from before the feed. */
   readonly wasCompared: boolean;
   readonly tables: readonly TableSize[];

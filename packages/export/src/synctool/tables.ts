@@ -70,6 +70,8 @@ function mayBeNear(folder: string, path: string): boolean {
  * another SyncTool, even of a later range, makes this one's commit fail.
  */
 export class Tables {
+  /** The number of values that deletions have removed from the tables since this object was created. */
+  deletedValues = 0;
   readonly #options: TablesOptions;
   readonly #open = new Map<string, TableExport>();
   /** Includes dropped storage groups. */

@@ -141,7 +141,8 @@ export class TaskRun {
     const tables = this.#tables;
     if (tables === undefined || this.#subtasks.values().some(({ state }) => state !== "SUCCESS")) return undefined;
     const sizes = tables.all.filter(({ version }) => version >= 0).map(({ size }) => size);
-    return { rows: this.#rowsIn(tables) - this.#first.rows, wasCompared: this.#first.wasCompared, tables: sizes };
+    const rows = this.#rowsIn(tables) - this.#first.rows;
+    return { rows, deletedValues: tables.deletedValues, wasCompared: this.#first.wasCompared, tables: sizes };
   }
 
   #rowsIn(tables: Tables): number {

@@ -11,14 +11,22 @@ export interface Deletion {
 }
 
 /** Applies deletions to the rows of a device, and drops rows that have no values left. */
-export function withoutDeleted(rows: Rows, deletions: readonly Deletion[], columns: TableColumns): Rows {
+export function withoutDeleted(
+  rows: Rows,
+  deletions: readonly Deletion[],
+  columns: TableColumns,
+): { readonly rows: Rows; readonly deletedValues: number } {
   const kept = new Map<number, (Value | null)[]>();
+  let deletedValues = 0;
   for (const [column, values] of rows.columns) kept.set(column, [...values]);
   for (const { measurements, from, to } of deletions)
     for (const column of measurements.flatMap((measurement) => columns.numbersOf(measurement))) {
       const values = kept.get(column);
       for (const [row, time] of rows.times.entries())
-        if (values !== undefined && time >= from && time <= to) values[row] = null;
+        if (values !== undefined && values[row] !== null && time >= from && time <= to) {
+          values[row] = null;
+          deletedValues++;
+        }
     }
-  return withoutEmptyRows({ times: rows.times, columns: kept });
+  return { rows: withoutEmptyRows({ times: rows.times, columns: kept }), deletedValues };
 }

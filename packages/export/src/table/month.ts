@@ -26,12 +26,23 @@ export interface MonthChange {
 
 /**
  * Writes a month's new rows. A file with deleted rows, or with the same device and time as a new row, is rewritten, so
- * that the table has one row per device and time. Returns the replaced files.
+ * that the table has one row per device and time.
  */
-export async function writeMonth(change: MonthChange, writer: MonthWriter): Promise<readonly AddedFile[]> {
+export async function writeMonth(
+  change: MonthChange,
+  writer: MonthWriter,
+): Promise<{ readonly replaced: readonly AddedFile[]; readonly deletedValues: number }> {
   const { month, spool, columns, deletions } = change;
-  const keptOf = (file: TableFile, device: string) =>
-    kept(file.rowsOf(device, columns), deletions.get(device), columns);
+  let deletedValues = 0;
+  async function* keptOf(file: TableFile, device: string): AsyncGenerator<Rows, undefined> {
+    const own = deletions.get(device);
+    for await (const rows of file.rowsOf(device, columns)) {
+      const kept = own === undefined ? { rows, deletedValues: 0 } : withoutDeleted(rows, own, columns);
+      deletedValues += kept.deletedValues;
+      yield kept.rows;
+    }
+    return undefined;
+  }
   const replaced: AddedFile[] = [];
   const changed: TableFile[] = [];
   for (const file of change.files) {
@@ -52,7 +63,7 @@ export async function writeMonth(change: MonthChange, writer: MonthWriter): Prom
     for await (const rows of mergeSources([...older, ...spool.sourcesOf(device, month)], columns.siblings))
       await writer.add(device, rows);
   }
-  return replaced;
+  return { replaced, deletedValues };
 }
 
 /** Compacts files of one month. Returns the number of rows read. */
@@ -119,13 +130,4 @@ async function fateOf(file: TableFile, { spool, deletions }: MonthChange): Promi
         for await (const rows of source) if (rows.times.some((time) => there.has(time))) return "changes";
     }
   return hasDeleted ? "shrinks" : "stays";
-}
-
-async function* kept(
-  source: AsyncGenerator<Rows, undefined>,
-  deletions: readonly Deletion[] | undefined,
-  columns: TableColumns,
-): AsyncGenerator<Rows, undefined> {
-  for await (const rows of source) yield deletions === undefined ? rows : withoutDeleted(rows, deletions, columns);
-  return undefined;
 }

@@ -131,9 +131,9 @@ export class TableExport {
 
   /**
    * Commits the changes together with the caller's progress. Throws NOT_LEADER if another writer has taken over, in
-   * which case the changes are discarded.
+   * which case the changes are discarded. Returns the number of values that the deletions removed.
    */
-  async commit(changes: Changes, progress: readonly Transaction[]): Promise<void> {
+  async commit(changes: Changes, progress: readonly Transaction[]): Promise<number> {
     const { spool, deletions } = changes;
     this.#requireOwnLayout();
     const months = this.#monthsOf(spool, deletions);
@@ -162,14 +162,17 @@ export class TableExport {
     months: readonly Month[],
     { spool, deletions }: Pick<Changes, "spool" | "deletions">,
     progress: readonly Transaction[],
-  ): Promise<void> {
+  ): Promise<number> {
     const files: Action[] = [];
     const writers: MonthWriter[] = [];
+    let deletedValues = 0;
     try {
       for (const month of months) {
         const writer = this.#writerOf(month.name);
         writers.push(writer);
-        files.push(...(await this.#writeMonth(month, spool, deletions, writer)));
+        const written = await this.#writeMonth(month, spool, deletions, writer);
+        files.push(...written.actions);
+        deletedValues += written.deletedValues;
       }
     } catch (error) {
       await this.#takeBack(writers);
@@ -178,6 +181,7 @@ export class TableExport {
     const leftOut = spool.rowsLeftOut === 0 ? [] : [{ appId: LEFT_OUT, version: this.rowsLeftOut + spool.rowsLeftOut }];
     const transactions = [...progress, ...leftOut].map((txn) => ({ txn }));
     await this.#commit([...transactions, ...files], this.version < 0 ? "CREATE TABLE" : "WRITE");
+    return deletedValues;
   }
 
   async #commit(actions: readonly Action[], operation: string): Promise<void> {
@@ -312,12 +316,18 @@ export class TableExport {
     return Array.from(this.#table.state.files.values()).filter((file) => monthIn(file) === name);
   }
 
-  async #writeMonth(month: Month, spool: Spool, deletions: Deletions, writer: MonthWriter): Promise<readonly Action[]> {
+  async #writeMonth(
+    month: Month,
+    spool: Spool,
+    deletions: Deletions,
+    writer: MonthWriter,
+  ): Promise<{ readonly actions: readonly Action[]; readonly deletedValues: number }> {
     const files = this.#filesOf(month);
     const columns = this.#columns;
     try {
-      const replaced = await writeMonth({ ...this.#options, month, files, spool, deletions, columns }, writer);
-      return this.#replace(replaced, await writer.finish(), true);
+      const change = { ...this.#options, month, files, spool, deletions, columns };
+      const { replaced, deletedValues } = await writeMonth(change, writer);
+      return { actions: this.#replace(replaced, await writer.finish(), true), deletedValues };
     } finally {
       await writer.drop();
     }
