@@ -90,7 +90,11 @@ export class SetAside {
   noteInstalled(group: GroupNumber): Promise<void> {
     const note = async () => {
       const mark = this.#marks.get(group);
-      if (mark !== undefined && mark.is !== "done") await this.#write(group, { ...mark, isReplaced: true });
+      if (mark === undefined || mark.is === "done") return;
+      // No second snapshot will follow, so this must hold until the next restart even if the write fails.
+      const replaced = { ...mark, isReplaced: true };
+      this.#marks = new Map(this.#marks).set(group, replaced);
+      await this.#write(group, replaced);
     };
     return this.#writing.run(note).catch((error: unknown) => {
       this.#parts.logger.warn("failed to write the list of replicas that differed", { reason: String(error) });

@@ -256,7 +256,8 @@ export class StateWatch {
     const { is, in: kinds, from } = content;
     // The state digests may agree although the difference that took the replica out of service persists. A replaced
     // replica does not wait for the content of the others, because they may need its snapshot to repair their files.
-    if (wasOut && !aside.isReplaced(group) && (is === "unknown" || from.length === 0)) return { is: "unknown" };
+    const mustWait = wasOut && (is === "differs" || !aside.isReplaced(group));
+    if (mustWait && (is === "unknown" || from.length === 0)) return { is: "unknown" };
     if (is !== "differs" || from.length === 0) return standing;
     logger.error("replica content differs from the majority", { group: groupName(group), differs: kinds.join() });
     return { is, from };

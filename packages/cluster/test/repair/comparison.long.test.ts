@@ -140,6 +140,26 @@ it("keeps it out of service without a majority to compare with, and compares it 
   );
 });
 
+it("keeps a replaced replica out of service while its content differs from that of the only other running one", async () => {
+  const { nodes, node, compare, seriesAt } = await startThree();
+  nodes.kill(2);
+  await nodes.during(renameSeries(nodes, 2));
+  await nodes.during(nodes.start(2));
+  await compare();
+  await nodes.until("it is replaced", () => seriesAt(2) === "speed");
+  await nodes.pass(200);
+  nodes.kill(2);
+  nodes.kill(3);
+  await nodes.during(renameSeries(nodes, 2));
+  await nodes.during(nodes.start(2));
+  expect(differenceAt(node(2))).toBe("mending");
+  await nodes.pass(150_000);
+  expect([seriesAt(2), differenceAt(node(2))]).toEqual(["steed", "mending"]);
+  await nodes.during(nodes.start(3));
+  const isBack = () => seriesAt(2) === "speed" && differenceAt(node(2)) === undefined;
+  await nodes.until("it is in service again", isBack, 300_000);
+});
+
 it("ends a repair only when the replica that differs is in service again", async () => {
   const { nodes, node, compare, seriesAt } = await startThree();
   nodes.kill(2);
