@@ -2,11 +2,12 @@ import { mkdirSync, realpathSync, rmSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { bytesText, counted, RingtideError } from "@ringtide/common";
 import { asDiskError, explainRefusal, readCredentials } from "@ringtide/common/node";
+import type { SingleResult } from "@ringtide/export";
 import { abortOnInterrupt, EXIT_INTERRUPTED, giveWay, Progress, print, runProgram, takeLock } from "@ringtide/program";
 import { destinationUrl, type ExportsReport, withStore } from "@ringtide/proto";
 import { type Cluster, localDirectories, logIn } from "./cluster.ts";
 import { type Flags, parseFlags } from "./flags.ts";
-import { type Exported, ExportRun } from "./run.ts";
+import { ExportRun } from "./run.ts";
 import { requireNoSyncTool } from "./task.ts";
 
 /* Entry point of export-parquet.sh. */
@@ -30,7 +31,7 @@ function createDirectory(given: string): string {
   return realpathSync(given);
 }
 
-async function exportRows(flags: Flags, cluster: Cluster): Promise<Exported> {
+async function exportRows(flags: Flags, cluster: Cluster): Promise<SingleResult> {
   const report = await cluster.ask<ExportsReport>({ do: "exports" });
   requireNoSyncTool(report, flags);
   const directories = await localDirectories(cluster, report);
@@ -58,8 +59,7 @@ async function exportRows(flags: Flags, cluster: Cluster): Promise<Exported> {
   }
 }
 
-function printResult({ directory, path }: Flags, { rows, deletedValues, wasCompared, tables, notes }: Exported): void {
-  for (const note of notes) progress.say(`note: ${note}`);
+function printResult({ directory, path }: Flags, { rows, deletedValues, wasCompared, tables }: SingleResult): void {
   if (tables.length === 0) {
     print(`exported nothing: ${path} has no rows`);
     return;

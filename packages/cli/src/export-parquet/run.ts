@@ -19,10 +19,6 @@ export interface RunOptions {
   readonly signal: AbortSignal;
 }
 
-export interface Exported extends SingleResult {
-  readonly notes: readonly string[];
-}
-
 const POLL_MS = 50;
 /** A SyncTool learns of its role and its task within a second, so shorter waits are normal. */
 const NORMAL_WAIT_MS = 5000;
@@ -48,7 +44,7 @@ export class ExportRun {
     this.#outcome ??= outcome;
   };
 
-  async run(): Promise<Exported> {
+  async run(): Promise<SingleResult> {
     const { cluster, order } = this.#options;
     const { collector, tool } = this.#programs;
     try {
@@ -58,7 +54,9 @@ export class ExportRun {
       this.#start(collector);
       this.#created = await beginTask(cluster, order);
       await this.#until(() => this.#outcome !== undefined);
-      return await this.#finish(this.#created, this.#outcome as SingleResult);
+      const result = this.#outcome as SingleResult;
+      await this.#finish(this.#created, result);
+      return result;
     } catch (error) {
       await this.#abandon(asRingtideError(error));
       throw error;
@@ -103,25 +101,26 @@ export class ExportRun {
     return progress.tasks.length > 0 ? undefined : { code: "EXPORT_NOT_FOUND", message: "the task has been deleted" };
   }
 
-  async #finish({ task, note }: CreatedExport, result: SingleResult): Promise<Exported> {
-    const { cluster, order } = this.#options;
+  async #finish({ task, note }: CreatedExport, result: SingleResult): Promise<void> {
+    const { cluster, order, progress } = this.#options;
     if (result.tables.length === 0) {
       // There is nothing to resume, so the cluster need not keep a position.
       await cluster.ask({ do: "finishExport", id: task.id, isEmpty: true });
-      return { ...result, notes: note === undefined ? [] : [note] };
+      if (note !== undefined) progress.say(`note: ${note}`);
+      return;
     }
     const { tasks } = await cluster.ask<ExportsReport>({ do: "exports" });
     const report = tasks.find(({ id }) => id === task.id);
     // The cluster has the SyncTool's report on its tables only a second later.
     const tables = this.#programs.tool.progress.tasks.flatMap((one) => one.tables);
-    // Acknowledge the losses, so that only this run reports them.
+    const compared =
+      "the cluster had no position for these tables, so all rows were compared. Rows that were deleted since the last export stay in the tables, and rows that expired before this export are missing";
+    const differences = exportDifferences({ missesDeletions: false, ...report, tables });
+    for (const text of [...(result.wasCompared ? [compared] : []), ...differences]) progress.say(`note: ${text}`);
+    // Acknowledge the losses only now that they are printed, because no later run reports them.
     if (report?.lost !== undefined || report?.missesDeletions === true)
       await cluster.ask({ do: "retryExport", ...order });
     await cluster.ask({ do: "deleteExport", ...order });
-    const compared =
-      "the cluster had no position for these tables, so all rows were compared. Rows deleted since the last export stay in the tables";
-    const differences = exportDifferences({ missesDeletions: false, ...report, tables });
-    return { ...result, notes: [...(result.wasCompared ? [compared] : []), ...differences] };
   }
 
   /** Deletes the task after an error or an interrupt. The cluster keeps its position, unless it has exported nothing. */
