@@ -39,11 +39,21 @@ export async function answerOf(cluster: TestCluster, sql: string, zone: string):
 }
 
 async function differenceIn(asked: Asked, cluster: TestCluster): Promise<string | undefined> {
-  const difference = await differenceOf(asked, async (sql) => await answerOf(cluster, sql, asked.data.zone));
+  let answer: Answer | undefined;
+  const difference = await differenceOf(asked, async (sql) => {
+    answer = await answerOf(cluster, sql, asked.data.zone);
+    return answer;
+  });
   // While replicas are too old for a filter, the asked node selects the filter's series too, so the device has a match.
   const filtersHere = cluster.computesHere && asked.question.byDevice && asked.question.where !== undefined;
-  if (filtersHere && difference === "an answer, not PATH_NOT_FOUND") return UNDECIDED;
-  return difference ?? (cluster.openStreams === 0 ? undefined : "a stream was left open");
+  const leak = cluster.openStreams === 0 ? undefined : "a stream was left open";
+  if (filtersHere && difference === "an answer, not PATH_NOT_FOUND" && !hasValues(answer)) return leak ?? UNDECIDED;
+  return difference ?? leak;
+}
+
+/** The first column of ALIGN BY DEVICE is the device. A count of 0 is no value either. */
+function hasValues(answer: Answer | undefined): boolean {
+  return answer?.rows.some(({ values }) => values.slice(1).some(Boolean)) === true;
 }
 
 function* withSmallerData(asked: AskedHow): Generator<AskedHow> {

@@ -42,7 +42,8 @@ export function expectedAnswer(
   const asked = { ...statement, items, where, ...(tagCondition && { tagCondition }), ...(having && { having }) };
   const { having: _having, ...selected } = { ...asked, items: shown };
   if (tagCondition === undefined && namesNothing(asked, series)) return "PATH_NOT_FOUND";
-  if (statement.groupByClock !== undefined && tagCondition === undefined && namesNothing(selected, series))
+  const needsFirstPoint = statement.groupByClock !== undefined && rangeOf(where)?.from === undefined;
+  if (needsFirstPoint && tagCondition === undefined && namesNothing(selected, series))
     throw new Unspecified("only the query for the first point, which has no HAVING, would find no series");
   const { zone } = options;
   const inside = { zone, nearly, cutsBackwards, side: "inside" } as const;
@@ -59,12 +60,7 @@ export function expectedAnswer(
   // The columns are known only at this point.
   if (clauses.columns !== undefined && clauses.columns.offset >= valueColumns) return "SQL_SEMANTIC";
   const rows = resultRows(answer);
-  if (
-    clock?.[0] !== undefined &&
-    clauses.columns !== undefined &&
-    !question.byDevice &&
-    rangeOf(where)?.from === undefined
-  )
+  if (needsFirstPoint && clock?.[0] !== undefined && clauses.columns !== undefined && !question.byDevice)
     requirePointInFirstWindow(rows[0], clock[0].label, clauses.columns, valueColumns);
   const all = {
     names,
