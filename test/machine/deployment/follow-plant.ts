@@ -107,6 +107,8 @@ async function backUpAndRestore(machine: Machine): Promise<Machine> {
   execFileSync("sh", ["-ec", `${copy}; ip neigh flush dev br0`]);
   await type(next, "npm install -g ./ringtide-*.tgz");
   await refuses(next, restore.replace("backup.key", "/etc/machine-id"), /the restore failed/);
+  const [setUp = ""] = restore.split("\n");
+  await refuses(next, `${setUp} --backup 99 --without-ttl --accept-loss`, /backup 99[\s\S]*the restore failed/);
   await type(next, restore);
   check("the restored machine has all rows", (await asViewer("SELECT count(*) FROM root.**")) === before, true);
   shows("and the continuous queries", await sql(ROOT, "SHOW CONTINUOUS QUERIES"), /mqtt_hourly/);
@@ -135,6 +137,26 @@ function keepSending(): () => Promise<{ sent: number; failed: string[] }> {
   };
 }
 
+const REMOVE_SETUP = "systemctl stop ringtide; mv /etc/ringtide/*.properties /root/";
+
+/** Forms a cluster of one by mistake, and follows the messages until the machine is ready to join. */
+async function forgetToJoin(machine: Machine, join: string): Promise<void> {
+  await type(machine, join.replace(/ --join \S+/, ""));
+  const setup = join.split("\n")[1] ?? "";
+  await refuses(machine, setup, /already has a configuration/);
+  await machine.run(REMOVE_SETUP);
+  await refuses(machine, setup, /\/var\/lib\/ringtide\/data has a cluster of its own/);
+  await machine.run("mv /var/lib/ringtide/data /root/");
+}
+
+/** Repeats the setup on a member of the cluster. */
+async function setUpAgain(first: Machine, secret: string): Promise<void> {
+  await first.run(REMOVE_SETUP);
+  for (const flags of ["", "--join 10.0.0.9"])
+    await refuses(first, `ringtide setup node 10.0.0.1 ${flags}`, /cluster of 10.0.0.2, 10.0.0.3: use --join 10.0.0.2/);
+  shows("a second setup", await type(first, "ringtide setup node 10.0.0.1 --join 10.0.0.2", secret), /keeps its rows/);
+}
+
 async function addTwoMachines(first: Machine): Promise<void> {
   const [printSecret = "", join = "", replicate = "", doctor = "", replace = ""] = page.blocks("Add two machines");
   const others = [await booted("10.0.0.2"), await booted("10.0.0.3")];
@@ -143,6 +165,7 @@ async function addTwoMachines(first: Machine): Promise<void> {
   for (const machine of others) {
     const own = join.replace("10.0.0.2", machine.address);
     if (machine === others[0]) await refuses(machine, own, /did not start.*secret.*/, "guessed");
+    else await forgetToJoin(machine, own);
     await type(machine, own, secret);
     say(`${machine.address} has joined`);
   }
@@ -152,6 +175,8 @@ async function addTwoMachines(first: Machine): Promise<void> {
   shows("doctor prints", await type(first, doctor), /nothing is wrong.*/);
   const { sent, failed } = await stopSending();
   check(`writes that failed, beside ${sent} that succeeded`, failed, []);
+  await setUpAgain(first, secret);
+  await eventually("the node is back", async () => (await first.type(doctor, ROOT_PASSWORD)).code === 0);
   await first.run("systemctl start ringtide-backup");
 
   await first.unplug();

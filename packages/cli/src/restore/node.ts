@@ -43,7 +43,7 @@ function parse(words: readonly string[]) {
 }
 
 /** Resolves the data and log directories of a node with this configuration. */
-function placeOf({ dataDirs: [data = "data", ...others], logDir }: Config, home: string) {
+export function placeOf({ dataDirs: [data = "data", ...others], logDir }: Config, home: string) {
   const dataDirectory = resolve(home, data);
   const ports = { ...MACHINE, openKv: openLevelKv, logger: nullLogger, metrics: createMetrics() };
   const otherDataDirectories = others.map((other) => resolve(home, other));

@@ -1,5 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import { commandLine, runProgram, withHelpLast } from "@ringtide/program";
+import { RESTORE_FLAGS } from "../restore/node.ts";
 import { setUpBackup } from "./backup.ts";
 import { setUpNode } from "./node.ts";
 
@@ -43,6 +44,17 @@ async function run(argv: readonly string[]): Promise<void> {
           )
           .option("restore", { ...text("begin with the newest backup in this directory"), implies: "key-file" })
           .option("key-file", { ...text("the key of that backup"), implies: "restore" })
+          .option("backup", { ...text("the number of another backup to restore"), implies: "restore" })
+          .option("accept-loss", {
+            type: "boolean",
+            describe: RESTORE_FLAGS["accept-loss"].describe,
+            implies: "restore",
+          })
+          .option("without-ttl", {
+            type: "boolean",
+            describe: RESTORE_FLAGS["without-ttl"].describe,
+            implies: "restore",
+          })
           .conflicts({ join: ["restore", "password-file"], restore: "password-file" })
           .check(onlyOnce),
       (flags) => setUpNode(flags),

@@ -3,11 +3,13 @@ import { randomBytes } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
+import { contentOfDirectory } from "@ringtide/backup";
 import { connect } from "@ringtide/client";
 import { addressText, type Config, checkSeeds, hasCode, isLoopback, RingtideError, sleep } from "@ringtide/common";
 import { askSecret, hasTerminal, holdingClock, readPasswordFile } from "@ringtide/common/node";
 import { abortOnInterrupt, ownerOf, print, say } from "@ringtide/program";
 import { HOME } from "../installation.ts";
+import { placeOf } from "../restore/node.ts";
 import { newPassword } from "../set-root-password/new-password.ts";
 import { CLUSTER_FILE, configOf, ENGINE_FILE, filesOf, keysOf, requirePorts } from "./node-config.ts";
 import {
@@ -47,6 +49,9 @@ interface NodeFlags {
   readonly passwordFile: string | undefined;
   readonly restore: string | undefined;
   readonly keyFile: string | undefined;
+  readonly backup: string | undefined;
+  readonly acceptLoss: boolean | undefined;
+  readonly withoutTtl: boolean | undefined;
 }
 
 /** Installs and starts the service. If the node exits instead, the command can be run again. It never deletes data. */
@@ -59,13 +64,12 @@ export async function setUpNode(flags: NodeFlags): Promise<void> {
   if (existsSync(CLUSTER_FILE) || existsSync(ENGINE_FILE))
     throw new RingtideError(
       "SETUP_FAILED",
-      `${CONF} already has a configuration: edit it and run systemctl restart ringtide. To begin again, move its .properties files away`,
+      `${CONF} already has a configuration: edit it and run systemctl restart ringtide. To run this command again, stop the service and move the .properties files away. The node keeps its data unless you also move the data directory`,
     );
   await requirePorts(config);
   const directories = directoriesOf(config);
   const [first = ""] = directories;
-  const hasData = existsSync(`${first}/owner-key`);
-  if (hasData) say(`${first} has the data of a node, which keeps its rows and passwords`);
+  const hasData = await checkOldData(first, config, flags);
   const isNewCluster = join === undefined && restore === undefined && !hasData;
   const password = isNewCluster ? await newPassword(flags.passwordFile) : undefined;
   const secret = keys["internal_secret"] ?? (await secretFor(flags));
@@ -77,7 +81,7 @@ export async function setUpNode(flags: NodeFlags): Promise<void> {
   let isInstalled = false;
   try {
     for (const [path, text] of files) writePrivate(path, text, `root:${USER}`, "0640");
-    if (restore !== undefined && keyFile !== undefined) restoreFrom(restore, keyFile);
+    if (restore !== undefined && keyFile !== undefined) restoreFrom(restore, keyFile, flags);
     for (const directory of [realPathOf(STATE), ...directories]) giveDirectory(directory);
     installService(directories, flags, password);
     isInstalled = true;
@@ -91,7 +95,33 @@ export async function setUpNode(flags: NodeFlags): Promise<void> {
     endFirstStart();
   }
   printAddresses(config);
-  await warnOfAccess(config, !isNewCluster && join === undefined);
+  await warnOfAccess(config, first, !isNewCluster && join === undefined);
+}
+
+/** Returns whether the directory has the data of a node. Throws if that node cannot start as the flags say. */
+async function checkOldData(directory: string, config: Config, { join, restore }: NodeFlags): Promise<boolean> {
+  // The restore checks the directory itself.
+  if (restore !== undefined) return false;
+  const content = await contentOfDirectory(placeOf(config, STATE));
+  // A new cluster whose first start failed has no owner key, and may still lack its password.
+  const hasData = content.is === "restored" || existsSync(`${directory}/owner-key`);
+  const others = content.is === "node" ? content.otherHosts : [];
+  const orMove = "move that directory away to begin without its data";
+  const isMemberOfOther = content.is === "node" && !config.seedNodes.some(({ host }) => others.includes(host));
+  // A member never contacts a seed, so it would run as a separate database.
+  if (join !== undefined && others.length === 0 && (isMemberOfOther || content.is === "restored"))
+    throw new RingtideError(
+      "DATA_DIR_FOREIGN",
+      `${directory} has a cluster of its own, which cannot join another: ${orMove}`,
+    );
+  // Without --join, the node would get a new internal_secret, which the other members reject.
+  if (others.length > 0 && (join === undefined ? config.internalSecret === "" : isMemberOfOther))
+    throw new RingtideError(
+      "DATA_DIR_FOREIGN",
+      `${directory} belongs to the cluster of ${others.join(", ")}: use --join ${others[0]}, or ${orMove}`,
+    );
+  if (hasData) say(`${directory} has the data of a node, which keeps its rows and passwords`);
+  return hasData;
 }
 
 /** Returns the node's directories, with the first data directory first. */
@@ -118,8 +148,11 @@ async function secretFor({ join, secretFile }: NodeFlags): Promise<string> {
   return answer.trim().replace(/^internal_secret=/, "");
 }
 
-function restoreFrom(directory: string, keyFile: string): void {
+function restoreFrom(directory: string, keyFile: string, { backup, acceptLoss, withoutTtl }: NodeFlags): void {
   const args = ["restore", "--from", directory, "--key-file", keyFile, "-c", CONF, "--home", STATE];
+  if (backup !== undefined) args.push("--backup", backup);
+  if (acceptLoss) args.push("--accept-loss");
+  if (withoutTtl) args.push("--without-ttl");
   if (spawnSync(`${HOME}/bin/ringtide`, args, { stdio: "inherit" }).status !== 0)
     throw new RingtideError("SETUP_FAILED", "the restore failed, so no service was installed");
   // Later backups to the same directory need the same key.
@@ -186,6 +219,7 @@ function uninstall(): void {
 /** Warns if other machines cannot connect, or if anyone can. */
 async function warnOfAccess(
   { clusterRpcIp: host, clusterRpcPort: port, tls }: Config,
+  dataDirectory: string,
   hasOldUsers: boolean,
 ): Promise<void> {
   const { address } = await lookup(host);
@@ -193,7 +227,7 @@ async function warnOfAccess(
   if (!hasOldUsers || tls === "required") return;
   try {
     await (await connect({ addresses: [{ host, port }] })).close();
-    say(`warning: root has no password. Set one with: set-root-password.sh --data ${STATE}/data`);
+    say(`warning: root has no password. Set one with: set-root-password.sh --data ${dataDirectory}`);
   } catch (error) {
     if (!hasCode(error, "UNAUTHENTICATED")) throw error;
   }

@@ -23,7 +23,7 @@ import type { ClusterOptions, Ports } from "../base/options.ts";
 import { installOptions } from "../data/open-data-group.ts";
 import type { DataDisks } from "../disks/data-disks.ts";
 import { checkFirstDirectory, openDataDisks } from "../disks/open-disks.ts";
-import { IdentityFile, loadIdentity, readIdentity } from "../formation/identity.ts";
+import { IdentityFile, loadIdentity, membersIn, readIdentity } from "../formation/identity.ts";
 import { RESTORE_FILE, type RestoreNote, readRestoreNote, writeRestoreNote } from "../formation/restored.ts";
 import { encodeGroupState } from "../group/group-state.ts";
 import { writeMetaState } from "../meta/meta-store.ts";
@@ -99,7 +99,11 @@ export class RestoredDirectory {
       (await disk.stat(directory)) === undefined ? [] : (await disk.list(directory)).filter(isData);
     // A crash may have left the temporary file of the restore note.
     const isData = (name: string) => name !== OF_FILE_SYSTEM && !name.startsWith(RESTORE_FILE);
-    if ((await readIdentity(disk, dataDirectory))?.formation !== undefined) return { is: "node" } as const;
+    const identity = await readIdentity(disk, dataDirectory);
+    if (identity?.formation !== undefined) {
+      const others = membersIn(identity).filter(({ uuid }) => uuid !== identity.nodeUuid);
+      return { is: "node", otherHosts: others.map(({ addresses }) => addresses.host) } as const;
+    }
     const note = await readRestoreNote(disk, dataDirectory);
     if (note !== undefined) return { is: note.isWhole ? "restored" : "begun", text: note.plan.text } as const;
     const [other] = [...(await namesIn(dataDirectory)), ...(await namesIn(logDirectory))];
