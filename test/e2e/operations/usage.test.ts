@@ -1,9 +1,8 @@
 import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import { connect, operate, type QueriesReport, tabletFromArrays, type UsageReport } from "@ringtide/client";
-import { beforeAll, expect, it, onTestFinished } from "vitest";
-import { rpcAddresses } from "../../support/cluster.ts";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { endTestCluster, ledAtHome, rpcAddresses, startTestCluster } from "../../support/cluster.ts";
 import { runScript } from "../../support/scripts.ts";
-import { sharedCluster } from "../../support/shared-cluster.ts";
 
 const DEVICES = 12;
 const ROWS = 100_000;
@@ -11,8 +10,10 @@ let cluster: LocalClusterState;
 let addresses: readonly string[];
 
 beforeAll(async () => {
-  cluster = await sharedCluster();
+  // In a shared cluster, the compaction of other tests' deleted rows could flush root.small.
+  cluster = await startTestCluster({ nodes: 3 });
   addresses = rpcAddresses(cluster);
+  await ledAtHome(addresses);
   const session = await connect({ addresses });
   const times = Array.from({ length: ROWS }, (_, time) => time);
   const columns = [{ name: "s", type: "DOUBLE", values: times.map(Math.sin) }] as const;
@@ -22,6 +23,8 @@ beforeAll(async () => {
   await session.execute("INSERT INTO root.small.d(time, s) VALUES (1, 1)");
   await session.close();
 });
+
+afterAll(() => endTestCluster(cluster));
 
 async function nodetool(...args: readonly string[]): Promise<string> {
   const { host, port } = addressOf(addresses[0] ?? "");
