@@ -35,7 +35,7 @@ export interface NodeDirectories
   readonly ports: Pick<Ports, "disk">;
 }
 
-export interface RestoreOptions extends NodeDirectories {
+export interface RestoreOptions extends NodeDirectories, Pick<ClusterOptions, "blockRows"> {
   readonly ports: Omit<Ports, "net">;
   readonly slotStrategy: SlotStrategy;
 }
@@ -164,14 +164,16 @@ export class RestoredDirectory {
     dataDirectory: string,
     meta: RestoredMeta,
   ): Promise<void> {
-    const { ports, slotStrategy } = this.#options;
+    const { ports, slotStrategy, blockRows } = this.#options;
     const { group, index } = manifest;
     await this.#disks?.note([group], dataDirectory);
     const place = installOptions({ ports, dataDirectory }, this.#kv, group);
     const checked = manifest.files.filter(({ name }) => !without.has(name));
     if (directory !== undefined) await Engine.install({ ...place, without }, directory, manifest, checked);
     const unused = { indexCache: new IndexCache(0), autoCreateSeries: false, maxEntryBytes: 0 };
-    const storage = await Engine.open({ ...ports, ...place, ...unused, slotStrategy });
+    // A compaction that is pending in the snapshot may finish here, and must write the same file as on a running node.
+    const format = { slotStrategy, ...(blockRows !== undefined && { blockRows }) };
+    const storage = await Engine.open({ ...ports, ...place, ...unused, ...format });
     try {
       const patterns = seriesOfNobody(storage, meta);
       if (patterns.length > 0)

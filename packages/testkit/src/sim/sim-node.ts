@@ -52,7 +52,7 @@ export class SimNode {
   join: NodeOptions["join"];
   /** Returns the nodes that a joining node contacts, as its operator would list them. */
   runningNodes: () => readonly string[] = () => [];
-  readonly #blockRows: number | undefined;
+  readonly blockRows: number | undefined;
   #isRemoved = false;
   #state: NodeState = "off";
   #node: Node | undefined;
@@ -63,7 +63,7 @@ export class SimNode {
     this.name = machine.name;
     this.machine = machine;
     this.config = config;
-    this.#blockRows = blockRows;
+    this.blockRows = blockRows;
   }
 
   get state(): NodeState {
@@ -117,7 +117,7 @@ export class SimNode {
       ownerKey: OWNER_KEY,
       audit: () => undefined,
       ageIntervalMs: AGE_INTERVAL_MS,
-      blockRows: this.#blockRows,
+      blockRows: this.blockRows,
       scans: this.scansOf(process),
     };
     Node.start({ config, home: "/", ports, onFatal: fail, signal, ...how }).then((node) => {

@@ -86,12 +86,12 @@ export class BackupSite {
   }
 
   /** Does what restore.sh does, on a node's machine. The caller must end the process before it starts the node. */
-  async restore({ machine, config }: SimNode, choice: RestoreChoice = {}): Promise<RestoredNode> {
+  async restore({ machine, config, blockRows }: SimNode, choice: RestoreChoice = {}): Promise<RestoredNode> {
     const { number, store, acceptsLoss = false, withoutTtl = false } = choice;
     const process = machine.start();
     const repository = await Repository.open(this.optionsOf(process, store));
     const backup = await repository.choose(number);
-    const place = { ports: process, dataDirectory: "/data", logDirectory: "/data/log" };
+    const place = { ports: process, dataDirectory: "/data", logDirectory: "/data/log", blockRows };
     return restoreNode({ ...place, repository, backup, config, acceptsLoss, withoutTtl });
   }
 }
