@@ -30,6 +30,7 @@ export {
 export { definitionsOf, partsOfTemplate, type Template, type TemplateSeries, useOfTemplate } from "./base/template.ts";
 export { type ClusterVersion, NEWEST_CLUSTER_VERSION } from "./base/version.ts";
 export { requireWritable } from "./base/writable.ts";
+export { asClientError } from "./coordinator/client-error.ts";
 export type { Coordinator } from "./coordinator/coordinator.ts";
 export type { ExpiredRows, Written } from "./coordinator/device-write.ts";
 export type { Consistency, OnServed, Served } from "./coordinator/group-reader.ts";

@@ -29,6 +29,7 @@ import type { PartitionTable } from "../meta/partition-table.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Transport } from "../transport/transport.ts";
 import { AppliedIndexes } from "./applied-indexes.ts";
+import { asClientError } from "./client-error.ts";
 import { type Consistency, GroupReader, type OnServed, type Served } from "./group-reader.ts";
 import { LeaderCall } from "./leader-call.ts";
 import { Leaders } from "./leaders.ts";
@@ -363,7 +364,7 @@ export class Coordinator {
  * earlier attempt with an unknown outcome may have had one.
  */
 export function unresolved(error: RingtideError, mayHaveArrived: boolean): RingtideError {
-  if (!mayHaveArrived || !error.spec.outcomeKnown || error.spec.judges !== undefined) return error;
+  if (!mayHaveArrived || !error.spec.outcomeKnown || error.spec.judges !== undefined) return asClientError(error);
   return new RingtideError("WRITE_TIMEOUT", `an attempt may have taken effect; the last one failed: ${error.message}`, {
     cause: error,
   });

@@ -21,6 +21,7 @@ import type { Fitness } from "../health/fitness.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { AppliedIndexes } from "./applied-indexes.ts";
+import { asClientError } from "./client-error.ts";
 import { confirmedTerm, type FollowerConfirmation, isConfirmedByFollower } from "./follower-confirmation.ts";
 import type { LeaderCall } from "./leader-call.ts";
 import type { Leaders } from "./leaders.ts";
@@ -193,7 +194,7 @@ export class GroupReader {
         return { node, isLeader: false, fallback, messages: await this.#begin(node, asked, options) };
       } catch (error) {
         last = asRingtideError(error);
-        if (signal.aborted || !last.spec.retryable || last.code === "SLOT_NOT_OWNED") throw last;
+        if (signal.aborted || !last.spec.retryable || last.code === "SLOT_NOT_OWNED") throw asClientError(last);
         leaders.learn(group, last);
         if (deadline.isOver) throw queryTimeout(deadline, last);
       }

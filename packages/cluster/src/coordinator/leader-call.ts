@@ -10,6 +10,7 @@ import {
   RingtideError,
   sleep,
 } from "@ringtide/common";
+import { asClientError } from "./client-error.ts";
 import type { Leaders } from "./leaders.ts";
 
 export interface LeaderCallOptions {
@@ -96,7 +97,7 @@ export class LeaderCall {
         return await attempt(node, Math.min(trial.leftMs, this.#attemptMs(node, tried)));
       } catch (error) {
         const known = asRingtideError(error);
-        if (signal.aborted || !mayAskAgain(known)) throw known;
+        if (signal.aborted || !mayAskAgain(known)) throw asClientError(known);
         this.#leaders.learn(group, known);
         tried.add(node, known);
       }

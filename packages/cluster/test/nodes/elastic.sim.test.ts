@@ -3,6 +3,7 @@ import { dataGroup, META_GROUP } from "@ringtide/common";
 import { DataType } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { FAST_ELECTIONS, writeCommand } from "../support/nodes.ts";
+import { read } from "../support/reads.ts";
 import { type Start, simulate } from "../support/virtual-nodes.ts";
 
 const JOINS: Start = { changes: { join: { replace: false } } };
@@ -62,7 +63,7 @@ it("a node joins, gets replicas, and keeps them over a restart", () =>
     });
   }));
 
-it("a node is removed: its replicas move first, and it stops", () =>
+it("a node is removed: its replicas move first, it sends its clients elsewhere, and it stops", () =>
   simulate(async (nodes) => {
     const removed = Promise.withResolvers<Error>();
     await nodes.form(4, { ...FAST_ELECTIONS, replicas: 3, onRemoved: removed.resolve });
@@ -82,6 +83,15 @@ it("a node is removed: its replicas move first, and it stops", () =>
         (id) => nodes.node(id).cluster.replica(group)?.storage?.schema.find("root.a.b", "c") !== undefined,
       ),
     );
+    // Clients and senders retry after this code on another node. They would give up after NODE_REMOVED.
+    const { coordinator } = nodes.node(4).cluster;
+    for (const call of [
+      () => coordinator.confirmMeta(),
+      () => writeCommand(nodes.node(4), group, series("root.a.b.d")),
+      () => read(nodes.clock, nodes.node(4), "strong", 10_000, group),
+      () => read(nodes.clock, nodes.node(4), "weak", 10_000, group),
+    ])
+      await expect(call()).rejects.toMatchObject({ code: "SHUTTING_DOWN" });
     await nodes.stop(4);
     await expect(nodes.start(4)).rejects.toMatchObject({ code: "NODE_REMOVED" });
   }));

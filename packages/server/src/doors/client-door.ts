@@ -1,4 +1,4 @@
-import type { Consistency } from "@ringtide/cluster";
+import { asClientError, type Consistency } from "@ringtide/cluster";
 import {
   type Caller,
   doorSettings,
@@ -34,7 +34,6 @@ import { answerCopy } from "../copies.ts";
 import { operate } from "../operator/operate.ts";
 import { ringReport, statusReport } from "../operator/reports.ts";
 import type { Readiness, Serving } from "../readiness.ts";
-import { asClientError } from "./client-error.ts";
 import { clientAddressOf, InsertStream, redirectTo } from "./insert-stream.ts";
 import { sendRows } from "./results.ts";
 

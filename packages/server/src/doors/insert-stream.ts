@@ -1,4 +1,4 @@
-import type { MemberRecord, RunningCluster, Written } from "@ringtide/cluster";
+import { asClientError, type MemberRecord, type RunningCluster, type Written } from "@ringtide/cluster";
 import {
   asRingtideError,
   type Clock,
@@ -38,7 +38,6 @@ import {
   widthOf,
 } from "@ringtide/tsfile";
 import type { Serving } from "../readiness.ts";
-import { asClientError } from "./client-error.ts";
 
 export interface InsertStreamOptions extends Serving {
   readonly calls: CallCounts;

@@ -2,7 +2,8 @@ import { asRingtideError, RingtideError } from "@ringtide/common";
 
 /**
  * Converts an error for the client. A node can learn from its peers in the middle of a call that it was removed. The
- * client sees that as a shutdown, so that it retries on another node.
+ * client sees that as a shutdown, so that it retries on another node. Convert it only after the last attempt: a retry
+ * from this node is useless.
  */
 export function asClientError(error: unknown): RingtideError {
   const known = asRingtideError(error);
