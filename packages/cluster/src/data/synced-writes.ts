@@ -181,7 +181,7 @@ export class SyncedWrites {
         }
     });
     if (skipped > 0)
-      logger.warn("deletion is too large or hits a damaged file; sync targets keep the rows of some series", {
+      logger.warn("deletion is too large, too slow to read, or hits a damaged file; sync targets keep some rows", {
         ...{ group: groupName(storage.group), series: skipped },
       });
     return bySeries;

@@ -45,10 +45,13 @@ function statement(random: SeededRandom): string {
   return `INSERT INTO ${device}(time, v) VALUES (${time}, ${time}), (${time + 1}, ${time})`;
 }
 
-/** Returns undefined if the target has its own rows and the source's. Throws if it has lost any of its own data. */
+/**
+ * Returns undefined if the target has its own rows and the source's, and no others unless a deletion was held back.
+ * Throws if it has lost any of its own data.
+ */
 export async function archiveDifference(
   { edge, centre }: Readonly<Record<"edge" | "centre", WorkloadSession>>,
-  targetPath: string,
+  { targetPath, hasHeldBack }: { readonly targetPath: string; readonly hasHeldBack: boolean },
 ): Promise<string | undefined> {
   const rowsOf = async (session: WorkloadSession, sql: string) => (await session.execute(sql)).toArray();
   const timesOf = async (session: WorkloadSession, device: string) =>
@@ -65,7 +68,8 @@ export async function archiveDifference(
         "the target keeps its older rows and its tags",
         `${device} has the times ${there}, and is ${series}`,
       );
-    if (there.join() !== [...OLD_TIMES, ...here].join())
+    const expected = [...OLD_TIMES, ...here];
+    if (there.filter((time) => !hasHeldBack || expected.includes(time)).join() !== expected.join())
       return `${device} has the times ${here} at the source and ${there} at the target`;
   }
   return undefined;

@@ -3,7 +3,7 @@ import type { RoundReport } from "@ringtide/sync-client";
 import { SeededRandom } from "../../random/seeded-random.ts";
 import type { BesidesOptions } from "../besides.ts";
 import { Coverage } from "../coverage.ts";
-import { RECOVERY_LIMIT_MS, settle, splitGroups, traceWorld } from "../plain-cluster.ts";
+import { RECOVERY_LIMIT_MS, settle, splitGroups, traceWorld, watchLogs } from "../plain-cluster.ts";
 import { requireEqualReplicas } from "../quiet-point.ts";
 import { failureOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import type { SimCluster } from "../sim-cluster.ts";
@@ -46,6 +46,11 @@ export async function runSyncSeed(seed: number, options: SeedOptions = {}): Prom
   const clusters = new TwoClusters({ seed, random, isElastic, flags: drawFlags(random), changes, onRound });
   const { scheduler } = clusters.world;
   traceWorld(clusters.edge, options.trace);
+  watchLogs(clusters.edge, ({ message }) => {
+    if (!message.endsWith("sync targets keep some rows")) return;
+    clusters.hasHeldBack = true;
+    coverage.add("deletion held back by the source");
+  });
   let failure: SeedFailure | undefined;
   try {
     await story(clusters, random, new SyncFaults(clusters, random.fork(), { coverage, say, isElastic }), coverage);
@@ -96,7 +101,7 @@ async function story(
   // On a full disk, the oldest rows are deleted before they are sent.
   const isRoomy = coverage.get("fault: disk full") === 0;
   const missing = async () =>
-    (await archiveDifference(sessions, targetPath)) ??
+    (await archiveDifference(sessions, clusters)) ??
     (isRoomy ? kept.missing({ session: sessions.centre }, targetPath) : undefined);
   await edge.runFor(becomeEqual(clusters, sessions, missing, EQUAL_LIMIT_MS), EQUAL_LIMIT_MS * 2);
   coverage.add("point corrected at the target", corrections.count);

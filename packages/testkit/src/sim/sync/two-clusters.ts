@@ -29,6 +29,8 @@ export class TwoClusters {
   readonly edge: SimCluster;
   readonly centre: SimCluster;
   readonly targetPath: string;
+  /** The source has logged that it holds back a deletion, as it does when its disk hangs. It names no series. */
+  hasHeldBack = false;
   readonly #senders = new Map<SimNode, SimSender>();
   readonly #settings: () => SimSenderSettings;
   readonly #onRound: (report: RoundReport) => void;
@@ -91,6 +93,7 @@ export class TwoClusters {
 
   /** Describes the first difference between source and target. Undefined if there is none. */
   async difference(edge: Session, centre: Session): Promise<string | undefined> {
+    if (this.hasHeldBack) return undefined;
     for (const device of DEVICES) {
       const target = device.replace(/^root/, this.targetPath);
       const [here, there] = await Promise.all([contentOf(edge, device), contentOf(centre, target)]);
