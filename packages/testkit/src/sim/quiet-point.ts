@@ -141,7 +141,14 @@ export async function requireEqualReplicas(
   // A replica cannot tell which deletions a damaged file needs, so it keeps them until its first flush after the
   // repair. A diverged state still shows after the second flush, because each state digest includes the previous one.
   await flush();
-  await cluster.runFor(compareReplicas(cluster), FLUSH_LIMIT_MS);
+  const compare = () => cluster.runFor(compareReplicas(cluster), FLUSH_LIMIT_MS);
+  const checkpoints = evenCheckpoints(cluster);
+  await compare().catch(async (error: unknown) => {
+    if (!(error instanceof Violation) || evenCheckpoints(cluster) === checkpoints) throw error;
+    // A leader has flushed during the comparison, which takes some milliseconds for each replica.
+    await flush();
+    await compare();
+  });
 }
 
 /**
