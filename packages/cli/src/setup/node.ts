@@ -107,15 +107,16 @@ async function checkOldData(directory: string, config: Config, { join, restore }
   const hasData = content.is === "restored" || existsSync(`${directory}/owner-key`);
   const others = content.is === "node" ? content.otherHosts : [];
   const orMove = "move that directory away to begin without its data";
-  const isMemberOfOther = content.is === "node" && !config.seedNodes.some(({ host }) => others.includes(host));
   // A member never contacts a seed, so it would run as a separate database.
-  if (join !== undefined && others.length === 0 && (isMemberOfOther || content.is === "restored"))
+  if (join !== undefined && others.length === 0 && (content.is === "node" || content.is === "restored"))
     throw new RingtideError(
       "DATA_DIR_FOREIGN",
       `${directory} has a cluster of its own, which cannot join another: ${orMove}`,
     );
   // Without --join, the node would get a new internal_secret, which the other members reject.
-  if (others.length > 0 && (join === undefined ? config.internalSecret === "" : isMemberOfOther))
+  const fitsOthers =
+    join === undefined ? config.internalSecret !== "" : config.seedNodes.some(({ host }) => others.includes(host));
+  if (others.length > 0 && !fitsOthers)
     throw new RingtideError(
       "DATA_DIR_FOREIGN",
       `${directory} belongs to the cluster of ${others.join(", ")}: use --join ${others[0]}, or ${orMove}`,
