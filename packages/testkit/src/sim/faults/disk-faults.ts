@@ -255,7 +255,10 @@ export function rotOnTwo({ cluster, random, say }: Scene): boolean {
   const { group } = random.pick(running);
   const holders = running.filter((one) => one.group === group);
   const has = (name: string) => holders.every(({ storage }) => storage.files().some((file) => file.name === name));
-  const file = holders[0]?.storage.files().find(({ name }) => has(name));
+  // An earlier fault may have damaged a copy that no node has read since.
+  const isIntact = (name: string) =>
+    new Set(holders.map(({ disk }) => disk.content(`${FILES}${group}/${name}`).join())).size === 1;
+  const file = holders[0]?.storage.files().find(({ name }) => has(name) && isIntact(name));
   if (file === undefined || holders.length < 3) return false;
   for (const { name, disk, storage } of shuffled(random, holders).slice(0, 2)) {
     disk.flipBit(`${FILES}${group}/${file.name}`, random.below(file.sizeBytes));
