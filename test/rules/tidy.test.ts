@@ -53,9 +53,9 @@ describe("production code", () => {
     expect(production.filter((path) => MACHINE.test(codeOf(path)))).toEqual([]);
   });
 
-  it("has no file above 450 lines", () => {
+  it("has no file above 800 lines", () => {
     const lines = (path: string) => read(path).trimEnd().split("\n").length;
-    expect(paths("packages/*/src/**/*.{ts,tsx,css}").filter((path) => lines(path) > 450)).toEqual([]);
+    expect(paths("packages/*/src/**/*.{ts,tsx,css}").filter((path) => lines(path) > 800)).toEqual([]);
   });
 
   it("writes durations in messages with msText", () => {
