@@ -11,6 +11,9 @@ const RELEASED = {
     renewedCredentials hiddenSeries ttlBelow splitSlots anyName exactLines computedFilters lastPassing lastNames
     followerConfirmedReads newFills laterAggregates countedBlocks feeds sources stateDigests contentDigests replacedFiles
     exports backups plainRows mode ttlOfPaths nodeQueries seriesProperties continuousQueries laterTypes templates`,
+  4: `
+    continuousOutput syncedChanges rowsAsBlocks nestedTemplates streamedDevices pathTags tagSets usage searchTerms
+    seriesExpiry resumedReads severalDisks sizeSplits wildcardTypes`,
 };
 
 it.each(Object.entries(RELEASED))("cluster version %s is released, and keeps its features", (version, released) => {
