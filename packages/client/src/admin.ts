@@ -73,6 +73,8 @@ export interface StatusReport {
   readonly cluster: { readonly uuid: string; readonly name: string; readonly replicas: number };
   readonly answeredBy: number;
   readonly sessions: number;
+  /** How many nodes, whichever they are, may fail now without stopping writes. Absent in 0.4 and earlier. */
+  readonly tolerableFailures?: number;
   /** Warnings for the operator. Older nodes omit this field. */
   readonly warnings?: readonly string[];
   readonly nodes: readonly NodeReport[];

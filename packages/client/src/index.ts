@@ -28,6 +28,7 @@ export type {
   NodeDisks,
   OperatorCommand,
   PartitionsReport,
+  PendingReport,
   PlannedMove,
   Problem,
   ProtocolsReport,

@@ -1,7 +1,7 @@
 import { type DoctorReport, operate } from "@ringtide/client";
 import type { Command } from "./command.ts";
 import { protocolsText } from "./protocols.ts";
-import { countText, wrapped } from "./text.ts";
+import { countText, toleranceLines, wrapped } from "./text.ts";
 
 export const doctor: Command = {
   usage: "doctor",
@@ -12,11 +12,12 @@ export const doctor: Command = {
   },
 };
 
-export function doctorText({ problems, remarks = [], protocols }: DoctorReport): string {
+export function doctorText({ problems, remarks = [], protocols, tolerableFailures }: DoctorReport): string {
   const counters = protocols === undefined ? [] : [protocolsText(protocols), ""];
   const parts = [...remarks.map((remark) => ({ ...remark, problem: "note" })), ...problems].flatMap(
     ({ problem, text, advice }) => [wrapped(`${problem}: ${text}`, ""), wrapped(`→ ${advice}`, "  ")],
   );
   const verdict = problems.length === 0 ? "nothing is wrong" : countText(problems.length, "problem");
-  return [...counters, ...parts, verdict].join("\n");
+  // Scripts read the verdict from the last line.
+  return [...counters, ...parts, ...toleranceLines(tolerableFailures), verdict].join("\n");
 }

@@ -2,7 +2,7 @@ import { addressText, fetchStatus, type NodeReport, type ReplicaReport, type Sta
 import { asRingtideError, bytesText, msText, printable, printableLines } from "@ringtide/common";
 import type { Command } from "./command.ts";
 import { table } from "./table.ts";
-import { countText } from "./text.ts";
+import { countText, toleranceLines } from "./text.ts";
 
 export const status: Command = {
   usage: "status",
@@ -46,7 +46,14 @@ export function shortStatus(report: StatusReport): string {
     }
   }
   const head = `Cluster ${name}, ${countText(replicas, "replica")}, as node ${report.answeredBy} sees it`;
-  return [head, nodes.toString(), ...loadTable(report), groups.toString(), ...problemsOf(report)].join("\n");
+  return [
+    head,
+    nodes.toString(),
+    ...loadTable(report),
+    groups.toString(),
+    ...problemsOf(report),
+    ...toleranceLines(report.tolerableFailures),
+  ].join("\n");
 }
 
 /** Formats the load of each node. Nodes older than 0.2 do not report it. */
@@ -123,7 +130,8 @@ export function fullStatus(report: StatusReport): string {
     }
   }
   const { uuid, name, replicas } = report.cluster;
-  return `Cluster ${name} (${uuid}), ${countText(replicas, "replica")}, as node ${report.answeredBy} sees it\n${nodes.toString()}\n${groups.toString()}`;
+  const head = `Cluster ${name} (${uuid}), ${countText(replicas, "replica")}, as node ${report.answeredBy} sees it`;
+  return [head, nodes.toString(), groups.toString(), ...toleranceLines(report.tolerableFailures)].join("\n");
 }
 
 function addressOf({ host, clientPort }: NodeReport): string {

@@ -54,6 +54,8 @@ export interface ConsoleReports {
 export interface ConsoleCluster {
   /** The problems that `nodetool doctor` reports. */
   readonly problems: readonly Problem[];
+  /** As in `DoctorReport`. */
+  readonly tolerableFailures: number;
   /** The number of replicas that each slot should have. */
   readonly replicas: number;
   readonly slots: number;

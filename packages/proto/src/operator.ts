@@ -69,6 +69,8 @@ export type OperatorCommand =
   | { readonly do: "forgetSync"; readonly name: string }
   /** Lists the cluster's problems, with advice. Returns `DoctorReport`. */
   | { readonly do: "doctor" }
+  /** Lists what keeps the cluster from being fully replicated and at rest. Returns `PendingReport`. */
+  | { readonly do: "pending" }
   /** Lists what the HTTP and MQTT protocols have written, rejected and adjusted. Returns `ProtocolsReport`. */
   | { readonly do: "protocols" }
   /**
@@ -318,8 +320,17 @@ export interface ForgottenSync {
   readonly name: string;
 }
 
+export interface PendingReport {
+  /** Descriptions for people. Empty if the cluster is fully replicated and at rest. */
+  readonly pending: readonly string[];
+  /** As in `DoctorReport`. */
+  readonly tolerableFailures: number;
+}
+
 export interface DoctorReport {
   readonly problems: readonly Problem[];
+  /** How many nodes, whichever they are, may fail now without stopping writes. Absent in 0.4 and earlier. */
+  readonly tolerableFailures?: number;
   /** Absent if there are none. */
   readonly remarks?: readonly Remark[];
   /** As in `ProtocolsReport`. Absent if no protocol has been used. */

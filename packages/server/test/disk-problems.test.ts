@@ -45,6 +45,7 @@ it("names the disk that keeps a node from starting, but only while the node is d
   const problems = problemsOf(soundCluster({ 1: told, 3: undefined })).filter(({ problem }) => problem !== "no-leader");
   expect(problems).toMatchObject([
     { problem: "disk-missing", advice: expect.stringContaining("mount the disk of /b") },
+    { problem: "under-replicated" },
   ]);
   expect(problemsOf(soundCluster({ 1: told }))).toEqual([]);
 });

@@ -146,18 +146,25 @@ it("gives a command the address, the CA file and the user that it needs", () => 
   ]);
 });
 
-it("does not report groups that are about to gain a replica or leave a node", () => {
-  expect(problemsOf(soundCluster({}, { groups: [{ ...first, members: [1, 2] }, ...others] }))).toEqual([]);
+const namesOf = (evidence: Evidence) => problemsOf(evidence).map(({ problem }) => problem);
+
+it("reports a group that is about to gain a replica, but not one that is about to leave a node", () => {
+  expect(problemsOf(soundCluster({}, { groups: [{ ...first, members: [1, 2] }, ...others] }))).toMatchObject([
+    { problem: "under-replicated", text: "data(1,0) has 2 of 3 replicas up to date: copying has not started" },
+  ]);
   const nodes = sound.nodes.map((node) => (node.id === 4 ? { ...node, isLeaving: true as const } : node));
   expect(problemsOf(soundCluster({}, { nodes }))).toEqual([]);
 });
 
-it("does not report replicas that are catching up, or nodes that are deliberately far apart", () => {
+it("reports replicas that are catching up as missing, but not as stuck", () => {
   const behind = soundCluster({ 3: { replicas: { appliedIndex: 1000, serves: false } } });
   const earlier = soundCluster({ 3: { replicas: { appliedIndex: 900, serves: false } } }).statuses;
-  expect(problemsOf({ ...behind, earlier })).toEqual([]);
+  expect(namesOf({ ...behind, earlier })).toEqual(["under-replicated"]);
   const receives = { appliedIndex: 1000, serves: false, incoming: incoming(100) };
-  expect(problemsOf(soundCluster({ 3: { replicas: receives } }))).toEqual([]);
+  expect(namesOf(soundCluster({ 3: { replicas: receives } }))).toEqual(["under-replicated"]);
+});
+
+it("does not report nodes that are deliberately far apart", () => {
   expect(problemsOf(soundCluster({ 2: settings({ bindHost: "0.0.0.0", hasSecret: true }) }))).toEqual([]);
   expect(problemsOf(soundCluster({}, { nodes: located(["a", "b", "c", "d"]) }))).toEqual([]);
   expect(dataGroup(1, 0)).toBe(first.group);

@@ -152,7 +152,9 @@ it("shows groups, slots, data placement, logs and configuration", async () => {
   expect(settings.find(({ key }) => key === "default_replica_num")).toMatchObject({ value: "3", source: "flag" });
   expect(settings.find(({ key }) => key === "cluster_name")).toMatchObject({ source: "file" });
   await findsOnly(1);
-  await expect.poll(() => ask(1, "doctor")).toEqual({ code: 0, out: "nothing is wrong\n", err: "" });
+  await expect
+    .poll(() => ask(1, "doctor"))
+    .toEqual({ code: 0, out: "1 node may fail right now\nnothing is wrong\n", err: "" });
 });
 
 it("transfers leadership, and the new leader stays", async () => {

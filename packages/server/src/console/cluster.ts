@@ -3,6 +3,7 @@
 import type { NodeRecord, RunningCluster } from "@ringtide/cluster";
 import { type GroupNumber, groupName, type NodeId, sleep } from "@ringtide/common";
 import type { ConsoleCluster, ConsoleGroup, ConsoleNode } from "@ringtide/proto";
+import { replicationOf, tolerableFailures } from "../health/replication.ts";
 import { evidenceOf, PAUSE_MS, problemsOf } from "../operator/doctor.ts";
 import {
   allGroups,
@@ -37,6 +38,7 @@ export class ClusterReports {
     const { facts, earlier } = await this.#withEarlier(sample);
     return {
       problems: problemsOf(await evidenceOf(this.#serving, facts, earlier)),
+      tolerableFailures: tolerableFailures(replicationOf({ ...facts, earlier })),
       replicas: facts.replicas,
       slots: cluster.record.slotStrategy.slotCount,
       nodes: facts.nodes.filter(({ id }) => facts.statuses.has(id)).map((node) => nodeOf(cluster, facts, node)),

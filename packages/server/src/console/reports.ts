@@ -6,10 +6,10 @@ import { protocolsReport } from "../operator/protocols.ts";
 import { queriesReport } from "../operator/queries.ts";
 import { usageReport } from "../operator/usage.ts";
 import type { Serving } from "../readiness.ts";
+import { Shared } from "../shared.ts";
 import type { ConsoleCall } from "./call.ts";
 import { ClusterReports } from "./cluster.ts";
 import { ClusterHistory } from "./history.ts";
-import { Shared } from "./shared.ts";
 import { tasksReport } from "./tasks.ts";
 
 type Name = keyof ConsoleReports;

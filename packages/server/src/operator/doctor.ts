@@ -1,5 +1,6 @@
 import { sleep } from "@ringtide/common";
 import type { DoctorReport, Problem } from "@ringtide/proto";
+import { replicationOf, tolerableFailures } from "../health/replication.ts";
 import type { Serving, Statuses } from "../readiness.ts";
 import { backupProblems } from "./backup-problems.ts";
 import { installationOf } from "./commands.ts";
@@ -9,10 +10,12 @@ import { diskProblems, diskRemarks } from "./disk-problems.ts";
 import { exportProblems } from "./export-problems.ts";
 import { type ClusterFacts, collectFacts, type Evidence } from "./facts.ts";
 import { groupProblems, majorityProblems } from "./group-problems.ts";
+import { linkProblems } from "./link-problems.ts";
 import { moveProblems } from "./move-problems.ts";
 import { nodeProblems } from "./node-problems.ts";
 import { protocolProblems } from "./protocol-problems.ts";
 import { protocolsReport } from "./protocols.ts";
+import { replicationProblems } from "./replication-problems.ts";
 import { settingProblems } from "./setting-problems.ts";
 import { syncProblems } from "./sync-problems.ts";
 
@@ -21,14 +24,25 @@ export const PAUSE_MS = 1000;
 
 /** Implements `nodetool doctor`: samples the cluster twice and reports its problems. */
 export async function examine(serving: Serving): Promise<DoctorReport> {
-  const { cluster, clock } = serving;
-  const earlier = await cluster.clusterStatus();
-  await sleep(clock, PAUSE_MS);
-  const facts = await collectFacts(cluster);
+  const { facts, earlier } = await sampleTwice(serving);
   const evidence = await evidenceOf(serving, facts, earlier);
   const [problems, remarks] = [problemsOf(evidence), diskRemarks(evidence)];
   const { protocols } = protocolsReport(facts);
-  return { problems, ...(remarks.length > 0 && { remarks }), ...(protocols.length > 0 && { protocols }) };
+  return {
+    problems,
+    tolerableFailures: tolerableFailures(replicationOf(evidence)),
+    ...(remarks.length > 0 && { remarks }),
+    ...(protocols.length > 0 && { protocols }),
+  };
+}
+
+export async function sampleTwice({
+  cluster,
+  clock,
+}: Serving): Promise<{ readonly facts: ClusterFacts; readonly earlier: Statuses }> {
+  const earlier = await cluster.clusterStatus();
+  await sleep(clock, PAUSE_MS);
+  return { facts: await collectFacts(cluster), earlier };
 }
 
 export async function evidenceOf(serving: Serving, facts: ClusterFacts, earlier: Statuses): Promise<Evidence> {
@@ -48,10 +62,12 @@ export async function evidenceOf(serving: Serving, facts: ClusterFacts, earlier:
 export function problemsOf(evidence: Evidence): readonly Problem[] {
   return [
     nodeProblems,
+    linkProblems,
     diskProblems,
     damageProblems,
     majorityProblems,
     groupProblems,
+    replicationProblems,
     moveProblems,
     syncProblems,
     exportProblems,

@@ -1,5 +1,7 @@
 import { NEAR_MAX_SERIES, type NodeRecord, type NodeStatus } from "@ringtide/cluster";
 import type { Problem } from "@ringtide/proto";
+import { brokenPairs } from "../health/links.ts";
+import { SLOW_SYNC_MS } from "../health/replica-health.ts";
 import { nodetool, onHost, startCommand } from "./commands.ts";
 import { hasOlderCopy } from "./damage-problems.ts";
 import { missingDisk } from "./disk-problems.ts";
@@ -21,16 +23,22 @@ export function nodeProblems(evidence: Evidence): readonly Problem[] {
 }
 
 function isDown({ id, addresses }: NodeRecord, evidence: Evidence): Problem {
+  const text = `node ${id} (${addresses.host}, meta port ${addresses.metaPort}) does not respond`;
+  if (brokenPairs(evidence.statuses).some(({ nodes }) => nodes.includes(id)))
+    return {
+      problem: "node-down",
+      text,
+      advice: "other nodes still receive its heartbeats, so it is running. Repair its broken link",
+      commands: [nodetool(evidence, "status", id)],
+    };
   return {
     problem: "node-down",
-    text: `node ${id} (${addresses.host}, meta port ${addresses.metaPort}) does not respond`,
+    text,
     advice: `start it. If it exited unexpectedly, the last line of its log gives the reason. If its first data directory is lost, replace the node, or remove it: nodetool remove ${id}`,
     commands: [startCommand(evidence, id)],
   };
 }
 
-/** A slower disk sync delays writes noticeably. */
-const SLOW_SYNC_MS = 1000;
 const LONG_TURN_MS = 1000;
 /** Synchronized clocks are far closer than this, but the nodes' responses may be up to 1 s apart. */
 const CLOCK_TOLERANCE_MS = 5000;

@@ -17,6 +17,7 @@ import { logsReport } from "./logs.ts";
 import { acceptLoss } from "./losses.ts";
 import { cancelMoves, movesReport, msOf, plannedMove } from "./moves.ts";
 import { partitionsReport } from "./partitions.ts";
+import { pendingReport } from "./pending.ts";
 import { protocolsReport } from "./protocols.ts";
 import { queriesReport } from "./queries.ts";
 import { removeNode } from "./removal.ts";
@@ -40,6 +41,7 @@ const QUESTIONS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["config", (serving) => configReport(serving)],
   ["sync", async ({ cluster }) => syncReport(await collectFacts(cluster))],
   ["doctor", examine],
+  ["pending", pendingReport],
   ["queries", (serving, fields) => queriesReport(serving, fields["slow"])],
   ["usage", usageReport],
   [

@@ -1,5 +1,6 @@
 import type { DataGroupPlan, NodeRecord, NodeStatus, ReplicaStatus, RunningCluster } from "@ringtide/cluster";
 import { groupName, isLoopback, META_GROUP, type NodeId } from "@ringtide/common";
+import { replicationFacts, replicationOf, tolerableFailures } from "../health/replication.ts";
 import type { Serving } from "../readiness.ts";
 import { damageRemarks } from "./damage-problems.ts";
 import { leaderOf } from "./facts.ts";
@@ -27,6 +28,7 @@ export async function statusReport({ cluster, sessions }: Serving) {
     cluster: { uuid: record.clusterUuid, name: record.clusterName, replicas: metaState.plan.replicas },
     answeredBy: self,
     sessions: sessions.sessionCount,
+    tolerableFailures: tolerableFailures(replicationOf(replicationFacts(cluster, statuses))),
     warnings: [
       ...(metaState.access.isOpen && isReachable(statuses) ? [OPEN_TO_ALL] : []),
       ...damageRemarks({ nodes: members, statuses }),

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Shared } from "../../src/console/shared.ts";
+import { Shared } from "../src/shared.ts";
 
 it("loads once for all callers, until the result is too old", async () => {
   let [nowMs, loads] = [0, 0];

@@ -1,0 +1,76 @@
+/* Finds what `nodetool wait` is still waiting for. */
+
+import { bytesText, counted, durationText, groupName, knows, listed } from "@ringtide/common";
+import type { PendingReport } from "@ringtide/proto";
+import { brokenPairs, brokenPairText } from "../health/links.ts";
+import { blockedReason } from "../health/replica-health.ts";
+import { type GroupReplication, replicationOf, tolerableFailures } from "../health/replication.ts";
+import type { Serving } from "../readiness.ts";
+import { sampleTwice } from "./doctor.ts";
+import { type ClusterFacts, leaderOf } from "./facts.ts";
+import { movesReport } from "./moves.ts";
+import { underReplicatedText } from "./replication-problems.ts";
+
+/** The maximum number of groups that a message lists. */
+const MAX_LISTED = 4;
+
+export async function pendingReport(serving: Serving): Promise<PendingReport> {
+  const { facts, earlier } = await sampleTwice(serving);
+  const groups = replicationOf({ ...facts, earlier });
+  const underReplicated = underReplicatedText(groups);
+  const placement = [
+    ...(isSplitDue(serving) ? ["the groups will split for the new nodes"] : []),
+    ...placementChanges(facts),
+  ];
+  const pending = [
+    ...(underReplicated === undefined ? [] : [underReplicated]),
+    ...replicationObstacles(facts, groups),
+    ...placement,
+    ...(facts.isPaused && placement.length > 0 ? ["moves are paused: run nodetool moves --resume"] : []),
+    ...diskMoves(facts),
+  ];
+  return { pending, tolerableFailures: tolerableFailures(groups) };
+}
+
+/** Returns what keeps new writes from reaching replicas that are up to date so far. */
+function replicationObstacles(facts: ClusterFacts, groups: readonly GroupReplication[]): readonly string[] {
+  const links = brokenPairs(facts.statuses).map(brokenPairText);
+  const leaderless = groups.filter(({ group }) => leaderOf(facts, group) === 0).map(({ group }) => groupName(group));
+  if (leaderless.length > 0) return [...links, `no leader for ${listed(leaderless, MAX_LISTED)}`];
+  const blocked = groups.flatMap(({ group, upToDate }) =>
+    upToDate.flatMap((node) => {
+      const reason = blockedReason(facts.statuses.get(node), group);
+      return reason === undefined ? [] : [`node ${node} ${reason}`];
+    }),
+  );
+  return [...links, ...new Set(blocked)];
+}
+
+/** `PlacementTask` plans this split a few seconds after a node has joined. Until then, the plan shows no work. */
+function isSplitDue({ cluster: { metaState }, config }: Serving): boolean {
+  const { plan, table, formation } = metaState;
+  if (!knows(metaState, "plan") || table.splitting.length > 0) return false;
+  const nodes = plan.nodes.filter(({ isLeaving }) => isLeaving !== true).length;
+  const groups = table.groups.length;
+  const hasGrown = nodes > Math.min(formation.members.length, groups);
+  return hasGrown && groups < Math.min(config.minGroupsPerNode * nodes, table.slots.length);
+}
+
+function placementChanges(facts: ClusterFacts): readonly string[] {
+  const { moves, waiting, splitting, leaving, missingBytes, msLeft } = movesReport(facts);
+  const changes = leaving.map((node) => `node ${node} is being removed`);
+  if (splitting.length > 0) changes.push(`${counted(splitting.length, "group")} to split`);
+  const count = moves.length + waiting.length;
+  if (count > 0)
+    changes.push(
+      `${counted(count, "group")} to move, ${bytesText(missingBytes)} to copy, about ${durationText(msLeft)}`,
+    );
+  return changes;
+}
+
+function diskMoves({ statuses }: ClusterFacts): readonly string[] {
+  return Array.from(statuses).flatMap(([node, status]) => {
+    const move = status?.diskMove;
+    return move === undefined ? [] : [`node ${node} is moving ${groupName(move.group)} to ${move.to}`];
+  });
+}
