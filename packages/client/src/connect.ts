@@ -17,8 +17,8 @@ export interface ConnectOptions extends NetworkOptions {
   /** How long `connect` retries if attempts time out. Refusals alone are not retried. Default: 5 s. */
   readonly openTimeoutMs?: number;
   /**
-   * How long to wait for an unresponsive node before trying another. A statement may take longer while its node answers
-   * pings. Default: 10 s.
+   * How long an attempt waits for an unresponsive node. A statement may take longer while its node answers pings. If
+   * another node responds, the request is also sent there after 2 s of silence. Default: 10 s.
    */
   readonly requestTimeoutMs?: number;
   /** How long a request is retried before it fails. Default: 30 s. */

@@ -64,9 +64,14 @@ export class InsertStream {
   ): Promise<InsertResponse> {
     const answer = this.#send(sequence, request, sizeBytes);
     if (signal === undefined) return answer;
-    const onAbort = () => this.#take(sequence)?.reject(signal.reason);
+    const onAbort = () => this.cancel(sequence, signal.reason);
     signal.addEventListener("abort", onAbort, { once: true });
     return answer.finally(() => signal.removeEventListener("abort", onAbort));
+  }
+
+  /** Stops waiting for the response to an insert, and rejects it with `reason`. */
+  cancel(sequence: number, reason: unknown): void {
+    this.#take(sequence)?.reject(reason);
   }
 
   #send(sequence: number, request: Init<InsertRequest>, sizeBytes: number): Promise<InsertResponse> {
@@ -76,6 +81,8 @@ export class InsertStream {
         reject(this.#ended);
         return;
       }
+      // After a failover, a retry can return to this node while the first attempt is pending. Either response will do.
+      this.#take(sequence)?.reject(new RingtideError("NET_TIMEOUT", "a retry has replaced this attempt"));
       this.#waiting.set(sequence, { untilMs: clock.monotonicMs() + requestTimeoutMs, resolve, reject });
       this.#timer ??= clock.setTimer(requestTimeoutMs, () => this.#failLate());
       this.#requests.push(request);

@@ -14,8 +14,10 @@ import {
   type PlainRow,
   writeTooLarge,
 } from "@ringtide/tsfile";
-import { LeaderHints, type NodeLink, type RetryPolicy, withRetries } from "./nodes.ts";
+import type { NodeLink } from "./node-link.ts";
+import { LeaderHints } from "./nodes.ts";
 import { RawTablet } from "./raw-tablet.ts";
+import { type Attempt, type RetryPolicy, withRetries } from "./retries.ts";
 import type { Sequences } from "./sequences.ts";
 import { Tablet, type TabletInput, tabletFor } from "./tablet.ts";
 import { type Precision, precisionOf } from "./time.ts";
@@ -85,6 +87,7 @@ export class Inserts {
           if (this.#hints.get(device) === link.address) this.#hints.forget(device);
         },
         hasEffect: true,
+        mayOverlap: true,
       });
     } finally {
       this.#sequences.answered(sequence);
@@ -92,16 +95,21 @@ export class Inserts {
     }
   }
 
-  async #attempt(link: NodeLink, insertion: Insertion, retry: boolean): Promise<Inserted> {
+  #attempt(link: NodeLink, insertion: Insertion, retry: boolean): Attempt<Inserted> {
     const { tablets, sequence, sizeBytes, device, signal, aligned } = insertion;
     const { acknowledged } = this.#sequences;
     const plainRows = link.takesPlainRows ? insertion.plainRows : undefined;
     const { blocks, raw } = contentOf(plainRows === undefined ? tablets : []);
     const request = { session: this.#session, sequence, acknowledged, retry, blocks, raw, plainRows, aligned };
-    const { redirect, error, affected, expired } = await link.insertStream().send(sequence, request, sizeBytes, signal);
-    if (redirect !== null && redirect.address !== link.address) this.#hints.set(device, redirect.address);
-    if (error !== null) throw errorFromWire(error);
-    return expired > 0 ? { affected, expired } : { affected };
+    const stream = link.insertStream();
+    const response = stream
+      .send(sequence, request, sizeBytes, signal)
+      .then(({ redirect, error, affected, expired }) => {
+        if (redirect !== null && redirect.address !== link.address) this.#hints.set(device, redirect.address);
+        if (error !== null) throw errorFromWire(error);
+        return expired > 0 ? { affected, expired } : { affected };
+      });
+    return { response, cancel: (reason) => stream.cancel(sequence, reason) };
   }
 }
 

@@ -1,6 +1,7 @@
 import { type Deadline, hasCode, RingtideError } from "@ringtide/common";
 import type { Fallback } from "@ringtide/proto";
-import type { NodeLink, NodePool } from "./nodes.ts";
+import type { NodeLink } from "./node-link.ts";
+import type { NodePool } from "./nodes.ts";
 import type { Result } from "./result.ts";
 
 /*
@@ -47,12 +48,12 @@ export function hasFallenBack({ fallback }: Answer): boolean {
 /** Returns the first response that did not fall back, or else the newest. Later statements go to its node. */
 export async function newestAnswer(first: Answer, { pool, ask, deadline, signal }: Search): Promise<Answer> {
   const pingMs = Math.ceil(Math.min(PING_MS, (deadline?.leftMs ?? Number.POSITIVE_INFINITY) / 4));
-  const others = pool.after(first.link).map((link) => ({ link, ping: link.ping(Math.max(1, pingMs)) }));
+  const others = pool.after(first.link).map((link) => ({ link, ping: link.ping({ timeoutMs: Math.max(1, pingMs) }) }));
   let newest = first;
   let asked = 0;
   for (const { link, ping } of others) {
     if (!hasFallenBack(newest) || asked === MAX_OTHER_NODES || deadline?.isOver === true) break;
-    if ((await ping) !== "answers") continue;
+    if ((await ping) === "silent") continue;
     asked++;
     try {
       const other = await askAt(link, ask);

@@ -1,191 +1,32 @@
-import {
-  type Address,
-  addressText,
-  asRingtideError,
-  assert,
-  type Clock,
-  type Connection,
-  Deadline,
-  hasCode,
-  msText,
-  type Net,
-  parseAddress,
-  type Random,
-  RecentlyUsed,
-  RingtideError,
-  randomBelow,
-  sleep,
-} from "@ringtide/common";
-import {
-  CancelRequest,
-  CLIENT_PROTOCOL,
-  CLIENT_SERVICE,
-  CloseSessionRequest,
-  decodeMessage,
-  encodeMessage,
-  OpenSessionRequest,
-  OpenSessionResponse,
-} from "@ringtide/proto";
-import { InsertStream } from "./insert-stream.ts";
+import { assert, type Clock, parseAddress, RecentlyUsed } from "@ringtide/common";
+import { type LinkSettings, NodeLink } from "./node-link.ts";
+import type { PingResult, Suspicion } from "./node-monitor.ts";
 
-/*
- * Connects a session to the nodes of the cluster. From the top down:
- * - `openFirst` opens the session at the first node that responds.
- * - `withRetries` retries a request until it gets a response, on other nodes if necessary.
- * - `NodePool` chooses the node for each attempt. `LeaderHints` caches which node leads a device's group.
- * - `NodeLink` holds the connections to one node, and opens the session there.
- * - `InsertStream` (`insert-stream.ts`) sends inserts over one of these connections.
- */
-
-export interface RetryPolicy {
-  readonly pool: NodePool;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly retryTimeoutMs: number;
-  /** Aborted when the caller stops waiting. */
-  readonly signal: AbortSignal | undefined;
-  /** True once the session is closed, which stops further attempts. */
-  readonly closed: () => boolean;
-}
-
-export interface Attempts<T> {
-  /** Returns the address to try first. Called before each attempt. */
-  readonly preferred: () => string | undefined;
-  /** Makes one attempt. `retry`: the request may have been sent before. `isOpen`: it may also have taken effect. */
-  readonly attempt: (link: NodeLink, retry: boolean, isOpen: boolean) => Promise<T>;
-  readonly failed?: (link: NodeLink) => void;
-  /** True if the request may change data, so that a lost response leaves the outcome unknown. */
-  readonly hasEffect: boolean;
-}
-
-const FIRST_DELAY_MS = 10;
-const MAX_DELAY_MS = 500;
-
-/**
- * Retries a request, on other nodes too, until it succeeds or fails permanently. After `retryTimeoutMs` it fails with
- * OUTCOME_UNKNOWN if an attempt may have taken effect, and otherwise with the last error.
- */
-export async function withRetries<T>(policy: RetryPolicy, work: Attempts<T>): Promise<T> {
-  const { pool, clock } = policy;
-  const untilMs = clock.monotonicMs() + policy.retryTimeoutMs;
-  let sent = false;
-  let unknown: RingtideError | undefined;
-  let failedLast: NodeLink | undefined;
-  for (let tries = 0; ; tries++) {
-    policy.signal?.throwIfAborted();
-    const link = pool.pick(work.preferred(), failedLast);
-    try {
-      return await attemptOn(link, work, sent, unknown !== undefined);
-    } catch (thrown) {
-      if (policy.signal?.aborted) throw thrown;
-      const error = asRingtideError(thrown);
-      settle(pool, link, error);
-      work.failed?.(link);
-      // Waiting does not fix a bad certificate, but another node's certificate may be valid.
-      const mayMove = error.code === "TLS_FAILED" && tries < pool.links.length;
-      if (!mayRetry(error) && !mayMove) {
-        // If the request itself is invalid, it was also invalid in earlier attempts, so none of them took effect.
-        if (unknown !== undefined && error.spec.judges === undefined) throw outcomeUnknown(unknown, error);
-        throw error;
-      }
-      sent = true;
-      failedLast = error.code === "SESSION_UNKNOWN" ? undefined : link;
-      if (work.hasEffect && !error.spec.outcomeKnown) unknown = error;
-      const delayMs = backOffMs(policy.random, tries) + (tries === 0 ? 0 : retryAfterMs(error));
-      if (policy.closed() || clock.monotonicMs() + delayMs >= untilMs)
-        throw unknown === undefined ? error : outcomeUnknown(unknown, error);
-      await sleep(clock, delayMs, policy.signal);
-    }
-  }
-}
-
-async function attemptOn<T>(link: NodeLink, work: Attempts<T>, sent: boolean, isOpen: boolean): Promise<T> {
-  try {
-    await link.open();
-  } catch (thrown) {
-    // Opening a session writes nothing, and the request itself was not sent, so the outcome is known.
-    const error = asRingtideError(thrown);
-    if (!hasCode(error, "NET_TIMEOUT", "NET_CLOSED")) throw error;
-    throw new RingtideError("NET_UNREACHABLE", `${link.address}: ${error.message}`);
-  }
-  return await work.attempt(link, sent, isOpen);
-}
-
-function settle(pool: NodePool, link: NodeLink, error: RingtideError): void {
-  if (error.code === "SESSION_UNKNOWN") link.forgetSession();
-  if (
-    hasCode(
-      error,
-      "NET_UNREACHABLE",
-      "NET_CLOSED",
-      "NET_TIMEOUT",
-      "TOO_MANY_CONNECTIONS",
-      "SHUTTING_DOWN",
-      "TLS_FAILED",
-    )
-  )
-    pool.down(link);
-}
-
-function mayRetry(error: RingtideError): boolean {
-  return error.spec.retryable || error.code === "SESSION_UNKNOWN";
-}
-
-/** Doubles with each attempt. Half of the delay is random, so that clients do not all retry at the same time. */
-function backOffMs(random: Random, tries: number): number {
-  const delayMs = Math.min(FIRST_DELAY_MS * 2 ** Math.min(tries, 16), MAX_DELAY_MS);
-  return delayMs / 2 + randomBelow(random, delayMs / 2 + 1);
-}
-
-/** The delay that an overloaded node requests. The first retry ignores it, because another node may have capacity. */
-function retryAfterMs({ details }: RingtideError): number {
-  return typeof details["retryAfterMs"] === "number" ? details["retryAfterMs"] : 0;
-}
-
-function outcomeUnknown(first: RingtideError, last: RingtideError): RingtideError {
-  return new RingtideError(
-    "OUTCOME_UNKNOWN",
-    `the request may or may not have taken effect: a response was lost (${first.message}), and retrying failed (${last.message})`,
-    { details: { lastCode: last.code } },
-  );
-}
-
-const SILENT_PAUSE_MS = 100;
-
-/**
- * Opens the session at the first node that responds. A silent node may just be busy, so while there is one, all nodes
- * are retried for up to `timeoutMs`. Fails with the last node's error.
- */
-export async function openFirst(pool: NodePool, clock: Clock, timeoutMs: number): Promise<OpenSessionResponse> {
-  const deadline = new Deadline(clock, timeoutMs);
-  let last = new RingtideError("CONFIG_INVALID_VALUE", "no address to connect to");
-  for (;;) {
-    let hasSilent = false;
-    for (const link of pool.links) {
-      try {
-        return await link.open();
-      } catch (error) {
-        last = asRingtideError(error);
-        if (!last.spec.retryable && last.code !== "TLS_FAILED") throw last;
-        pool.down(link);
-        hasSilent ||= last.details["isSilent"] === true;
-      }
-    }
-    if (!hasSilent || deadline.isOver) throw last;
-    await sleep(clock, SILENT_PAUSE_MS);
-  }
-}
-
+/** How long a failed node is skipped if no other node is known to work. Also the pause between pings to it. */
 const DOWN_MS = 1000;
 /** Exceeds the size of any cluster. It bounds the addresses that a faulty node can make the client store. */
 const MAX_NODES = 1024;
+const PING_TIMEOUT_MS = 1000;
+/** Limits the connections that one search for an alternative opens in a large cluster. */
+const MAX_CANDIDATES = 4;
+
+interface Failure {
+  readonly atMs: number;
+  /** Infinity while a ping is pending. */
+  nextPingAtMs: number;
+}
 
 /** The nodes that the session knows. Requests without a preferred node go to the *home* node, until that fails. */
 export class NodePool {
   readonly #settings: LinkSettings;
   readonly #clock: Clock;
   readonly #links = new Map<string, NodeLink>();
+  /** The nodes that have failed and not recovered since, in the order of their last failure. */
+  readonly #failures = new Map<NodeLink, Failure>();
+  /** The nodes that have responded and not failed since. */
+  readonly #working = new Set<NodeLink>();
   #home = 0;
+  #searches = 0;
 
   constructor(settings: LinkSettings, clock: Clock) {
     this.#settings = settings;
@@ -196,7 +37,9 @@ export class NodePool {
   add(address: string): NodeLink | undefined {
     const known = this.#links.get(address);
     if (known !== undefined || this.#links.size >= MAX_NODES) return known;
-    const link = new NodeLink(parseAddress(address), this.#settings);
+    const link: NodeLink = new NodeLink(parseAddress(address), this.#settings, (suspicion) =>
+      this.#findAlternative(link, suspicion),
+    );
     this.#links.set(link.address, link);
     return link;
   }
@@ -207,24 +50,65 @@ export class NodePool {
 
   /**
    * Chooses the node at `preferred`, else the home node, or the node after `failedLast`, so that retries reach every
-   * node. Skips nodes that are marked down. If all are, returns the one whose mark expires first.
+   * node. Skips failed nodes. If all have failed, returns the one that failed first.
    */
   pick(preferred?: string, failedLast?: NodeLink): NodeLink {
-    const now = this.#clock.monotonicMs();
+    this.#pingFailedNodes();
     const wanted = preferred === undefined ? undefined : this.add(preferred);
-    if (wanted !== undefined && wanted !== failedLast && wanted.downUntilMs <= now) return wanted;
+    if (wanted !== undefined && wanted !== failedLast && !this.#isAvoided(wanted)) return wanted;
     const links = this.links;
     for (let i = 0; i < links.length; i++) {
       const at = (this.#home + i) % links.length;
       const link = links[at];
-      if (link === undefined || link.downUntilMs > now) continue;
+      if (link === undefined || this.#isAvoided(link)) continue;
       this.#home = at;
       if (failedLast === undefined || (failedLast === wanted && link !== wanted)) return link;
-      return this.after(failedLast).find(({ downUntilMs }) => downUntilMs <= now) ?? link;
+      return this.after(failedLast).find((other) => !this.#isAvoided(other)) ?? link;
     }
-    const soonest = links.toSorted((a, b) => a.downUntilMs - b.downUntilMs)[0];
-    assert(soonest !== undefined, "a session knows at least one node");
-    return soonest;
+    const [first] = this.#failures.keys();
+    assert(first !== undefined, "a session knows at least one node");
+    return first;
+  }
+
+  #isAvoided(link: NodeLink): boolean {
+    const failure = this.#failures.get(link);
+    if (failure === undefined) return false;
+    // Unless another node works, the failed one may be the only node that this client can reach.
+    return this.#working.size > 0 || this.#clock.monotonicMs() < failure.atMs + DOWN_MS;
+  }
+
+  /** Requests start these pings, but do not wait for them. Pings on a timer could keep an idle process alive. */
+  #pingFailedNodes(): void {
+    for (const [link, failure] of this.#failures) {
+      if (this.#clock.monotonicMs() < failure.nextPingAtMs) continue;
+      failure.nextPingAtMs = Number.POSITIVE_INFINITY;
+      void this.#ping(link).then(() => {
+        failure.nextPingAtMs = this.#clock.monotonicMs() + DOWN_MS;
+      });
+    }
+  }
+
+  async #ping(link: NodeLink): Promise<PingResult> {
+    const result = await link.ping({ timeoutMs: PING_TIMEOUT_MS });
+    if (result === "ready" || result === "alive") this.#markWorking(link);
+    return result;
+  }
+
+  /** Pings some other nodes, and returns the first that is in a better state than `suspect`. */
+  #findAlternative(suspect: NodeLink, suspicion: Suspicion): Promise<NodeLink | undefined> {
+    const others = this.after(suspect);
+    const start = (this.#searches++ * MAX_CANDIDATES) % Math.max(1, others.length);
+    const candidates = [...others.slice(start), ...others.slice(0, start)].slice(0, MAX_CANDIDATES);
+    return new Promise((resolve) => {
+      let lastResort: NodeLink | undefined;
+      const pings = candidates.map(async (link) => {
+        const result = await this.#ping(link);
+        // A node that does not report its state may be impaired too. An impaired node still serves some reads.
+        if (result === "ready" || (suspicion === "silent" && result === "alive")) resolve(link);
+        if (suspicion === "silent" && result === "impaired") lastResort ??= link;
+      });
+      void Promise.all(pings).then(() => resolve(lastResort));
+    });
   }
 
   /** All other nodes, beginning with the one that follows `link`. */
@@ -238,9 +122,28 @@ export class NodePool {
     this.#home = this.links.indexOf(link);
   }
 
-  /** Marks the node as down, so that `pick` skips it for `DOWN_MS`. */
+  /** Marks the node as failed, so that `pick` skips it until it responds to a ping. */
   down(link: NodeLink): void {
-    link.downUntilMs = this.#clock.monotonicMs() + DOWN_MS;
+    const atMs = this.#clock.monotonicMs();
+    this.#working.delete(link);
+    this.#failures.delete(link);
+    this.#failures.set(link, { atMs, nextPingAtMs: atMs + DOWN_MS });
+  }
+
+  /** Marks `link` as failed. If it was the home node, `target` replaces it. */
+  failOver(link: NodeLink, target: NodeLink): void {
+    this.down(link);
+    if (this.links[this.#home] === link) this.makeHome(target);
+  }
+
+  /** Records a successful request. An isolated node serves some reads, so this clears a failure only if no node works. */
+  served(link: NodeLink): void {
+    if (this.#working.size === 0 || !this.#failures.has(link)) this.#markWorking(link);
+  }
+
+  #markWorking(link: NodeLink): void {
+    this.#failures.delete(link);
+    this.#working.add(link);
   }
 }
 
@@ -265,145 +168,5 @@ export class LeaderHints {
 
   forget(device: string): void {
     this.#addressOf.delete(device);
-  }
-}
-
-/** Short, so that a dead node is detected before writes stall noticeably. */
-const CONNECT_TIMEOUT_MS = 1000;
-/** Larger than any node accepts, so that the node's own limit applies. */
-const MAX_MESSAGE_BYTES = 256 * 1024 * 1024;
-
-export interface LinkSettings {
-  readonly net: Net;
-  readonly clock: Clock;
-  readonly session: number;
-  readonly clientName: string;
-  readonly zone: string;
-  readonly user: string;
-  readonly password: string;
-  readonly requestTimeoutMs: number;
-}
-
-/** The session's link to one node: a connection for statements and one for inserts. */
-export class NodeLink {
-  readonly address: string;
-  readonly calls: Connection;
-  /** Until this monotonic time the node is skipped, unless all nodes are down. */
-  downUntilMs = 0;
-  /** Whether the node accepts unencoded single rows, as it reported when the session was last opened there. */
-  takesPlainRows = false;
-  readonly #inserts: Connection;
-  readonly #settings: LinkSettings;
-  #opening: Promise<OpenSessionResponse> | undefined;
-  #stream: InsertStream | undefined;
-
-  constructor(address: Address, settings: LinkSettings) {
-    this.address = addressText(address);
-    this.#settings = settings;
-    const options = {
-      service: CLIENT_SERVICE,
-      metadata: {},
-      maxMessageBytes: MAX_MESSAGE_BYTES,
-      connectTimeoutMs: CONNECT_TIMEOUT_MS,
-    };
-    this.calls = settings.net.connect(address, options);
-    this.#inserts = settings.net.connect(address, options);
-  }
-
-  /** Opens the session at this node. Later calls return the same response. */
-  open(): Promise<OpenSessionResponse> {
-    this.#opening ??= this.#open().catch((error: unknown) => {
-      this.#opening = undefined;
-      throw error;
-    });
-    return this.#opening;
-  }
-
-  async #open(): Promise<OpenSessionResponse> {
-    const { session, clientName, zone, user, password, requestTimeoutMs } = this.#settings;
-    const request = encodeMessage(OpenSessionRequest, {
-      session,
-      clientName,
-      zone,
-      user,
-      password,
-      protocolMin: CLIENT_PROTOCOL.min,
-      protocolMax: CLIENT_PROTOCOL.max,
-    });
-    const answer = await this.calls.unary("OpenSession", request, { timeoutMs: requestTimeoutMs });
-    const opened = decodeMessage(OpenSessionResponse, answer, "response to OpenSession");
-    if (opened.protocol < CLIENT_PROTOCOL.min || opened.protocol > CLIENT_PROTOCOL.max)
-      throw new RingtideError("UNSUPPORTED", `${this.address} uses protocol ${opened.protocol}; update the client`);
-    this.takesPlainRows = opened.takesPlainRows;
-    return opened;
-  }
-
-  /**
-   * Checks whether the node responds, by canceling the nonexistent statement 0. Nodes of every release respond to that
-   * immediately, however many queries are queued.
-   */
-  async ping(timeoutMs: number): Promise<"answers" | "silent" | "unreachable"> {
-    const request = encodeMessage(CancelRequest, { session: this.#settings.session, statementId: 0 });
-    try {
-      await this.calls.unary("Cancel", request, { timeoutMs });
-      return "answers";
-    } catch (error) {
-      if (hasCode(error, "NET_TIMEOUT")) return "silent";
-      return hasCode(error, "NET_UNREACHABLE", "NET_CLOSED") ? "unreachable" : "answers";
-    }
-  }
-
-  /**
-   * Calls `onSilent` when the node has not responded for `requestTimeoutMs`. A statement may take far longer than that,
-   * so the node is pinged in the meantime. Returns a function that stops watching.
-   */
-  watch(onSilent: (error: RingtideError) => void): () => void {
-    const { clock, requestTimeoutMs } = this.#settings;
-    const pauseMs = Math.ceil(requestTimeoutMs / 4);
-    let isOver = false;
-    const look = async () => {
-      const found = await this.ping(Math.max(1, requestTimeoutMs - pauseMs));
-      if (isOver) return;
-      if (found !== "silent") timer = clock.setTimer(pauseMs, () => void look());
-      else
-        onSilent(new RingtideError("NET_TIMEOUT", `${this.address} did not respond for ${msText(requestTimeoutMs)}`));
-    };
-    let timer = clock.setTimer(pauseMs, () => void look());
-    return () => {
-      isOver = true;
-      timer.cancel();
-    };
-  }
-
-  /** Makes the next request reopen the session, which a node loses when it restarts. */
-  forgetSession(): void {
-    this.#opening = undefined;
-    this.#stream?.close();
-    this.#stream = undefined;
-  }
-
-  /** Returns the insert stream, and opens a new one if the previous one broke. */
-  insertStream(): InsertStream {
-    if (this.#stream === undefined) {
-      const { clock, requestTimeoutMs } = this.#settings;
-      const options = { address: this.address, clock, requestTimeoutMs };
-      const stream: InsertStream = new InsertStream(this.#inserts.duplex("Insert"), options, () => {
-        if (this.#stream === stream) this.#stream = undefined;
-      });
-      this.#stream = stream;
-    }
-    return this.#stream;
-  }
-
-  /** Closes the session at the node, if it is reachable, and then the connections. */
-  async close(): Promise<void> {
-    this.#stream?.close();
-    if (this.#opening !== undefined) {
-      const request = encodeMessage(CloseSessionRequest, { session: this.#settings.session });
-      // If the call is lost, the node drops the session after its idle timeout.
-      await this.calls.unary("CloseSession", request, { timeoutMs: CONNECT_TIMEOUT_MS }).catch(() => undefined);
-    }
-    this.calls.close();
-    this.#inserts.close();
   }
 }

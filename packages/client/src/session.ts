@@ -4,8 +4,10 @@ import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
 import { type Insertable, type Inserted, Inserts } from "./inserts.ts";
 import { KeptLastNames } from "./last-names.ts";
 import { type Answer, answerOfError, hasFallenBack, newestAnswer } from "./newest-answer.ts";
-import { type LinkSettings, type NodeLink, NodePool, openFirst, withRetries } from "./nodes.ts";
+import type { LinkSettings, NodeLink } from "./node-link.ts";
+import { NodePool } from "./nodes.ts";
 import { Result, ResultReader } from "./result.ts";
+import { type Attempt, openFirst, withRetries } from "./retries.ts";
 import { Sequences } from "./sequences.ts";
 import { bindStatement, bindText, type SqlParameter, SqlStatement } from "./sql.ts";
 import { type Precision, precisionOf } from "./time.ts";
@@ -50,6 +52,7 @@ const TIMEOUT_MARGIN_MS = 1000;
 
 /** Matches read-only statements. All others carry a sequence number, so that they take effect at most once. */
 const READS = /^[\s(]*(select|show|list|count|describe|explain)\b/i;
+const INSERTS = /^\s*insert\b/i;
 
 function onlyReads(sql: string): boolean {
   return READS.test(sql) && !hasInto(sql);
@@ -115,7 +118,11 @@ export class Session {
     const deadline = options.timeoutMs ? new Deadline(policy.clock, options.timeoutMs) : undefined;
     const ask = (link: NodeLink) => {
       const timeoutMs = deadline === undefined ? 0 : Math.max(1, Math.floor(deadline.leftMs));
-      return this.#statement(link, sql, { ...options, timeoutMs }, sequence, true);
+      const { response, cancel } = this.#statement(link, sql, { ...options, timeoutMs }, sequence, true);
+      return link.monitor.wait(response).catch((error: unknown) => {
+        cancel(error);
+        throw error;
+      });
     };
     try {
       const first = await withRetries(policy, {
@@ -124,6 +131,8 @@ export class Session {
         attempt: (link, retry, isOpen) =>
           this.#statement(link, sql, options, sequence, READS.test(sql) ? isOpen : retry),
         hasEffect: !isRead,
+        // Two runs of SELECT INTO could read different rows and overwrite each other.
+        mayOverlap: isRead || INSERTS.test(sql) || !hasInto(sql),
       });
       const { outcome } = hasFallenBack(first) ? await newestAnswer(first, { ...policy, ask, deadline }) : first;
       if (outcome instanceof RingtideError) throw outcome;
@@ -142,13 +151,7 @@ export class Session {
     return precisionOf(this.cluster.precision);
   }
 
-  async #statement(
-    link: NodeLink,
-    sql: string,
-    options: ExecuteOptions,
-    sequence: number,
-    retry: boolean,
-  ): Promise<Answer> {
+  #statement(link: NodeLink, sql: string, options: ExecuteOptions, sequence: number, retry: boolean): Attempt<Answer> {
     const statementId = ++this.#lastStatement;
     const timeoutMs = options.timeoutMs ?? 0;
     const { session, clock } = this.#settings;
@@ -177,20 +180,21 @@ export class Session {
         new RingtideError("NET_TIMEOUT", `${link.address} did not start responding within ${msText(beginMs)}`),
       );
     const timer = timeoutMs === 0 ? undefined : clock.setTimer(beginMs, giveUp);
-    const endWatch = link.watch((error) => late.abort(error));
-    try {
-      const beginning = await reader.begin(last);
-      const outcome = new Result(beginning, reader, { sql, precision: this.#precision }, async () => {
-        const cancel = encodeMessage(CancelRequest, { session, statementId });
-        await link.calls.unary("Cancel", cancel, { timeoutMs: this.#settings.requestTimeoutMs });
-      });
-      return { link, outcome, fallback: beginning.header.fallback, discard: () => reader.close() };
-    } catch (error) {
-      return answerOfError(link, error);
-    } finally {
-      timer?.cancel();
-      endWatch();
-    }
+    const begin = async (): Promise<Answer> => {
+      try {
+        const beginning = await reader.begin(last);
+        const outcome = new Result(beginning, reader, { sql, precision: this.#precision }, async () => {
+          const cancel = encodeMessage(CancelRequest, { session, statementId });
+          await link.calls.unary("Cancel", cancel, { timeoutMs: this.#settings.requestTimeoutMs });
+        });
+        return { link, outcome, fallback: beginning.header.fallback, discard: () => reader.close() };
+      } catch (error) {
+        return answerOfError(link, error);
+      } finally {
+        timer?.cancel();
+      }
+    };
+    return { response: begin(), cancel: (reason) => late.abort(reason) };
   }
 
   /**

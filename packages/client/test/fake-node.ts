@@ -2,6 +2,7 @@ import { type Listener, type MessageStream, type Net, nullLogger, type ServiceHa
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import {
   CancelRequest,
+  CancelResponse,
   CLIENT_SERVICE,
   decodeMessage,
   ExecuteRequest,
@@ -29,7 +30,11 @@ export class FakeNode {
   readonly statements: ExecuteRequest[] = [];
   readonly opened: OpenSessionRequest[] = [];
   readonly cancelled: number[] = [];
+  pings = 0;
+  /** The response to pings. */
+  state = "ready";
   welcome: Init<OpenSessionResponse> = {};
+  onOpen: (() => void) | undefined;
   onInsert: OnInsert = (request) => ({ sequence: request.sequence, affected: 1 });
   onExecute: OnExecute = async function* () {
     yield { header: { operation: "nothing" } };
@@ -42,7 +47,7 @@ export class FakeNode {
   }
 
   get address(): string {
-    return `127.0.0.1:${this.#listener?.address.port}`;
+    return `${this.#listener?.address.host}:${this.#listener?.address.port}`;
   }
 
   /** Encodes a response, for a test that sends it later. */
@@ -50,9 +55,9 @@ export class FakeNode {
     return encodeMessage(InsertResponses, { responses: [response] });
   }
 
-  async start(port = 0): Promise<this> {
+  async start(port = 0, host = "127.0.0.1"): Promise<this> {
     const options = { service: CLIENT_SERVICE, handlers: this.#handlers(), maxConnections: 100, maxMessageBytes: 1e8 };
-    this.#listener = await this.net.listen({ host: "127.0.0.1", port }, options);
+    this.#listener = await this.net.listen({ host, port }, options);
     return this;
   }
 
@@ -65,6 +70,7 @@ export class FakeNode {
       unary: {
         OpenSession: async (bytes) => {
           this.opened.push(decodeMessage(OpenSessionRequest, bytes, "request"));
+          this.onOpen?.();
           return encodeMessage(OpenSessionResponse, {
             clusterName: "test",
             precision: "ms",
@@ -77,8 +83,10 @@ export class FakeNode {
         },
         CloseSession: async () => new Uint8Array(),
         Cancel: async (bytes) => {
-          this.cancelled.push(decodeMessage(CancelRequest, bytes, "request").statementId);
-          return new Uint8Array();
+          const { isPing, statementId } = decodeMessage(CancelRequest, bytes, "request");
+          if (isPing) this.pings++;
+          else this.cancelled.push(statementId);
+          return encodeMessage(CancelResponse, { nodeState: this.state });
         },
       },
       serverStream: { Execute: (bytes, _, signal) => this.#execute(bytes, signal) },

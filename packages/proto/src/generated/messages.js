@@ -2589,6 +2589,7 @@ export const ringtide = $root.ringtide = (() => {
 
             CancelRequest.prototype.session = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
             CancelRequest.prototype.statementId = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+            CancelRequest.prototype.isPing = false;
 
             CancelRequest.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -2601,6 +2602,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(8).uint64(message.session);
                 if (message.statementId != null && $Object.hasOwnProperty.call(message, "statementId") && (typeof message.statementId === "object" ? message.statementId.low || message.statementId.high : message.statementId !== 0))
                     writer.uint32(16).uint64(message.statementId);
+                if (message.isPing != null && $Object.hasOwnProperty.call(message, "isPing") && message.isPing !== false)
+                    writer.uint32(24).bool(message.isPing);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -2652,6 +2655,15 @@ export const ringtide = $root.ringtide = (() => {
                                 delete message.statementId;
                             continue;
                         }
+                    case 3: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.isPing = value;
+                            else
+                                delete message.isPing;
+                            continue;
+                        }
                     }
                     reader.skipType(wireType, _depth, tag);
                     if (!reader.discardUnknown) {
@@ -2681,6 +2693,8 @@ export const ringtide = $root.ringtide = (() => {
                             this[keys[i]] = properties[keys[i]];
             };
 
+            CancelResponse.prototype.nodeState = "";
+
             CancelResponse.encode = function (message, writer, _depth) {
                 if (!writer)
                     writer = $Writer.create();
@@ -2688,6 +2702,8 @@ export const ringtide = $root.ringtide = (() => {
                     _depth = 0;
                 if (_depth > $util.recursionLimit)
                     throw $Error("max depth exceeded");
+                if (message.nodeState != null && $Object.hasOwnProperty.call(message, "nodeState") && message.nodeState !== "")
+                    writer.uint32(10).string(message.nodeState);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -2701,7 +2717,7 @@ export const ringtide = $root.ringtide = (() => {
                     _depth = 0;
                 if (_depth > $Reader.recursionLimit)
                     throw $Error("max depth exceeded");
-                let end, message;
+                let end, message, value;
                 if (length === $undefined)
                     end = reader.len;
                 else {
@@ -2719,7 +2735,19 @@ export const ringtide = $root.ringtide = (() => {
                         _end = $undefined;
                         break;
                     }
-                    reader.skipType(tag & 7, _depth, tag);
+                    let wireType = tag & 7;
+                    switch (tag >>>= 3) {
+                    case 1: {
+                            if (wireType !== 2)
+                                break;
+                            if ((value = reader.stringVerify()).length)
+                                message.nodeState = value;
+                            else
+                                delete message.nodeState;
+                            continue;
+                        }
+                    }
+                    reader.skipType(wireType, _depth, tag);
                     if (!reader.discardUnknown) {
                         $util.makeProp(message, "$unknowns", false);
                         (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));

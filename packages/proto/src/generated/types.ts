@@ -240,10 +240,14 @@ export const InsertResponses: MessageType<InsertResponses> = messageType("Insert
 export interface CancelRequest {
   readonly session: number;
   readonly statementId: number;
+  /** Asks for `node_state` instead of canceling, and needs no open session. Releases up to 0.4.0 ignore this field, so send a `statement_id` that is not in use. */
+  readonly isPing: boolean;
 }
 export const CancelRequest: MessageType<CancelRequest> = messageType("CancelRequest", ringtide.v1["CancelRequest"] as never);
 
 export interface CancelResponse {
+  /** The response to a ping: "ready", or why the client should prefer another node. "isolated": the node has reached no majority for 2 s. "disk-hung": its disk hangs. Releases up to 0.4.0 leave it empty. */
+  readonly nodeState: string;
 }
 export const CancelResponse: MessageType<CancelResponse> = messageType("CancelResponse", ringtide.v1["CancelResponse"] as never);
 
