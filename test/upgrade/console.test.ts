@@ -18,16 +18,21 @@ it.each(readdirSync(VERSIONS))("the console reports on a cluster that is upgrade
   };
   const report = (name: string) => async () =>
     (await fetch(`http://${first.http}/console/${name}`, { headers: { "ringtide-console": "1" } })).json();
+  const lacksReports = isBefore(programs.release, "0.4.0");
 
   await upgrade(first);
-  await expect.poll(report("history")).toMatchObject({ missingNodes: [2, 3] });
+  await expect.poll(report("history")).toMatchObject({ missingNodes: lacksReports ? [2, 3] : [] });
   await expect.poll(report("cluster")).toMatchObject({
     nodes: [{ state: "up", release: VERSION }, { state: "up" }, { state: "up" }],
   });
   await expect.poll(report("tasks")).toMatchObject({ job: { state: "none" }, continuousQueries: [] });
   await expect.poll(report("protocols")).toMatchObject({ silentNodes: [] });
-  await expect.poll(report("queries")).toMatchObject({ notes: [expect.any(String), expect.any(String)] });
-  await expect.poll(report("usage")).toMatchObject({ error: { code: "UNSUPPORTED" } });
+  await expect
+    .poll(report("queries"))
+    .toMatchObject({ notes: lacksReports ? [expect.any(String), expect.any(String)] : [] });
+  await expect
+    .poll(report("usage"))
+    .toMatchObject(lacksReports ? { error: { code: "UNSUPPORTED" } } : { storageGroups: [], notes: [] });
   if (!isBefore(programs.release, "0.2.0")) {
     const namesOf = ({ problems }: DoctorReport) => problems.map(({ problem }) => problem);
     const ofReleased = async () => namesOf(await operate<DoctorReport>(parseAddress(second.address), { do: "doctor" }));
@@ -39,5 +44,5 @@ it.each(readdirSync(VERSIONS))("the console reports on a cluster that is upgrade
   for (const { log } of [second, third]) expect(log, "the unknown call is not logged").not.toContain("History");
 
   await upgrade(second);
-  await expect.poll(report("history")).toMatchObject({ missingNodes: [3] });
+  await expect.poll(report("history")).toMatchObject({ missingNodes: lacksReports ? [3] : [] });
 });

@@ -10,6 +10,7 @@ import { allTypes } from "./dataset/odd.ts";
 import { checkRegular } from "./dataset/read.ts";
 import { type Answer, plain, sameAgain } from "./support/answers.ts";
 import { compactIntoPacks, fileFormatsIn } from "./support/file-formats.ts";
+import { isBefore } from "./support/releases.ts";
 import { useStoredSchema } from "./support/stored-schema.ts";
 import { copyOf, MAX_NODES, releasedDirectories } from "./support/versions.ts";
 
@@ -73,7 +74,7 @@ it.for(all)("a copy of $name uses none of its original ports", async (released, 
   const directory = copyOf(released, ports);
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const named = readFileSync(`${directory}/cluster.json`, "utf8").matchAll(/127\.0\.0\.1:(\d+)/g);
-  const chosen = ports.flatMap(({ meta, data, rpc, iotdb, sync }) => [meta, data, rpc, iotdb, sync]);
+  const chosen = ports.flatMap((node) => [...Object.values(node), node.rpc + 1]);
   expect(chosen).toEqual(expect.arrayContaining(Array.from(named, ([, port]) => Number(port))));
 });
 
@@ -95,7 +96,10 @@ describe.concurrent("the data directory", () => {
           if (hasRegular) expect(await checkRegular(session)).toBe(1_000_000);
         }
       };
-      expect(await fileFormatsIn(directory)).toEqual({ versions: [2], members: 0 });
+      const stored = await fileFormatsIn(directory);
+      const hasPacks = !isBefore(released.release, "0.4.0");
+      expect(stored.versions).toEqual([hasPacks ? 3 : 2]);
+      expect(stored.members > 0).toBe(hasPacks);
       await opened.start();
       await compare(answers);
 

@@ -16,8 +16,9 @@ import { copyOf, MAX_NODES, releasedDirectories } from "./support/versions.ts";
 
 const AS_IT_WAS_MADE = { nodes: undefined, replicas: undefined, basePort: undefined, flags: {} };
 
-/** `directories.test.ts` opens all directories with one disk. A short run here takes two of each release. */
+/** `directories.test.ts` opens all directories unchanged. A short run here takes two of each release. */
 const CASES = releasedDirectories()
+  .filter(({ name }) => !name.endsWith("/two-disks"))
   .flatMap((released) => ["with", "after"].map((when) => ({ ...released, when })))
   .filter(({ name, when }) => isFull || name.endsWith(when === "with" ? "/one-node" : "/nanoseconds"));
 

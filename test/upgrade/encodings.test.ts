@@ -5,26 +5,21 @@ import { addressOf, type LocalClusterState } from "@ringtide/cli";
 import * as current from "@ringtide/client";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { kindNamed, seeded } from "../../bench/support/data-kinds.ts";
 import { succeeded } from "../support/backups.ts";
 import { caughtUp, endTestCluster, startTestCluster } from "../support/cluster.ts";
 import { portsFor } from "../support/ports.ts";
 import { runScript } from "../support/scripts.ts";
+import { encodedColumns } from "./dataset/encoded.ts";
 import { type Client, ReleasedPrograms } from "./support/released-programs.ts";
 import { SEEDS, UpgradableNode } from "./support/upgradable-node.ts";
 import { VERSIONS } from "./support/versions.ts";
 
 /* The encodings of encoder version 3 must not reach a client, a node or a sync target of an earlier release. */
 
-/** Each of these gets another of the new encodings. */
-const KINDS = ["switch", "floats-as-doubles", "pages", "scaled", "codes", "log-lines"];
 /** Tablets of this size are large enough for a compaction to keep them as blocks. */
 const TABLET_ROWS = 3000;
 const ROWS = 2 * TABLET_ROWS;
-const COLUMNS = KINDS.map((kind, i) => {
-  const { type, maker } = kindNamed(kind);
-  return { name: `s${i}`, type, values: Array.from({ length: ROWS }, maker(seeded(i))) };
-});
+const COLUMNS = encodedColumns(ROWS);
 const EXPECTED = Array.from({ length: ROWS }, (_, row) => COLUMNS.map(({ values }) => values[row]).join());
 
 const programs = new ReleasedPrograms("7e4ced9c");

@@ -36,7 +36,7 @@ it.each(readdirSync(VERSIONS))("version %s starts on the log of a current node t
   await tried.start("released");
   await caughtUp(addresses);
   // Only releases that do not write the filler themselves mistake it for a torn record.
-  expect(tried.log.includes("torn tail of the log cut")).toBe(isBefore(programs.release, "0.3.0"));
+  expect(tried.log.includes("torn tail of the log")).toBe(isBefore(programs.release, "0.3.0"));
   expect(tried.log).not.toMatch(/damaged or missing|entries are missing|lacks entries/);
   const reader = await connect({ addresses: [tried.address] });
   onTestFinished(() => reader.close());

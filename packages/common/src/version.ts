@@ -1,2 +1,2 @@
 /** The version of this build. `--version` prints it, and nodes exchange it. A test compares it with package.json. */
-export const VERSION = "0.4.0";
+export const VERSION = "0.5.0";

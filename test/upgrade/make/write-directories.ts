@@ -1,4 +1,6 @@
 import { writeFileSync } from "node:fs";
+import { move, placesOf } from "../../support/disks.ts";
+import { FLEET_QUERIES } from "../dataset/fleet.ts";
 import { checkRegular, readOdd } from "../dataset/read.ts";
 import { SCHEMA_QUERIES } from "../dataset/schema.ts";
 import { writeDataset } from "../dataset/write.ts";
@@ -19,6 +21,7 @@ interface Kind {
 }
 
 const MIB = 1024 * 1024;
+const TWO_DISKS = "data_dirs=data,disk2";
 
 const KINDS: readonly Kind[] = [
   {
@@ -36,10 +39,17 @@ const KINDS: readonly Kind[] = [
     settings: ["timestamp_precision=ns", "cluster_name=fine"],
     end: "stop",
   },
+  { name: "two-disks", nodes: 1, withRegular: false, settings: [TWO_DISKS], end: "kill" },
 ];
 
 /** The kind of directory that the release also backs up. */
 const BACKED_UP = "three-nodes";
+
+async function moveToSecondDisk({ addresses, directory }: ReleasedCluster): Promise<void> {
+  const node = { number: 1, rpc: addresses[0] ?? "" };
+  const second = `${directory}/node-1/disk2`;
+  for (const [group, place] of await placesOf(node)) if (place !== second) await move(node, group, second);
+}
 
 /** Writes the data set with a cluster of the checkout, once per kind of directory, and packs the directories. */
 export async function writeDirectories(checkout: string, temporary: string, commit: string): Promise<void> {
@@ -48,6 +58,7 @@ export async function writeDirectories(checkout: string, temporary: string, comm
     const target = `${VERSIONS}/${commit}/${kind.name}`;
     const cluster = new ReleasedCluster(checkout, `${temporary}/${kind.name}`, kind.nodes, kind.settings);
     try {
+      if (kind.settings.includes(TWO_DISKS)) await moveToSecondDisk(cluster);
       const session = await connect({ addresses: cluster.addresses });
       const restart = () => {
         cluster.launch("stop");
@@ -57,7 +68,8 @@ export async function writeDirectories(checkout: string, temporary: string, comm
       await writeDataset(writing, kind.withRegular);
       if (kind.withRegular) await checkRegular(session);
       const answers = await readOdd(session, { consistency: "strong" });
-      for (const query of SCHEMA_QUERIES) answers.push(await answerOf(session, query, { consistency: "strong" }));
+      for (const query of [...SCHEMA_QUERIES, ...FLEET_QUERIES])
+        answers.push(await answerOf(session, query, { consistency: "strong" }));
       writeFileSync(`${target}.jsonl`, answers.map((answer) => `${JSON.stringify(answer)}\n`).join(""));
       await session.close();
       if (kind.end === "stop") cluster.launch("stop");

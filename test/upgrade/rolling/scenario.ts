@@ -68,6 +68,21 @@ async function refusesVersion3({ cluster, first, second, partner, exporter }: Si
   cluster.say("what needs cluster version 3 is refused");
 }
 
+/** Checks that the only upgraded node rejects the features of cluster version 4. */
+async function refusesVersion4(cluster: MixedCluster, upgraded: UpgradableNode): Promise<void> {
+  const hasVersion3 = !isBefore(cluster.release, "0.3.0");
+  await tagQueriesAreRefused(upgraded.address);
+  await tagSetsAreRefused(upgraded, hasVersion3);
+  await usageIsRefused(upgraded, hasVersion3);
+  cluster.say("tag sets, the new functions and InfluxQL are refused");
+}
+
+async function usesVersion4(cluster: MixedCluster, asked: UpgradableNode): Promise<void> {
+  await tagSetsWork(cluster.nodes);
+  await usageWorks(asked);
+  cluster.say("tag sets, the new functions and InfluxQL work");
+}
+
 function replicasAgree(at: UpgradableNode, when: string): Promise<void> {
   return eventually(`all replicas agree ${when}`, async () => (await comparedFrom(at)) === "agrees");
 }
@@ -131,11 +146,9 @@ export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileM
   await linesAreWritten(first, nodes);
   cluster.say("line protocol is written through the upgraded node");
   await createUntagged(first.address);
-  await tagQueriesAreRefused(first.address);
   if (!isBefore(release, "0.2.0")) await childSeriesAreListed(first.address);
-  await tagSetsAreRefused(first, !isBefore(release, "0.3.0"));
-  cluster.say("tag sets, the new functions and InfluxQL are refused");
-  await usageIsRefused(first, !isBefore(release, "0.3.0"));
+  if (isBefore(release, "0.4.0")) await refusesVersion4(cluster, first);
+  else await usesVersion4(cluster, first);
   expect(cluster.failures).toEqual([]);
   return { operateMixed: () => operateMixed(cluster, [first, second, third], whileMixed) };
 }
@@ -170,12 +183,14 @@ async function replaceOtherNodes(site: Site, third: UpgradableNode, running: Cou
   await cluster.replace(third, "released");
   await cluster.replace(second, "today");
   await cluster.compare("two");
-  expect(await running?.points(), "an earlier release would drop them from the meta state").toBeUndefined();
-  await tagSetsAreRefused(second, !isBefore(release, "0.3.0"));
-  expect(await fileFormatsIn(cluster.home), "the earlier release could not read packs").toEqual({
-    versions: [2],
-    members: 0,
-  });
+  if (isBefore(release, "0.4.0")) {
+    expect(await running?.points(), "an earlier release would drop them from the meta state").toBeUndefined();
+    await tagSetsAreRefused(second, !isBefore(release, "0.3.0"));
+    expect(await fileFormatsIn(cluster.home), "the earlier release could not read packs").toEqual({
+      versions: [2],
+      members: 0,
+    });
+  }
   await cluster.replace(third, "today");
   if (release.clusterVersion < NEWEST_CLUSTER_VERSION)
     await eventually("the cluster uses what is new", () =>
@@ -188,9 +203,7 @@ async function replaceOtherNodes(site: Site, third: UpgradableNode, running: Cou
 
 async function useNewFeatures(site: Site, third: UpgradableNode, running: CountingQuery | undefined): Promise<void> {
   const { cluster, second, partner, exporter } = site;
-  await tagSetsWork(cluster.nodes);
-  cluster.say("tag sets, the new functions and InfluxQL work");
-  await usageWorks(third);
+  await usesVersion4(cluster, third);
   expect(await askAsIotdb(third, "late")).toBe(200);
   // Clients without a login keep working: the old client writes until the end.
   expect(await readAsUser("late", third, second)).toBe("");

@@ -20,7 +20,7 @@ export interface FileFormats {
 export async function fileFormatsIn(directory: string): Promise<FileFormats> {
   const versions = new Set<number>();
   let members = 0;
-  for (const path of globSync(`${directory}/node-1/data/groups/*/*.tsfile`)) {
+  for (const path of globSync(`${directory}/node-1/*/groups/*/*.tsfile`)) {
     try {
       versions.add(readFileSync(path).readUInt16LE(VERSION_AT));
       members += await membersIn(path);
@@ -49,7 +49,7 @@ async function membersIn(path: string): Promise<number> {
  */
 export async function compactIntoPacks(session: Session, directory: string): Promise<number> {
   await eventually("all data files have version 3", async () => {
-    const inputs = globSync(`${directory}/node-*/data/groups/*/*.tsfile`);
+    const inputs = globSync(`${directory}/node-*/*/groups/*/*.tsfile`);
     for (const statement of ["FLUSH", "FULL MERGE"]) await session.execute(statement);
     await eventually("the files are compacted", () => !inputs.some((path) => existsSync(path)));
     await merged(directory);

@@ -11,6 +11,7 @@ const RELEASES: Readonly<Record<string, Release>> = {
   "7a5a97a": { number: "0.1.0", clusterVersion: 1 },
   c8c11993: { number: "0.2.0", clusterVersion: 2 },
   "7e4ced9c": { number: "0.3.0", clusterVersion: 3 },
+  "24583581": { number: "0.4.0", clusterVersion: 4 },
 };
 
 export function releaseOf(commit: string): Release {

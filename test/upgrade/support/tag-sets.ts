@@ -82,7 +82,7 @@ export async function tagSetsAreRefused(node: UpgradableNode, hasContinuousQueri
   expect(await influxql(node, "SHOW DATABASES")).toContain('["lines"]');
 }
 
-/** All nodes must be current. */
+/** All nodes must run 0.4.0 or later. */
 export async function tagSetsWork(nodes: readonly UpgradableNode[]): Promise<void> {
   for (const node of nodes) {
     await eventually("the node knows tag sets", async () => !(await influxql(node, "SHOW SERIES")).includes('"error"'));
@@ -106,5 +106,7 @@ export async function tagSetsWork(nodes: readonly UpgradableNode[]): Promise<voi
       );
     await expect.poll(lastValues).toEqual(CONTINUOUS.map(() => 1));
     for (const n of CONTINUOUS.keys()) await session.execute(`DROP CQ late${n}`);
+    // A later call must not find these results.
+    await session.execute("DELETE TIMESERIES root.cq_*.m.host:a.v");
   });
 }

@@ -18,7 +18,7 @@ export async function usageIsRefused(node: UpgradableNode, listsQueries: boolean
     .toEqual([why, why]);
 }
 
-/** Counts the rows of `linesAreWritten`. All nodes must be upgraded. */
+/** Counts the rows of `linesAreWritten`. All nodes must run 0.4.0 or later. */
 export async function usageWorks(node: UpgradableNode): Promise<void> {
   await expect
     .poll(async () => (await usageAt(node)).storageGroups.find(({ storageGroup }) => storageGroup === "root.lines"))

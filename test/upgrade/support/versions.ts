@@ -5,6 +5,7 @@ import type { LocalClusterState, NodePorts } from "@ringtide/cli";
 import { sealedJson } from "@ringtide/common";
 import type { Answer } from "./answers.ts";
 import { unpackDirectory } from "./archive.ts";
+import { type Release, releaseOf } from "./releases.ts";
 
 export const VERSIONS = join(import.meta.dirname, "../versions");
 /** Backups that earlier versions created. They are never regenerated. */
@@ -13,6 +14,7 @@ export const BACKUPS = join(import.meta.dirname, "../backups");
 /** The directory of a local cluster that an earlier version has written. */
 export interface ReleasedDirectory {
   readonly name: string;
+  readonly release: Release;
   readonly archive: string;
   /** The results that the version itself returned. */
   readonly answers: readonly Answer[];
@@ -23,6 +25,7 @@ export function releasedDirectories(): ReleasedDirectory[] {
     .sort()
     .map((archive) => ({
       name: `${basename(join(archive, ".."))}/${basename(archive, ".tar.br")}`,
+      release: releaseOf(basename(join(archive, ".."))),
       archive,
       answers: readFileSync(archive.replace(/[.]tar[.]br$/, ".jsonl"), "utf8")
         .trimEnd()
