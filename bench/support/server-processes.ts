@@ -17,7 +17,8 @@ export class ServerProcesses {
   start(command: string, args: readonly string[], logFile: string): void {
     // A signal may have stopped the benchmark while the server was being set up.
     if (this.#hasEnded) throw new Error(`cannot start ${command}: the benchmark is stopping`);
-    if (this.#children.length === 0) process.once("exit", this.#kill);
+    // The servers must end before other exit handlers remove their directories.
+    if (this.#children.length === 0) process.prependOnceListener("exit", this.#kill);
     const out = openSync(logFile, "a");
     const child = spawn(command, args, { stdio: ["ignore", out, out] });
     closeSync(out);

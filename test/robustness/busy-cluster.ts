@@ -5,7 +5,7 @@ import type { LocalClusterState } from "@ringtide/cli";
 import { endNow } from "./changing-cluster.ts";
 import { numberOf, readArguments, runCommand } from "./support/arguments.ts";
 import { atExit } from "./support/at-exit.ts";
-import { keepBusy, slowSyncs } from "./support/busy-machine.ts";
+import { keepBusy, SlowSyncs } from "./support/busy-machine.ts";
 import { Load, pause } from "./support/load.ts";
 import { machineLoad } from "./support/summary.ts";
 
@@ -76,7 +76,9 @@ runCommand(async () => {
     atExit(() => rmSync(directory, { recursive: true, force: true })),
     atExit(() => existsSync(cluster) && endNow(cluster)),
   ];
-  Object.assign(process.env, slowSyncs(directory, syncMs));
+  const syncs = new SlowSyncs(directory);
+  syncs.setDelay(syncMs);
+  Object.assign(process.env, syncs.environment);
   const rest = keepBusy(processes, LONGEST_RUN_MS);
   try {
     const result = await measure(launcher, cluster, args.settings);

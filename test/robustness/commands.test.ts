@@ -23,6 +23,7 @@ it.each([
   ["mixed.ts", "--history", "/dev/null/history.jsonl"],
   ["kill.ts", "--round", "3"],
   ["leader.ts", "--fault", "flood"],
+  ["failover.ts", "--clusters", "3,five"],
 ])("exits with code 2 if the command cannot run: %s %s %s", async (program, ...args) => {
   const [code] = await once(start(program, ...args), "exit");
   expect(code).toBe(2);

@@ -1,9 +1,9 @@
-import { mustHold, numberOf, readArguments, runCommand, wordOf } from "./support/arguments.ts";
+import { mustHold, numberOf, readArguments, runCommand, wordsOf } from "./support/arguments.ts";
 import { Cluster } from "./support/cluster.ts";
 import { FAULTS, type LeaderFault, type LeaderLoss, loseLeaders } from "./support/leader-loss.ts";
 import { machineLoad, summarise, summaryText } from "./support/summary.ts";
 
-const USAGE = `Usage: npm run robustness -- leader [--fault FAULT] [--runs N]
+const USAGE = `Usage: npm run robustness -- leader [--fault A,B] [--runs N]
 
 Fails the leader of data groups in a cluster under load, N times. Prints the time until all of its groups had a new
 leader, and the longest write stall.
@@ -11,16 +11,15 @@ Exit code 1 if an acknowledged row is lost or no leader is elected; 2 if the tes
 
 runCommand(async () => {
   const args = readArguments(USAGE, {
-    fault: { value: "FAULT", help: `one of ${FAULTS.join(", ")}, or all (default)` },
+    fault: { value: "A,B", help: `some of ${FAULTS.join(", ")}, or all (default)` },
     runs: { value: "N", help: "runs per fault (default: 5)" },
   });
   if (args === undefined) return;
   const runs = numberOf(args.values["runs"], 5, "runs");
-  const wanted = wordOf(args.values["fault"], [...FAULTS, "all"], "all", "fault");
+  const wanted = wordsOf(args.values["fault"], FAULTS, "fault");
   const before = machineLoad();
   const report: Record<string, unknown> = {};
-  for (const fault of FAULTS) {
-    if (wanted !== "all" && wanted !== fault) continue;
+  for (const fault of wanted) {
     const cluster = await Cluster.start({ program: "failpoints", settings: args.settings });
     await mustHold(async () => {
       const faults = Array(runs).fill(fault) as LeaderFault[];

@@ -12,6 +12,10 @@ export const ROBUSTNESS: Script = {
       file: "test/robustness/leader.ts",
       description: "time until another node leads, for each kind of leader failure",
     },
+    failover: {
+      file: "test/robustness/failover.ts",
+      description: "write stalls of every protocol during lasting network and disk faults, compared with etcd",
+    },
     rows: {
       file: "test/robustness/rows.ts",
       description: "single rows through the client library's writer while nodes are killed",

@@ -9,6 +9,8 @@ export interface PublisherOptions {
   readonly login?: { readonly username: string; readonly password: Buffer };
   /** Called for each PUBACK. A reason code of 0x80 or more rejects the message. */
   readonly acknowledged: (messageId: number, reasonCode: number) => void;
+  /** Called when the connection has ended, for any reason. */
+  readonly closed?: () => void;
 }
 
 /** One connection to a real node that publishes with QoS 1. */
@@ -19,7 +21,7 @@ export class Publisher {
   readonly #socket: Socket;
   readonly #version: { readonly protocolVersion: 4 | 5 };
 
-  constructor(address: Address, { clientId, protocolVersion, login, acknowledged }: PublisherOptions) {
+  constructor(address: Address, { clientId, protocolVersion, login, acknowledged, closed }: PublisherOptions) {
     this.#version = { protocolVersion };
     const socket = connect({ ...address, noDelay: true });
     this.#socket = socket;
@@ -30,6 +32,7 @@ export class Publisher {
     this.accepted = new Promise((resolve) => {
       socket.on("close", () => {
         this.isClosed = true;
+        closed?.();
         resolve(false);
       });
       parser.on("packet", (packet) => {

@@ -15,14 +15,17 @@ export class EtcdClient {
     this.#session.on("error", () => undefined); // each call handles its own error
   }
 
-  call(path: string, request: Uint8Array): Promise<Uint8Array> {
+  call(path: string, request: Uint8Array, signal?: AbortSignal): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
-      const stream = this.#session.request({
-        ":method": "POST",
-        ":path": path,
-        "content-type": "application/grpc",
-        te: "trailers",
-      });
+      const stream = this.#session.request(
+        {
+          ":method": "POST",
+          ":path": path,
+          "content-type": "application/grpc",
+          te: "trailers",
+        },
+        signal && { signal },
+      );
       const parts: Buffer[] = [];
       let status: unknown = "no status";
       stream.on("response", (headers) => {

@@ -1,13 +1,14 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { choosePorts } from "@ringtide/cli";
+import { directNetwork, type Network } from "../../../test/robustness/support/network.ts";
 import { ServerProcesses } from "../server-processes.ts";
 import { EtcdClient } from "./client.ts";
 import { encodePut, headerOf, leaderOf } from "./messages.ts";
 
 const MEMBERS = 3;
 const STATUS = "/etcdserverpb.Maintenance/Status";
-const PUT = "/etcdserverpb.KV/Put";
+export const PUT = "/etcdserverpb.KV/Put";
 const READY_MS = 30_000;
 /** Puts cycle through this many keys, so that the store stays small. */
 const KEYS = 1024;
@@ -27,18 +28,21 @@ export function etcdVersion(): string | undefined {
  */
 export class EtcdCluster {
   readonly #processes = new ServerProcesses();
+  #addresses: readonly string[] = [];
   #leader: EtcdClient | undefined;
   #revision = 0;
 
-  async start(directory: string): Promise<void> {
+  async start(directory: string, network: Network = directNetwork): Promise<void> {
     const ports = await choosePorts(MEMBERS, undefined);
+    await network.open(ports);
     const members = ports.map(({ meta, data }, i) => ({
       name: `etcd-${i + 1}`,
-      client: `127.0.0.1:${meta}`,
-      peer: `http://127.0.0.1:${data}`,
+      client: `${network.hostOf(i + 1)}:${meta}`,
+      peer: `http://${network.hostOf(i + 1)}:${data}`,
+      prefix: network.commandOf(i + 1),
     }));
     const initial = members.map(({ name, peer }) => `${name}=${peer}`).join(",");
-    for (const { name, client, peer } of members) {
+    for (const { name, client, peer, prefix } of members) {
       mkdirSync(`${directory}/${name}`, { recursive: true, mode: 0o700 });
       const flags: Record<string, string> = {
         name,
@@ -50,17 +54,28 @@ export class EtcdCluster {
         "initial-cluster": initial,
       };
       const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-      this.#processes.start("etcd", args, `${directory}/${name}.log`);
+      const [command = "etcd", ...words] = [...prefix, "etcd", ...args];
+      this.#processes.start(command, words, `${directory}/${name}.log`);
     }
-    await this.#findLeader(members.map(({ client }) => client));
+    this.#addresses = members.map(({ client }) => client);
+    await this.findLeader();
   }
 
-  async #findLeader(addresses: readonly string[]): Promise<void> {
+  /** The client address of each member. */
+  get addresses(): readonly string[] {
+    return this.#addresses;
+  }
+
+  /** Connects to the current leader, and returns its number, counted from 1. */
+  async findLeader(): Promise<number> {
+    let number = 0;
+    this.#leader?.close();
     await this.#processes.until(async () => {
-      for (const address of addresses) {
+      for (const [i, address] of this.#addresses.entries()) {
         const client = new EtcdClient(address);
         const status = await client.call(STATUS, new Uint8Array(0)).catch(() => undefined);
         if (status !== undefined && leaderOf(status) !== 0 && leaderOf(status) === headerOf(status).member) {
+          number = i + 1;
           this.#leader = client;
           this.#revision = headerOf(status).revision;
           return true;
@@ -69,6 +84,7 @@ export class EtcdCluster {
       }
       return false;
     }, READY_MS);
+    return number;
   }
 
   get pids(): readonly number[] {

@@ -21,6 +21,8 @@ const COMMON: Readonly<Record<string, Flag>> = {
 
 export interface Arguments {
   readonly values: Readonly<Record<string, string | undefined>>;
+  /** The given flags that take no value. */
+  readonly switches: ReadonlySet<string>;
   readonly settings: Readonly<Record<string, string>>;
   readonly isJson: boolean;
 }
@@ -53,6 +55,7 @@ export function readArguments(usage: string, own: Readonly<Record<string, Flag>>
   const texts = Object.entries(values).filter((each): each is [string, string] => typeof each[1] === "string");
   return {
     values: Object.fromEntries(texts),
+    switches: new Set(Object.keys(values).filter((name) => values[name] === true)),
     settings: { ...(values["fast"] === true ? FAST : {}), ...settings },
     isJson: values["json"] === true,
   };
@@ -71,6 +74,12 @@ export function wordOf<T extends string>(text: string | undefined, words: readon
   const found = words.find((word) => word === text);
   if (found === undefined) throw new Error(`--${flag} takes one of ${words.join(", ")}, not '${text}'`);
   return found;
+}
+
+/** Parses a comma-separated selection of `words`. The default is all of them, which `all` also selects. */
+export function wordsOf<T extends string>(text: string | undefined, words: readonly [T, ...T[]], flag: string): T[] {
+  if (text === undefined || text === "all") return [...words];
+  return [...new Set(text.split(",").map((word) => wordOf(word.trim(), words, words[0], flag)))];
 }
 
 /** Runs a check. If it throws, the cluster has violated an invariant, and the exit code is 1. */

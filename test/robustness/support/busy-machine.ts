@@ -1,4 +1,5 @@
 import { execFileSync, spawn } from "node:child_process";
+import { mkdirSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { atExit } from "./at-exit.ts";
 
@@ -19,10 +20,23 @@ export function keepBusy(processes: number, forMs: number): () => void {
   };
 }
 
-/** Compiles a library that slows down file syncs into `directory`, and returns the environment that preloads it. */
-export function slowSyncs(directory: string, syncMs: number): Readonly<Record<string, string>> {
-  const library = join(directory, "slow-syncs.so");
-  const source = join(import.meta.dirname, "slow-syncs.c");
-  execFileSync("cc", ["-shared", "-fPIC", "-O2", "-o", library, source, "-ldl"], { stdio: "inherit" });
-  return { LD_PRELOAD: library, SYNC_MS: String(syncMs) };
+/** Delays the file syncs of the processes that start with `environment`. The delay is initially 0. */
+export class SlowSyncs {
+  readonly environment: Readonly<Record<string, string>>;
+  readonly #delayFile: string;
+
+  /** Compiles the library to preload into `directory`. */
+  constructor(directory: string) {
+    mkdirSync(directory, { recursive: true });
+    const library = join(directory, "slow-syncs.so");
+    const source = join(import.meta.dirname, "slow-syncs.c");
+    execFileSync("cc", ["-shared", "-fPIC", "-O2", "-o", library, source, "-ldl"], { stdio: "inherit" });
+    this.#delayFile = join(directory, "sync-delay");
+    writeFileSync(this.#delayFile, "");
+    this.environment = { LD_PRELOAD: library, SYNC_DELAY_FILE: this.#delayFile };
+  }
+
+  setDelay(delayMs: number): void {
+    truncateSync(this.#delayFile, Math.round(delayMs));
+  }
 }

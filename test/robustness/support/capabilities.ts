@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 
 /** Features that only some machines offer to tests. */
-export type Capability = "namespaces" | "mounts" | "systemd";
+export type Capability = "namespaces" | "mounts" | "systemd" | "failover" | "etcd";
 
 const PROBES: Readonly<Record<Capability, { readonly needs: string; readonly commands: readonly string[][] }>> = {
   namespaces: {
@@ -9,6 +9,21 @@ const PROBES: Readonly<Record<Capability, { readonly needs: string; readonly com
     commands: [
       ["ip", "netns", "add", `rtprobe${process.pid}`],
       ["ip", "netns", "del", `rtprobe${process.pid}`],
+    ],
+  },
+  failover: {
+    needs: "root, iproute2, unshare, a C compiler, and Python with venv",
+    commands: [
+      ["unshare", "--net", "ip", "link", "set", "lo", "up"],
+      ["cc", "--version"],
+      ["python3", "-c", "import ensurepip, venv"],
+    ],
+  },
+  etcd: {
+    needs: "etcd (the package etcd-server) and strace",
+    commands: [
+      ["etcd", "--version"],
+      ["strace", "--version"],
     ],
   },
   systemd: {
@@ -37,7 +52,7 @@ const PROBES: Readonly<Record<Capability, { readonly needs: string; readonly com
 };
 
 /** Returns why the machine lacks a capability, or undefined if it has it. */
-function lacks(capability: Capability): string | undefined {
+export function lacks(capability: Capability): string | undefined {
   const { needs, commands } = PROBES[capability];
   for (const [command = "", ...args] of commands) {
     const { status, stderr, error } = spawnSync(command, args, { encoding: "utf8" });

@@ -150,11 +150,11 @@ export const SLOTS = { name: "device-hash", slotCount: 10_000, salt: 2333 } as c
 export const GROUPS = 3;
 
 /** Picks device names that map to the groups round-robin, so that every group has a writer. */
-function deviceNames(storageGroup: string, count: number): string[] {
+export function deviceNames(prefix: string, count: number, groups: number = GROUPS): string[] {
   const names: string[] = [];
   for (let i = 0; names.length < count; i++) {
-    const name = `${storageGroup}.w${i}`;
-    if (Math.floor((slotOf(name, SLOTS) * GROUPS) / SLOTS.slotCount) === names.length % GROUPS) names.push(name);
+    const name = `${prefix}${i}`;
+    if (Math.floor((slotOf(name, SLOTS) * groups) / SLOTS.slotCount) === names.length % groups) names.push(name);
   }
   return names;
 }
@@ -173,7 +173,7 @@ export class Load {
       ...(retryTimeoutMs !== undefined && { retryTimeoutMs }),
     };
     const started: LoadWriter[] = [];
-    for (const [i, device] of deviceNames(storageGroup, writers).entries()) {
+    for (const [i, device] of deviceNames(`${storageGroup}.w`, writers).entries()) {
       // Each writer starts at a different node, so that some write through a node that is not the leader.
       const turned = addresses.map((_, k) => addresses[(i + k) % addresses.length] ?? "");
       started.push(new LoadWriter(await connect({ addresses: turned, ...timeouts }), device, options));

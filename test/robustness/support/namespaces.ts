@@ -23,6 +23,8 @@ const NAME = /^rt(\d+)[bn]\d*/;
 export class Namespaces implements Network {
   readonly #prefix = `rt${process.pid}`;
   readonly #subnet: string;
+  /** The blocked directions. */
+  readonly #cuts = new Map<string, { readonly from: number; readonly to: number }>();
   #nodes = 0;
   #settled: () => void = () => undefined;
 
@@ -104,27 +106,36 @@ export class Namespaces implements Network {
 
   /** Blocks everything that `from` sends to `to`. The other direction stays open. */
   async cut(from: number, to: number): Promise<void> {
-    const rule = [this.hostOf(to), "lladdr", NOBODY, "dev", "eth0", "nud", "permanent"];
-    await ip("-n", this.#namespace(from), "neigh", "replace", ...rule);
+    await this.#changeNeighbor("replace", from, to, ["lladdr", NOBODY, "nud", "permanent"]);
+    this.#cuts.set(`${from}>${to}`, { from, to });
+  }
+
+  async #changeNeighbor(verb: string, from: number, to: number, attributes: readonly string[] = []): Promise<void> {
+    const namespace = from === HOST_NUMBER ? [] : ["-n", this.#namespace(from)];
+    const device = from === HOST_NUMBER ? this.#hostLink : "eth0";
+    await ip(...namespace, "neigh", verb, this.hostOf(to), "dev", device, ...attributes);
+  }
+
+  /** Blocks both directions between two nodes. */
+  async cutLink(one: number, other: number): Promise<void> {
+    await Promise.all([this.cut(one, other), this.cut(other, one)]);
   }
 
   /** Partitions a node from all other nodes in both directions. This process can still reach it. */
   async isolate(node: number): Promise<void> {
-    for (let other = 1; other <= this.#nodes; other++) {
-      if (other === node) continue;
-      await this.cut(node, other);
-      await this.cut(other, node);
-    }
+    const others = Array.from({ length: this.#nodes }, (_, i) => i + 1).filter((other) => other !== node);
+    await Promise.all(others.map((other) => this.cutLink(node, other)));
+  }
+
+  /** Drops all packets to and from a node, including those of this process, as if it had lost power. */
+  async dropAll(node: number): Promise<void> {
+    await Promise.all([this.isolate(node), this.cutLink(node, HOST_NUMBER)]);
   }
 
   async heal(): Promise<void> {
-    for (let node = 1; node <= this.#nodes; node++) {
-      for (let other = 1; other <= this.#nodes; other++) {
-        if (other === node) continue;
-        // If this direction was not blocked, the entry is either missing or valid, and ARP restores a valid one.
-        await ip("-n", this.#namespace(node), "neigh", "del", this.hostOf(other), "dev", "eth0").catch(() => undefined);
-      }
-    }
+    const cuts = [...this.#cuts.values()];
+    this.#cuts.clear();
+    await Promise.all(cuts.map(({ from, to }) => this.#changeNeighbor("del", from, to)));
   }
 
   async close(): Promise<void> {

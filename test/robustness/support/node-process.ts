@@ -44,6 +44,8 @@ interface StartOptions {
   readonly replaces?: boolean;
   /** Joins a running cluster, like `add-node.sh`. */
   readonly joins?: boolean;
+  /** Additional environment variables. */
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 /** How a process ended. */
@@ -100,7 +102,7 @@ export class NodeProcess {
     this.startWith({ failpoint });
   }
 
-  startWith({ failpoint, mutation, replaces = false, joins = replaces }: StartOptions): void {
+  startWith({ failpoint, mutation, replaces = false, joins = replaces, environment }: StartOptions): void {
     if (this.#child !== undefined) throw new Error(`node ${this.number} runs already`);
     const { directory, program, command, flags, dial } = this.spec;
     mkdirSync(directory, { recursive: true });
@@ -118,6 +120,7 @@ export class NodeProcess {
       env: {
         ...NODE_ENVIRONMENT,
         ...process.env,
+        ...environment,
         FAILPOINT_CONTROL: this.#controlFile,
         FAILPOINT_REPORT: this.#reportFile,
         FAILPOINT_DIAL: JSON.stringify(dial),

@@ -1,17 +1,35 @@
-/* Preloaded into a node to delay each sync by SYNC_MS, as on a disk that other processes keep busy. */
+/*
+ * Preloaded into a node to delay each sync, as on a slow or hung disk. The delay in ms is the size of the file that
+ * SYNC_DELAY_FILE names, so that a test can change it atomically, even for syncs that are already waiting.
+ */
 #define _GNU_SOURCE
 #include <dlfcn.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
+#define POLL_MS 100
+
+static long delay_ms(void) {
+  const char *path = getenv("SYNC_DELAY_FILE");
+  struct stat status;
+  return path != NULL && stat(path, &status) == 0 ? status.st_size : 0;
+}
+
 static void wait_longer(void) {
-  const char *text = getenv("SYNC_MS");
-  const long ms = text == NULL ? 0 : atol(text);
-  const struct timespec time = {ms / 1000, (ms % 1000) * 1000000};
-  nanosleep(&time, NULL);
+  const int error_of_sync = errno;
+  long waited_ms = 0;
+  for (long left_ms = delay_ms(); left_ms > 0; left_ms = delay_ms() - waited_ms) {
+    const long step_ms = left_ms < POLL_MS ? left_ms : POLL_MS;
+    const struct timespec time = {0, step_ms * 1000000};
+    nanosleep(&time, NULL);
+    waited_ms += step_ms;
+  }
+  errno = error_of_sync;
 }
 
 /* The log opens its files for synchronous writes, so these writes count as syncs. */
