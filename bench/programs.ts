@@ -52,7 +52,7 @@ export const BENCH: Script = {
     },
     elections: {
       file: "bench/cluster/elections.ts",
-      description: "checks that minutes of full-speed ingest cause no election",
+      description: "elections and leadership transfers under full load; --release COMMIT compares with a release",
     },
     elastic: { file: "bench/cluster/elastic.ts", description: "adding, removing and replacing nodes under load" },
     iotdb: {

@@ -56,6 +56,10 @@ export class UpgradableNode {
     }).flatMap(([key, value]) => [key.length === 1 ? `-${key}` : `--${key}`, String(value)]);
   }
 
+  get logFile(): string {
+    return this.#log;
+  }
+
   get log(): string {
     return readFileSync(this.#log, "utf8");
   }
