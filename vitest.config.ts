@@ -57,7 +57,8 @@ function withProcesses(name: string, ...folders: string[]): Tier {
 /** In the order in which they run. In a package, the name of a file says its tier: `split.sim.test.ts`. */
 const TIERS: readonly Tier[] = [
   inProcess("rules", RULES),
-  inProcess("unit", ["packages/*/test/**/*.test.ts"], [...RULES, "**/*.{sim,long,e2e,faults,machine}.test.ts"]),
+  inProcess("model", ["packages/*/test/**/*.model.test.ts"]),
+  inProcess("unit", ["packages/*/test/**/*.test.ts"], [...RULES, "**/*.{model,sim,long,e2e,faults,machine}.test.ts"]),
   inProcess("simulated", ["packages/*/test/**/*.sim.test.ts"]),
   withProcesses("smoke"),
   inProcess("long", ["packages/*/test/**/*.long.test.ts"]),
@@ -73,6 +74,9 @@ export default defineConfig({
   test: {
     globalSetup: ["test/support/run/run-directory.ts"],
     reporters: ["default", "./test/support/run/time-report.ts"],
-    projects: TIERS.map((tier, groupOrder) => ({ test: { ...tier, sequence: { groupOrder } } })),
+    projects: TIERS.map((tier, position) => ({
+      // Unit tests share a group with the model tests, so that no worker is idle while the simulator finishes.
+      test: { ...tier, sequence: { groupOrder: tier.name === "unit" ? position - 1 : position } },
+    })),
   },
 });

@@ -16,7 +16,7 @@ const OUTSIDE_CI = /^test\/(?:faults|robustness|machine)\/|\.(?:faults|machine)\
 /** With the modules from which smoke and feature tests take their cases. */
 const IN_CI = [...new Set([...TESTS, ...paths("test/{smoke,e2e}/**/*.ts")])].filter((path) => !OUTSIDE_CI.test(path));
 const UNIT = TESTS.filter((path) => path.startsWith("packages/") && !/\.\w+\.test\.ts$/.test(path));
-const SIMULATED = TESTS.filter((path) => /\.(?:sim|long)\.test\.ts$/.test(path));
+const SIMULATED = TESTS.filter((path) => /\.(?:model|sim|long)\.test\.ts$/.test(path));
 
 function matching(files: readonly string[], pattern: RegExp): string[] {
   expect(files.length).toBeGreaterThan(10);
@@ -31,7 +31,7 @@ describe("the layout of the tests", () => {
 
   it("puts each file in a tier, because no command would run any other", () => {
     const inFolder = /^test\/(?:smoke|upgrade|e2e\/[^/]+|faults|robustness|machine)\//;
-    const inPackage = /^packages\/.*\/[^./]+(?:\.(?:sim|long|e2e|faults|machine))?\.test\.ts$/;
+    const inPackage = /^packages\/.*\/[^./]+(?:\.(?:model|sim|long|e2e|faults|machine))?\.test\.ts$/;
     expect(TESTS.filter((path) => !inFolder.test(path) && !inPackage.test(path))).toEqual([]);
   });
 

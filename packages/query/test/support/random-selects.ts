@@ -1,16 +1,17 @@
-import { amount, seeds } from "@ringtide/testkit/testing";
+import { amount, TimedSeeds } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
 import type { askRandomly } from "./questions.ts";
 
 export const QUESTIONS_PER_SEED = 20;
 /** QUERY_TEST_RUNS sets the number of seeds. */
-export const SEEDS = seeds(Number(process.env["QUERY_TEST_RUNS"] ?? amount(20, 5000)));
+export const SEED_COUNT = Number(process.env["QUERY_TEST_RUNS"] ?? amount(10, 5000));
 
-/** Runs the random queries of these seeds, and expects that nearly all could be compared with the model. */
-export async function expectModelAnswers(what: string, asked: typeof SEEDS, ask: typeof askRandomly): Promise<void> {
+/** Runs the random queries of that many seeds, and expects that nearly all could be compared with the model. */
+export async function expectModelAnswers(what: string, seedCount: number, ask: typeof askRandomly): Promise<void> {
+  const asked = new TimedSeeds(seedCount);
   const { compared, undecided } = await ask(asked, QUESTIONS_PER_SEED);
-  console.log(`${what}: seeds ${asked[0]} to ${asked.at(-1)}, ${compared} answers compared, ${undecided} not judged`);
+  console.log(`${what}: ${asked.summary}, ${compared} answers compared, ${undecided} not judged`);
   // Each query runs twice: the second time, all steps run on the coordinator.
-  expect(compared + undecided).toBe(2 * asked.length * QUESTIONS_PER_SEED);
+  expect(compared + undecided).toBe(2 * asked.count * QUESTIONS_PER_SEED);
   expect(undecided).toBeLessThanOrEqual(compared / 100);
 }

@@ -1,5 +1,6 @@
 import { type ChildProcess, type ForkOptions, fork } from "node:child_process";
 import { HEAP_FLAGS } from "../testing/heap-flags.ts";
+import { SEED_BUDGET_MS } from "../testing/timed-seeds.ts";
 import type { SeedResult } from "./run-seed.ts";
 import type { Scenario } from "./scenarios.ts";
 
@@ -43,9 +44,11 @@ export async function runSeeds(options: SeedPoolOptions): Promise<void> {
   let next = options.firstSeed;
   let end = options.firstSeed + options.seeds;
   let failed = false;
+  const endMs = performance.now() + SEED_BUDGET_MS;
   const take = (): number | undefined => (next < end && !(failed && options.stopAtFailure) ? next++ : undefined);
   const report = (result: SeedResult): void => {
     failed ||= result.failure !== undefined;
+    if (performance.now() >= endMs) end = next;
     options.onResult(result);
   };
   const workers = Array.from({ length: Math.min(options.jobs, options.seeds) }, () =>

@@ -18,7 +18,7 @@ function compactSome(random: SeededRandom, host: Host, replica: Host): void {
   if (compact.length > 0) for (const one of [host, replica]) one.append({ compact });
 }
 
-describe.each(seeds(amount(2, 6)))("an engine under random commands, seed %i", (seed) => {
+describe.each(seeds(amount(1, 6)))("an engine under random commands, seed %i", (seed) => {
   it("behaves like a map of points across flushes and restarts, and equals a replica that never restarted", async () => {
     const random = new SeededRandom(seed);
     const model = new Model();

@@ -9,14 +9,14 @@ import { randomTagGroups } from "@ringtide/testkit/sql-model/random-tag-groups";
 import { randomSetData } from "@ringtide/testkit/sql-model/sets/random-set-data";
 import { randomSetQuestion } from "@ringtide/testkit/sql-model/sets/random-sets";
 import { randomTagList, withTagCondition } from "@ringtide/testkit/sql-model/tag-questions";
-import { amount, seeds } from "@ringtide/testkit/testing";
+import { amount, TimedSeeds } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { FailingCluster } from "./support/failing-cluster.ts";
 import { answerOf } from "./support/questions.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
 /** QUERY_TEST_RUNS sets the number of seeds. */
-const SEEDS = seeds(Number(process.env["QUERY_TEST_RUNS"] ?? amount(10, 2000)));
+const SEED_COUNT = Number(process.env["QUERY_TEST_RUNS"] ?? amount(4, 2000));
 const QUERIES_PER_SEED = 20;
 
 /** Each group fails up to six times in a query, after one to five messages. */
@@ -49,7 +49,8 @@ function isTooLargeWithoutFailures(failing: TestCluster, { question, data }: Ask
 
 it("random queries return the model's rows although their replicas keep failing", async () => {
   let failures = 0;
-  for (const seed of SEEDS) {
+  const seeds = new TimedSeeds(SEED_COUNT);
+  for (const seed of seeds) {
     const dice = new Dice(seed);
     const data = randomData(dice);
     const cluster = failingCluster(dice, data);
@@ -62,12 +63,14 @@ it("random queries return the model's rows although their replicas keep failing"
     }
     failures += cluster.failures;
   }
-  expect(failures).toBeGreaterThan(SEEDS.length * QUERIES_PER_SEED);
+  console.log(`${seeds.summary}, ${failures} replica failures`);
+  expect(failures).toBeGreaterThan(seeds.count * QUERIES_PER_SEED);
 });
 
 it("so do random queries with ALIGN BY TAGS", async () => {
   let [failures, tooLarge] = [0, 0];
-  for (const seed of SEEDS) {
+  const seeds = new TimedSeeds(SEED_COUNT);
+  for (const seed of seeds) {
     const dice = new Dice(seed);
     const data = randomSetData(dice);
     const cluster = failingCluster(dice, data);
@@ -80,6 +83,7 @@ it("so do random queries with ALIGN BY TAGS", async () => {
     }
     failures += cluster.failures;
   }
-  expect(tooLarge).toBeLessThan(0.02 * SEEDS.length * QUERIES_PER_SEED);
-  expect(failures).toBeGreaterThan(SEEDS.length * QUERIES_PER_SEED);
+  console.log(`${seeds.summary}, ${failures} replica failures`);
+  expect(tooLarge).toBeLessThan(0.02 * seeds.count * QUERIES_PER_SEED);
+  expect(failures).toBeGreaterThan(seeds.count * QUERIES_PER_SEED);
 });

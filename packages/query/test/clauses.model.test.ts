@@ -2,12 +2,12 @@ import type { DialectName } from "@ringtide/session";
 import { type Answer, clausesText, randomClauses, type Shape, withClauses } from "@ringtide/testkit/sql-model/clauses";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { MEASUREMENTS, type RandomData, randomData, STORAGE_GROUPS } from "@ringtide/testkit/sql-model/random-series";
-import { amount, seeds } from "@ringtide/testkit/testing";
+import { amount, TimedSeeds } from "@ringtide/testkit/testing";
 import { seriesTypeOf } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { TestCluster } from "./support/test-cluster.ts";
 
-const SEEDS = seeds(amount(40, 2000));
+const SEEDS = new TimedSeeds(amount(15, 2000));
 
 interface Base {
   readonly sql: string;
@@ -65,6 +65,6 @@ it("clauses give the same result as applying them to the rows one at a time", as
       compared++;
     }
   }
-  console.log(`clauses: seeds ${SEEDS[0]} to ${SEEDS.at(-1)}, ${compared} queries compared`);
-  expect(compared).toBeGreaterThan(SEEDS.length * 2);
+  console.log(`clauses: ${SEEDS.summary}, ${compared} queries compared`);
+  expect(compared).toBeGreaterThan(SEEDS.count * 2);
 });

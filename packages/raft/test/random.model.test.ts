@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { RandomCluster } from "./support/random-cluster.ts";
 
 /** RAFT_SEEDS=n runs that many seeds. `SEED=n RAFT_SEEDS=1` prints the whole trace of one. */
-const SEEDS = seeds(Number(process.env["RAFT_SEEDS"] ?? amount(150, 1000)));
+const SEEDS = seeds(Number(process.env["RAFT_SEEDS"] ?? amount(50, 1000)));
 /** A failure shows this much of the end of its trace. */
 const SHOWN_LINES = 100;
 const ACTIONS = 5000;

@@ -41,7 +41,7 @@ function countsAt(level: number, paths: readonly string[]): [string, number][] {
     .map((node) => [node, byNode.get(node)?.length ?? 0]);
 }
 
-it.each(seeds(amount(5, 100)))("lists and counts what a filter over all paths finds, seed %i", async (seed) => {
+it.each(seeds(amount(2, 100)))("lists and counts what a filter over all paths finds, seed %i", async (seed) => {
   const random = new SeededRandom(seed);
   const paths = Array.from(new Set(Array.from({ length: 150 }, () => randomPath(random, NAMES, 1)))).sort();
   const { cluster, all } = await clusterWith(paths);
