@@ -1,3 +1,4 @@
+export { isFencedError } from "./base/fenced.ts";
 export { DATA_SERVICE, HEARTBEAT_SERVICE, META_SERVICE } from "./base/group-port.ts";
 export {
   addressText,
@@ -58,8 +59,8 @@ export { type ContinuousQuery, isNews, withEarlierProgress } from "./meta/contin
 export { RestoredMeta } from "./meta/restored-meta.ts";
 export type { SourcePlan } from "./meta/sources.ts";
 export { ClusterNode } from "./node/cluster-node.ts";
+export { type ForceOptions, forceQuorum } from "./node/force-quorum.ts";
 export { GroupTicker } from "./node/group-ticker.ts";
-export { lostGroups } from "./node/lost-groups.ts";
 export type { ReceivedHistory } from "./node/node-status.ts";
 export { type NodeDirectories, placeRestored, RestoredDirectory, type RestoreOptions } from "./node/restore.ts";
 export type { RunningCluster } from "./node/running-cluster.ts";

@@ -236,8 +236,9 @@ export const ERRORS = {
   NODE_REMOVED: spec(
     3017,
     700,
-    "This node was removed from the cluster and stops. To rejoin, add it with an empty data directory.",
+    "This node was removed from the cluster or fenced, and stops. To rejoin, add it with an empty data directory.",
   ),
+  NODE_NOT_LOST: spec(3032, 700, "`force-quorum` would fence a node that is still running. Reconnect it, or stop it."),
   NODE_UNKNOWN: spec(3018, 700, "No cluster member has that id or address."),
   CLUSTER_TOO_SMALL: spec(
     3019,

@@ -114,6 +114,8 @@ export const FEATURES = {
   sizeSplits: 4,
   /** Replicas restrict a wildcard to series of certain types. */
   wildcardTypes: 4,
+  /** The plan marks fenced nodes as lost, and a move can cancel the split of a group without a survivor. */
+  lostNodes: 5,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

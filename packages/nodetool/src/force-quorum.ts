@@ -1,47 +1,119 @@
 import { type ForceReport, operate } from "@ringtide/client";
-import type { Answer, Call, Command } from "./command.ts";
+import { RingtideError } from "@ringtide/common";
+import type { Answer, Arguments, Call, Command } from "./command.ts";
 import { countText, nodesText } from "./text.ts";
+import { textIn } from "./values.ts";
 
 export const forceQuorum: Command = {
   usage: "force-quorum",
   describe: "recover groups that have permanently lost their majority; without --yes, only show the effect",
-  options: { yes: { type: "boolean", default: false, describe: "proceed, even though rows may be lost" } },
+  options: {
+    lost: { type: "string", describe: "the ids of the lost nodes, such as 1,2 (default: the silent voters)" },
+    "accept-loss": { type: "boolean", default: false, describe: "recreate groups without a surviving replica, empty" },
+    yes: { type: "boolean", default: false, describe: "proceed, even though rows may be lost" },
+  },
   run: async ({ address, access, args }: Call): Promise<Answer> => {
     const isTrial = args["yes"] !== true;
-    const report = await operate<ForceReport>(address, { do: "forceQuorum", isTrial }, access);
+    const lost = lostIn(args);
+    const acceptsLoss = args["acceptLoss"] === true;
+    const command = { do: "forceQuorum", ...(lost && { lost }), ...(acceptsLoss && { acceptsLoss }) } as const;
+    const send = (isTrial: boolean): Promise<ForceReport> => operate(address, { ...command, isTrial }, access);
+    // An older node would ignore these flags and force the groups anyway.
+    const trial = lost !== undefined || acceptsLoss ? await send(true) : undefined;
+    if (trial !== undefined && trial.fenced === undefined)
+      throw new RingtideError(
+        "UNSUPPORTED",
+        "the contacted node runs a release without --lost and --accept-loss: upgrade it, or contact an upgraded node",
+      );
+    const report = isTrial && trial !== undefined ? trial : await send(isTrial);
     return {
       json: { isDone: !isTrial, ...report },
       text: forceText(report, isTrial),
-      isBad: isTrial && report.groups.length > 0,
+      isBad: isTrial && hasFindings(report),
     };
   },
 };
 
-function forceText({ silent, groups, senders = [] }: ForceReport, isTrial: boolean): string {
-  if (groups.length === 0) return "every group can elect a leader: there is nothing to force";
-  const lines = groups.map(
-    ({ group, node, lastIndex, lost }) =>
-      `  ${group} continues from entry ${lastIndex} of node ${node}, without nodes ${nodesText(lost)}`,
+function lostIn(args: Arguments): readonly number[] | undefined {
+  const text = textIn(args, "lost");
+  if (text === undefined) return undefined;
+  const ids = text.split(",").map((id) => id.trim());
+  if (ids.every((id) => /^[1-9]\d*$/.test(id))) return ids.map(Number);
+  throw new RingtideError(
+    "CONFIG_INVALID_VALUE",
+    `invalid --lost '${text}': expected node ids from nodetool status, such as 1,2`,
   );
-  const what = `${countText(groups.length, "group")} without a majority:`;
-  const sent =
-    senders.length === 0
-      ? []
-      : [
-          `Rows synced from ${senders.join(", ")} may be lost: at each source, check with start-sync-client.sh --verify, and send missing rows with --resend PATH`,
-        ];
+}
+
+function hasFindings({ groups, fenced = [], withoutSurvivor = [] }: ForceReport): boolean {
+  return groups.length + fenced.length + withoutSurvivor.length > 0;
+}
+
+function named(nodes: readonly number[]): string {
+  return `${nodes.length === 1 ? "node" : "nodes"} ${nodesText(nodes)}`;
+}
+
+function forceText(report: ForceReport, isTrial: boolean): string {
+  if (!hasFindings(report)) return "every group can elect a leader: there is nothing to force";
+  const { senders = [] } = report;
+  const lines = [...majorityLines(report), ...survivorLines(report, isTrial), ...fenceLines(report, isTrial)];
+  if (senders.length > 0)
+    lines.push(
+      `Rows synced from ${senders.join(", ")} may be lost: at each source, check with start-sync-client.sh --verify, and send missing rows with --resend PATH`,
+    );
+  return [...lines, ...closingLines(report, isTrial)].join("\n");
+}
+
+function majorityLines({ groups }: ForceReport): readonly string[] {
+  if (groups.length === 0) return [];
+  return [
+    `${countText(groups.length, "group")} without a majority:`,
+    ...groups.map(
+      ({ group, node, lastIndex, lost }) =>
+        `  ${group} continues from entry ${lastIndex} of node ${node}, without nodes ${nodesText(lost)}`,
+    ),
+  ];
+}
+
+function survivorLines({ withoutSurvivor = [] }: ForceReport, isTrial: boolean): readonly string[] {
+  if (withoutSurvivor.length === 0) return [];
+  const lines = withoutSurvivor.map(({ group, members, slots, isRecreated }) => {
+    const ranges = slots.map(({ first, last }) => `${first}-${last}`).join(", ");
+    const outcome = isRecreated ? `${isTrial ? "will be" : "was"} recreated empty` : "stays unavailable";
+    return `  ${group} (slots ${ranges}, on ${named(members)}) ${outcome}`;
+  });
+  if (withoutSurvivor.some(({ isRecreated }) => !isRecreated))
+    lines.push(
+      "To give up all rows of such a group and recreate it empty, name its nodes in --lost and add --accept-loss.",
+    );
+  return [`${countText(withoutSurvivor.length, "group")} without a surviving replica:`, ...lines];
+}
+
+function fenceLines({ fenced, withoutFence = [], silent }: ForceReport, isTrial: boolean): readonly string[] {
+  if (fenced === undefined)
+    return ["No node is fenced, because the contacted node runs an older release. Keep the lost nodes switched off."];
+  if (fenced.length === 0) return [];
+  return [
+    `${isTrial ? "To be fenced" : "Fenced"} permanently: ${named(fenced)}. A fenced node stops when it reaches a survivor, and keeps its files.`,
+    ...withoutFence.map((node) => {
+      const reason = silent.includes(node) ? "does not respond" : "runs an older release";
+      return `Node ${node} cannot store the fence, because it ${reason}. It may still accept the lost nodes, so keep them switched off.`;
+    }),
+  ];
+}
+
+function closingLines(report: ForceReport, isTrial: boolean): readonly string[] {
+  const { groups, silent, fenced, withoutSurvivor = [] } = report;
+  const lost = fenced ?? silent;
+  const recreates = withoutSurvivor.some(({ isRecreated }) => isRecreated);
+  if (groups.length === 0 && lost.length === 0 && !recreates) return ["Nothing was changed."];
   if (!isTrial)
     return [
-      what,
-      ...lines,
-      ...sent,
-      `done. Never start ${silent.length === 0 ? "a lost node" : `nodes ${nodesText(silent)}`} again with the old data directory: replace or remove each one`,
-    ].join("\n");
+      `done. Never start ${lost.length === 0 ? "a lost node" : `nodes ${nodesText(lost)}`} again with the old data directory: replace or remove each one`,
+    ];
+  const lostFlag = fenced === undefined || fenced.length === 0 ? "" : ` --lost ${fenced.join(",")}`;
   return [
-    what,
-    ...lines,
     "Rows that only the lost nodes had will be lost permanently, even if they were acknowledged.",
-    ...sent,
-    "If you can restart a lost node, do that instead. Otherwise run: nodetool.sh force-quorum --yes",
-  ].join("\n");
+    `If you can restart a lost node, do that instead. Otherwise run: nodetool.sh force-quorum --yes${lostFlag}${recreates ? " --accept-loss" : ""}`,
+  ];
 }

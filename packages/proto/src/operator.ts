@@ -56,7 +56,14 @@ export type OperatorCommand =
    * Lets groups without a majority continue with their surviving replicas. `isTrial` makes it a dry run. Returns
    * `ForceReport`.
    */
-  | { readonly do: "forceQuorum"; readonly isTrial: boolean }
+  | {
+      readonly do: "forceQuorum";
+      readonly isTrial: boolean;
+      /** The nodes to fence. Default: the silent voters of those groups. Nodes of 0.4 and earlier ignore it. */
+      readonly lost?: readonly number[];
+      /** Recreates groups without a surviving replica, empty. Nodes of 0.4 and earlier ignore it. */
+      readonly acceptsLoss?: boolean;
+    }
   /** Lists the configuration of the responding node. Returns `ConfigReport`. */
   | { readonly do: "config" }
   /** Lists this cluster's sync targets, and the clusters that sync to it. Returns `SyncReport`. */
@@ -240,6 +247,17 @@ export interface ForceReport {
   }[];
   /** The clusters that sync to this one, if `groups` is not empty. Absent in releases before 0.3. */
   readonly senders?: readonly string[];
+  /** The nodes that the survivors reject from now on. Nodes of 0.4 and earlier omit this and the following fields. */
+  readonly fenced?: readonly number[];
+  /** The remaining members that cannot store the fence, because they are silent or run an older release. */
+  readonly withoutFence?: readonly number[];
+  /** The groups of which no responding node has any data. */
+  readonly withoutSurvivor?: readonly {
+    readonly group: string;
+    readonly members: readonly number[];
+    readonly slots: readonly { readonly first: number; readonly last: number }[];
+    readonly isRecreated: boolean;
+  }[];
 }
 
 export interface ConfigReport {

@@ -1,7 +1,7 @@
 import { flushCompileCache } from "node:module";
 import { resolve } from "node:path";
 import { getHeapStatistics } from "node:v8";
-import type { Ports } from "@ringtide/cluster";
+import { isFencedError, type Ports } from "@ringtide/cluster";
 import {
   asRingtideError,
   bindHostOf,
@@ -62,8 +62,15 @@ export function runProgram(argv: readonly string[], wrap: WrapPorts = (ports) =>
     const known = asDiskError(error);
     process.stderr.write(`${known.code}: ${printable(known.message)}\n`);
     if (known.code === "INTERNAL") process.stderr.write(`${printableLines(known.stack ?? "")}\n`);
-    process.exit(known.code === "SHUTTING_DOWN" ? 0 : 1);
+    process.exit(known.code === "SHUTTING_DOWN" ? 0 : exitCodeOf(known));
   });
+}
+
+/** The systemd unit does not restart a node after this exit code. */
+const EXIT_FENCED = 78;
+
+function exitCodeOf(error: RingtideError): number {
+  return isFencedError(error) ? EXIT_FENCED : 1;
 }
 
 const MACHINE = { clock: systemClock, random: systemRandom, disk: createDisk(), openKv: openLevelKv };
@@ -153,7 +160,7 @@ function die(logger: Logger, error: unknown): never {
   logger.fatal("the node stops", { code: known.code, reason: known.message, stack: known.stack });
   // A normal exit waits for the threads that run file calls, and one of them will never return.
   if (known.details["isHung"] === true) process.kill(process.pid, "SIGKILL");
-  process.exit(1);
+  process.exit(exitCodeOf(known));
 }
 
 /** Aborts the wait for the other seeds after `timeoutMs`. Returns undefined if the wait is unlimited. */

@@ -21,7 +21,7 @@ export interface NodeRecord extends MemberRecord {
   readonly isLeaving?: true;
   /** The node's failure domain: `site/rack/machine`, or a prefix of it. Nodes in one location may fail together. */
   readonly location?: string;
-  /** The node's data directory is lost, and another node has taken over its addresses. */
+  /** The node never returns: it was fenced or replaced. Its addresses are free once it is also leaving. */
   readonly isLost?: true;
 }
 

@@ -11,16 +11,18 @@ import {
   type SplitPart,
 } from "@ringtide/engine";
 import type { GroupDisks } from "../base/group-disks.ts";
+import type { StoredGroup } from "../base/members.ts";
 import type { ClusterOptions, Ports } from "../base/options.ts";
 import type { DataDisks } from "../disks/data-disks.ts";
 import { type GroupHost, type GroupShares, offerOf, partsOf } from "../group/group-host.ts";
 import type { StoredReplica } from "../group/group-replica.ts";
-import { decodeGroupState, type GroupState } from "../group/group-state.ts";
+import { decodeGroupState, encodeGroupState, type GroupState } from "../group/group-state.ts";
 import { Leadership } from "../group/leadership.ts";
 import { LATER_PRIORITY, openCore } from "../group/open-core.ts";
 import { RaftGroup } from "../group/raft-group.ts";
 import { DataGroup, type DataGroupParts, type Replica } from "./data-group.ts";
 import { DataMachine } from "./data-machine.ts";
+import { agreedDigestVersion } from "./flush-entry.ts";
 import type { OpenedStorage, SplitHost } from "./splitting.ts";
 
 /** The services that a node provides to its data group replicas. */
@@ -127,6 +129,28 @@ export function storedDataGroup(stores: Stores, group: GroupNumber): StoredRepli
 export async function removeDataGroup(host: DataGroupHost, group: GroupNumber): Promise<void> {
   await Engine.remove(placeOf(host, group));
   await host.disks.forget(group);
+}
+
+/**
+ * Gives a closed replica a state without rows, with the epoch and the slots that the plan expects. The state lists no
+ * voters, so the replica still counts as empty if the node crashes before it is complete.
+ */
+export async function createEmptyState(host: DataGroupHost, { group, epoch, slots }: StoredGroup): Promise<void> {
+  if (epoch === undefined) return;
+  const { agreed, options } = host;
+  const place = placeOf(host, group);
+  await Engine.remove(place);
+  const storage = await Engine.open(engineOptions(host, group));
+  try {
+    const state = encodeGroupState({ term: 1, configuration: { voters: [], votersOutgoing: [], learners: [] } });
+    const order = { encoderVersion: agreed.encoderVersion, digestVersion: agreedDigestVersion(agreed) };
+    storage.flushMemtable(epoch, state, order);
+    await storage.settled();
+  } finally {
+    await storage.close();
+  }
+  const parts = [{ group, slots }];
+  await Engine.split({ parent: place, placeOf: () => place, parts, index: epoch, slotStrategy: options.slotStrategy });
 }
 
 function engineOptions(

@@ -12,7 +12,7 @@ import {
   utf8Bytes,
   utf8Text,
 } from "@ringtide/common";
-import type { FormationRecord, NodeRecord } from "../base/members.ts";
+import { type FormationRecord, memberOf, type NodeRecord } from "../base/members.ts";
 
 /**
  * The content of `identity.json`. The node UUID is created at the first start and never changes, so a wiped directory
@@ -29,6 +29,10 @@ export interface Identity {
   /** The data directories other than the first. Absent if there are none. */
   readonly disks?: readonly NotedDisk[];
   readonly isRemoved?: true;
+  /** This node has learned that it is fenced. `isRemoved` is set too, so that earlier releases refuse to start. */
+  readonly isFenced?: true;
+  /** The UUIDs of the nodes that this node has fenced. Ids would not do: a forced meta group can assign one again. */
+  readonly fenced?: readonly string[];
   /**
    * The log and the key-value store have been created. From then on, the node needs both to honor its votes and
    * acknowledgments.
@@ -52,8 +56,19 @@ export interface KnownMembers {
 }
 
 /** Returns the cluster's members as recorded in the data directory. */
-export function membersIn({ known, formation }: Pick<Identity, "known" | "formation">): readonly NodeRecord[] {
-  return known?.nodes ?? formation?.members ?? [];
+export function membersIn(identity: Identity): readonly NodeRecord[] {
+  return withFence(identity, identity.known?.nodes ?? identity.formation?.members ?? []);
+}
+
+/** Marks the members that this node has fenced as lost, even if the plan does not say so yet. */
+export function withFence({ fenced }: Identity, members: readonly NodeRecord[]): readonly NodeRecord[] {
+  if (fenced === undefined) return members;
+  return members.map((member) => (fenced.includes(member.uuid) ? { ...member, isLost: true } : member));
+}
+
+/** Whether this node has fenced the other one, or has learned from the plan that it is lost. */
+export function isFencedIn({ fenced, known }: Identity, nodeUuid: string): boolean {
+  return fenced?.includes(nodeUuid) === true || memberOf(known?.nodes ?? [], nodeUuid)?.isLost === true;
 }
 
 export const IDENTITY_FILE = "identity.json";
@@ -104,7 +119,7 @@ function checkIdentity(identity: Partial<Identity>, path: string): Identity {
     );
   if (typeof identity.nodeUuid !== "string") throw new RingtideError("DISK_CORRUPT", `${path} has no nodeUuid`);
   const formation = identity.formation === undefined ? undefined : checkFormation(identity.formation, path);
-  const { nodeUuid, known, replicas, disks, isRemoved } = identity;
+  const { nodeUuid, known, replicas, disks, isRemoved, isFenced, fenced } = identity;
   return {
     format: 1,
     nodeUuid,
@@ -114,6 +129,8 @@ function checkIdentity(identity: Partial<Identity>, path: string): Identity {
     ...(replicas !== undefined && { replicas }),
     ...(disks !== undefined && disks.length > 0 && { disks }),
     ...(isRemoved === true && { isRemoved }),
+    ...(isFenced === true && { isFenced }),
+    ...(fenced !== undefined && { fenced }),
   };
 }
 
@@ -163,8 +180,16 @@ export class IdentityFile {
   }
 
   change(changes: Partial<Omit<Identity, "format" | "nodeUuid">>): Promise<void> {
+    return this.#update((now) => ({ ...now, ...changes }));
+  }
+
+  fence(nodeUuids: readonly string[]): Promise<void> {
+    return this.#update((now) => ({ ...now, fenced: [...new Set([...(now.fenced ?? []), ...nodeUuids])] }));
+  }
+
+  #update(change: (now: Identity) => Identity): Promise<void> {
     return this.#changes.run(async () => {
-      const changed = { ...this.#now, ...changes };
+      const changed = change(this.#now);
       await saveIdentity(this.#disk, this.#directory, changed);
       this.#now = changed;
     });

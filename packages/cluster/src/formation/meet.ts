@@ -1,5 +1,6 @@
 import { asRingtideError, hasCode } from "@ringtide/common";
 import { decodeMessage, encodeMessage, HelloMessage } from "@ringtide/proto";
+import { isFencedError } from "../base/fenced.ts";
 import { addressText, memberOf, type NodeAddresses } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { Ages } from "./ages.ts";
@@ -8,7 +9,10 @@ import { connectMeta, helloOf, type SelfDescription } from "./seed-formation.ts"
 
 const HELLO_TIMEOUT_MS = 1000;
 
-/** Sends Hello to an address. Returns undefined unless a node with the same cluster_name responds. */
+/**
+ * Sends Hello to an address. Returns undefined unless a node with the same cluster_name responds. Throws NODE_REMOVED
+ * if that node has fenced this one.
+ */
 export async function meet(
   address: NodeAddresses,
   { clusterName, internalSecret, ports }: ClusterOptions,
@@ -24,6 +28,7 @@ export async function meet(
     const reply = await connection.unary("Hello", request, { timeoutMs });
     return decodeMessage(HelloMessage, reply, `hello of ${addressText(address)}`);
   } catch (error) {
+    if (isFencedError(error)) throw error;
     ports.logger.debug("no member responds at this address", {
       at: addressText(address),
       reason: asRingtideError(error).message,

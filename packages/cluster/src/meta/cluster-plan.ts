@@ -127,6 +127,8 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
         return this.#remove(command.node);
       case "keepNode":
         return this.#change(command.node, ({ isLeaving, ...node }) => (isLeaving && !node.isLost ? node : undefined));
+      case "markLost":
+        return this.#change(command.node, (node) => (node.isLost ? undefined : { ...node, isLost: true }));
       case "forgetNode":
         return this.#forget(command.node);
       case "setAddresses":
@@ -172,8 +174,8 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
   /** Returns the node that uses one of these ports on the same host. */
   #ownerOf({ host, metaPort, dataPort, clientPort }: NodeAddresses): NodeRecord | undefined {
     return this.nodes.find(
-      ({ addresses: other, isLost }) =>
-        isLost !== true &&
+      ({ addresses: other, isLost, isLeaving }) =>
+        !(isLost && isLeaving) &&
         other.host === host &&
         (other.metaPort === metaPort || other.dataPort === dataPort || other.clientPort === clientPort),
     );
@@ -235,14 +237,14 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
     );
   }
 
-  #moveGroup({ group, home, wanted }: Extract<PlanCommand, { kind: "moveGroup" }>): ApplyOutcome {
+  #moveGroup({ group, home, wanted, cancelsSplit }: Extract<PlanCommand, { kind: "moveGroup" }>): ApplyOutcome {
     const plan = this.#table.plan(group);
     const stranger = wanted.find((id) => !this.#nodes.has(id));
     if (stranger !== undefined) return unknownNode(stranger);
     if (plan === undefined) return { ok: false, code: "NODE_UNKNOWN", message: `there is no data group ${group}` };
-    if (plan.parts !== undefined)
+    if (plan.parts !== undefined && cancelsSplit !== true)
       return { ok: false, code: "MOVE_PENDING", message: `${groupName(group)} must finish splitting first` };
-    const { wanted: _, ...rest } = plan;
+    const { wanted: _wanted, parts: _parts, ...rest } = plan;
     return this.#plan({ ...rest, home, ...(!areSame(plan.members, wanted) && { wanted }) });
   }
 

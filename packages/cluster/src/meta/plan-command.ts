@@ -14,6 +14,8 @@ export type PlanCommand =
   | { readonly kind: "removeNode"; readonly node: NodeId }
   /** Cancels a removal. Replicas that have already moved stay where they are. */
   | { readonly kind: "keepNode"; readonly node: NodeId }
+  /** Records that a node is fenced. Its replicas move away, but it stays a member until it is removed or replaced. */
+  | { readonly kind: "markLost"; readonly node: NodeId }
   /** Completes a removal, once no group has a replica on the node. */
   | { readonly kind: "forgetNode"; readonly node: NodeId }
   | (NodePlace & { readonly kind: "setAddresses"; readonly node: NodeId })
@@ -23,6 +25,8 @@ export type PlanCommand =
       readonly group: GroupNumber;
       readonly home: NodeId;
       readonly wanted: readonly NodeId[];
+      /** For a group without a survivor, which can never carry out a planned split. */
+      readonly cancelsSplit?: true;
     }
   /** Reports the group's new members, according to its own log. */
   | { readonly kind: "groupMoved"; readonly group: GroupNumber; readonly members: readonly NodeId[] }
@@ -54,13 +58,15 @@ export function readPlanCommand(fields: CommandFields): PlanCommand | undefined 
       return isId(replaces) ? { kind, uuid, ...where, replaces } : undefined;
     case "removeNode":
     case "keepNode":
+    case "markLost":
     case "forgetNode":
       return isId(node) ? { kind, node } : undefined;
     case "setAddresses":
       return isId(node) && where !== undefined ? { kind, node, ...where } : undefined;
     case "moveGroup": {
       const wanted = idsOf(fields["wanted"]);
-      return isId(group) && isId(home) && wanted?.includes(home) ? { kind, group, home, wanted } : undefined;
+      if (!isId(group) || !isId(home) || !wanted?.includes(home)) return undefined;
+      return { kind, group, home, wanted, ...(fields["cancelsSplit"] === true && { cancelsSplit: true }) };
     }
     case "groupMoved": {
       const members = idsOf(fields["members"]);

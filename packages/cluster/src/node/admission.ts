@@ -50,7 +50,9 @@ function readPlace(json: string, remote: string): NodePlace {
 /** Returns the member that the new node replaces. Throws NODE_UNKNOWN if no member has its addresses. */
 function memberAt(cluster: RunningCluster, addresses: NodeAddresses): number {
   const text = addressText(addresses);
-  const found = cluster.members.find((member) => addressText(member.addresses) === text && member.isLost !== true);
+  const there = cluster.members.filter((member) => addressText(member.addresses) === text);
+  // A fenced node is lost before it is replaced.
+  const found = there.find(({ isLost }) => isLost !== true) ?? there.at(-1);
   if (found !== undefined) return found.id;
   throw new RingtideError("NODE_UNKNOWN", `no member has the address ${text}: add the node without --replace`);
 }

@@ -9,12 +9,14 @@ import {
   syncOften,
 } from "@ringtide/common";
 import { RaftLog } from "@ringtide/raftlog";
+import { isFencedError } from "../base/fenced.ts";
 import { directoriesOf } from "../base/group-disks.ts";
 import { addressText, type FormationRecord, memberOf } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import type { DataDisks } from "../disks/data-disks.ts";
 import { withDiskAdvice } from "../disks/failures.ts";
 import { checkFirstDirectory, openDataDisks } from "../disks/open-disks.ts";
+import type { Ages } from "../formation/ages.ts";
 import {
   type Identity,
   IdentityFile,
@@ -27,6 +29,7 @@ import {
 } from "../formation/identity.ts";
 import { joinCluster } from "../formation/join.ts";
 import { currentAges, reportMissingDisk } from "../formation/meet.ts";
+import { ownFenceError, recordOwnFence } from "../formation/own-fence.ts";
 import { RESTORE_FILE, type RestorePlan, restorePlanIn } from "../formation/restored.ts";
 import { formCluster, type SelfDescription } from "../formation/seed-formation.ts";
 import { DiskWatch, SyncWatch } from "../health/disk-watch.ts";
@@ -92,13 +95,12 @@ export class ClusterNode {
       const found = await loadIdentity(disk, options.dataDirectory, random);
       const self = await describeSelf(options, found);
       if (found.formation !== undefined) checkOwn(options, found.formation, found);
-      await checkPlace(options, found);
-      const ages = await currentAges(options, found);
       const identity = new IdentityFile(disk, options.dataDirectory, found);
+      const ages = await checkWithMembers(options, identity);
       const loss = store.damage === undefined ? await lossOf(store.kv, options.dataDirectory, found) : undefined;
       if (loss !== undefined) await store.distrust(loss);
       const disks = await openDisks(options, identity, diskWatch);
-      doors = new InternalDoors(options, self, ages);
+      doors = new InternalDoors(options, self, ages, identity);
       if (found.formation !== undefined) doors.formed(found.formation);
       await doors.open();
       const record = await enterCluster(options, self, identity, signal);
@@ -137,6 +139,18 @@ export class ClusterNode {
     await this.#doors.close(this.#options.shutdownGraceMs);
     await this.cluster.close();
     await this.#store.close();
+  }
+}
+
+/** Asks the other members whether this data directory may run, and returns the generations. */
+async function checkWithMembers(options: ClusterOptions, identity: IdentityFile): Promise<Ages> {
+  try {
+    await checkPlace(options, identity.now);
+    return await currentAges(options, identity.now);
+  } catch (error) {
+    if (!isFencedError(error)) throw error;
+    await recordOwnFence(options, identity);
+    throw ownFenceError(options);
   }
 }
 
@@ -211,9 +225,10 @@ function openLog(options: ClusterOptions, disk: Disk, { nodeUuid, storesMade }: 
 
 /**
  * Throws DATA_DIR_FOREIGN if the configuration does not match the directory's cluster, and NODE_REMOVED if the cluster
- * has removed the node.
+ * has removed or fenced the node.
  */
 function checkOwn(options: ClusterOptions, record: FormationRecord, identity: Identity): void {
+  if (identity.isFenced) throw ownFenceError(options);
   if (identity.isRemoved)
     throw new RingtideError(
       "NODE_REMOVED",

@@ -24,6 +24,7 @@ import {
   ReadIndexResponse,
   ReadRequest,
 } from "@ringtide/proto";
+import { fencedError } from "../base/fenced.ts";
 import type { GroupPort } from "../base/group-port.ts";
 import { DATA_SERVICE, HEARTBEAT_SERVICE, META_SERVICE } from "../base/group-port.ts";
 import { addressText, type FormationRecord, memberOf } from "../base/members.ts";
@@ -31,6 +32,7 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { QueriesQuestion } from "../coordinator/node-queries.ts";
 import type { UsageQuestion } from "../coordinator/usage.ts";
 import type { Ages } from "../formation/ages.ts";
+import { type IdentityFile, isFencedIn } from "../formation/identity.ts";
 import { checkAgreement, helloOf, type SelfDescription } from "../formation/seed-formation.ts";
 import type { ContentQuestion } from "../repair/comparison.ts";
 import type { ExamineQuestion } from "../repair/examination.ts";
@@ -40,6 +42,7 @@ import { MAX_MESSAGE_BYTES } from "../transport/call-options.ts";
 import { serveForward } from "../transport/forwarder.ts";
 import { answerJson } from "../transport/json-call.ts";
 import { admitNode } from "./admission.ts";
+import type { FenceRequest } from "./fence.ts";
 import type { RunningCluster } from "./running-cluster.ts";
 
 /** The response to a request for a replica that this node has lost too. */
@@ -65,6 +68,7 @@ export class InternalDoors {
   readonly #options: ClusterOptions;
   readonly #self: SelfDescription;
   readonly #ages: Pick<Ages, "heardOf" | "hear">;
+  readonly #identity: IdentityFile;
   readonly #listeners: Listener[] = [];
   /** Aborts file transfers. Receivers continue with another node, so a shutdown does not wait for them. */
   readonly #stopping = new AbortController();
@@ -73,10 +77,16 @@ export class InternalDoors {
   /** Groups whose replica this node has lost, and fetches from other nodes during startup. */
   #lost: ReadonlySet<GroupNumber> = new Set();
 
-  constructor(options: ClusterOptions, self: SelfDescription, ages: Pick<Ages, "heardOf" | "hear">) {
+  constructor(
+    options: ClusterOptions,
+    self: SelfDescription,
+    ages: Pick<Ages, "heardOf" | "hear">,
+    identity: IdentityFile,
+  ) {
     this.#options = options;
     this.#self = self;
     this.#ages = ages;
+    this.#identity = identity;
   }
 
   async open(): Promise<void> {
@@ -120,8 +130,13 @@ export class InternalDoors {
     }
   }
 
+  #rejectFenced(nodeUuid = ""): void {
+    if (isFencedIn(this.#identity.now, nodeUuid)) throw fencedError("this node");
+  }
+
   /** Returns the calling member. Throws CLUSTER_MISMATCH, NODE_REMOVED or NODE_MISMATCH for any other caller. */
   #member(caller: Caller): { readonly cluster: RunningCluster; readonly from: NodeId } {
+    this.#rejectFenced(caller.metadata["ringtide-uuid"]);
     const cluster = this.#running;
     if (cluster === undefined) throw new RingtideError("NOT_FORMED", "this node is starting");
     const { metadata, remote } = caller;
@@ -171,6 +186,20 @@ export class InternalDoors {
           await cluster.forceHere(group, term);
           return encodeMessage(Nothing, {});
         },
+        Fence: async (bytes, caller) => {
+          const { fence } = this.#member(caller).cluster;
+          return answerJson(bytes, "Fence", async (request: FenceRequest) => {
+            await fence.serve(request);
+            return {};
+          });
+        },
+        Recreate: async (bytes, caller) => {
+          const { cluster } = this.#member(caller);
+          return answerJson(bytes, "Recreate", async ({ group }: { readonly group: GroupNumber }) => {
+            await cluster.recreateHere(group);
+            return {};
+          });
+        },
         Join: async (request, caller) => {
           if (this.#running === undefined) throw new RingtideError("NOT_FORMED", "this node is starting");
           const json = JSON.stringify(await admitNode(this.#running, this.#self, request, caller.remote));
@@ -189,7 +218,11 @@ export class InternalDoors {
       },
       Forward: (stream, caller) => {
         const { cluster } = this.#member(caller);
-        serveForward(stream, (request) => cluster.coordinator.serve(request, this.#options.writeTimeoutMs));
+        serveForward(stream, (request) => {
+          // The stream may be older than the fence.
+          this.#rejectFenced(caller.metadata["ringtide-uuid"]);
+          return cluster.coordinator.serve(request, this.#options.writeTimeoutMs);
+        });
       },
     };
   }
@@ -275,6 +308,7 @@ export class InternalDoors {
 
   #hello(request: Uint8Array, caller: Caller): Uint8Array {
     const other = decodeMessage(HelloMessage, request, `hello of ${caller.remote}`);
+    this.#rejectFenced(other.nodeUuid);
     const record = this.#record;
     const isForming = record === undefined && other.clusterUuid === "";
     const joins = this.#options.join !== undefined;

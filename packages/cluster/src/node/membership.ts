@@ -1,6 +1,6 @@
 import type { NodeId } from "@ringtide/common";
 import { addressText, type NodeAddresses, type NodeRecord } from "../base/members.ts";
-import { type IdentityFile, membersIn } from "../formation/identity.ts";
+import { type IdentityFile, membersIn, withFence } from "../formation/identity.ts";
 import type { MetaState } from "../meta/state.ts";
 
 /** An upper bound on the nodes that join while this one is down. */
@@ -57,7 +57,8 @@ export class Membership {
   get list(): readonly NodeRecord[] {
     if (this.#newer.size === 0) return this.#known;
     const last = this.#lastKnown;
-    return [...this.#known, ...Array.from(this.#newer.values()).filter(({ id }) => id > last)];
+    const newer = Array.from(this.#newer.values()).filter(({ id }) => id > last);
+    return [...this.#known, ...withFence(this.#identity.now, newer)];
   }
 
   get #known(): readonly NodeRecord[] {
@@ -71,7 +72,9 @@ export class Membership {
   get #listed(): readonly NodeRecord[] {
     const { now } = this.#identity;
     const state = this.#state;
-    return state !== undefined && state.appliedIndex >= (now.known?.index ?? 0) ? state.members : membersIn(now);
+    return state !== undefined && state.appliedIndex >= (now.known?.index ?? 0)
+      ? withFence(now, state.members)
+      : membersIn(now);
   }
 
   get ids(): readonly NodeId[] {
@@ -99,7 +102,7 @@ export class Membership {
     const state = this.#state;
     const { now } = this.#identity;
     if (state === undefined || state.appliedIndex < (now.known?.index ?? 0)) return;
-    if (JSON.stringify(membersIn(now)) === JSON.stringify(state.members)) return;
+    if (JSON.stringify(membersIn(now)) === JSON.stringify(withFence(now, state.members))) return;
     await this.#identity.change({ known: { index: state.appliedIndex, nodes: state.members } });
   }
 }

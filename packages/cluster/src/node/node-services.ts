@@ -1,10 +1,12 @@
-import { asRingtideError, type Kv, type NodeId } from "@ringtide/common";
+import { asRingtideError, type Kv, type NodeId, RingtideError } from "@ringtide/common";
 import type { RaftLog } from "@ringtide/raftlog";
+import { isFencedError } from "../base/fenced.ts";
 import type { FormationRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import type { DataDisks } from "../disks/data-disks.ts";
 import type { Ages } from "../formation/ages.ts";
 import type { IdentityFile } from "../formation/identity.ts";
+import { ownFenceError, recordOwnFence } from "../formation/own-fence.ts";
 import { Replicas } from "../group/replicas.ts";
 import { TurnQueue } from "../group/turn-queue.ts";
 import { ClusterTime } from "../health/cluster-time.ts";
@@ -65,7 +67,7 @@ export function createServices(
     onMessage: (message) => replicas.deliver(message),
     onLoss: (peer, port) => replicas.lost(peer, port),
     onRefusal: (peer, group) => replicas.refused(peer, group),
-    onRemoved: removal(options, identity),
+    onRemoved: removal(options, identity, replicas),
   });
   transport.setMembers(membership.list);
   const files = new ReplicaFiles({ options, self, replicas, fitness, transport, disks, diskWatch }, guard);
@@ -96,11 +98,18 @@ function agesOfPeers(ages: Ages, membership: Membership): PeerAges {
 }
 
 /** Returns the handler for the news that this node was removed: the node stops, and refuses to start again. */
-function removal({ ports, onRemoved }: ClusterOptions, identity: IdentityFile): (error: unknown) => void {
+function removal(options: ClusterOptions, identity: IdentityFile, replicas: Replicas): (error: unknown) => void {
+  const { ports, onRemoved, onFatal } = options;
   let isKnown = false;
   return (error) => {
     if (isKnown) return;
     isKnown = true;
+    if (isFencedError(error)) {
+      // During a graceful shutdown, the fenced nodes would keep committing writes among themselves.
+      for (const { raft } of replicas) raft.stop(new RingtideError("SHUTTING_DOWN", "this node is fenced"));
+      void recordOwnFence(options, identity).then(() => onFatal(ownFenceError(options)));
+      return;
+    }
     identity.change({ isRemoved: true }).then(
       () => onRemoved?.(asRingtideError(error)),
       (problem: unknown) => {

@@ -1,10 +1,17 @@
-import { allEnded, assert, Exclusive, type GroupNumber, groupName, RingtideError } from "@ringtide/common";
+import { allEnded, assert, Exclusive, type GroupNumber, groupName, RingtideError, sleep } from "@ringtide/common";
 import type { Coordinator } from "../coordinator/coordinator.ts";
-import { type DataGroupHost, openDataGroup, removeDataGroup, storedDataGroup } from "../data/open-data-group.ts";
+import {
+  createEmptyState,
+  type DataGroupHost,
+  openDataGroup,
+  removeDataGroup,
+  storedDataGroup,
+} from "../data/open-data-group.ts";
 import { leaveLeadership } from "../group/leadership.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Peers } from "../health/peers.ts";
 import type { MetaState } from "../meta/state.ts";
+import { isEmptyReplica } from "./lost-groups.ts";
 import type { ClusterStart } from "./node-services.ts";
 
 interface OwnReplicasParts extends Pick<ClusterStart, "options" | "self" | "log"> {
@@ -14,6 +21,9 @@ interface OwnReplicasParts extends Pick<ClusterStart, "options" | "self" | "log"
   readonly coordinator: Coordinator;
   readonly host: DataGroupHost;
 }
+
+const OPENED_WITHIN_MS = 20_000;
+const POLL_MS = 50;
 
 /** Opens, closes and removes this node's replicas of data groups, one operation at a time. */
 export class OwnReplicas {
@@ -100,6 +110,30 @@ export class OwnReplicas {
     await log.forget(group);
     await removeDataGroup(host, group);
     return true;
+  }
+
+  /** Prepares the empty replica of a group without a survivor, so that it can become the only voter. */
+  async recreate(group: GroupNumber): Promise<void> {
+    const { replicas, state, host, log, options } = this.#parts;
+    const { clock, logger } = options.ports;
+    // `PlanFollower` creates the replica.
+    for (let ms = 0; replicas.get(group) === undefined && ms < OPENED_WITHIN_MS; ms += POLL_MS)
+      await sleep(clock, POLL_MS);
+    await this.#changes.run(async () => {
+      const replica = replicas.require(group);
+      const plan = state.table.store().find((one) => one.group === group);
+      if (plan === undefined || !isEmptyReplica(replica.status()))
+        throw new RingtideError("MOVE_PENDING", `${groupName(group)} has changed meanwhile: run force-quorum again`);
+      replicas.remove(group);
+      await replica.close();
+      try {
+        await log.forget(group);
+        await createEmptyState(host, plan);
+      } finally {
+        await this.#open(group);
+      }
+    });
+    logger.warn("group recreated without its rows, as requested", { group: groupName(group) });
   }
 
   /** Prevents replicas from opening from now on. */

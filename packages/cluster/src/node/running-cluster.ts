@@ -1,8 +1,8 @@
 import { type GroupNumber, groupName, type NodeId, RingtideError } from "@ringtide/common";
 import { CleaningTurns, IndexCache } from "@ringtide/engine";
-import { encodeMessage, ForceRequest } from "@ringtide/proto";
 import { type FormationRecord, memberOf, type NodeRecord } from "../base/members.ts";
 import type { ClusterLimits } from "../base/options.ts";
+import type { ProofOfLife } from "../base/proof-of-life.ts";
 import type { NodeHistory, NodeStatus } from "../base/status.ts";
 import { Coordinator } from "../coordinator/coordinator.ts";
 import { DataRouter } from "../coordinator/data-router.ts";
@@ -42,8 +42,8 @@ import { MembersTask } from "../tasks/members-task.ts";
 import { ProgressNotes } from "../tasks/progress-notes.ts";
 import type { Transport } from "../transport/transport.ts";
 import { AddressBook } from "./address-book.ts";
+import { Fence } from "./fence.ts";
 import { GroupTicker } from "./group-ticker.ts";
-import type { LostGroup } from "./lost-groups.ts";
 import { type ClusterStart, createServices, type NodeServices } from "./node-services.ts";
 import { NodeStatuses, type ReceivedHistory } from "./node-status.ts";
 import { OwnReplicas } from "./own-replicas.ts";
@@ -53,8 +53,6 @@ import { ReplacedDirectory } from "./replaced-directory.ts";
 /** How long an insert that creates series waits at most for the meta state, which has the templates, to catch up. */
 const CATCH_UP_MS = 125;
 
-/** Long enough for the replica to be reopened. */
-const FORCE_TIMEOUT_MS = 60_000;
 /** The interval of periodic work while all groups are quiescent. */
 const QUIET_INTERVAL_MS = 200;
 
@@ -76,6 +74,7 @@ export class RunningCluster implements ClusterFront {
   readonly expiry: Expiry;
   readonly queries: NodeQueries;
   readonly addressBook: AddressBook;
+  readonly fence: Fence;
   readonly examination: Examination;
   readonly losses: Losses;
   readonly jobs: Jobs;
@@ -137,6 +136,7 @@ export class RunningCluster implements ClusterFront {
       expiry: this.expiry,
     });
     this.addressBook = new AddressBook({ ...common, membership, transport, peers, nodeUuid: identity.now.nodeUuid });
+    this.fence = new Fence({ ...common, identity, membership, peers, transport });
     const host = this.#dataGroupHost(start, services, suspects);
     this.#own = new OwnReplicas({ ...common, log, replicas, peers, host });
     this.#follower = new PlanFollower({ ...common, membership, identity, transport, own: this.#own });
@@ -161,8 +161,7 @@ export class RunningCluster implements ClusterFront {
     const jobs = { kv, log, compute, random, dataDirectory, fileRepair, repairRate, reports };
     this.jobs = new Jobs({ ...repair, ...jobs, compareSoon: () => this.#states.compareSoon() });
     this.#states = new StateWatch({ ...repair, reports, comparison: this.comparison });
-    const proofOf = (member: NodeId) => (member === self ? health.proof() : peers.proofOf(member));
-    this.#tasks.push(...leaderTasks({ ...common, peers, time, proofOf, statuses }));
+    this.#tasks.push(...leaderTasks({ ...common, peers, time, proofOf: (id) => this.#versionsOf(id), statuses }));
     this.#ticker = new GroupTicker({
       ...{ clock, logger, peers, transport, health, replicas },
       pace: options,
@@ -170,6 +169,12 @@ export class RunningCluster implements ClusterFront {
       onSilence: (peer, port) => replicas.wake(peer, port),
       tickGroups: () => this.#tick(),
     });
+  }
+
+  /** A lost node never returns, so its release must not hold back the cluster version. */
+  #versionsOf(member: NodeId): ProofOfLife | undefined {
+    const { membership, health, peers } = this.#services;
+    return member === this.self || membership.find(member)?.isLost === true ? health.proof() : peers.proofOf(member);
   }
 
   #dataGroupHost(start: ClusterStart, services: NodeServices, suspects: SuspectReplicas): DataGroupHost {
@@ -306,6 +311,7 @@ export class RunningCluster implements ClusterFront {
     this.#moves.tick();
     this.jobs.tick();
     this.addressBook.tick();
+    this.fence.tick();
     this.#replaced.tick();
     this.#start.ages.tick();
     this.progressNotes.tick();
@@ -336,18 +342,11 @@ export class RunningCluster implements ClusterFront {
     logger.warn("this node is now the only voter of the group, as requested", { group: groupName(group) });
   }
 
-  /**
-   * Forces each group to continue from the replica on its named node. Entries that only the lost replicas had are lost
-   * permanently. The meta group comes first.
-   */
-  async force(groups: readonly LostGroup[]): Promise<void> {
-    for (const { group, node, term } of groups) {
-      if (node === this.self) await this.forceHere(group, term);
-      else {
-        const request = encodeMessage(ForceRequest, { group, term });
-        await this.transport.metaConnection(node).unary("Force", request, { timeoutMs: FORCE_TIMEOUT_MS });
-      }
-    }
+  /** Starts a group without a survivor again, empty. The plan must already be moving it to this node. */
+  async recreateHere(group: GroupNumber): Promise<void> {
+    await this.coordinator.confirmMeta();
+    await this.#own.recreate(group);
+    await this.forceHere(group, 0);
   }
 
   get logBytes(): number {

@@ -262,11 +262,12 @@ async function gapBehind(context: RebuildContext, kv: Kv): Promise<RingtideError
  */
 function storedReplicas({ options, record, identity, disks, self }: Omit<RebuildContext, "log" | "signal">, kv: Kv) {
   const formed = new MetaState(record, undefined);
-  const nodes = membersIn(identity).map(({ id }) => id);
+  // A fenced node may be running, with a state that has diverged from the cluster's.
+  const nodes = membersIn(identity).flatMap(({ id, isLost }) => (isLost === true ? [] : [id]));
   const meta = { group: META_GROUP, members: nodes, stored: storedMetaGroup(kv, options.ports.disk, record) };
   const data = (identity.replicas ?? formed.foundedBy(self)).map((group) => ({
     group,
-    members: identity.known === undefined ? formed.foundersOf(group) : nodes,
+    members: identity.known === undefined ? formed.foundersOf(group).filter((id) => nodes.includes(id)) : nodes,
     stored: storedDataGroup({ options, kv, disks }, group),
   }));
   return [meta, ...data];

@@ -1,5 +1,5 @@
 import { asRingtideError, type Clock, type GroupNumber, knows, type Logger, type NodeId } from "@ringtide/common";
-import { areSame, type DataGroupPlan, type NodeRecord } from "../base/members.ts";
+import { areSame, type DataGroupPlan, holdersOf, type NodeRecord } from "../base/members.ts";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import { Unchanged } from "../base/unchanged.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
@@ -149,7 +149,7 @@ function isEverywhere({ plan: { nodes, replicas }, table }: Pick<MetaState, "pla
 
 /** Whether the group is moving to a leaving or lost node. Such a move may never finish, and must be redirected. */
 function isStuck({ wanted = [] }: DataGroupPlan, nodes: readonly NodeRecord[]): boolean {
-  return nodes.some(({ id, isLeaving }) => isLeaving === true && wanted.includes(id));
+  return nodes.some(({ id, isLeaving, isLost }) => (isLeaving === true || isLost === true) && wanted.includes(id));
 }
 
 /**
@@ -160,9 +160,9 @@ export function duePlacements(
   { nodes, replicas, groups }: PlannedCluster,
   statuses: ReadonlyMap<NodeId, NodeStatus | undefined>,
 ): readonly Placement[] {
-  const placeable = nodes.map(({ id, isLeaving, location, addresses }) => ({
+  const placeable = nodes.map(({ id, isLeaving, isLost, location, addresses }) => ({
     id,
-    isLeaving: isLeaving === true,
+    isLeaving: isLeaving === true || isLost === true,
     isOpen: isLeaving !== true && statuses.get(id)?.diskLevel === 0,
     place: location ?? addresses.host,
   }));
@@ -172,10 +172,13 @@ export function duePlacements(
     members: one.wanted ?? one.members,
     sizeBytes: sizeOf(one.group, statuses),
   }));
+  const lost = new Set(nodes.filter(({ isLost }) => isLost === true).map(({ id }) => id));
   const plans = new Map(groups.map((plan) => [plan.group, plan]));
   const changed = placeReplicas(sized, placeable, replicas).filter(({ group, home, members }) => {
     const now = plans.get(group);
     if (now === undefined) return false;
+    // A group without a survivor has nothing to copy, and its move would keep other groups from moving.
+    if (now.wanted === undefined && now.members.every((id) => lost.has(id))) return false;
     if (now.wanted !== undefined) return isStuck(now, nodes) && !areSame(now.wanted, members);
     return now.home !== home || !areSame(now.members, members);
   });
@@ -195,7 +198,10 @@ export function duePlacements(
 function mayMove(plan: DataGroupPlan | undefined, statuses: ReadonlyMap<NodeId, NodeStatus | undefined>): boolean {
   if (plan?.epoch === undefined) return true;
   const { group, members, epoch } = plan;
-  const replicas = members.flatMap((id) => {
+  const reports = holdersOf(plan).map((id) => replicaIn(statuses.get(id), group));
+  const { voters = members } = reports.find((replica) => replica?.role === "leader" && replica.stopped === "") ?? {};
+  // Some targets of a move that is stuck on a lost node may already be voters.
+  const replicas = [...new Set([...members, ...voters])].flatMap((id) => {
     const replica = replicaIn(statuses.get(id), group);
     const isFull = (statuses.get(id)?.diskLevel ?? 0) > 0;
     return replica === undefined || replica.stopped !== "" ? [] : [{ ...replica, isFull }];
@@ -203,7 +209,6 @@ function mayMove(plan: DataGroupPlan | undefined, statuses: ReadonlyMap<NodeId, 
   const isDone = replicas.every(
     (replica) => replica.epoch === epoch && (replica.filesToClean === undefined || replica.isFull),
   );
-  const { voters = members } = replicas.find(({ role }) => role === "leader") ?? {};
   return isDone && replicas.length * 2 > Math.min(voters.length, members.length);
 }
 

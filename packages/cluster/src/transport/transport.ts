@@ -15,6 +15,7 @@ import {
 import { BeatBatch, decodeMessage, encodeMessage, RaftBatch } from "@ringtide/proto";
 import type { Message } from "@ringtide/raft";
 import { commonEncoderVersion } from "@ringtide/tsfile";
+import { fencedError } from "../base/fenced.ts";
 import { DATA_SERVICE, type GroupPort, HEARTBEAT_SERVICE, META_SERVICE, portOf } from "../base/group-port.ts";
 import { addressText, type MemberRecord, type NodeRecord } from "../base/members.ts";
 import type { ProofOfLife } from "../base/proof-of-life.ts";
@@ -119,9 +120,10 @@ export class Transport {
     }
     for (const member of others) if (!this.#peers.has(member.id)) this.#peers.set(member.id, this.#openPeer(member));
     for (const [kind, { from, stream }] of this.#accepted) {
-      if (members.some(({ id }) => id === from)) continue;
+      if (addresses.has(from)) continue;
       this.#accepted.delete(kind);
-      stream.close(new RingtideError("NODE_REMOVED", `node ${from} was removed from the cluster`));
+      if (members.some(({ id }) => id === from)) stream.close(fencedError(`node ${from}`));
+      else stream.close(new RingtideError("NODE_REMOVED", `node ${from} was removed from the cluster`));
     }
   }
 

@@ -1,4 +1,4 @@
-import { type ClusterNode, lostGroups, NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
+import { type ClusterNode, forceQuorum, NEWEST_CLUSTER_VERSION } from "@ringtide/cluster";
 import { dataGroup, type GroupNumber, slotOf } from "@ringtide/common";
 import { encodeCommand } from "@ringtide/engine";
 import { EntryKind } from "@ringtide/raft";
@@ -147,9 +147,9 @@ it("a group splits although its other replicas are permanently lost", () =>
     const one = await formThree(nodes);
     for (const number of [2, 3]) await nodes.stop(number);
     const groups = one.cluster.metaState.table.groups.length + 1;
-    const lost = async () => lostGroups(await one.cluster.clusterStatus());
+    const lost = async () => (await forceQuorum(one.cluster, { isTrial: true })).groups;
     await nodes.poll("all groups count as lost", async () => (await lost()).length === groups);
-    await one.cluster.force(await lost());
+    await forceQuorum(one.cluster, { isTrial: false });
     await nodes.until("the lost replicas are members again, as learners", () => {
       const { leaderReady, configuration } = replicaOf(one, GROUP).raft.status();
       return leaderReady && configuration.learners.length === 2;

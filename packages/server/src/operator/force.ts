@@ -1,15 +1,12 @@
-import { lostGroups, type RunningCluster } from "@ringtide/cluster";
-import type { ForceReport } from "@ringtide/proto";
+import type { ForceOptions } from "@ringtide/cluster";
+import { RingtideError } from "@ringtide/common";
+import { type Fields, numberOf } from "../fields.ts";
 
-/** Lets groups that lost their majority continue with the remaining replicas. With `isTrial`, only reports. */
-export async function forceQuorum(cluster: RunningCluster, isTrial: boolean): Promise<ForceReport> {
-  const statuses = await cluster.clusterStatus();
-  const lost = lostGroups(statuses);
-  if (!isTrial) await cluster.force(lost);
-  const sources = lost.length === 0 ? [] : Array.from(cluster.metaState.sources.values());
-  return {
-    senders: Array.from(new Set(sources.map(({ clusterName }) => clusterName))),
-    silent: cluster.members.flatMap(({ id }) => (statuses.get(id) === undefined ? [id] : [])),
-    groups: lost.map(({ name, node, lastIndex, lost: voters }) => ({ group: name, node, lastIndex, lost: voters })),
-  };
+/** Validates the fields of the command `forceQuorum`. */
+export function forceOptionsOf({ isTrial, lost, acceptsLoss }: Fields): ForceOptions {
+  const options = { isTrial: isTrial !== false, acceptsLoss: acceptsLoss === true };
+  if (lost === undefined) return options;
+  if (!Array.isArray(lost))
+    throw new RingtideError("CONFIG_INVALID_VALUE", `'lost' must be a list of node ids, not ${JSON.stringify(lost)}`);
+  return { ...options, lost: lost.map((node: unknown) => numberOf({ lost: node }, "lost")) };
 }

@@ -1,4 +1,4 @@
-import { duePlacements, type RunningCluster } from "@ringtide/cluster";
+import { duePlacements, forceQuorum, type RunningCluster } from "@ringtide/cluster";
 import { RingtideError } from "@ringtide/common";
 import type { Changed, ReplicasReport } from "@ringtide/proto";
 import type { Principal } from "@ringtide/session";
@@ -8,7 +8,7 @@ import { disksReport, moveDisk } from "./disks.ts";
 import { examine } from "./doctor.ts";
 import { EXPORT_COMMANDS } from "./export-commands.ts";
 import { collectFacts } from "./facts.ts";
-import { forceQuorum } from "./force.ts";
+import { forceOptionsOf } from "./force.ts";
 import { groupsReport } from "./groups.ts";
 import { holdersReport } from "./holders.ts";
 import { beginJob, jobReport, planJob, stopJob } from "./jobs.ts";
@@ -75,7 +75,7 @@ const ORDERS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["acknowledgeSync", ({ cluster }, fields) => acknowledgeLosses(cluster, textOf(fields, "name"))],
   ["forgetSync", ({ cluster }, fields) => forgetSync(cluster, textOf(fields, "name"))],
   ["acceptLoss", ({ cluster }, fields) => acceptLoss(cluster, fields)],
-  ["forceQuorum", ({ cluster }, { isTrial }) => forceQuorum(cluster, isTrial !== false)],
+  ["forceQuorum", ({ cluster }, fields) => forceQuorum(cluster, forceOptionsOf(fields))],
   ["planJob", ({ cluster }, fields) => planJob(cluster, fields)],
   ["beginJob", ({ cluster }, fields) => beginJob(cluster, fields)],
   ["stopJob", ({ cluster }) => stopJob(cluster)],

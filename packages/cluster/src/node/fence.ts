@@ -1,0 +1,100 @@
+import { asRingtideError, knows, type NodeId, RingtideError, sleep } from "@ringtide/common";
+import type { MemberRecord } from "../base/members.ts";
+import type { ClusterOptions } from "../base/options.ts";
+import type { Coordinator } from "../coordinator/coordinator.ts";
+import { type IdentityFile, isFencedIn } from "../formation/identity.ts";
+import { meet } from "../formation/meet.ts";
+import { type Peers, SILENT_HEARTBEATS } from "../health/peers.ts";
+import type { MetaState } from "../meta/state.ts";
+import type { Transport } from "../transport/transport.ts";
+import type { Membership } from "./membership.ts";
+
+interface FenceParts {
+  readonly options: ClusterOptions;
+  readonly identity: IdentityFile;
+  readonly membership: Membership;
+  readonly state: MetaState;
+  readonly peers: Pick<Peers, "sinceHeartbeatMs">;
+  readonly transport: Pick<Transport, "setMembers">;
+  readonly coordinator: Pick<Coordinator, "writeMeta">;
+}
+
+export interface FenceRequest {
+  /** `check` fails with NODE_NOT_LOST if one of the nodes is running. `store` fences them. */
+  readonly step: "check" | "store";
+  readonly nodes: readonly MemberRecord[];
+}
+
+const RETRY_MS = 1000;
+
+/**
+ * This node's part in fencing lost nodes. The lost nodes still form a majority of their old groups, so they would accept
+ * writes and overwrite the survivors' logs if they returned. The fence is in the identity file, because it must be
+ * durable before the meta group has a leader again.
+ */
+export class Fence {
+  readonly #parts: FenceParts;
+  #nextMarkMs = 0;
+
+  constructor(parts: FenceParts) {
+    this.#parts = parts;
+  }
+
+  async serve({ step, nodes }: FenceRequest): Promise<void> {
+    const added = nodes.filter(({ uuid }) => !isFencedIn(this.#parts.identity.now, uuid));
+    if (added.length === 0) return;
+    if (step === "store") await this.#store(added);
+    else await Promise.all(added.map((node) => this.#requireLost(node)));
+  }
+
+  async #requireLost({ id, uuid, addresses }: MemberRecord): Promise<void> {
+    const { options, identity, membership, state } = this.#parts;
+    // A node that is still starting sends no heartbeats, but responds to Hello.
+    const [hello, isHeard] = await Promise.all([
+      meet(addresses, options, identity.now.nodeUuid, state.formation.clusterUuid),
+      this.#sendsHeartbeats(id),
+    ]);
+    if (hello?.nodeUuid !== uuid && !isHeard) return;
+    throw new RingtideError(
+      "NODE_NOT_LOST",
+      `node ${id} is not lost: node ${membership.self} still hears it. Wait until it has started, repair the network, or stop it. Nothing was changed`,
+    );
+  }
+
+  async #sendsHeartbeats(node: NodeId): Promise<boolean> {
+    const { options, peers } = this.#parts;
+    const silenceMs = SILENT_HEARTBEATS * options.heartbeatMs;
+    const isHeard = (): boolean =>
+      Math.min(peers.sinceHeartbeatMs(node, "meta"), peers.sinceHeartbeatMs(node, "data")) < silenceMs;
+    // A script may have stopped the node just before the command.
+    if (isHeard()) await sleep(options.ports.clock, silenceMs + options.heartbeatMs);
+    return isHeard();
+  }
+
+  async #store(nodes: readonly MemberRecord[]): Promise<void> {
+    const { options, identity, membership, transport } = this.#parts;
+    await identity.fence(nodes.map(({ uuid }) => uuid));
+    transport.setMembers(membership.list);
+    options.ports.logger.warn("lost nodes fenced, as requested", { nodes: nodes.map(({ id }) => id) });
+  }
+
+  /** Marks fenced nodes as lost in the plan, from which absent and future members learn of the fence. */
+  tick(): void {
+    const { options, identity, state, coordinator } = this.#parts;
+    const { clock, logger } = options.ports;
+    if (identity.now.fenced === undefined || clock.monotonicMs() < this.#nextMarkMs) return;
+    const node = state.members.find(({ uuid, isLost }) => isLost !== true && isFencedIn(identity.now, uuid))?.id;
+    if (node === undefined || !knows(state, "lostNodes")) return;
+    this.#nextMarkMs = Number.POSITIVE_INFINITY;
+    coordinator.writeMeta(undefined, { kind: "markLost", node }).then(
+      () => {
+        this.#nextMarkMs = 0;
+      },
+      (error: unknown) => {
+        const { code, message } = asRingtideError(error);
+        logger.warn("failed to mark a fenced node as lost in the plan; retrying", { code, node, reason: message });
+        this.#nextMarkMs = clock.monotonicMs() + RETRY_MS;
+      },
+    );
+  }
+}
