@@ -9,6 +9,7 @@ import { damageProblems } from "./damage-problems.ts";
 import { diskProblems, diskRemarks } from "./disk-problems.ts";
 import { exportProblems } from "./export-problems.ts";
 import { type ClusterFacts, collectFacts, type Evidence } from "./facts.ts";
+import { forceProblems } from "./force-problems.ts";
 import { groupProblems, majorityProblems } from "./group-problems.ts";
 import { linkProblems } from "./link-problems.ts";
 import { moveProblems } from "./move-problems.ts";
@@ -61,6 +62,7 @@ export async function evidenceOf(serving: Serving, facts: ClusterFacts, earlier:
 /** Returns every problem with advice. The `problem` names are a public interface. */
 export function problemsOf(evidence: Evidence): readonly Problem[] {
   return [
+    forceProblems,
     nodeProblems,
     linkProblems,
     diskProblems,
