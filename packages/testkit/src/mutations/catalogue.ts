@@ -7,6 +7,7 @@ import { ELASTIC_MUTATIONS } from "./catalogue/elastic.ts";
 import { APPLY_MUTATIONS, FLUSH_MUTATIONS } from "./catalogue/engine.ts";
 import { EXPIRY_MUTATIONS } from "./catalogue/expiry.ts";
 import { EXPORT_MUTATIONS } from "./catalogue/export.ts";
+import { FENCE_MUTATIONS } from "./catalogue/fence.ts";
 import { GROWTH_MUTATIONS } from "./catalogue/growth.ts";
 import { MEMBERSHIP_MUTATIONS, SNAPSHOT_MUTATIONS } from "./catalogue/membership.ts";
 import { ONE_NODE_MUTATIONS } from "./catalogue/one-node.ts";
@@ -45,6 +46,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...FALLBACK_MUTATIONS,
   ...EXPIRY_MUTATIONS,
   ...PACK_MUTATIONS,
+  ...FENCE_MUTATIONS,
   ...GROWTH_MUTATIONS,
   ...DISK_MUTATIONS,
   ...SCAN_MUTATIONS,

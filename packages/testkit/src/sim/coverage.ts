@@ -166,6 +166,16 @@ export const SERIES_FLOORS: Floors = {
 };
 
 /** The minimums for `--growth`. */
+export const FENCE_FLOORS: Floors = {
+  "power loss": 15,
+  partition: 15,
+  pause: 15,
+  "older cluster version": 20,
+  "survivors lost power": 25,
+  "returned to another survivor": 20,
+  "group recreated": 5,
+};
+
 export const GROWTH_FLOORS: Floors = {
   "split by size": 100,
   "split by size postponed": 30,

@@ -9,6 +9,7 @@ export const MODES = {
   expiry: "simulate late rows, deletions and changing TTLs",
   series: "simulate series that expire, and max_series",
   disks: "simulate nodes with several disks",
+  fence: "simulate lost nodes that return after force-quorum",
   growth: "simulate groups that split by size",
   scans: "simulate aggregates on worker threads",
 } as const;

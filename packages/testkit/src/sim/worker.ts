@@ -5,6 +5,7 @@ import { runContinuousSeed } from "./continuous/run-continuous-seed.ts";
 import { runDisksSeed } from "./disks/run-disks-seed.ts";
 import { runExpirySeed } from "./expiry/run-expiry-seed.ts";
 import { runExportSeed } from "./export/run-export-seed.ts";
+import { runFenceSeed } from "./fence/run-fence-seed.ts";
 import { runGrowthSeed } from "./growth/run-growth-seed.ts";
 import { dropLeftListeners, rememberListeners } from "./left-listeners.ts";
 import { runReadsSeed } from "./reads/run-reads-seed.ts";
@@ -25,6 +26,7 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) 
   expiry: runExpirySeed,
   series: runSeriesSeed,
   disks: runDisksSeed,
+  fence: runFenceSeed,
   growth: runGrowthSeed,
   scans: runScansSeed,
 };
