@@ -16,12 +16,19 @@ import { Readiness } from "./readiness.ts";
 /** A complete node. This class wires together the cluster, the sessions and the listeners. */
 export class Node {
   readonly cluster: RunningCluster;
+  readonly sessions: SessionService;
   /** The memory that queries hold on this node. */
   readonly queryMemory: Pick<FragmentMemory, "usedBytes">;
   readonly #stop: () => Promise<void>;
 
-  private constructor(cluster: RunningCluster, queryMemory: FragmentMemory, stop: () => Promise<void>) {
+  private constructor(
+    cluster: RunningCluster,
+    sessions: SessionService,
+    queryMemory: FragmentMemory,
+    stop: () => Promise<void>,
+  ) {
     this.cluster = cluster;
+    this.sessions = sessions;
     this.queryMemory = queryMemory;
     this.#stop = stop;
   }
@@ -75,7 +82,7 @@ export class Node {
       sessions = openSessions(options, cluster);
       readiness.serves({ ...ports, cluster: node.cluster, sessions, config, settings: () => reload?.settings ?? [] });
       await doors.open("clients");
-      return new Node(node.cluster, queryMemory, () => stop(config.shutdownGraceMs));
+      return new Node(node.cluster, sessions, queryMemory, () => stop(config.shutdownGraceMs));
     } catch (error) {
       await stop(0);
       throw names.explain(error);

@@ -158,6 +158,12 @@ export const EXPIRY_FLOORS: Floors = {
   "compaction: deletions": 20,
 };
 
+/** The minimums for `--availability`. */
+export const AVAILABILITY_FLOORS: Floors = {
+  call: 50_000,
+  "fault in an idle cluster": 10,
+};
+
 /** The minimums for `--series`. */
 export const SERIES_FLOORS: Floors = {
   "live row read": 3500,

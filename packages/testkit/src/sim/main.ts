@@ -3,6 +3,7 @@ import yargs from "yargs";
 import { MUTATIONS, mutationNamed } from "../mutations/catalogue.ts";
 import { runMain } from "../run-main.ts";
 import {
+  AVAILABILITY_FLOORS,
   BACKUP_FLOORS,
   CONTINUOUS_FLOORS,
   Coverage,
@@ -30,6 +31,7 @@ const MODE_FLAGS = Object.fromEntries(
 ) as Record<Mode, { type: "boolean"; describe: string }>;
 
 const FLOORS_BY_FLAG = {
+  availability: AVAILABILITY_FLOORS,
   sync: SYNC_FLOORS,
   export: EXPORT_FLOORS,
   backup: BACKUP_FLOORS,

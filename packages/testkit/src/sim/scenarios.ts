@@ -1,5 +1,6 @@
 /** The simulator's modes besides the default one. Each has a flag of the same name, with this description. */
 export const MODES = {
+  availability: "hold one fault, and check that callers are served meanwhile",
   sync: "simulate sync from one cluster to another",
   compare: "compare replicas continuously in every seed",
   export: "simulate an export to tables",

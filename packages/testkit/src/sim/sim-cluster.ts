@@ -33,6 +33,8 @@ export interface SimClusterOptions extends WorldOptions {
   readonly blockRows?: number | undefined;
   /** Disk and clock of each node's machine. `position` counts from 0. */
   readonly machine?: (position: number) => MachineOptions;
+  /** The `location` of each node. Default: none. */
+  readonly location?: (position: number) => string;
 }
 
 /** The modules with the tasks that nodes run on worker threads. */
@@ -79,8 +81,9 @@ export class SimCluster {
   }
 
   #makeNode(host: string, position: number): SimNode {
-    const { flags, changes = SMALL_SIZES, machine, blockRows } = this.#options;
-    const config = simConfig(host, this.#seeds, flags, changes);
+    const { flags, changes = SMALL_SIZES, machine, blockRows, location } = this.#options;
+    const ownFlags = location === undefined ? flags : { ...flags, location: location(position) };
+    const config = simConfig(host, this.#seeds, ownFlags, changes);
     const node = new SimNode(this.world.addMachine(host, machine?.(position)), config, blockRows);
     node.runningNodes = () => this.nodes.filter(({ state }) => state === "runs").map(({ name }) => name);
     this.merges.watch(node);

@@ -1,5 +1,6 @@
 import { createDigest } from "@ringtide/tsfile";
 import { exitUnlessApplied } from "../mutations/register.ts";
+import { runAvailabilitySeed } from "./availability/run-availability-seed.ts";
 import { runBackupSeed } from "./backup/run-backup-seed.ts";
 import { runContinuousSeed } from "./continuous/run-continuous-seed.ts";
 import { runDisksSeed } from "./disks/run-disks-seed.ts";
@@ -18,6 +19,7 @@ import { runSyncSeed } from "./sync/run-sync-seed.ts";
 const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) => Promise<SeedResult>>> = {
   cluster: runSeed,
   compare: (seed, options) => runSeed(seed, { ...options, alwaysCompares: true }),
+  availability: runAvailabilitySeed,
   sync: runSyncSeed,
   export: runExportSeed,
   backup: runBackupSeed,

@@ -17,6 +17,8 @@ export interface MessageFaults {
 export interface Route {
   readonly from: string;
   readonly to: string;
+  /** The port that the connection was made to, as `host:port`. */
+  readonly listener: string;
   retry(): void;
 }
 
@@ -36,7 +38,7 @@ export interface Medium {
   readonly messageFaults: MessageFaults | undefined;
   host(name: string): { readonly listeners: Map<number, Listener> };
   isUp(host: string): boolean;
-  isCut(from: string, to: string): boolean;
+  isBlocked(route: Route): boolean;
   latencyMs(from: string, to: string): number;
   blocked(route: Route): void;
   opened(end: Endpoint): void;

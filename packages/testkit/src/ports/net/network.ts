@@ -103,6 +103,15 @@ export class Network implements Medium {
     this.#cuts.add(`${from}>${to}`);
   }
 
+  /** Like a firewall that drops what `from` sends to one port of `to`. */
+  blockPort(from: string, to: string, port: number): void {
+    this.cut(from, `${to}:${port}`);
+  }
+
+  isBlocked({ from, to, listener }: Route): boolean {
+    return this.isCut(from, to) || this.isCut(from, listener);
+  }
+
   cutBoth(a: string, b: string): void {
     this.cut(a, b);
     this.cut(b, a);
@@ -132,7 +141,7 @@ export class Network implements Medium {
 
   #retry(): void {
     for (const pipe of this.#blocked) {
-      if (this.isCut(pipe.from, pipe.to)) continue;
+      if (this.isBlocked(pipe)) continue;
       this.#blocked.delete(pipe);
       pipe.retry();
     }

@@ -15,6 +15,7 @@ const RETRANSMIT_MS = 300;
 export class Pipe {
   readonly from: string;
   readonly to: string;
+  readonly listener: string;
   /** Called when a message arrives at a machine that runs but whose process is gone. */
   onReset: (() => void) | undefined;
   readonly #network: Medium;
@@ -24,10 +25,11 @@ export class Pipe {
   #lastDueMs = 0;
   #freeMs = 0;
 
-  constructor(network: Medium, from: string, to: string) {
+  constructor(network: Medium, from: string, to: string, listener: string) {
     this.#network = network;
     this.from = from;
     this.to = to;
+    this.listener = listener;
   }
 
   /** Sends a message. `deliver` runs in the receiving process. */
@@ -49,7 +51,7 @@ export class Pipe {
 
   #arrive(frame: Frame): void {
     this.#armed = undefined;
-    if (this.#network.isCut(this.from, this.to)) {
+    if (this.#network.isBlocked(this)) {
       this.#network.blocked(this);
       return;
     }

@@ -102,8 +102,8 @@ export class SimConnection implements Connection {
       owner.after(0, "refused", () => fail("does not resolve"));
       return waiting;
     }
-    const there = new Pipe(network, host, to);
-    const back = new Pipe(network, to, host);
+    const there = new Pipe(network, host, to, `${to}:${port}`);
+    const back = new Pipe(network, to, host, there.listener);
     const remote = `${host}:${network.freePort(host)}`;
     there.send(0, network.owner, "connect", () => {
       if (!network.isUp(to)) return;

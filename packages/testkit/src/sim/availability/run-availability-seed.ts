@@ -1,0 +1,185 @@
+import type { RunningCluster } from "@ringtide/cluster";
+import { type GroupNumber, slotOf } from "@ringtide/common";
+import { SeededRandom } from "../../random/seeded-random.ts";
+import { Coverage } from "../coverage.ts";
+import { RECOVERY_LIMIT_MS, settle, traceWorld, untilNewestVersion } from "../plain-cluster.ts";
+import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import { SimCluster } from "../sim-cluster.ts";
+import { clientAddress } from "../sim-config.ts";
+import type { SimNode } from "../sim-node.ts";
+import { Callers } from "./callers.ts";
+import { Elections } from "./elections.ts";
+import { endFaults, LASTING_FAULTS, type LastingFault } from "./faults.ts";
+import { checkLatency, checkLeadersStay, checkStalls, type Period } from "./service-checks.ts";
+
+const FAULT_MS = 120_000;
+/** By this time after the start of a fault, leaders and latency must have settled. */
+const SETTLED_MS = 20_000;
+/** Longer than the time for which a recovered node gets no leaderships back. */
+const AFTER_FAULT_MS = 45_000;
+/** Longer than quiesce_after_ms. */
+const IDLE_MS = 7000;
+/** The mean pauses between two rounds of calls. Calls take most of the simulation's time, so most pauses are long. */
+const PAUSE_MS = { short: 400, medium: 1500, long: 8000 };
+
+/** Holds one fault while callers use every node. Never rejects: any error is returned as the failure. */
+export async function runAvailabilitySeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
+  const run = new AvailabilityRun(seed, options);
+  let failure: SeedFailure | undefined;
+  try {
+    await run.run();
+  } catch (error) {
+    failure = failureOf(seed, error);
+    failure = { ...failure, message: `${failure.message} (${run.description})` };
+  }
+  return resultOf(run.cluster, run.coverage, { seed, operations: run.coverage.get("call"), failure });
+}
+
+class AvailabilityRun {
+  readonly cluster: SimCluster;
+  readonly coverage = new Coverage();
+  readonly description: string;
+  readonly #random: SeededRandom;
+  readonly #say: (line: string) => void;
+  readonly #elections: Elections;
+  readonly #fault: LastingFault;
+  readonly #victim: SimNode;
+  readonly #other: SimNode;
+
+  constructor(seed: number, { trace }: SeedOptions) {
+    const random = new SeededRandom(seed);
+    const nodes = random.pick([3, 3, 3, 4, 4, 4, 5, 5, 6, 7, 8, 9]);
+    const replicas = nodes >= 5 && random.chance(0.3) ? 5 : 3;
+    const sites = 1 + random.below(3);
+    const faults = Object.entries(LASTING_FAULTS);
+    const [name, fault] = faults[seed % faults.length] as [string, LastingFault];
+    this.cluster = new SimCluster({
+      seed,
+      nodes,
+      changes: {},
+      flags: { default_replica_num: String(replicas), internal_secret: "simulated" },
+      location: (position) => `site${random.below(sites)}/rack${position}`,
+    });
+    traceWorld(this.cluster, trace);
+    this.#random = random;
+    this.#say = (line) => trace?.(`--- ${line}`);
+    this.#elections = new Elections(this.cluster);
+    this.#fault = fault;
+    // The first node usually leads the meta group.
+    this.#victim = random.chance(0.3) ? this.cluster.node(0) : random.pick(this.cluster.nodes);
+    this.#other = random.pick(this.cluster.nodes.filter((node) => node !== this.#victim));
+    const place = fault.affects === "link" ? `${this.#victim.name} and ${this.#other.name}` : this.#victim.name;
+    this.description = `${name} at ${place}, ${nodes} nodes, ${replicas} replicas`;
+    this.coverage.add(name);
+    this.coverage.add(`${nodes} nodes`);
+  }
+
+  async run(): Promise<void> {
+    const { cluster } = this;
+    await this.#form();
+    const callers = await this.#connect();
+    const usual = await this.#call(callers, 3000, PAUSE_MS.short);
+    await this.#holdFault(callers, usual);
+    await this.#recover(callers);
+    await settle(cluster);
+    const { session } = await cluster.runFor(cluster.connect(), RECOVERY_LIMIT_MS);
+    await cluster.runFor(callers.checkRows(session), RECOVERY_LIMIT_MS);
+    for (const { calls } of callers.all) this.coverage.add("call", calls.length);
+  }
+
+  /** Forms the cluster, and waits until its replicas and leaders have moved to match the locations. */
+  async #form(): Promise<void> {
+    const { cluster } = this;
+    await cluster.form();
+    await untilNewestVersion(cluster, RECOVERY_LIMIT_MS);
+    const { metaState } = runningOn(this.#victim);
+    let index = 0;
+    while (index !== metaState.appliedIndex) {
+      index = metaState.appliedIndex;
+      await cluster.run(IDLE_MS);
+    }
+  }
+
+  async #connect(): Promise<Callers> {
+    const { cluster } = this;
+    const victim = runningOn(this.#victim);
+    const devices = deviceOfEachGroup(victim);
+    const callers = new Callers(cluster, [...devices.values()]);
+    for (const [group, device] of devices)
+      if (victim.replica(group)?.raft.status().role === "leader") callers.eventDevice = device;
+    for (const { name } of [this.#victim, this.#other]) {
+      const connecting = cluster.connect({ addresses: [clientAddress(name)] });
+      callers.addLibrary(await cluster.runFor(connecting, RECOVERY_LIMIT_MS));
+    }
+    // The library creates the series.
+    await this.#call(callers, 500, PAUSE_MS.short);
+    for (const node of cluster.nodes) callers.addPinned(node);
+    return callers;
+  }
+
+  /** Starts rounds of calls for `forMs`. */
+  async #call(callers: Callers, forMs: number, pauseMs: number): Promise<Period> {
+    const { world } = this.cluster;
+    const startMs = world.nowMs;
+    while (world.nowMs < startMs + forMs) {
+      for (const caller of callers.all) caller.start();
+      await this.cluster.run(pauseMs * this.#random.between(0.5, 1.5));
+    }
+    return { startMs, endMs: world.nowMs };
+  }
+
+  async #holdFault(callers: Callers, usual: Period): Promise<void> {
+    const { cluster } = this;
+    const { affects, stallMs, begin } = this.#fault;
+    if (this.#random.chance(0.25)) {
+      await cluster.run(IDLE_MS);
+      this.coverage.add("fault in an idle cluster");
+    } else {
+      // The fault begins while calls are in flight.
+      for (const caller of callers.all) caller.start();
+      await cluster.run(this.#random.between(0.1, 5));
+    }
+    const startMs = cluster.world.nowMs;
+    this.#say(this.description);
+    begin({ cluster, random: this.#random, victim: this.#victim, other: this.#other });
+    await this.#call(callers, 3000, PAUSE_MS.short);
+    await this.#call(callers, SETTLED_MS - 3000, PAUSE_MS.medium);
+    const settled = await this.#call(callers, 3000, PAUSE_MS.short);
+    const late = await this.#call(callers, startMs + FAULT_MS - settled.endMs, PAUSE_MS.long);
+
+    const served = callers.all.filter(({ node }) => affects !== "node" || node !== this.#victim);
+    const longestMs = checkStalls(served, { startMs, endMs: late.endMs }, stallMs, this.#elections);
+    this.coverage.add(`longest stall of a seed below ${Math.floor(longestMs / 1000) + 1} s`);
+    if (affects !== "all") {
+      const fast = served.filter(({ node }) => affects !== "speed" || (node !== undefined && node !== this.#victim));
+      checkLatency(fast, usual, settled);
+      checkLatency(fast, usual, late);
+    }
+    const faulty = affects === "link" ? [this.#victim.name, this.#other.name] : [this.#victim.name];
+    checkLeadersStay(this.#elections, startMs, affects === "all" ? [] : faulty);
+    checkLeadersStay(this.#elections, settled.startMs, []);
+  }
+
+  /** The return of a node or a link must not disturb the callers at the other nodes either. */
+  async #recover(callers: Callers): Promise<void> {
+    this.#say("the fault ends");
+    endFaults(this.cluster);
+    const period = await this.#call(callers, AFTER_FAULT_MS, 2 * PAUSE_MS.medium);
+    const served = callers.all.filter(({ node }) => node !== this.#victim);
+    checkStalls(served, period, this.#fault.stallMs, this.#elections);
+  }
+}
+
+function runningOn({ node, name }: SimNode): RunningCluster {
+  if (node === undefined) throw new Error(`${name} is not running`);
+  return node.cluster;
+}
+
+function deviceOfEachGroup({ metaState: { table, formation } }: RunningCluster): ReadonlyMap<GroupNumber, string> {
+  const devices = new Map<GroupNumber, string>();
+  for (let number = 0; devices.size < table.groups.length; number++) {
+    const device = `root.plant.d${number}`;
+    devices.set(table.groupOfSlot(slotOf(device, formation.slotStrategy)), device);
+  }
+  return devices;
+}
