@@ -18,6 +18,7 @@ export type {
   JobOrder,
   JobPlan,
   JobReport,
+  LeaderSitesReport,
   LogsReport,
   LossReport,
   LostRows,

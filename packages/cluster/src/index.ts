@@ -4,9 +4,11 @@ export {
   addressText,
   type DataGroupPlan,
   type FormationRecord,
+  isInLeaderSite,
   type MemberRecord,
   type NodeAddresses,
   type NodeRecord,
+  siteOf,
 } from "./base/members.ts";
 export { requireFeature } from "./base/older-nodes.ts";
 export type { ClusterLimits, ClusterOptions, Ports, SeedWait } from "./base/options.ts";
@@ -70,6 +72,6 @@ export type { JobParts } from "./repair/jobs.ts";
 export type { GroupLoss } from "./repair/losses.ts";
 export { CAUGHT_UP_ENTRIES } from "./tasks/members-task.ts";
 export { PLACE_PARTS, placesIn } from "./tasks/place-replicas.ts";
-export { duePlacements, MAX_MOVES, type PlannedCluster } from "./tasks/placement-task.ts";
+export { balancedPlacements, duePlacements, MAX_MOVES, type PlannedCluster } from "./tasks/placement-task.ts";
 export { Forwarder, serveForward } from "./transport/forwarder.ts";
 export { Transport } from "./transport/transport.ts";

@@ -116,6 +116,10 @@ export const FEATURES = {
   wildcardTypes: 4,
   /** The plan marks fenced nodes as lost, and a move can cancel the split of a group without a survivor. */
   lostNodes: 5,
+  /** Heartbeats report broken links and slow nodes, and leadership moves away from them. */
+  linkReports: 5,
+  /** The cluster plan can name the sites whose nodes should lead. */
+  leaderSites: 5,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -7,6 +7,7 @@ import { groups } from "./groups.ts";
 import { host } from "./host.ts";
 import { inspect } from "./inspect.ts";
 import { keep } from "./keep.ts";
+import { leaderSites } from "./leader-sites.ts";
 import { log } from "./log.ts";
 import { logview } from "./logview.ts";
 import { moveDisk } from "./move-disk.ts";
@@ -55,6 +56,7 @@ runTool({
     replicas,
     drain,
     transferLeader,
+    leaderSites,
     forceQuorum,
     sync,
   ],

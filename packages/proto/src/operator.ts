@@ -28,6 +28,10 @@ export type OperatorCommand =
   | { readonly do: "keep"; readonly node: number }
   /** Changes the number of replicas of each slot. Returns `ReplicasReport`. */
   | { readonly do: "replicas"; readonly replicas: number }
+  /** Returns `LeaderSitesReport`. */
+  | { readonly do: "leaderSites" }
+  /** Names the sites whose nodes should lead; with none, all nodes may. Returns `LeaderSitesReport`. */
+  | { readonly do: "setLeaderSites"; readonly sites: readonly string[] }
   /** Lists the nodes that have the data of a path, or of a storage group. Returns `HoldersReport`. */
   | { readonly do: "holders"; readonly path: string }
   /**
@@ -446,4 +450,13 @@ export interface Problem {
 export interface Remark extends Pick<Problem, "text" | "advice"> {
   /** A stable name. */
   readonly remark: string;
+}
+
+export interface LeaderSitesReport {
+  /** Empty if all nodes may lead. */
+  readonly sites: readonly string[];
+  /** The nodes in these sites. */
+  readonly nodes: readonly number[];
+  /** The data groups that have no replica on any of these nodes. */
+  readonly groupsElsewhere: readonly string[];
 }

@@ -85,3 +85,13 @@ export function holdersOf({ members, wanted = [] }: DataGroupPlan): readonly Nod
 export function areSame(some: readonly NodeId[], others: readonly NodeId[]): boolean {
   return some.length === others.length && some.every((id) => others.includes(id));
 }
+
+/** The first part of a node's location, or undefined if it has none. */
+export function siteOf({ location }: NodeRecord): string | undefined {
+  return location?.split("/", 1)[0];
+}
+
+/** True for every node if no leader sites are set. */
+export function isInLeaderSite(node: NodeRecord, leaderSites: readonly string[] = []): boolean {
+  return leaderSites.length === 0 || leaderSites.some((site) => site === siteOf(node));
+}

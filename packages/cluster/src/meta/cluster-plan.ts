@@ -5,6 +5,7 @@ import {
   areSame,
   type DataGroupPlan,
   type FormationRecord,
+  isInLeaderSite,
   type NodeAddresses,
   type NodeRecord,
   type StoredGroup,
@@ -25,6 +26,7 @@ interface StoredNodesAndGroups {
   /** The last group created by a split. Absent if no group has split. */
   readonly lastPart?: GroupNumber;
   readonly isPaused?: true;
+  readonly leaderSites?: readonly string[];
   readonly groups: readonly StoredGroup[];
 }
 
@@ -44,6 +46,7 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
   #replicas = 0;
   #lastPart: GroupNumber = 0;
   #isPaused = false;
+  #leaderSites: readonly string[] = [];
   #table: PartitionTable;
   /** Nothing has changed since the cluster was formed. */
   #isAsFormed = true;
@@ -63,6 +66,7 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
     this.#replicas = stored?.replicas ?? replicas;
     this.#lastPart = stored?.lastPart ?? restored?.lastPart ?? FIRST_PART - 1;
     this.#isPaused = stored?.isPaused === true;
+    this.#leaderSites = stored?.leaderSites ?? [];
     this.#table = stored === undefined ? this.formed : PartitionTable.restore(stored.groups, slotStrategy.slotCount);
   }
 
@@ -74,6 +78,7 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
       replicas: this.#replicas,
       ...(this.#lastPart >= FIRST_PART && { lastPart: this.#lastPart }),
       ...(this.#isPaused && { isPaused: true as const }),
+      ...(this.#leaderSites.length > 0 && { leaderSites: this.#leaderSites }),
       groups: this.#table.store(),
     };
     return { plan };
@@ -97,6 +102,16 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
   /** While true, no replica move starts. */
   get isPaused(): boolean {
     return this.#isPaused;
+  }
+
+  /** The sites whose nodes should lead. Empty if all nodes may. */
+  get leaderSites(): readonly string[] {
+    return this.#leaderSites;
+  }
+
+  isInLeaderSite(id: NodeId): boolean {
+    const node = this.#nodes.get(id);
+    return node === undefined ? this.#leaderSites.length === 0 : isInLeaderSite(node, this.#leaderSites);
   }
 
   get table(): PartitionTable {
@@ -144,6 +159,10 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
         return this.#groupSplit(command);
       case "setReplicas":
         return this.#setReplicas(command.replicas);
+      case "setLeaderSites":
+        if (this.#leaderSites.join() === command.sites.join()) return NOTHING;
+        this.#leaderSites = command.sites;
+        return DONE;
       case "pauseMoves":
         if (this.#isPaused === command.isPaused) return NOTHING;
         this.#isPaused = command.isPaused;

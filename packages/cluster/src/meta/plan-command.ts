@@ -43,6 +43,8 @@ export type PlanCommand =
       readonly slots?: readonly SlotRun[];
     }
   | { readonly kind: "setReplicas"; readonly replicas: number }
+  /** An empty list lets all nodes lead. */
+  | { readonly kind: "setLeaderSites"; readonly sites: readonly string[] }
   | { readonly kind: "pauseMoves"; readonly isPaused: boolean };
 
 /** The maximum number of parts in one split. */
@@ -84,6 +86,10 @@ export function readPlanCommand(fields: CommandFields): PlanCommand | undefined 
     }
     case "setReplicas":
       return isId(replicas) ? { kind, replicas } : undefined;
+    case "setLeaderSites": {
+      const { sites } = fields;
+      return Array.isArray(sites) && sites.every((site) => typeof site === "string") ? { kind, sites } : undefined;
+    }
     case "pauseMoves":
       return typeof isPaused === "boolean" ? { kind, isPaused } : undefined;
     default:

@@ -169,6 +169,10 @@ export class MetaState {
     return this.plan.formed.groups.filter(({ members }) => members.includes(node)).map(({ group }) => group);
   }
 
+  isInLeaderSite(node: NodeId): boolean {
+    return this.plan.isInLeaderSite(node);
+  }
+
   /** Returns the preferred leader of a group, or 0 if there is none. */
   homeOf(group: GroupNumber): NodeId {
     return this.table.homeOf(group);

@@ -8,6 +8,8 @@ export interface PlaceableNode {
   readonly isLeaving: boolean;
   /** The node's location: `site/rack/machine`, or a prefix of that. Nodes in one location may fail together. */
   readonly place: string;
+  /** If false, the node is the preferred leader only of groups that have no member in a leader site. */
+  readonly isInLeaderSite?: boolean;
 }
 
 export interface PlaceableGroup {
@@ -188,18 +190,23 @@ class Placing {
     const counts = new Map<NodeId, number>();
     const led = (node: NodeId) => counts.get(node) ?? 0;
     const least = (members: readonly NodeId[]) => members.toSorted((a, b) => led(a) - led(b) || a - b)[0] as NodeId;
+    const excluded = new Set(this.#nodes.filter(({ isInLeaderSite }) => isInLeaderSite === false).map(({ id }) => id));
+    const eligible = (group: GroupNumber) => {
+      const inLeaderSites = this.#of(group).filter((id) => !excluded.has(id));
+      return inLeaderSites.length > 0 ? inLeaderSites : this.#of(group);
+    };
     const lead = (group: GroupNumber, home: NodeId) => {
       const before = homes.get(group);
       if (before !== undefined) counts.set(before, led(before) - 1);
       counts.set(home, led(home) + 1);
       homes.set(group, home);
     };
-    for (const { group, home } of this.#groups) if (this.#of(group).includes(home)) lead(group, home);
-    for (const { group } of this.#groups) if (!homes.has(group)) lead(group, least(this.#of(group)));
+    for (const { group, home } of this.#groups) if (eligible(group).includes(home)) lead(group, home);
+    for (const { group } of this.#groups) if (!homes.has(group)) lead(group, least(eligible(group)));
     for (let isEven = false; !isEven; ) {
       isEven = true;
       for (const [group, home] of homes) {
-        const better = least(this.#of(group));
+        const better = least(eligible(group));
         if (led(home) - led(better) < 2) continue;
         lead(group, better);
         isEven = false;

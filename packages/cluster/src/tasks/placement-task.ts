@@ -1,5 +1,5 @@
 import { asRingtideError, type Clock, type GroupNumber, knows, type Logger, type NodeId } from "@ringtide/common";
-import { areSame, type DataGroupPlan, holdersOf, type NodeRecord } from "../base/members.ts";
+import { areSame, type DataGroupPlan, holdersOf, isInLeaderSite, type NodeRecord } from "../base/members.ts";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import { Unchanged } from "../base/unchanged.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
@@ -125,8 +125,8 @@ export class PlacementTask {
 
   #due(statuses: ReadonlyMap<NodeId, NodeStatus | undefined>): readonly Placement[] {
     const { plan, table } = this.#parts.state;
-    const { nodes, replicas } = plan;
-    const due = duePlacements({ nodes, replicas, groups: table.groups }, statuses);
+    const { nodes, replicas, leaderSites } = plan;
+    const due = duePlacements({ nodes, replicas, leaderSites, groups: table.groups }, statuses);
     return due.filter(({ group }) => table.plan(group)?.parts === undefined && mayMove(table.plan(group), statuses));
   }
 }
@@ -135,15 +135,17 @@ export class PlacementTask {
 export interface PlannedCluster {
   readonly nodes: readonly NodeRecord[];
   readonly replicas: number;
+  readonly leaderSites?: readonly string[];
   readonly groups: readonly DataGroupPlan[];
 }
 
 /** Whether every group is on all nodes and none is leaving. Nothing can move then, whatever the nodes report. */
-function isEverywhere({ plan: { nodes, replicas }, table }: Pick<MetaState, "plan" | "table">): boolean {
+function isEverywhere({ plan, table }: Pick<MetaState, "plan" | "table">): boolean {
+  const { nodes, replicas } = plan;
   if (nodes.length > replicas || nodes.some(({ isLeaving }) => isLeaving === true)) return false;
   return table.groups.every(({ wanted, members, home }) => {
     const isOnAll = members.length === nodes.length && nodes.every(({ id }) => members.includes(id));
-    return wanted === undefined && isOnAll && members.includes(home);
+    return wanted === undefined && isOnAll && members.includes(home) && plan.isInLeaderSite(home);
   });
 }
 
@@ -152,19 +154,17 @@ function isStuck({ wanted = [] }: DataGroupPlan, nodes: readonly NodeRecord[]): 
   return nodes.some(({ id, isLeaving, isLost }) => (isLeaving === true || isLost === true) && wanted.includes(id));
 }
 
-/**
- * Returns the groups that need other members or another preferred leader, except those already moving. Leadership is
- * rebalanced only while replicas move; otherwise groups keep the preferred leaders that the operator chose.
- */
-export function duePlacements(
-  { nodes, replicas, groups }: PlannedCluster,
+/** Returns the members and the preferred leader that each group has in a balanced cluster. */
+export function balancedPlacements(
+  { nodes, replicas, leaderSites, groups }: PlannedCluster,
   statuses: ReadonlyMap<NodeId, NodeStatus | undefined>,
 ): readonly Placement[] {
-  const placeable = nodes.map(({ id, isLeaving, isLost, location, addresses }) => ({
-    id,
-    isLeaving: isLeaving === true || isLost === true,
-    isOpen: isLeaving !== true && statuses.get(id)?.diskLevel === 0,
-    place: location ?? addresses.host,
+  const placeable = nodes.map((node) => ({
+    id: node.id,
+    isLeaving: node.isLeaving === true || node.isLost === true,
+    isOpen: node.isLeaving !== true && statuses.get(node.id)?.diskLevel === 0,
+    place: node.location ?? node.addresses.host,
+    isInLeaderSite: isInLeaderSite(node, leaderSites),
   }));
   const sized = groups.map((one) => ({
     group: one.group,
@@ -172,9 +172,22 @@ export function duePlacements(
     members: one.wanted ?? one.members,
     sizeBytes: sizeOf(one.group, statuses),
   }));
+  return placeReplicas(sized, placeable, replicas);
+}
+
+/**
+ * Returns the groups that need other members or another preferred leader, except those already moving. Leadership is
+ * rebalanced only while replicas move or a preferred leader is outside the leader sites; otherwise groups keep the
+ * preferred leaders that the operator chose.
+ */
+export function duePlacements(
+  cluster: PlannedCluster,
+  statuses: ReadonlyMap<NodeId, NodeStatus | undefined>,
+): readonly Placement[] {
+  const { nodes, leaderSites, groups } = cluster;
   const lost = new Set(nodes.filter(({ isLost }) => isLost === true).map(({ id }) => id));
   const plans = new Map(groups.map((plan) => [plan.group, plan]));
-  const changed = placeReplicas(sized, placeable, replicas).filter(({ group, home, members }) => {
+  const changed = balancedPlacements(cluster, statuses).filter(({ group, home, members }) => {
     const now = plans.get(group);
     if (now === undefined) return false;
     // A group without a survivor has nothing to copy, and its move would keep other groups from moving.
@@ -182,9 +195,11 @@ export function duePlacements(
     if (now.wanted !== undefined) return isStuck(now, nodes) && !areSame(now.wanted, members);
     return now.home !== home || !areSame(now.members, members);
   });
-  const isNeeded = ({ group, members }: Placement) => {
+  const mayLead = (id: NodeId) => nodes.some((node) => node.id === id && isInLeaderSite(node, leaderSites));
+  const isNeeded = ({ group, home, members }: Placement) => {
     const now = plans.get(group);
-    return now === undefined || !areSame(now.members, members) || !members.includes(now.home);
+    if (now === undefined || !areSame(now.members, members) || !members.includes(now.home)) return true;
+    return mayLead(home) && !mayLead(now.home);
   };
   return groups.some(({ wanted }) => wanted !== undefined) || changed.some(isNeeded) ? changed : [];
 }

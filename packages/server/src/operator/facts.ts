@@ -57,6 +57,7 @@ export async function collectFacts(cluster: RunningCluster): Promise<ClusterFact
   return {
     nodes: plan.nodes,
     replicas: plan.replicas,
+    leaderSites: plan.leaderSites,
     isPaused: plan.isPaused,
     isOpen: access.isOpen,
     groups,

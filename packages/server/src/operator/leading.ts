@@ -21,6 +21,7 @@ export async function lead(cluster: RunningCluster, name: string, node: NodeId):
   const plan = groupNamed(facts, name);
   const { group, members, wanted = members } = plan;
   requireFit(group, wanted, node);
+  requireLeaderSite(cluster, wanted, node);
   if (plan.home === node) return { changed: false };
   const groups = facts.groups.map((one) => (one === plan ? { ...one, home: node } : one));
   const due = duePlacements({ ...facts, groups }, facts.statuses).find((placement) => placement.group === group);
@@ -39,6 +40,7 @@ function leadMeta(cluster: RunningCluster, node: NodeId): Changed {
   assert(raft !== undefined, "every node has a replica of the meta group");
   const { role, leader, configuration } = raft.status();
   requireFit(META_GROUP, configuration.voters, node);
+  requireLeaderSite(cluster, configuration.voters, node);
   if (leader === node) return { changed: false };
   if (role !== "leader")
     throw new RingtideError(
@@ -47,6 +49,15 @@ function leadMeta(cluster: RunningCluster, node: NodeId): Changed {
     );
   raft.transferLeadership(node);
   return { changed: true };
+}
+
+function requireLeaderSite({ metaState }: RunningCluster, members: readonly NodeId[], node: NodeId): void {
+  const eligible = members.filter((member) => metaState.isInLeaderSite(member));
+  if (eligible.length === 0 || eligible.includes(node)) return;
+  throw new RingtideError(
+    "CONFIG_INVALID_VALUE",
+    `node ${node} is not in a leader site: choose one of ${eligible.join(", ")}, or change nodetool leader-sites`,
+  );
 }
 
 function requireFit(group: GroupNumber, members: readonly NodeId[], node: NodeId): void {

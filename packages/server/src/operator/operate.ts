@@ -12,6 +12,7 @@ import { forceOptionsOf } from "./force.ts";
 import { groupsReport } from "./groups.ts";
 import { holdersReport } from "./holders.ts";
 import { beginJob, jobReport, planJob, stopJob } from "./jobs.ts";
+import { leaderSitesReport, setLeaderSites } from "./leader-sites.ts";
 import { drain, lead } from "./leading.ts";
 import { logsReport } from "./logs.ts";
 import { acceptLoss } from "./losses.ts";
@@ -37,6 +38,7 @@ const QUESTIONS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
     async (serving, fields) => holdersReport(serving, await collectFacts(serving.cluster), textOf(fields, "path")),
   ],
   ["partitions", (serving, fields) => partitionsReport(serving, textOf(fields, "path"), rangeOf(fields))],
+  ["leaderSites", ({ cluster }) => leaderSitesReport(cluster)],
   ["logs", ({ cluster }) => logsReport(cluster)],
   ["config", (serving) => configReport(serving)],
   ["sync", async ({ cluster }) => syncReport(await collectFacts(cluster))],
@@ -70,6 +72,7 @@ const ORDERS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["drain", ({ cluster }) => drain(cluster, true)],
   ["undrain", ({ cluster }) => drain(cluster, false)],
   ["lead", ({ cluster }, fields) => lead(cluster, textOf(fields, "group"), numberOf(fields, "node"))],
+  ["setLeaderSites", ({ cluster }, fields) => setLeaderSites(cluster, fields)],
   ["moveDisk", ({ cluster }, fields) => moveDisk(cluster, fields)],
   ["pauseSync", ({ cluster }, fields) => pauseCopy(cluster, textOf(fields, "name"), flagOf(fields, "isPaused"))],
   ["acknowledgeSync", ({ cluster }, fields) => acknowledgeLosses(cluster, textOf(fields, "name"))],
