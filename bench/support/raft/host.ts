@@ -80,7 +80,7 @@ export class RaftHost {
     this.#turns = new TurnQueue(ports.clock);
     this.#health = new NodeHealth({
       ...ports,
-      syncs: { oldestPendingMs: () => 0 },
+      syncs: { oldestPendingMs: () => 0, medianSyncMs: () => undefined },
       diskWatch: { level: 0 },
       tickMs: options.tickMs,
       encoderVersion: NEWEST_ENCODER_VERSION,

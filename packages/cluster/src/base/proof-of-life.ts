@@ -1,5 +1,6 @@
-import type { GroupNumber } from "@ringtide/common";
+import type { GroupNumber, NodeId } from "@ringtide/common";
 import type { EncoderVersion } from "@ringtide/tsfile";
+import type { GroupPort } from "./group-port.ts";
 import type { ClusterVersion } from "./version.ts";
 
 /** The liveness report in a heartbeat: the state of the sender's disks and event loop, and its versions. */
@@ -19,6 +20,23 @@ export interface ProofOfLife {
   readonly unfitReasons?: ReadonlyMap<GroupNumber, number>;
   /** The sender's max_series, if it has reached that limit. */
   readonly reachedMaxSeries?: number | undefined;
+  readonly links?: LinkReport | undefined;
+  readonly speed?: SpeedReport | undefined;
+}
+
+/** For each port: the peers that a node does not hear, and those to which its link is broken; see `Links`. */
+export type LinkReport = Readonly<
+  Record<GroupPort, { readonly unheard: readonly NodeId[]; readonly broken: readonly NodeId[] }>
+>;
+
+/** A node's median latencies. Each is undefined without a recent measurement. */
+export interface Latencies {
+  readonly syncMs: number | undefined;
+  readonly roundTripMs: number | undefined;
+}
+
+export interface SpeedReport extends Latencies {
+  readonly isSlow: boolean;
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { Address, DoorName, GroupNumber, NodeId } from "@ringtide/common";
 import type { StateDigest } from "@ringtide/engine";
 import type { CopyBorder, CopyNotices, CopyRefusal, ProtocolStatus, ToolProgress } from "@ringtide/proto";
+import type { GroupPort } from "./group-port.ts";
 import type { ProgressNote } from "./progress.ts";
 import type { DiskLevel } from "./proof-of-life.ts";
 
@@ -220,6 +221,20 @@ export interface DisksStatus {
   readonly lostDisks?: readonly { readonly directory: string; readonly groups: readonly GroupNumber[] }[];
 }
 
+/** Messages of `from` do not arrive at `to`, although a third node reaches both. */
+export interface BrokenLink {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly port: GroupPort;
+}
+
+/** The median sync time or round trip of a slow node, and that of the other nodes. */
+export interface Slowness {
+  readonly cause: "disk" | "network";
+  readonly ms: number;
+  readonly othersMs: number;
+}
+
 /** A node's report on itself. Older nodes may omit the optional fields. */
 export interface NodeStatus extends DoorsStatus, DisksStatus {
   readonly node: NodeId;
@@ -237,6 +252,12 @@ export interface NodeStatus extends DoorsStatus, DisksStatus {
   readonly wallMs?: number;
   /** The node is draining: it transfers its leaderships to other nodes and accepts none. */
   readonly drains?: boolean;
+  /** The peers that the node does not hear on some port. Absent if there are none. */
+  readonly unheard?: readonly NodeId[];
+  /** The broken links of which the node is one end. Absent if there are none. */
+  readonly brokenLinks?: readonly BrokenLink[];
+  /** Set while the node transfers its leaderships because it is much slower than the others. */
+  readonly slow?: Slowness;
   readonly settings?: NodeSettings;
   /** Nodes of 0.3 and earlier do not send it. */
   readonly series?: SeriesStatus;

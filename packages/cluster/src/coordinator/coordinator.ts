@@ -16,6 +16,7 @@ import {
 } from "@ringtide/common";
 import type { FeedNews } from "@ringtide/engine";
 import { decodeMessage, encodeMessage, JsonText, MembersRequest } from "@ringtide/proto";
+import type { GroupPort } from "../base/group-port.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { type Applied, COMPARE_INTERVAL_MS, type GroupRequest, RequestKind } from "../base/request.ts";
 import { encodeFeedQuestion, type RangeState, stateIn } from "../data/feed-question.ts";
@@ -157,7 +158,10 @@ export class Coordinator {
         aliasesCount: options.aliasesCount === true && knows(this.#parts.metaState, "seriesProperties"),
       };
       try {
-        return await this.#requestAt(this.#target(group, attempt), asked, leftMs);
+        const target = this.#target(group, attempt);
+        const applied = await this.#requestAt(target, asked, leftMs, isOnce);
+        this.#leaders.remember(group, target);
+        return applied;
       } catch (error) {
         const known = asRingtideError(error);
         if (known.code === "SLOT_NOT_OWNED") throw known;
@@ -192,13 +196,21 @@ export class Coordinator {
 
   /** Makes a single attempt at the known leader. The payload carries its own request ids. */
   writeOnce(group: GroupNumber, payload: Uint8Array, deadline: Deadline): Promise<Applied> {
-    const leader = this.leaderOf(group);
+    const leader = this.#leaders.liveLeaderOf(group);
     if (leader === 0) return Promise.reject(new RingtideError("NO_LEADER", `${groupName(group)} has no known leader`));
     return this.#requestAt(
       leader,
       { group, kind: RequestKind.WRITE, session: 0, sequence: 0, payload },
       deadline.leftMs,
+      true,
     );
+  }
+
+  /** If a peer is unreachable, ends the attempts that wait for it, so that they are retried at other members. */
+  rerouteWrites(peer: NodeId, port: GroupPort): void {
+    const { peers, transport } = this.#parts;
+    if (peers.reaches(peer, port)) return;
+    transport.abandonForwards(peer, port, (group) => this.#leaders.reachableMembers(group).length > 0);
   }
 
   /** Throws `refusal` if too many bytes are already waiting. A single write may wait regardless of its size. */
@@ -218,18 +230,15 @@ export class Coordinator {
   }
 
   #target(group: GroupNumber, attempt: number): NodeId {
-    const leader = this.leaderOf(group);
-    if (leader !== 0 && attempt % 4 !== 3) return leader;
-    const members = this.#leaders.membersOf(group);
-    const next = members[attempt % members.length];
-    if (next !== undefined) return next;
+    const node = this.#leaders.likelyLeader(group, attempt);
+    if (node !== 0) return node;
     throw new RingtideError("NO_LEADER", `${groupName(group)} is not in the partition table`);
   }
 
-  async #requestAt(node: NodeId, request: GroupRequest, timeoutMs: number): Promise<Applied> {
+  async #requestAt(node: NodeId, request: GroupRequest, timeoutMs: number, isOnce: boolean): Promise<Applied> {
     const { self, transport } = this.#parts;
     if (node === self) return this.serve(request, timeoutMs);
-    return transport.forwarder(node, request.group).send(request, timeoutMs);
+    return transport.forwarder(node, request.group).send(request, timeoutMs, isOnce);
   }
 
   /** Serves a request on this node's replica. Rejects with NOT_LEADER if that is not the leader. */

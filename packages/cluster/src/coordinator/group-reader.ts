@@ -18,6 +18,7 @@ import { encodeMessage, ReadRequest } from "@ringtide/proto";
 import type { ClusterOptions } from "../base/options.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
+import type { Peers } from "../health/peers.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { AppliedIndexes } from "./applied-indexes.ts";
@@ -74,6 +75,7 @@ interface GroupReaderParts {
   readonly options: ClusterOptions;
   readonly metaState: Pick<MetaState, "clusterVersion">;
   readonly leaders: Leaders;
+  readonly peers: Pick<Peers, "links">;
   readonly leaderCall: LeaderCall;
   readonly appliedIndexes: AppliedIndexes;
   readonly fallbacks: Counter;
@@ -100,8 +102,8 @@ const LONGEST_READ_MS = 24 * 60 * 60 * 1000;
 
 /** A read that fails repeatedly waits this much longer each time before it resumes. */
 const RESUME_PAUSE_MS = 100;
-/** A running read leaves a replica that has sent no heartbeat for this many maximum election timeouts. */
-const SILENT_ELECTIONS = 2;
+/** A running read leaves a replica that has been unreachable for this many maximum election timeouts. */
+const SILENT_ELECTIONS = 1.5;
 
 const NOTHING = new Uint8Array(0);
 
@@ -250,19 +252,19 @@ export class GroupReader {
   }
 
   /**
-   * Ends a read when its node stops sending heartbeats, if another replica can continue it. A machine that loses power
+   * Ends a read when its node becomes unreachable, if another replica can continue it. A machine that loses power
    * or its network closes no connection, so the read would otherwise wait for its timeout.
    */
   #watch(node: NodeId, group: GroupNumber, read: AbortController): () => void {
-    const { leaders, metaState, options } = this.#parts;
+    const { leaders, peers, metaState, options } = this.#parts;
     if (!knows(metaState, "resumedReads") || leaders.membersOf(group).length === 1) return () => undefined;
     const limitMs = SILENT_ELECTIONS * options.electionMaxMs;
     const check = () => {
-      const leftMs = limitMs - leaders.silentMs(node);
+      const leftMs = limitMs - peers.links.unreachableMs(node, "data");
       if (leftMs > 0) timer = options.ports.clock.setTimer(Math.ceil(leftMs), check);
       else
         read.abort(
-          new RingtideError("NET_UNREACHABLE", `node ${node} sent no heartbeat for ${msText(limitMs)}`, {
+          new RingtideError("NET_UNREACHABLE", `node ${node} has been unreachable for ${msText(limitMs)}`, {
             details: { isSilent: true },
           }),
         );

@@ -91,10 +91,12 @@ export class LeaderCall {
     }
     const tried = new Tried();
     for (let attempts = 0; !trial.isOver; attempts++) {
-      const node = (isStrong ? undefined : this.#lastChance(group, tried)) ?? this.#likelyLeader(group, attempts);
+      const node = (isStrong ? undefined : this.#lastChance(group, tried)) ?? this.#nextNode(group, attempts);
       if (node === 0) break;
       try {
-        return await attempt(node, Math.min(trial.leftMs, this.#attemptMs(node, tried)));
+        const result = await attempt(node, Math.min(trial.leftMs, this.#attemptMs(node, tried)));
+        this.#leaders.remember(group, node);
+        return result;
       } catch (error) {
         const known = asRingtideError(error);
         if (signal.aborted || !mayAskAgain(known)) throw asClientError(known);
@@ -109,6 +111,16 @@ export class LeaderCall {
       "CONSISTENCY_UNAVAILABLE",
       `strong: no leader of ${groupName(group)} confirmed within ${msText(trial.timeoutMs)} that it leads (${tried})`,
     );
+  }
+
+  /** Without a majority, unreachable members are tried too: a refused connection shows at once that one is down. */
+  #nextNode(group: GroupNumber, attempts: number): NodeId {
+    if (attempts % 4 === 3) {
+      const members = this.#leaders.membersOf(group);
+      const hasMajority = this.#leaders.reachableMembers(group).length * 2 > members.length;
+      if (!hasMajority) return members[Math.floor(attempts / 4) % members.length] ?? 0;
+    }
+    return this.#leaders.likelyLeader(group, attempts);
   }
 
   #attemptMs(node: NodeId, tried: Tried): number {
@@ -175,19 +187,6 @@ export class LeaderCall {
       return fit;
     }
     throw damage.at(-1);
-  }
-
-  /**
-   * Returns the most likely leader. If none is known, rotates through the live members. Every fourth attempt rotates
-   * through all members, in case this node's information is wrong.
-   */
-  #likelyLeader(group: GroupNumber, attempts: number): NodeId {
-    const members = this.#leaders.membersOf(group);
-    if (attempts % 4 === 3) return members[Math.floor(attempts / 4) % members.length] ?? 0;
-    const known = this.#leaders.liveLeaderOf(group);
-    if (known !== 0) return known;
-    const up = members.filter((member) => this.#leaders.isAlive(member));
-    return up[attempts % up.length] ?? members[attempts % members.length] ?? 0;
   }
 }
 

@@ -1,4 +1,5 @@
 import { type GroupNumber, hasCode, type NodeId, type RingtideError } from "@ringtide/common";
+import { portOf } from "../base/group-port.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";
@@ -14,7 +15,7 @@ interface LeadersParts {
 /** Tracks this node's view of who leads each group and which nodes are up. */
 export class Leaders {
   readonly #parts: LeadersParts;
-  /** The leaders that other nodes named. A local replica's knowledge takes precedence. */
+  /** The leaders that served a request or that other nodes named. A local replica's knowledge takes precedence. */
   readonly #hints = new Map<GroupNumber, NodeId>();
 
   constructor(parts: LeadersParts) {
@@ -28,10 +29,32 @@ export class Leaders {
     return known || this.#hints.get(group) || 0;
   }
 
-  /** Returns the leader if it is known and alive, and otherwise 0. */
+  /** Returns the leader if it is known and reachable, and otherwise 0. */
   liveLeaderOf(group: GroupNumber): NodeId {
     const leader = this.leaderOf(group);
-    return leader !== 0 && this.isAlive(leader) ? leader : 0;
+    return leader !== 0 && this.reaches(leader, group) ? leader : 0;
+  }
+
+  /**
+   * Returns the node for an attempt to reach the leader, or 0 for an unknown group. Without a known leader, the attempts
+   * rotate through the members. So does every fourth attempt, in case this node's information is wrong. Unreachable
+   * members are tried only if there are no others, because each attempt would last until its timeout.
+   */
+  likelyLeader(group: GroupNumber, attempt: number): NodeId {
+    const leader = this.liveLeaderOf(group);
+    if (leader !== 0 && attempt % 4 !== 3) return leader;
+    const reachable = this.reachableMembers(group);
+    const members = reachable.length > 0 ? reachable : this.membersOf(group);
+    const turn = leader === 0 ? attempt : Math.floor(attempt / 4);
+    return members[turn % members.length] ?? 0;
+  }
+
+  reachableMembers(group: GroupNumber): readonly NodeId[] {
+    return this.membersOf(group).filter((node) => this.reaches(node, group));
+  }
+
+  reaches(node: NodeId, group: GroupNumber): boolean {
+    return this.#parts.peers.reaches(node, portOf(group));
   }
 
   /** True when this node has an open replica of the group. A member may have closed its replica. */
@@ -58,15 +81,20 @@ export class Leaders {
     return this.#parts.peers.silentMs(node);
   }
 
-  /** Orders the members for a read: live ones first, the fittest in front, then silent ones. */
+  /** Orders the members for a read: reachable ones first, the fittest in front. */
   bestFirst(group: GroupNumber, members: readonly NodeId[]): readonly NodeId[] {
     const unfitReasons = (node: NodeId) => this.#parts.fitness.unfitReasonsOf(node, group);
-    const up = members.filter((node) => this.isAlive(node)).sort((a, b) => unfitReasons(a) - unfitReasons(b));
-    return [...up, ...members.filter((node) => !this.isAlive(node))];
+    const up = members.filter((node) => this.reaches(node, group)).sort((a, b) => unfitReasons(a) - unfitReasons(b));
+    return [...up, ...members.filter((node) => !this.reaches(node, group))];
   }
 
   isFit(node: NodeId, group: GroupNumber): boolean {
     return this.#parts.fitness.unfitReasonsOf(node, group) === 0;
+  }
+
+  /** Records the node that has served a write or a confirmed read. */
+  remember(group: GroupNumber, leader: NodeId): void {
+    if (this.leaderOf(group) !== leader) this.#hints.set(group, leader);
   }
 
   /** Updates the leader hint from an error, which may name the leader or show that the hint is wrong. */

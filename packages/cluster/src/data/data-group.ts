@@ -38,7 +38,7 @@ import {
   replicaStatus,
   type SnapshotInstaller,
 } from "../group/group-replica.ts";
-import type { Leadership } from "../group/leadership.ts";
+import type { LeaderRules, Leadership } from "../group/leadership.ts";
 import { firstIndexToKeep, type LogRetention, retentionByRoom } from "../group/log-retention.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
@@ -58,7 +58,7 @@ import { type OpenedStorage, type SplitHost, Splitting } from "./splitting.ts";
 import type { SyncedWritesParts } from "./synced-writes.ts";
 
 /** The part of the meta state that data groups use. */
-interface Agreed {
+interface Agreed extends LeaderRules {
   readonly encoderVersion: EncoderVersion;
   readonly clusterVersion: number;
   readonly writeRules: WriteRules;

@@ -238,6 +238,6 @@ export async function openDataGroup(host: DataGroupHost, group: GroupNumber): Pr
     metrics: options.ports.metrics,
     writeTimeoutMs: options.writeTimeoutMs,
     createsSeries: options.autoCreateSchema,
-    leadership: new Leadership({ ...parts, raft, home: () => agreed.homeOf(group) }),
+    leadership: new Leadership({ ...parts, raft, agreed, home: () => agreed.homeOf(group) }),
   });
 }

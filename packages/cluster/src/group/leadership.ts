@@ -1,15 +1,24 @@
-import { type Clock, Deadline, groupName, type Logger, type NodeId, sleep } from "@ringtide/common";
+import { type Clock, Deadline, groupName, knows, type Logger, type NodeId, sleep } from "@ringtide/common";
 import type { PeerStatus, RaftStatus } from "@ringtide/raft";
+import { portOf } from "../base/group-port.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";
 import type { RaftGroup } from "./raft-group.ts";
+
+/** The part of the meta state that decides where leaders should be. */
+export interface LeaderRules {
+  readonly clusterVersion: number;
+  /** False if the plan names leader sites, and the node is in none of them. */
+  isInLeaderSite(node: NodeId): boolean;
+}
 
 export interface LeadershipParts {
   readonly self: NodeId;
   readonly raft: RaftGroup;
   /** Returns the preferred leader, or 0 if there is none. */
   readonly home: () => NodeId;
+  readonly agreed: LeaderRules;
   readonly diskWatch: DiskWatch;
   readonly peers: Peers;
   readonly fitness: Fitness;
@@ -20,17 +29,17 @@ export interface LeadershipParts {
 
 /** The minimum time between two leadership transfers. */
 const MOVE_INTERVAL_MS = 3000;
-/** After a disk or event loop stall, the preferred leader must be healthy for this long before it leads again. */
+/** After a stall or a broken link, the preferred leader must be healthy for this long before it leads again. */
 const AFTER_STALL_MS = 30_000;
-/** Makes any unfit reason outweigh every disk level. */
-const UNFIT_WEIGHT = 4;
-/** A replica with a burden refrains from campaigning for this many maximum election timeouts. */
+/** The weights of the parts of a burden. Each outweighs all smaller ones together. */
+const WEIGHT = { site: 1, slow: 2, brokenLink: 4, diskLevel: 4096, unfit: 4 * 4096 } as const;
+/** A replica that is unfit or lacks disk space refrains from campaigning for this many maximum election timeouts. */
 const HELD_BACK_ELECTIONS = 2;
 
 /**
  * Transfers a group's leadership to the best node: the preferred leader (`home`), if it is healthy and up to date. A
- * leader that is unfit or whose disk is nearly full hands over to a replica with a smaller burden. If all burdens are
- * equal, one replica still leads, because reads need a leader.
+ * leader with a burden hands over to a replica with a smaller one. If all burdens are equal, one replica still leads,
+ * because reads need a leader.
  */
 export class Leadership {
   readonly #parts: LeadershipParts;
@@ -48,7 +57,7 @@ export class Leadership {
   tick(): void {
     const { raft, clock, home, peers } = this.#parts;
     if (raft.stopped !== undefined) return;
-    if (peers.isStalled(home())) this.#homeStalledMs = clock.monotonicMs();
+    if (peers.isStalled(home()) || this.#brokenLinksOf(home()) > 0) this.#homeStalledMs = clock.monotonicMs();
     const status = raft.status();
     if (status.role !== "leader") {
       this.#holdBack(status);
@@ -60,11 +69,29 @@ export class Leadership {
     this.#moveHome(status);
   }
 
-  /** Rates how unsuitable a node is as leader: unfit reasons weigh most, then the disk level. 0 is best. */
+  /** Rates how unsuitable a node is as leader. 0 is best. */
   #burdenOf(node: NodeId): number {
+    const { peers, agreed } = this.#parts;
+    // A leader of an older release knows no other burden, and would hand the leadership back.
+    if (!knows(agreed, "linkReports")) return this.#storageBurdenOf(node);
+    return (
+      this.#storageBurdenOf(node) +
+      this.#brokenLinksOf(node) * WEIGHT.brokenLink +
+      (peers.isSlow(node) ? WEIGHT.slow : 0) +
+      (agreed.isInLeaderSite(node) ? 0 : WEIGHT.site)
+    );
+  }
+
+  #storageBurdenOf(node: NodeId): number {
     const { self, raft, diskWatch, peers, fitness } = this.#parts;
     const diskLevel = node === self ? diskWatch.level : peers.diskLevelOf(node);
-    return fitness.unfitReasonsOf(node, raft.group) * UNFIT_WEIGHT + diskLevel;
+    return fitness.unfitReasonsOf(node, raft.group) * WEIGHT.unfit + diskLevel * WEIGHT.diskLevel;
+  }
+
+  /** Links to nodes outside the group count too, because every node forwards requests to the leader. */
+  #brokenLinksOf(node: NodeId): number {
+    const { peers, raft } = this.#parts;
+    return peers.links.brokenCountOf(node, portOf(raft.group));
   }
 
   /**
@@ -78,11 +105,13 @@ export class Leadership {
     if (status.transferTo !== 0) return true;
     if (status.role !== "leader" || clock.monotonicMs() < this.#nextHandOverMs) return false;
     const better = status.peers.filter((peer) => this.#burdenOf(peer.id) < burden && this.#mayLead(peer, status));
-    const [target] = better.sort((a, b) => this.#burdenOf(a.id) - this.#burdenOf(b.id) || a.id - b.id);
+    const least = Math.min(...better.map(({ id }) => this.#burdenOf(id)));
+    const best = better.filter(({ id }) => this.#burdenOf(id) === least);
+    // The group's number spreads the leaderships of one node over the others.
+    const target = best.find(({ id }) => id === this.#parts.home()) ?? best[raft.group % best.length];
     if (target === undefined) return false;
     this.#nextHandOverMs = clock.monotonicMs() + MOVE_INTERVAL_MS;
-    const has = burden < UNFIT_WEIGHT ? "a node with more free disk" : "a replica without damage";
-    this.#move(target.id, `handing leadership to ${has}`);
+    this.#move(target.id, `handing leadership to ${advantageOf(least, burden)}`);
     return true;
   }
 
@@ -92,7 +121,8 @@ export class Leadership {
     if (home === 0 || home === self) return;
     const peer = status.peers.find(({ id }) => id === home);
     if (peer === undefined || clock.monotonicMs() - this.#homeStalledMs < AFTER_STALL_MS) return;
-    if (this.#burdenOf(home) > 0 || !this.#mayLead(peer, status)) return;
+    if (this.#storageBurdenOf(home) > 0 || this.#burdenOf(home) > this.#burdenOf(self)) return;
+    if (!this.#mayLead(peer, status)) return;
     this.#move(home, "transferring leadership to the preferred leader");
   }
 
@@ -102,6 +132,7 @@ export class Leadership {
       configuration.voters.includes(peer.id) &&
       peer.recentActive &&
       peer.keepsUp &&
+      this.#parts.peers.reaches(peer.id, portOf(this.#parts.raft.group)) &&
       this.#parts.peers.provesLife(peer.id) &&
       !this.#parts.peers.drains(peer.id)
     );
@@ -114,20 +145,31 @@ export class Leadership {
   }
 
   /**
-   * Keeps a burdened replica from campaigning while one with a smaller burden could win. This ends after
-   * HELD_BACK_ELECTIONS, in case no such replica wins.
+   * Keeps a replica from campaigning while one with a smaller storage burden could win. This ends after
+   * HELD_BACK_ELECTIONS, in case no such replica wins. The other burdens are not worth that wait: a replica with one of
+   * them may win, and then hands over.
    */
   #holdBack(status: RaftStatus): void {
     const { raft, self, peers, clock, electionMaxMs } = this.#parts;
     const nowMs = clock.monotonicMs();
     if (status.leader !== 0) this.#leaderlessSinceMs = undefined;
     else this.#leaderlessSinceMs ??= nowMs;
-    const burden = this.#burdenOf(self);
+    const burden = this.#storageBurdenOf(self);
     if (burden === 0 || status.quiet) return;
     if (nowMs - (this.#leaderlessSinceMs ?? nowMs) > HELD_BACK_ELECTIONS * electionMaxMs) return;
     const { voters } = status.configuration;
-    if (voters.some((peer) => peer !== self && peers.isAlive(peer) && this.#burdenOf(peer) < burden)) raft.stepDown();
+    if (voters.some((peer) => peer !== self && peers.isAlive(peer) && this.#storageBurdenOf(peer) < burden))
+      raft.stepDown();
   }
+}
+
+/** Names the heaviest part in which a burden is smaller than another. */
+function advantageOf(smaller: number, greater: number): string {
+  const differsIn = (weight: number) => Math.floor(smaller / weight) < Math.floor(greater / weight);
+  if (differsIn(WEIGHT.unfit)) return "a replica without damage";
+  if (differsIn(WEIGHT.diskLevel)) return "a node with more free disk";
+  if (differsIn(WEIGHT.brokenLink)) return "a node with fewer broken links";
+  return differsIn(WEIGHT.slow) ? "a faster node" : "a node in a leader site";
 }
 
 /** Returns the responsive voter with the longest log. Only a leader knows its peers; other replicas get undefined. */

@@ -3,6 +3,7 @@ import type { Message } from "@ringtide/raft";
 import { type GroupPort, portOf } from "../base/group-port.ts";
 import type { Peers } from "../health/peers.ts";
 import type { GroupReplica } from "./group-replica.ts";
+import type { RaftGroup } from "./raft-group.ts";
 
 /** Holds this node's replicas, which open and close at run time, and dispatches the transport's events to them. */
 export class Replicas {
@@ -63,13 +64,23 @@ export class Replicas {
     this.#byGroup.delete(group);
   }
 
-  /**
-   * Delivers a peer's message to its group. Heartbeats from a leader whose disk hangs are ignored, so that the election
-   * timer keeps running.
-   */
+  /** Delivers a peer's message to its group. */
   deliver(message: Message): void {
-    if (message.type === "heartbeat" && this.#peers.hasHungDisk(message.from)) return;
-    this.#byGroup.get(message.group)?.raft.step(message);
+    const raft = this.#byGroup.get(message.group)?.raft;
+    if (raft !== undefined && !this.#isFromFailedLeader(message, raft)) raft.step(message);
+  }
+
+  /**
+   * A leader cannot commit if its disk hangs or it hears no majority. Its messages are ignored, because they would keep
+   * the followers from electing another one.
+   */
+  #isFromFailedLeader({ type, from, group }: Message, raft: RaftGroup): boolean {
+    if (type !== "heartbeat" && type !== "append") return false;
+    if (type === "heartbeat" && this.#peers.hasHungDisk(from)) return true;
+    const unheard = this.#peers.links.unheardWithSelfBy(from, portOf(group));
+    if (unheard === undefined) return false;
+    const { voters } = raft.status().configuration;
+    return voters.filter((voter) => unheard.includes(voter)).length * 2 > voters.length;
   }
 
   /** Called when messages to the peer on that port were lost. */

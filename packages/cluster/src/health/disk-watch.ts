@@ -14,6 +14,7 @@ import {
 import { isInside } from "../base/group-disks.ts";
 import type { DiskLevel } from "../base/proof-of-life.ts";
 import type { Peers } from "./peers.ts";
+import { RecentDurations } from "./recent-durations.ts";
 
 export interface DiskWatchOptions {
   readonly disk: Disk;
@@ -250,9 +251,11 @@ export class SyncWatch {
   readonly #options: SyncWatchOptions;
   /** Calls that have not returned, oldest first. */
   readonly #pending = new Set<PendingCall>();
+  readonly #durations: RecentDurations;
 
   constructor(options: SyncWatchOptions) {
     this.#options = options;
+    this.#durations = new RecentDurations(options.clock);
     this.disk = this.#watchDisk(options.disk);
     this.openKv = async (directory) => {
       const kv = await options.openKv(directory);
@@ -276,6 +279,11 @@ export class SyncWatch {
   oldestPendingMs(): number {
     const oldest = this.oldestPending();
     return oldest === undefined ? 0 : this.#options.clock.monotonicMs() - oldest.sinceMs;
+  }
+
+  /** The median time of the recent syncs of open files, most of which are the log's. Undefined if there was none. */
+  medianSyncMs(): number | undefined {
+    return this.#durations.medianMs();
   }
 
   #watchDisk(inner: Disk): Disk {
@@ -311,7 +319,10 @@ export class SyncWatch {
     const called = call();
     this.#pending.add(pending);
     return called.then(
-      () => void this.#pending.delete(pending),
+      () => {
+        this.#pending.delete(pending);
+        if (isOpenFile) this.#durations.addSince(pending.sinceMs);
+      },
       async (error: unknown) => {
         try {
           const { resumedDirectories, disk } = this.#options;

@@ -2,6 +2,8 @@ import type { Clock, NodeId } from "@ringtide/common";
 
 /** How long a slow sync counts as evidence that a disk is busy. */
 const MEMORY_MS = 30_000;
+/** The same, if most syncs of that disk have been fast since. */
+const SHORT_MEMORY_MS = 2000;
 /** A disk hangs only if its sync takes this many times longer than on the fastest other node. */
 const TIMES_LONGER = 3;
 
@@ -29,11 +31,13 @@ export class HungDisks {
     this.#options = options;
   }
 
-  /** Records how long the node's oldest sync has been pending. */
-  note(node: NodeId, pendingMs: number): void {
+  /** Records how long the node's oldest sync has been pending, and the median time of its recent syncs, if any. */
+  note(node: NodeId, pendingMs: number, medianMs = Number.POSITIVE_INFINITY): void {
+    const nowMs = this.#options.clock.monotonicMs();
     const before = this.#recent(node);
-    if (before === undefined || pendingMs >= before.pendingMs)
-      this.#slowest.set(node, { pendingMs, atMs: this.#options.clock.monotonicMs() });
+    const isOutdated =
+      before === undefined || (nowMs - before.atMs > SHORT_MEMORY_MS && TIMES_LONGER * medianMs < before.pendingMs);
+    if (isOutdated || pendingMs >= before.pendingMs) this.#slowest.set(node, { pendingMs, atMs: nowMs });
   }
 
   #recent(node: NodeId): SlowSync | undefined {

@@ -12,7 +12,7 @@ export interface NodeHealthOptions {
   readonly clock: Clock;
   readonly metrics: Metrics;
   readonly log: Pick<RaftLog, "oldestPendingSyncMs">;
-  readonly syncs: Pick<SyncWatch, "oldestPendingMs">;
+  readonly syncs: Pick<SyncWatch, "oldestPendingMs" | "medianSyncMs">;
   readonly diskWatch: Pick<DiskWatch, "level">;
   readonly tickMs: number;
   readonly encoderVersion: EncoderVersion;
@@ -50,6 +50,10 @@ export class NodeHealth {
       this.#longestAtMs = nowMs;
     }
     return lateMs;
+  }
+
+  medianSyncMs(): number | undefined {
+    return this.#options.syncs.medianSyncMs();
   }
 
   /** Returns the liveness report. It also counts log appends that are still queued or waiting for disk space. */

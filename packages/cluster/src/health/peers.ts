@@ -2,11 +2,13 @@ import type { Clock, NodeId } from "@ringtide/common";
 import type { GroupPort } from "../base/group-port.ts";
 import type { DiskLevel, ProofOfLife } from "../base/proof-of-life.ts";
 import { HungDisks } from "./hung-disks.ts";
+import { Links, type LinksOptions } from "./links.ts";
+import { NodeSpeed } from "./node-speed.ts";
+import { RoundTrips } from "./round-trips.ts";
 
-interface PeersOptions {
-  readonly self: NodeId;
+interface PeersOptions extends LinksOptions {
   readonly clock: Clock;
-  readonly heartbeatMs: number;
+  readonly electionMaxMs: number;
   readonly diskStallLimitMs: number;
   readonly loopStallLimitMs: number;
 }
@@ -17,27 +19,31 @@ const MAX_PATH_LENGTH = 4096;
 
 /** Keeps the health of the other nodes, as their heartbeats report it. */
 export class Peers {
+  readonly links: Links;
+  readonly roundTrips: RoundTrips;
+  /** The speed of this node, compared with that of the others. */
+  readonly speed: NodeSpeed;
   readonly #options: PeersOptions;
   /** When the last heartbeat of each peer arrived, by port. */
   readonly #lastHeartbeatMs = { meta: new Map<NodeId, number>(), data: new Map<NodeId, number>() };
   readonly #proofs = new Map<NodeId, ProofOfLife>();
   readonly #hungDisks: HungDisks;
   readonly #missingDirectories = new Map<NodeId, string>();
-  /** How long this node has been listening. A stall of its own event loop counts as one timer period (`tick_ms`). */
-  #listenedMs = 0;
-  readonly #lastHeardAtListenedMs = new Map<NodeId, number>();
 
   constructor(options: PeersOptions) {
     this.#options = options;
     this.#hungDisks = new HungDisks(options);
+    this.links = new Links(options);
+    this.roundTrips = new RoundTrips(options.clock);
+    this.speed = new NodeSpeed(options.clock, options.logger);
   }
 
   /** Records a heartbeat that arrived on this port. */
   heard(peer: NodeId, port: GroupPort, proof: ProofOfLife): void {
     this.#lastHeartbeatMs[port].set(peer, this.#options.clock.monotonicMs());
-    this.#lastHeardAtListenedMs.set(peer, this.#listenedMs);
+    this.links.heard(peer, port, proof.links);
     this.#proofs.set(peer, proof);
-    this.#hungDisks.note(peer, proof.oldestPendingSyncMs);
+    this.#hungDisks.note(peer, proof.oldestPendingSyncMs, proof.speed?.syncMs);
     this.#missingDirectories.delete(peer);
   }
 
@@ -70,13 +76,31 @@ export class Peers {
     return sinceMs === Number.POSITIVE_INFINITY || sinceMs < this.#options.heartbeatMs * SILENT_HEARTBEATS;
   }
 
-  tick(tickMs: number): void {
-    this.#listenedMs += tickMs;
-  }
-
   /** How long a node has sent no heartbeat, excluding the time in which this node itself was paused. */
   silentMs(node: NodeId): number {
-    return node === this.#options.self ? 0 : this.#listenedMs - (this.#lastHeardAtListenedMs.get(node) ?? 0);
+    return this.links.silentMs(node);
+  }
+
+  /** Whether this node and another hear each other on a port. Requests are routed by this. */
+  reaches(node: NodeId, port: GroupPort): boolean {
+    return this.links.reaches(node, port);
+  }
+
+  /** True if this node has reached no majority of the cluster for the longest election timeout. */
+  get isIsolated(): boolean {
+    return !this.links.reachesMajority(this.#options.electionMaxMs);
+  }
+
+  /** Called periodically with this node's median sync time and the other members. */
+  compareSpeed(syncMs: number | undefined, others: readonly NodeId[]): void {
+    const reached = others.filter((peer) => this.reaches(peer, "data"));
+    const reports = reached.flatMap((peer) => this.proofOf(peer)?.speed ?? []);
+    this.speed.judge({ syncMs, roundTripMs: this.roundTrips.medianMs(reached) }, reports);
+  }
+
+  /** Whether a node reports that it is much slower than the others. */
+  isSlow(node: NodeId): boolean {
+    return (node === this.#options.self ? this.speed.report : this.proofOf(node)?.speed)?.isSlow === true;
   }
 
   /** Whether the peer's last heartbeat reported a hung disk. */
@@ -86,7 +110,7 @@ export class Peers {
 
   /** Called periodically. Records the age of this node's oldest pending sync, and returns whether its disk hangs. */
   ownDiskHangs(pendingMs: number): boolean {
-    this.#hungDisks.note(this.#options.self, pendingMs);
+    this.#hungDisks.note(this.#options.self, pendingMs, this.speed.report.syncMs);
     return this.#hungDisks.hangs(this.#options.self, pendingMs);
   }
 

@@ -59,7 +59,7 @@ export class MetaGroup implements GroupReplica {
       machine: store,
       snapshotToOffer: () => offerOf(store.checkpointIndex, store.checkpointState),
     });
-    this.#leadership = new Leadership({ ...parts, raft: this.raft, home: () => 0 });
+    this.#leadership = new Leadership({ ...parts, raft: this.raft, agreed: store.state, home: () => 0 });
     this.#room = new DiskRoom({
       ...parts,
       groupName: groupName(META_GROUP),

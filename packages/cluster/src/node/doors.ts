@@ -166,6 +166,7 @@ export class InternalDoors {
     return {
       unary: {
         Hello: async (request, caller) => this.#hello(request, caller),
+        Ping: async () => encodeMessage(Nothing, {}),
         LocalStatus: async (request, caller) => {
           const { cluster } = this.#member(caller);
           decodeMessage(Nothing, request, `status request of ${caller.remote}`);
@@ -231,6 +232,7 @@ export class InternalDoors {
     return {
       duplex: this.#groupHandlers("data"),
       unary: {
+        Ping: async () => encodeMessage(Nothing, {}),
         OpenSnapshot: async (bytes, caller) => {
           const request = decodeMessage(OpenSnapshotRequest, bytes, "request for a snapshot");
           if (this.#running === undefined && this.#lost.has(request.group)) throw lostReplica(request.group);

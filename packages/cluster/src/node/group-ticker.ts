@@ -5,6 +5,8 @@ import type { NodeHealth } from "../health/node-health.ts";
 import type { Peers } from "../health/peers.ts";
 import type { Transport } from "../transport/transport.ts";
 
+const SPEED_INTERVAL_MS = 500;
+
 /** The Raft timing of a node, and how long its event loop may stall before it gives up its leaderships. */
 interface GroupPace {
   readonly tickMs: number;
@@ -23,8 +25,8 @@ export interface GroupTickerOptions {
   readonly logger: Logger;
   readonly replicas: Iterable<{ readonly raft: RaftGroup }>;
   /**
-   * Called periodically for each peer that is silent on this port. Quiescent groups have no election timer, so they
-   * must be woken. Once is not enough, because a late message may make a group quiescent again.
+   * Called periodically for each peer that is silent or unreachable on this port. Quiescent groups have no election
+   * timer, so they must be woken. Once is not enough, because a late message may make a group quiescent again.
    */
   readonly onSilence: (peer: NodeId, port: GroupPort) => void;
   /** Ticks all replicas and runs other periodic work. */
@@ -39,6 +41,7 @@ export class GroupTicker {
   readonly #options: GroupTickerOptions;
   #timer: Timer | undefined;
   #closed = false;
+  #nextSpeedMs = 0;
 
   constructor(options: GroupTickerOptions) {
     this.#options = options;
@@ -61,19 +64,30 @@ export class GroupTicker {
   #tick(lateMs: number): void {
     if (this.#closed) return;
     const { transport, pace, peers, tickGroups } = this.#options;
-    peers.tick(pace.tickMs);
+    const others = this.#options.others();
+    peers.links.tick(pace.tickMs, others);
+    this.#compareSpeed(others);
     if (this.#mustStepDown(lateMs)) this.#stepDownEverywhere();
     transport.heartbeatIfSilent(pace.heartbeatMs);
-    this.#lookForSilence();
+    this.#lookForSilence(others);
     tickGroups();
   }
 
+  #compareSpeed(others: readonly NodeId[]): void {
+    const { clock, peers, health } = this.#options;
+    if (clock.monotonicMs() < this.#nextSpeedMs) return;
+    this.#nextSpeedMs = clock.monotonicMs() + SPEED_INTERVAL_MS;
+    peers.compareSpeed(health.medianSyncMs(), others);
+  }
+
   /** A peer whose disk hangs counts as silent. */
-  #lookForSilence(): void {
-    const { others, peers, pace, onSilence } = this.#options;
-    for (const peer of others())
-      for (const port of GROUP_PORTS)
-        if (peers.hasHungDisk(peer) || peers.sinceHeartbeatMs(peer, port) > pace.electionMinMs) onSilence(peer, port);
+  #lookForSilence(others: readonly NodeId[]): void {
+    const { peers, pace, onSilence } = this.#options;
+    for (const peer of others)
+      for (const port of GROUP_PORTS) {
+        const isSilent = peers.hasHungDisk(peer) || peers.sinceHeartbeatMs(peer, port) > pace.electionMinMs;
+        if (isSilent || !peers.reaches(peer, port)) onSilence(peer, port);
+      }
   }
 
   /** A leader whose disk or event loop hangs must step down, because its heartbeats would hide the hang. */
@@ -82,10 +96,11 @@ export class GroupTicker {
     return peers.ownDiskHangs(health.proof().oldestPendingSyncMs) || lateMs > pace.loopStallLimitMs;
   }
 
+  /** The only voter of a group stays its leader, because no other node could take over. */
   #stepDownEverywhere(): void {
     const { replicas, logger, health } = this.#options;
     for (const { raft } of replicas) {
-      if (raft.status().role !== "leader") continue;
+      if (raft.status().role !== "leader" || raft.isOnlyVoter) continue;
       logger.warn("stepping down: the disk or the event loop is stalled", { group: raft.group, ...health.proof() });
       raft.stepDown();
     }

@@ -41,7 +41,8 @@ export class NodeStatuses {
     const { self, diskWatch, log, options, ages } = this.#start;
     const { health, replicas, files, fitness, membership, sourceContacts, senderTroubles } = this.#services;
     const olderCopies = membership.list.flatMap(({ id, uuid }) => (ages.olderCopies.has(uuid) ? [id] : []));
-    const { missingDisks } = this.#services.peers;
+    const { missingDisks, links, speed } = this.#services.peers;
+    const { unheard, broken: brokenLinks } = links;
     const sources = sourceContacts.list;
     const exportPrograms = this.#services.exportPrograms.status;
     const unsavedProgress = this.#progress.unsaved;
@@ -55,6 +56,9 @@ export class NodeStatuses {
       ...this.#moves.status(),
       logBytes: log.sizeBytes(),
       wallMs: options.ports.clock.wallMs(),
+      ...(unheard.length > 0 && { unheard }),
+      ...(brokenLinks.length > 0 && { brokenLinks }),
+      ...(speed.slowness !== undefined && { slow: speed.slowness }),
       settings: settingsOf(options),
       series: this.#services.series.status,
       ...(doors.iotdb !== undefined && { iotdb: doors.iotdb }),

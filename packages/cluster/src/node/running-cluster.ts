@@ -162,11 +162,25 @@ export class RunningCluster implements ClusterFront {
     this.jobs = new Jobs({ ...repair, ...jobs, compareSoon: () => this.#states.compareSoon() });
     this.#states = new StateWatch({ ...repair, reports, comparison: this.comparison });
     this.#tasks.push(...leaderTasks({ ...common, peers, time, proofOf: (id) => this.#versionsOf(id), statuses }));
-    this.#ticker = new GroupTicker({
-      ...{ clock, logger, peers, transport, health, replicas },
+    this.#ticker = this.#createTicker();
+  }
+
+  #createTicker(): GroupTicker {
+    const { options } = this.#start;
+    const { peers, transport, health, replicas, membership } = this.#services;
+    return new GroupTicker({
+      clock: options.ports.clock,
+      logger: options.ports.logger,
+      peers,
+      transport,
+      health,
+      replicas,
       pace: options,
       others: () => membership.others,
-      onSilence: (peer, port) => replicas.wake(peer, port),
+      onSilence: (peer, port) => {
+        replicas.wake(peer, port);
+        this.coordinator.rerouteWrites(peer, port);
+      },
       tickGroups: () => this.#tick(),
     });
   }

@@ -2,6 +2,7 @@ import {
   asRingtideError,
   type Clock,
   detailsJson,
+  type ErrorCode,
   type GroupNumber,
   hasCode,
   isErrorCode,
@@ -16,6 +17,8 @@ import { type Applied, type GroupRequest, requestKindOf } from "../base/request.
 
 interface Pending {
   readonly group: GroupNumber;
+  /** The request takes effect only once, however often it is sent. */
+  readonly isOnce: boolean;
   readonly resolve: (applied: Applied) => void;
   readonly reject: (error: Error) => void;
   readonly timer: Timer;
@@ -29,17 +32,20 @@ const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
 export class Forwarder {
   readonly #open: () => MessageStream;
   readonly #clock: Clock;
+  readonly #onEnd: ((error: Error | undefined) => void) | undefined;
   readonly #pending = new Map<number, Pending>();
   #stream: MessageStream | undefined;
   #nextId = 1;
 
-  constructor(open: () => MessageStream, clock: Clock) {
+  /** `onEnd` is called whenever the stream ends. */
+  constructor(open: () => MessageStream, clock: Clock, onEnd?: (error: Error | undefined) => void) {
     this.#open = open;
     this.#clock = clock;
+    this.#onEnd = onEnd;
   }
 
   /** Rejects with the leader's error, or NET_TIMEOUT, NET_CLOSED (outcome unknown), NET_UNREACHABLE, OVERLOADED. */
-  send(request: GroupRequest, timeoutMs: number): Promise<Applied> {
+  send(request: GroupRequest, timeoutMs: number, isOnce = false): Promise<Applied> {
     if (this.#pending.size >= MAX_PENDING) {
       return Promise.reject(new RingtideError("OVERLOADED", `${MAX_PENDING} writes are waiting for the leader`));
     }
@@ -53,7 +59,7 @@ export class Forwarder {
         this.#pending.delete(id);
         reject(new RingtideError("NET_TIMEOUT", `the leader did not answer a write within ${msText(timeoutMs)}`));
       });
-      this.#pending.set(id, { group: request.group, resolve, reject, timer });
+      this.#pending.set(id, { group: request.group, isOnce, resolve, reject, timer });
       stream.write(encodeMessage(ForwardRequest, { id, ...request }));
     });
   }
@@ -65,6 +71,7 @@ export class Forwarder {
     stream.onMessage((message) => this.#answer(decodeMessage(ForwardResponse, message, "forward response")));
     stream.onClose((error) => {
       if (this.#stream === stream) this.#stream = undefined;
+      this.#onEnd?.(error);
       this.#failAll(streamLost(error));
     });
     return stream;
@@ -92,11 +99,25 @@ export class Forwarder {
 
   /** Fails the group's pending requests with LEADERSHIP_LOST, because the peer no longer leads it. */
   failGroup(group: GroupNumber): void {
+    const message = "the group's leader changed while the request was pending";
+    this.#failSome("LEADERSHIP_LOST", message, (pending) => pending.group === group);
+  }
+
+  /**
+   * Called while the peer is unreachable. Fails the requests that can be retried at another node, with an unknown
+   * outcome. The others keep waiting, because the peer may only be paused.
+   */
+  abandon(hasAlternative: (group: GroupNumber) => boolean): void {
+    const message = "the group's leader became unreachable while the request was pending";
+    this.#failSome("NET_TIMEOUT", message, ({ isOnce, group }) => isOnce && hasAlternative(group));
+  }
+
+  #failSome(code: ErrorCode, message: string, isFailed: (pending: Pending) => boolean): void {
     for (const [id, pending] of this.#pending) {
-      if (pending.group !== group) continue;
+      if (!isFailed(pending)) continue;
       this.#pending.delete(id);
       pending.timer.cancel();
-      pending.reject(new RingtideError("LEADERSHIP_LOST", "the group's leader changed while the request was pending"));
+      pending.reject(new RingtideError(code, message));
     }
   }
 

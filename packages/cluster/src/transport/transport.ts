@@ -14,15 +14,15 @@ import {
 } from "@ringtide/common";
 import { BeatBatch, decodeMessage, encodeMessage, RaftBatch } from "@ringtide/proto";
 import type { Message } from "@ringtide/raft";
-import { commonEncoderVersion } from "@ringtide/tsfile";
 import { fencedError } from "../base/fenced.ts";
 import { DATA_SERVICE, type GroupPort, HEARTBEAT_SERVICE, META_SERVICE, portOf } from "../base/group-port.ts";
 import { addressText, type MemberRecord, type NodeRecord } from "../base/members.ts";
 import type { ProofOfLife } from "../base/proof-of-life.ts";
-import { commonClusterVersion } from "../base/version.ts";
 import type { Peers } from "../health/peers.ts";
 import { Forwarder } from "./forwarder.ts";
 import { Outbox } from "./outbox.ts";
+import { PortProbe } from "./port-probe.ts";
+import { proofFromWire, proofToWire } from "./proof-wire.ts";
 import { fromWire, sizeOfMessage, toWire } from "./raft-wire.ts";
 
 /** What the nodes know of each other's generations; see `Ages`. */
@@ -72,6 +72,7 @@ interface PortChannels {
   readonly raft: Outbox<Message>;
   readonly heartbeats: Outbox<Message>;
   readonly forwarder: Forwarder;
+  readonly probe: PortProbe;
   readonly close: () => void;
 }
 
@@ -173,6 +174,11 @@ export class Transport {
     for (const [peer, { ports }] of this.#peers) if (peer !== leader) ports[portOf(group)].forwarder.failGroup(group);
   }
 
+  /** See `Forwarder.abandon`. */
+  abandonForwards(peer: NodeId, port: GroupPort, hasAlternative: (group: GroupNumber) => boolean): void {
+    this.#peers.get(peer)?.ports[port].forwarder.abandon(hasAlternative);
+  }
+
   /** Sends an empty heartbeat on each peer port that got none for this long. Quiescent groups rely on these. */
   heartbeatIfSilent(intervalMs: number): void {
     const dueMs = this.#options.clock.monotonicMs() - intervalMs;
@@ -198,16 +204,19 @@ export class Transport {
   }
 
   #openPort(member: MemberRecord, port: GroupPort): PortChannels {
-    const { clock } = this.#options;
+    const { clock, peers } = this.#options;
     const number = port === "meta" ? member.addresses.metaPort : member.addresses.dataPort;
     const connection = this.#connect(member, SERVICES[port], number);
     const heartbeatConnection = this.#connect(member, HEARTBEAT_SERVICE, number + 1);
+    const probe = new PortProbe(connection, (isConnected) => peers.links.setConnected(member.id, port, isConnected));
+    const onEnd = (error: Error | undefined) => probe.streamEnded(error);
     const channels = {
-      raft: this.#outbox(member.id, port, connection, "Raft", encodeRaftBatch),
+      probe,
+      raft: this.#outbox(member.id, port, connection, "Raft", encodeRaftBatch, onEnd),
       heartbeats: this.#outbox(member.id, port, heartbeatConnection, "Beats", (batch) =>
         this.#encodeHeartbeats(member.id, batch),
       ),
-      forwarder: new Forwarder(() => connection.duplex("Forward"), clock),
+      forwarder: new Forwarder(() => connection.duplex("Forward"), clock, onEnd),
     };
     const close = () => {
       for (const channel of [...Object.values(channels), connection, heartbeatConnection]) channel.close();
@@ -221,6 +230,7 @@ export class Transport {
     connection: Connection,
     method: string,
     encode: (batch: readonly Message[]) => Uint8Array,
+    onEnd?: (error: Error | undefined) => void,
   ): Outbox<Message> {
     const { clock, logger, maxQueuedBytesPerPeer, onLoss, onRefusal, onRemoved } = this.#options;
     return new Outbox<Message>({
@@ -231,7 +241,11 @@ export class Transport {
       mayWait: isForLaggard,
       maxBatchBytes: MAX_BATCH_BYTES,
       maxQueuedBytes: maxQueuedBytesPerPeer,
-      onLoss: (error) => (hasCode(error, "NODE_REMOVED") ? onRemoved(error) : onLoss(peer, port)),
+      onLoss: (error) => {
+        onEnd?.(error);
+        if (hasCode(error, "NODE_REMOVED")) onRemoved(error);
+        else onLoss(peer, port);
+      },
       onRefusal: ({ group }) => onRefusal(peer, group),
       clock,
       logger: logger.child({ peer, link: `${port} ${method}` }),
@@ -239,18 +253,13 @@ export class Transport {
   }
 
   #encodeHeartbeats(to: NodeId, batch: readonly Message[]): Uint8Array {
-    const { ages, proofOfLife } = this.#options;
-    const proof = proofOfLife();
+    const { ages, proofOfLife, peers } = this.#options;
+    const { sentMs, echoMs } = peers.roundTrips.timesFor(to);
     return encodeMessage(BeatBatch, {
+      ...proofToWire(proofOfLife()),
       messages: batch.map(toWire),
-      oldestPendingSyncMs: Math.round(proof.oldestPendingSyncMs),
-      longestTurnMs: Math.round(proof.longestTurnMs),
-      diskLevel: proof.diskLevel,
-      encoderVersion: proof.encoderVersion,
-      clusterVersion: proof.clusterVersion,
-      drains: proof.drains,
-      reachedMaxSeries: proof.reachedMaxSeries ?? 0,
-      flaws: Array.from(proof.unfitReasons ?? [], ([group, flaws]) => ({ group, flaws })),
+      sentMs,
+      echoMs,
       wallMs: Math.max(0, this.#options.clock.wallMs()),
       age: ages.own,
       heardAge: ages.heardOf(to),
@@ -274,20 +283,9 @@ export class Transport {
       if (batch.receiver !== 0 && batch.receiver !== self) return;
       ages.exchange(from, batch.age, batch.heardAge);
       if (!ages.mayTakePart) return;
-      const { oldestPendingSyncMs, longestTurnMs, drains } = batch;
-      const diskLevel = batch.diskLevel >= 2 ? 2 : batch.diskLevel === 1 ? 1 : 0;
-      const encoderVersion = commonEncoderVersion(batch.encoderVersion);
-      const clusterVersion = commonClusterVersion(batch.clusterVersion);
-      peers.heard(from, port, {
-        oldestPendingSyncMs,
-        longestTurnMs,
-        diskLevel,
-        encoderVersion,
-        clusterVersion,
-        drains,
-        reachedMaxSeries: batch.reachedMaxSeries || undefined,
-        unfitReasons: new Map(batch.flaws.map(({ group, flaws }) => [group, flaws])),
-      });
+      peers.heard(from, port, proofFromWire(batch));
+      peers.roundTrips.heard(from, batch);
+      this.#peers.get(from)?.ports[port].probe.pingIfLost(this.#options.connectTimeoutMs);
       if (batch.wallMs > 0) onWallTime(from, batch.wallMs);
       for (const wire of batch.messages) this.#deliver(fromWire(wire), from);
     });

@@ -4089,6 +4089,10 @@ export const ringtide = $root.ringtide = (() => {
             const BeatBatch = function (properties) {
                 this.messages = [];
                 this.flaws = [];
+                this.metaUnheard = [];
+                this.metaBroken = [];
+                this.dataUnheard = [];
+                this.dataBroken = [];
                 if (properties)
                     for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                         if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -4108,6 +4112,15 @@ export const ringtide = $root.ringtide = (() => {
             BeatBatch.prototype.receiver = 0;
             BeatBatch.prototype.flaws = $util.emptyArray;
             BeatBatch.prototype.reachedMaxSeries = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+            BeatBatch.prototype.metaUnheard = $util.emptyArray;
+            BeatBatch.prototype.metaBroken = $util.emptyArray;
+            BeatBatch.prototype.dataUnheard = $util.emptyArray;
+            BeatBatch.prototype.dataBroken = $util.emptyArray;
+            BeatBatch.prototype.syncMs = 0;
+            BeatBatch.prototype.roundTripMs = 0;
+            BeatBatch.prototype.isSlow = false;
+            BeatBatch.prototype.sentMs = 0;
+            BeatBatch.prototype.echoMs = 0;
 
             BeatBatch.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -4144,6 +4157,24 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(96).uint32(message.receiver);
                 if (message.reachedMaxSeries != null && $Object.hasOwnProperty.call(message, "reachedMaxSeries") && (typeof message.reachedMaxSeries === "object" ? message.reachedMaxSeries.low || message.reachedMaxSeries.high : message.reachedMaxSeries !== 0))
                     writer.uint32(104).uint64(message.reachedMaxSeries);
+                if (message.metaUnheard != null && message.metaUnheard.length)
+                    writer.uint32(114).uint32s(message.metaUnheard);
+                if (message.metaBroken != null && message.metaBroken.length)
+                    writer.uint32(122).uint32s(message.metaBroken);
+                if (message.dataUnheard != null && message.dataUnheard.length)
+                    writer.uint32(130).uint32s(message.dataUnheard);
+                if (message.dataBroken != null && message.dataBroken.length)
+                    writer.uint32(138).uint32s(message.dataBroken);
+                if (message.syncMs != null && $Object.hasOwnProperty.call(message, "syncMs") && message.syncMs !== 0)
+                    writer.uint32(144).uint32(message.syncMs);
+                if (message.roundTripMs != null && $Object.hasOwnProperty.call(message, "roundTripMs") && message.roundTripMs !== 0)
+                    writer.uint32(152).uint32(message.roundTripMs);
+                if (message.isSlow != null && $Object.hasOwnProperty.call(message, "isSlow") && message.isSlow !== false)
+                    writer.uint32(160).bool(message.isSlow);
+                if (message.sentMs != null && $Object.hasOwnProperty.call(message, "sentMs") && !$Object.is(message.sentMs, 0))
+                    writer.uint32(169).double(message.sentMs);
+                if (message.echoMs != null && $Object.hasOwnProperty.call(message, "echoMs") && !$Object.is(message.echoMs, 0))
+                    writer.uint32(177).double(message.echoMs);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -4290,6 +4321,107 @@ export const ringtide = $root.ringtide = (() => {
                                 message.reachedMaxSeries = value;
                             else
                                 delete message.reachedMaxSeries;
+                            continue;
+                        }
+                    case 14: {
+                            if (wireType === 2) {
+                                if (!(message.metaUnheard && message.metaUnheard.length))
+                                    message.metaUnheard = [];
+                                reader.uint32s(message.metaUnheard);
+                                continue;
+                            }
+                            if (wireType !== 0)
+                                break;
+                            if (!(message.metaUnheard && message.metaUnheard.length))
+                                message.metaUnheard = [];
+                            message.metaUnheard.push(reader.uint32());
+                            continue;
+                        }
+                    case 15: {
+                            if (wireType === 2) {
+                                if (!(message.metaBroken && message.metaBroken.length))
+                                    message.metaBroken = [];
+                                reader.uint32s(message.metaBroken);
+                                continue;
+                            }
+                            if (wireType !== 0)
+                                break;
+                            if (!(message.metaBroken && message.metaBroken.length))
+                                message.metaBroken = [];
+                            message.metaBroken.push(reader.uint32());
+                            continue;
+                        }
+                    case 16: {
+                            if (wireType === 2) {
+                                if (!(message.dataUnheard && message.dataUnheard.length))
+                                    message.dataUnheard = [];
+                                reader.uint32s(message.dataUnheard);
+                                continue;
+                            }
+                            if (wireType !== 0)
+                                break;
+                            if (!(message.dataUnheard && message.dataUnheard.length))
+                                message.dataUnheard = [];
+                            message.dataUnheard.push(reader.uint32());
+                            continue;
+                        }
+                    case 17: {
+                            if (wireType === 2) {
+                                if (!(message.dataBroken && message.dataBroken.length))
+                                    message.dataBroken = [];
+                                reader.uint32s(message.dataBroken);
+                                continue;
+                            }
+                            if (wireType !== 0)
+                                break;
+                            if (!(message.dataBroken && message.dataBroken.length))
+                                message.dataBroken = [];
+                            message.dataBroken.push(reader.uint32());
+                            continue;
+                        }
+                    case 18: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.uint32())
+                                message.syncMs = value;
+                            else
+                                delete message.syncMs;
+                            continue;
+                        }
+                    case 19: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.uint32())
+                                message.roundTripMs = value;
+                            else
+                                delete message.roundTripMs;
+                            continue;
+                        }
+                    case 20: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.bool())
+                                message.isSlow = value;
+                            else
+                                delete message.isSlow;
+                            continue;
+                        }
+                    case 21: {
+                            if (wireType !== 1)
+                                break;
+                            if (!$Object.is(value = reader.double(), 0))
+                                message.sentMs = value;
+                            else
+                                delete message.sentMs;
+                            continue;
+                        }
+                    case 22: {
+                            if (wireType !== 1)
+                                break;
+                            if (!$Object.is(value = reader.double(), 0))
+                                message.echoMs = value;
+                            else
+                                delete message.echoMs;
                             continue;
                         }
                     }

@@ -391,6 +391,20 @@ export interface BeatBatch {
   readonly flaws: readonly UnfitReplica[];
   /** The sender's max_series if it has reached that limit, otherwise 0. */
   readonly reachedMaxSeries: number;
+  /** The remaining fields are sent since cluster version 5. For each port: the peers that the sender does not hear, and those to which its link is broken. */
+  readonly metaUnheard: readonly number[];
+  readonly metaBroken: readonly number[];
+  readonly dataUnheard: readonly number[];
+  readonly dataBroken: readonly number[];
+  /** The sender's median sync time and round trip. They are at least 1, or 0 without a recent measurement. */
+  readonly syncMs: number;
+  readonly roundTripMs: number;
+  /** The sender is much slower than the other nodes, and should not lead. */
+  readonly isSlow: boolean;
+  /** The sender's monotonic clock. */
+  readonly sentMs: number;
+  /** The last sent_ms that the sender got from the receiver, plus the time since then, or 0 if it got none. On arrival, the receiver's clock is one round trip ahead of this. */
+  readonly echoMs: number;
 }
 export const BeatBatch: MessageType<BeatBatch> = messageType("BeatBatch", ringtide.v1["BeatBatch"] as never);
 

@@ -1,0 +1,189 @@
+import type { Logger, NodeId } from "@ringtide/common";
+import { GROUP_PORTS, type GroupPort } from "../base/group-port.ts";
+import type { LinkReport } from "../base/proof-of-life.ts";
+import type { BrokenLink } from "../base/status.ts";
+
+export interface LinksOptions {
+  readonly self: NodeId;
+  readonly logger: Logger;
+  readonly heartbeatMs: number;
+  readonly electionMinMs: number;
+}
+
+/** This node's link to one peer on one port. The times are on the clock of `Links`. */
+interface Link {
+  heardAtMs: number;
+  /** Since when the connection for entries and writes has been lost. Heartbeats have a connection of their own. */
+  disconnectedSinceMs?: number | undefined;
+  /** Since when the peer has been reporting that it does not hear this node. */
+  reportedSinceMs?: number | undefined;
+  /** Since when the peer has been unreachable although a third node reaches it. */
+  suspectedSinceMs?: number | undefined;
+  isBroken: boolean;
+}
+
+/** A report counts after this many heartbeat intervals, because it may be about a pause of this node that is over. */
+const REPORT_HEARTBEATS = 2;
+
+/**
+ * Tracks which peers this node can exchange messages with. A link is *broken* if its ends cannot, while a third node
+ * reaches both. That tells a network fault from a node that is down.
+ *
+ * Time advances only by `tick`, so a pause of this node is not mistaken for the silence of the others.
+ */
+export class Links {
+  readonly #options: LinksOptions;
+  /** After this silence, a peer is reported as unheard. After twice as long, it is unreachable. */
+  readonly #unheardAfterMs: number;
+  readonly #links = { meta: new Map<NodeId, Link>(), data: new Map<NodeId, Link>() };
+  readonly #reports = new Map<NodeId, LinkReport | undefined>();
+  #own: LinkReport = { meta: { unheard: [], broken: [] }, data: { unheard: [], broken: [] } };
+  #others: readonly NodeId[] = [];
+  #nowMs = 0;
+
+  constructor(options: LinksOptions) {
+    this.#options = options;
+    this.#unheardAfterMs = Math.max(options.electionMinMs / 2, 3 * options.heartbeatMs);
+  }
+
+  #linkTo(peer: NodeId, port: GroupPort): Link {
+    let link = this.#links[port].get(peer);
+    if (link === undefined) {
+      link = { heardAtMs: this.#nowMs, isBroken: false };
+      this.#links[port].set(peer, link);
+    }
+    return link;
+  }
+
+  #elapsedMs(sinceMs: number | undefined): number {
+    return sinceMs === undefined ? 0 : this.#nowMs - sinceMs;
+  }
+
+  /** Records a heartbeat. Nodes before cluster version 5 send no report. */
+  heard(peer: NodeId, port: GroupPort, report: LinkReport | undefined): void {
+    this.#linkTo(peer, port).heardAtMs = this.#nowMs;
+    this.#reports.set(peer, report);
+    for (const reported of GROUP_PORTS) {
+      const link = this.#linkTo(peer, reported);
+      if (report?.[reported].unheard.includes(this.#options.self)) link.reportedSinceMs ??= this.#nowMs;
+      else link.reportedSinceMs = undefined;
+    }
+  }
+
+  /** Records the state of the connection for entries and writes. A firewall may block it and let heartbeats pass. */
+  setConnected(peer: NodeId, port: GroupPort, isConnected: boolean): void {
+    const link = this.#linkTo(peer, port);
+    if (isConnected) link.disconnectedSinceMs = undefined;
+    else link.disconnectedSinceMs ??= this.#nowMs;
+  }
+
+  /** How long a node has sent no heartbeat on either port. */
+  silentMs(node: NodeId): number {
+    if (node === this.#options.self) return 0;
+    return this.#elapsedMs(Math.max(this.#linkTo(node, "meta").heardAtMs, this.#linkTo(node, "data").heardAtMs));
+  }
+
+  #unheardMs({ heardAtMs, disconnectedSinceMs }: Link): number {
+    return Math.max(this.#elapsedMs(heardAtMs), this.#elapsedMs(disconnectedSinceMs));
+  }
+
+  /** How long no messages have arrived in at least one direction between this node and another. */
+  unreachableMs(node: NodeId, port: GroupPort): number {
+    if (node === this.#options.self) return 0;
+    const link = this.#linkTo(node, port);
+    if (link.reportedSinceMs === undefined) return this.#unheardMs(link);
+    return Math.max(this.#unheardMs(link), this.#unheardAfterMs + this.#elapsedMs(link.reportedSinceMs));
+  }
+
+  /** Whether this node and another hear each other. */
+  reaches(node: NodeId, port: GroupPort): boolean {
+    return this.unreachableMs(node, port) < 2 * this.#unheardAfterMs;
+  }
+
+  /** Whether this node has exchanged messages with a majority of the cluster, on both ports, within this time. */
+  reachesMajority(withinMs: number): boolean {
+    return GROUP_PORTS.every((port) => {
+      const reached = this.#others.filter((peer) => this.unreachableMs(peer, port) < withinMs);
+      return (reached.length + 1) * 2 > this.#others.length + 1;
+    });
+  }
+
+  /** The nodes that a peer says it does not hear, if this node is one of them. Otherwise undefined. */
+  unheardWithSelfBy(peer: NodeId, port: GroupPort): readonly NodeId[] | undefined {
+    const reportedMs = this.#elapsedMs(this.#linkTo(peer, port).reportedSinceMs);
+    if (reportedMs < REPORT_HEARTBEATS * this.#options.heartbeatMs) return undefined;
+    return this.#reports.get(peer)?.[port].unheard;
+  }
+
+  /** The number of broken links that a node reports. Each node judges only its own, so all nodes get the same count. */
+  brokenCountOf(node: NodeId, port: GroupPort): number {
+    const report = node === this.#options.self ? this.#own : this.#reports.get(node);
+    return report?.[port].broken.length ?? 0;
+  }
+
+  /** What this node's heartbeats say about its links. */
+  get report(): LinkReport {
+    return this.#own;
+  }
+
+  /** The peers that this node has not heard on some port for so long that they are unreachable. */
+  get unheard(): readonly NodeId[] {
+    return this.#others.filter((peer) =>
+      GROUP_PORTS.some((port) => this.#unheardMs(this.#linkTo(peer, port)) >= 2 * this.#unheardAfterMs),
+    );
+  }
+
+  /** The broken links of this node, each in the direction that it knows to have failed. */
+  get broken(): readonly BrokenLink[] {
+    const { self } = this.#options;
+    return GROUP_PORTS.flatMap((port) =>
+      this.#own[port].broken.map((peer) => {
+        const isHeard = this.#elapsedMs(this.#linkTo(peer, port).heardAtMs) < this.#unheardAfterMs;
+        return isHeard ? { from: self, to: peer, port } : { from: peer, to: self, port };
+      }),
+    );
+  }
+
+  /** `others` are the other members of the cluster. */
+  tick(tickMs: number, others: readonly NodeId[]): void {
+    this.#nowMs += tickMs;
+    this.#others = others;
+    this.#own = { meta: this.#judgePort("meta"), data: this.#judgePort("data") };
+  }
+
+  #judgePort(port: GroupPort): LinkReport[GroupPort] {
+    const unheard: NodeId[] = [];
+    const broken: NodeId[] = [];
+    for (const peer of this.#others) {
+      const link = this.#linkTo(peer, port);
+      if (this.#unheardMs(link) >= this.#unheardAfterMs) unheard.push(peer);
+      this.#judgeLink(link, peer, port);
+      if (link.isBroken) broken.push(peer);
+    }
+    return { unheard, broken };
+  }
+
+  #judgeLink(link: Link, peer: NodeId, port: GroupPort): void {
+    const isReached = this.reaches(peer, port);
+    if (!isReached && this.#isReachedByThird(peer, port)) link.suspectedSinceMs ??= this.#nowMs;
+    else link.suspectedSinceMs = undefined;
+    // The wait covers the time in which the nodes learn, one after the other, that a peer has stopped or returned.
+    const isBroken = this.#elapsedMs(link.suspectedSinceMs) >= this.#unheardAfterMs;
+    if (isBroken === link.isBroken) return;
+    link.isBroken = isBroken;
+    const { logger } = this.#options;
+    if (isBroken) logger.warn("the link to a peer is broken, although other nodes reach that peer", { peer, port });
+    else if (isReached) logger.info("the link to a peer works again", { peer, port });
+  }
+
+  #isReachedByThird(peer: NodeId, port: GroupPort): boolean {
+    const isHeard = this.silentMs(peer) < this.#unheardAfterMs;
+    const unheardByPeer = isHeard ? this.#reports.get(peer)?.[port].unheard : undefined;
+    return this.#others.some(
+      (third) =>
+        this.unreachableMs(third, port) < this.#unheardAfterMs &&
+        this.#reports.get(third)?.[port].unheard.includes(peer) === false &&
+        unheardByPeer?.includes(third) !== true,
+    );
+  }
+}

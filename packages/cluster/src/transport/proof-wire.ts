@@ -1,0 +1,52 @@
+import { knows } from "@ringtide/common";
+import type { BeatBatch, Init } from "@ringtide/proto";
+import { commonEncoderVersion } from "@ringtide/tsfile";
+import type { ProofOfLife } from "../base/proof-of-life.ts";
+import { commonClusterVersion } from "../base/version.ts";
+
+/** Returns the fields of a heartbeat that carry the liveness report. */
+export function proofToWire(proof: ProofOfLife): Init<BeatBatch> {
+  const { links, speed } = proof;
+  return {
+    oldestPendingSyncMs: Math.round(proof.oldestPendingSyncMs),
+    longestTurnMs: Math.round(proof.longestTurnMs),
+    diskLevel: proof.diskLevel,
+    encoderVersion: proof.encoderVersion,
+    clusterVersion: proof.clusterVersion,
+    drains: proof.drains,
+    reachedMaxSeries: proof.reachedMaxSeries ?? 0,
+    flaws: Array.from(proof.unfitReasons ?? [], ([group, flaws]) => ({ group, flaws })),
+    metaUnheard: links?.meta.unheard ?? [],
+    metaBroken: links?.meta.broken ?? [],
+    dataUnheard: links?.data.unheard ?? [],
+    dataBroken: links?.data.broken ?? [],
+    syncMs: latencyToWire(speed?.syncMs),
+    roundTripMs: latencyToWire(speed?.roundTripMs),
+    isSlow: speed?.isSlow ?? false,
+  };
+}
+
+function latencyToWire(ms: number | undefined): number {
+  return ms === undefined ? 0 : Math.max(1, Math.round(ms));
+}
+
+export function proofFromWire(batch: BeatBatch): ProofOfLife {
+  const clusterVersion = commonClusterVersion(batch.clusterVersion);
+  const links = {
+    meta: { unheard: batch.metaUnheard, broken: batch.metaBroken },
+    data: { unheard: batch.dataUnheard, broken: batch.dataBroken },
+  };
+  return {
+    oldestPendingSyncMs: batch.oldestPendingSyncMs,
+    longestTurnMs: batch.longestTurnMs,
+    diskLevel: batch.diskLevel >= 2 ? 2 : batch.diskLevel === 1 ? 1 : 0,
+    encoderVersion: commonEncoderVersion(batch.encoderVersion),
+    clusterVersion,
+    drains: batch.drains,
+    reachedMaxSeries: batch.reachedMaxSeries || undefined,
+    unfitReasons: new Map(batch.flaws.map(({ group, flaws }) => [group, flaws])),
+    // The empty lists of an older node do not mean that it hears everyone.
+    links: knows({ clusterVersion }, "linkReports") ? links : undefined,
+    speed: { syncMs: batch.syncMs || undefined, roundTripMs: batch.roundTripMs || undefined, isSlow: batch.isSlow },
+  };
+}
