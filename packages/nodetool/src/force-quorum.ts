@@ -2,13 +2,16 @@ import { type ForceReport, operate } from "@ringtide/client";
 import { RingtideError } from "@ringtide/common";
 import type { Answer, Arguments, Call, Command } from "./command.ts";
 import { countText, nodesText } from "./text.ts";
-import { textIn } from "./values.ts";
 
 export const forceQuorum: Command = {
   usage: "force-quorum",
   describe: "recover groups that have permanently lost their majority; without --yes, only show the effect",
   options: {
-    lost: { type: "string", describe: "the ids of the lost nodes, such as 1,2 (default: the silent voters)" },
+    lost: {
+      type: "string",
+      array: true,
+      describe: "the ids of the lost nodes, such as 1,2 (default: the silent voters)",
+    },
     "accept-loss": { type: "boolean", default: false, describe: "recreate groups without a surviving replica, empty" },
     yes: { type: "boolean", default: false, describe: "proceed, even though rows may be lost" },
   },
@@ -35,9 +38,10 @@ export const forceQuorum: Command = {
 };
 
 function lostIn(args: Arguments): readonly number[] | undefined {
-  const text = textIn(args, "lost");
-  if (text === undefined) return undefined;
-  const ids = text.split(",").map((id) => id.trim());
+  const words = args["lost"] as readonly string[] | undefined;
+  if (words === undefined) return undefined;
+  const text = words.join(" ");
+  const ids = text.trim().split(/[\s,]+/);
   if (ids.every((id) => /^[1-9]\d*$/.test(id))) return ids.map(Number);
   throw new RingtideError(
     "CONFIG_INVALID_VALUE",

@@ -56,14 +56,15 @@ function digestsOf({ dataDirectory }: LocalNode): Record<string, string> {
 
 it("lost nodes that start after force-quorum acknowledge nothing, say why, and keep their files", async () => {
   const { state, survivor, lost } = await clusterWithRows();
-  const force = (nodes: string) => nodetool(survivor, "force-quorum", "--lost", nodes, "--yes");
+  const force = (...nodes: readonly string[]) => nodetool(survivor, "force-quorum", "--lost", ...nodes, "--yes");
   expect(await force("1,2")).toMatchObject({ code: 1, err: expect.stringContaining("NODE_NOT_LOST") });
   expect((await force("node1")).err).toContain("invalid --lost 'node1'");
+  expect((await force()).err).toContain("invalid --lost ''");
   for (const { number } of lost) await killNode(state.directory, number);
   const files = lost.map(digestsOf);
   expect(Object.keys(files[0] ?? {})).toContainEqual(expect.stringContaining("/groups/"));
 
-  const forced = await force("2, 1");
+  const forced = await force("2,", "1");
   console.log(forced.out);
   expect(forced).toMatchObject({ code: 0, out: expect.stringContaining("Fenced permanently: nodes 1, 2.") });
   expect(await writeAndCount(survivor, 2)).toBe(2 * DEVICES);
