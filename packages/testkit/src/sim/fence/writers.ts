@@ -97,7 +97,12 @@ export class Writers {
     const cluster = this.#cluster;
     const connecting = cluster.connect({ addresses: [clientAddress(node.name)] });
     const { session } = await cluster.runFor(connecting, RECOVERY_LIMIT_MS);
-    await cluster.runFor(use(session), RECOVERY_LIMIT_MS);
+    try {
+      await cluster.runFor(use(session), RECOVERY_LIMIT_MS);
+    } catch (error) {
+      if (!(error instanceof RingtideError)) throw error;
+      throw new Violation("the survivors serve every group", `${node.name}: ${error.code}: ${error.message}`);
+    }
     await cluster.runFor(session.close(), RECOVERY_LIMIT_MS);
   }
 }
