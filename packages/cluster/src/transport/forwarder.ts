@@ -32,16 +32,13 @@ const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
 export class Forwarder {
   readonly #open: () => MessageStream;
   readonly #clock: Clock;
-  readonly #onEnd: ((error: Error | undefined) => void) | undefined;
   readonly #pending = new Map<number, Pending>();
   #stream: MessageStream | undefined;
   #nextId = 1;
 
-  /** `onEnd` is called whenever the stream ends. */
-  constructor(open: () => MessageStream, clock: Clock, onEnd?: (error: Error | undefined) => void) {
+  constructor(open: () => MessageStream, clock: Clock) {
     this.#open = open;
     this.#clock = clock;
-    this.#onEnd = onEnd;
   }
 
   /** Rejects with the leader's error, or NET_TIMEOUT, NET_CLOSED (outcome unknown), NET_UNREACHABLE, OVERLOADED. */
@@ -71,7 +68,6 @@ export class Forwarder {
     stream.onMessage((message) => this.#answer(decodeMessage(ForwardResponse, message, "forward response")));
     stream.onClose((error) => {
       if (this.#stream === stream) this.#stream = undefined;
-      this.#onEnd?.(error);
       this.#failAll(streamLost(error));
     });
     return stream;

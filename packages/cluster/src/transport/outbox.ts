@@ -99,6 +99,11 @@ export class Outbox<T> {
     this.#reopenMs = REOPEN_MIN_MS;
   }
 
+  /** Opens the stream although there may be nothing to send, unless it is in its backoff. */
+  keepOpen(): void {
+    if (!this.#closed && this.#pause === undefined) this.#ensureStream();
+  }
+
   /** Sends an empty message to show that this node is alive, unless items are already being sent. */
   sendEmpty(): void {
     if (this.#closed || this.#pause !== undefined || this.#flushing) return;

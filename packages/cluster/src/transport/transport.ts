@@ -209,14 +209,13 @@ export class Transport {
     const connection = this.#connect(member, SERVICES[port], number);
     const heartbeatConnection = this.#connect(member, HEARTBEAT_SERVICE, number + 1);
     const probe = new PortProbe(connection, (isConnected) => peers.links.setConnected(member.id, port, isConnected));
-    const onEnd = (error: Error | undefined) => probe.streamEnded(error);
     const channels = {
       probe,
-      raft: this.#outbox(member.id, port, connection, "Raft", encodeRaftBatch, onEnd),
+      raft: this.#outbox(member.id, port, connection, "Raft", encodeRaftBatch, (error) => probe.streamEnded(error)),
       heartbeats: this.#outbox(member.id, port, heartbeatConnection, "Beats", (batch) =>
         this.#encodeHeartbeats(member.id, batch),
       ),
-      forwarder: new Forwarder(() => connection.duplex("Forward"), clock, onEnd),
+      forwarder: new Forwarder(() => connection.duplex("Forward"), clock),
     };
     const close = () => {
       for (const channel of [...Object.values(channels), connection, heartbeatConnection]) channel.close();
@@ -285,10 +284,17 @@ export class Transport {
       if (!ages.mayTakePart) return;
       peers.heard(from, port, proofFromWire(batch));
       peers.roundTrips.heard(from, batch);
-      this.#peers.get(from)?.ports[port].probe.pingIfLost(this.#options.connectTimeoutMs);
+      this.#checkPort(from, port);
       if (batch.wallMs > 0) onWallTime(from, batch.wallMs);
       for (const wire of batch.messages) this.#deliver(fromWire(wire), from);
     });
+  }
+
+  /** Keeps a stream open to every peer that is heard, so that a blocked port is found before a failover needs it. */
+  #checkPort(peer: NodeId, port: GroupPort): void {
+    const channels = this.#peers.get(peer)?.ports[port];
+    channels?.raft.keepOpen();
+    channels?.probe.pingIfLost(this.#options.connectTimeoutMs);
   }
 
   #deliver(message: Message, from: NodeId): void {

@@ -1,4 +1,5 @@
 import { AGE_MUTATIONS } from "./catalogue/ages.ts";
+import { AVAILABILITY_MUTATIONS } from "./catalogue/availability.ts";
 import { BACKUP_MUTATIONS } from "./catalogue/backup.ts";
 import { CLUSTER_MUTATIONS } from "./catalogue/cluster.ts";
 import { CONTINUOUS_MUTATIONS } from "./catalogue/continuous.ts";
@@ -48,6 +49,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...PACK_MUTATIONS,
   ...FENCE_MUTATIONS,
   ...GROWTH_MUTATIONS,
+  ...AVAILABILITY_MUTATIONS,
   ...DISK_MUTATIONS,
   ...SCAN_MUTATIONS,
 ];

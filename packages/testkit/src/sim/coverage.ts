@@ -162,6 +162,9 @@ export const EXPIRY_FLOORS: Floors = {
 export const AVAILABILITY_FLOORS: Floors = {
   call: 50_000,
   "fault in an idle cluster": 10,
+  "replication factor raised": 8,
+  "doctor while callers fail": 50,
+  "tolerable nodes lost": 10,
 };
 
 /** The minimums for `--series`. */

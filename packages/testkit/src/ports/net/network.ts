@@ -108,7 +108,7 @@ export class Network implements Medium {
     this.cut(from, `${to}:${port}`);
   }
 
-  isBlocked({ from, to, listener }: Route): boolean {
+  isBlocked({ from, to, listener }: Omit<Route, "retry">): boolean {
     return this.isCut(from, to) || this.isCut(from, listener);
   }
 

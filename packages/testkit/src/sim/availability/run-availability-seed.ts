@@ -1,8 +1,9 @@
 import type { RunningCluster } from "@ringtide/cluster";
 import { type GroupNumber, slotOf } from "@ringtide/common";
 import { SeededRandom } from "../../random/seeded-random.ts";
+import { Violation } from "../checks/violation.ts";
 import { Coverage } from "../coverage.ts";
-import { RECOVERY_LIMIT_MS, settle, traceWorld, untilNewestVersion } from "../plain-cluster.ts";
+import { RECOVERY_LIMIT_MS, traceWorld, untilNewestVersion } from "../plain-cluster.ts";
 import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { clientAddress } from "../sim-config.ts";
@@ -10,6 +11,7 @@ import type { SimNode } from "../sim-node.ts";
 import { Callers } from "./callers.ts";
 import { Elections } from "./elections.ts";
 import { endFaults, LASTING_FAULTS, type LastingFault } from "./faults.ts";
+import { HealthChecks } from "./health-checks.ts";
 import { checkLatency, checkLeadersStay, checkStalls, type Period } from "./service-checks.ts";
 
 const FAULT_MS = 120_000;
@@ -17,6 +19,8 @@ const FAULT_MS = 120_000;
 const SETTLED_MS = 20_000;
 /** Longer than the time for which a recovered node gets no leaderships back. */
 const AFTER_FAULT_MS = 45_000;
+/** The winner of an election may be slow, or have to hand over. */
+const SECOND_FAULT_STALL_MS = 7000;
 /** Longer than quiesce_after_ms. */
 const IDLE_MS = 7000;
 /** The mean pauses between two rounds of calls. Calls take most of the simulation's time, so most pauses are long. */
@@ -42,6 +46,8 @@ class AvailabilityRun {
   readonly #random: SeededRandom;
   readonly #say: (line: string) => void;
   readonly #elections: Elections;
+  readonly #health: HealthChecks;
+  readonly #replicas: number;
   readonly #fault: LastingFault;
   readonly #victim: SimNode;
   readonly #other: SimNode;
@@ -57,13 +63,15 @@ class AvailabilityRun {
       seed,
       nodes,
       changes: {},
-      flags: { default_replica_num: String(replicas), internal_secret: "simulated" },
+      flags: { default_replica_num: String(random.chance(0.2) ? 1 : replicas), internal_secret: "simulated" },
       location: (position) => `site${random.below(sites)}/rack${position}`,
     });
     traceWorld(this.cluster, trace);
     this.#random = random;
     this.#say = (line) => trace?.(`--- ${line}`);
     this.#elections = new Elections(this.cluster);
+    this.#health = new HealthChecks(this.cluster, this.coverage);
+    this.#replicas = replicas;
     this.#fault = fault;
     // The first node usually leads the meta group.
     this.#victim = random.chance(0.3) ? this.cluster.node(0) : random.pick(this.cluster.nodes);
@@ -80,8 +88,9 @@ class AvailabilityRun {
     const callers = await this.#connect();
     const usual = await this.#call(callers, 3000, PAUSE_MS.short);
     await this.#holdFault(callers, usual);
-    await this.#recover(callers);
-    await settle(cluster);
+    if (this.#random.chance(0.5)) await this.#loseTolerableNodes(callers);
+    else await this.#recover(callers);
+    await this.#untilHealthy();
     const { session } = await cluster.runFor(cluster.connect(), RECOVERY_LIMIT_MS);
     await cluster.runFor(callers.checkRows(session), RECOVERY_LIMIT_MS);
     for (const { calls } of callers.all) this.coverage.add("call", calls.length);
@@ -93,11 +102,71 @@ class AvailabilityRun {
     await cluster.form();
     await untilNewestVersion(cluster, RECOVERY_LIMIT_MS);
     const { metaState } = runningOn(this.#victim);
+    if (metaState.plan.replicas !== this.#replicas) {
+      await this.#health.operate(this.#other, { do: "replicas", replicas: this.#replicas });
+      this.coverage.add("replication factor raised");
+    }
+    await this.#untilHealthy();
     let index = 0;
     while (index !== metaState.appliedIndex) {
       index = metaState.appliedIndex;
       await cluster.run(IDLE_MS);
     }
+  }
+
+  async #untilHealthy(): Promise<void> {
+    const { cluster } = this;
+    const limitMs = cluster.world.nowMs + RECOVERY_LIMIT_MS;
+    await cluster.runUntil(
+      () => cluster.nodes.every(({ state }) => state === "runs"),
+      RECOVERY_LIMIT_MS,
+      "nodes start",
+    );
+    for (;;) {
+      const { problems, tolerableFailures } = await this.#health.check(this.#random.pick(cluster.nodes));
+      if (problems.length === 0 && tolerableFailures === (this.#replicas - 1) / 2) return;
+      if (cluster.world.nowMs > limitMs)
+        throw new Violation(
+          "all is well again after the faults",
+          `doctor reports [${problems.join(", ")}], and that ${tolerableFailures} nodes may fail`,
+        );
+    }
+  }
+
+  get #workingNodes(): readonly SimNode[] {
+    return this.cluster.nodes.filter((node) => this.#fault.affects !== "node" || node !== this.#victim);
+  }
+
+  /** `doctor` must name a broken link or a slow node if there is one, and only then. */
+  async #diagnose(callers: Callers): Promise<number> {
+    const { problems, tolerableFailures } = await this.#health.check(
+      this.#random.pick(this.#workingNodes),
+      callers.all,
+    );
+    const { affects } = this.#fault;
+    const isRight =
+      problems.includes("link-broken") === (affects === "link") &&
+      problems.includes("node-slow") === (affects === "speed");
+    if (!isRight) throw new Violation("doctor names the fault", `it reports [${problems.join(", ")}]`);
+    return tolerableFailures;
+  }
+
+  /** Takes `doctor` at its word: during the fault, as many further nodes lose power as it allows. */
+  async #loseTolerableNodes(callers: Callers): Promise<void> {
+    const failures = await this.#diagnose(callers);
+    for (let lost = 0; lost < failures; lost++) {
+      const node = this.#random.pick(this.#workingNodes.filter(({ state }) => state === "runs"));
+      this.#say(`${node.name} loses power`);
+      node.losePower();
+    }
+    if (failures > 0) {
+      this.coverage.add("tolerable nodes lost");
+      const period = await this.#call(callers, 2 * SECOND_FAULT_STALL_MS, PAUSE_MS.medium);
+      const left = this.#workingNodes.filter(({ state }) => state === "runs");
+      const served = callers.all.filter(({ node }) => node === undefined || left.includes(node));
+      checkStalls(served, period, SECOND_FAULT_STALL_MS, this.#elections);
+    }
+    endFaults(this.cluster);
   }
 
   async #connect(): Promise<Callers> {
@@ -145,6 +214,7 @@ class AvailabilityRun {
     await this.#call(callers, 3000, PAUSE_MS.short);
     await this.#call(callers, SETTLED_MS - 3000, PAUSE_MS.medium);
     const settled = await this.#call(callers, 3000, PAUSE_MS.short);
+    await this.#health.check(this.#random.pick(this.#workingNodes), callers.all);
     const late = await this.#call(callers, startMs + FAULT_MS - settled.endMs, PAUSE_MS.long);
 
     const served = callers.all.filter(({ node }) => affects !== "node" || node !== this.#victim);
@@ -158,6 +228,7 @@ class AvailabilityRun {
     const faulty = affects === "link" ? [this.#victim.name, this.#other.name] : [this.#victim.name];
     checkLeadersStay(this.#elections, startMs, affects === "all" ? [] : faulty);
     checkLeadersStay(this.#elections, settled.startMs, []);
+    await this.#diagnose(callers);
   }
 
   /** The return of a node or a link must not disturb the callers at the other nodes either. */
