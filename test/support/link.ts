@@ -79,6 +79,12 @@ export class Link {
     for (const socket of this.#sockets) socket.resetAndDestroy();
   }
 
+  /** Stops forwarding for good, without resetting any connection. */
+  silence(): void {
+    this.#up.isCut = true;
+    this.#down.isCut = true;
+  }
+
   mend(): void {
     this.#isDown = false;
   }

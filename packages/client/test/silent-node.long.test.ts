@@ -1,9 +1,11 @@
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { type AddressInfo, connect as connectTcp, createServer, type Socket } from "node:net";
+import { join } from "node:path";
 import { type Net, nullLogger } from "@ringtide/common";
 import { createMetrics, systemClock } from "@ringtide/common/node";
 import { createNet } from "@ringtide/rpc";
-import { amount, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
+import { amount, eventually, HANG_LIMIT_MS } from "@ringtide/testkit/testing";
 import { expect, it, onTestFinished } from "vitest";
 import { connect, parseAddress } from "../src/index.ts";
 import { deadAddress, FakeNode } from "./fake-node.ts";
@@ -78,4 +80,21 @@ it("a node that refuses the connection is abandoned immediately", async () => {
   // Longer than a test may take.
   const opening = connect({ addresses: [dead], openTimeoutMs: 3_600_000 });
   await expect(opening).rejects.toMatchObject({ code: "NET_UNREACHABLE" });
+});
+
+it("pings to a silent node do not keep a program alive that never closes its session", async () => {
+  const [silent, other] = [await silentNode(Number.POSITIVE_INFINITY), await silentNode(0)];
+  const script = `
+    import { connect } from ${JSON.stringify(join(import.meta.dirname, "../src/index.ts"))};
+    const session = await connect({ addresses: process.argv.slice(1), openTimeoutMs: ${HANG_LIMIT_MS} });
+    process.stdin.resume();
+    while (!process.stdin.readableEnded) await session.execute("SELECT s FROM root.sg.d1");
+  `;
+  const args = ["--input-type=module", "-e", script, silent.address, other.address];
+  const program = spawn(process.execPath, args, { stdio: ["pipe", "inherit", "inherit"] });
+  onTestFinished(() => void program.kill("SIGKILL"));
+  const exit = once(program, "exit");
+  await eventually("the silent node is pinged", () => silent.connections() > 1);
+  program.stdin.end();
+  expect(await exit).toEqual([0, null]);
 });

@@ -417,6 +417,11 @@ export class RunningCluster implements ClusterFront {
     for (const { raft } of this.#replicas) raft.declineLeadership(false);
   }
 
+  /** Whether a sync on this node has been pending for so long that its leaders step down. */
+  get hasHungDisk(): boolean {
+    return this.peers.ownDiskHangs(this.#services.health.proof().oldestPendingSyncMs);
+  }
+
   async close(): Promise<void> {
     const { log, diskWatch } = this.#start;
     this.#own.stop();

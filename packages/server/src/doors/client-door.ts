@@ -77,7 +77,9 @@ function handlers({ readiness, calls }: ClientDoorParts): ServiceHandlers {
       },
       Cancel: async (bytes) => {
         const request = decodeMessage(CancelRequest, bytes, "cancel");
-        readiness.require().sessions.session(request.session).cancel(request.statementId);
+        const serving = readiness.require();
+        if (request.isPing) return encodeMessage(CancelResponse, { nodeState: nodeStateOf(serving) });
+        serving.sessions.session(request.session).cancel(request.statementId);
         return encodeMessage(CancelResponse, {});
       },
       NodeStatus: async (bytes, caller) => {
@@ -117,6 +119,12 @@ function handlers({ readiness, calls }: ClientDoorParts): ServiceHandlers {
       },
     },
   };
+}
+
+/** The node only reports its state and rejects nothing, because only the client knows whether it reaches a better one. */
+function nodeStateOf({ cluster }: Serving): "ready" | "isolated" | "disk-hung" {
+  if (cluster.peers.isIsolated) return "isolated";
+  return cluster.hasHungDisk ? "disk-hung" : "ready";
 }
 
 type UserCall<Request, Answer> = (serving: Serving, principal: Principal, request: Request) => Promise<Answer>;
