@@ -7,6 +7,8 @@ import { notLoggedIn, Statuses } from "./status.ts";
 export interface DoorOptions extends Pick<DoorHost, "clock" | "random" | "logger" | "calls" | "serving"> {
   /** The port that the client connected to. Default: the IoTDB port. */
   readonly door?: DoorName;
+  /** Whether the response to a write may name the leader of the device. Default: true. */
+  readonly redirects?: boolean;
   readonly maxConnections: number;
   readonly maxMessageBytes: number;
   /** The logins on this node's IoTDB connections, earliest first. */

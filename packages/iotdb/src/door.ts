@@ -28,6 +28,7 @@ export const iotdbDoor: Door = {
     const { config } = host;
     const clients = new Clients({
       ...host,
+      redirects: config.rpcRedirectEnable,
       maxConnections: config.maxConcurrentClientNum,
       maxMessageBytes: config.raftLogBufferSize * MESSAGE_FACTOR,
     });

@@ -32,7 +32,8 @@ async function write(client: ClientConnection, how: How, rows: readonly SentRows
 
 /** Returns the address for the next write, if that is another node. */
 function redirectOf(client: ClientConnection, result: Written | undefined) {
-  return result?.redirect === undefined ? undefined : client.options.serving().addressOf(result.redirect);
+  if (result?.redirect === undefined || client.options.redirects === false) return undefined;
+  return client.options.serving().addressOf(result.redirect);
 }
 
 /** Writes rows of one device. */

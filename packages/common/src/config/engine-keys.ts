@@ -175,6 +175,9 @@ const SERVING = {
   rpc_address: text("", "a host name or IP address, or empty", optionalHost, {
     help: `Listen address for ${DOORS.iotdb.port}. Empty: bind_address.`,
   }),
+  rpc_redirect_enable: boolean(true, {
+    help: "Tell IoTDB clients which node leads a device, so that they write there directly. false: clients stay at the node that they connected to, and so never wait for another machine that has gone silent.",
+  }),
   ...OPTIONAL_PORT_KEYS,
   http_needs_password: boolean(true, {
     help: "While root has its initial password, mqtt_port and the data routes of http_port and influx_port accept other machines only as users that have a password. false: anyone who can reach these ports has full access until root has a password.",
