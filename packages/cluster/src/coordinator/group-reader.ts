@@ -75,7 +75,7 @@ interface GroupReaderParts {
   readonly options: ClusterOptions;
   readonly metaState: Pick<MetaState, "clusterVersion">;
   readonly leaders: Leaders;
-  readonly peers: Pick<Peers, "links">;
+  readonly peers: Pick<Peers, "links" | "hasHungDisk">;
   readonly leaderCall: LeaderCall;
   readonly appliedIndexes: AppliedIndexes;
   readonly fallbacks: Counter;
@@ -104,6 +104,7 @@ const LONGEST_READ_MS = 24 * 60 * 60 * 1000;
 const RESUME_PAUSE_MS = 100;
 /** A running read leaves a replica that has been unreachable for this many maximum election timeouts. */
 const SILENT_ELECTIONS = 1.5;
+const WATCH_INTERVAL_MS = 1000;
 
 const NOTHING = new Uint8Array(0);
 
@@ -252,24 +253,22 @@ export class GroupReader {
   }
 
   /**
-   * Ends a read when its node becomes unreachable, if another replica can continue it. A machine that loses power
-   * or its network closes no connection, so the read would otherwise wait for its timeout.
+   * Ends a read when its node becomes unreachable or its disk hangs, if another replica can continue it. Neither fault
+   * closes a connection, so the read would otherwise wait for its timeout.
    */
   #watch(node: NodeId, group: GroupNumber, read: AbortController): () => void {
     const { leaders, peers, metaState, options } = this.#parts;
     if (!knows(metaState, "resumedReads") || leaders.membersOf(group).length === 1) return () => undefined;
     const limitMs = SILENT_ELECTIONS * options.electionMaxMs;
+    const abort = (why: string) =>
+      read.abort(new RingtideError("NET_UNREACHABLE", `node ${node} ${why}`, { details: { isSilent: true } }));
     const check = () => {
       const leftMs = limitMs - peers.links.unreachableMs(node, "data");
-      if (leftMs > 0) timer = options.ports.clock.setTimer(Math.ceil(leftMs), check);
-      else
-        read.abort(
-          new RingtideError("NET_UNREACHABLE", `node ${node} has been unreachable for ${msText(limitMs)}`, {
-            details: { isSilent: true },
-          }),
-        );
+      if (leftMs <= 0) abort(`has been unreachable for ${msText(limitMs)}`);
+      else if (peers.hasHungDisk(node) && leaders.reachableMembers(group).length > 1) abort("has a hung disk");
+      else timer = options.ports.clock.setTimer(Math.min(Math.ceil(leftMs), WATCH_INTERVAL_MS), check);
     };
-    let timer = options.ports.clock.setTimer(limitMs, check);
+    let timer = options.ports.clock.setTimer(Math.min(limitMs, WATCH_INTERVAL_MS), check);
     return () => timer.cancel();
   }
 

@@ -5,7 +5,8 @@ import type { SimClient, SimCluster } from "../sim-cluster.ts";
 import type { SimNode } from "../sim-node.ts";
 
 const RETRY_PAUSE_MS = 50;
-const READ = "SELECT count(v) FROM root.plant.*";
+/** The oldest row is in a data file, so that each read needs the disks. */
+const READ = "SELECT v FROM root.plant.* LIMIT 1";
 
 /** One call with all its retries. `endMs` is undefined until it has succeeded. */
 export interface Call {

@@ -182,6 +182,7 @@ class AvailabilityRun {
     }
     // The library creates the series.
     await this.#call(callers, 500, PAUSE_MS.short);
+    await cluster.runFor(victim.data.flush(), RECOVERY_LIMIT_MS);
     for (const node of cluster.nodes) callers.addPinned(node);
     return callers;
   }
