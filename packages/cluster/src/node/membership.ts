@@ -77,6 +77,10 @@ export class Membership {
       : membersIn(now);
   }
 
+  get isInLeaderSite(): boolean {
+    return this.#state?.isInLeaderSite(this.self) ?? true;
+  }
+
   get ids(): readonly NodeId[] {
     return this.list.map(({ id }) => id);
   }

@@ -43,6 +43,8 @@ export class NodeStatuses {
     const olderCopies = membership.list.flatMap(({ id, uuid }) => (ages.olderCopies.has(uuid) ? [id] : []));
     const { missingDisks, links, speed } = this.#services.peers;
     const { unheard, broken: brokenLinks } = links;
+    // A distant node outside the leader sites is slow by design.
+    const slow = speed.slowness?.cause === "network" && !membership.isInLeaderSite ? undefined : speed.slowness;
     const sources = sourceContacts.list;
     const exportPrograms = this.#services.exportPrograms.status;
     const unsavedProgress = this.#progress.unsaved;
@@ -58,7 +60,7 @@ export class NodeStatuses {
       wallMs: options.ports.clock.wallMs(),
       ...(unheard.length > 0 && { unheard }),
       ...(brokenLinks.length > 0 && { brokenLinks }),
-      ...(speed.slowness !== undefined && { slow: speed.slowness }),
+      ...(slow !== undefined && { slow }),
       settings: settingsOf(options),
       series: this.#services.series.status,
       ...(doors.iotdb !== undefined && { iotdb: doors.iotdb }),
