@@ -111,6 +111,7 @@ const NO_PERMISSION = 602;
 const ORDERS: readonly OperatorCommand[] = [
   { do: "groups" },
   { do: "moves" },
+  { do: "leaderSites" },
   { do: "holders", path: "root.a.d" },
   { do: "partitions", path: "root.a.d" },
   { do: "logs" },
@@ -126,6 +127,7 @@ const ORDERS: readonly OperatorCommand[] = [
   { do: "keep", node: 99 },
   { do: "replicas", replicas: 1 },
   { do: "undrain" },
+  { do: "setLeaderSites", sites: [] },
   { do: "lead", group: "data(1,0)", node: 99 },
   { do: "forceQuorum", isTrial: true },
   { do: "acceptLoss", file: "16-1.tsfile", losesOthers: false },

@@ -157,6 +157,12 @@ it("shows groups, slots, data placement, logs and configuration", async () => {
     .toEqual({ code: 0, out: "1 node may fail right now\nnothing is wrong\n", err: "" });
 });
 
+it("shows the leader sites, and refuses a site without a node", async () => {
+  expect(await ask(1, "leader-sites")).toMatchObject({ code: 0, out: "no leader sites are set: all nodes may lead\n" });
+  expect((await ask(1, "leader-sites", "1.10,", "west")).err).toContain("no node is in the site '1.10': set location");
+  expect(await json(1, "leader-sites", "--all")).toEqual({ sites: [], nodes: [1, 2, 3, 4], groupsElsewhere: [] });
+});
+
 it("transfers leadership, and the new leader stays", async () => {
   expect(await ask(4, "transfer-leader", "data(1,0)", "2")).toMatchObject({ code: 0, out: "node 2 leads data(1,0)\n" });
   expect((await ask(4, "transfer-leader", "data(1,0)", "4")).err).toMatch(/^NOT_A_VOTER: node 4 has no replica of/);

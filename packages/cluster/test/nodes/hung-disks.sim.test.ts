@@ -34,6 +34,17 @@ it("a slow sync is forgotten", () => {
   expect(disks.hangs(1, LIMIT_MS + 1)).toBe(true);
 });
 
+it("a slow sync is forgotten sooner if fast ones follow, but not if the disk is idle", () => {
+  const now = { ms: 0 };
+  const disks = disksAt(now);
+  disks.note(2, 4000);
+  now.ms += 2500;
+  disks.note(2, 0);
+  expect(disks.hangs(1, LIMIT_MS + 1)).toBe(false);
+  disks.note(2, 0, 1);
+  expect(disks.hangs(1, LIMIT_MS + 1)).toBe(true);
+});
+
 it.each([
   ["the limit", 1.4 * LIMIT_MS, LIMIT_MS],
   ["an election time-out", 2500, 3000],
