@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { HANG_LIMIT_MS, HEAP_FLAGS, isFull } from "@ringtide/testkit/testing";
 import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
+import { NOT_IN_CI } from "./test/support/run/not-in-ci.ts";
 
 /** The test tiers. CONTRIBUTING.md says what belongs in each, and which ones a change needs. */
 
@@ -32,7 +33,7 @@ function inProcess(name: string, include: string[], exclude: string[] = []): Tie
   return {
     name,
     include,
-    exclude,
+    exclude: process.env["TESTS"] === "ci" ? [...exclude, ...NOT_IN_CI] : exclude,
     setupFiles: ["test/support/run/each-worker.ts"],
     // Node runs the sources itself, as in production, and the files of a worker share the modules that they load.
     experimental: { viteModuleRunner: false, nodeLoader: false },

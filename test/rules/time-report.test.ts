@@ -10,3 +10,8 @@ it("the summary of a run ends with its ten slowest files, the slowest first", ()
     [18, 17, 16, 15, 14, 13, 12, 11, 10].map((i) => `test/${i}.test.ts`),
   );
 });
+
+it("the summary also lists every further file that took 10 s or more", () => {
+  const files = Array.from({ length: 30 }, (_, i) => ({ path: `test/${i}.test.ts`, ms: i * 1000 }));
+  expect(slowestFiles(files)).toMatch(/test\/10\.test\.ts$/);
+});

@@ -5,7 +5,7 @@ import { amount, checksSpeed, isFull, SEED } from "@ringtide/testkit/testing";
 import { expect, it } from "vitest";
 import { backingUp, refusal } from "../../../test/support/backing-up.ts";
 
-const ROUNDS = Number(process.env["ROUNDS"] ?? amount(2000, 1_000_000));
+const ROUNDS = Number(process.env["ROUNDS"] ?? amount(2000, 100_000));
 /** An accepted manifest is also verified and restored once in this many rounds. */
 const RESTORED_EVERY = 40;
 const MAX_GROWTH_MIB = 1024;

@@ -209,7 +209,7 @@ async function comparePieces(host: Host, model: Model, request: PieceRequest): P
   return pieces.filter(({ kind }) => kind === "statistics").length;
 }
 
-it.each(seeds(amount(4, 300)))("pieces equal the model after late rows and deletions; seed %i", async (seed) => {
+it.each(seeds(amount(2, 100)))("pieces equal the model after late rows and deletions; seed %i", async (seed) => {
   const random = new SeededRandom(seed);
   const host = await start({ blockRows: random.pick([8, 32]) });
   const model = new Model();

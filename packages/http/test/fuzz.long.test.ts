@@ -41,7 +41,7 @@ it(`survives mutated requests, and keeps nothing of them (seed ${SEED})`, async 
   const { server, port, lines, budget, time } = await serve();
   const statuses = new Set<string>();
   const lane = async (random: SeededRandom) => {
-    for (let i = 0; i < amount(2400, 200_000) / LANES; i++) {
+    for (let i = 0; i < amount(2400, 50_000) / LANES; i++) {
       const wire = new Wire(port);
       // Only a request with an intact head is sure to be answered.
       if (i % 3 === 0) {

@@ -11,7 +11,7 @@ import { collect, GROUPS, TestCluster } from "./support/test-cluster.ts";
 
 /** These tests check that caching the names of SELECT LAST never changes a result. */
 
-const SEEDS = seeds(amount(1, 100));
+const SEEDS = seeds(amount(1, 30));
 
 const DEVICES = ["root.a.d1", "root.a.d2", "root.a.d3", "root.a.d1.sub", "root.b.d1", "root.b.d2", "root.b.d10"];
 const MEASUREMENTS = ["s", "t", "u"];

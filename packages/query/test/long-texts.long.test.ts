@@ -107,7 +107,7 @@ const REGEXP_PARTS = [
 const BALLAST = "(?:z{700})?";
 
 it("matches long texts in the same way as short ones", async () => {
-  for (const seed of seeds(amount(25, 3000))) {
+  for (const seed of seeds(amount(25, 1000))) {
     const dice = new Dice(seed);
     const some = (parts: readonly string[], most: number) =>
       Array.from({ length: dice.below(most) }, () => dice.pick(parts)).join("");

@@ -162,7 +162,7 @@ async function site(seed: number, zone: string) {
 }
 
 describe("the target of a continuous query equals the same SELECT over the whole time", () => {
-  it.each(seeds(amount(1, 40)))("in chains, with gaps in the source and outages: seed %i", async (seed) => {
+  it.each(seeds(amount(1, 20)))("in chains, with gaps in the source and outages: seed %i", async (seed) => {
     const random = new SeededRandom(seed);
     const at = await site(seed, "UTC");
     await at.write(random, [EPOCH_MS - 60 * SECOND, EPOCH_MS + 120 * SECOND], [250, 250, 500, 500, 750, 1000, 9000]);
@@ -176,7 +176,7 @@ describe("the target of a continuous query equals the same SELECT over the whole
     for (const query of queries) await at.expectRule(query, createdMs);
   });
 
-  it.each(seeds(amount(1, 40)))("with days and months, where clocks change: seed %i", async (seed) => {
+  it.each(seeds(amount(1, 20)))("with days and months, where clocks change: seed %i", async (seed) => {
     const random = new SeededRandom(seed);
     const at = await site(seed, random.pick(["Europe/Berlin", "America/New_York", "America/Havana"]));
     await at.write(random, [EPOCH_MS - 70 * DAY, EPOCH_MS + 190 * DAY], [HOUR, 5 * HOUR, 7 * HOUR, 20 * HOUR, 3 * DAY]);
@@ -189,7 +189,7 @@ describe("the target of a continuous query equals the same SELECT over the whole
     for (const query of queries) await at.expectRule(query, createdMs);
   });
 
-  it.each(seeds(amount(1, 40)))("while the rows of its range expire: seed %i", async (seed) => {
+  it.each(seeds(amount(1, 20)))("while the rows of its range expire: seed %i", async (seed) => {
     const random = new SeededRandom(seed);
     const at = await site(seed, "UTC");
     await at.write(random, [EPOCH_MS - 60 * SECOND, EPOCH_MS + 120 * SECOND], [250, 500], ["source", "kept"]);

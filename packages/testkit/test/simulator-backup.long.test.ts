@@ -4,5 +4,4 @@ import { expectSeedsToPass } from "./support/simulator.ts";
 
 const SEEDS = amount(1, 200);
 
-it(`${SEEDS} seeds with backups and pruning restore all that was acknowledged`, () =>
-  expectSeedsToPass(SEEDS, "--backup"));
+it("seeds with backups and pruning restore all that was acknowledged", () => expectSeedsToPass(SEEDS, "--backup"));

@@ -4,5 +4,5 @@ import { expectSeedsToPass } from "./support/simulator.ts";
 
 const SEEDS = amount(1, 200);
 
-it(`${SEEDS} seeds with continuous queries write each window as the model has it`, () =>
+it("seeds with continuous queries write each window as the model has it", () =>
   expectSeedsToPass(SEEDS, "--continuous"));

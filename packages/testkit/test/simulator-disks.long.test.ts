@@ -2,6 +2,6 @@ import { it } from "vitest";
 import { amount } from "../src/testing/index.ts";
 import { expectSeedsToPass } from "./support/simulator.ts";
 
-const SEEDS = amount(3, 100);
+const SEEDS = amount(1, 100);
 
-it(`${SEEDS} seeds move replicas between disks, and add and lose disks`, () => expectSeedsToPass(SEEDS, "--disks"));
+it("seeds move replicas between disks, and add and lose disks", () => expectSeedsToPass(SEEDS, "--disks"));

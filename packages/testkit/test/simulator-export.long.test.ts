@@ -4,5 +4,5 @@ import { expectSeedsToPass } from "./support/simulator.ts";
 
 const SEEDS = amount(1, 200);
 
-it(`${SEEDS} seeds with collectors and SyncTools bring every row into the tables, once`, () =>
+it("seeds with collectors and SyncTools bring every row into the tables, once", () =>
   expectSeedsToPass(SEEDS, "--export"));

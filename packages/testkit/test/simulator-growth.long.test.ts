@@ -4,4 +4,4 @@ import { expectSeedsToPass } from "./support/simulator.ts";
 
 const SEEDS = amount(1, 100);
 
-it(`${SEEDS} seeds split groups by size`, () => expectSeedsToPass(SEEDS, "--growth"));
+it("seeds split groups by size", () => expectSeedsToPass(SEEDS, "--growth"));

@@ -4,4 +4,4 @@ import { expectSeedsToPass } from "./support/simulator.ts";
 
 const SEEDS = amount(1, 200);
 
-it(`${SEEDS} seeds read at the default level what was acknowledged`, () => expectSeedsToPass(SEEDS, "--reads"));
+it("seeds read at the default level what was acknowledged", () => expectSeedsToPass(SEEDS, "--reads"));

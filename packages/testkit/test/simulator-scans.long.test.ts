@@ -4,4 +4,4 @@ import { expectSeedsToPass } from "./support/simulator.ts";
 
 const SEEDS = amount(1, 100);
 
-it(`${SEEDS} seeds aggregate on worker threads`, () => expectSeedsToPass(SEEDS, "--scans"));
+it("seeds aggregate on worker threads", () => expectSeedsToPass(SEEDS, "--scans"));

@@ -4,4 +4,4 @@ import { expectSeedsToPass } from "./support/simulator.ts";
 
 const SEEDS = amount(1, 100);
 
-it(`${SEEDS} seeds lose no row while series expire`, () => expectSeedsToPass(SEEDS, "--series"));
+it("seeds lose no row while series expire", () => expectSeedsToPass(SEEDS, "--series"));

@@ -4,4 +4,4 @@ import { expectSeedsToPass } from "./support/simulator.ts";
 
 const SEEDS = amount(1, 200);
 
-it(`${SEEDS} seeds with two clusters bring every row from one to the other`, () => expectSeedsToPass(SEEDS, "--sync"));
+it("seeds with two clusters bring every row from one to the other", () => expectSeedsToPass(SEEDS, "--sync"));

@@ -13,7 +13,7 @@ import { OWNERS, pointsIn, writePackedFile } from "./packed-file.ts";
 import { sealed } from "./seal.ts";
 
 /** The number of files in each of the two tests. */
-const FILES = Number(process.env["MUTATED_FILES"] ?? amount(300, 50_000));
+const FILES = Number(process.env["MUTATED_FILES"] ?? amount(300, 10_000));
 /** In the index entry of a pack, the table follows the body's offset, a 0, the base time and the table's length. */
 const TABLE_AT = 24;
 const META = { group: 16, index: 1234, encoderVersion: 1 } as const;

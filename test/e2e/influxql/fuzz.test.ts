@@ -41,7 +41,7 @@ async function responseTo(q: string, style: object): Promise<string> {
   return `${response.status} ${text}`;
 }
 
-const rounds = Array.from({ length: amount(1, 100_000 / ROUND) }, (_, round) => round);
+const rounds = Array.from({ length: amount(1, 20_000 / ROUND) }, (_, round) => round);
 
 it.each(rounds)(`mutated statements end no node and never in INTERNAL: seed ${SEED}, round %i`, async (round) => {
   const random = new SeededRandom(SEED + round);

@@ -19,7 +19,7 @@ import { askRound } from "../../support/ask-nodes.ts";
 import { rpcAddresses } from "../../support/cluster.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
 
-/* Tests functions in statements that need a node. packages/query/test/function-places.long.test.ts covers SELECT. */
+/* Tests functions in statements that need a node. packages/query/test/function-places.model.test.ts covers SELECT. */
 
 let addresses: readonly string[];
 let session: Session;

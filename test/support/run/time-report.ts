@@ -1,6 +1,8 @@
 import type { Reporter, TestModule } from "vitest/node";
 
 const SLOWEST_FILES = 10;
+/** Files that take this long are listed in addition to the slowest ten. */
+const SLOW_MS = 10_000;
 
 interface Span {
   readonly fromMs: number;
@@ -14,7 +16,7 @@ export function slowestFiles(files: readonly { readonly path: string; readonly m
   const allMs = files.reduce((sum, { ms }) => sum + ms, 0);
   const lines = files
     .toSorted((a, b) => b.ms - a.ms)
-    .slice(0, SLOWEST_FILES)
+    .filter(({ ms }, rank) => rank < SLOWEST_FILES || ms >= SLOW_MS)
     .map(({ path, ms }) => `${seconds(ms)} ${((100 * ms) / allMs).toFixed(1).padStart(5)} %  ${path}`);
   return ["The slowest files, and their share of the time of all:", ...lines].join("\n");
 }

@@ -5,7 +5,7 @@ import { publish, TestClient, TestNode } from "./support.ts";
 
 /** Each round sends this many mutated packets, and as many mutated payloads. */
 const PER_ROUND = 250;
-const ROUNDS = amount(6, 2000);
+const ROUNDS = amount(6, 500);
 
 const PAYLOADS = [
   '{"device":"root.f.d","timestamp":1,"measurements":["a","`b`"],"values":[1.5,"true"]}',

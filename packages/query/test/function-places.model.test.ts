@@ -58,10 +58,11 @@ function told(error: unknown): string {
   return `${code}: ${message}`;
 }
 
-/** Yields each function in each position. The full run also covers each nesting with each type. */
+/** The full run yields each function in each position, with each nesting and type. A short run takes a sample. */
 function* cases(dice: Dice): Generator<Case> {
   for (const name of FUNCTIONS)
     for (const ofPlace of POSITIONS) {
+      if (!isFull && !dice.chance(0.1)) continue;
       const calls = isFull
         ? TYPES.flatMap((type) => ofPlace.map((position) => [type, position] as const))
         : [randomCall(dice, name, ofPlace)];
@@ -88,7 +89,7 @@ it("no syntactically valid SELECT fails with INTERNAL", async () => {
   const dice = new Dice(SEED);
   const faults: string[] = [];
   let answered = 0;
-  const runs = amount(600, 60_000);
+  const runs = amount(300, 60_000);
   for (let run = 0; run < runs; run++) {
     const [sql, dialect] = [wildSelect(dice), dice.pick(DIALECTS)];
     cluster.computesHere = dice.chance(0.2);

@@ -1,0 +1,60 @@
+import { globSync, readdirSync } from "node:fs";
+import { describe, expect, it } from "vitest";
+import { ROOT } from "../../scripts/named-programs.ts";
+import { PARTS, type Part } from "../../scripts/test-full/parts.ts";
+import { describePart, type PartResult, remainingParts } from "../../scripts/test-full/results.ts";
+import { NOT_IN_CI } from "../support/run/not-in-ci.ts";
+import { releaseOf } from "../upgrade/support/releases.ts";
+
+const find = (patterns: readonly string[]): string[] => globSync(patterns, { cwd: ROOT }).sort();
+
+describe("npm run test:full", () => {
+  it("has every test file in exactly one part", () => {
+    expect(PARTS.flatMap(({ files }) => files).sort()).toEqual(find(["{test,packages/*/test}/**/*.test.ts"]));
+    // Without files, vitest would run all tests.
+    expect(PARTS.filter(({ files }) => files.length === 0)).toEqual([]);
+  });
+
+  it("has budgets of at most 30 minutes that add up to at most four hours", () => {
+    const budgets = PARTS.map(({ budgetMinutes }) => budgetMinutes);
+    expect(Math.max(...budgets)).toBeLessThanOrEqual(30);
+    expect(budgets.reduce((sum, minutes) => sum + minutes)).toBeLessThanOrEqual(240);
+  });
+
+  const run = { commit: "abc", seed: 7 };
+  const part: Part = { name: "one", budgetMinutes: 10, files: [] };
+  const passed: PartResult = { ...run, part: "one", result: "passed", seconds: 600, endedAt: "" };
+
+  it("skips a part only if its last run with this commit and seed passed", () => {
+    const remaining = (...results: PartResult[]): Part[] => remainingParts(results, run, [part]);
+    expect(remaining({ ...passed, result: "failed" }, passed)).toEqual([]);
+    expect(remaining(passed, { ...passed, result: "timed out" })).toEqual([part]);
+    for (const other of [{ commit: "def" }, { seed: 8 }, { part: "two" }])
+      expect(remaining({ ...passed, ...other })).toEqual([part]);
+  });
+
+  it("reports a part that exceeded its budget", () => {
+    expect(describePart(part, passed)).toMatch(/passed +10.0 of 10 min$/);
+    expect(describePart(part, { ...passed, seconds: 660 })).toMatch(/11.0 of 10 min +OVER BUDGET$/);
+  });
+});
+
+describe("CI", () => {
+  const excluded = find(NOT_IN_CI);
+
+  it("excludes only files that exist", () => {
+    for (const pattern of NOT_IN_CI) expect(find([pattern]), pattern).toHaveLength(pattern.split(",").length);
+  });
+
+  it("runs every model test and simulator test", () => {
+    expect(excluded.filter((path) => /model|simulator/.test(path))).toEqual([]);
+  });
+
+  it("runs the rolling upgrades from the oldest and the newest release", () => {
+    const commits = readdirSync(`${ROOT}/test/upgrade/versions`).sort(
+      (a, b) => releaseOf(a).clusterVersion - releaseOf(b).clusterVersion,
+    );
+    const included = commits.filter((commit) => !excluded.includes(`test/upgrade/rolling/${commit}.test.ts`));
+    expect(included).toEqual([commits[0], commits.at(-1)]);
+  });
+});
