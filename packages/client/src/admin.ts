@@ -110,7 +110,10 @@ const COMPARE_TIMEOUT_MS = 150_000;
 const MAX_REPLY_BYTES = 16 * 1024 * 1024;
 
 /** Connection options for administrative calls. `user` is needed only if the cluster has passwords. */
-export type AskOptions = Pick<ConnectOptions, "net" | "tls" | "user" | "password">;
+export type AskOptions = Pick<ConnectOptions, "net" | "tls" | "user" | "password"> & {
+  /** How long to wait for the response. The default depends on the call. */
+  readonly timeoutMs?: number;
+};
 
 /** Fetches the cluster status from a node's client port. Fails with NET_UNREACHABLE or NET_TIMEOUT. */
 export function fetchStatus(address: Address, options?: AskOptions | Net): Promise<StatusReport> {
@@ -134,10 +137,15 @@ async function ask<T>(
   method: string,
   request: Uint8Array,
   options: AskOptions | Net = {},
-  timeoutMs = TIMEOUT_MS,
+  defaultTimeoutMs = TIMEOUT_MS,
 ): Promise<T> {
   // Release 0.1.0 took a Net instead of options, and callers may still pass one.
-  const { user, password, ...network }: AskOptions = "connect" in options ? { net: options } : options;
+  const {
+    user,
+    password,
+    timeoutMs = defaultTimeoutMs,
+    ...network
+  }: AskOptions = "connect" in options ? { net: options } : options;
   const used = netOf(network, systemClock);
   const connection = used.connect(address, {
     service: CLIENT_SERVICE,

@@ -8,6 +8,8 @@ export type Arguments = Readonly<Record<string, unknown>>;
 export interface Call {
   /** The client address of the node to contact. */
   readonly address: Address;
+  /** All nodes from the command line or the configuration, for a command that chooses among them itself. */
+  readonly addresses: readonly Address[];
   /** Credentials and TLS settings. */
   readonly access: AskOptions;
   readonly args: Arguments;

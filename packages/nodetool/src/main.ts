@@ -27,6 +27,7 @@ import { runTool } from "./tool.ts";
 import { transferLeader } from "./transfer-leader.ts";
 import { usage } from "./usage.ts";
 import { verify } from "./verify.ts";
+import { wait } from "./wait.ts";
 
 runTool({
   script: "nodetool.sh",
@@ -34,6 +35,7 @@ runTool({
   commands: [
     status,
     doctor,
+    wait,
     protocols,
     queries,
     usage,

@@ -17,5 +17,5 @@ export const replicas: Command = {
 export function replicasText(number: number, { changed, moves, bytes, ms }: ReplicasReport): string {
   if (!changed) return `the cluster is already set to ${countText(number, "replica")} per slot`;
   const left = `${countText(moves.length, "group")} to change, ${bytesText(bytes)} to copy, about ${durationText(ms)}`;
-  return `changing to ${countText(number, "replica")} per slot: ${left}. nodetool moves shows the progress`;
+  return `changing to ${countText(number, "replica")} per slot: ${left}. nodetool moves shows the progress, and nodetool wait returns when the change is complete`;
 }

@@ -68,13 +68,14 @@ async function run(tool: Tool, argv: readonly string[]): Promise<void> {
   const isJson = args.json || args.format === "json";
   const credentials = await readCredentials(args);
   const command = tool.commands.find((one) => nameOf(one) === String(args._[0])) as Command;
+  const nodes = nodesToAsk(args).slice(0, command.isForOneNode === true ? 1 : undefined);
   const call: Omit<Call, "address"> = {
+    addresses: nodes,
     access: { tls: readTls(args), ...credentials },
     args: args as Arguments,
     isJson,
     note: sayLines,
   };
-  const nodes = nodesToAsk(args).slice(0, command.isForOneNode === true ? 1 : undefined);
   const answer = await askInTurn(nodes, call.note, (address) => command.run({ ...call, address })).catch(
     (error: unknown) => {
       if (command.tellsOfDamage === true && isSilence(error)) process.exitCode = 2;

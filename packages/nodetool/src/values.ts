@@ -20,3 +20,24 @@ export function numberIn(args: Arguments, name: string): number {
 export function limitIn(args: Arguments): { readonly bytesPerSecond?: number } {
   return args["limit"] === undefined ? {} : { bytesPerSecond: numberIn(args, "limit") };
 }
+
+const UNIT_MS: Readonly<Record<string, number>> = {
+  "": 1000,
+  s: 1000,
+  m: 60_000,
+  min: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+};
+
+/** Returns an argument that must be a positive duration. A number without a unit means seconds. */
+export function durationMsIn(args: Arguments, name: string): number {
+  const text = textIn(args, name) ?? "";
+  const [, amount, unit = ""] = /^(\d{1,9}(?:\.\d+)?) ?(s|m|min|h|d)?$/.exec(text.trim().toLowerCase()) ?? [];
+  const ms = Number(amount) * (UNIT_MS[unit] ?? 0);
+  if (ms > 0) return ms;
+  throw new RingtideError(
+    "CONFIG_INVALID_VALUE",
+    `invalid ${name} '${text}': expected a positive duration, such as 90s, 10m or 2h`,
+  );
+}

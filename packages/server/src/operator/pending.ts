@@ -7,7 +7,7 @@ import { blockedReason } from "../health/replica-health.ts";
 import { type GroupReplication, replicationOf, tolerableFailures } from "../health/replication.ts";
 import type { Serving } from "../readiness.ts";
 import { sampleTwice } from "./doctor.ts";
-import { type ClusterFacts, leaderOf } from "./facts.ts";
+import { type ClusterFacts, leaderOf, replicaOf } from "./facts.ts";
 import { movesReport } from "./moves.ts";
 import { underReplicatedText } from "./replication-problems.ts";
 
@@ -35,7 +35,9 @@ export async function pendingReport(serving: Serving): Promise<PendingReport> {
 /** Returns what keeps new writes from reaching replicas that are up to date so far. */
 function replicationObstacles(facts: ClusterFacts, groups: readonly GroupReplication[]): readonly string[] {
   const links = brokenPairs(facts.statuses).map(brokenPairText);
-  const leaderless = groups.filter(({ group }) => leaderOf(facts, group) === 0).map(({ group }) => groupName(group));
+  const leaderless = groups
+    .filter(({ group }) => replicaOf(facts, group, leaderOf(facts, group))?.role !== "leader")
+    .map(({ group }) => groupName(group));
   if (leaderless.length > 0) return [...links, `no leader for ${listed(leaderless, MAX_LISTED)}`];
   const blocked = groups.flatMap(({ group, upToDate }) =>
     upToDate.flatMap((node) => {
