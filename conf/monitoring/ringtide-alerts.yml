@@ -33,6 +33,47 @@ groups:
             A majority of its replicas is down or partitioned. nodetool ring lists their nodes. Start those that are
             down, and check that the nodes can reach each other on the internal ports.
 
+      - alert: RingtideNodeNotWritable
+        expr: ringtide_ready_for_writes == 0 and ringtide_ready == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot accept writes"
+          description: >-
+            Its /ready?writes endpoint shows why: the node is cut off, a group has no majority or no disk space, or the
+            cluster is read-only. nodetool doctor names the next step.
+
+      - alert: RingtideUnderReplicated
+        # A node that is cut off sees too few replicas, so use the node that sees the most.
+        expr: min by (job) (ringtide_under_replicated_groups) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} groups have fewer up-to-date replicas than configured"
+          description: >-
+            Do not stop a node now. nodetool doctor names the groups and the cause, and says how many nodes may fail. If
+            replicas are being copied, nodetool wait shows the progress.
+
+      - alert: RingtideLinkBroken
+        expr: ringtide_link_broken == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The link between {{ $labels.instance }} and node {{ $labels.peer }} is broken"
+          description: >-
+            Both nodes are running. Leadership moves to nodes that reach both, and the loss of such a node may now stop
+            writes. Check the cables, routes and firewall rules; nodetool doctor names the direction and the ports.
+
+      - alert: RingtideNodeSlow
+        expr: ringtide_node_slow == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The {{ $labels.cause }} of node {{ $labels.instance }} is much slower than that of the others"
+          description: >-
+            Other nodes lead its groups until it has recovered. If one of them fails, writes wait for the slow node.
+            nodetool doctor shows the measured times.
+
       - alert: RingtideReplicaStopped
         expr: ringtide_replica_stopped == 1
         for: 1m

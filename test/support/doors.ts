@@ -40,6 +40,7 @@ export function unformedNode(
     protocols: { written: () => undefined, refused: () => undefined, adjusted: () => undefined },
     openPort: doorPort(config, door, opener, logger),
     serveGuests: () => undefined,
+    writeProblem: () => "no cluster",
     serving: () => {
       throw new RingtideError("NOT_FORMED", "no cluster");
     },

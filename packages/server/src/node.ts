@@ -6,6 +6,7 @@ import { FragmentMemory } from "@ringtide/query";
 import { SessionService, type SessionServiceOptions } from "@ringtide/session";
 import { Doors } from "./doors/doors.ts";
 import { setFirstPassword } from "./first-password.ts";
+import { WriteCheck } from "./health/write-check.ts";
 import { NodeMetrics } from "./monitoring/node-metrics.ts";
 import { measuredScans } from "./monitoring/scan-metrics.ts";
 import { NameWait } from "./name-wait.ts";
@@ -80,7 +81,16 @@ export class Node {
       await setFirstPassword(cluster, options, readiness);
       reload?.follow((now) => cluster.changeLimits(clusterLimits(now, options.heapLimitBytes)));
       sessions = openSessions(options, cluster);
-      readiness.serves({ ...ports, cluster: node.cluster, sessions, config, settings: () => reload?.settings ?? [] });
+      const writes = new WriteCheck(cluster, ports.clock, config);
+      cluster.whileRunning(writes);
+      readiness.serves({
+        ...ports,
+        cluster,
+        sessions,
+        config,
+        settings: () => reload?.settings ?? [],
+        writeProblem: () => writes.problem(),
+      });
       await doors.open("clients");
       return new Node(node.cluster, sessions, queryMemory, () => stop(config.shutdownGraceMs));
     } catch (error) {

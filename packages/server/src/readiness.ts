@@ -22,6 +22,8 @@ export interface Serving {
   readonly config: Config;
   /** The source of each value in `config`. */
   readonly settings: () => readonly Setting[];
+  /** Returns why writes at this node would fail, if there is a reason. */
+  readonly writeProblem: () => string | undefined;
 }
 
 /** The maximum number of seeds that a message lists. The rest are only counted. */
@@ -85,6 +87,12 @@ export class Readiness {
     return behind.length === 0
       ? undefined
       : `this node is catching up: its replicas of ${behind.join(", ")} are behind`;
+  }
+
+  /** Returns why writers should use other nodes for now. A node that is catching up can still forward writes. */
+  writeProblem(): string | undefined {
+    const reason = this.#isStopping || this.#serving === undefined ? this.problem() : this.#serving.writeProblem();
+    return reason === undefined ? undefined : `not ready for writes: ${reason}`;
   }
 
   #notFormed(): RingtideError {

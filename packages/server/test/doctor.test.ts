@@ -32,6 +32,21 @@ const PLANTED: readonly (readonly [problem: string, evidence: Evidence, text: st
   ["disk-hangs", soundCluster({ 2: { node: { oldestPendingSyncMs: 2500 } } }), "not finished a write for 2.5 s"],
   ["node-busy", soundCluster({ 4: { node: { longestTurnMs: 1500 } } }), "node 4 stalled for 1.5 s"],
   ["clocks-differ", soundCluster({ 4: { node: { wallMs: 1_800_000_090_000 } } }), "the clock of node 4 is 90 s fast"],
+  [
+    "node-slow",
+    soundCluster({ 2: { node: { slow: { cause: "disk", ms: 120.4, othersMs: 2 } } } }),
+    "the disk of node 2 is slow: a sync takes 120 ms, compared with 2 ms",
+  ],
+  [
+    "link-broken",
+    soundCluster({ 3: { node: { brokenLinks: [{ from: 2, to: 1, port: "data" }] } } }),
+    "the link between nodes 1 and 2 is broken: node 1 does not receive the other's messages on the data port",
+  ],
+  [
+    "link-broken",
+    soundCluster({ 1: { node: { unheard: [2] } }, 2: { node: { unheard: [1] } } }),
+    "neither receives the other's messages",
+  ],
   ["node-drained", soundCluster({ 1: { node: { drains: true } } }), "node 1 was drained"],
   [
     "no-secret",
@@ -162,6 +177,13 @@ it("reports replicas that are catching up as missing, but not as stuck", () => {
   expect(namesOf({ ...behind, earlier })).toEqual(["under-replicated"]);
   const receives = { appliedIndex: 1000, serves: false, incoming: incoming(100) };
   expect(namesOf(soundCluster({ 3: { replicas: receives } }))).toEqual(["under-replicated"]);
+});
+
+it("blames no link for a node that is down or has just started", () => {
+  const unheard = { node: { unheard: [2] } };
+  const down = soundCluster({ 1: unheard, 2: undefined });
+  expect(namesOf(down)).not.toContain("link-broken");
+  expect(namesOf(soundCluster({ 1: unheard }, { earlier: down.statuses }))).toEqual([]);
 });
 
 it("does not report nodes that are deliberately far apart", () => {

@@ -12,6 +12,7 @@ it.each<[string, Changes | undefined]>([
   ["does not respond", undefined],
   ["has not opened its replica", { node: { replicas: [] } }],
   ["is low on disk space", { node: { diskLevel: 1 } }],
+  ["has a stalled disk", { node: { oldestPendingSyncMs: 5000 } }],
   ["has stopped its replica", { replicas: { stopped: "INTERNAL: a bug" } }],
   ["may not vote", { replicas: { mayVote: false } }],
   ["has a replica that diverged", { replicas: { differs: "out" } }],
@@ -20,6 +21,11 @@ it.each<[string, Changes | undefined]>([
   ["is catching up", { replicas: { durableIndex: 10 } }],
 ])("a node of three is needed while another %s", (reason, second) => {
   expect(answer(second)).toContain(`meta would lose its majority without this node: node 2 ${reason}`);
+});
+
+it("a node is needed while the other two cannot reach each other", () => {
+  expect(answer({ node: { unheard: [3] } })).toContain("the link between nodes 2 and 3 is broken");
+  expect(answer({ node: { unheard: [1] } })).toBeUndefined();
 });
 
 it("a node may stop when the other voters are a majority, before and after a change of members", () => {

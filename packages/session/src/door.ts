@@ -34,6 +34,8 @@ export interface DoorHost {
   readonly serveGuests: (guests: Guests) => number | undefined;
   /** Throws while the node cannot serve clients. */
   readonly serving: () => ServingNode;
+  /** Returns why the node cannot accept writes now, or undefined if it can. It contacts no other node. */
+  readonly writeProblem: () => string | undefined;
 }
 
 export interface ServingNode {

@@ -127,6 +127,10 @@ describe("start-node.sh and stop-node.sh", () => {
     expect(await doctor()).toMatch(/replicas-differ[\s\S]*nodetool replicas 3/);
     expect((await runScript("nodetool.sh", ["-p", `${first.rpc}`, "replicas", "3"])).code).toBe(0);
     expect(await doctor()).not.toMatch(/replicas-differ/);
+    expect(await runScript("nodetool.sh", ["-p", `${first.rpc}`, "wait"])).toMatchObject({
+      code: 0,
+      out: "the cluster is fully replicated and at rest\n1 node may fail right now\n",
+    });
   });
 
   it("stop the nodes of a directory, whether ready or waiting for seeds, and no other process", async () => {

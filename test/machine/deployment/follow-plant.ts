@@ -158,7 +158,8 @@ async function setUpAgain(first: Machine, secret: string): Promise<void> {
 }
 
 async function addTwoMachines(first: Machine): Promise<void> {
-  const [printSecret = "", join = "", replicate = "", doctor = "", replace = ""] = page.blocks("Add two machines");
+  const [printSecret = "", join = "", replicate = "", wait = "", replace = ""] = page.blocks("Add two machines");
+  const doctor = wait.replace(" wait", " doctor");
   const others = [await booted("10.0.0.2"), await booted("10.0.0.3")];
   const stopSending = keepSending();
   const secret = (await type(first, printSecret)).trim();
@@ -171,6 +172,7 @@ async function addTwoMachines(first: Machine): Promise<void> {
   }
   shows("doctor reminds", (await first.type(doctor, ROOT_PASSWORD)).out, /run: nodetool replicas 3/);
   await type(first, replicate);
+  shows("wait prints", await type(first, wait), /1 node may fail right now/);
   await eventually("doctor finds no problem", async () => (await first.type(doctor, ROOT_PASSWORD)).code === 0);
   shows("doctor prints", await type(first, doctor), /nothing is wrong.*/);
   const { sent, failed } = await stopSending();

@@ -23,6 +23,7 @@ export function monitoringScenarios(cluster: Cluster): void {
     const { groups } = await nodetool<GroupsReport>("slots");
     expect(groups.map(({ members }) => members.toSorted())).toEqual([1, 2, 3].map(() => [1, 2, 3]));
     expect(groups.reduce((sum, { slots }) => sum + slots, 0)).toBe(10_000);
+    expect(await nodetool("wait")).toMatchObject({ isDone: true, tolerableFailures: 1 });
     // On a busy machine the doctor may report a slow node for a moment.
     await expect.poll(() => cluster.run("nodetool.sh", ["doctor"])).toMatchObject({ code: 0 });
   });
@@ -50,7 +51,7 @@ export function monitoringScenarios(cluster: Cluster): void {
     await expect(db.run("SELEKT 1")).rejects.toMatchObject({ code: "SQL_SYNTAX" });
     await expect.poll(() => Promise.all(samples.map(clusterTotal))).toEqual([rows + 3, refusals + 1]);
     for (const address of cluster.addresses)
-      for (const path of ["/health", "/ready"])
+      for (const path of ["/health", "/ready", "/ready?writes"])
         await expect.poll(async () => (await get(address, path)).status).toBe(200);
   });
 }

@@ -13,7 +13,8 @@ import { href } from "../ui/route.ts";
 import { Table, type TableColumn } from "../ui/table.tsx";
 
 /** The problems that affect reads, writes or stored data now. They come first, in red. */
-const URGENT = /^(node-(down|stale)|no-leader|disk-(full|hangs)|replica-(stopped|out)|files-damaged|state-differs)$/;
+const URGENT =
+  /^(node-(down|stale)|no-leader|link-broken|disk-(full|hangs)|replica-(stopped|out)|files-damaged|state-differs)$/;
 
 const GIB = 2 ** 30;
 /** The charts of a cluster that has just started show less than an hour, but at least this many steps. */
@@ -37,20 +38,23 @@ export function OverviewPage(): JSX.Element {
   );
 }
 
-function Health({ cluster: { problems, nodes, replicas } }: { readonly cluster: ConsoleCluster }): JSX.Element {
+function Health({ cluster }: { readonly cluster: ConsoleCluster }): JSX.Element {
+  const { problems, nodes, replicas, tolerableFailures } = cluster;
+  const isUnderReplicated = problems.some(({ problem }) => problem === "under-replicated");
   const up = nodes.filter(({ state }) => state !== "down").length;
   const summary = (
     <>
       <a href={href("cluster")}>
         {up} of {counted(nodes.length, "node")} up
       </a>
-      , {counted(replicas, "replica")} of all data
+      , {counted(replicas, "replica")} {isUnderReplicated ? "configured" : "of all data"}.{" "}
+      <strong>{tolerableFailures === 0 ? "No node" : counted(tolerableFailures, "node")} may fail right now.</strong>
     </>
   );
   if (problems.length === 0)
     return (
       <Notice tone="good">
-        <strong>No problems.</strong> {summary}.
+        <strong>No problems.</strong> {summary}
       </Notice>
     );
   const isUrgent = ({ problem }: Problem): boolean => URGENT.test(problem);

@@ -1,5 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import {
+  checksWrites,
   type HttpRequest,
   type HttpResponse,
   INFLUX_HEADERS,
@@ -105,7 +106,10 @@ function invalid(message: string): RingtideError {
   return new RingtideError("REQUEST_INVALID", message);
 }
 
-/** Returns InfluxDB's `/ping` and `/health`. Both fail with 503 while the node does not serve clients. */
+/**
+ * Returns InfluxDB's `/ping` and `/health`. Both fail with 503 while the node does not serve clients, and with `?writes`
+ * also while it cannot accept writes.
+ */
 export function influxProbes(host: DoorHost): readonly Route<Caller>[] {
   const probe = (path: string, respond: (request: HttpRequest) => HttpResponse): PublicRoute => ({
     path,
@@ -113,7 +117,8 @@ export function influxProbes(host: DoorHost): readonly Route<Caller>[] {
     isPublic: true,
     handle: (request) => {
       host.serving();
-      return respond(request);
+      const problem = checksWrites(request) ? host.writeProblem() : undefined;
+      return problem === undefined ? respond(request) : influxResponse(503, health("fail", problem));
     },
     errorResponse: ({ message }, status) => influxResponse(status, health("fail", message)),
   });
@@ -123,7 +128,7 @@ export function influxProbes(host: DoorHost): readonly Route<Caller>[] {
         ? { status: 204, headers: INFLUX_HEADERS }
         : influxResponse(200, { version: INFLUX_VERSION }),
     ),
-    probe("/health", () => influxResponse(200, health("pass", "ready for queries and writes"))),
+    probe("/health", () => influxResponse(200, health("pass", host.writeProblem() ?? "ready for queries and writes"))),
   ];
 }
 

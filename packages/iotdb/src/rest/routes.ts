@@ -1,5 +1,12 @@
 import { RingtideError } from "@ringtide/common";
-import type { HttpResponse, Method, Route, UserRoute } from "@ringtide/http";
+import {
+  checksWrites,
+  type HttpRequest,
+  type HttpResponse,
+  type Method,
+  type Route,
+  type UserRoute,
+} from "@ringtide/http";
 import type { Caller, DoorHost } from "@ringtide/session";
 import { Call } from "./call.ts";
 import { expression, node, variable } from "./grafana.ts";
@@ -41,8 +48,11 @@ export function restRoutes(host: DoorHost): readonly Route<Caller>[] {
     host.protocols.refused("rest", error.code, 1, error.message);
     return failure(error, status);
   };
-  const ping = () => {
+  const ping = (request: HttpRequest) => {
     host.serving();
+    const problem = checksWrites(request) ? host.writeProblem() : undefined;
+    // The same code as for a node that does not serve yet: the caller should use another node.
+    if (problem !== undefined) throw new RingtideError("NET_UNREACHABLE", problem);
     return success();
   };
   return [

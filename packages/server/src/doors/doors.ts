@@ -83,6 +83,7 @@ export class Doors {
       protocols: this.#protocols,
       openPort: this.#portOf(door),
       serveGuests: (guests) => sockets?.serveGuests(guests),
+      writeProblem: () => this.#parts.readiness.writeProblem(),
       serving: () => {
         const { cluster, sessions } = this.#parts.readiness.requireForSession();
         this.#known ??= new KnownDoors(cluster, clock);

@@ -3,18 +3,12 @@
 import type { NodeId } from "@ringtide/common";
 import type { Statuses } from "../readiness.ts";
 
-/** One direction of a link: `to` receives no heartbeats from `from`, although both nodes are running. */
-export interface BrokenLink {
+/** One direction of a link: `to` receives no messages from `from`, although both nodes are running. */
+interface BrokenLink {
   readonly from: NodeId;
   readonly to: NodeId;
   /** Absent if the port is unknown. */
   readonly port?: "meta" | "data";
-}
-
-interface LinkStatus {
-  readonly node: NodeId;
-  readonly brokenLinks?: readonly BrokenLink[];
-  readonly unheard?: readonly NodeId[];
 }
 
 /**
@@ -23,9 +17,7 @@ interface LinkStatus {
  * which the `earlier` sample rules out.
  */
 export function brokenPairs(statuses: Statuses, earlier: Statuses = statuses): readonly BrokenPair[] {
-  const confirmed = Array.from<LinkStatus | undefined>(statuses.values()).flatMap(
-    (status) => status?.brokenLinks ?? [],
-  );
+  const confirmed = Array.from(statuses.values()).flatMap((status) => status?.brokenLinks ?? []);
   const before = unheardLinks(earlier);
   const lasting = unheardLinks(statuses).filter(({ from, to }) =>
     before.some((old) => old.from === from && old.to === to),
@@ -46,7 +38,7 @@ export interface BrokenPair {
   readonly links: readonly BrokenLink[];
 }
 
-function unheardLinks(statuses: ReadonlyMap<NodeId, LinkStatus | undefined>): readonly BrokenLink[] {
+function unheardLinks(statuses: Statuses): readonly BrokenLink[] {
   return Array.from(statuses).flatMap(([to, status]) =>
     (status?.unheard ?? []).filter((from) => statuses.get(from) !== undefined).map((from) => ({ from, to })),
   );

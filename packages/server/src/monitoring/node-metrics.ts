@@ -6,6 +6,7 @@ import type { Readiness, Serving } from "../readiness.ts";
 import { BackupMetrics } from "./backup-metrics.ts";
 import { CopyMetrics } from "./copy-metrics.ts";
 import { DiskMetrics } from "./disk-metrics.ts";
+import { HealthMetrics } from "./health-metrics.ts";
 
 interface ServingMetricsParts {
   readonly metrics: Metrics;
@@ -162,6 +163,7 @@ export interface NodeMetricsOptions {
 export class NodeMetrics {
   readonly #options: NodeMetricsOptions;
   readonly #ready: Gauge;
+  readonly #readyForWrites: Gauge;
   /** The cluster's metrics. Undefined until the node belongs to a cluster, so that unknown values do not show as 0. */
   #ofCluster:
     | {
@@ -170,6 +172,7 @@ export class NodeMetrics {
         readonly disks: DiskMetrics;
         readonly copies: CopyMetrics;
         readonly backups: BackupMetrics;
+        readonly health: HealthMetrics;
       }
     | undefined;
 
@@ -182,6 +185,10 @@ export class NodeMetrics {
     this.#ready = metrics.gauge({
       name: "ringtide_ready",
       help: "1 if the node is ready for clients, as reported by /ready",
+    });
+    this.#readyForWrites = metrics.gauge({
+      name: "ringtide_ready_for_writes",
+      help: "1 if the node can accept writes, as reported by /health?writes",
     });
     metrics
       .gauge({
@@ -198,9 +205,10 @@ export class NodeMetrics {
     limit.set(Math.floor(queryShareBytes(config)), { part: "queries" });
   }
 
-  render(): Promise<string> {
-    const { metrics, readiness } = this.#options;
+  async render(): Promise<string> {
+    const { metrics, clock, readiness } = this.#options;
     this.#ready.set(readiness.problem() === undefined ? 1 : 0);
+    this.#readyForWrites.set(readiness.writeProblem() === undefined ? 1 : 0);
     if (readiness.serving !== undefined) {
       this.#ofCluster ??= {
         serving: new ServingMetrics(this.#options),
@@ -208,12 +216,14 @@ export class NodeMetrics {
         disks: new DiskMetrics(metrics),
         copies: new CopyMetrics(metrics),
         backups: new BackupMetrics(metrics),
+        health: new HealthMetrics(metrics, clock, readiness.serving.cluster),
       };
       this.#ofCluster.serving.read(readiness.serving);
       this.#ofCluster.replicas.read(readiness.serving.cluster);
       this.#ofCluster.disks.read(readiness.serving.cluster.localStatus());
       this.#ofCluster.copies.read(readiness.serving.cluster);
       this.#ofCluster.backups.read(readiness.serving);
+      await this.#ofCluster.health.read();
     }
     return metrics.render();
   }

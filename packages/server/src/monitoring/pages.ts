@@ -9,6 +9,8 @@ interface Visitor {
   readonly authorization: string | undefined;
   /** As `host:port`. */
   readonly from: string;
+  /** The request has the parameter `writes`. */
+  readonly checksWrites?: boolean;
 }
 
 export interface Page {
@@ -38,9 +40,12 @@ export function monitoringPages(metrics: NodeMetrics, readiness: Readiness): Pag
       const refusal = await refusalOf(visitor, readiness);
       return refusal ?? { status: 200, type: PROMETHEUS_TEXT, text: await metrics.render() };
     },
-    "/health": () => textPage(200, "the process works"),
-    "/ready": () => {
-      const problem = readiness.problem();
+    "/health": ({ checksWrites }) => {
+      const problem = checksWrites ? readiness.writeProblem() : undefined;
+      return problem === undefined ? textPage(200, "the process works") : textPage(503, problem);
+    },
+    "/ready": ({ checksWrites }) => {
+      const problem = (checksWrites ? readiness.writeProblem() : undefined) ?? readiness.problem();
       return problem === undefined ? textPage(200, "ready") : textPage(503, problem);
     },
     "/safe-to-stop": () => {

@@ -27,7 +27,7 @@ export function linkProblems(evidence: Evidence): readonly Problem[] {
 function directionText({ nodes, links }: BrokenPair): string {
   const receivers = nodes.filter((node) => links.some(({ to }) => to === node));
   const ports = Array.from(new Set(links.flatMap(({ port }) => port ?? [])));
-  const heartbeats = ports.length === 1 ? `heartbeats on the ${ports[0]} port` : "heartbeats";
-  if (receivers.length === 2) return `neither receives the other's ${heartbeats}`;
-  return `node ${receivers[0]} does not receive the other's ${heartbeats}`;
+  const messages = ports.length === 1 ? `messages on the ${ports[0]} port` : "messages";
+  if (receivers.length === 2) return `neither receives the other's ${messages}`;
+  return `node ${receivers[0]} does not receive the other's ${messages}`;
 }

@@ -1,4 +1,5 @@
 import { NEAR_MAX_SERIES, type NodeRecord, type NodeStatus } from "@ringtide/cluster";
+import { msText } from "@ringtide/common";
 import type { Problem } from "@ringtide/proto";
 import { brokenPairs } from "../health/links.ts";
 import { SLOW_SYNC_MS } from "../health/replica-health.ts";
@@ -66,6 +67,17 @@ const CHECKS: readonly Check[] = [
       advice:
         "check the disk and other processes that use it. After disk_stall_limit_ms, the node stops leading groups",
       commands: [onHost(evidence, id, "iostat -x 1 5")],
+    };
+  },
+  ({ slow }, { id }, evidence) => {
+    if (slow === undefined) return undefined;
+    const isDisk = slow.cause === "disk";
+    const times = `${msText(slow.ms)}, compared with ${msText(slow.othersMs)} on the other nodes`;
+    return {
+      problem: "node-slow",
+      text: `the ${slow.cause} of node ${id} is slow: ${isDisk ? "a sync" : "a round trip"} takes ${times}`,
+      advice: `check ${isDisk ? "the disk and other processes that use it" : "the node's network connection for errors and congestion"}. Other nodes lead its groups until it has recovered`,
+      commands: [onHost(evidence, id, isDisk ? "iostat -x 1 5" : "ip -s link")],
     };
   },
   ({ longestTurnMs }, { id }, evidence) => {

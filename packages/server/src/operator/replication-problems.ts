@@ -16,7 +16,7 @@ export function replicationProblems(evidence: Evidence): readonly Problem[] {
       problem: "under-replicated",
       text,
       advice:
-        "do not stop a node now. Running nodes copy the missing data automatically, unless another problem prevents it. To wait until they have finished, run: nodetool wait",
+        "do not stop a node now. Replicas on running nodes catch up automatically, but a node that is down must be started or replaced. To follow the progress, run: nodetool wait",
       commands: [nodetool(evidence, "wait"), nodetool(evidence, "moves")],
     },
   ];

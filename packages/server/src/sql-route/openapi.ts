@@ -59,8 +59,23 @@ function sql(operationId: string, summary: string, needsQ: boolean): Part {
   return { operationId, summary, parameters, responses: SQL_RESPONSES };
 }
 
-function probe(operationId: string, summary: string): Part {
-  return { get: { operationId, summary, security: [], responses: { 200: text("Yes."), 503: text("No, and why.") } } };
+const WRITES = {
+  name: "writes",
+  in: "query",
+  description: "Also fail while the node cannot accept writes. The value may be omitted.",
+  schema: { type: "boolean" },
+};
+
+function probe(operationId: string, summary: string, parameters: readonly Part[] = []): Part {
+  return {
+    get: {
+      operationId,
+      summary,
+      parameters,
+      security: [],
+      responses: { 200: text("Yes."), 503: text("No, and why.") },
+    },
+  };
 }
 
 function lines(operationId: string, version: number, database: string, precisions: readonly string[]): Part {
@@ -145,8 +160,8 @@ export const OPENAPI = {
     "/write": lines("writeV1", 1, "db", ["n", "u", "ms", "s", "m", "h"]),
     "/api/v2/write": lines("writeV2", 2, "bucket", ["ns", "us", "ms", "s"]),
     "/api/v3/write_lp": lines("writeV3", 3, "db", ["auto", "nanosecond", "microsecond", "millisecond", "second"]),
-    "/health": probe("health", "Tells whether the process responds."),
-    "/ready": probe("ready", "Tells whether the node serves clients."),
+    "/health": probe("health", "Tells whether the process responds.", [WRITES]),
+    "/ready": probe("ready", "Tells whether the node serves clients.", [WRITES]),
     "/safe-to-stop": probe("safeToStop", "Tells whether the node can be stopped safely."),
     "/metrics": {
       get: {

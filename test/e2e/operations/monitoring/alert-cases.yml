@@ -36,6 +36,37 @@ tests:
           - labels: 'ALERTS{alertname="RingtideGroupWithoutLeader", alertstate="firing", group="data(1,0)", job="ringtide", severity="critical"}'
             value: 1
 
+  - name: missing replicas raise an alert if they stay missing and no node sees them
+    interval: 1m
+    input_series:
+      - { series: 'ringtide_under_replicated_groups{job="ringtide", instance="a"}', values: "4x40" }
+      - { series: 'ringtide_under_replicated_groups{job="ringtide", instance="b"}', values: "0x19 4x20" }
+    promql_expr_test:
+      - { expr: 'count(ALERTS{alertstate="firing"})', eval_time: 25m, exp_samples: [] }
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 35m
+        exp_samples:
+          - { labels: '{alertname="RingtideUnderReplicated"}', value: 1 }
+
+  - name: a broken link, a slow node, and a node that cannot write although it has started
+    interval: 1m
+    input_series:
+      - { series: 'ringtide_link_broken{job="ringtide", instance="a", peer="2"}', values: "1x20" }
+      - { series: 'ringtide_link_broken{job="ringtide", instance="a", peer="3"}', values: "0x20" }
+      - { series: 'ringtide_node_slow{job="ringtide", instance="a", cause="disk"}', values: "1x20" }
+      - { series: 'ringtide_node_slow{job="ringtide", instance="a", cause="network"}', values: "0x20" }
+      - { series: 'ringtide_ready{job="ringtide", instance="a"}', values: "1x20" }
+      - { series: 'ringtide_ready_for_writes{job="ringtide", instance="a"}', values: "0x20" }
+      - { series: 'ringtide_ready{job="ringtide", instance="b"}', values: "1x9 0x10" }
+      - { series: 'ringtide_ready_for_writes{job="ringtide", instance="b"}', values: "1x9 0x10" }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="RingtideLinkBroken"}', value: 1 }
+          - { labels: '{alertname="RingtideNodeSlow"}', value: 1 }
+          - { labels: '{alertname="RingtideNodeNotWritable"}', value: 1 }
+
   - name: a replica that has not applied what the others had 10 minutes ago
     interval: 1m
     input_series:

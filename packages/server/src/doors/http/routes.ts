@@ -1,4 +1,4 @@
-import { INFLUX_HEADERS, type PublicRoute, type Route, textResponse } from "@ringtide/http";
+import { checksWrites, INFLUX_HEADERS, type PublicRoute, type Route, textResponse } from "@ringtide/http";
 import { influxqlRoutes } from "@ringtide/influxql";
 import { influxProbes, lineRoutes } from "@ringtide/ingest";
 import { restRoutes } from "@ringtide/iotdb";
@@ -43,7 +43,11 @@ function pageRoute(path: string, page: Pages[string]): PublicRoute {
     methods: ["GET"],
     isPublic: true,
     async handle(request) {
-      const { status, type, text } = await page({ authorization: request.header("authorization"), from: request.from });
+      const { status, type, text } = await page({
+        authorization: request.header("authorization"),
+        from: request.from,
+        checksWrites: checksWrites(request),
+      });
       return { status, headers: { "content-type": type }, body: text };
     },
     errorResponse: ({ message }, status) =>
