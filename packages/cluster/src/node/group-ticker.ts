@@ -1,5 +1,6 @@
 import type { Clock, Logger, NodeId, Timer } from "@ringtide/common";
 import { GROUP_PORTS, type GroupPort } from "../base/group-port.ts";
+import { successorIn } from "../group/leadership.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import type { NodeHealth } from "../health/node-health.ts";
 import type { Peers } from "../health/peers.ts";
@@ -67,7 +68,7 @@ export class GroupTicker {
     const others = this.#options.others();
     peers.links.tick(pace.tickMs, others);
     this.#compareSpeed(others);
-    if (this.#mustStepDown(lateMs)) this.#stepDownEverywhere();
+    this.#stepDownIfStalled(lateMs);
     transport.heartbeatIfSilent(pace.heartbeatMs);
     this.#lookForSilence(others);
     tickGroups();
@@ -90,19 +91,24 @@ export class GroupTicker {
       }
   }
 
-  /** A leader whose disk or event loop hangs must step down, because its heartbeats would hide the hang. */
-  #mustStepDown(lateMs: number): boolean {
-    const { health, pace, peers } = this.#options;
-    return peers.ownDiskHangs(health.proof().oldestPendingSyncMs) || lateMs > pace.loopStallLimitMs;
-  }
-
-  /** The only voter of a group stays its leader, because no other node could take over. */
-  #stepDownEverywhere(): void {
-    const { replicas, logger, health } = this.#options;
+  /**
+   * A leader whose disk or event loop hangs must step down, because its heartbeats would hide the hang. The only voter of
+   * a group stays, because no other node could take over.
+   */
+  #stepDownIfStalled(lateMs: number): void {
+    const { replicas, logger, health, pace, peers } = this.#options;
+    const hasHungDisk = peers.ownDiskHangs(health.proof().oldestPendingSyncMs);
+    if (!hasHungDisk && lateMs <= pace.loopStallLimitMs) return;
     for (const { raft } of replicas) {
-      if (raft.status().role !== "leader" || raft.isOnlyVoter) continue;
-      logger.warn("stepping down: the disk or the event loop is stalled", { group: raft.group, ...health.proof() });
-      raft.stepDown();
+      const status = raft.status();
+      if (status.role !== "leader" || raft.isOnlyVoter) continue;
+      const successor = successorIn(status, (id) => peers.provesLife(id) && !peers.drains(id));
+      const isTransferring = status.transferTo !== 0;
+      if (!isTransferring)
+        logger.warn("stepping down: the disk or the event loop is stalled", { group: raft.group, ...health.proof() });
+      // A transfer needs no disk on this node, and saves the election timeout. It has until the next tick.
+      if (hasHungDisk && !isTransferring && successor !== undefined) raft.transferLeadership(successor);
+      else raft.stepDown();
     }
   }
 
