@@ -180,7 +180,7 @@ export class RaftHost {
       transport: this.#transport,
       health: this.#health,
       replicas: { [Symbol.iterator]: () => this.#groups.values() },
-      onSilence: (_peer, port) => this.#eachDataGroup(port, (raft) => raft.wake()),
+      onSilence: (peer, port) => this.#eachDataGroup(port, (raft) => raft.wake(peer)),
       tickGroups: () => {
         for (const { raft } of this.#groups.values()) if (!raft.isQuiet) raft.tick();
       },

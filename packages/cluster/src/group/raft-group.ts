@@ -201,16 +201,23 @@ export class RaftGroup {
     if (!this.#serving.serves) this.#serving.look(this.#core.status());
   }
 
-  /** Wakes a quiescent group, because one of its members has stopped responding. */
-  wake(): void {
-    if (!this.#runs || !this.isQuiet) return;
+  /** Wakes a quiescent group, because this member has stopped responding. */
+  wake(peer: NodeId): void {
+    if (!this.#runs || !this.isQuiet || !this.#dependsOn(peer)) return;
     this.#core.wake();
     this.#schedule();
   }
 
   reportUnreachable(peer: NodeId): void {
+    if (!this.#dependsOn(peer)) return;
     this.#core.reportUnreachable(peer);
-    this.wake();
+    this.wake(peer);
+  }
+
+  /** A follower that woke because of another follower would miss the heartbeats of its quiescent leader, and campaign. */
+  #dependsOn(peer: NodeId): boolean {
+    const { role, leader } = this.#core.status();
+    return role !== "follower" || leader === peer;
   }
 
   /** While this is set, the replica ignores leadership transfers to it. */

@@ -95,6 +95,6 @@ export class Replicas {
 
   /** Called when the peer is silent on that port. Wakes the quiescent groups of which it is a member. */
   wake(peer: NodeId, port: GroupPort): void {
-    for (const { raft, members } of this) if (portOf(raft.group) === port && members.includes(peer)) raft.wake();
+    for (const { raft, members } of this) if (portOf(raft.group) === port && members.includes(peer)) raft.wake(peer);
   }
 }

@@ -17,9 +17,9 @@ interface Link {
   disconnectedSinceMs?: number | undefined;
   /** Since when the peer has been reporting that it does not hear this node. */
   reportedSinceMs?: number | undefined;
-  /** Since when the peer has been unreachable although a third node reaches it. */
-  suspectedSinceMs?: number | undefined;
   isBroken: boolean;
+  /** Since when the observations have contradicted `isBroken`. */
+  contradictedSinceMs?: number | undefined;
 }
 
 /** A report counts after this many heartbeat intervals, because it may be about a pause of this node that is over. */
@@ -165,12 +165,13 @@ export class Links {
 
   #judgeLink(link: Link, peer: NodeId, port: GroupPort): void {
     const isReached = this.reaches(peer, port);
-    if (!isReached && this.#isReachedByThird(peer, port)) link.suspectedSinceMs ??= this.#nowMs;
-    else link.suspectedSinceMs = undefined;
-    // The wait covers the time in which the nodes learn, one after the other, that a peer has stopped or returned.
-    const isBroken = this.#elapsedMs(link.suspectedSinceMs) >= this.#unheardAfterMs;
-    if (isBroken === link.isBroken) return;
+    const isBroken = !isReached && this.#isReachedByThird(peer, port);
+    if (isBroken === link.isBroken) link.contradictedSinceMs = undefined;
+    else link.contradictedSinceMs ??= this.#nowMs;
+    // The nodes learn one after the other that a peer has stopped or returned, and a third node's heartbeat may be late.
+    if (this.#elapsedMs(link.contradictedSinceMs) < this.#unheardAfterMs) return;
     link.isBroken = isBroken;
+    link.contradictedSinceMs = undefined;
     const { logger } = this.#options;
     if (isBroken) logger.warn("the link to a peer is broken, although other nodes reach that peer", { peer, port });
     else if (isReached) logger.info("the link to a peer works again", { peer, port });

@@ -46,8 +46,8 @@ export const AVAILABILITY_MUTATIONS: readonly Mutation[] = [
   {
     name: "dead-node-breaks-links",
     file: `${CLUSTER}/health/links.ts`,
-    pattern: "if (!isReached && this.#isReachedByThird(peer, port))",
-    replacement: "if (!isReached)",
+    pattern: "!isReached && this.#isReachedByThird(peer, port)",
+    replacement: "!isReached",
     what: "the links to a node that is down count as broken",
     scenario: "availability",
   },
