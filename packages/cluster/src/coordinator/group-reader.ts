@@ -75,7 +75,7 @@ interface GroupReaderParts {
   readonly options: ClusterOptions;
   readonly metaState: Pick<MetaState, "clusterVersion">;
   readonly leaders: Leaders;
-  readonly peers: Pick<Peers, "links" | "hasHungDisk">;
+  readonly peers: Pick<Peers, "links" | "hasHungDisk" | "canReplace">;
   readonly leaderCall: LeaderCall;
   readonly appliedIndexes: AppliedIndexes;
   readonly fallbacks: Counter;
@@ -265,7 +265,7 @@ export class GroupReader {
     const check = () => {
       const leftMs = limitMs - peers.links.unreachableMs(node, "data");
       if (leftMs <= 0) abort(`has been unreachable for ${msText(limitMs)}`);
-      else if (peers.hasHungDisk(node) && leaders.reachableMembers(group).length > 1) abort("has a hung disk");
+      else if (peers.hasHungDisk(node) && peers.canReplace(node, leaders.membersOf(group))) abort("has a hung disk");
       else timer = options.ports.clock.setTimer(Math.min(Math.ceil(leftMs), WATCH_INTERVAL_MS), check);
     };
     let timer = options.ports.clock.setTimer(Math.min(limitMs, WATCH_INTERVAL_MS), check);

@@ -113,11 +113,6 @@ export class RaftGroup {
     return this.#core.status().quiet;
   }
 
-  get isOnlyVoter(): boolean {
-    const { self, configuration } = this.#core.status();
-    return [...configuration.voters, ...configuration.votersOutgoing].every((voter) => voter === self);
-  }
-
   get #runs(): boolean {
     return this.#stopped === undefined && !this.#suspended;
   }

@@ -76,7 +76,8 @@ export class Replicas {
    */
   #isFromFailedLeader({ type, from, group }: Message, raft: RaftGroup): boolean {
     if (type !== "heartbeat" && type !== "append") return false;
-    if (type === "heartbeat" && this.#peers.hasHungDisk(from)) return true;
+    if (type === "heartbeat" && this.#peers.hasHungDisk(from))
+      return this.#peers.canReplace(from, raft.status().configuration.voters);
     const unheard = this.#peers.links.unheardWithSelfBy(from, portOf(group));
     if (unheard === undefined) return false;
     const { voters } = raft.status().configuration;

@@ -29,6 +29,7 @@ export class Peers {
   readonly #proofs = new Map<NodeId, ProofOfLife>();
   readonly #hungDisks: HungDisks;
   readonly #missingDirectories = new Map<NodeId, string>();
+  #ownPendingSyncMs = 0;
 
   constructor(options: PeersOptions) {
     this.#options = options;
@@ -110,8 +111,23 @@ export class Peers {
 
   /** Called periodically. Records the age of this node's oldest pending sync, and returns whether its disk hangs. */
   ownDiskHangs(pendingMs: number): boolean {
+    this.#ownPendingSyncMs = pendingMs;
     this.#hungDisks.note(this.#options.self, pendingMs, this.speed.report.syncMs);
     return this.#hungDisks.hangs(this.#options.self, pendingMs);
+  }
+
+  /**
+   * Whether the other voters of a group have a majority whose disks respond. If not, deposing a leader with a hung disk
+   * helps nobody: each new leader would be deposed in turn. Half the limit counts, because reports are a heartbeat old.
+   */
+  canReplace(leader: NodeId, voters: readonly NodeId[]): boolean {
+    const { self, diskStallLimitMs, electionMinMs } = this.#options;
+    const pendingMs = (node: NodeId) =>
+      node === self ? this.#ownPendingSyncMs : (this.proofOf(node)?.oldestPendingSyncMs ?? 0);
+    const working = voters.filter(
+      (node) => node !== leader && this.silentMs(node) < electionMinMs && pendingMs(node) < diskStallLimitMs / 2,
+    );
+    return working.length * 2 > voters.length;
   }
 
   /** Whether the peer's last heartbeat reported a stalled disk or event loop. */

@@ -92,8 +92,8 @@ export class GroupTicker {
   }
 
   /**
-   * A leader whose disk or event loop hangs must step down, because its heartbeats would hide the hang. The only voter of
-   * a group stays, because no other node could take over.
+   * A leader whose disk or event loop hangs must step down, because its heartbeats would hide the hang. It stays if no other
+   * node could take over, so the only voter of a group never steps down.
    */
   #stepDownIfStalled(lateMs: number): void {
     const { replicas, logger, health, pace, peers } = this.#options;
@@ -101,7 +101,7 @@ export class GroupTicker {
     if (!hasHungDisk && lateMs <= pace.loopStallLimitMs) return;
     for (const { raft } of replicas) {
       const status = raft.status();
-      if (status.role !== "leader" || raft.isOnlyVoter) continue;
+      if (status.role !== "leader" || !peers.canReplace(status.self, status.configuration.voters)) continue;
       const successor = successorIn(status, (id) => peers.provesLife(id) && !peers.drains(id));
       const isTransferring = status.transferTo !== 0;
       if (!isTransferring)

@@ -3,7 +3,7 @@ import { type Clock, type Disk, sleep, wrapDisk, wrapFile } from "@ringtide/comm
 import { expect, it } from "vitest";
 import { HungDisks } from "../../src/health/hung-disks.ts";
 import { GROUP } from "../support/nodes.ts";
-import { VirtualNodes } from "../support/virtual-nodes.ts";
+import { simulate, VirtualNodes } from "../support/virtual-nodes.ts";
 import { insertRow, leaderOf } from "../support/written-rows.ts";
 
 const LIMIT_MS = 500;
@@ -68,3 +68,17 @@ it.each([
     await nodes.during(insertRow(leader, "root.busy.disks", time, { s: { kind: "integer", value: time } }));
   expect(leader.cluster.replica(GROUP)?.raft.status()).toMatchObject({ role: "leader", term });
 });
+
+it("a leader stays if the disks of its followers hang too, however fast a node outside the group is", () =>
+  simulate(async (nodes) => {
+    await nodes.form(4, { diskStallLimitMs: LIMIT_MS, replicas: 3 });
+    await nodes.untilNode1Leads();
+    const { term } = nodes.replica(1).raft.status();
+    for (const id of [1, 2, 3]) nodes.machine(id).disk.device.stall();
+    const write = insertRow(nodes.node(1), "root.busy.disks", 1n, { s: { kind: "integer", value: 1n } });
+    const stall = nodes.pass(3 * LIMIT_MS).then(() => {
+      for (const id of [1, 2, 3]) nodes.machine(id).disk.device.release();
+    });
+    await Promise.all([write, stall]);
+    expect(nodes.replica(1).raft.status()).toMatchObject({ role: "leader", term });
+  }));
