@@ -57,3 +57,14 @@ it("a distant node is reported as slow only while it is supposed to lead", async
   await ask({ do: "setLeaderSites", sites: ["east", "west"] });
   expect(await problems()).not.toContain("node-slow");
 });
+
+it("a node in a leader site leads again only 30 s after its link has broken", async () => {
+  const { cluster, ask, led } = await threeSites();
+  await ask({ do: "setLeaderSites", sites: ["east", "west"] });
+  cluster.world.network.cutBoth("node2", "node3");
+  expect(await led()).toEqual([4, 0, 0]);
+  cluster.world.network.healAll();
+  expect(await led()).toEqual([4, 0, 0]);
+  await cluster.run(20_000);
+  expect((await led())[0]).toBe(0);
+});

@@ -29,7 +29,7 @@ export interface LeadershipParts {
 
 /** The minimum time between two leadership transfers. */
 const MOVE_INTERVAL_MS = 3000;
-/** After a stall or a broken link, the preferred leader must be healthy for this long before it leads again. */
+/** After a stall or a broken link, a node must be healthy for this long before a working leader hands over to it. */
 const AFTER_STALL_MS = 30_000;
 /** The weights of the parts of a burden. Each outweighs all smaller ones together. */
 const WEIGHT = { site: 1, slow: 2, brokenLink: 4, diskLevel: 4096, unfit: 4 * 4096 } as const;
@@ -45,7 +45,8 @@ export class Leadership {
   readonly #parts: LeadershipParts;
   #nextHomeMs: number;
   #nextHandOverMs = 0;
-  #homeStalledMs = Number.NEGATIVE_INFINITY;
+  /** When each voter last had a stall or a broken link. */
+  readonly #faultAtMs = new Map<NodeId, number>();
   #leaderlessSinceMs: number | undefined;
 
   constructor(parts: LeadershipParts) {
@@ -55,10 +56,11 @@ export class Leadership {
 
   /** Called periodically by the group's maintenance. */
   tick(): void {
-    const { raft, clock, home, peers } = this.#parts;
+    const { raft, clock, peers } = this.#parts;
     if (raft.stopped !== undefined) return;
-    if (peers.isStalled(home()) || this.#brokenLinksOf(home()) > 0) this.#homeStalledMs = clock.monotonicMs();
     const status = raft.status();
+    for (const voter of status.configuration.voters)
+      if (peers.isStalled(voter) || this.#brokenLinksOf(voter) > 0) this.#faultAtMs.set(voter, clock.monotonicMs());
     if (status.role !== "leader") {
       this.#holdBack(status);
       return;
@@ -104,7 +106,11 @@ export class Leadership {
     const status = raft.status();
     if (status.transferTo !== 0) return true;
     if (status.role !== "leader" || clock.monotonicMs() < this.#nextHandOverMs) return false;
-    const better = status.peers.filter((peer) => this.#burdenOf(peer.id) < burden && this.#mayLead(peer, status));
+    // Speed and site are not worth the outage of a fault that returns.
+    const isUrgent = burden >= WEIGHT.brokenLink;
+    const better = status.peers
+      .filter((peer) => this.#burdenOf(peer.id) < burden && this.#mayLead(peer, status))
+      .filter((peer) => isUrgent || !this.#hadRecentFault(peer.id));
     const least = Math.min(...better.map(({ id }) => this.#burdenOf(id)));
     const best = better.filter(({ id }) => this.#burdenOf(id) === least);
     // The group's number spreads the leaderships of one node over the others.
@@ -116,14 +122,19 @@ export class Leadership {
   }
 
   #moveHome(status: RaftStatus): void {
-    const { self, clock } = this.#parts;
+    const { self } = this.#parts;
     const home = this.#parts.home();
     if (home === 0 || home === self) return;
     const peer = status.peers.find(({ id }) => id === home);
-    if (peer === undefined || clock.monotonicMs() - this.#homeStalledMs < AFTER_STALL_MS) return;
+    if (peer === undefined || this.#hadRecentFault(home)) return;
     if (this.#storageBurdenOf(home) > 0 || this.#burdenOf(home) > this.#burdenOf(self)) return;
     if (!this.#mayLead(peer, status)) return;
     this.#move(home, "transferring leadership to the preferred leader");
+  }
+
+  #hadRecentFault(node: NodeId): boolean {
+    const atMs = this.#faultAtMs.get(node);
+    return atMs !== undefined && this.#parts.clock.monotonicMs() - atMs < AFTER_STALL_MS;
   }
 
   /** The check for voters excludes a member that the group is about to remove. */

@@ -42,9 +42,12 @@ export class NodeSpeed {
   judge(own: Latencies, others: readonly Latencies[]): void {
     const nowMs = this.#clock.monotonicMs();
     const found = slownessOf("disk", "syncMs", own, others) ?? slownessOf("network", "roundTripMs", own, others);
-    this.#slowSinceMs = found === undefined ? undefined : (this.#slowSinceMs ?? nowMs);
+    // Between the syncs of a slow disk with few writes, nothing shows that it has become fast.
+    const mayStillBeSlow = this.#slowness?.cause === "disk" && (own.syncMs === undefined || own.syncMs > SLOW_MS);
+    if (found !== undefined) this.#slowSinceMs ??= nowMs;
+    else if (!mayStillBeSlow) this.#slowSinceMs = undefined;
     const isLasting = nowMs - (this.#slowSinceMs ?? nowMs) >= SLOW_FOR_MS;
-    if (found !== undefined && (isLasting || this.#slowness !== undefined)) this.#noteSlow(found, nowMs);
+    if (found !== undefined && isLasting) this.#noteSlow(found, nowMs);
     else if (this.#slowness !== undefined && nowMs - this.#lastSlowMs >= this.#recoveryMs) {
       this.#slowness = undefined;
       this.#logger.info("this node is no longer slow, and accepts leaderships again", {});
