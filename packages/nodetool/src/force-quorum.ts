@@ -79,13 +79,15 @@ function majorityLines({ groups }: ForceReport): readonly string[] {
   ];
 }
 
-function survivorLines({ withoutSurvivor = [] }: ForceReport, isTrial: boolean): readonly string[] {
+function survivorLines({ withoutSurvivor = [], fenced = [] }: ForceReport, isTrial: boolean): readonly string[] {
   if (withoutSurvivor.length === 0) return [];
   const lines = withoutSurvivor.map(({ group, members, slots, isRecreated }) => {
     const ranges = slots.map(({ first, last }) => `${first}-${last}`).join(", ");
     const outcome = isRecreated ? `${isTrial ? "will be" : "was"} recreated empty` : "stays unavailable";
     return `  ${group} (slots ${ranges}, on ${named(members)}) ${outcome}`;
   });
+  if (withoutSurvivor.some(({ members, isRecreated }) => !isRecreated && members.every((id) => fenced.includes(id))))
+    lines.push("A fenced node cannot rejoin, so the rows of a group whose nodes are all fenced never come back.");
   if (withoutSurvivor.some(({ isRecreated }) => !isRecreated))
     lines.push(
       "To give up all rows of such a group and recreate it empty, name its nodes in --lost and add --accept-loss.",

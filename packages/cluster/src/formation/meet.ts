@@ -54,8 +54,12 @@ export async function currentAges(options: ClusterOptions, identity: Identity): 
   if (ages.isOlderCopy) throw ages.error();
   const others = members.filter(({ uuid, isLost }) => uuid !== nodeUuid && isLost !== true);
   if (others.length === 0) ages.met(0);
+  // A member that has moved since this node last ran may be among the seeds.
+  const known = [options, ...members].map(({ addresses }) => addressText(addresses));
+  const newSeeds = others.length === 0 ? [] : options.seeds.filter((seed) => !known.includes(addressText(seed)));
+  const asked = [...others.map(({ addresses }) => addresses), ...newSeeds];
   const met = await Promise.all(
-    others.map(({ addresses }) => meet(addresses, options, nodeUuid, formation.clusterUuid, { age: ages.own })),
+    asked.map((addresses) => meet(addresses, options, nodeUuid, formation.clusterUuid, { age: ages.own })),
   );
   for (const hello of met) if (memberOf(others, hello?.nodeUuid ?? "") !== undefined) ages.met(hello?.heardAge ?? 0);
   if (!ages.isOlderCopy) return ages;

@@ -1,4 +1,5 @@
 import { asRingtideError, knows, type Logger, type NodeId, parseSeed, RingtideError } from "@ringtide/common";
+import { isFencedError } from "../base/fenced.ts";
 import { addressText, memberOf, type NodeAddresses, type NodeRecord } from "../base/members.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
@@ -18,6 +19,8 @@ interface AddressBookParts {
   readonly peers: Pick<Peers, "sinceHeartbeatMs">;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   readonly logger: Logger;
+  /** Called when a seed reports that this node is fenced. */
+  readonly onRemoved: (error: unknown) => void;
 }
 
 /** The pause between attempts, and how long a member must be silent before the seeds are queried. */
@@ -98,7 +101,8 @@ export class AddressBook {
     this.#running = this.#look()
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
-        logger.warn("failed to update this node's address in the cluster; retrying", { code, reason: message });
+        if (isFencedError(error)) this.#parts.onRemoved(error);
+        else logger.warn("failed to update this node's address in the cluster; retrying", { code, reason: message });
       })
       .finally(() => {
         this.#nextMs = options.ports.clock.monotonicMs() + INTERVAL_MS;

@@ -50,6 +50,7 @@ export function createServices(
   const fitness = new Fitness(self, peers);
   const replicas = new Replicas(self, peers);
   const series = new NodeSeries({ ...ports, self, options, peers, replicas });
+  const onRemoved = removal(options, identity, replicas);
   const transport = new Transport({
     ...options,
     ...ports,
@@ -73,7 +74,7 @@ export function createServices(
     onMessage: (message) => replicas.deliver(message),
     onLoss: (peer, port) => replicas.lost(peer, port),
     onRefusal: (peer, group) => replicas.refused(peer, group),
-    onRemoved: removal(options, identity, replicas),
+    onRemoved,
   });
   transport.setMembers(membership.list);
   const files = new ReplicaFiles({ options, self, replicas, fitness, transport, disks, diskWatch }, guard);
@@ -81,6 +82,7 @@ export function createServices(
   const sourceContacts = new SourceContacts(ports.clock);
   const senderTroubles = new SenderTroubles();
   return {
+    onRemoved,
     ...{ membership, health, time, peers, fitness, replicas, series, transport, files, turns },
     ...{ sourceContacts, senderTroubles, exportPrograms: new ExportPrograms(ports.clock) },
   };

@@ -135,7 +135,7 @@ export class RunningCluster implements ClusterFront {
       reader: this.coordinator.reader,
       expiry: this.expiry,
     });
-    this.addressBook = new AddressBook({ ...common, membership, transport, peers, nodeUuid: identity.now.nodeUuid });
+    this.addressBook = new AddressBook({ ...common, ...services, nodeUuid: identity.now.nodeUuid });
     this.fence = new Fence({ ...common, identity, membership, peers, transport });
     const host = this.#dataGroupHost(start, services, suspects);
     this.#own = new OwnReplicas({ ...common, log, replicas, peers, host });

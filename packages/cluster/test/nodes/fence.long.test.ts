@@ -124,3 +124,22 @@ it.each(["move", "split"])("recreates a group without a survivor only on request
     await expect(nodes.start(3)).rejects.toMatchObject(FENCED);
   }),
 );
+
+it("fences nodes that find the survivor only through their seed list", () =>
+  simulate(async (nodes) => {
+    await form(nodes, 3);
+    const moved = { ...addressesOf(1), metaPort: 1100, dataPort: 2100 };
+    const seeds = [moved, addressesOf(2), addressesOf(3)];
+    for (const id of [1, 2, 3]) nodes.kill(id);
+    const { cluster } = await nodes.start(1, { changes: { addresses: moved, seeds } });
+    await nodes.pass(3000);
+    await forceQuorum(cluster, { isTrial: false });
+    await expect(nodes.start(2, { changes: { seeds } })).rejects.toMatchObject(FENCED);
+
+    const errors: Error[] = [];
+    nodes.world.network.cutBoth("n1", "n3");
+    await nodes.start(3, { changes: { seeds, onFatal: (error) => errors.push(error) } });
+    nodes.world.network.healAll();
+    await nodes.until("node 3 stops", () => errors.length > 0);
+    expect(errors[0]).toMatchObject(FENCED);
+  }));
