@@ -1,5 +1,5 @@
 import { type DataGroupPlan, type NodeStatus, type RunningCluster, replicaIn } from "@ringtide/cluster";
-import { type Clock, type Config, type GroupNumber, groupName, type NodeId } from "@ringtide/common";
+import { type Clock, type Config, type GroupNumber, groupName, META_GROUP, type NodeId } from "@ringtide/common";
 import { majorityOf, voterSets } from "./replication.ts";
 
 const TICK_MS = 500;
@@ -39,7 +39,9 @@ export class WriteCheck {
   problem(): string | undefined {
     const { metaState, peers } = this.#cluster;
     if (metaState.isReadOnly) return "the cluster is read-only until SET SYSTEM TO WRITABLE";
-    if (peers.isIsolated) return "this node cannot reach a majority of the nodes";
+    // The leader of the meta group has a majority of the voters, whichever other members are down.
+    const leadsMeta = this.#cluster.replica(META_GROUP)?.raft.status().role === "leader";
+    if (peers.isIsolated && !leadsMeta) return "this node cannot reach a majority of the nodes";
     const own = this.#cluster.localStatus();
     for (const plan of metaState.table.groups) {
       const problem = this.#majorityProblem(plan, own) ?? this.#leaderProblem(plan.group);
