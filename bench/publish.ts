@@ -1,14 +1,14 @@
 /**
  * Measures the figures of docs/benchmarks.md and writes them to bench/published.json and into the pages. Each part
  * saves its output and its result below .bench/publish, so a failure costs only that part: a second run of the same
- * commit measures the rest.
+ * commit measures the rest. With `--only`, the other parts keep their published figures.
  */
 import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus, totalmem } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { VERSION } from "@ringtide/common";
-import { writeFigures } from "../scripts/figures.ts";
+import { readPublished, writeFigures } from "../scripts/figures.ts";
 import { programOf, ROOT } from "../scripts/named-programs.ts";
 import { ROBUSTNESS } from "../test/robustness/programs.ts";
 import { BENCH } from "./programs.ts";
@@ -56,7 +56,10 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => stopped.a
 async function measure(part: Part): Promise<void> {
   const [script, name = "", ...args] = `${part.command} ${flags.trial ? part.trial : ""}`.trim().split(" ");
   const program = programOf(script === "bench" ? BENCH : ROBUSTNESS, name);
-  const onOutput = (text: string) => appendFileSync(join(directory, `${part.name}.log`), text);
+  const onOutput = (text: string): void => {
+    appendFileSync(join(directory, `${part.name}.log`), text);
+    if (flags.only !== undefined) process.stdout.write(text);
+  };
   const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(PART_LIMIT_MS)]);
   const runs: Figures[] = [];
   do runs.push(await figuresOf(program, args, { onOutput, signal }));
@@ -82,6 +85,21 @@ for (const part of chosen) {
 const done = PARTS.filter((part) => existsSync(resultFileOf(part)));
 const parts = Object.fromEntries(done.map((part) => [part.name, JSON.parse(readFileSync(resultFileOf(part), "utf8"))]));
 const output = flags.trial ? join(directory, "published.json") : join(ROOT, "bench/published.json");
-writeFileSync(output, `${JSON.stringify({ ...context, parts }, null, 2)}\n`);
-console.log(`wrote ${done.length} of ${PARTS.length} parts to ${output}; their output is in ${directory}`);
-if (!flags.trial && done.length === PARTS.length) writeFigures();
+const isComplete = done.length === PARTS.length;
+
+/** Replaces the measured parts in the published run, and records where their figures come from. */
+function updatedRun(): object {
+  const { parts: earlier, updates, ...run } = readPublished();
+  return {
+    ...run,
+    updates: { ...updates, ...Object.fromEntries(done.map(({ name }) => [name, context])) },
+    parts: Object.fromEntries(PARTS.map(({ name }) => [name, parts[name] ?? earlier[name]])),
+  };
+}
+
+if (flags.trial || chosen.every((part) => done.includes(part))) {
+  const run = flags.trial || isComplete ? { ...context, parts } : updatedRun();
+  writeFileSync(output, `${JSON.stringify(run, null, 2)}\n`);
+  console.log(`wrote ${done.length} of ${PARTS.length} parts to ${output}; their output is in ${directory}`);
+  if (!flags.trial) writeFigures();
+} else console.log(`published nothing, because parts are missing; the output so far is in ${directory}`);

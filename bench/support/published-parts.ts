@@ -32,8 +32,13 @@ export const PARTS: readonly Part[] = [
     command: "bench fleet --load-only --hosts 4000 --minutes 20 --nodes 3 --peers none",
     trial: FEW_HOSTS,
   },
-  { name: "failover", command: "robustness leader --runs 5", trial: "--runs 1" },
+  { name: "failover", command: "robustness leader --runs 5 --fault kill,full", trial: "--runs 1" },
   { name: "failover-fast", command: "robustness leader --runs 5 --fault kill --fast", trial: "--runs 1" },
+  {
+    name: "failover-held",
+    command: "robustness failover --side-by-side --logs .bench/failover",
+    trial: "--seconds 5 --fault pause",
+  },
   { name: "protocols", command: "bench protocols --only devices,rows,single", trial: FEW_ROUNDS },
   {
     name: "history",

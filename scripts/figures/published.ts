@@ -14,6 +14,8 @@ export interface Published {
   };
   /** The version of each peer, by its title. */
   readonly peers: Readonly<Record<string, string>>;
+  /** The parts that were measured again after the full run, with `--only`. */
+  readonly updates?: Readonly<Record<string, Omit<Published, "parts" | "updates">>>;
   readonly parts: Readonly<Record<string, Figures>>;
 }
 

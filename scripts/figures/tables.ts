@@ -55,10 +55,18 @@ const HISTORY_CASES = {
 
 const FAULTS = {
   kill: "`kill -9`",
-  pause: "process suspended (SIGSTOP)",
-  hang: "`fdatasync` hangs",
   full: "disk full",
 };
+
+const HELD_FAULTS = {
+  drop: "all packets dropped",
+  pause: "process suspended (SIGSTOP)",
+  link: "one link cut",
+  "one-way": "one direction cut",
+  slow: "slow disk, 200 ms per sync",
+  hang: "hung disk",
+};
+const FAILOVER_CLUSTERS = ["3 nodes", "4 nodes", "etcd"];
 
 const SCANS = {
   "long series: filter": "one series, with a value filter",
@@ -88,13 +96,17 @@ const rowsOf = <Row>(labels: Readonly<Record<string, string>>, cellsOf: (key: st
 const largestNodeMb = (run: Published, part: string): number =>
   Math.max(...[0, 1, 2].map((node) => figureOf(run, part, "rssMb", node)));
 
-function theRun({ version, commit, date, machine, peers }: Published): string {
+function theRun({ version, commit, date, machine, peers, updates = {} }: Published): string {
   const { cores, cpu, memoryGib, fileSystem, node } = machine;
   const versions = Object.entries(peers).map((titleAndVersion) => titleAndVersion.join(" "));
   return [
     `- Version: Ringtide ${version} (commit \`${commit}\`) on Node.js ${node}, measured on ${date}.`,
     `- Machine: ${cores} cores (${cpu}), ${memoryGib} GiB of memory, ${fileSystem}.`,
     `- Compared with: ${versions.join(", ")}.`,
+    ...Object.entries(updates).map(
+      ([part, update]) =>
+        `- Measured later: the part \`${part}\`, with Ringtide ${update.version} (commit \`${update.commit}\`) on ${update.date}, on ${update.machine.cores} cores (${update.machine.cpu}).`,
+    ),
   ].join("\n");
 }
 
@@ -216,6 +228,29 @@ function failover(run: Published): string {
   );
 }
 
+function heldFaults(run: Published): string {
+  const tableOf = (title: string, divisor: number, paths: readonly (readonly string[])[]): string => {
+    const cellOf = (cluster: string, fault: string): string =>
+      paths
+        .map((path) => rounded(figureOf(run, "failover-held", "clusters", cluster, "faults", fault, ...path) / divisor))
+        .join(" / ");
+    return table(
+      [title, "Ringtide, three nodes", "Ringtide, four nodes", "etcd"],
+      rowsOf(HELD_FAULTS, (fault) => FAILOVER_CLUSTERS.map((cluster) => cellOf(cluster, fault))),
+    );
+  };
+  return [
+    tableOf("stall of the median / worst caller, s", 1000, [
+      ["stall", "medianMs"],
+      ["stall", "worstMs"],
+    ]),
+    tableOf("latency of the worst caller, before / late in the fault, ms", 1, [
+      ["latencyBefore", "worstMs"],
+      ["latencyLate", "worstMs"],
+    ]),
+  ].join("\n\n");
+}
+
 function threads(run: Published): string {
   const of = (...path: readonly string[]) => figureOf(run, "threads", ...path);
   const scan = (name: string) => [
@@ -278,4 +313,5 @@ function sync(run: Published): string {
 export const TABLES: Readonly<Record<string, (run: Published) => string>> = {
   ...{ run: theRun, ingest, tablets, rows: singleRows, lines, fleet, influxql: influxQl, protocols, history },
   ...{ failover, threads, encodings, memory, sync },
+  "failover-held": heldFaults,
 };
