@@ -13,6 +13,7 @@ import { releaseOf } from "../../test/upgrade/support/releases.ts";
 import { checkCount } from "../support/count.ts";
 import { percentile, printColumns, round, short } from "../support/figures.ts";
 import { statusAt } from "../support/groups.ts";
+import { printHeader } from "../support/header.ts";
 import { generate, Loader } from "../support/load.ts";
 import { logLines } from "../support/node-log.ts";
 import { type RunningBuild, startCurrent, startRelease } from "../support/running-build.ts";
@@ -202,6 +203,7 @@ function printResults(results: readonly Result[]): void {
 }
 
 async function run(): Promise<void> {
+  const header = printHeader();
   const { release } = flags;
   const limit = release === undefined ? "0" : `those of ${releaseOf(release).number}`;
   checkRoom(flags.dir);
@@ -219,7 +221,7 @@ async function run(): Promise<void> {
       : current.elections > released.elections || current.transfers > released.transfers;
   console.log(hasFailed ? `FAILED: the counts exceed ${limit}` : `elections and transfers do not exceed ${limit}`);
   if (hasFailed) process.exitCode = 1;
-  if (flags.json) console.log(JSON.stringify({ minutes, builds: results }));
+  if (flags.json) console.log(JSON.stringify({ ...header, minutes, builds: results }));
 }
 
 await run();

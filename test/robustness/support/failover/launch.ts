@@ -40,7 +40,11 @@ export async function measureClusters(clusters: readonly ClusterKind[], options:
  */
 async function runWorker(job: Job): Promise<ClusterReport> {
   const command = [process.execPath, join(import.meta.dirname, "worker.ts"), JSON.stringify(job)];
-  const worker = spawn("unshare", ["--net", ...command], { stdio: ["ignore", "inherit", "inherit", "ipc"] });
+  // Linux shares CPU time by session, so a busy cluster cannot starve the others. The worker exits with this process.
+  const worker = spawn("unshare", ["--net", ...command], {
+    detached: true,
+    stdio: ["ignore", "inherit", "inherit", "ipc"],
+  });
   let report: ClusterReport | undefined;
   worker.on("message", (message: ClusterReport) => {
     report = message;
