@@ -248,6 +248,7 @@ function heldFaults(run: Published): string {
       ["latencyBefore", "worstMs"],
       ["latencyLate", "worstMs"],
     ]),
+    `The machine's load average was ${rounded(figureOf(run, "failover-held", "machine", "after", "load5"))} during the last five minutes of the run.`,
   ].join("\n\n");
 }
 
