@@ -20,6 +20,8 @@ export interface Dialling {
   /** The address for messages. */
   readonly peer: string;
   readonly timeoutMs: number;
+  /** See `ConnectOptions`. */
+  readonly tcpTimeoutMs?: number | undefined;
   /** The TLS settings, or undefined for a plaintext connection. */
   readonly tls: CallTls | undefined;
   readonly logger: Logger;
@@ -77,7 +79,7 @@ async function dialEither(how: Dialling, tls: NodeTls): Promise<Dialled> {
 }
 
 /** What a single connection attempt needs. */
-type Target = Pick<Dialling, "address" | "peer" | "timeoutMs">;
+type Target = Pick<Dialling, "address" | "peer" | "timeoutMs" | "tcpTimeoutMs">;
 
 /**
  * A peer without TLS simply closes the connection. Probes in plaintext to detect that and return a clearer error.
@@ -101,21 +103,33 @@ export async function explained(
 }
 
 /** One connection, plain or over TLS. */
-function dialOnce({ address, peer, timeoutMs }: Target, tls: CallTls | undefined, tunnel?: Socket): Promise<Dialled> {
+function dialOnce(target: Target, tls: CallTls | undefined, tunnel?: Socket): Promise<Dialled> {
+  const { address, peer, timeoutMs, tcpTimeoutMs } = target;
   return new Promise((resolve, reject) => {
     let session: ClientHttp2Session | undefined;
     let socket: TLSSocket | undefined;
     const give = (error: RingtideError): void => {
       timer.cancel();
+      tcpTimer?.cancel();
       session?.destroy();
       socket?.destroy();
       reject(error);
     };
     const fail = (why: string, details = {}): void =>
       give(new RingtideError("NET_UNREACHABLE", `${peer} ${why}`, { details }));
-    const timer = new PatientTimer(timeoutMs, () =>
-      fail(`did not accept a connection within ${msText(timeoutMs)}`, { isSilent: true }),
-    );
+    const failAfter = (ms: number): PatientTimer =>
+      new PatientTimer(ms, () => fail(`did not accept a connection within ${msText(ms)}`, { isSilent: true }));
+    const timer = failAfter(timeoutMs);
+    let tcpTimer: PatientTimer | undefined;
+    const limitTcpHandshake = (connecting: Socket | undefined): void => {
+      if (tcpTimeoutMs === undefined) return;
+      // The name lookup comes before this event, and may take longer.
+      connecting?.on("connectionAttempt", () => {
+        tcpTimer?.cancel();
+        tcpTimer = failAfter(tcpTimeoutMs);
+      });
+      connecting?.once("connect", () => tcpTimer?.cancel());
+    };
     const begin = (): void => {
       session = openSession(addressText(address), socket, tunnel);
       // When the session is open, these events no longer matter here: each call notices them itself.
@@ -137,6 +151,7 @@ function dialOnce({ address, peer, timeoutMs }: Target, tls: CallTls | undefined
     };
     if (tls === undefined) {
       begin(); // throws for an invalid host
+      limitTcpHandshake(session?.socket);
       return;
     }
     socket = openTls(tls, address, {
@@ -146,6 +161,7 @@ function dialOnce({ address, peer, timeoutMs }: Target, tls: CallTls | undefined
       },
       failed: (error) => give(handshakeError(tls, peer, error)),
     });
+    limitTcpHandshake(socket);
   });
 }
 

@@ -127,11 +127,11 @@ export class Link {
   #failure: { readonly error: RingtideError; readonly atMs: number } | undefined;
   #closed = false;
 
-  constructor(address: Address, connectTimeoutMs: number, options: LinkOptions) {
+  constructor(address: Address, connectTimeoutMs: number, options: LinkOptions, tcpTimeoutMs?: number) {
     this.#linkOptions = options;
     const host = address.host.includes(":") ? `[${address.host}]` : address.host;
     this.peer = `${host}:${address.port}`;
-    this.#dialling = { ...options, address, peer: this.peer, timeoutMs: connectTimeoutMs };
+    this.#dialling = { ...options, address, peer: this.peer, timeoutMs: connectTimeoutMs, tcpTimeoutMs };
   }
 
   /** The open session, if any, which lets a call start without waiting. */

@@ -24,6 +24,8 @@ interface Link {
 
 /** A report counts after this many heartbeat intervals, because it may be about a pause of this node that is over. */
 const REPORT_HEARTBEATS = 2;
+/** The connections of a node that was down return one by one, so its links are judged this many times later. */
+const RECONNECT_FACTOR = 5;
 
 /**
  * Tracks which peers this node can exchange messages with. A link is *broken* if its ends cannot, while a third node
@@ -169,7 +171,10 @@ export class Links {
     if (isBroken === link.isBroken) link.contradictedSinceMs = undefined;
     else link.contradictedSinceMs ??= this.#nowMs;
     // The nodes learn one after the other that a peer has stopped or returned, and a third node's heartbeat may be late.
-    if (this.#elapsedMs(link.contradictedSinceMs) < this.#unheardAfterMs) return;
+    const contradictedMs = this.#elapsedMs(link.contradictedSinceMs);
+    const reconnectMs = RECONNECT_FACTOR * this.#unheardAfterMs;
+    const isReturning = isBroken && this.unreachableMs(peer, port) - contradictedMs > 2 * reconnectMs;
+    if (contradictedMs < (isReturning ? reconnectMs : this.#unheardAfterMs)) return;
     link.isBroken = isBroken;
     link.contradictedSinceMs = undefined;
     const { logger } = this.#options;

@@ -58,6 +58,8 @@ export function createServices(
       return options.connectTimeoutMs;
     },
     self,
+    // Raft cannot work with a longer round trip anyway.
+    tcpTimeoutMs: options.electionMaxMs,
     metadata: callMetadata(record.clusterUuid, self, identity.now.nodeUuid, options),
     maxMessageBytes: MAX_MESSAGE_BYTES,
     maxQueuedBytesPerPeer: maxEntryBytes * 4,

@@ -212,7 +212,9 @@ export class Outbox<T> {
       const { code, message } = asRingtideError(error);
       this.#options.logger.debug("stream to a peer broke", { code, reason: message });
     }
-    if (this.#options.clock.monotonicMs() - this.#openedMs > PROVEN_MS) this.#reopenMs = REOPEN_MIN_MS;
+    // An attempt that has timed out was a pause already.
+    const hasTimedOut = error !== undefined && asRingtideError(error).details["isSilent"] === true;
+    if (hasTimedOut || this.#options.clock.monotonicMs() - this.#openedMs > PROVEN_MS) this.#reopenMs = REOPEN_MIN_MS;
     this.#pause = this.#options.clock.setTimer(this.#reopenMs, () => {
       this.#pause = undefined;
     });

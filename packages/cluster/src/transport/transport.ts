@@ -47,6 +47,8 @@ export interface TransportOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly connectTimeoutMs: number;
+  /** See `ConnectOptions`. */
+  readonly tcpTimeoutMs?: number;
   readonly maxMessageBytes: number;
   readonly maxQueuedBytesPerPeer: number;
   readonly proofOfLife: () => ProofOfLife;
@@ -199,8 +201,8 @@ export class Transport {
   }
 
   #connect({ addresses: { host } }: MemberRecord, service: string, port: number): Connection {
-    const { net, metadata, maxMessageBytes, connectTimeoutMs } = this.#options;
-    return net.connect({ host, port }, { service, metadata, maxMessageBytes, connectTimeoutMs });
+    const { net, metadata, maxMessageBytes, connectTimeoutMs, tcpTimeoutMs } = this.#options;
+    return net.connect({ host, port }, { service, metadata, maxMessageBytes, connectTimeoutMs, tcpTimeoutMs });
   }
 
   #openPort(member: MemberRecord, port: GroupPort): PortChannels {

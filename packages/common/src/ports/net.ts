@@ -91,6 +91,11 @@ export interface ConnectOptions {
   readonly maxMessageBytes: number;
   /** After this time, calls fail with NET_UNREACHABLE and the detail `isSilent`: the peer may only be busy. */
   readonly connectTimeoutMs: number;
+  /**
+   * A shorter limit for the TCP handshake alone, which even a busy peer's kernel answers. TCP retries it at growing
+   * intervals, so a new attempt finds a machine that has returned sooner than a long one does.
+   */
+  readonly tcpTimeoutMs?: number | undefined;
 }
 
 /**

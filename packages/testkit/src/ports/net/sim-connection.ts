@@ -90,14 +90,17 @@ export class SimConnection implements Connection {
       if (isOver) return;
       isOver = true;
       timer.cancel();
+      tcpTimer?.cancel();
       if (this.#connecting === waiting) this.#connecting = undefined;
       for (const waiter of waiting) each(waiter);
     };
     const fail = (why: string, details = {}) =>
       settle((waiter) => waiter.failed(new RingtideError("NET_UNREACHABLE", `${this.#peer} ${why}`, { details })));
-    const timer = clock.setTimer(this.#options.connectTimeoutMs, () =>
-      fail(`did not accept a connection within ${this.#options.connectTimeoutMs} ms`, { isSilent: true }),
-    );
+    const failAfter = (ms: number) =>
+      clock.setTimer(ms, () => fail(`did not accept a connection within ${ms} ms`, { isSilent: true }));
+    const { connectTimeoutMs, tcpTimeoutMs } = this.#options;
+    const timer = failAfter(connectTimeoutMs);
+    const tcpTimer = tcpTimeoutMs === undefined ? undefined : failAfter(tcpTimeoutMs);
     if (!network.hasHost(to)) {
       owner.after(0, "refused", () => fail("does not resolve"));
       return waiting;
@@ -107,6 +110,7 @@ export class SimConnection implements Connection {
     const remote = `${host}:${network.freePort(host)}`;
     there.send(0, network.owner, "connect", () => {
       if (!network.isUp(to)) return;
+      if (!network.isBlocked(back)) tcpTimer?.cancel();
       const listener = network.host(to).listeners.get(port);
       if (listener?.service !== this.#options.service) {
         back.send(0, owner, "refused", () => fail("refused the connection"));
