@@ -5,14 +5,15 @@ import type { Command } from "./command.ts";
 const NAMED_GROUPS = 10;
 
 export const leaderSites: Command = {
-  usage: "leader-sites [sites..]",
-  describe: "show or set the sites whose nodes lead the groups",
+  usage: "leader-sites [sites]",
+  describe: "show or set the sites whose nodes lead the groups, such as east,west",
   options: {
-    sites: { type: "string", hidden: true },
     all: { type: "boolean", describe: "let the nodes of all sites lead" },
   },
   run: async ({ address, access, args }) => {
-    const sites = String(args["sites"] ?? "").match(/[^\s,]+/g) ?? [];
+    // Names after a space follow the command's own name in the remaining arguments.
+    const words = [args["sites"] ?? "", ...(args["_"] as readonly unknown[]).slice(1)];
+    const sites = words.join(" ").match(/[^\s,]+/g) ?? [];
     const isAll = args["all"] === true;
     if (isAll && sites.length > 0)
       throw new RingtideError("CONFIG_INVALID_VALUE", "name either sites or --all, not both");
