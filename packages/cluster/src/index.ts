@@ -72,6 +72,12 @@ export type { JobParts } from "./repair/jobs.ts";
 export type { GroupLoss } from "./repair/losses.ts";
 export { CAUGHT_UP_ENTRIES } from "./tasks/members-task.ts";
 export { PLACE_PARTS, placesIn } from "./tasks/place-replicas.ts";
-export { balancedPlacements, duePlacements, MAX_MOVES, type PlannedCluster } from "./tasks/placement-task.ts";
+export {
+  balancedPlacements,
+  duePlacements,
+  MAX_MOVES,
+  type PlannedCluster,
+  partsNeeded,
+} from "./tasks/placement-task.ts";
 export { Forwarder, serveForward } from "./transport/forwarder.ts";
 export { Transport } from "./transport/transport.ts";

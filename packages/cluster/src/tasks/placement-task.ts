@@ -75,7 +75,7 @@ export class PlacementTask {
   async #round(): Promise<void> {
     const { state } = this.#parts;
     if (!knows(state, "plan") || this.#waitsForSplits() || state.plan.isPaused) return;
-    const parts = this.#partsNeeded();
+    const parts = partsNeeded(state, this.#parts.minGroupsPerNode);
     if (parts > 1) {
       await this.#parts.coordinator.writeMeta(undefined, { kind: "splitGroups", parts });
       return;
@@ -99,24 +99,6 @@ export class PlacementTask {
     return this.#splits.forMs(splits) < LONGEST_SPLIT_MS && splits > 0;
   }
 
-  /**
-   * The number of parts into which each group should split: more than one when the cluster has grown and has too few
-   * groups to spread them evenly.
-   */
-  #partsNeeded(): number {
-    const { state, minGroupsPerNode } = this.#parts;
-    const { plan, table, formation } = state;
-    if (table.groups.some(({ wanted, parts }) => (wanted ?? parts) !== undefined)) return 1;
-    const nodes = plan.nodes.filter(({ isLeaving }) => isLeaving !== true).length;
-    // A restored cluster may begin with fewer groups than nodes.
-    if (nodes <= Math.min(formation.members.length, table.groups.length)) return 1;
-    // Groups with a single slot cannot split.
-    if (table.slots.length <= table.groups.length) return 1;
-    const needed = minGroupsPerNode * nodes;
-    if (table.groups.length >= needed) return 1;
-    return Math.min(MAX_PARTS, Math.ceil((needed * GROWTH) / table.groups.length));
-  }
-
   /** The number of moving groups, except those whose move is stuck. */
   #moving(): number {
     const { plan, table } = this.#parts.state;
@@ -129,6 +111,22 @@ export class PlacementTask {
     const due = duePlacements({ nodes, replicas, leaderSites, groups: table.groups }, statuses);
     return due.filter(({ group }) => table.plan(group)?.parts === undefined && mayMove(table.plan(group), statuses));
   }
+}
+
+/**
+ * The number of parts into which each group should split: more than one when the cluster has grown and has too few
+ * groups to spread them evenly.
+ */
+export function partsNeeded({ plan, table, formation }: MetaState, minGroupsPerNode: number): number {
+  if (table.groups.some(({ wanted, parts }) => (wanted ?? parts) !== undefined)) return 1;
+  const nodes = plan.nodes.filter(({ isLeaving }) => isLeaving !== true).length;
+  // A restored cluster may begin with fewer groups than nodes.
+  if (nodes <= Math.min(formation.members.length, table.groups.length)) return 1;
+  // Groups with a single slot cannot split.
+  if (table.slots.length <= table.groups.length) return 1;
+  const needed = minGroupsPerNode * nodes;
+  if (table.groups.length >= needed) return 1;
+  return Math.min(MAX_PARTS, Math.ceil((needed * GROWTH) / table.groups.length));
 }
 
 /** The part of the cluster's plan that says where replicas should be. */

@@ -1,5 +1,6 @@
 /* Finds what `nodetool wait` is still waiting for. */
 
+import { partsNeeded } from "@ringtide/cluster";
 import { bytesText, counted, durationText, groupName, knows, listed } from "@ringtide/common";
 import type { PendingReport } from "@ringtide/proto";
 import { brokenPairs, brokenPairText } from "../health/links.ts";
@@ -50,12 +51,7 @@ function replicationObstacles(facts: ClusterFacts, groups: readonly GroupReplica
 
 /** `PlacementTask` plans this split a few seconds after a node has joined. Until then, the plan shows no work. */
 function isSplitDue({ cluster: { metaState }, config }: Serving): boolean {
-  const { plan, table, formation } = metaState;
-  if (!knows(metaState, "plan") || table.splitting.length > 0) return false;
-  const nodes = plan.nodes.filter(({ isLeaving }) => isLeaving !== true).length;
-  const groups = table.groups.length;
-  const hasGrown = nodes > Math.min(formation.members.length, groups);
-  return hasGrown && groups < Math.min(config.minGroupsPerNode * nodes, table.slots.length);
+  return knows(metaState, "plan") && partsNeeded(metaState, config.minGroupsPerNode) > 1;
 }
 
 function placementChanges(facts: ClusterFacts): readonly string[] {
