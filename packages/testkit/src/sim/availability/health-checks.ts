@@ -10,8 +10,11 @@ import type { Caller } from "./callers.ts";
 
 const FAILING_MS = 10_000;
 const DOCTOR_LIMIT_MS = 30_000;
-/** Problems of the simulated configuration, which would hide that `doctor` has found nothing else. */
-const ALWAYS_REPORTED: readonly string[] = ["no-password"];
+/**
+ * Problems of the simulated configuration, which would hide that `doctor` has found nothing else. The second says that
+ * default_replica_num differs from the replication factor.
+ */
+const ALWAYS_REPORTED: readonly string[] = ["no-password", "replicas-differ"];
 
 export interface Diagnosis {
   readonly problems: readonly string[];
