@@ -29,7 +29,7 @@ afterAll(async () => {
 });
 
 describe.concurrent.each([
-  ["nodetool.sh", ["doctor"], "no node may fail right now\nnothing is wrong\n"],
+  ["nodetool.sh", ["doctor"], "nothing is wrong\n"],
   ["start-cli.sh", ["-e", "FLUSH", "--format", "csv"], ""],
 ])("%s", (script, args, out) => {
   const run = (flags: readonly string[], env: Readonly<Record<string, string>> = {}) =>
