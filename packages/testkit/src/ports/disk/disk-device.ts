@@ -88,6 +88,7 @@ export class DiskDevice {
   readonly #latency: DiskLatency;
   readonly #pending = new Set<Pending>();
   #slowness = 1;
+  #syncDelayMs = 0;
   #isStalled = false;
   #stalled: (() => void)[] = [];
   #failing: Failing[] = [];
@@ -104,6 +105,11 @@ export class DiskDevice {
   /** Makes every operation take `factor` times its usual time. */
   slow(factor: number): void {
     this.#slowness = factor;
+  }
+
+  /** Adds this time to every sync. Unlike `slow`, it does not turn the rare spikes into stalls of seconds. */
+  delaySyncs(extraMs: number): void {
+    this.#syncDelayMs = extraMs;
   }
 
   /** Blocks all operations until `release`. */
@@ -211,7 +217,7 @@ export class DiskDevice {
   #delayMs(name: DiskOperationName): number {
     const usual = this.#latency[latencyOf(name)] * (0.5 + this.random.unit());
     const spike = this.random.chance(SPIKE_CHANCE) ? 1 + this.random.unit() * SPIKE : 1;
-    return usual * spike * this.#slowness;
+    return usual * spike * this.#slowness + (name.endsWith("sync") ? this.#syncDelayMs : 0);
   }
 
   /** Call when a process dies. Each of its pending operations may have happened completely, in part, or not at all. */

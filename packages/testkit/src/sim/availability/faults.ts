@@ -65,7 +65,7 @@ export const LASTING_FAULTS: Readonly<Record<string, LastingFault>> = {
   ),
   "port and its heartbeats blocked": fault("link", (scene) => blockPorts(scene, [0, 1])),
   "port blocked": fault("link", (scene) => blockPorts(scene, [0]), KEEPALIVE_MS + STALL_MS),
-  "slow disk": fault("speed", ({ victim, random }) => victim.machine.disk.device.slow(random.between(80, 120))),
+  "slow disk": fault("speed", ({ victim, random }) => victim.machine.disk.device.delaySyncs(random.between(60, 200))),
   "slow network": fault("speed", (scene) => {
     const delayMs = scene.random.between(40, 200);
     for (const name of otherNodes(scene)) {
@@ -74,14 +74,14 @@ export const LASTING_FAULTS: Readonly<Record<string, LastingFault>> = {
     }
   }),
   "all disks slow": fault("all", ({ cluster }) => {
-    for (const { machine } of cluster.nodes) machine.disk.device.slow(70);
+    for (const { machine } of cluster.nodes) machine.disk.device.delaySyncs(100);
   }),
 };
 
 export function endFaults({ nodes, world }: SimCluster): void {
   world.network.healAll();
   for (const node of nodes) {
-    node.machine.disk.device.slow(1);
+    node.machine.disk.device.delaySyncs(0);
     node.machine.disk.device.release();
     node.resume();
     if (node.state === "off") node.start();
