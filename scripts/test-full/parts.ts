@@ -28,7 +28,7 @@ function simulatorPart(name: string, budgetMinutes: number, files: readonly stri
   return { name, budgetMinutes, files, seedSeconds, workers: 1 };
 }
 
-const SIMULATOR = "packages/testkit/test/simulator.model.test.ts";
+const SIMULATOR = "packages/testkit/test/simulator.long.test.ts";
 const MODES = find(["packages/testkit/test/simulator-*.long.test.ts"]);
 const HALF_OF_MODES = Math.ceil(MODES.length / 2);
 const FAILPOINTS = "test/robustness/failpoints.test.ts";
@@ -40,11 +40,11 @@ const BASIC = find(
 /** In the order in which they run. Random tests come early, because they find the most. */
 export const PARTS: readonly Part[] = [
   { name: "basic", budgetMinutes: 10, files: BASIC },
-  { name: "model", budgetMinutes: 15, files: find([inPackages("model")], [SIMULATOR]), seedSeconds: 60 },
+  { name: "model", budgetMinutes: 15, files: find([inPackages("model")]), seedSeconds: 60 },
   simulatorPart("simulator", 15, [SIMULATOR]),
   simulatorPart("simulator-modes-1", 22, MODES.slice(0, HALF_OF_MODES)),
   simulatorPart("simulator-modes-2", 22, MODES.slice(HALF_OF_MODES)),
-  { name: "long", budgetMinutes: 18, files: find([inPackages("long")], MODES) },
+  { name: "long", budgetMinutes: 18, files: find([inPackages("long")], [SIMULATOR, ...MODES]) },
   { name: "upgrade", budgetMinutes: 25, files: find([inFolder("upgrade")]) },
   { name: "e2e", budgetMinutes: 28, files: find([inFolder("e2e"), inPackages("e2e")]) },
   { name: "faults", budgetMinutes: 25, files: find([inFolder("faults"), inPackages("faults")]) },

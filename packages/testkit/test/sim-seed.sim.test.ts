@@ -1,13 +1,18 @@
 import { createDigest } from "@ringtide/tsfile";
 import { beforeAll, describe, expect, it } from "vitest";
 import { runSeed } from "../src/sim/run-seed.ts";
-import { isFull } from "../src/testing/index.ts";
+import { isFull, SEED } from "../src/testing/index.ts";
 
 beforeAll(async () => {
   await createDigest();
 });
 
 describe("a seed of the simulator", () => {
+  // This runs in the test's process, which has loaded the nodes' code already. `simulator.long.test.ts` runs whole seeds.
+  it("keeps every invariant through 25 s of faults", async () => {
+    expect((await runSeed(SEED, { faultsMs: 25_000 })).failure).toBeUndefined();
+  });
+
   // `sim-command.e2e.test.ts` compares only the hashes of the traces, in every run. This test shows where two traces
   // differ.
   it.runIf(isFull)("runs the same way each time, event by event", async () => {

@@ -70,6 +70,8 @@ export interface SeedOptions {
   readonly trace?: (line: string) => void;
   /** Compare replicas continuously, regardless of the seed. */
   readonly alwaysCompares?: boolean;
+  /** The virtual time at which the faults end. Default: 80 s. */
+  readonly faultsMs?: number;
   readonly onHistory?: (operations: readonly Operation[]) => void;
 }
 
@@ -124,7 +126,7 @@ async function story(
   simulation: Simulation,
   random: SeededRandom,
   recorder: HistoryRecorder,
-  { alwaysCompares }: SeedOptions,
+  { alwaysCompares, faultsMs = FAULTS_MS }: SeedOptions,
 ): Promise<void> {
   const { cluster } = simulation;
   const { scheduler } = cluster.world;
@@ -164,7 +166,7 @@ async function story(
   ]);
   work.catch(() => undefined); // its errors are handled below
   simulation.beginFaults();
-  while (scheduler.nowMs < FAULTS_MS) {
+  while (scheduler.nowMs < faultsMs) {
     await simulation.run(1000);
   }
   await allIsWell(simulation, stop, work);

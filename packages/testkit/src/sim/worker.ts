@@ -1,3 +1,4 @@
+import { flushCompileCache } from "node:module";
 import { createDigest } from "@ringtide/tsfile";
 import { exitUnlessApplied } from "../mutations/register.ts";
 import { runAvailabilitySeed } from "./availability/run-availability-seed.ts";
@@ -41,6 +42,8 @@ process.stdout.on("error", () => process.exit());
 /** Runs the seeds that the parent process sends, one after the other, and sends back their results. */
 async function serve(): Promise<void> {
   exitUnlessApplied();
+  // This process ends by SIGKILL, so the next one would have to compile everything again.
+  flushCompileCache();
   rememberListeners();
   // Load this code now: within a seed, it would arrive at a time that depends on the real machine.
   await createDigest();
