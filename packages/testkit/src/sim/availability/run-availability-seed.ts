@@ -12,7 +12,7 @@ import { Callers } from "./callers.ts";
 import { Elections } from "./elections.ts";
 import { endFaults, LASTING_FAULTS, type LastingFault } from "./faults.ts";
 import { HealthChecks } from "./health-checks.ts";
-import { checkLatency, checkLeadersStay, checkStalls, type Period } from "./service-checks.ts";
+import { checkLatency, checkLeadersKnown, checkLeadersStay, checkStalls, type Period } from "./service-checks.ts";
 
 const FAULT_MS = 120_000;
 /** By this time after the start of a fault, leaders and latency must have settled. */
@@ -87,6 +87,7 @@ class AvailabilityRun {
     await this.#form();
     const callers = await this.#connect();
     const usual = await this.#call(callers, 3000, PAUSE_MS.short);
+    checkLeadersKnown(cluster.nodes.map(runningOn));
     await this.#holdFault(callers, usual);
     if (this.#random.chance(0.5)) await this.#loseTolerableNodes(callers);
     else await this.#recover(callers);

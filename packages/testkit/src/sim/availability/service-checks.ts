@@ -1,3 +1,5 @@
+import type { RunningCluster } from "@ringtide/cluster";
+import { groupName } from "@ringtide/common";
 import { Violation } from "../checks/violation.ts";
 import type { Caller } from "./callers.ts";
 import type { Elections } from "./elections.ts";
@@ -46,6 +48,14 @@ export function checkLatency(callers: readonly Caller[], usual: Period, period: 
       `${caller.name} takes ${latencyMs.toFixed(1)} ms from ${Math.round(period.startMs)} on, and usually ${usualMs.toFixed(1)} ms`,
     );
   }
+}
+
+/** Throws unless each node knows the leaders that have served it. Without that, single rows miss the fast path. */
+export function checkLeadersKnown(nodes: readonly RunningCluster[]): void {
+  for (const { self, coordinator, metaState } of nodes)
+    for (const { group } of metaState.table.groups)
+      if (coordinator.leaderOf(group) === 0)
+        throw new Violation("coordinators know the leaders", `node ${self} knows none of ${groupName(group)}`);
 }
 
 /** Throws if any node but those that are `excused` has lost a leadership since `startMs`. */
