@@ -69,6 +69,7 @@ export class Caller {
 
 /** How a caller reaches the cluster. */
 interface Endpoint {
+  readonly eventDevice: string;
   insert(time: number): Promise<unknown>;
   execute(sql: string): Promise<unknown>;
 }
@@ -76,8 +77,6 @@ interface Endpoint {
 /** Writers and readers at every node and in the client library, and what the cluster has told them. */
 export class Callers {
   readonly all: Caller[] = [];
-  /** The device that gets rows without a timestamp. If such a write takes effect twice, it leaves two rows. */
-  eventDevice: string;
   readonly #cluster: SimCluster;
   /** One device of each data group. */
   readonly #devices: readonly string[];
@@ -88,19 +87,20 @@ export class Callers {
   constructor(cluster: SimCluster, devices: readonly string[]) {
     this.#cluster = cluster;
     this.#devices = devices;
-    this.eventDevice = devices[0] as string;
   }
 
-  addLibrary({ session, process }: SimClient): void {
+  /** `eventDevice` gets rows without a timestamp. If such a write takes effect twice, it leaves two rows. */
+  addLibrary({ session, process }: SimClient, eventDevice: string): void {
     const columns = [{ name: "v", type: "DOUBLE", values: [1] }] as const;
     this.#add(process.owner.name, undefined, process.clock, () => ({
+      eventDevice,
       insert: (time) => session.insert(this.#devices.map((device) => ({ device, times: [time], columns }))),
       execute: async (sql) => (await session.execute(sql, { consistency: "strong" })).toArray(),
     }));
   }
 
   /** Adds callers that use the node's sessions directly, as its listeners for HTTP and MQTT do. */
-  addPinned(node: SimNode): void {
+  addPinned(node: SimNode, eventDevice: string): void {
     const sessions = node.node?.sessions;
     const { process } = node.machine;
     if (sessions === undefined || process === undefined) throw new Error(`${node.name} is not running`);
@@ -109,6 +109,7 @@ export class Callers {
     this.#add(node.name, node, process.clock, () => {
       const session = sessions.requestSession({ session: randomId(process.random), principal, zone: "UTC" });
       return {
+        eventDevice,
         insert: (time) => {
           const rows = this.#devices.map((device) => ({ device, time: BigInt(time), measurements: ["v"], values }));
           return sessions.insertRows(session, rows);
@@ -147,7 +148,7 @@ export class Callers {
     const event = this.#events.size + 1;
     this.#events.set(event, "unknown");
     try {
-      await endpoint.execute(`INSERT INTO ${this.eventDevice}(event) VALUES (${event})`);
+      await endpoint.execute(`INSERT INTO ${endpoint.eventDevice}(event) VALUES (${event})`);
       this.#events.set(event, "acknowledged");
     } catch (error) {
       if (error instanceof RingtideError && error.spec.outcomeKnown) this.#events.set(event, "rejected");

@@ -175,16 +175,22 @@ class AvailabilityRun {
     const victim = runningOn(this.#victim);
     const devices = deviceOfEachGroup(victim);
     const callers = new Callers(cluster, [...devices.values()]);
-    for (const [group, device] of devices)
-      if (victim.replica(group)?.raft.status().role === "leader") callers.eventDevice = device;
+    // Events cross the fault: the victim writes to a group that it follows, and all others to one that it leads.
+    const deviceWhereVictimIs = (role: string): string => {
+      const [, device] =
+        [...devices].find(([group]) => victim.replica(group)?.raft.status().role === role) ??
+        this.#random.pick([...devices]);
+      return device;
+    };
     for (const { name } of [this.#victim, this.#other]) {
       const connecting = cluster.connect({ addresses: [clientAddress(name)] });
-      callers.addLibrary(await cluster.runFor(connecting, RECOVERY_LIMIT_MS));
+      callers.addLibrary(await cluster.runFor(connecting, RECOVERY_LIMIT_MS), deviceWhereVictimIs("leader"));
     }
     // The library creates the series.
     await this.#call(callers, 500, PAUSE_MS.short);
     await cluster.runFor(victim.data.flush(), RECOVERY_LIMIT_MS);
-    for (const node of cluster.nodes) callers.addPinned(node);
+    for (const node of cluster.nodes)
+      callers.addPinned(node, deviceWhereVictimIs(node === this.#victim ? "follower" : "leader"));
     return callers;
   }
 
