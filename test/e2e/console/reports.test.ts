@@ -211,6 +211,8 @@ it("says what to start when there is no majority", async () => {
   });
   await allRespond();
   await run((await noLeader())?.commands?.[0]);
-  await expect.poll(report("cluster")).toMatchObject({ problems: [{ problem: "node-down" }] });
+  await expect
+    .poll(report("cluster"))
+    .toMatchObject({ problems: [{ problem: "node-down" }, { problem: "under-replicated" }] });
   await expect.poll(() => rowsInHistory(), { message: "the past of the restarted node stays" }).toBe(ALL_ROWS);
 });
