@@ -51,6 +51,19 @@ export interface Asked {
   readonly precision: Precision;
 }
 
+/** Controls the statement behind a result. */
+export interface RunningStatement {
+  readonly cancel: () => Promise<void>;
+  /** Waits for `reading`. If the node of a query fails meanwhile, also reads another node's result with `read`. */
+  readonly complete: <T>(reading: Promise<T>, read: (other: Result) => Promise<T>) => Promise<T>;
+}
+
+/** The two ways to read a result. */
+interface RowSource {
+  readonly batches: () => AsyncIterable<ColumnBatch>;
+  readonly readAll: <T>(rowsOf: (batch: ColumnBatch) => readonly T[]) => Promise<T[]>;
+}
+
 /** The rows in one message. */
 interface SentBlock {
   readonly bytes: Uint8Array;
@@ -81,8 +94,8 @@ export class Result implements AsyncIterable<Row> {
   /** The kind of statement: "select", "insert", ... */
   readonly operation: string;
   readonly notes: readonly string[];
-  readonly #reader: ResultReader;
-  readonly #cancel: () => Promise<void>;
+  #reader: ResultReader;
+  readonly #statement: RunningStatement;
   readonly #asked: Asked;
   readonly #lastNames: LastNames | undefined;
   #first: SentBlock | undefined;
@@ -91,7 +104,7 @@ export class Result implements AsyncIterable<Row> {
     { header, first, lastNames }: Beginning,
     reader: ResultReader,
     asked: Asked,
-    cancel: () => Promise<void>,
+    statement: RunningStatement,
   ) {
     this.columns = header.columns.map(({ name, type }) => ({ name, type }));
     this.hasTime = header.hasTime;
@@ -102,7 +115,7 @@ export class Result implements AsyncIterable<Row> {
     this.#lastNames = lastNames;
     this.#reader = reader;
     this.#asked = asked;
-    this.#cancel = cancel;
+    this.#statement = statement;
   }
 
   /** The number of rows written, for statements that write. */
@@ -188,7 +201,7 @@ export class Result implements AsyncIterable<Row> {
   objects<T>(options: NamedRowOptions = {}): NamedRows<T> {
     const { sql, precision } = this.#asked;
     return new NamedRows<T>(
-      () => this.batches(),
+      { batches: () => this.batches(), readAll: (rowsOf) => this.#readAll(rowsOf) },
       namesOf(this.columns, this.hasTime, deviceOf(sql)),
       precision,
       options,
@@ -197,16 +210,29 @@ export class Result implements AsyncIterable<Row> {
   }
 
   /** Reads all rows into memory. */
-  async toArray(): Promise<Row[]> {
-    const rows: Row[] = [];
-    for await (const row of this) rows.push(row);
+  toArray(): Promise<Row[]> {
+    return this.#readAll((batch) => Array.from({ length: batch.rows }, (_, i) => rowOf(batch, i, this.columns)));
+  }
+
+  /** As long as the application has seen no row, another node's result can take the place of this one. */
+  async #readAll<T>(rowsOf: (batch: ColumnBatch) => readonly T[]): Promise<T[]> {
+    const read = async (result: Result): Promise<{ rows: T[]; reader: ResultReader }> => {
+      if (result !== this && headerText(result) !== headerText(this))
+        throw new RingtideError("NET_CLOSED", "the repeated query has other columns or notes");
+      const rows: T[] = [];
+      for await (const batch of result.batches()) for (const row of rowsOf(batch)) rows.push(row);
+      return { rows, reader: result.#reader };
+    };
+    const isUnread = this.#first !== undefined;
+    const { rows, reader } = await (isUnread ? this.#statement.complete(read(this), read) : read(this));
+    this.#reader = reader;
     return rows;
   }
 
   /** Cancels the statement at the node. Reading the result then fails with QUERY_CANCELLED. */
   async cancel(): Promise<void> {
     try {
-      await this.#cancel();
+      await this.#statement.cancel();
     } catch (error) {
       // STATEMENT_UNKNOWN means that the statement has already finished.
       if (!hasCode(error, "STATEMENT_UNKNOWN")) throw error;
@@ -214,6 +240,11 @@ export class Result implements AsyncIterable<Row> {
       this.#reader.cancelled();
     }
   }
+}
+
+/** What the application has already been told about a result. The notes say, for example, that it may be stale. */
+function headerText({ columns, notes }: Result): string {
+  return JSON.stringify([columns, notes]);
 }
 
 /**
@@ -306,14 +337,14 @@ export class ResultReader {
 
 /** The rows of a result as objects. They are fetched on demand and can be read once. */
 export class NamedRows<T> implements AsyncIterable<T> {
-  readonly #batches: () => AsyncIterable<ColumnBatch>;
+  readonly #source: RowSource;
   readonly #names: readonly string[];
   readonly #columns: readonly ResultColumn[];
   readonly #dates: boolean;
   readonly #timeOf: (time: bigint) => number | bigint | Date;
 
   constructor(
-    batches: () => AsyncIterable<ColumnBatch>,
+    source: RowSource,
     names: readonly string[],
     precision: Precision,
     { dates = false }: NamedRowOptions,
@@ -321,20 +352,18 @@ export class NamedRows<T> implements AsyncIterable<T> {
   ) {
     this.#columns = columns;
     this.#dates = dates;
-    this.#batches = batches;
+    this.#source = source;
     this.#names = names;
     this.#timeOf = dates ? (time) => dateOf(jsTime(time), precision) : jsTime;
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<T, void, undefined> {
-    for await (const batch of this.#batches()) yield* this.#rowsOf(batch);
+    for await (const batch of this.#source.batches()) yield* this.#rowsOf(batch);
   }
 
   /** Reads all rows into memory. */
-  async toArray(): Promise<T[]> {
-    const rows: T[] = [];
-    for await (const batch of this.#batches()) for (const row of this.#rowsOf(batch)) rows.push(row);
-    return rows;
+  toArray(): Promise<T[]> {
+    return this.#source.readAll((batch) => this.#rowsOf(batch));
   }
 
   /** Fills column by column, so all rows get their properties in the same order, which keeps them small and fast. */

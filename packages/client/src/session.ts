@@ -6,7 +6,8 @@ import { KeptLastNames } from "./last-names.ts";
 import { type Answer, answerOfError, hasFallenBack, newestAnswer } from "./newest-answer.ts";
 import type { LinkSettings, NodeLink } from "./node-link.ts";
 import { NodePool } from "./nodes.ts";
-import { Result, ResultReader } from "./result.ts";
+import { Result, ResultReader, type RunningStatement } from "./result.ts";
+import { completeOrRepeat } from "./result-failover.ts";
 import { type Attempt, openFirst, withRetries } from "./retries.ts";
 import { Sequences } from "./sequences.ts";
 import { bindStatement, bindText, type SqlParameter, SqlStatement } from "./sql.ts";
@@ -40,6 +41,13 @@ export interface SessionSettings extends LinkSettings {
   readonly clock: Clock;
   readonly random: Random;
   readonly retryTimeoutMs: number;
+}
+
+interface SentStatement {
+  readonly sql: string;
+  readonly statementId: number;
+  readonly options: ExecuteOptions;
+  readonly isRead: boolean;
 }
 
 /**
@@ -184,10 +192,8 @@ export class Session {
     const begin = async (): Promise<Answer> => {
       try {
         const beginning = await reader.begin(last);
-        const outcome = new Result(beginning, reader, { sql, precision: this.#precision }, async () => {
-          const cancel = encodeMessage(CancelRequest, { session, statementId });
-          await link.calls.unary("Cancel", cancel, { timeoutMs: this.#settings.requestTimeoutMs });
-        });
+        const running = this.#running(link, { sql, statementId, options, isRead: sequence === 0 }, late);
+        const outcome = new Result(beginning, reader, { sql, precision: this.#precision }, running);
         return { link, outcome, fallback: beginning.header.fallback, discard: () => reader.close() };
       } catch (error) {
         return answerOfError(link, error);
@@ -196,6 +202,37 @@ export class Session {
       }
     };
     return { response: begin(), cancel: (reason) => late.abort(reason) };
+  }
+
+  #running(
+    link: NodeLink,
+    { sql, statementId, options, isRead }: SentStatement,
+    call: AbortController,
+  ): RunningStatement {
+    const { session, requestTimeoutMs } = this.#settings;
+    const cancelled = new AbortController();
+    const repeat = (stop: AbortSignal): Promise<Result> => {
+      const signal = AbortSignal.any([
+        stop,
+        cancelled.signal,
+        ...(options.signal === undefined ? [] : [options.signal]),
+      ]);
+      // The parameters are already part of the text.
+      const { parameters: _, ...others } = options;
+      return this.execute(sql, { ...others, signal });
+    };
+    return {
+      async cancel() {
+        cancelled.abort();
+        const request = encodeMessage(CancelRequest, { session, statementId });
+        await link.calls.unary("Cancel", request, { timeoutMs: requestTimeoutMs });
+      },
+      complete: (response, read) => {
+        if (!isRead) return response;
+        const original = { response, cancel: (reason: unknown) => call.abort(reason) };
+        return completeOrRepeat(this.#pool, link, original, (stop) => repeat(stop).then(read));
+      },
+    };
   }
 
   /**

@@ -12,6 +12,8 @@ const LIMIT_MS = 120_000;
 const FAULT_MS = 20_000;
 const PAUSE_MS = 100;
 const USUAL_MS = 200;
+const LARGE_ROWS = 400_000;
+const TABLET_ROWS = 5000;
 
 const CALLERS = {
   tablet: (session, time) =>
@@ -101,6 +103,47 @@ it.each<[string, number, Fault]>([
   expect(row?.values).toEqual(results.slice(0, 3).map(({ calls }) => calls));
 });
 
+/** A query whose node is paused after the first rows. The result is too large for the connection's buffers. */
+async function interruptedQuery() {
+  const scene = await setUp();
+  const { cluster, session, leader } = scene;
+  const times = Array.from({ length: LARGE_ROWS }, (_, time) => time);
+  for (let first = 0; first < LARGE_ROWS; first += TABLET_ROWS) {
+    const part = times.slice(first, first + TABLET_ROWS);
+    const columns = [{ name: "v", type: "DOUBLE", values: part.map(Math.sin) }] as const;
+    await cluster.runFor(session.insert({ device: "root.plant.large", times: part, columns }), LIMIT_MS);
+  }
+  const client = await cluster.runFor(cluster.connect({ addresses: [clientAddress(leader.name)] }), LIMIT_MS);
+  const executing = client.session.execute("SELECT * FROM root.plant.large WHERE time >= ?", { parameters: [0] });
+  const result = await cluster.runFor(
+    executing.finally(() => leader.pause()),
+    LIMIT_MS,
+  );
+  return { ...scene, result, times };
+}
+
+it.each(["rows", "objects"])("toArray of %s repeats a query whose node goes silent within the result", async (form) => {
+  const { cluster, result, times } = await interruptedQuery();
+  const sinceMs = cluster.world.nowMs;
+  const reading = (form === "rows" ? result : result.objects()).toArray();
+  const rows = await cluster.runFor<readonly { time: unknown }[]>(reading, LIMIT_MS);
+  expect(rows.map(({ time }) => time)).toEqual(times);
+  expect(result.served).toBe("leader");
+  expect(cluster.world.nowMs - sinceMs).toBeGreaterThan(USUAL_MS);
+  expect(cluster.world.nowMs - sinceMs).toBeLessThan(3500);
+});
+
+it("toArray waits for a paused node if the repeated query has other columns", async () => {
+  const { cluster, session, leader, result } = await interruptedQuery();
+  await cluster.runFor(session.execute("INSERT INTO root.plant.large(time, a) VALUES (-1, 1)"), LIMIT_MS);
+  const reading = result.toArray();
+  await cluster.run(2500);
+  leader.resume();
+  const rows = await cluster.runFor(reading, LIMIT_MS);
+  expect(rows).toHaveLength(LARGE_ROWS);
+  expect(rows[1]).toEqual({ time: 1, values: [Math.sin(1)] });
+});
+
 it.each<[string, Fault]>([
   [
     "no node reaches another",
@@ -116,7 +159,8 @@ it.each<[string, Fault]>([
   ],
 ])("if %s, only reads at mid succeed", async (_, fault) => {
   const scene = await setUp();
-  const { cluster, leader, callers } = scene;
+  const { cluster, leader, callers, session, network } = scene;
+  const refused: number[] = [];
   fault(leader, scene);
   for (const time of [1, 2]) {
     const outcomes = callers.map(({ name, call }) =>
@@ -134,5 +178,15 @@ it.each<[string, Fault]>([
       strong: "CONSISTENCY_UNAVAILABLE",
       mid: "success",
     });
+    if (found.statement === "NET_UNREACHABLE") refused.push(time);
   }
+  network.healAll();
+  for (const node of cluster.nodes) if (node.state !== "runs") node.start();
+  await cluster.run(FAULT_MS);
+  const stored = session.execute(`SELECT statement FROM ${DEVICE}`, { consistency: "strong" });
+  const rows = await cluster.runFor(
+    stored.then((result) => result.toArray()),
+    LIMIT_MS,
+  );
+  expect(rows.filter(({ time }) => refused.includes(Number(time)))).toEqual([]);
 });
