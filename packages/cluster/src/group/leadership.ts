@@ -1,4 +1,4 @@
-import { type Clock, Deadline, groupName, knows, type Logger, type NodeId, sleep } from "@ringtide/common";
+import { type Clock, Deadline, groupName, headerOf, knows, type Logger, type NodeId, sleep } from "@ringtide/common";
 import type { PeerStatus, RaftStatus } from "@ringtide/raft";
 import { portOf } from "../base/group-port.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
@@ -113,8 +113,9 @@ export class Leadership {
       .filter((peer) => isUrgent || !this.#hadRecentFault(peer.id));
     const least = Math.min(...better.map(({ id }) => this.#burdenOf(id)));
     const best = better.filter(({ id }) => this.#burdenOf(id) === least);
-    // The group's number spreads the leaderships of one node over the others.
-    const target = best.find(({ id }) => id === this.#parts.home()) ?? best[raft.group % best.length];
+    // Spreads the leaderships of one node over the others. The numbers of the first groups are all multiples of 16.
+    const turn = raft.group + headerOf(raft.group);
+    const target = best.find(({ id }) => id === this.#parts.home()) ?? best[turn % best.length];
     if (target === undefined) return false;
     this.#nextHandOverMs = clock.monotonicMs() + MOVE_INTERVAL_MS;
     this.#move(target.id, `handing leadership to ${advantageOf(least, burden)}`);
