@@ -97,7 +97,7 @@ export const CLUSTER_KEYS = {
   ),
   connection_timeout_ms: integer(20000, ANY_DELAY, {
     unit: "ms",
-    help: "Timeout for connecting to another node.",
+    help: "Timeout for connecting to another node, with name lookup and TLS. The TCP handshake alone is retried after election_timeout_max_ms.",
   }),
   write_operation_timeout_ms: integer(30000, ANY_DELAY, {
     unit: "ms",

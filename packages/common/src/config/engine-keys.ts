@@ -256,7 +256,7 @@ const TIMING = {
   }),
   disk_stall_limit_ms: integer(3000, ANY_DELAY, {
     unit: "ms",
-    help: "A leader steps down if an fsync is pending for longer than this. If the other nodes' disks are slow too, it must also take 3x as long as on the fastest of them. Set it well above the fsync latency of a busy disk.",
+    help: "A leader hands over if an fsync is pending for longer than this, provided that the other voters can elect a leader. If the other nodes' disks are slow too, it must also take 3x as long as on the fastest of them. Set it well above the fsync latency of a busy disk.",
   }),
   loop_stall_limit_ms: integer(4000, ANY_DELAY, {
     unit: "ms",
