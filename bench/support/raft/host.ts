@@ -176,6 +176,7 @@ export class RaftHost {
       ...this.#ports,
       pace: this.#options,
       others: () => members.map(({ id }) => id).filter((id) => id !== self),
+      isInLeaderSite: () => true,
       peers: this.#peers,
       transport: this.#transport,
       health: this.#health,

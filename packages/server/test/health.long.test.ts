@@ -151,9 +151,11 @@ it.each(["cut", "cutBoth"] as const)(
 );
 
 it("doctor and the metrics name a node with a slow network", async () => {
-  const { cluster, doctor, nodes } = await started({});
+  const { cluster, ask, doctor, nodes } = await started({});
   for (const other of ["node1", "node2"]) cluster.world.network.delay("node3", other, 200);
   await cluster.run(20_000);
-  expect((await doctor()).texts["node-slow"]).toContain("the network of node 3 is slow");
+  const { remarks } = await ask<DoctorReport>({ do: "doctor" });
+  expect(remarks?.[0]?.text).toContain("the network of node 3 is slow");
+  expect((await doctor()).texts, "a distant node does not change the exit code").not.toHaveProperty("node-slow");
   expect(await nodes[2]?.scrape()).toContain('ringtide_node_slow{cause="network"} 1');
 });

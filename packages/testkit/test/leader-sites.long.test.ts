@@ -49,13 +49,21 @@ it("only leader sites lead, also after a restart, unless they are down", async (
 
 it("a distant node is reported as slow only while it is supposed to lead", async () => {
   const { cluster, ask } = await threeSites();
-  const problems = async () => (await ask<DoctorReport>({ do: "doctor" })).problems.map(({ problem }) => problem);
+  const notes = async () => (await ask<DoctorReport>({ do: "doctor" })).remarks?.map(({ remark }) => remark) ?? [];
   for (const other of ["node2", "node3"]) cluster.world.network.delay("node1", other, 80);
   await cluster.run(20_000);
-  expect(await problems()).toContain("node-slow");
+  expect(await notes()).toContain("node-slow");
   await expect(ask({ do: "setLeaderSites", sites: ["East"] })).rejects.toThrow(/'East': the sites are east, far/);
   await ask({ do: "setLeaderSites", sites: ["east", "west"] });
-  expect(await problems()).not.toContain("node-slow");
+  expect(await notes()).not.toContain("node-slow");
+});
+
+it("a distant site leads if it is the leader site", async () => {
+  const { cluster, ask, led } = await threeSites();
+  await ask({ do: "setLeaderSites", sites: ["far"] });
+  for (const other of ["node2", "node3"]) cluster.world.network.delay("node1", other, 80);
+  await cluster.run(20_000);
+  expect(await led()).toEqual([4, 0, 0]);
 });
 
 it("a node in a leader site leads again only 30 s after its link has broken", async () => {

@@ -92,10 +92,16 @@ export class Peers {
     return !this.links.reachesMajority(this.#options.electionMaxMs);
   }
 
-  /** Called periodically with this node's median sync time and the other members. */
-  compareSpeed(syncMs: number | undefined, others: readonly NodeId[]): void {
+  /**
+   * Called periodically with this node's median sync time and the other members. Round trips are compared only with
+   * nodes in leader sites, because the operator may have chosen a distant site.
+   */
+  compareSpeed(syncMs: number | undefined, others: readonly NodeId[], isInLeaderSite: (node: NodeId) => boolean): void {
     const reached = others.filter((peer) => this.reaches(peer, "data"));
-    const reports = reached.flatMap((peer) => this.proofOf(peer)?.speed ?? []);
+    const reports = reached.map((peer) => {
+      const speed = this.proofOf(peer)?.speed;
+      return { syncMs: speed?.syncMs, roundTripMs: isInLeaderSite(peer) ? speed?.roundTripMs : undefined };
+    });
     this.speed.judge({ syncMs, roundTripMs: this.roundTrips.medianMs(reached) }, reports);
   }
 

@@ -19,6 +19,7 @@ interface GroupPace {
 export interface GroupTickerOptions {
   readonly pace: GroupPace;
   readonly others: () => readonly NodeId[];
+  readonly isInLeaderSite: (node: NodeId) => boolean;
   readonly peers: Peers;
   readonly transport: Pick<Transport, "heartbeatIfSilent">;
   readonly health: NodeHealth;
@@ -75,10 +76,10 @@ export class GroupTicker {
   }
 
   #compareSpeed(others: readonly NodeId[]): void {
-    const { clock, peers, health } = this.#options;
+    const { clock, peers, health, isInLeaderSite } = this.#options;
     if (clock.monotonicMs() < this.#nextSpeedMs) return;
     this.#nextSpeedMs = clock.monotonicMs() + SPEED_INTERVAL_MS;
-    peers.compareSpeed(health.medianSyncMs(), others);
+    peers.compareSpeed(health.medianSyncMs(), others, isInLeaderSite);
   }
 
   /** A peer whose disk hangs counts as silent. */

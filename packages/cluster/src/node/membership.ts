@@ -77,8 +77,8 @@ export class Membership {
       : membersIn(now);
   }
 
-  get isInLeaderSite(): boolean {
-    return this.#state?.isInLeaderSite(this.self) ?? true;
+  isInLeaderSite(node: NodeId = this.self): boolean {
+    return this.#state?.isInLeaderSite(node) ?? true;
   }
 
   get ids(): readonly NodeId[] {

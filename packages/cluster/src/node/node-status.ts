@@ -44,7 +44,7 @@ export class NodeStatuses {
     const { missingDisks, links, speed } = this.#services.peers;
     const { unheard, broken: brokenLinks } = links;
     // A distant node outside the leader sites is slow by design.
-    const slow = speed.slowness?.cause === "network" && !membership.isInLeaderSite ? undefined : speed.slowness;
+    const slow = speed.slowness?.cause === "network" && !membership.isInLeaderSite() ? undefined : speed.slowness;
     const sources = sourceContacts.list;
     const exportPrograms = this.#services.exportPrograms.status;
     const unsavedProgress = this.#progress.unsaved;

@@ -177,6 +177,7 @@ export class RunningCluster implements ClusterFront {
       replicas,
       pace: options,
       others: () => membership.others,
+      isInLeaderSite: (node) => membership.isInLeaderSite(node),
       onSilence: (peer, port) => {
         replicas.wake(peer, port);
         this.coordinator.rerouteWrites(peer, port);

@@ -13,7 +13,7 @@ import { forceProblems } from "./force-problems.ts";
 import { groupProblems, majorityProblems } from "./group-problems.ts";
 import { linkProblems } from "./link-problems.ts";
 import { moveProblems } from "./move-problems.ts";
-import { nodeProblems } from "./node-problems.ts";
+import { nodeProblems, nodeRemarks } from "./node-problems.ts";
 import { protocolProblems } from "./protocol-problems.ts";
 import { protocolsReport } from "./protocols.ts";
 import { replicationProblems } from "./replication-problems.ts";
@@ -27,7 +27,8 @@ export const PAUSE_MS = 1000;
 export async function examine(serving: Serving): Promise<DoctorReport> {
   const { facts, earlier } = await sampleTwice(serving);
   const evidence = await evidenceOf(serving, facts, earlier);
-  const [problems, remarks] = [problemsOf(evidence), diskRemarks(evidence)];
+  const problems = problemsOf(evidence);
+  const remarks = [...nodeRemarks(evidence), ...diskRemarks(evidence)];
   const { protocols } = protocolsReport(facts);
   return {
     problems,

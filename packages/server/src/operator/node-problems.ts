@@ -1,6 +1,6 @@
 import { NEAR_MAX_SERIES, type NodeRecord, type NodeStatus } from "@ringtide/cluster";
 import { msText } from "@ringtide/common";
-import type { Problem } from "@ringtide/proto";
+import type { Problem, Remark } from "@ringtide/proto";
 import { brokenPairs } from "../health/links.ts";
 import { SLOW_SYNC_MS } from "../health/replica-health.ts";
 import { nodetool, onHost, startCommand } from "./commands.ts";
@@ -21,6 +21,23 @@ export function nodeProblems(evidence: Evidence): readonly Problem[] {
         return hasOlderCopy(node, statuses) ? [] : [missingDisk(node.id, evidence) ?? isDown(node, evidence)];
       return CHECKS.flatMap((check) => check(status, node, evidence) ?? []);
     });
+}
+
+/** A slow network is only a note, because a node in a distant site looks the same. */
+export function nodeRemarks({ statuses }: Evidence): readonly Remark[] {
+  return Array.from(statuses).flatMap(([id, status]) => {
+    if (status?.slow?.cause !== "network") return [];
+    return {
+      remark: "node-slow",
+      text: `the network of node ${id} is slow: a round trip takes ${comparisonText(status.slow)}`,
+      advice:
+        "check the node's network connection for errors and congestion. Other nodes lead its groups meanwhile. If the node is distant by design, set nodetool leader-sites",
+    };
+  });
+}
+
+function comparisonText({ ms, othersMs }: NonNullable<NodeStatus["slow"]>): string {
+  return `${msText(ms)}, compared with ${msText(othersMs)} on the other nodes`;
 }
 
 function isDown({ id, addresses }: NodeRecord, evidence: Evidence): Problem {
@@ -70,14 +87,12 @@ const CHECKS: readonly Check[] = [
     };
   },
   ({ slow }, { id }, evidence) => {
-    if (slow === undefined) return undefined;
-    const isDisk = slow.cause === "disk";
-    const times = `${msText(slow.ms)}, compared with ${msText(slow.othersMs)} on the other nodes`;
+    if (slow?.cause !== "disk") return undefined;
     return {
       problem: "node-slow",
-      text: `the ${slow.cause} of node ${id} is slow: ${isDisk ? "a sync" : "a round trip"} takes ${times}`,
-      advice: `check ${isDisk ? "the disk and other processes that use it" : "the node's network connection for errors and congestion"}. Other nodes lead its groups until it has recovered`,
-      commands: [onHost(evidence, id, isDisk ? "iostat -x 1 5" : "ip -s link")],
+      text: `the disk of node ${id} is slow: a sync takes ${comparisonText(slow)}`,
+      advice: "check the disk and other processes that use it. Other nodes lead its groups until it has recovered",
+      commands: [onHost(evidence, id, "iostat -x 1 5")],
     };
   },
   ({ longestTurnMs }, { id }, evidence) => {

@@ -17,7 +17,8 @@ const DOCTOR_LIMIT_MS = 30_000;
 const ALWAYS_REPORTED: readonly string[] = ["no-password", "replicas-differ"];
 
 export interface Diagnosis {
-  readonly problems: readonly string[];
+  /** The names of the problems and notes. */
+  readonly findings: readonly string[];
   readonly tolerableFailures: number;
 }
 
@@ -51,7 +52,8 @@ export class HealthChecks {
         throw new Violation("doctor reports an outage", `${failing.name} fails, and ${at.name} finds nothing wrong`);
     }
     if (tolerableFailures > 0) this.#requireTolerated(at, tolerableFailures);
-    return { problems, tolerableFailures };
+    const notes = report.remarks?.map(({ remark }) => remark) ?? [];
+    return { findings: [...problems, ...notes], tolerableFailures };
   }
 
   #requireTolerated(at: SimNode, failures: number): void {

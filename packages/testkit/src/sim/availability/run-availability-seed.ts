@@ -124,12 +124,12 @@ class AvailabilityRun {
       "nodes start",
     );
     for (;;) {
-      const { problems, tolerableFailures } = await this.#health.check(this.#random.pick(cluster.nodes));
-      if (problems.length === 0 && tolerableFailures === (this.#replicas - 1) / 2) return;
+      const { findings, tolerableFailures } = await this.#health.check(this.#random.pick(cluster.nodes));
+      if (findings.length === 0 && tolerableFailures === (this.#replicas - 1) / 2) return;
       if (cluster.world.nowMs > limitMs)
         throw new Violation(
           "all is well again after the faults",
-          `doctor reports [${problems.join(", ")}], and that ${tolerableFailures} nodes may fail`,
+          `doctor reports [${findings.join(", ")}], and that ${tolerableFailures} nodes may fail`,
         );
     }
   }
@@ -140,15 +140,15 @@ class AvailabilityRun {
 
   /** `doctor` must name a broken link or a slow node if there is one, and only then. */
   async #diagnose(callers: Callers): Promise<number> {
-    const { problems, tolerableFailures } = await this.#health.check(
+    const { findings, tolerableFailures } = await this.#health.check(
       this.#random.pick(this.#workingNodes),
       callers.all,
     );
     const { affects } = this.#fault;
     const isRight =
-      problems.includes("link-broken") === (affects === "link") &&
-      problems.includes("node-slow") === (affects === "speed");
-    if (!isRight) throw new Violation("doctor names the fault", `it reports [${problems.join(", ")}]`);
+      findings.includes("link-broken") === (affects === "link") &&
+      findings.includes("node-slow") === (affects === "speed");
+    if (!isRight) throw new Violation("doctor names the fault", `it reports [${findings.join(", ")}]`);
     return tolerableFailures;
   }
 
