@@ -55,12 +55,11 @@ function withProcesses(name: string, ...folders: string[]): Tier {
   };
 }
 
-/** In the order in which they run. In a package, the name of a file says its tier: `split.sim.test.ts`. */
+/** In the order in which they run. In a package, the name of a file says its tier: `scrub.long.test.ts`. */
 const TIERS: readonly Tier[] = [
   inProcess("rules", RULES),
-  inProcess("model", ["packages/*/test/**/*.model.test.ts"]),
-  inProcess("unit", ["packages/*/test/**/*.test.ts"], [...RULES, "**/*.{model,sim,long,e2e,faults,machine}.test.ts"]),
-  inProcess("simulated", ["packages/*/test/**/*.sim.test.ts"]),
+  // Unit, model and simulated tests share their workers, because each new worker needs seconds to load the sources.
+  inProcess("in-process", ["packages/*/test/**/*.test.ts"], [...RULES, "**/*.{long,e2e,faults,machine}.test.ts"]),
   withProcesses("smoke"),
   inProcess("long", ["packages/*/test/**/*.long.test.ts"]),
   withProcesses("upgrade"),
@@ -75,9 +74,6 @@ export default defineConfig({
   test: {
     globalSetup: ["test/support/run/run-directory.ts"],
     reporters: ["default", "./test/support/run/time-report.ts"],
-    projects: TIERS.map((tier, position) => ({
-      // Unit tests share a group with the model tests, so that no worker is idle while the simulator finishes.
-      test: { ...tier, sequence: { groupOrder: tier.name === "unit" ? position - 1 : position } },
-    })),
+    projects: TIERS.map((tier, groupOrder) => ({ test: { ...tier, sequence: { groupOrder } } })),
   },
 });

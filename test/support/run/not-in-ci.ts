@@ -6,19 +6,20 @@ export const NOT_IN_CI: readonly string[] = [
   // CI upgrades from the oldest and the newest release, and opens the directories and backups of all.
   "test/upgrade/rolling/{c8c11993,7e4ced9c}.test.ts",
   // These cover single features during an upgrade from 0.3.0.
-  "test/upgrade/{compression,disks,into-wildcards,large-last,replica-marks}.test.ts",
+  "test/upgrade/{compression,disks,encodings,into-wildcards,large-last,replica-marks}.test.ts",
   "test/upgrade/{resumed-reads,series,size-splits,sync-changes}.test.ts",
 
   // These start many programs, several clusters or a browser, or write much data.
   "test/e2e/access/{credentials,first-password,root-password,tls-scripts}.test.ts",
   "test/e2e/backup/{backup,carried-properties}.test.ts",
   "test/e2e/client/{bad-input,unread-results}.test.ts",
-  "test/e2e/console/{access,explorer,login,outages,pages,plot,sql-editor,sql-outage,sql-results,tree}.test.ts",
+  "test/e2e/console/{access,explorer,login,outages,pages,plot,reports}.test.ts",
+  "test/e2e/console/{sql-editor,sql-outage,sql-results,tree}.test.ts",
   "test/e2e/continuous/tag-sets.test.ts",
   "test/e2e/export/{programs,to-directory}.test.ts",
   "test/e2e/influxql/{limits,moving}.test.ts",
   "test/e2e/iotdb/{iotdb-door,iotdb-upkeep,moving-from-iotdb}.test.ts",
-  "test/e2e/operations/{add-and-remove-scripts,container-health,disks,full-log-disk,series-limit,usage}.test.ts",
+  "test/e2e/operations/{add-and-remove-scripts,container-health,disks,full-log-disk,nodetool,series-limit,usage}.test.ts",
   "test/e2e/operations/monitoring/{moved-replicas,waiting}.test.ts",
   "test/e2e/sql/{many-queries,select-into,sql-limits}.test.ts",
   "test/e2e/sync/{changes,copies,encrypted,large-items,mutual,nodetool}.test.ts",
@@ -27,6 +28,7 @@ export const NOT_IN_CI: readonly string[] = [
   "test/e2e/tools/{csv,expired-rows,help,host-flag,load-tsfile,node-choice}.test.ts",
   "test/e2e/tools/{programs,quickstart,shell,signals,text-stays-text}.test.ts",
   "packages/cli/test/local-cluster.e2e.test.ts",
+  "packages/testkit/test/{seed-pool,sim-command}.e2e.test.ts",
 
   // These are long examples on simulated nodes. CI runs a simulator mode for each of their subjects.
   "packages/backup/test/backup-faults.long.test.ts",
