@@ -108,7 +108,15 @@ export class Client {
     const topic = this.#topicOf(packet);
     const payload = packet.payload as Uint8Array;
     const isDuplicate = qos === 2 && !this.session.receive(id, crc32c(payload, murmur3(topic, 0)));
-    const receipt: Receipt = { sender: this.#sender, qos, id, arrivedMs, isDone: isDuplicate, refusal: undefined };
+    const receipt: Receipt = {
+      sender: this.#sender,
+      topic,
+      qos,
+      id,
+      arrivedMs,
+      isDone: isDuplicate,
+      refusal: undefined,
+    };
     if (qos > 0) this.#receipts.push(receipt);
     if (!isDuplicate) this.queue.add({ topic, payload, isRetained }, receipt);
   }

@@ -11,6 +11,7 @@ export interface Message {
 /** What is kept of a message until it is acknowledged. */
 export interface Receipt {
   readonly sender: Sender;
+  readonly topic: string;
   readonly qos: number;
   readonly id: number;
   readonly arrivedMs: number;

@@ -16,12 +16,15 @@ const LABELED = /^\[(?:(?!(?:true|false|null|none|nan|inf|infinity)\b)\p{L}|[^[\
 
 /** Recognizes the format of each payload, and converts it to rows. */
 export class Payloads {
+  /** The write queue uses it to pace bursts, and to give a retransmitted message its earlier times. */
+  readonly arrivals: Arrivals;
   readonly #iotdb: IotdbJson;
   readonly #topics: TopicValues;
   readonly #lines: LinePayloads;
 
   constructor(node: ServingNode, config: Config) {
     const arrivals = new Arrivals(config.timestampPrecision, () => node.cluster.time.nowTicks());
+    this.arrivals = arrivals;
     this.#lines = new LinePayloads(config.timestampPrecision, arrivals);
     this.#iotdb = new IotdbJson(node, arrivals);
     this.#topics = new TopicValues(config.timestampPrecision, config.timeZone, arrivals);
