@@ -101,6 +101,13 @@ it("does not reveal whether a user exists, and audits refused logins", async () 
   );
 });
 
+it("audits the logins that a full queue refuses", async () => {
+  const { as, events } = logIns({ root: "pw-r" });
+  await Promise.allSettled(Array.from({ length: 80 }, (_, i) => as(`user${i}`, "guess")));
+  expect(events).toHaveLength(80);
+  expect(events.map(({ reason }) => reason)).toContain("too many logins");
+});
+
 it("checks a correct password once, however many clients log in with it", async () => {
   let checks = 0;
   const verify: Passwords["verify"] = (password, credential) => {
@@ -129,11 +136,11 @@ it("throttles guesses only for that user on that host", async () => {
   const clock = jumpingClock();
   const queue = new LogInQueue(clock);
   const wrong = async () => false;
-  for (let i = 0; i < 3; i++) await queue.check("10.0.0.9", "ann", wrong);
-  await queue.check("10.0.0.1", "ann", async () => true);
-  await queue.check("10.0.0.9", "bob", async () => true);
+  for (let i = 0; i < 3; i++) await queue.check({ machine: "10.0.0.9", user: "ann", mark: "" }, wrong);
+  await queue.check({ machine: "10.0.0.1", user: "ann", mark: "" }, async () => true);
+  await queue.check({ machine: "10.0.0.9", user: "bob", mark: "" }, async () => true);
   expect(clock.monotonicMs()).toBe(0);
-  await queue.check("10.0.0.9", "ann", wrong);
+  await queue.check({ machine: "10.0.0.9", user: "ann", mark: "" }, wrong);
   expect(clock.monotonicMs()).toBeGreaterThan(200);
 });
 
@@ -143,7 +150,7 @@ it("never delays a login for longer than nodetool waits, however many guesses we
   const waits: number[] = [];
   for (let i = 0; i < 12; i++) {
     const since = clock.monotonicMs();
-    await queue.check("10.0.0.9", "ann", async () => false);
+    await queue.check({ machine: "10.0.0.9", user: "ann", mark: "" }, async () => false);
     waits.push(clock.monotonicMs() - since);
   }
   expect(waits).toEqual([0, 0, 0, 250, 500, 1000, 2000, 4000, 4000, 4000, 4000, 4000]);
@@ -157,8 +164,10 @@ it("hosts are served round-robin, and a host with too many logins is refused", a
     await setImmediate();
     return true;
   };
-  const greedy = Array.from({ length: 80 }, (_, i) => queue.check("a", `u${i}`, slow("a")).catch(() => "refused"));
-  const modest = queue.check("b", "ann", slow("b"));
+  const greedy = Array.from({ length: 80 }, (_, i) =>
+    queue.check({ machine: "a", user: `u${i}`, mark: "" }, slow("a")).catch(() => "refused"),
+  );
+  const modest = queue.check({ machine: "b", user: "ann", mark: "" }, slow("b"));
   await modest;
   expect(order.length).toBeLessThan(10);
   expect((await Promise.all(greedy)).filter((outcome) => outcome === "refused")).toHaveLength(14);

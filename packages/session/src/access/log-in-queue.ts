@@ -14,6 +14,8 @@ const FREE_FAILURES = 3;
 const FIRST_DELAY_MS = 250;
 /** Must be below the 5 s that Ringtide's tools wait for a response. */
 const MAX_DELAY_MS = 4000;
+/** Less than MAX_FOR_USER, so that repeated passwords alone cannot fill the queue. */
+const MAX_WRONG_KEPT = 8;
 
 /** The logins of one user from one host, which are checked one at a time. */
 interface Line {
@@ -23,6 +25,20 @@ interface Line {
   /** Wrong passwords since the last correct one. */
   failures: number;
   freeAtMs: number;
+  /** The fingerprints of the last wrong passwords. Repeating one, as a misconfigured sender does, is not a guess. */
+  wrong: readonly string[];
+  waitingGuesses: number;
+  /** The end of the delay that followed the last guess. */
+  guessDelayEndMs: number;
+}
+
+export interface LogInAttempt {
+  readonly machine: string;
+  readonly user: string;
+  /** A fingerprint of the password. */
+  readonly mark: string;
+  /** The password is in the cache of correct ones. */
+  readonly isKnown?: boolean;
 }
 
 /**
@@ -41,29 +57,49 @@ export class LogInQueue {
     this.#clock = clock;
   }
 
+  /**
+   * Whether the host is trying new passwords for the user. A correct password must then wait in the queue too, because
+   * a quick response would tell it from the wrong ones.
+   */
+  isGuessing(attempt: LogInAttempt): boolean {
+    const line = this.#lines.get(keyOf(attempt));
+    return line !== undefined && (line.waitingGuesses > 0 || this.#clock.monotonicMs() < line.guessDelayEndMs);
+  }
+
   /** Runs the check when a slot is free. Throws OVERLOADED if too many logins are waiting. */
-  async check(machine: string, user: string, isRight: () => Promise<boolean>): Promise<boolean> {
-    const line = this.#lineOf(JSON.stringify([machine, user]));
+  async check(attempt: LogInAttempt, verify: () => Promise<boolean>): Promise<boolean> {
+    const { machine, mark, isKnown = false } = attempt;
+    const line = this.#lineOf(keyOf(attempt));
     if (line.waiting >= MAX_FOR_USER) throw tooMany();
+    const isGuess = !isKnown && !line.wrong.includes(mark);
     line.waiting++;
+    if (isGuess) line.waitingGuesses++;
     const before = line.tail;
     const done = deferred<void>();
     line.tail = done.promise;
+    // A password that gets no slot counts as wrong, because the client has learned that it is not in the cache.
+    let isRight = isKnown;
     try {
       await before;
       const delayMs = line.freeAtMs - this.#clock.monotonicMs();
       if (delayMs > 0) await sleep(this.#clock, delayMs);
-      const right = await this.#inTurn(machine, isRight);
-      this.#note(line, right);
-      return right;
+      isRight ||= await this.#inTurn(machine, verify);
+      if (!isRight && isGuess) line.wrong = [mark, ...line.wrong].slice(0, MAX_WRONG_KEPT);
+      return isRight;
     } finally {
+      // The requests of a working sender must not end the delay for guesses from its host.
+      if (!isKnown) this.#note(line, isRight);
+      if (isGuess) {
+        line.waitingGuesses--;
+        line.guessDelayEndMs = line.freeAtMs;
+      }
       line.waiting--;
       done.resolve();
     }
   }
 
   #lineOf(key: string): Line {
-    const line = this.#lines.get(key) ?? { tail: Promise.resolve(), waiting: 0, failures: 0, freeAtMs: 0 };
+    const line = this.#lines.get(key) ?? newLine();
     this.#lines.delete(key);
     this.#lines.set(key, line);
     const [oldest] = this.#lines.keys();
@@ -110,6 +146,22 @@ export class LogInQueue {
     if (waiting.length > 0) this.#waiting.set(machine, waiting);
     turn?.resolve();
   }
+}
+
+function keyOf({ machine, user }: LogInAttempt): string {
+  return JSON.stringify([machine, user]);
+}
+
+function newLine(): Line {
+  return {
+    tail: Promise.resolve(),
+    waiting: 0,
+    failures: 0,
+    freeAtMs: 0,
+    wrong: [],
+    waitingGuesses: 0,
+    guessDelayEndMs: 0,
+  };
 }
 
 function tooMany(): RingtideError {

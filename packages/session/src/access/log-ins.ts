@@ -1,7 +1,16 @@
 import { type Access, type ClusterFront, ROOT_USER } from "@ringtide/cluster";
-import { type Clock, DOORS, type DoorName, knows, type Passwords, RingtideError, within } from "@ringtide/common";
+import {
+  type Clock,
+  DOORS,
+  type DoorName,
+  hasCode,
+  knows,
+  type Passwords,
+  RingtideError,
+  within,
+} from "@ringtide/common";
 import type { Audit } from "./audit.ts";
-import { LogInQueue } from "./log-in-queue.ts";
+import { type LogInAttempt, LogInQueue } from "./log-in-queue.ts";
 import type { Principal } from "./principal.ts";
 import type { UsersFront } from "./rights.ts";
 
@@ -45,7 +54,7 @@ export class LogIns {
   readonly #queue: LogInQueue;
   /** Fingerprints of verified user and password pairs, in least recently used order. */
   readonly #known = new Set<string>();
-  /** Checks in progress, so that concurrent logins with the same password share one. */
+  /** Checks in progress, so that concurrent logins of a host with the same password share one. */
   readonly #checks = new Map<string, Promise<boolean>>();
   /** Users whose credentials are being renewed. */
   readonly #renewals = new Set<string>();
@@ -97,8 +106,8 @@ export class LogIns {
     return { name, credential: this.#options.cluster.metaState.access.credentialOf(name), from, door };
   }
 
-  #auditRefusal({ user, from, door }: LogInRequest): void {
-    const reason = user === "" ? "names no user" : "wrong user or password";
+  #auditRefusal({ user, from, door }: LogInRequest, cause = "wrong user or password"): void {
+    const reason = user === "" ? "names no user" : cause;
     this.#options.audit({ event: "log-in refused", user, from, door: DOORS[door].port, reason });
   }
 
@@ -126,7 +135,8 @@ export class LogIns {
     );
   }
 
-  async #isRight({ user, password, from }: LogInRequest): Promise<boolean> {
+  async #isRight(request: LogInRequest): Promise<boolean> {
+    const { user, password, from } = request;
     const { cluster, passwords } = this.#options;
     const { access } = cluster.metaState;
     if (this.#isOwner({ user, password })) return true;
@@ -134,38 +144,40 @@ export class LogIns {
     if (user === ROOT_USER && credential === undefined) return password === INITIAL_PASSWORD;
     const mark = passwords.markOf(user, password, credential ?? "");
     // Bypass the cache for a credential that is due for renewal, because renewal needs the password.
-    if (!this.#isToRenew(credential) && this.#known.delete(mark)) {
-      this.#known.add(mark);
-      return true;
+    const isKnown = !this.#isToRenew(credential) && this.#known.delete(mark);
+    if (isKnown) this.#known.add(mark);
+    const attempt = { machine: from.slice(0, from.lastIndexOf(":")), user, mark, isKnown };
+    if (isKnown && !this.#queue.isGuessing(attempt)) return true;
+    try {
+      return await this.#check(attempt, password, credential);
+    } catch (error) {
+      if (hasCode(error, "OVERLOADED")) this.#auditRefusal(request, "too many logins");
+      throw error;
     }
-    const machine = from.slice(0, from.lastIndexOf(":"));
-    return this.#checks.get(mark) ?? this.#check(mark, machine, user, password, credential);
   }
 
-  #check(
-    mark: string,
-    machine: string,
-    user: string,
-    password: string,
-    credential: string | undefined,
-  ): Promise<boolean> {
+  #check(attempt: LogInAttempt, password: string, credential: string | undefined): Promise<boolean> {
     const { passwords } = this.#options;
+    const { machine, user, mark } = attempt;
+    // Each host has its own delay, so hosts do not share a check.
+    const key = `${machine} ${mark}`;
+    const running = this.#checks.get(key);
+    if (running !== undefined) return running;
     const check = this.#queue
-      .check(machine, user, async () => {
+      .check(attempt, async () => {
+        // A fleet logs in with one password from many hosts at once.
+        if (this.#known.has(mark) && !this.#isToRenew(credential)) return true;
         this.#nobody ??= passwords.credentialOf("");
         const isRight = await passwords.verify(password, credential ?? (await this.#nobody));
         if (credential === undefined) return false;
         // Hash even for a wrong password, which would otherwise be rejected faster than an unknown user.
         const renewed = passwords.isOutdated(credential) && (await passwords.credentialOf(password, credential));
         if (isRight && renewed !== false) this.#renew(user, password, credential, renewed);
-        return isRight;
-      })
-      .then((isRight) => {
         if (isRight) this.#remember(mark);
         return isRight;
       })
-      .finally(() => this.#checks.delete(mark));
-    this.#checks.set(mark, check);
+      .finally(() => this.#checks.delete(key));
+    this.#checks.set(key, check);
     return check;
   }
 
