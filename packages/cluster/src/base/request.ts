@@ -47,3 +47,6 @@ export interface Applied {
   /** The positions, within the entry, of the plain inserts that were declined. */
   readonly declined?: readonly number[] | undefined;
 }
+
+/** How long MERGE waits for its flushes and for running compactions, which take far longer than a commit. */
+export const MERGE_WAIT_MS = 600_000;

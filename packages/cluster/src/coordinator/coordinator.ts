@@ -18,7 +18,7 @@ import type { FeedNews } from "@ringtide/engine";
 import { decodeMessage, encodeMessage, JsonText, MembersRequest } from "@ringtide/proto";
 import type { GroupPort } from "../base/group-port.ts";
 import type { ClusterOptions } from "../base/options.ts";
-import { type Applied, COMPARE_INTERVAL_MS, type GroupRequest, RequestKind } from "../base/request.ts";
+import { type Applied, COMPARE_INTERVAL_MS, type GroupRequest, MERGE_WAIT_MS, RequestKind } from "../base/request.ts";
 import { encodeFeedQuestion, type RangeState, stateIn } from "../data/feed-question.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import { committedMembers } from "../group/read-barrier.ts";
@@ -48,6 +48,8 @@ export interface CoordinatorParts {
 }
 
 export interface WriteOptions {
+  /** The time for one attempt, if the leader may need longer than the deadline allows for finding it. */
+  readonly attemptMs?: number;
   readonly kind?: RequestKind;
   /** Defaults to the write timeout. */
   readonly deadline?: Deadline;
@@ -148,7 +150,6 @@ export class Coordinator {
     let retry = request?.retry ?? false;
     let pauseMs = RETRY_PAUSE_MS;
     for (let attempt = 0; ; attempt++) {
-      const { leftMs } = deadline;
       const asked = {
         group,
         kind,
@@ -159,7 +160,7 @@ export class Coordinator {
       };
       try {
         const target = this.#target(group, attempt);
-        const applied = await this.#requestAt(target, asked, leftMs, isOnce);
+        const applied = await this.#requestAt(target, asked, options.attemptMs ?? deadline.leftMs, isOnce);
         this.#leaders.remember(group, target);
         return applied;
       } catch (error) {
@@ -169,7 +170,7 @@ export class Coordinator {
         const unknown = !known.spec.outcomeKnown;
         const isFull = hasCode(known, "OVERLOADED");
         const mayRepeat = known.spec.retryable && (!isFull || waitsForRoom) && (!unknown || isOnce);
-        if (!mayRepeat || leftMs <= pauseMs * 2) throw unresolved(known, retry);
+        if (!mayRepeat || deadline.leftMs <= pauseMs * 2) throw unresolved(known, retry);
         retry ||= unknown && request !== undefined;
         this.#lastRetry = { group, error: known, atMs: clock.monotonicMs() };
         if (isFull) {
@@ -364,7 +365,12 @@ export class Coordinator {
 
   /** Asks the leader of a group to start compacting its data files: those that are due, or all. */
   async compactFiles(group: GroupNumber, all: boolean): Promise<void> {
-    await this.write(group, undefined, () => Uint8Array.of(all ? 1 : 0), { kind: RequestKind.COMPACT, isOnce: true });
+    const attemptMs = MERGE_WAIT_MS + this.#parts.options.writeTimeoutMs;
+    await this.write(group, undefined, () => Uint8Array.of(all ? 1 : 0), {
+      kind: RequestKind.COMPACT,
+      isOnce: true,
+      attemptMs,
+    });
   }
 }
 

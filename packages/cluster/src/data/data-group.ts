@@ -176,7 +176,7 @@ export class DataGroup implements GroupReplica {
       group: raft.group,
       intervalMs: policy.expiryIntervalMs,
       storage: () => this.storage,
-      flush: () => this.#flushMemtable(parts.writeTimeoutMs),
+      flush: () => this.#files.flushMemtable(parts.writeTimeoutMs),
       remove: (payload, devices) => this.#writes.proposeExpiry(payload, devices, parts.writeTimeoutMs),
     });
     this.#splitting = new Splitting({
@@ -218,13 +218,14 @@ export class DataGroup implements GroupReplica {
   async propose(request: GroupRequest, timeoutMs: number): Promise<Applied> {
     switch (request.kind) {
       case RequestKind.FLUSH:
-        return this.#flushMemtable(timeoutMs);
+        return this.#files.flushMemtable(timeoutMs);
       case RequestKind.FLUSH_IF_CHANGED:
         return this.#files.flushIfChanged(timeoutMs);
       case RequestKind.COMPARE:
         return this.#files.flushToCompare(timeoutMs);
       case RequestKind.COMPACT:
-        return this.#compact(request.payload[0] === 1, timeoutMs);
+        this.#requireLeader();
+        return this.#files.merge(request.payload[0] === 1);
       case RequestKind.NEXT_RANGE:
         return this.#feeds.next(request.payload, timeoutMs);
       case RequestKind.WRITE:
@@ -331,19 +332,6 @@ export class DataGroup implements GroupReplica {
       `node ${this.#parts.self} does not lead ${groupName(this.group)}`,
       { details: { leader } },
     );
-  }
-
-  /** Limits the wait, because a flush may be waiting for disk space. */
-  #flushMemtable(timeoutMs: number): Promise<Applied> {
-    const late = () => new RingtideError("WRITE_TIMEOUT", `${groupName(this.group)}: the flush has not finished yet`);
-    return within(this.#files.flushMemtable(timeoutMs), this.#parts.clock, timeoutMs, late);
-  }
-
-  /** Starts compacting the files that are due, or all files. The work continues in the background. */
-  async #compact(all: boolean, timeoutMs: number): Promise<Applied> {
-    this.#requireLeader();
-    const applied = await this.#flushMemtable(timeoutMs);
-    return (await this.#files.compact(all, timeoutMs)) ? this.#flushMemtable(timeoutMs) : applied;
   }
 
   tick(): void {

@@ -25,7 +25,7 @@ import type { CopyFeed } from "@ringtide/proto";
 import { EntryKind, type PeerStatus } from "@ringtide/raft";
 import type { RaftLog } from "@ringtide/raftlog";
 import type { EncoderVersion } from "@ringtide/tsfile";
-import { type Applied, COMPARE_INTERVAL_MS } from "../base/request.ts";
+import { type Applied, COMPARE_INTERVAL_MS, MERGE_WAIT_MS } from "../base/request.ts";
 import type { GroupShares } from "../group/group-host.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import { confirmHere } from "../group/read-barrier.ts";
@@ -169,7 +169,7 @@ export class FileUpkeep {
     this.#flushProposed = true;
     this.#dueSinceIndex = undefined;
     this.#flushLimit.flushing();
-    const merged = isDue ? this.compact(false, writeTimeoutMs) : Promise.resolve(false);
+    const merged = isDue ? this.#compact(false, writeTimeoutMs) : Promise.resolve(false);
     merged
       // A comparison would have to wait for a compaction that this flush starts, and for a pending comparison.
       .then(() =>
@@ -186,11 +186,29 @@ export class FileUpkeep {
       });
   }
 
-  /** Flushes the memtable through the log. Resolves when this node's file is durable. */
-  async flushMemtable(timeoutMs: number): Promise<Applied> {
-    const applied = await this.#flush(timeoutMs);
+  /**
+   * Flushes the memtable through the log. Resolves when this node's file is durable. The wait is limited, because a
+   * flush may be waiting for disk space.
+   */
+  flushMemtable(timeoutMs: number): Promise<Applied> {
+    const { raft, clock } = this.#parts;
+    const late = () => new RingtideError("WRITE_TIMEOUT", `${groupName(raft.group)}: the flush has not finished yet`);
+    return within(this.#flushToFile(), clock, timeoutMs, late);
+  }
+
+  async #flushToFile(): Promise<Applied> {
+    const applied = await this.#flush(this.#parts.writeTimeoutMs);
     await this.#parts.storage().settled();
     return applied;
+  }
+
+  /** Starts compacting the files that are due, or all files. The work continues in the background. */
+  async merge(all: boolean): Promise<Applied> {
+    const { clock, diskWatch, writeTimeoutMs } = this.#parts;
+    // Without disk space, a longer wait would only keep the operator from freeing some.
+    const deadline = new Deadline(clock, writeTimeoutMs + (diskWatch.level === 0 ? MERGE_WAIT_MS : 0));
+    const applied = await this.flushMemtable(deadline.leftMs);
+    return (await this.#compact(all, deadline.leftMs)) ? this.flushMemtable(deadline.leftMs) : applied;
   }
 
   /**
@@ -258,7 +276,7 @@ export class FileUpkeep {
    * Returns false if there is nothing to compact. With `all`, it first waits for running compactions, which may miss
    * the latest deletions, and rejects with OVERLOADED if they take too long.
    */
-  compact(all: boolean, timeoutMs: number): Promise<boolean> {
+  #compact(all: boolean, timeoutMs: number): Promise<boolean> {
     if (!all && this.#parts.storage().pendingCompactions > 0) return Promise.resolve(false);
     const deadline = new Deadline(this.#parts.clock, timeoutMs);
     // Serialize the proposals, because a COMPACT has no effect if another one names the same files.
@@ -275,23 +293,23 @@ export class FileUpkeep {
     if (storage.pendingCompactions > 0) {
       if (!all) return false;
       // A pending compaction begins only after a FLUSH.
-      const done = this.flushMemtable(deadline.leftMs).then(() => storage.compacted());
+      const done = this.#flushToFile().then(() => storage.compacted());
       await within(done, clock, deadline.leftMs, late);
     }
     const due = all ? this.#planner.all() : this.#planner.due();
     // A feed position that is added after the choice must void the compaction.
     const border = bordersOf(storage.feeds()).at(-1) ?? 0;
-    for (const compaction of due) await this.#proposeCompaction(compaction, border, deadline.leftMs);
+    for (const compaction of due) await this.#proposeCompaction(compaction, border);
     return due.length > 0;
   }
 
-  async #proposeCompaction(compaction: PlannedCompaction, border: number, timeoutMs: number): Promise<void> {
-    const { storage, agreed, logger, raft } = this.#parts;
+  async #proposeCompaction(compaction: PlannedCompaction, border: number): Promise<void> {
+    const { storage, agreed, logger, raft, writeTimeoutMs } = this.#parts;
     const { reason, inputs } = compaction;
     const files = storage().files();
     const sizeBytes = sizeOf(files.filter((file) => inputs.includes(file.index)));
     const payload = encodeCompaction({ inputs, encoderVersion: agreed.encoderVersion, border });
-    const { index } = await this.#propose(EntryKind.COMPACT, payload, timeoutMs);
+    const { index } = await this.#propose(EntryKind.COMPACT, payload, writeTimeoutMs);
     this.#planner.proposed(compaction, sizeBytes);
     this.#compactions.add(1, { reason });
     this.#compactedBytes.add(sizeBytes, { reason });
