@@ -11,7 +11,7 @@ import {
   TLS_FLAGS,
   withPasswordFlag,
 } from "@ringtide/common/node";
-import { commandLine, runProgram, sayLines, withHelpLast } from "@ringtide/program";
+import { commandLine, isClosedPipe, runProgram, sayLines, withHelpLast } from "@ringtide/program";
 import type { Options } from "yargs";
 import { isSilence } from "./any-node.ts";
 import type { Arguments, Call, Command } from "./command.ts";
@@ -59,8 +59,15 @@ function parse({ script, summary, commands, options: own = {}, examples, prepare
   return parser;
 }
 
-async function print(text: string): Promise<void> {
-  if (!process.stdout.write(`${printableLines(text)}\n`)) await once(process.stdout, "drain");
+/** Returns false if nobody reads the output any more. */
+async function print(text: string): Promise<boolean> {
+  try {
+    if (!process.stdout.write(`${printableLines(text)}\n`)) await once(process.stdout, "drain");
+    return true;
+  } catch (error) {
+    if (isClosedPipe(error)) return false;
+    throw error;
+  }
 }
 
 async function run(tool: Tool, argv: readonly string[]): Promise<void> {
@@ -83,7 +90,7 @@ async function run(tool: Tool, argv: readonly string[]): Promise<void> {
     },
   );
   if ("lines" in answer) {
-    for await (const line of answer.lines) await print(line);
+    for await (const line of answer.lines) if (!(await print(line))) break;
     if (answer.isBad?.() === true) process.exitCode = 1;
     return;
   }

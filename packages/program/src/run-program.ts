@@ -1,5 +1,5 @@
 import { asRingtideError, printableMessage, type RingtideError } from "@ringtide/common";
-import { sayLines } from "./output.ts";
+import { ignoreClosedPipes, sayLines } from "./output.ts";
 import { EXIT_INTERRUPTED } from "./stop-signals.ts";
 
 interface RunOptions {
@@ -15,6 +15,7 @@ interface RunOptions {
 /** Runs a program with its arguments. If it fails, prints `CODE: message` and sets the exit code, by default to 1. */
 export async function runProgram(run: (argv: string[]) => Promise<void>, options: RunOptions = {}): Promise<void> {
   const { convert = asRingtideError, say = (text) => sayLines(printableMessage(text)), exitCode, interrupt } = options;
+  ignoreClosedPipes();
   try {
     await run(process.argv.slice(2));
   } catch (thrown) {
