@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { RingtideError } from "@ringtide/common";
 import { createDisk } from "@ringtide/common/node";
 import { authoritiesFile } from "./node-tls.ts";
-import { choosePorts, type NodePorts } from "./ports.ts";
+import { choosePorts, consecutivePorts, type NodePorts } from "./ports.ts";
 import { endNode, isNodeRunning, spawnNode } from "./processes.ts";
 import { groupsWithoutMajority, waitReady } from "./readiness.ts";
 import {
@@ -29,6 +29,8 @@ export interface StartOptions {
   readonly replicas: number | undefined;
   /** The first port. Defaults to that of the existing cluster, or any free range. */
   readonly basePort: number | undefined;
+  /** With 10, the InfluxDB and MQTT ports of a new cluster follow `basePort` too. Defaults to 8. */
+  readonly portsPerNode?: number | undefined;
   /** Configuration keys for every node. */
   readonly flags: Readonly<Record<string, string>>;
   /** Stored in the state of a new cluster. */
@@ -86,6 +88,7 @@ function refuseOther(found: LocalClusterState, options: StartOptions): void {
     [`--nodes ${nodes}`, nodes !== undefined && nodes !== found.nodes.length],
     [`--replicas ${replicas}`, replicas !== undefined && replicas !== found.replicas],
     [`--base-port ${basePort}`, basePort !== undefined && first !== undefined && portOf(first.meta) !== `${basePort}`],
+    ["--ports-per-node 10", options.portsPerNode === 10 && first !== undefined && !hasOneRange(first)],
     ...Object.entries(flags).map(([key, value]): [string, boolean] => [
       `--set ${key}=${value}`,
       found.flags[key] !== value,
@@ -101,6 +104,13 @@ function refuseOther(found: LocalClusterState, options: StartOptions): void {
   }
 }
 
+/** In one range, a node's IoTDB, sync and InfluxDB ports are equally far apart. */
+function hasOneRange({ iotdb, sync, influx }: LocalNode): boolean {
+  if (iotdb === undefined || sync === undefined || influx === undefined) return false;
+  const distance = (from: string, to: string): number => Number(portOf(to)) - Number(portOf(from));
+  return distance(iotdb, sync) === distance(sync, influx);
+}
+
 async function newState(options: StartOptions): Promise<LocalClusterState> {
   const nodes = options.nodes ?? DEFAULT_NODES;
   const replicas = options.replicas ?? Math.min(DEFAULT_REPLICAS, nodes);
@@ -109,7 +119,9 @@ async function newState(options: StartOptions): Promise<LocalClusterState> {
   if (!Number.isInteger(replicas) || replicas < 1)
     throw new RingtideError("CONFIG_INVALID_VALUE", "--replicas must be at least 1");
   otherDataDirectories(options.flags);
-  const ports = await choosePorts(nodes, options.basePort);
+  const { basePort, portsPerNode } = options;
+  const isOneRange = basePort !== undefined && portsPerNode === 10;
+  const ports = await (isOneRange ? consecutivePorts(nodes, basePort) : choosePorts(nodes, basePort));
   await createDisk().mkdir(options.directory);
   return {
     format: 1,

@@ -40,7 +40,13 @@ function parse(argv: readonly string[]) {
       y
         .option("nodes", { type: "number", describe: "number of nodes (default: 3)" })
         .option("replicas", { type: "number", describe: "replicas per slot (default: 3, or fewer with fewer nodes)" })
-        .option("base-port", { type: "number", describe: "first port; each node uses 8 (default: any free range)" })
+        .option("base-port", { type: "number", describe: "first port (default: any free range)" })
+        .option("ports-per-node", {
+          type: "number",
+          choices: [8, 10],
+          implies: "base-port",
+          describe: "ports from --base-port; 10 includes the InfluxDB and MQTT ports (default: 8)",
+        })
         .option("set", {
           type: "string",
           array: true,
@@ -94,13 +100,14 @@ async function run(argv: readonly string[]): Promise<void> {
     nodes: number | undefined;
     replicas: number | undefined;
     basePort: number | undefined;
+    portsPerNode: number | undefined;
     set: string[];
     node: number;
   };
   switch (String(args._[0])) {
     case "start": {
-      const { nodes, replicas, basePort, from } = given;
-      const start = { directory: args.dir, nodes, replicas, basePort, flags: keyValues(given.set) };
+      const { nodes, replicas, basePort, portsPerNode, from } = given;
+      const start = { directory: args.dir, nodes, replicas, basePort, portsPerNode, flags: keyValues(given.set) };
       const state = await startCluster(from === undefined ? start : await fromBackup(start, from, given));
       show(state, args.json);
       const { rpc, authorities = "" } = nodeOf(state, 1);

@@ -50,6 +50,13 @@ export async function choosePorts(
   throw new RingtideError("ADDRESS_IN_USE", `found no ${span} consecutive free ports between ${FIRST} and ${LAST}`);
 }
 
+/** Returns the ports for `count` nodes as one range from `basePort`, including those for InfluxDB clients and MQTT. */
+export async function consecutivePorts(count: number, basePort: number): Promise<NodePorts[]> {
+  const fixed = count * (PORTS_PER_NODE + PORTS_BEHIND);
+  await checkPorts(basePort, fixed + count * EXTRA_PORTS);
+  return portsFrom(basePort, count, basePort + fixed);
+}
+
 /**
  * Returns the first of `span` free ports outside the `fixed` ports from `basePort`. The search starts at a place that is
  * proportional to `basePort`, so that neighboring clusters get different ports even if they start at the same time.
