@@ -13,11 +13,12 @@ export const doctor: Command = {
 };
 
 export function doctorText({ problems, remarks = [], protocols, tolerableFailures }: DoctorReport): string {
-  const counters = protocols === undefined ? [] : [protocolsText(protocols), ""];
-  const parts = [...remarks.map((remark) => ({ ...remark, problem: "note" })), ...problems].flatMap(
+  const findings = [...problems, ...remarks.map((remark) => ({ ...remark, problem: "note" }))].flatMap(
     ({ problem, text, advice }) => [wrapped(`${problem}: ${text}`, ""), wrapped(`→ ${advice}`, "  ")],
   );
+  const gap = findings.length === 0 ? [] : [""];
+  const counters = protocols === undefined ? [] : [...gap, protocolsText(protocols), ""];
   const verdict = problems.length === 0 ? "nothing is wrong" : countText(problems.length, "problem");
   // Scripts read the verdict from the last line.
-  return [...counters, ...parts, ...toleranceLines(tolerableFailures), verdict].join("\n");
+  return [...findings, ...counters, ...toleranceLines(tolerableFailures), verdict].join("\n");
 }

@@ -278,3 +278,12 @@ it("shows the counters of the protocols above doctor's verdict, and escapes thei
     "nothing is wrong",
   ]);
 });
+
+it("doctor prints problems, then notes, then counters, and its verdict last", () => {
+  const text = doctorText({
+    problems: [{ problem: "node-down", text: "a", advice: "b", commands: [] }],
+    remarks: [{ remark: "disk-empty", text: "c", advice: "d" }],
+    protocols: [{ protocol: "line", points: 1, refused: [], adjusted: [] }],
+  });
+  expect(text).toMatch(/^node-down: a\n.*\nnote: c\n.*\n\nHTTP and MQTT.*\nline protocol.*\n\n1 problem$/);
+});

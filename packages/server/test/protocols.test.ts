@@ -2,6 +2,7 @@ import { createMetrics, systemClock } from "@ringtide/common/node";
 import { describe, expect, it } from "vitest";
 import { ProtocolCounters } from "../src/doors/protocol-counters.ts";
 import { problemsOf } from "../src/operator/doctor.ts";
+import { protocolRemarks } from "../src/operator/protocol-problems.ts";
 import { protocolsReport } from "../src/operator/protocols.ts";
 import { soundCluster } from "./support/cluster-facts.ts";
 
@@ -70,6 +71,15 @@ describe("doctor", () => {
     expect(line?.adjusted[0]?.advice).toContain("finer than the cluster's precision (ms) were truncated");
     expect(line?.refused[0]?.advice).toContain("Senders that retry lose nothing");
     expect(sql?.refused).toMatchObject([{ reason: "SQL_SYNTAX", count: 1 }]);
+  });
+
+  it("finds no problem in a stranger's wrong password or a port scan", () => {
+    const { one, facts } = twoNodes();
+    one.refused("line", "UNAUTHENTICATED", 1, "the user or the password is wrong");
+    one.refused("mqtt", "UNAUTHENTICATED", 1, "the user or the password is wrong");
+    one.refused("mqtt", "FRAME_MALFORMED", 1, "the first packet is not CONNECT");
+    expect(problemsOf(facts())).toEqual([]);
+    expect(protocolRemarks(facts()).map(({ remark }) => remark)).toEqual(Array(3).fill("sender-refused"));
   });
 
   it("reports data that a sender loses as a problem, until it has stopped for five minutes", () => {

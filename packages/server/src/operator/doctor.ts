@@ -14,7 +14,7 @@ import { groupProblems, majorityProblems } from "./group-problems.ts";
 import { linkProblems } from "./link-problems.ts";
 import { moveProblems } from "./move-problems.ts";
 import { nodeProblems, nodeRemarks } from "./node-problems.ts";
-import { protocolProblems } from "./protocol-problems.ts";
+import { protocolProblems, protocolRemarks } from "./protocol-problems.ts";
 import { protocolsReport } from "./protocols.ts";
 import { replicationProblems } from "./replication-problems.ts";
 import { settingProblems } from "./setting-problems.ts";
@@ -28,7 +28,7 @@ export async function examine(serving: Serving): Promise<DoctorReport> {
   const { facts, earlier } = await sampleTwice(serving);
   const evidence = await evidenceOf(serving, facts, earlier);
   const problems = problemsOf(evidence);
-  const remarks = [...nodeRemarks(evidence), ...diskRemarks(evidence)];
+  const remarks = [...nodeRemarks(evidence), ...diskRemarks(evidence), ...protocolRemarks(evidence)];
   const { protocols } = protocolsReport(facts);
   return {
     problems,

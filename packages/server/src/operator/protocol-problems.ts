@@ -1,5 +1,5 @@
 import { DOORS, durationText } from "@ringtide/common";
-import type { Problem } from "@ringtide/proto";
+import type { AdvisedEvents, Problem, Remark } from "@ringtide/proto";
 import { nodetool, onHost } from "./commands.ts";
 import type { Evidence } from "./facts.ts";
 import { isRetried, protocolsReport } from "./protocols.ts";
@@ -11,7 +11,17 @@ const UNATTENDED: Readonly<Record<string, string>> = { line: "line protocol", mq
 
 /** Finds HTTP and MQTT ports that are closed although they are configured, and senders that lose data. */
 export function protocolProblems(evidence: Evidence): readonly Problem[] {
-  return [...unopenedPorts(evidence), ...rejectedWrites(evidence)];
+  return [...unopenedPorts(evidence), ...rejectedWrites(evidence, false)];
+}
+
+/** Anyone who reaches a port can cause these rejections, so they must not change doctor's exit code. */
+export function protocolRemarks(evidence: Evidence): readonly Remark[] {
+  return rejectedWrites(evidence, true).map(({ text, advice }) => ({ remark: "sender-refused", text, advice }));
+}
+
+/** A wrong password, or bytes that are not MQTT, such as those of a port scanner. */
+function mayBeStranger(protocol: string, { reason }: AdvisedEvents): boolean {
+  return reason === "UNAUTHENTICATED" || (protocol === "mqtt" && reason === "FRAME_MALFORMED");
 }
 
 function unopenedPorts(evidence: Evidence): readonly Problem[] {
@@ -34,12 +44,13 @@ function unopenedPorts(evidence: Evidence): readonly Problem[] {
  * Leaves out the errors on which senders retry, whose causes other checks report, and UNSUPPORTED, which clients get
  * for queries that carry no data.
  */
-function rejectedWrites(evidence: Evidence): readonly Problem[] {
+function rejectedWrites(evidence: Evidence, ofStrangers: boolean): readonly Problem[] {
   return protocolsReport(evidence).protocols.flatMap(({ protocol, refused }) => {
     const name = UNATTENDED[protocol];
     if (name === undefined) return [];
     return refused
       .filter((events) => events.agoMs < RECENT_MS && events.reason !== "UNSUPPORTED" && !isRetried(events))
+      .filter((events) => mayBeStranger(protocol, events) === ofStrangers)
       .map(({ reason, agoMs, node, example, advice }) => ({
         problem: "writes-refused",
         text: `node ${node} rejected ${name} data with ${reason} ${durationText(agoMs)} ago: ${example}`,
