@@ -26,3 +26,13 @@ it.runIf(canRun)(
   },
   MOST_MS,
 );
+
+it.runIf(canRun)(
+  "a node from ringtide setup opens port 80, and starts without a lost disk",
+  async () => {
+    const out = await follow("docs/disks.md", `${import.meta.dirname}/follow-disks.ts`);
+    expect(out).toContain("the console on port 80: 200");
+    expect(out).toContain("the node runs without its lost disk");
+  },
+  MOST_MS,
+);

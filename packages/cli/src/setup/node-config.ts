@@ -57,10 +57,9 @@ export function filesOf(keys: Keys): readonly (readonly [path: string, text: str
   });
 }
 
-/** A node would only log that one of its optional ports is in use, and run without it. */
-export async function requirePorts(config: Config): Promise<void> {
-  const host = bindHostOf(config);
-  const ports = {
+/** The ports that the node opens, by key. 0 stands for a disabled one. */
+function portsOf(config: Config): Readonly<Record<string, readonly number[]>> {
+  return {
     internal_meta_port: [config.internalMetaPort, config.internalMetaPort + 1],
     internal_data_port: [config.internalDataPort, config.internalDataPort + 1],
     cluster_rpc_port: [config.clusterRpcPort],
@@ -68,8 +67,21 @@ export async function requirePorts(config: Config): Promise<void> {
     http_port: [config.httpPort],
     influx_port: [config.influxPort],
     mqtt_port: [config.mqttPort],
+    sync_server_port: [config.isSyncEnable ? config.syncServerPort : 0],
   };
-  for (const [key, numbers] of Object.entries(ports))
+}
+
+/** Whether the service's user needs a capability to open one of the ports. */
+export function hasPrivilegedPort(config: Config): boolean {
+  return Object.values(portsOf(config))
+    .flat()
+    .some((port) => port > 0 && port < 1024);
+}
+
+/** A node would only log that one of its optional ports is in use, and run without it. */
+export async function requirePorts(config: Config): Promise<void> {
+  const host = bindHostOf(config);
+  for (const [key, numbers] of Object.entries(portsOf(config)))
     for (const port of numbers) {
       const server = createServer().listen(port, host);
       await once(server, "listening").catch((error: NodeJS.ErrnoException) => {

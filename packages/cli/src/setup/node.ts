@@ -11,7 +11,15 @@ import { abortOnInterrupt, ownerOf, print, say } from "@ringtide/program";
 import { HOME } from "../installation.ts";
 import { placeOf } from "../restore/node.ts";
 import { newPassword } from "../set-root-password/new-password.ts";
-import { CLUSTER_FILE, configOf, ENGINE_FILE, filesOf, keysOf, requirePorts } from "./node-config.ts";
+import {
+  CLUSTER_FILE,
+  configOf,
+  ENGINE_FILE,
+  filesOf,
+  hasPrivilegedPort,
+  keysOf,
+  requirePorts,
+} from "./node-config.ts";
 import {
   accessTo,
   BACKUP_KEY,
@@ -24,6 +32,7 @@ import {
   invalid,
   isEmpty,
   lastLineOf,
+  optionalAccessTo,
   propertyOf,
   realPathOf,
   requireSystemd,
@@ -83,7 +92,7 @@ export async function setUpNode(flags: NodeFlags): Promise<void> {
     for (const [path, text] of files) writePrivate(path, text, `root:${USER}`, "0640");
     if (restore !== undefined && keyFile !== undefined) restoreFrom(restore, keyFile, flags);
     for (const directory of [realPathOf(STATE), ...directories]) giveDirectory(directory);
-    installService(directories, flags, password);
+    installService(config, directories, flags, password);
     isInstalled = true;
     await start(first, stop.signal);
   } catch (error) {
@@ -169,10 +178,22 @@ function restoreFrom(directory: string, keyFile: string, { backup, acceptLoss, w
 const execStart = (words: string): string =>
   `[Service]\nExecStart=\nExecStart=ringtide ${words} -c ${CONF} --home ${STATE}\n`;
 
-function installService(directories: readonly string[], flags: NodeFlags, password: string | undefined): void {
+const BINDS_PRIVILEGED_PORTS =
+  "[Service]\nCapabilityBoundingSet=CAP_NET_BIND_SERVICE\nAmbientCapabilities=CAP_NET_BIND_SERVICE\n";
+
+function installService(
+  config: Config,
+  directories: readonly string[],
+  flags: NodeFlags,
+  password: string | undefined,
+): void {
   installUnit(UNIT);
-  const outside = directories.filter(isOutsideState);
-  if (outside.length > 0) setDropIn(UNIT, "directories", accessTo(outside));
+  // A node can continue without any data directory but the first. It checks by itself that the listed ones are mounted.
+  const further = directories.slice(1, config.dataDirs.length).filter(isOutsideState);
+  const required = directories.filter((directory) => isOutsideState(directory) && !further.includes(directory));
+  setDropIn(UNIT, "directories", required.length > 0 ? accessTo(required) : undefined);
+  setDropIn(UNIT, "disks", further.length > 0 ? optionalAccessTo(further) : undefined);
+  setDropIn(UNIT, "ports", hasPrivilegedPort(config) ? BINDS_PRIVILEGED_PORTS : undefined);
   setDropIn(UNIT, "add", execStart(flags.join === undefined ? "start" : `add${flags.replace ? " --replace" : ""}`));
   if (password !== undefined) {
     // With this file, the node serves no client before root has its password.
@@ -214,7 +235,7 @@ function endFirstStart(): void {
 function uninstall(): void {
   if (propertyOf(UNIT, "LoadState") === "loaded") command("systemctl", "disable", "--now", UNIT);
   for (const file of [CLUSTER_FILE, ENGINE_FILE]) rmSync(file, { force: true });
-  setDropIn(UNIT, "directories");
+  for (const name of ["directories", "disks", "ports"]) setDropIn(UNIT, name);
 }
 
 /** Warns if other machines cannot connect, or if anyone can. */

@@ -105,6 +105,17 @@ export function accessTo(directories: readonly string[]): string {
   return `[Unit]\nRequiresMountsFor=${list}\n\n[Service]\nReadWritePaths=${list}\n`;
 }
 
+/** Like `accessTo`, but the service also starts without these directories. WantsMountsFor would need systemd 256. */
+export function optionalAccessTo(directories: readonly string[]): string {
+  const mounts = command("systemd-escape", "--path", "--suffix=mount", ...new Set(directories.flatMap(withParents)));
+  const list = directories.map((directory) => `"-${directory}"`).join(" ");
+  return `[Unit]\nAfter=${mounts}\n\n[Service]\nReadWritePaths=${list}\n`;
+}
+
+function withParents(path: string): readonly string[] {
+  return path === "/" ? [] : [path, ...withParents(dirname(path))];
+}
+
 /** Copies a shipped unit. A different file of that name is kept beside it. */
 export function installUnit(unit: string): void {
   const path = `${UNITS}/${unit}`;
