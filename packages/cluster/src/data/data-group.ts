@@ -8,7 +8,6 @@ import {
   type NodeId,
   RingtideError,
   type Ttl,
-  within,
 } from "@ringtide/common";
 import {
   addsRows,
@@ -176,7 +175,7 @@ export class DataGroup implements GroupReplica {
       group: raft.group,
       intervalMs: policy.expiryIntervalMs,
       storage: () => this.storage,
-      flush: () => this.#files.flushMemtable(parts.writeTimeoutMs),
+      flush: () => this.#files.flushToFile(),
       remove: (payload, devices) => this.#writes.proposeExpiry(payload, devices, parts.writeTimeoutMs),
     });
     this.#splitting = new Splitting({

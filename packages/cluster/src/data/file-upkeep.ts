@@ -193,10 +193,11 @@ export class FileUpkeep {
   flushMemtable(timeoutMs: number): Promise<Applied> {
     const { raft, clock } = this.#parts;
     const late = () => new RingtideError("WRITE_TIMEOUT", `${groupName(raft.group)}: the flush has not finished yet`);
-    return within(this.#flushToFile(), clock, timeoutMs, late);
+    return within(this.flushToFile(), clock, timeoutMs, late);
   }
 
-  async #flushToFile(): Promise<Applied> {
+  /** Like `flushMemtable`, but waits for the file however long it takes. */
+  async flushToFile(): Promise<Applied> {
     const applied = await this.#flush(this.#parts.writeTimeoutMs);
     await this.#parts.storage().settled();
     return applied;
@@ -293,7 +294,7 @@ export class FileUpkeep {
     if (storage.pendingCompactions > 0) {
       if (!all) return false;
       // A pending compaction begins only after a FLUSH.
-      const done = this.#flushToFile().then(() => storage.compacted());
+      const done = this.flushToFile().then(() => storage.compacted());
       await within(done, clock, deadline.leftMs, late);
     }
     const due = all ? this.#planner.all() : this.#planner.due();
