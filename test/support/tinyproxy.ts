@@ -5,7 +5,7 @@ import { eventually, freePort } from "@ringtide/testkit/testing";
 
 export const hasTinyproxy = spawnSync("tinyproxy", ["-v"]).status === 0;
 if (!hasTinyproxy) {
-  const problem = "cannot test sync through a proxy: tinyproxy is not on the PATH";
+  const problem = "cannot test connections through a proxy: tinyproxy is not on the PATH";
   if (process.env["TINYPROXY"] === "required") throw new Error(problem);
   console.warn(`SKIPPED: ${problem}`);
 }

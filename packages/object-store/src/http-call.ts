@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { type ClientRequest, type IncomingMessage, request as requestHttp } from "node:http";
+import { type Agent, type ClientRequest, type IncomingMessage, request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";
 import { concatBytes, RingtideError } from "@ringtide/common";
 import type { Content } from "./api.ts";
@@ -12,6 +12,7 @@ export interface HttpCall {
   readonly body?: Uint8Array | Content | undefined;
   /** The size of the requested data, if it may exceed the default limit on responses. */
   readonly wantedBytes?: number | undefined;
+  readonly agent?: Agent | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -28,19 +29,30 @@ const PIECE_BYTES = 1024 * 1024;
 const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 
 /** Sends a request and reads the entire response. `fetch` is not used because it has no idle timeout. */
-export async function callHttp({ method, url, headers, body, wantedBytes = 0, signal }: HttpCall): Promise<HttpAnswer> {
+export async function callHttp({
+  method,
+  url,
+  headers,
+  body,
+  wantedBytes = 0,
+  agent,
+  signal,
+}: HttpCall): Promise<HttpAnswer> {
   const maxBytes = Math.max(MAX_ANSWER_BYTES, wantedBytes);
   const open = url.protocol === "https:" ? requestHttps : requestHttp;
   const sizeBytes = body === undefined ? 0 : "sizeBytes" in body ? body.sizeBytes : body.length;
   const request = open(url, {
     method,
     headers: { ...headers, "content-length": String(sizeBytes) },
+    agent,
     signal,
     timeout: IDLE_MS,
   });
   request.on("timeout", () =>
     request.destroy(new RingtideError("NET_TIMEOUT", `no data was transferred for ${IDLE_MS / 1000} s`)),
   );
+  // An error in the middle of the response is emitted on the request, and would otherwise end the process.
+  request.once("response", (response) => request.on("error", (error) => response.complete || response.destroy(error)));
   const answered = once(request, "response") as Promise<[IncomingMessage]>;
   answered.catch(() => undefined); // it is awaited below
   if (body !== undefined && "sizeBytes" in body) await send(request, body);

@@ -8,6 +8,7 @@ import { hdfsPlaceIn } from "./hadoop-conf.ts";
 import { hdfsIdentityIn } from "./hadoop-token.ts";
 import { HdfsStore } from "./hdfs-store.ts";
 import { credentialsIn, placeIn } from "./s3-environment.ts";
+import { routeTo } from "./s3-proxy.ts";
 import { MachineRole } from "./s3-role.ts";
 import { S3Store } from "./s3-store.ts";
 
@@ -33,7 +34,8 @@ export async function openStore(place: string, ports: StorePorts): Promise<Brows
   if (url.protocol === "s3:") {
     const role = new MachineRole(environment, ports.clock);
     const credentials = () => credentialsIn(environment, role);
-    return new S3Store(await placeIn(url.host, folder, environment), { ...ports, credentials });
+    const s3 = await placeIn(url.host, folder, environment);
+    return new S3Store(s3, { ...ports, credentials, route: routeTo(s3.endpoint, environment) });
   }
   if (url.protocol === "hdfs:") {
     const hdfs = await hdfsPlaceIn(url.host, `/${folder}`, environment);

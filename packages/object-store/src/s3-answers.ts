@@ -41,6 +41,7 @@ export function refusal(what: string, status: number, xml: string): RingtideErro
       "UNSUPPORTED",
       `${text}. The server lacks an S3 feature, usually conditional writes (If-None-Match): upgrade the store or use another one`,
     );
+  if (status === 407) return new RingtideError("UNAUTHENTICATED", `${text}. Check the user and password of the proxy`);
   if (code === "NoSuchBucket") return new RingtideError("DISK_NOT_FOUND", `${text}. Create the bucket first`);
   if (BAD_CREDENTIALS.includes(code))
     return new RingtideError("UNAUTHENTICATED", `${text}. Check the credentials in the environment or the profile`);

@@ -5,6 +5,7 @@ import { type BrowsableStore, type Content, checkedName, type StoredObject } fro
 import { withAttempts } from "./attempts.ts";
 import { callHttp, type HttpAnswer, type HttpCall } from "./http-call.ts";
 import { elementIn, elementsIn, refusal, unanswered } from "./s3-answers.ts";
+import type { S3Route } from "./s3-proxy.ts";
 
 export interface S3Place {
   /** The URL without the bucket, such as https://s3.eu-central-1.amazonaws.com. */
@@ -26,6 +27,7 @@ export interface S3Options {
   readonly random: Random;
   /** Called for each request, because temporary credentials expire. */
   readonly credentials: () => Promise<S3Credentials>;
+  readonly route?: S3Route;
 }
 
 interface Call extends Pick<HttpCall, "wantedBytes"> {
@@ -168,14 +170,15 @@ export class S3Store implements BrowsableStore {
 
   #call(call: Call): Promise<Answer> {
     const what = `${call.method} ${this.url}${call.name === undefined ? "" : `/${call.name}`}`;
+    const { agent, text: route = "" } = this.#options.route ?? {};
     return withAttempts(this.#options, call.signal, async (isRepeat) => {
       const signed = await this.#signed(call);
-      const answer = await callHttp(signed).catch((error: unknown) => {
-        throw unanswered(what, error);
+      const answer = await callHttp({ ...signed, agent }).catch((error: unknown) => {
+        throw unanswered(what + route, error);
       });
       const { status, bytes } = answer;
       if (status < 300) return { ...answer, isRepeat };
-      const failure = refusal(what, status, utf8Text(bytes));
+      const failure = refusal(agent === undefined ? what : what + route, status, utf8Text(bytes));
       // A missing object may be expected, but never a missing bucket.
       if (call.expected?.includes(status) === true && !hasCode(failure, "DISK_NOT_FOUND"))
         return { ...answer, isRepeat };

@@ -27,6 +27,7 @@ Back up a running cluster, including everything that was acknowledged before the
 
 The subcommands list, verify and tidy show, check and prune backups. Each has its own --help.`;
 const EPILOGUE = `Environment for S3: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL, or AWS_PROFILE.
+RINGTIDE_S3_PROXY is the URL of a proxy for S3.
 Exit code: 0 if the backup was created, 1 if not, 130 after Ctrl-C.`;
 
 /** The permission bits for "other" users. */
