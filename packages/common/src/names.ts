@@ -390,6 +390,11 @@ export function isWildcard(node: string): boolean {
   return node.includes("*") && !node.startsWith('"');
 }
 
+/** True if any node of a full or relative path has a wildcard. */
+export function hasWildcard(path: string): boolean {
+  return path.includes("*") && (path.match(PATTERN_NODES) ?? []).some(isWildcard);
+}
+
 /** True for a partial wildcard such as `d*`, as opposed to `*` and `**`. */
 function isPartial(node: string): boolean {
   return isWildcard(node) && node !== "*" && node !== "**";

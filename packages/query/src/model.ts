@@ -409,6 +409,8 @@ export interface KeyedColumn {
   readonly type: SeriesType;
 }
 
+export type OperandColumn = Pick<RowColumn, "item" | "key" | "series" | "operands" | "source">;
+
 export interface RowColumn extends KeyedColumn {
   readonly name: string;
   /** The series whose values the column holds. */
@@ -423,7 +425,9 @@ export interface RowColumn extends KeyedColumn {
   /** The index of the FROM path, or combination of FROM paths, that the column belongs to. Defaults to 0. */
   readonly prefix?: number;
   /** The columns that this one is computed from. */
-  readonly operands?: readonly Pick<RowColumn, "item" | "key" | "series">[];
+  readonly operands?: readonly OperandColumn[];
+  /** For an aggregate over several series, the name that stands for them, such as their level name. */
+  readonly source?: string;
   /** With ALIGN BY DEVICE, true if no device has this series. The column is then all null, of undetermined type. */
   readonly isMissing?: boolean;
   /** True if the column serves later steps and does not appear in the result. */

@@ -1,6 +1,6 @@
 import { PathPattern, RingtideError } from "@ringtide/common";
 import type { QueryPacer } from "./budget.ts";
-import type { DeviceSeries, Fragment, ResolvedSeries, Source } from "./model.ts";
+import type { DeviceSeries, Fragment, OperandColumn, ResolvedSeries, Source } from "./model.ts";
 
 /** The memory charged per resolved series, excluding its name. */
 const SERIES_BYTES = 160;
@@ -37,6 +37,15 @@ export function comparePaths(a: string, b: string): number {
 
 export function pathOf(series: { readonly device: string; readonly measurement: string }): string {
   return `${series.device}.${series.measurement}`;
+}
+
+/**
+ * Returns the key of the first series that a column is computed from, or undefined if it has only times and constants.
+ * The column's name cannot tell, because names and strings may contain anything.
+ */
+export function sourceOfColumn({ key, operands, source }: OperandColumn): string | undefined {
+  if (source !== undefined || operands === undefined) return source ?? key;
+  return operands.map(sourceOfColumn).find((found) => found !== undefined);
 }
 
 /** Groups adjacent series by device. A device may recur, because its series need not be contiguous in path order. */

@@ -1,3 +1,4 @@
+import { hasWildcard } from "@ringtide/common";
 import type {
   Duration,
   Expression,
@@ -158,7 +159,7 @@ function rareParts(parts: SelectParts, clause: ClauseOf): Partial<SelectStatemen
 
 /** Returns the per-device condition. If FROM has a single device, its series may be named by full paths. */
 function whereOfDevices({ from: [device, ...others], where }: SelectParts): Expression | undefined {
-  const isOne = device !== undefined && others.length === 0 && !device.text.includes("*");
+  const isOne = device !== undefined && others.length === 0 && !hasWildcard(device.text);
   return isOne && where !== undefined ? withMeasurements(where, device.text) : where;
 }
 

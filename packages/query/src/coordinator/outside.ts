@@ -1,4 +1,4 @@
-import { knows } from "@ringtide/common";
+import { hasWildcard, knows } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import { type ColumnBatch, type Point, timeAt, type Value, valueAt } from "@ringtide/tsfile";
 import type { QueryCluster } from "../api.ts";
@@ -70,7 +70,7 @@ function valuesIn(
 
 /** Restricts the source to one device, excluding its subtree. */
 export function ofOneDevice(source: Source, device: string): Source {
-  const patterns = source.items.map(({ text }) => `${device}.${text}${text.includes("*") ? "!" : ""}`);
+  const patterns = source.items.map(({ text }) => `${device}.${text}${hasWildcard(text) ? "!" : ""}`);
   const items = source.items.map((item, at) => ({ ...item, patterns: [at] }));
   // The device may have been deleted in the meantime.
   const answers = { ...source.answers, requiresSeries: false };

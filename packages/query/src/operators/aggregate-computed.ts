@@ -90,7 +90,9 @@ function arranged(
       assert(at !== undefined && type !== undefined, "each input has its aggregates");
       const made = collected?.inputs.flatMap((place) => inputs[place] ?? []) ?? [column];
       const isMissing = takesType && made.some((one) => one.isMissing === true);
-      columns.push({ name: `${called}(${key})`, type, aggregate, item, key, prefix, operands, isMissing });
+      const result = { name: `${called}(${key})`, type, aggregate, item, key, prefix, operands, isMissing };
+      // count_time(*) counts the rows of all series together, so none of them is its source.
+      columns.push(aggregate === "count_time" ? { ...result, source: key } : result);
       picked.push(at);
     }
   }

@@ -1,11 +1,12 @@
 import { RingtideError, splitPath } from "@ringtide/common";
 import { type NameStyle, nameOf } from "../expressions/name.ts";
 import type { AggregateLevelsStep, AggregateStep, RowColumn, Rows } from "../model.ts";
+import { sourceOfColumn } from "../series.ts";
 import { levelKey, seriesKey } from "./aggregate-columns.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { collectedColumns, inputOf } from "./collected-columns.ts";
 import { projected } from "./columns.ts";
-import { foldAggregates, nameAtLevel } from "./level.ts";
+import { foldAggregates, type NamedItems, nameAtLevel } from "./level.ts";
 import { windowsOfRows } from "./windows-of-rows.ts";
 
 export function isByLevel(step: AggregateStep): step is AggregateLevelsStep {
@@ -53,10 +54,12 @@ export function aggregateLevels(rows: Rows, step: AggregateLevelsStep, run: Aske
     answers,
   );
   const seriesOf = new Map(inputs.map((column) => [column.key, taggedOf(column)]));
+  const sources = sourcesByLevel(inputs, step, named);
   const withName = (column: RowColumn): RowColumn => {
     const called = items[column.item]?.called;
     const series = seriesOf.get(column.key);
-    if (series?.tags === undefined) return { ...column, name: `${called}(${column.key})` };
+    const source = sources.get(`${column.item} ${column.key}`) ?? column.key;
+    if (series?.tags === undefined) return { ...column, source, name: `${called}(${column.key})` };
     // GROUP BY TAGS names a column by its measurement, and takes the tag values from one of its series.
     return { ...column, series, name: `${called}(${column.key.slice(series.tags.length + 1)})` };
   };
@@ -65,6 +68,29 @@ export function aggregateLevels(rows: Rows, step: AggregateLevelsStep, run: Aske
     columns: columns.map(withName),
     batches: projected(batches, [...columns.keys()], windows !== undefined),
   };
+}
+
+/** Maps the item and key of each aggregate to the level name of its first series. */
+function sourcesByLevel(
+  inputs: readonly RowColumn[],
+  { items, levels }: AggregateLevelsStep,
+  named: NamedItems,
+): ReadonlyMap<string, string> {
+  const ofItems = Map.groupBy(inputs, ({ item }) => item);
+  const sources = new Map<string, string>();
+  for (const [item, aggregate] of items.entries())
+    for (const input of ofItems.get(inputOf(aggregate, item)) ?? []) {
+      const key = `${item} ${nameAtLevel(named, item, input.key)}`;
+      const path = sources.has(key) ? undefined : sourceOfColumn(input);
+      if (path !== undefined) sources.set(key, nameAtLevel(named, item, levelOfPath(path, levels)));
+    }
+  return sources;
+}
+
+function levelOfPath(path: string, levels: readonly number[]): string {
+  const nodes = splitPath(path);
+  const measurement = nodes.pop() ?? "";
+  return levelKey(nodes.join("."), measurement, levels);
 }
 
 /** Marks the columns that repeat an earlier one of their item, because several paths of FROM match their series. */
@@ -81,10 +107,6 @@ function nameOfColumn(
 ): string {
   const expression = computed[item];
   if (expression === undefined || operands === undefined) return key;
-  const names = operands.map((operand) => {
-    const nodes = splitPath(operand.key);
-    const measurement = nodes.pop() ?? "";
-    return levelKey(nodes.join("."), measurement, levels);
-  });
+  const names = operands.map((operand) => levelOfPath(operand.key, levels));
   return nameOf(expression, names, style);
 }

@@ -72,7 +72,7 @@ function foldColumn(batch: ColumnBatch, { type, folding, sources, used }: LevelC
 
 const LAST_NODE = /(?:"(?:[^"]|"")*"|[^."]+)$/;
 
-interface NamedItems extends Pick<Source, "answers"> {
+export interface NamedItems extends Pick<Source, "answers"> {
   readonly items: readonly Pick<PlannedItem, "aggregate" | "text">[];
 }
 

@@ -1,4 +1,4 @@
-import { knows, RingtideError } from "@ringtide/common";
+import { hasWildcard, knows, RingtideError } from "@ringtide/common";
 import { type Expression, nodesOfTarget, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { seriesTypeNamed } from "@ringtide/tsfile";
 import type { QueryCluster } from "../api.ts";
@@ -31,7 +31,7 @@ export function pathTagsOf(statement: SelectStatement, cluster: QueryCluster): P
   if (tagCondition === undefined && !isGrouped && wildcardTypes === undefined) return undefined;
   // With deeper paths, the device's own series would not be those that the statement names and has privileges for.
   const namesMeasurements = () =>
-    seriesIn(where).every(({ text }) => isOneNode(text) && !text.includes("*")) &&
+    seriesIn(where).every(({ text }) => isOneNode(text) && !hasWildcard(text)) &&
     items.every(({ expression }) => seriesIn(expression).every(({ text }) => isOneNode(text)));
   return { ...choiceByTags(tagCondition, cluster, wildcardTypes), filtersDevices: isGrouped && namesMeasurements() };
 }

@@ -1,4 +1,12 @@
-import { assert, type BrokenRule, type GroupNumber, knows, PathPattern, RingtideError } from "@ringtide/common";
+import {
+  assert,
+  type BrokenRule,
+  type GroupNumber,
+  hasWildcard,
+  knows,
+  PathPattern,
+  RingtideError,
+} from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
   calledName,
@@ -77,7 +85,7 @@ export function devicesBelow(path: string): PathPattern[] {
 
 /** Throws SQL_SEMANTIC if an ALIGN BY DEVICE filter refers to anything but single measurements. */
 function checkByDevice(statement: SelectStatement): void {
-  const path = seriesIn(statement.where).find(({ text }) => text.includes("*") || text === "root");
+  const path = seriesIn(statement.where).find(({ text }) => hasWildcard(text) || text === "root");
   if (path !== undefined) {
     throw semantic(`ALIGN BY DEVICE filters on measurements, not on the path '${path.text}'`);
   }

@@ -1,4 +1,4 @@
-import { type ByteCache, type Compute, PathPattern, splitSeries } from "@ringtide/common";
+import { type ByteCache, type Compute, hasWildcard, PathPattern, splitSeries } from "@ringtide/common";
 import type { BlockCounts, EngineReader, ScanPlanner, SchemaView, Series } from "@ringtide/engine";
 import { seriesTypeOf } from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
@@ -70,7 +70,7 @@ export async function resolveSeries(context: ReplicaContext): Promise<readonly R
 async function matchesOf(context: ReplicaContext, text: string, at: number): Promise<Matched[]> {
   const { fragment, reader, budget, pacer } = context;
   const found: Matched[] = [];
-  const isWildcard = at < fragment.patterns.length && new PathPattern(text).nodes.at(-1)?.includes("*") === true;
+  const isWildcard = at < fragment.patterns.length && hasWildcard(new PathPattern(text).nodes.at(-1) ?? "");
   for (const series of matching(text, reader)) {
     if (pacer.isDue) await pacer.pace();
     if (isWildcard && !isForWildcards(series, fragment)) continue;

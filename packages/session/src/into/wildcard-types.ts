@@ -1,6 +1,6 @@
-import { knows } from "@ringtide/common";
+import { hasWildcard, knows } from "@ringtide/common";
 import type { AnswerStyle } from "@ringtide/query";
-import { DATA_TYPES, entryOf, isAggregate, SAME, type SelectIntoStatement } from "@ringtide/sql";
+import { DATA_TYPES, entryOf, isAggregate, nodesOfTarget, SAME, type SelectIntoStatement } from "@ringtide/sql";
 
 /**
  * Makes `SELECT avg(*) INTO …(::)` skip the series whose type the aggregate does not accept. Otherwise one new text series
@@ -21,7 +21,7 @@ export function skippingOtherTypes(
   const { function: name, typed, inputs } = item.expression;
   const [input, other] = inputs;
   const accepted = entryOf(name).takes[0];
-  const isWildcard = input?.kind === "series" && input.path.text.split(".").at(-1)?.includes("*") === true;
+  const isWildcard = input?.kind === "series" && hasWildcard(nodesOfTarget(input.path.text).at(-1) ?? "");
   if (!isAggregate(name) || !isWildcard || other !== undefined || accepted === undefined) return unchanged;
   const skipped = DATA_TYPES.filter((type) => !accepted.types.includes(type));
   if (skipped.length === 0) return unchanged;

@@ -4,6 +4,7 @@ import type { QueryResult, ResultSet } from "../../api.ts";
 import { projectColumns } from "../../columns.ts";
 import type { RowColumn } from "../../model.ts";
 import { addWindowEnds, withoutWindowEnds } from "../../operators/window-ends.ts";
+import { sourceOfColumn } from "../../series.ts";
 import type { SetRows } from "../../set-batch.ts";
 import { closingBatches, type QueryRun } from "../reply.ts";
 import type { WatchedSteps } from "../watched-steps.ts";
@@ -39,7 +40,7 @@ export async function executeSets(
   const columns = shown.map((column) => ({ name: column.name, ...typedAs(column.type) }));
   const sourced = shown.map((column) => ({
     ...{ name: column.name, ...typedAs(column.type) },
-    series: measurementOf(column),
+    series: sourceOfColumn(column) ?? column.key,
     isMissing: column.isMissing === true,
   }));
   return {
@@ -51,12 +52,6 @@ export async function executeSets(
     batches: closingBatches(run, batches()),
     sources: () => ({ columns: sourced, devices: undefined, series: [] }),
   };
-}
-
-/** Returns the first measurement that a column is computed from. */
-function measurementOf(column: Pick<RowColumn, "key" | "operands">): string {
-  const [first] = column.operands ?? [];
-  return first === undefined ? column.key : measurementOf(first);
 }
 
 function operationOf(isAggregated: boolean, hasWindows: boolean, isFilled: boolean): ResultSet["operation"] {

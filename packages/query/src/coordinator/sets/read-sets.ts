@@ -1,3 +1,4 @@
+import { hasWildcard } from "@ringtide/common";
 import { aggregateResultType, type Expression, type SelectStatement, seriesIn } from "@ringtide/sql";
 import {
   type Column,
@@ -113,7 +114,7 @@ function tagIn(expression: Expression): string | undefined {
 }
 
 function sourceFor({ cluster, options }: QueryRun, { from, items, where }: SetRead): Source {
-  const path = seriesIn(where).find(({ text, isTag }) => isTag !== true && (text.includes("*") || text === "root"));
+  const path = seriesIn(where).find(({ text, isTag }) => isTag !== true && (hasWildcard(text) || text === "root"));
   if (path !== undefined) throw semantic(`ALIGN BY TAGS filters on measurements, not on the path '${path.text}'`);
   return sourceOfDevices({ from, items }, cluster, options);
 }
