@@ -1,6 +1,6 @@
-import { asRingtideError, type Clock, durationText, RingtideError } from "@ringtide/common";
+import { asRingtideError, bytesText, type Clock, durationText, RingtideError } from "@ringtide/common";
 import type { IConnectPacket, Packet } from "mqtt-packet";
-import { CAPABILITIES, type Client, MAX_PACKET_BYTES, reasonText } from "./client.ts";
+import { CAPABILITIES, type Client, MAX_PACKET_BYTES } from "./client.ts";
 import { Frames } from "./frames.ts";
 import { CONNECT_MS, type Sender, STALL_MS } from "./message.ts";
 import {
@@ -11,12 +11,16 @@ import {
   PUBLISH,
   REASON,
   type Reason,
+  reasonText,
   returnCodeOf,
   type Version,
   Violation,
   versionOf,
 } from "./packets.ts";
+import { decodePublish, topicAtQos0 } from "./publish.ts";
 
+/** How often the time limits of all connections are checked. A timer for each would cost more. */
+export const CHECK_MS = 250;
 /** The size limit of all packets but PUBLISH. */
 const MAX_CONTROL_BYTES = 64 * 1024;
 /** A connection that has to wait still reads this much, so that the node notices when a small sender hangs up. */
@@ -25,6 +29,8 @@ const SMALL_BYTES = 4096;
 const PIECE_BYTES = 64 * 1024;
 /** The memory of a connection itself. */
 const CONNECTION_BYTES = 2048;
+/** Enough of a dropped message to report its topic. */
+const DROPPED_HEAD_BYTES = 256;
 
 const DECODERS: Readonly<Record<Version, Decoder>> = { 3: new Decoder(3), 4: new Decoder(4), 5: new Decoder(5) };
 
@@ -64,7 +70,9 @@ export class Connection implements Sender {
   readonly link: Link;
   readonly #host: ConnectionHost;
   readonly #frames = new Frames();
-  #state: "new" | "loggingIn" | "open" | "stopping" | "ended" = "new";
+  #state: "new" | "loggingIn" | "open" | "closing" | "ended" = "new";
+  /** Why the node takes no more packets. */
+  #closingError: RingtideError | undefined;
   #client: Client | undefined;
   /** Undefined until the client has sent a CONNECT packet. */
   #version: Version | undefined;
@@ -73,6 +81,9 @@ export class Connection implements Sender {
   #heardMs: number;
   /** Since when the next packet has been waiting for the node. */
   #waitsSinceMs: number | undefined;
+  /** Until when the next message waits for the clock. It waits only once, so that other senders cannot starve it. */
+  #delayedUntilMs: number | undefined;
+  #pingAnsweredMs: number;
   #heldBytes = 0;
   #isPaused = false;
   #isCongested = false;
@@ -83,6 +94,7 @@ export class Connection implements Sender {
     this.link = link;
     this.#host = host;
     this.#heardMs = host.clock.monotonicMs();
+    this.#pingAnsweredMs = this.#heardMs;
   }
 
   get from(): string {
@@ -90,10 +102,10 @@ export class Connection implements Sender {
   }
 
   receive(piece: Uint8Array): void {
-    if (this.#state === "ended" || this.#state === "stopping") return;
     if (this.#state !== "new") this.#heardMs = this.#host.clock.monotonicMs();
     this.#frames.add(piece);
-    this.proceed();
+    if (this.#state === "ended" || this.#state === "closing") this.#dropUnread();
+    else this.proceed();
   }
 
   drained(): void {
@@ -109,16 +121,19 @@ export class Connection implements Sender {
   proceed(): void {
     if (this.#state === "ended") return;
     try {
-      this.#client?.acknowledge();
-      const isStaying = this.#read();
-      // Messages that were rejected or skipped are done at once.
-      this.#client?.acknowledge();
+      this.#client?.acknowledge(!this.#hasHungUp);
+      const isStaying = this.#state === "closing" || this.#read();
+      // Duplicates are done at once.
+      this.#client?.acknowledge(!this.#hasHungUp);
       this.#flush();
-      if (!isStaying || (this.#hasHungUp && this.#waitsSinceMs === undefined)) this.#end(undefined);
-      else if (this.#state === "stopping" && this.#client?.oldestMs === undefined) this.fail(stopping());
+      const closingError = this.#closingError;
+      if (closingError !== undefined && (this.#hasHungUp || this.#client?.oldestMs === undefined))
+        this.fail(closingError);
+      else if (!isStaying || (this.#hasHungUp && this.#waitsSinceMs === undefined)) this.#end(undefined);
       else this.#regulate();
     } catch (error) {
-      this.fail(asRingtideError(error));
+      if (this.#closingError === undefined) this.close(asRingtideError(error));
+      else this.fail(asRingtideError(error));
     }
   }
 
@@ -129,15 +144,19 @@ export class Connection implements Sender {
       const type = first >> 4;
       if (this.#state === "new" && type !== CONNECT)
         throw new Violation("protocolError", "the first packet is not an MQTT CONNECT packet");
-      if (this.#mustWait(type)) {
+      if (this.#mustWait(type, nowMs)) {
         this.#waitsSinceMs ??= nowMs;
         return true;
       }
       this.#endWait(nowMs);
-      const size = this.#frames.nextSize(type === PUBLISH ? MAX_PACKET_BYTES : MAX_CONTROL_BYTES);
-      if (size === 0) return true;
-      const bytes = this.#frames.take(size);
+      const bytes = this.#nextPacket(type);
+      if (bytes === undefined) return true;
       this.#version ??= versionOf(bytes);
+      if (type === PUBLISH && this.#client !== undefined) {
+        this.#publish(this.#client, bytes, this.#version, nowMs);
+        continue;
+      }
+      this.#frames.remove(bytes);
       const packet = DECODERS[this.#version].decode(bytes);
       if (this.#client === undefined) this.#connect(packet as IConnectPacket);
       else if (!this.#client.handle(packet, nowMs)) return false;
@@ -146,9 +165,28 @@ export class Connection implements Sender {
     return true;
   }
 
-  #mustWait(type: number): boolean {
+  #nextPacket(type: number): Uint8Array | undefined {
+    const size = this.#frames.nextSize;
+    if (size === undefined) throw new Violation("malformed", "the length of an MQTT packet has more than four bytes");
+    if (type === PUBLISH || size <= MAX_CONTROL_BYTES) return this.#frames.peek(MAX_PACKET_BYTES);
+    const message = `an MQTT packet other than PUBLISH has ${size} bytes, but the limit is ${bytesText(MAX_CONTROL_BYTES)}`;
+    throw new RingtideError("TABLET_TOO_LARGE", message);
+  }
+
+  /** A message that has to wait for the clock stays in the buffer, where it counts against the node's limit. */
+  #publish(client: Client, bytes: Uint8Array, version: Version, nowMs: number): void {
+    const publish = decodePublish(bytes, version);
+    const delayMs = this.#delayedUntilMs === undefined ? client.delayMs(publish) : 0;
+    this.#delayedUntilMs = delayMs > 0 ? nowMs + delayMs : undefined;
+    if (delayMs > 0) return;
+    this.#frames.remove(bytes);
+    client.publish(publish, nowMs);
+  }
+
+  #mustWait(type: number, nowMs: number): boolean {
     const client = this.#client;
     if (client === undefined) return this.#state !== "new";
+    if (nowMs < (this.#delayedUntilMs ?? nowMs)) return true;
     return this.#isCongested || (type === PUBLISH && (client.isAtLimit || !client.queue.hasRoomFor(this)));
   }
 
@@ -201,10 +239,28 @@ export class Connection implements Sender {
     this.proceed();
   }
 
-  /** Enforces the time limits. */
+  /** Called every `CHECK_MS`. */
   check(nowMs: number): void {
+    if (this.#delayedUntilMs !== undefined) this.proceed();
+    if (this.#state === "open" && this.#client !== undefined) this.#checkBridge(this.#client, nowMs);
+    this.#checkTimeLimits(nowMs);
+  }
+
+  #checkBridge({ bridge, oldestMs }: Client, nowMs: number): void {
+    if (this.#frames.unreadBytes === 0) {
+      if (oldestMs === undefined) bridge.noteIdle(CHECK_MS);
+    } else if (bridge.isMosquitto && this.#keepAliveMs > 0 && nowMs - this.#pingAnsweredMs >= this.#keepAliveMs / 2) {
+      // Its PINGREQ may be minutes behind in the backlog. Without a response, mosquitto would reconnect, lose its
+      // messages with QoS 0 and repeat others. Other clients might reject a response that they did not ask for.
+      this.#pingAnsweredMs = nowMs;
+      this.#send({ cmd: "pingresp" });
+    }
+  }
+
+  #checkTimeLimits(nowMs: number): void {
     const silentMs = nowMs - this.#heardMs;
-    const waitedMs = nowMs - Math.min(this.#waitsSinceMs ?? nowMs, this.#client?.oldestMs ?? nowMs);
+    const blockedSinceMs = this.#delayedUntilMs ?? this.#waitsSinceMs ?? nowMs;
+    const waitedMs = nowMs - Math.min(blockedSinceMs, this.#client?.oldestMs ?? nowMs);
     if (this.#state === "new") {
       if (silentMs >= CONNECT_MS) this.fail(timeout(`no CONNECT packet came within ${durationText(CONNECT_MS)}`));
     } else if (waitedMs >= STALL_MS) this.fail(this.#stalled());
@@ -221,11 +277,32 @@ export class Connection implements Sender {
     return this.#client?.queue.obstacle ?? new RingtideError("WRITE_TIMEOUT", late);
   }
 
-  /** Takes no more packets, and closes the connection once those taken are acknowledged. */
-  stop(): void {
-    this.#state = "stopping";
-    this.#frames.clear();
+  /** Takes no more packets, and closes the connection once those taken are acknowledged, so that none is sent again. */
+  close(error: RingtideError): void {
+    if (this.#state === "ended") return;
+    this.#state = "closing";
+    this.#closingError ??= error;
+    this.#waitsSinceMs = undefined;
+    this.#delayedUntilMs = undefined;
+    this.#dropUnread();
     this.proceed();
+  }
+
+  /** Counts the messages with QoS 0 that the node will not read. The client sends the others again. */
+  #dropUnread(): void {
+    const frames = this.#frames;
+    if (this.#client === undefined || this.#closingError === undefined) {
+      frames.clear();
+      return;
+    }
+    const topics: string[] = [];
+    for (let bytes = frames.peek(DROPPED_HEAD_BYTES); bytes !== undefined; bytes = frames.peek(DROPPED_HEAD_BYTES)) {
+      const topic = topicAtQos0(bytes);
+      if (topic !== undefined) topics.push(topic);
+      frames.remove(bytes);
+    }
+    if (frames.nextSize === undefined) frames.clear();
+    this.#client.queue.countDropped(topics, this.#closingError);
   }
 
   fail(error: RingtideError): void {
@@ -261,7 +338,8 @@ export class Connection implements Sender {
 
   #end(error: RingtideError | undefined): void {
     this.#state = "ended";
-    this.#frames.clear();
+    this.#closingError = error;
+    this.#dropUnread();
     this.#host.hold(-this.#heldBytes);
     this.#client?.abandon();
     if (!this.#hasHungUp) this.link.end();

@@ -1,18 +1,19 @@
-import { DOORS, hasCode, hexText, isTransient, RingtideError, type Timer } from "@ringtide/common";
+import { ByteCache, DOORS, hasCode, hexText, isTransient, RingtideError, type Timer } from "@ringtide/common";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { IConnectPacket } from "mqtt-packet";
 import { BatchWriter } from "../rows/batch-writer.ts";
+import { BridgeDetector, type LastRetained } from "./bridge.ts";
 import { Client } from "./client.ts";
 import { ClientSessions } from "./client-sessions.ts";
-import { type Admission, Connection, type ConnectionHost, type Link, stopping } from "./connection.ts";
+import { type Admission, CHECK_MS, Connection, type ConnectionHost, type Link, stopping } from "./connection.ts";
 import { Violation } from "./packets.ts";
 import { Payloads } from "./payloads.ts";
 import { type QueueParts, type Reports, WriteQueue } from "./write-queue.ts";
 
-/** How often the time limits of all connections are checked. A timer for each would cost more. */
-const CHECK_MS = 250;
 /** The limit on the bytes that all connections have received but not handled. */
 const MAX_HELD_BYTES = 128 * 1024 * 1024;
+/** The memory for the latest retained message of each bridged topic. */
+const MAX_RETAINED_BYTES = 32 * 1024 * 1024;
 const MAX_CLIENT_ID_LENGTH = 1024;
 
 const UTF8 = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -27,6 +28,7 @@ export class MqttListener {
   readonly #connections = new Map<Connection, { readonly key: ClientKey; readonly client: Client } | undefined>();
   readonly #byKey = new Map<ClientKey, Connection>();
   readonly #sessions: ClientSessions;
+  readonly #retained = new ByteCache<LastRetained>(MAX_RETAINED_BYTES);
   /** By user and credential, so that a connection with an old password cannot write along with a new one. */
   readonly #queues = new Map<string, WriteQueue>();
   readonly #stopping = new AbortController();
@@ -86,7 +88,12 @@ export class MqttListener {
     const key = `${caller.principal.name}\0${assignedId ?? packet.clientId}`;
     this.#byKey.get(key)?.fail(takenOver(assignedId ?? packet.clientId, connection.from));
     const { session, isPresent } = this.#sessions.open(key, packet.clean === true);
-    const client = new Client(packet, { sender: connection, queue: this.#queueOf(caller), session });
+    const bridge = new BridgeDetector(packet, {
+      user: caller.principal.name,
+      retained: this.#retained,
+      connectedMs: this.#host.clock.monotonicMs(),
+    });
+    const client = new Client(packet, { sender: connection, queue: this.#queueOf(caller), session, bridge });
     client.queue.join(connection);
     this.#byKey.set(key, connection);
     this.#connections.set(connection, { key, client });
@@ -118,7 +125,7 @@ export class MqttListener {
     if (admitted !== undefined) {
       const { key, client } = admitted;
       this.#byKey.delete(key);
-      this.#sessions.keep(key, client.session, client.sessionMs);
+      if (client.mayResume) this.#sessions.keep(key, client.session, client.sessionMs);
       client.queue.leave(connection);
     }
     if (error !== undefined) this.#report(connection.from, error, admitted !== undefined);
@@ -148,7 +155,7 @@ export class MqttListener {
       this.#onEmpty = resolve;
       timer = this.#host.clock.setTimer(graceMs, resolve);
       this.#stopping.abort();
-      for (const connection of this.#connections.keys()) connection.stop();
+      for (const connection of this.#connections.keys()) connection.close(stopping());
       this.#noteIfEmpty();
     });
     timer?.cancel();
@@ -161,11 +168,9 @@ function queueKey({ principal }: Caller): string {
   return `${principal.name}\0${principal.credential}`;
 }
 
-function requireSupported({ protocolVersion, clientId, clean, will, properties }: IConnectPacket): void {
+function requireSupported({ protocolVersion, clientId, clean, properties }: IConnectPacket): void {
   if (properties?.authenticationMethod !== undefined)
     throw new Violation("badAuthenticationMethod", "log in with a user name and password", "UNSUPPORTED");
-  if (protocolVersion === 5 && will?.qos === 2)
-    throw new Violation("qosUnsupported", "QoS 2 is not supported in MQTT 5: give the will QoS 1", "UNSUPPORTED");
   if (clientId.length > MAX_CLIENT_ID_LENGTH)
     throw new Violation("clientIdInvalid", `the client id has over ${MAX_CLIENT_ID_LENGTH} characters`, "UNSUPPORTED");
   if (clientId === "" && protocolVersion !== 5 && clean !== true)

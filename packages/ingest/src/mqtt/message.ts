@@ -6,6 +6,8 @@ export interface Message {
   readonly topic: string;
   readonly payload: Uint8Array;
   readonly isRetained: boolean;
+  /** The DUP flag: the client may have sent this message before. */
+  readonly isResent: boolean;
 }
 
 /** What is kept of a message until it is acknowledged. */

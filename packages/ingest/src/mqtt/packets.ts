@@ -1,6 +1,6 @@
 /** Decodes and encodes packets with mqtt-packet, and adds the checks of the specifications that it leaves out. */
-import { type ErrorCode, isTransient, RingtideError } from "@ringtide/common";
-import mqtt, { type IConnectPacket, type IPublishPacket, type Packet, type Parser } from "mqtt-packet";
+import { type ErrorCode, isTransient, printable, RingtideError } from "@ringtide/common";
+import mqtt, { type IConnectPacket, type Packet, type Parser } from "mqtt-packet";
 
 // Otherwise the first packet allocates a buffer for each of 65,536 numbers.
 mqtt.writeToStream.cacheNumbers = false;
@@ -15,6 +15,7 @@ export const PUBLISH = 3;
 /** The reason codes of MQTT 5 that a node sends. */
 export const REASON = {
   success: 0x00,
+  noSubscribers: 0x10,
   noSubscription: 0x11,
   unspecified: 0x80,
   malformed: 0x81,
@@ -35,7 +36,6 @@ export const REASON = {
   topicAliasInvalid: 0x94,
   packetTooLarge: 0x95,
   payloadInvalid: 0x99,
-  qosUnsupported: 0x9b,
 } as const;
 
 export type Reason = keyof typeof REASON;
@@ -76,8 +76,21 @@ export function closingReason(error: RingtideError, isConnected: boolean): Reaso
 }
 
 /** The reason with which an error is acknowledged in MQTT 5. */
-export function rejectionReason(code: ErrorCode): Reason {
-  return code === "NO_PERMISSION" ? "notAuthorized" : "payloadInvalid";
+export function rejectionReason(code: ErrorCode, qos: number): Reason {
+  if (code === "NO_PERMISSION") return "notAuthorized";
+  // The specification allows "payloadInvalid" in PUBREC, but mosquitto 2.0.12 to 2.0.18 disconnect when they get it.
+  return qos === 2 ? "notSupported" : "payloadInvalid";
+}
+
+const MAX_REASON_LENGTH = 500;
+
+/**
+ * Converts a message, which may quote a payload, to a Reason String. A client may treat control characters and
+ * noncharacters as a malformed packet (MQTT 5, 1.5.4). mosquitto then reconnects, and sends the same payload again.
+ */
+export function reasonText(message: string): string {
+  const escaped = printable(message.slice(0, MAX_REASON_LENGTH)).slice(0, MAX_REASON_LENGTH);
+  return escaped.toWellFormed().replaceAll(/\p{Noncharacter_Code_Point}/gu, "\ufffd");
 }
 
 /** The properties that a client may send, by packet. Any packet may have user properties. */
@@ -92,20 +105,12 @@ const PROPERTIES: Readonly<Record<string, readonly string[]>> = {
     "authenticationMethod",
     "authenticationData",
   ],
-  publish: [
-    "payloadFormatIndicator",
-    "messageExpiryInterval",
-    "topicAlias",
-    "responseTopic",
-    "correlationData",
-    "contentType",
-  ],
   subscribe: ["subscriptionIdentifier"],
   pubrel: ["reasonString"],
   disconnect: ["sessionExpiryInterval", "reasonString", "serverReference"],
 };
 
-/** Decodes whole packets. It keeps nothing between them, so all connections of one version share one. */
+/** Decodes all packets but PUBLISH. It keeps nothing between them, so all connections of one version share one. */
 export class Decoder {
   readonly #version: Version;
   #parser: Parser | undefined;
@@ -117,7 +122,7 @@ export class Decoder {
 
   /** Throws a `Violation` for a packet that the specification forbids. */
   decode(bytes: Uint8Array): Packet {
-    const packet = (bytes[0] as number) >> 4 === PUBLISH ? this.#publish(bytes) : this.#parse(bytes);
+    const packet = this.#parse(bytes);
     if ("properties" in packet) checkProperties(packet);
     if (packet.messageId !== undefined && packet.messageId <= 0)
       throw new Violation("protocolError", `an MQTT ${packet.cmd} packet has no packet identifier`);
@@ -125,24 +130,6 @@ export class Decoder {
     else if (packet.length !== fixedLength(packet, this.#version))
       throw new Violation("malformed", `an MQTT ${packet.cmd} packet has a wrong length`);
     return packet;
-  }
-
-  /** Only a message with properties goes through mqtt-packet, whose parser takes longer than parsing the payload. */
-  #publish(bytes: Uint8Array): IPublishPacket {
-    const flags = bytes[0] as number;
-    const qos = (flags >> 1) & 3;
-    const dup = (flags & 8) !== 0;
-    const topicAt = bodyAt(bytes) + 2;
-    const idAt = topicAt + uint16At(bytes, topicAt - 2);
-    const propertiesAt = idAt + (qos > 0 ? 2 : 0);
-    const payloadAt = propertiesAt + (this.#version === 5 ? 1 : 0);
-    if (qos === 3 || (dup && qos === 0) || payloadAt > bytes.length)
-      throw new Violation("malformed", "an MQTT publish packet has invalid flags, or is truncated");
-    const topic = topicOf(bytes.subarray(topicAt, idAt));
-    if (this.#version === 5 && bytes[propertiesAt] !== 0) return this.#parse(bytes) as IPublishPacket;
-    const messageId = qos > 0 ? uint16At(bytes, idAt) : undefined;
-    const payload = bytes.subarray(payloadAt);
-    return { cmd: "publish", qos, dup, retain: (flags & 1) !== 0, topic, messageId, payload } as IPublishPacket;
   }
 
   #parse(bytes: Uint8Array): Packet {
@@ -187,30 +174,11 @@ function checkProperties({ cmd, properties = {} }: { readonly cmd: string; reado
   }
 }
 
-const STRICT_UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-
 /** The position after the fixed header of a whole packet. */
-function bodyAt(packet: Uint8Array): number {
+export function bodyAt(packet: Uint8Array): number {
   let at = 1;
   while ((packet[at] as number) >= 0x80) at++;
   return at + 1;
-}
-
-function uint16At(bytes: Uint8Array, at: number): number {
-  return ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0);
-}
-
-/** mqtt-packet would replace invalid UTF-8, and accept wildcards. */
-function topicOf(bytes: Uint8Array): string {
-  let topic: string;
-  try {
-    topic = STRICT_UTF8.decode(bytes);
-  } catch {
-    throw new Violation("malformed", "the topic of an MQTT message is not UTF-8");
-  }
-  if (!/[#+\0]/.test(topic)) return topic;
-  if (topic.includes("\0")) throw new Violation("malformed", "the topic of an MQTT message has a null character");
-  throw new Violation("topicInvalid", "the topic of an MQTT message has a wildcard, # or +");
 }
 
 function checkConnect(packet: IConnectPacket): void {

@@ -2,6 +2,7 @@ import { asRingtideError, hasCode, type RingtideError, sleep, type Timer } from 
 import type { Port } from "@ringtide/rpc";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { BatchWriter } from "../rows/batch-writer.ts";
+import type { Reason } from "../rows/device-values.ts";
 import { Gathering } from "./gathering.ts";
 import { type Message, type Receipt, type Sender, STALL_MS } from "./message.ts";
 import type { Payloads } from "./payloads.ts";
@@ -92,12 +93,36 @@ export class WriteQueue {
     return receipts.length >= MAX_MESSAGES || sizeBytes >= Math.min(MAX_BYTES, this.#parts.writer.maxBatchBytes);
   }
 
-  add(message: Message, receipt: Receipt): void {
+  /** How long the next message on this topic must wait for the clock. */
+  delayMs(topic: string): number {
+    return this.#parts.payloads.arrivals.delayMs(topic);
+  }
+
+  /** `times` has the arrival times that an earlier transmission of the message was given, and receives new ones. */
+  add(message: Message, receipt: Receipt, times: bigint[]): void {
+    const { payloads } = this.#parts;
+    payloads.arrivals.begin(message.topic, times);
+    this.#append(receipt, message.payload.length, (open) => payloads.read(message, open));
+  }
+
+  /** Counts and acknowledges a message without reading its payload. */
+  reject(receipt: Receipt, { code, message }: Reason): void {
+    this.#append(receipt, 0, (open) => open.refuse({ code, message: withTopic(receipt.topic, message) }));
+  }
+
+  /** Counts lost messages with QoS 0, given the topic of each. */
+  countDropped(topics: readonly string[], cause: RingtideError): void {
+    const topic = topics.at(-1);
+    if (topic === undefined) return;
+    this.#parts.host.protocols.adjusted("mqtt", "messageDropped", topics.length, withTopic(topic, cause.message));
+  }
+
+  #append(receipt: Receipt, payloadBytes: number, read: (into: Gathering) => void): void {
     const open = this.#open;
     const before = open.sizeBytes;
     open.receipts.push(receipt);
-    open.payloadBytes += message.topic.length + message.payload.length;
-    this.#parts.payloads.read(message, open);
+    open.payloadBytes += receipt.topic.length + payloadBytes;
+    read(open);
     this.#parts.total.bytes += open.sizeBytes - before;
     // Nobody waits for a message with QoS 0, so more of them may follow.
     if (receipt.qos > 0) this.#awaited.delete(receipt.sender);
@@ -180,7 +205,7 @@ export class WriteQueue {
   }
 
   #log({ receipts }: Gathering, error: RingtideError | undefined): void {
-    const { host, reports } = this.#parts;
+    const { reports } = this.#parts;
     const user = this.caller.principal.name;
     const refused = receipts.filter(({ refusal }) => refusal !== undefined);
     const [first] = refused;
@@ -189,12 +214,17 @@ export class WriteQueue {
       reports.log("warn", "rejected MQTT messages", first.sender.from, {
         user,
         messages: refused.length,
+        topic: first.topic.slice(0, 100),
         code,
         problem,
       });
     }
     if (error === undefined) return;
-    const dropped = receipts.filter(({ qos }) => qos === 0).length;
-    host.protocols.adjusted("mqtt", "messageDropped", dropped, error.message);
+    const dropped = receipts.filter(({ qos }) => qos === 0).map(({ topic }) => topic);
+    this.countDropped(dropped, error);
   }
+}
+
+function withTopic(topic: string, problem: string): string {
+  return `topic ${topic.slice(0, 100)}: ${problem}`;
 }

@@ -27,9 +27,7 @@ describe("CONNECT", () => {
       reasonCode: 0,
       sessionPresent: false,
       properties: {
-        maximumQoS: 1,
         receiveMaximum: 4096,
-        maximumPacketSize: 1024 * 1024,
         topicAliasMaximum: 10,
         assignedClientIdentifier: expect.stringMatching(/^ringtide-/),
       },
@@ -42,7 +40,6 @@ describe("CONNECT", () => {
     ["a reserved flag", 4, "100c 0004 4d515454 04 03 0000 0000", undefined],
     ["a reserved flag in 5", 5, "100d 0004 4d515454 05 03 0000 00 0000", { reasonCode: 0x81 }],
     ["enhanced authentication", 5, "1011 0004 4d515454 05 02 0000 04 15000178 0000", { reasonCode: 0x8c }],
-    ["a will with QoS 2", 5, "1013 0004 4d515454 05 16 0000 00 0000 00 000178 0000", { reasonCode: 0x9b }],
     ["another packet first", 4, "c000", undefined],
     ["HTTP", 4, Buffer.from("GET / HTTP/1.1").toString("hex"), undefined],
     ["a header of 128 KiB", 4, "10 808008", undefined],
@@ -99,9 +96,8 @@ describe("a connection", () => {
   });
 
   it.each([
-    ["the header of a packet above the limit", "30 808040", 0x95],
+    ["the header of a SUBSCRIBE above the limit", "82 808040", 0x95],
     ["a length of five bytes", "30 ffffffff01", 0x81],
-    ["QoS 2", "3407 000161 0001 00 31", 0x9b],
     ["QoS 3", "3607 000161 0001 00 31", 0x81],
     ["the packet identifier 0", "3207 000161 0000 00 31", 0x82],
     ["a wildcard", "3005 000123 00 31", 0x90],

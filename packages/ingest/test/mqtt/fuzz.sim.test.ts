@@ -38,7 +38,7 @@ function conversation(protocolVersion: 4 | 5, login: Partial<IConnectPacket>): B
       ...login,
     },
     publish("f/a", "1", { properties: { topicAlias: 1, contentType: "t", userProperties } }),
-    publish("f/b", '{"v":1}', { qos: protocolVersion === 5 ? 0 : 2 }),
+    publish("f/b", '{"v":1}', { qos: 2 }),
     { cmd: "pubrel", messageId: 1 },
     { cmd: "subscribe", messageId: 2, subscriptions: [{ topic: "#", qos: 1 }] },
     { cmd: "unsubscribe", messageId: 3, unsubscriptions: ["#"] },

@@ -189,22 +189,9 @@ it("any topic and key has a path", async () => {
   });
 });
 
-it("retained messages need a time, and a broker's own topics are skipped", async () => {
-  const iotdb = { device: "root.mqtt.kept", measurements: ["v"], values: [1] };
-  for (const payload of ["1", { v: 1 }, iotdb, "kept v=1", { time: T, v: 2 }, `kept v=3 ${T + 1}`])
-    expect(await send("kept", payload, { retain: true })).toBeUndefined();
+it("a broker's own topics are skipped", async () => {
   expect(await send("$SYS/broker/state", "1")).toBeUndefined();
-  expect(await node.values("root.mqtt.kept")).toEqual({ v: [2, 3] });
-  expect(counts()).toEqual({ retainedSkipped: 4, systemTopicSkipped: 1 });
-});
-
-it("a burst without times keeps every message, until it is 10 s ahead of the clock", async () => {
-  const burst = Array.from({ length: 9000 }, () => ({ v: 1 }));
-  expect(await send("burst", burst)).toBeUndefined();
-  expect(await send("burst", burst)).toMatch(/put a time into each message/);
-  const { rows } = await node.sql("SELECT count(v) FROM root.mqtt.burst");
-  expect(Number(rows[0]?.values[0])).toBe(node.counts.get("written"));
-  expect(node.counts.get("written")).toBeGreaterThan(10_000);
+  expect(counts()).toEqual({ systemTopicSkipped: 1 });
 });
 
 it.each([

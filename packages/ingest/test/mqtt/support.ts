@@ -11,6 +11,8 @@ export class TestNode {
   readonly cluster: SimCluster;
   /** What the listener has counted, by error code or adjustment. `written` has the points, `writes` their batches. */
   readonly counts = new Map<string, number>();
+  /** The latest example for each error code and adjustment. */
+  readonly examples = new Map<string, string>();
   readonly logged: string[] = [];
   listener!: MqttListener;
   host!: DoorHost;
@@ -64,7 +66,8 @@ export class TestNode {
       },
       audit: () => undefined,
     } as unknown as SessionServiceOptions);
-    const add = (what: string, count: number) => {
+    const add = (what: string, count: number, example = "") => {
+      if (count > 0) this.examples.set(what, example);
       if (count > 0) this.counts.set(what, (this.counts.get(what) ?? 0) + count);
     };
     return {
@@ -73,8 +76,8 @@ export class TestNode {
       calls: { nowMs: 0, inserted: () => add("writes", 1), failed: () => undefined },
       protocols: {
         written: (_, points) => add("written", points),
-        refused: (_, code, count) => add(code, count),
-        adjusted: (_, how, count) => add(how, count),
+        refused: (_, code, count, example) => add(code, count, example),
+        adjusted: (_, how, count, example) => add(how, count, example),
       } satisfies DoorHost["protocols"],
       serving: () => ({ sessions, cluster: node?.cluster }),
     } as unknown as DoorHost;

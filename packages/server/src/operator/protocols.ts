@@ -77,7 +77,7 @@ function adjustmentAdvice(reason: string, precision: Facts["precision"]): string
   const advice: Readonly<Record<string, string>> = {
     timeTruncated: `Timestamp digits finer than the cluster's precision (${precision}) were truncated. That is harmless unless a series has several points within 1 ${precision}, which overwrite each other. Only a new cluster can have another timestamp_precision.`,
     retainedSkipped:
-      "A retained message without a timestamp may be old, so it is not stored. To store such messages, put a timestamp into them.",
+      "A bridge sends all retained messages again when it connects. Those without a timestamp are old values, and are not stored. No action is needed.",
     systemTopicSkipped: "Topics that begin with $ carry a broker's own state, and are not stored. No action is needed.",
     valueSkipped: "A value that no series can hold was left out, and the rest of its message was written.",
     timeGuessed:
@@ -85,7 +85,7 @@ function adjustmentAdvice(reason: string, precision: Facts["precision"]): string
     timeShifted:
       "Messages without a timestamp arrived together on one topic, and got consecutive times so that none overwrites another. For exact times, put a timestamp into each message.",
     messageDropped:
-      "Messages with QoS 0 could not be written within 30 s, and their senders do not retry. Publish with QoS 1.",
+      "Messages with QoS 0 could not be written within 30 s, or were still unread when the node closed their connection. Their senders do not retry. Publish with QoS 1.",
     expired:
       "The data was already older than its TTL, so no query returns it. Check the sender's clock and timestamp unit, and SHOW ALL TTL.",
   } satisfies Record<Adjustment, string>;
