@@ -79,6 +79,20 @@ export class Access {
   }
 }
 
+/**
+ * Over plain HTTP, the GET for an image or a link has no header that names its page. But a page can neither change the
+ * User-Agent of such a request nor remove its Accept-Language. Node.js sends `Accept-Language: *`.
+ */
+export function mayBeFromBrowser(request: HttpRequest): boolean {
+  const agent = request.header("user-agent") ?? "";
+  const language = request.header("accept-language");
+  return (
+    /^(?:Mozilla|Opera)\//i.test(agent) ||
+    (language !== undefined && (language !== "*" || agent === "")) ||
+    ["origin", "referer", "sec-fetch-site"].some((name) => request.header(name) !== undefined)
+  );
+}
+
 function canonicalHost(host: string): string {
   return host.toLowerCase().replace(/\.$/, "");
 }

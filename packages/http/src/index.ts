@@ -1,5 +1,6 @@
-export { isSameMachine } from "./access.ts";
+export { isSameMachine, mayBeFromBrowser } from "./access.ts";
 export { BodyBudget } from "./body-budget.ts";
+export { acceptsGzip } from "./compression.ts";
 export { credentialsOf, isFromConsole } from "./credentials.ts";
 export { INFLUX_HEADERS, INFLUX_VERSION, influxResponse } from "./influx.ts";
 export { JsonShape, whyNotJson } from "./json.ts";

@@ -12,12 +12,19 @@ export interface HttpLimits {
 export const RESERVE_CONNECTIONS = 64;
 /** Requests that a client may send on one connection without waiting for the responses. */
 export const MAX_PIPELINED = 64;
+/** The request line and the headers, without the parameters that hold a statement. Also the trailers. */
 export const MAX_HEADER_BYTES = 16 * 1024;
+/** The same with the statement, as in InfluxDB. Grafana sends lists of hosts by GET. */
+export const MAX_HEAD_BYTES = MIB;
+/** What all heads on a port may take beyond `MAX_HEADER_BYTES` each. */
+export const LONG_HEADS_BYTES = 32 * MIB;
 
 /** How long the head of a request may take, and how long a body may make no progress. */
 export const STALL_MS = 10_000;
 /** Longer than the 90 s after which Go's clients close an idle connection, so that both sides rarely close at once. */
 export const KEEP_ALIVE_MS = 120_000;
+/** InfluxDB's clients use this instead of their own backoff, and drop a batch after five attempts. */
+export const RETRY_AFTER_SECONDS = 10;
 /** How long the rest of a refused body is discarded, so that a client that sends before it reads gets the response. */
 export const LINGER_MS = 30_000;
 

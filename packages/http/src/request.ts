@@ -5,6 +5,7 @@ import { gunzipped } from "./gzip.ts";
 import { JsonShape, parseJson } from "./json.ts";
 import { LINGER_MS, STALL_MS, STREAM_WINDOW_BYTES } from "./limits.ts";
 import type { HttpRequest, Method } from "./route.ts";
+import type { Target } from "./target.ts";
 import { ClientWait } from "./wait.ts";
 
 /** Removes a byte order mark. */
@@ -25,6 +26,7 @@ export class IncomingRequest implements HttpRequest {
   readonly from: string;
   readonly isTls: boolean;
   readonly #message: IncomingMessage;
+  readonly #authority: string | undefined;
   readonly #parts: RequestParts;
   readonly #abort = new AbortController();
   #wait: ClientWait;
@@ -32,13 +34,12 @@ export class IncomingRequest implements HttpRequest {
   #isReleased = false;
   #heldBytes = 0;
 
-  constructor(message: IncomingMessage, parts: RequestParts) {
-    const { method, url = "", socket } = message;
-    const [path = ""] = url.split("?", 1);
+  constructor(message: IncomingMessage, target: Target, parts: RequestParts) {
+    const { method, socket } = message;
     this.method = method === "POST" ? "POST" : "GET";
-    // Clients append their paths to a configured address, which often ends with a slash.
-    this.path = path.replaceAll(/\/+/g, "/").replace(/(?<=.)\/$/, "");
-    this.query = new URLSearchParams(url.slice(path.length));
+    this.path = target.path;
+    this.query = target.query;
+    this.#authority = target.authority;
     this.from = `${socket.remoteAddress ?? "unknown"}:${socket.remotePort ?? 0}`;
     this.isTls = "encrypted" in socket;
     this.#message = message;
@@ -57,6 +58,7 @@ export class IncomingRequest implements HttpRequest {
   }
 
   header(name: string): string | undefined {
+    if (name === "host" && this.#authority !== undefined) return this.#authority;
     const value = this.#message.headers[name];
     return Array.isArray(value) ? value.join(", ") : value;
   }

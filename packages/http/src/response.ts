@@ -1,15 +1,14 @@
 import type { ServerResponse } from "node:http";
 import type { Clock } from "@ringtide/common";
+import { compressed } from "./compression.ts";
 import { isFromConsole } from "./credentials.ts";
-import { STALL_MS } from "./limits.ts";
+import { RETRY_AFTER_SECONDS, STALL_MS } from "./limits.ts";
 import type { IncomingRequest } from "./request.ts";
 import type { HttpResponse } from "./route.ts";
 import { ClientWait } from "./wait.ts";
 
 /** A large body is written in pieces, so that a slow reader can be told from a stalled one. */
 const PIECE_BYTES = 64 * 1024;
-/** InfluxDB's clients use this instead of their own backoff, and drop a batch after five attempts. */
-const RETRY_AFTER_SECONDS = 10;
 
 export function textResponse(status: number, text: string, headers?: HttpResponse["headers"]): HttpResponse {
   return { status, headers: { "content-type": "text/plain; charset=utf-8", ...headers }, body: `${text}\n` };
@@ -34,8 +33,16 @@ export class ResponseWriter {
     else signal.addEventListener("abort", () => this.#wait.fail(signal.reason));
   }
 
-  /** Sends everything but the end. Throws if the body throws, or if the client stalls or disconnects. */
-  async send({ status, headers, body = "", trailers }: HttpResponse, added: HttpResponse["headers"]): Promise<void> {
+  /**
+   * Sends everything but the end. Throws if the body throws, or if the client stalls or disconnects. Calls `onHead` when
+   * the head is composed, but not yet sent.
+   */
+  async send(answer: HttpResponse, added: HttpResponse["headers"], onHead: () => void): Promise<void> {
+    // A body that is complete in memory must not wait as long as a stream, even if compression turns it into one.
+    const limitMs = typeof answer.body === "string" || answer.body instanceof Uint8Array ? STALL_MS : this.#unreadMs;
+    const plain = { ...answer, headers: { ...answer.headers, ...added } };
+    const isHead = this.#response.req.method === "HEAD";
+    const { status, headers, body = "", trailers } = isHead ? plain : compressed(plain, this.#request, this.#clock);
     const content = typeof body === "string" ? Buffer.from(body) : body;
     const isWhole = content instanceof Uint8Array;
     const response = this.#response;
@@ -48,15 +55,15 @@ export class ResponseWriter {
       ...(challenges && { "www-authenticate": 'Basic realm="ringtide", charset="UTF-8"' }),
       ...(status === 503 && { "retry-after": this.#retryAfter() }),
       ...headers,
-      ...added,
     });
-    if (response.req.method === "HEAD" || status === 204 || (isWhole && content.length === 0)) {
+    onHead();
+    if (isHead || status === 204 || (isWhole && content.length === 0)) {
       response.flushHeaders();
       if (!isWhole) await this.#drop(content);
-    } else if (isWhole) await this.#write(content, STALL_MS);
+    } else if (isWhole) await this.#write(content, limitMs);
     else {
       for await (const chunk of content)
-        await this.#write(typeof chunk === "string" ? Buffer.from(chunk) : chunk, this.#unreadMs);
+        await this.#write(typeof chunk === "string" ? Buffer.from(chunk) : chunk, limitMs);
       if (trailers !== undefined) response.addTrailers(trailers());
     }
   }

@@ -63,7 +63,10 @@ export interface LoggedIn<Caller> {
 /** A route whose handler runs after the login, which gives it the `Caller`. */
 export interface UserRoute<Caller> extends RouteBase {
   readonly isPublic?: false;
-  /** Set if senders give up after a few seconds, so that the login may not wait long either. */
+  /**
+   * Set if senders give up after a few seconds, so that the login may not wait long either. Such a request
+   * ends soon by itself, so the server does not check whether its client has left.
+   */
   readonly hasDeadline?: boolean;
   /** Replaces the port's login. The rules for foreign pages and for requests without a password still apply. */
   readonly logIn?: (request: HttpRequest) => Promise<LoggedIn<Caller>>;

@@ -13,10 +13,12 @@ import type { OpenDoorPort, Port } from "@ringtide/rpc";
 import { Access, type AccessRules } from "./access.ts";
 import type { BodyBudget } from "./body-budget.ts";
 import { type Connection, Connections } from "./connections.ts";
+import { allowHalfClose, DisconnectProbe } from "./half-close.ts";
+import { HeadBudget } from "./head-budget.ts";
 import {
   type HttpLimits,
   KEEP_ALIVE_MS,
-  MAX_HEADER_BYTES,
+  MAX_HEAD_BYTES,
   MAX_PIPELINED,
   RESERVE_CONNECTIONS,
   STALL_MS,
@@ -27,6 +29,7 @@ import { ResponseWriter, textResponse } from "./response.ts";
 import type { HttpRequest, HttpResponse, LoggedIn, Route } from "./route.ts";
 import { Router } from "./router.ts";
 import { statusOf } from "./status.ts";
+import { type Target, targetOf } from "./target.ts";
 
 export interface HttpServerOptions<Caller> {
   readonly clock: Clock;
@@ -44,6 +47,8 @@ interface Exchange {
   readonly connection: Connection;
   readonly request: IncomingRequest;
   readonly response: ServerResponse;
+  readonly target: Target;
+  readonly probe: DisconnectProbe;
 }
 
 /** Serves routes on one port. */
@@ -53,12 +58,14 @@ export class HttpServer<Caller> {
   readonly #router: Router<Caller>;
   readonly #access: Access;
   readonly #connections: Connections;
+  readonly #heads: HeadBudget;
   /** The requests in progress on routes that need a login. */
   readonly #admitted = new Set<Exchange>();
   /** Set once the server drains. Resolves when no admitted request is left. */
   #drained: Deferred<void> | undefined;
 
-  private constructor(options: HttpServerOptions<Caller>, port: Port) {
+  private constructor(options: HttpServerOptions<Caller>, port: Port, heads: HeadBudget) {
+    this.#heads = heads;
     this.#options = options;
     this.#port = port;
     this.#router = new Router(options.routes());
@@ -69,20 +76,27 @@ export class HttpServer<Caller> {
   /** Returns undefined if the port is disabled or cannot be opened. */
   static async open<Caller>(options: HttpServerOptions<Caller>): Promise<HttpServer<Caller> | undefined> {
     const listener = createServer({
-      maxHeaderSize: MAX_HEADER_BYTES,
+      maxHeaderSize: MAX_HEAD_BYTES,
       headersTimeout: STALL_MS,
       requestTimeout: 0,
       connectionsCheckingInterval: STALL_MS / 2,
       keepAliveTimeout: KEEP_ALIVE_MS,
     });
+    allowHalfClose(listener);
+    const heads = new HeadBudget();
+    // Added before the port opens, this listener gets the sockets that the parser reads, after TLS.
+    listener.on("connection", (socket) => heads.watch(socket, () => port?.reports.aboveLimit(socket.remoteAddress)));
     const port = await options.openPort(listener, { silenceMs: STALL_MS, names: ["http/1.1"], refusePlain });
     if (port === undefined) return undefined;
-    const server = new HttpServer(options, port);
+    const server = new HttpServer(options, port, heads);
     // Added after the port has opened, this listener also gets the connections that have not begun TLS yet.
     listener.on("connection", (socket) => server.#connections.add(socket));
     listener.on("request", (message, response) => server.#accept(message, response, undefined));
     listener.on("checkContinue", (message, response) =>
-      server.#accept(message, response, () => response.writeContinue()),
+      server.#accept(message, response, () => {
+        // After a half-close the body is complete, and the probe may have begun the final response.
+        if (!message.socket.readableEnded) response.writeContinue();
+      }),
     );
     listener.on("clientError", (error, duplex) => {
       const socket = duplex as Socket;
@@ -125,18 +139,24 @@ export class HttpServer<Caller> {
       return;
     }
     const { clock, budget } = this.#options;
-    const request = new IncomingRequest(message, { clock, budget, invite });
+    const releaseHead = this.#heads.take(message);
+    if (releaseHead === undefined) return;
+    const target = targetOf(message);
+    const probe = new DisconnectProbe(response, clock);
+    const request = new IncomingRequest(message, target, { clock, budget, invite });
     const abort = () => request.abort();
     connection.requests.add(abort);
     connection.served = connection.served.then(async () => {
-      if (message.socket.writable) await this.#serve({ connection, request, response });
+      if (message.socket.writable) await this.#serve({ connection, request, response, target, probe });
+      probe.stop();
+      releaseHead();
       connection.requests.delete(abort);
     });
   }
 
   /** Never rejects. */
   async #serve(exchange: Exchange): Promise<void> {
-    const { connection, request, response } = exchange;
+    const { connection, request, response, probe } = exchange;
     const { clock, limits } = this.#options;
     this.#connections.setIdle(connection);
     try {
@@ -148,7 +168,7 @@ export class HttpServer<Caller> {
       const headers = { ...this.#access.corsHeaders(request), ...(isLast && { connection: "close" }) };
       connection.isResponding = true;
       connection.needsReset = response.req.httpVersion === "1.0";
-      await new ResponseWriter(response, request, clock, limits.unreadMs).send(answer, headers);
+      await new ResponseWriter(response, request, clock, limits.unreadMs).send(answer, headers, () => probe.trimHead());
       // Closing a socket with unread bytes resets it, and the client would lose the response.
       if (isIncomplete && request.method === "POST") {
         this.#dismiss(exchange);
@@ -165,7 +185,8 @@ export class HttpServer<Caller> {
   }
 
   async #answer(exchange: Exchange): Promise<HttpResponse> {
-    const { request, response } = exchange;
+    const { request, response, target, probe } = exchange;
+    if (target.refusal !== undefined) return target.refusal;
     const { method = "", socket } = response.req;
     const route = this.#router.find(method, request.path);
     if (route === undefined) return this.#answerWithoutRoute(method, request);
@@ -174,6 +195,7 @@ export class HttpServer<Caller> {
       const refusal = this.#access.foreignPage(request);
       if (refusal !== undefined) throw refusal;
       this.#admit(exchange);
+      if (route.hasDeadline !== true) probe.start();
       const login = await (route.logIn ?? this.#options.logIn)(request, route.hasDeadline === true);
       const distrust = login.hasPassword ? undefined : this.#access.untrusted(request, socket);
       if (distrust !== undefined) throw login.refusal?.() ?? distrust;

@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { connect } from "node:tls";
 import { gzipSync } from "node:zlib";
 import { textResponse } from "@ringtide/http";
@@ -87,17 +88,22 @@ it("with TLS, answers probes while silent connections fill the port, and notices
   await until("the request is aborted", () => held[0]?.aborted === true);
 });
 
-it.each(["stalls", "leaves"])("ends an endless response whose reader %s", async (how) => {
+it.each([
+  ["stalls", "identity"],
+  ["leaves", "identity"],
+  ["stalls", "gzip"],
+  ["leaves", "gzip"],
+])("ends an endless response whose reader %s, with %s", async (how, encoding) => {
   let [sentBytes, isEnded] = [0, false];
   async function* body() {
     try {
-      for (; ; sentBytes += MIB) yield Buffer.alloc(MIB);
+      for (; ; sentBytes += MIB) yield randomBytes(MIB);
     } finally {
       isEnded = true;
     }
   }
   const { port, time } = await serve({ routes: [route("/endless", () => ({ status: 200, body: body() }))] });
-  const wire = new Wire(port, headOf("GET /endless"));
+  const wire = new Wire(port, headOf("GET /endless", { "accept-encoding": encoding }));
   wire.socket.pause();
   await until("the server waits for the reader", () => time.delaysMs.includes(UNREAD_MS));
   await letTimePass(200);

@@ -6,7 +6,7 @@ import { eventually } from "@ringtide/testkit/testing";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
-import { type Answer, basic, send, urlOf } from "../http/support.ts";
+import { type Answer, basic, send, UNCOMPRESSED, urlOf } from "../http/support.ts";
 import {
   accessibilityProblems,
   consoleUrl,
@@ -247,7 +247,9 @@ describe("a download", () => {
   it("ends its query when it is canceled", async () => {
     const q = "SELECT count(s) FROM root.a.d GROUP BY ([0, 900000), 1ms)";
     const isRunning = async () => (await asRoot("SHOW QUERIES")).includes("900000");
-    const response = await fetch(`${urlOf(cluster)}/${await prepare({ q }, await headersOf("root"))}`);
+    const response = await fetch(`${urlOf(cluster)}/${await prepare({ q }, await headersOf("root"))}`, {
+      headers: UNCOMPRESSED,
+    });
     expect(await isRunning()).toBe(true);
     await response.body?.cancel();
     await eventually("the query has ended", async () => !(await isRunning()));

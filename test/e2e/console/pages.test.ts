@@ -12,7 +12,7 @@ import { endTestCluster, filesEverywhere, NO_TIMEOUTS, rpcAddresses, startTestCl
 import { beginCopy } from "../../support/copy-client.ts";
 import { PROJECT, runScript, temporaryDirectory } from "../../support/scripts.ts";
 import { greet, syncConnection } from "../../support/sync-client.ts";
-import { send, urlOf } from "../http/support.ts";
+import { send, UNCOMPRESSED, urlOf } from "../http/support.ts";
 import { accessibilityProblems, hasChromium, openConsole } from "./support.ts";
 import { card, commandOf, goTo, rowsOf } from "./tables.ts";
 
@@ -39,7 +39,11 @@ async function examplesOf(page: Page, program: string): Promise<string[]> {
 
 /** Starts a query whose result does not fit the buffers of a connection, so that it runs until it is read. */
 async function startQuery(sql: string): Promise<void> {
-  const response = await fetch(`${urlOf(cluster, "http", 1)}/sql`, { method: "POST", body: sql });
+  const response = await fetch(`${urlOf(cluster, "http", 1)}/sql`, {
+    method: "POST",
+    headers: UNCOMPRESSED,
+    body: sql,
+  });
   // The node may have closed the connection already.
   onTestFinished(async () => void (await Promise.allSettled([response.body?.cancel()])));
   expect(response.status).toBe(200);

@@ -12,6 +12,9 @@ export function basic(user: string, password: string): { readonly authorization:
   return { authorization: `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}` };
 }
 
+/** For a response that must not fit into the buffers of its connection. */
+export const UNCOMPRESSED = { "accept-encoding": "identity" } as const;
+
 export interface Answer {
   readonly status: number;
   readonly headers: Headers;

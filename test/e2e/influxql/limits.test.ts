@@ -3,7 +3,7 @@ import { eventually } from "@ringtide/testkit/testing";
 import { beforeAll, expect, it, onTestFinished } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
 import { sharedCluster } from "../../support/shared-cluster.ts";
-import { send, urlOf } from "../http/support.ts";
+import { send, UNCOMPRESSED, urlOf } from "../http/support.ts";
 import { InfluxClient } from "./support.ts";
 
 let client: InfluxClient;
@@ -95,7 +95,7 @@ it("applies one timeout to all queries of a statement, and frees a statement tha
   expect((await slow.ask(`SELECT ${absent.join()} FROM /many/`)).error).toMatch(/^the query took longer than 300 ms/);
 
   await slow.write(Array.from({ length: 4000 }, (_, at) => `long v="${"x".repeat(4000)}" ${at}`));
-  const unread = await fetch(`${slow.url}/query?db=db&q=SELECT+v+FROM+long`);
+  const unread = await fetch(`${slow.url}/query?db=db&q=SELECT+v+FROM+long`, { headers: UNCOMPRESSED });
   await eventually(
     "the statement has ended",
     async () => !(await send(`${urlOf(state)}/sql`, "SHOW QUERIES")).text.includes("FROM long"),

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { type Address, addressText, type Config } from "@ringtide/common";
-import { type HttpRequest, type HttpResponse, type PublicRoute, textResponse } from "@ringtide/http";
+import { acceptsGzip, type HttpResponse, type PublicRoute, textResponse } from "@ringtide/http";
 
 /** In the installed package, this module is part of a bundle in `dist/programs`. */
 const isInstalled = import.meta.filename.endsWith(".js");
@@ -69,11 +69,6 @@ function cachedFile(path: string): () => Promise<Content | undefined> {
       throw error;
     }
   };
-}
-
-function acceptsGzip(request: HttpRequest): boolean {
-  const codings = (request.header("accept-encoding") ?? "").split(",");
-  return codings.some((coding) => /^\s*gzip\s*(;|$)/i.test(coding) && !/q=0(\.0*)?\s*$/i.test(coding));
 }
 
 function fileRoute(directory: string, name: string, type: string): PublicRoute {

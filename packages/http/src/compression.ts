@@ -1,0 +1,70 @@
+import { constants, crc32, deflateRawSync, gzipSync } from "node:zlib";
+import { type Clock, Pacer } from "@ringtide/common";
+import type { HttpRequest, HttpResponse } from "./route.ts";
+
+/** A shorter body fits into one packet anyway. */
+const MIN_BYTES = 1024;
+/** Compressing this much takes about a millisecond. */
+const PIECE_BYTES = 64 * 1024;
+const LEVEL = constants.Z_BEST_SPEED;
+/** RFC 1952: deflate, without a name or a time. */
+const GZIP_HEADER = Uint8Array.of(0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff);
+const EMPTY_LAST_BLOCK = Uint8Array.of(3, 0);
+
+type Chunks = AsyncIterable<string | Uint8Array> | Iterable<Uint8Array>;
+
+/** True if the client names gzip, and does not prefer an uncompressed body. */
+export function acceptsGzip(request: HttpRequest): boolean {
+  const weights = new Map<string, number>();
+  for (const coding of (request.header("accept-encoding") ?? "").toLowerCase().split(",")) {
+    const [name = "", weight = "q=1"] = coding.split(";").map((part) => part.trim());
+    weights.set(name, Number(weight.slice("q=".length)));
+  }
+  const gzip = weights.get("gzip") ?? weights.get("x-gzip") ?? 0;
+  return gzip > 0 && gzip >= (weights.get("identity") ?? 0);
+}
+
+/** Compresses a successful response if the client accepts that. A route that sets the length has chosen its encoding. */
+export function compressed(response: HttpResponse, request: HttpRequest, clock: Clock): HttpResponse {
+  const { status, headers = {}, body = "" } = response;
+  if (status !== 200 || headers["content-length"] !== undefined || !acceptsGzip(request)) return response;
+  const content = typeof body === "string" ? Buffer.from(body) : body;
+  const isWhole = content instanceof Uint8Array;
+  if (isWhole && content.length < MIN_BYTES) return response;
+  const vary = headers["vary"] === undefined ? "accept-encoding" : `${headers["vary"]}, accept-encoding`;
+  return {
+    ...response,
+    headers: { ...headers, "content-encoding": "gzip", vary },
+    body:
+      isWhole && content.length <= PIECE_BYTES
+        ? gzipSync(content, { level: LEVEL })
+        : gzipped(isWhole ? [content] : content, clock),
+  };
+}
+
+/**
+ * Compresses each piece on its own into one gzip stream. A client can decode all that it has received, a slow one holds
+ * no compressor's memory, and the thread pool stays free for the disks.
+ */
+async function* gzipped(chunks: Chunks, clock: Clock): AsyncGenerator<Uint8Array> {
+  const pacer = new Pacer(clock);
+  // It is sent with the first piece, because a source that has not been started could not clean up after a disconnect.
+  let header = GZIP_HEADER;
+  let checksum = 0;
+  let length = 0;
+  for await (const chunk of chunks) {
+    const bytes = typeof chunk === "string" ? Buffer.from(chunk) : chunk;
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+      const piece = bytes.subarray(at, at + PIECE_BYTES);
+      checksum = crc32(piece, checksum);
+      length += piece.length;
+      yield Buffer.concat([header, deflateRawSync(piece, { level: LEVEL, finishFlush: constants.Z_SYNC_FLUSH })]);
+      header = new Uint8Array(0);
+      await pacer.pace();
+    }
+  }
+  const trailer = Buffer.alloc(8);
+  trailer.writeUInt32LE(checksum, 0);
+  trailer.writeUInt32LE(length % 2 ** 32, 4);
+  yield Buffer.concat([header, EMPTY_LAST_BLOCK, trailer]);
+}
