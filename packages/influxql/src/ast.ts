@@ -20,8 +20,13 @@ export interface Name {
 
 export interface Pattern {
   readonly kind: "pattern";
-  /** In the syntax of RE2. The parser has checked that it compiles within the limits of REGEXP. */
+  /** In the syntax of RE2. */
   readonly source: string;
+  /**
+   * Set if the source exceeds the limits of REGEXP: patterns within them, of which a text must match one. Never set in
+   * a condition, where the parser joins the parts with OR.
+   */
+  readonly parts?: readonly string[];
   readonly place: Place;
 }
 

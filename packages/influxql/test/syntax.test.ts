@@ -180,8 +180,29 @@ describe("a thousand hosts", () => {
     expect(samples.filter(testOf(tree))).toEqual(wanted);
   });
 
-  it.each([`(${list})+`, `(${list}|a*)`, `a|(${list})`, `(${list})(b)`])(
-    "in another pattern %# are refused",
+  const some = hosts.slice(900).join("|");
+
+  it.each([
+    `^(${some})$`,
+    `^a |${some}|^$`,
+    `^((${some}|web-1.lan)|[|(]x\\))?$`,
+    `^(a |b )?(?:${some}|web-[0-5]{3}\\.(lan|wan))$`,
+    `^(${some}|a )(${some}|web-500.lan)`,
+    `^(x{400}|y{400}|z{400}|web-0.lan)$`,
+  ])("match in any alternatives %#", (source) => {
+    const all = [...samples, ...hosts.slice(890)];
+    expect(all.filter(testOf(where(`host =~ /${source}/`)))).toEqual(
+      all.filter((text) => new RegExp(source).test(text)),
+    );
+  });
+
+  it("keep flags for the alternatives that follow them", () => {
+    const matches = testOf(where(`host =~ /^(${some}|(?i)x|y)$/`));
+    expect(["Y", "WEB-900.LAN", "web-900.lan"].map(matches)).toEqual([true, false, true]);
+  });
+
+  it.each([`(${list})+`, `((${list})a){2}`, `(${list})(?i)*`, `(${list}`, `(${some})`.repeat(6)])(
+    "in a pattern %# that cannot be split are refused",
     (text) => {
       expect(() => where(`host =~ /${text}/`)).toThrow("more than 1000 characters");
     },

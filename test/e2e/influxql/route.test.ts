@@ -3,7 +3,7 @@ import type { LocalClusterState } from "@ringtide/cli";
 import { eventually } from "@ringtide/testkit/testing";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { endTestCluster, startTestCluster } from "../../support/cluster.ts";
-import { basic, send, urlOf } from "../http/support.ts";
+import { basic, send, UNCOMPRESSED, urlOf } from "../http/support.ts";
 import { InfluxClient } from "./support.ts";
 
 /** Tests the requests, statuses and streams of /query on one node. */
@@ -118,12 +118,13 @@ describe("a request", () => {
 });
 
 describe("CREATE DATABASE", () => {
-  it("over GET needs a header that a foreign page cannot send", async () => {
+  it("over GET from a browser needs a header that a foreign page cannot send", async () => {
     const create = url({ q: "CREATE DATABASE made" });
-    expect((await send(create, undefined, { "content-type": "text/plain" })).status).toBe(400);
+    const browser = { "user-agent": "Mozilla/5.0" };
+    expect((await send(create, undefined, { ...browser, "content-type": "text/plain" })).status).toBe(400);
     expect((await send(create, "", { origin: "http://elsewhere.example" })).status).toBe(403);
     expect(await client.rows("SHOW DATABASES")).not.toContainEqual(["made"]);
-    expect((await send(create, undefined, { "content-type": "application/json" })).status).toBe(200);
+    expect((await send(create, undefined, { ...browser, "content-type": "application/json" })).status).toBe(200);
     expect(await client.rows("SHOW DATABASES")).toContainEqual(["made"]);
   });
 
@@ -147,7 +148,7 @@ describe("a statement whose client is not reading", () => {
     (await sql("SHOW QUERIES")).split("\n").filter((line) => line.includes(LONG));
 
   async function killed(chunked: string): Promise<Response> {
-    const response = await fetch(url({ q: `${LONG}; ${POINTS}`, chunked }));
+    const response = await fetch(url({ q: `${LONG}; ${POINTS}`, chunked }), { headers: UNCOMPRESSED });
     const lines = await listed();
     expect(lines).toHaveLength(1);
     await sql(`KILL QUERY '${/\d{8}_\d{6}_\d+_\d+/.exec(lines.join())?.[0]}'`);
@@ -168,7 +169,7 @@ describe("a statement whose client is not reading", () => {
   });
 
   it("ends when the client disconnects, or asks only for the head", async () => {
-    const response = await fetch(url({ q: LONG }));
+    const response = await fetch(url({ q: LONG }), { headers: UNCOMPRESSED });
     expect(await listed()).toHaveLength(1);
     await response.body?.cancel();
     expect((await fetch(url({ q: LONG }), { method: "HEAD" })).status).toBe(200);

@@ -76,6 +76,9 @@ function statements(): readonly string[] {
     ...["true", "1 = 1 AND dc = 'eu'", "time > 0 AND dc = 'eu'"].map((where) =>
       show("TAG VALUES", "", `WHERE ${where}`),
     ),
+    ...["idle::field = 5", "note::field = 'y' AND dc::tag = 'eu'", "note::string =~ /y/ OR dc = 'eu'"].flatMap(
+      (where) => ["TAG KEYS", "TAG VALUES"].map((subject) => show(subject, "FROM cpu", `WHERE ${where}`)),
+    ),
     "SHOW TAG KEYS SLIMIT 2 SOFFSET 1",
   ];
 }

@@ -1,14 +1,16 @@
 import { databasePath, hasCode } from "@ringtide/common";
-import type { HttpRequest } from "@ringtide/http";
+import { type HttpRequest, mayBeFromBrowser } from "@ringtide/http";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { CreateDatabase } from "../ast.ts";
 
 /**
- * InfluxDB runs CREATE DATABASE over GET too, and `query()` of its Python client relies on that. But any web page can
- * make a browser send a GET without an Origin. It cannot add this content type, which that client always sends.
+ * InfluxDB runs CREATE DATABASE over GET too, and `query()` of its Java and Python clients relies on that. But any web
+ * page can make a browser send a GET without an Origin. It cannot add this content type.
  */
 export function mayCreate(request: HttpRequest): boolean {
-  return request.method === "POST" || request.header("content-type") === "application/json";
+  return (
+    request.method === "POST" || request.header("content-type") === "application/json" || !mayBeFromBrowser(request)
+  );
 }
 
 /** Creates the storage group unless it exists. Returns warnings for the client. */

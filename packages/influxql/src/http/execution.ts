@@ -6,6 +6,7 @@ import type { Select, Show, Statement } from "../ast.ts";
 import type { Context } from "../context.ts";
 import type { NamesCache } from "../names/index.ts";
 import { runSelect } from "../select/run.ts";
+import { showWarnings } from "../show/condition.ts";
 import { runShow } from "../show/run.ts";
 import { withPosition } from "../syntax/errors.ts";
 import { createDatabase } from "./create-database.ts";
@@ -107,7 +108,7 @@ export class Execution {
     const run = new StatementRun(text, { clock: host.clock, sessions, session, signal });
     try {
       yield* this.#print(statement, run);
-      return run.notes;
+      return statement.kind === "show" ? [...showWarnings(statement), ...run.notes] : run.notes;
     } catch (error) {
       throw run.reason ?? error;
     } finally {

@@ -53,7 +53,7 @@ async function answer(
   const parse = () => inTurns(host.clock, parseQuery(asked.text, asked.parameters));
   const statements = await (asked.text.length > LONG_QUERY ? longQueries.run(parse) : parse());
   if (!mayCreate(request) && statements.some(({ kind }) => kind === "createDatabase"))
-    throw new RingtideError("REQUEST_INVALID", "CREATE DATABASE needs a POST request");
+    throw new RingtideError("REQUEST_INVALID", "CREATE DATABASE needs a POST request if it comes from a browser");
   const pieces = new Execution({ host, names, caller, asked, signal: request.signal }).pieces(statements);
   const format = asked.isPretty ? indenter() : (piece: Uint8Array) => piece;
   const first = await pieces.next();

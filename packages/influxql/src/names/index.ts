@@ -51,7 +51,7 @@ class RequestNames implements Names {
   readonly #kept: ByteCache<Kept>;
   readonly #pacer: Pacer;
   /** Compiling takes longer than matching, and a list of names is matched in chunks. */
-  readonly #matchers = new Map<Pattern, (name: string) => boolean>();
+  readonly #matchers = new Map<string, (name: string) => boolean>();
   #bytes = 0;
 
   constructor(request: NamesRequest, clock: Clock, kept: ByteCache<Kept>) {
@@ -103,14 +103,19 @@ class RequestNames implements Names {
   }
 
   async matching(pattern: Pattern, names: Iterable<string>): Promise<ReadonlySet<string>> {
-    const matches = this.#matchers.get(pattern) ?? matcherOf(pattern);
-    this.#matchers.set(pattern, matches);
+    const all = Array.from(names);
     const found = new Set<string>();
-    for (const name of names) {
-      if (matches(name)) found.add(name);
-      if (this.#pacer.isDue) await this.#pacer.pace();
+    for (const source of pattern.parts ?? [pattern.source]) {
+      const matches = this.#matchers.get(source) ?? matcherOf({ source });
+      this.#matchers.set(source, matches);
+      for (const name of all) {
+        if (!found.has(name) && matches(name)) found.add(name);
+        if (this.#pacer.isDue) await this.#pacer.pace();
+      }
+      await this.#pacer.pace();
     }
-    return found;
+    // The parts find the names in another order.
+    return new Set(all.filter((name) => found.has(name)));
   }
 }
 

@@ -1,7 +1,7 @@
 import { callOf, FLIPPED, type Expression as Sql, seriesIn } from "@ringtide/sql";
 import type { Binary, Expression, Name, Pattern } from "../ast.ts";
 import { type Clock, isComparison, isLiteral } from "./constants.ts";
-import { invalid, unsupported } from "./errors.ts";
+import { invalid } from "./errors.ts";
 import { splitWhere } from "./time-range.ts";
 import { isNumeric, type Scope, sqlCall, type Typed, tag, text, typedOf, type ValueType } from "./values.ts";
 
@@ -20,10 +20,7 @@ export function conditionOf(where: Expression | undefined, operand: (name: Name)
 
 /** Translates the WHERE of a SHOW statement, in which every name is a tag and conditions on time are ignored. */
 export function tagConditionOf(where: Expression | undefined, clock: Clock): Condition {
-  return conditionOf(splitWhere(where, clock).rest, (name) => {
-    if ((name.cast ?? "tag") !== "tag") unsupported(name, "SHOW takes only conditions on tags and time");
-    return { sql: tag(name.name), type: "tag" };
-  });
+  return conditionOf(splitWhere(where, clock).rest, ({ name }) => ({ sql: tag(name), type: "tag" }));
 }
 
 function translated(condition: Expression, scope: Scope): Condition {

@@ -1,6 +1,6 @@
 import { RingtideError } from "@ringtide/common";
 import { type Call, callOf, type Expression as Sql } from "@ringtide/sql";
-import type { Expression } from "../ast.ts";
+import type { Expression, Show } from "../ast.ts";
 import type { Context } from "../context.ts";
 import { tagConditionOf } from "../select/condition.ts";
 import { invalid, unsupported } from "../select/errors.ts";
@@ -13,8 +13,28 @@ const MAX_QUERIES = 100;
 
 /** Converts WHERE to the condition that each listed series must satisfy, or to its outcome if that is constant. */
 export function showCondition(where: Expression | undefined, context: Context): Sql | boolean {
-  if (where !== undefined) refuseFieldTests(where);
-  return tagConditionOf(where, context);
+  const onTags = where && withoutFields(where);
+  if (onTags !== undefined) refuseFieldTests(onTags);
+  return tagConditionOf(onTags, context);
+}
+
+export function showWarnings({ where }: Show): readonly string[] {
+  return where !== undefined && hasField(where)
+    ? ["SHOW reads no points, so the conditions on fields were ignored"]
+    : [];
+}
+
+/** Grafana's editor lists tag values with all conditions of its panel. As in InfluxDB, those on fields count as true. */
+function withoutFields(where: Expression): Expression {
+  if (where.kind === "binary" && (where.operator === "and" || where.operator === "or"))
+    return { ...where, left: withoutFields(where.left), right: withoutFields(where.right) };
+  return hasField(where) ? { kind: "boolean", value: true, place: where.place } : where;
+}
+
+function hasField(tree: Expression): boolean {
+  if (tree.kind === "binary") return hasField(tree.left) || hasField(tree.right);
+  if (tree.kind === "call") return tree.inputs.some(hasField);
+  return tree.kind === "name" && (tree.cast ?? "tag") !== "tag";
 }
 
 /** SHOW reads no points. Such a comparison would be false, and the result empty without an explanation. */

@@ -1,6 +1,6 @@
 import type { Cast, Expression, Literal, Operator, Pattern } from "../ast.ts";
 import { errorAt, shown } from "./errors.ts";
-import { alternativesOf, patternOf } from "./patterns.ts";
+import { alternativesOf, patternOf, wholePatternOf } from "./patterns.ts";
 import type { Parsing, Token, Tokens } from "./tokens.ts";
 
 /** The limit of Ringtide's SQL. Each level uses stack when the tree is walked. */
@@ -80,7 +80,7 @@ function* match(tokens: Tokens, operator: "=~" | "!~", left: Operand): Parsing<O
   const token = tokens.takePattern();
   if (token === undefined) throw tokens.unexpected("regex");
   // Only a name is repeated for each alternative, because repeating a tree would multiply its size.
-  const rights = left.tree.kind === "name" ? yield* alternativesOf(token) : [yield* patternOf(token.text, token)];
+  const rights = left.tree.kind === "name" ? yield* alternativesOf(token) : [yield* wholePatternOf(token.text, token)];
   const equality = operator === "=~" ? "=" : "!=";
   const tests: Operand[] = [];
   for (const right of rights) {

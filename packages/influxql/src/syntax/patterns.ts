@@ -4,13 +4,14 @@ import { hasCode } from "@ringtide/common";
 import { compileRegexp } from "@ringtide/query";
 import type { Place } from "@ringtide/sql";
 import type { Literal, Pattern } from "../ast.ts";
+import { SAFE_LENGTH, splitPattern } from "./alternations.ts";
 import { errorAt } from "./errors.ts";
 import type { Parsing, Token } from "./tokens.ts";
 
-/** A pattern of this length without repetitions is within both limits of REGEXP, on characters and on instructions. */
-const SAFE_LENGTH = 900;
-/** One group of alternatives, with nothing around it that could repeat it or offer another alternative. */
-const LIST = /^((?:\(\?i\))?[^()|[\\]{0,100})\((?:\?:)?(.*)\)((?![*+?{])[^()|[]{0,100})$/s;
+/** Splitting repeats the text around a list, and several lists multiply. These bound the text of all attempts. */
+const MAX_GROWTH = 16;
+const MAX_SPLIT_CHARACTERS = 4 * 1024 * 1024;
+const EXACT_LIST = /^\^\((?:\?:)?(.*)\)\$$/s;
 /** An escaped punctuation mark, or a character with a meaning of its own. */
 const SPECIAL = /\\[ -/:-@[-`{-~]|[\\.+*?()|[\]{}^$]/g;
 
@@ -21,7 +22,7 @@ export function matcherOf({ source }: Pick<Pattern, "source">): (text: string) =
 }
 
 /** Throws unless the pattern compiles. */
-export function* patternOf(source: string, { offset, length }: Place): Parsing<Pattern> {
+export function* wholePatternOf(source: string, { offset, length }: Place): Parsing<Pattern> {
   try {
     compileRegexp(source);
   } catch (error) {
@@ -31,33 +32,47 @@ export function* patternOf(source: string, { offset, length }: Place): Parsing<P
   return { kind: "pattern", source, place: { offset, length } };
 }
 
+/** Like `wholePatternOf`, but splits the alternatives of a pattern that exceeds the limits. */
+export function* patternOf(source: string, { offset, length }: Place): Parsing<Pattern> {
+  const place = { offset, length };
+  const parts: string[] = [];
+  const open = [source];
+  let characters = Math.min(MAX_GROWTH * source.length, MAX_SPLIT_CHARACTERS);
+  for (let part = open.pop(); part !== undefined; part = open.pop()) {
+    try {
+      const pattern = yield* wholePatternOf(part, place);
+      if (part === source) return pattern;
+      parts.push(part);
+    } catch (error) {
+      const smaller = hasCode(error, "SQL_SEMANTIC") ? yield* splitPattern(part) : undefined;
+      if (smaller === undefined) throw error;
+      for (const one of smaller) {
+        characters -= one.length;
+        if (characters < 0) throw error;
+        open.push(one);
+      }
+      yield;
+    }
+  }
+  return { kind: "pattern", source, parts, place };
+}
+
 /**
  * Returns what the pattern of a condition stands for: a text matches if it equals one of the strings or matches one of
  * the patterns. Grafana writes the values of a variable as `/^(a|b|…)$/`, which is too long for one pattern in a fleet.
  */
 export function* alternativesOf(token: Token): Parsing<readonly (Pattern | Literal)[]> {
-  const [, before = "", list, after = ""] = token.text.length > SAFE_LENGTH ? (LIST.exec(token.text) ?? []) : [];
+  const [, list] = token.text.length > SAFE_LENGTH ? (EXACT_LIST.exec(token.text) ?? []) : [];
   const words = list === undefined ? undefined : yield* wordsIn(list);
-  if (words === undefined) return [yield* patternOf(token.text, token)];
   const place = { offset: token.offset, length: token.length };
-  if (before === "^" && after === "$") {
-    const strings: Literal[] = [];
-    for (const word of words)
-      if (strings.push({ kind: "string", value: word.replaceAll(/\\(.)/g, "$1"), place }) % 1024 === 0) yield;
-    return strings;
+  if (words === undefined) {
+    const { parts = [token.text] } = yield* patternOf(token.text, place);
+    return parts.map((source) => ({ kind: "pattern", source, place }));
   }
-  const patterns: Pattern[] = [];
-  let part: string[] = [];
-  let length = before.length + after.length;
-  for (const [at, word] of words.entries()) {
-    part.push(word);
-    length += word.length + 2;
-    if (at + 1 < words.length && length + (words[at + 1]?.length ?? 0) <= SAFE_LENGTH) continue;
-    patterns.push(yield* patternOf(`${before}(?:${part.join("|")})${after}`, place));
-    part = [];
-    length = before.length + after.length;
-  }
-  return patterns;
+  const strings: Literal[] = [];
+  for (const word of words)
+    if (strings.push({ kind: "string", value: word.replaceAll(/\\(.)/g, "$1"), place }) % 1024 === 0) yield;
+  return strings;
 }
 
 /** Splits alternatives, which keep their escapes. Returns undefined unless all of them are plain text. */
