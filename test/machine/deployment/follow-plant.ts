@@ -38,7 +38,11 @@ async function install(machine: Machine): Promise<void> {
   await refuses(machine, `${setup} --set mqtt_prot=1884`, /mqtt_prot.*mqtt_port/);
   const broker = `node -e 'require("net").createServer().listen(1883, () => console.log("up"))'`;
   await refuses(machine, `coproc ${broker}; trap 'kill $!' EXIT; read <&$COPROC; ${setup}`, /1883.*--set mqtt_port/);
-  shows("setup prints", await type(machine, setup), /web console +http:\/\/10\.0\.0\.1:18080\//);
+  shows(
+    "setup prints",
+    await type(machine, setup),
+    /timestamp_precision=ns[\s\S]*New password[\s\S]*web console +http:\/\/10\.0\.0\.1:18080\//,
+  );
   await refuses(machine, setup, /already has a configuration/);
   shows("without a password", await sql("root:root", "SHOW DATABASES"), /UNAUTHENTICATED/);
   check("files with the password", await machine.run("grep -rls ecret' ''\"1' /etc /var/lib/ringtide || true"), "");

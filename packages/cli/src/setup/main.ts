@@ -8,7 +8,9 @@ const NODE = `$0 node ADDRESS [--join HOST] [--set KEY=VALUE ...]
 
 Installs a node as the systemd service ringtide, and starts it. The node listens on ADDRESS, which is this machine's address or host name. Its configuration is in /etc/ringtide, and its data in /var/lib/ringtide.
 
-Without --join, the node forms a cluster on its own, and the command asks for a password for the user root.`;
+Without --join, the node forms a cluster on its own, and the command asks for a password for the user root.
+
+A cluster stores times in milliseconds, and this cannot be changed later. For nanoseconds, as in InfluxDB, add --set timestamp_precision=ns on every node.`;
 
 const BACKUP = `$0 backup DIRECTORY [--at HH:MM] [--keep LIST]
 

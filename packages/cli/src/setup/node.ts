@@ -48,6 +48,10 @@ const PASSWORD_FILE = `${STATE}/first-password`;
 const MARKERS = ["identity.json", "disk.json", "restore.json", "hardstate"];
 const MAX_WAIT_MS = 60_000;
 const POLL_MS = 200;
+/** Comes before the password prompt, when nothing has been changed yet. A question of its own would block scripts. */
+const PRECISION_OFFER = `The new cluster will store times in milliseconds, and this cannot be changed later.
+Points of one series within the same millisecond overwrite each other.
+To store nanoseconds, as InfluxDB does, press Ctrl-C now and add --set timestamp_precision=ns.`;
 
 interface NodeFlags {
   readonly address: string;
@@ -80,6 +84,7 @@ export async function setUpNode(flags: NodeFlags): Promise<void> {
   const [first = ""] = directories;
   const hasData = await checkOldData(first, config, flags);
   const isNewCluster = join === undefined && restore === undefined && !hasData;
+  if (isNewCluster && keys["timestamp_precision"] === undefined) say(PRECISION_OFFER);
   const password = isNewCluster ? await newPassword(flags.passwordFile) : undefined;
   const secret = keys["internal_secret"] ?? (await secretFor(flags));
   const files = filesOf({ ...keys, internal_secret: secret });
