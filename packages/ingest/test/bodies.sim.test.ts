@@ -1,9 +1,11 @@
 import { sleep } from "@ringtide/common";
 import type { Caller } from "@ringtide/session";
 import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { BodyWrite, type Report } from "../src/lines/body.ts";
+import { BodyWrite } from "../src/lines/body.ts";
 import { ExportFile } from "../src/lines/export-file.ts";
 import { NameCache } from "../src/lines/name-cache.ts";
+import { RecentLines } from "../src/lines/recent-lines.ts";
+import type { Report } from "../src/lines/report.ts";
 import { BatchWriter } from "../src/rows/batch-writer.ts";
 import type { RowBatch } from "../src/rows/row-batch.ts";
 import { TestNode } from "./mqtt/support.ts";
@@ -32,9 +34,10 @@ function write(
       if (typeof part === "number") await sleep(node.host.clock, part);
       else yield new TextEncoder().encode(part);
   }
+  const cache = new NameCache();
   return node.run(
     new BodyWrite(
-      { host: node.host, cache: new NameCache(), writer },
+      { host: node.host, cache, recentLines: () => new RecentLines(cache), writer },
       { ...caller, logInMs },
       new ExportFile("db", ""),
       "ms",

@@ -12,7 +12,8 @@ it.each([
   ['a\\ b,k\\==1.5,p:=% x:\\"=-3i', 'root.db."a b"."k=:1.5".p%3A:%."x%3A"""', 7n, -3n],
   ["\uFEFF  m  v=T \t-5 \r\n", "root.db.m.v", -5n, true],
   ['m v="a\\"\\\\\\n\nb"\r\n', "root.db.m.v", 7n, 'a"\\\\n\nb'],
-  ["m v=1,time=2,v=9223372036854775807u", "root.db.m.v", 7n, 2n ** 63n - 1n],
+  ["m v=1,v=9223372036854775807u", "root.db.m.v", 7n, 2n ** 63n - 1n],
+  ["m time=1", "root.db.m.time_", 7n, 1],
   ["m v=-.5e+1 9223372036854775806", "root.db.m.v", 2n ** 63n - 2n, -5],
 ])("parses %j", (line, path, time, value) => {
   expect(parsed(line)).toMatchObject({ points: [[path, time, value, 1]], refusals: [] });
@@ -25,7 +26,6 @@ it.each([
   ["m,t=a=b v=1", "invalid tag format"],
   ["m,t=1,t=2 v=1", "duplicate tags"],
   ["m,time=1 v=1", "invalid tag key"],
-  ["m time=1", "invalid field name"],
   ["m v=1,", "invalid field format"],
   ["m v=", "missing field value"],
   ["m v=NaN", "invalid number"],

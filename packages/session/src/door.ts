@@ -69,6 +69,9 @@ export type Protocol = "sql" | "rest" | "line" | "mqtt" | "influxql";
 /** Why a protocol changed or skipped input that it did not refuse. */
 export type Adjustment =
   | "timeTruncated"
+  | "timeCollided"
+  | "timeIn1970"
+  | "fieldRenamed"
   | "retainedSkipped"
   | "systemTopicSkipped"
   | "valueSkipped"

@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { promisify } from "node:util";
 import { PROJECT } from "../../support/scripts.ts";
@@ -11,6 +11,7 @@ const CACHE = join(PROJECT, "node_modules/.cache/compat");
 
 export const TELEGRAF = join(CACHE, "guides-telegraf");
 export const PYTHON = join(CACHE, "guides-python/bin/python");
+export const JAVA_LIBRARIES = join(CACHE, "guides-java");
 /** Scripts that run in this directory can import the npm packages. */
 export const NODE_KIT = join(CACHE, "guides-node");
 
@@ -30,6 +31,13 @@ const FETCHERS: Readonly<Record<string, () => Promise<void>>> = {
     const flags = ["-mod=readonly", "-buildvcs=false", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w"];
     const options = { cwd: join(import.meta.dirname, "telegraf"), env: { ...process.env, CGO_ENABLED: "0" } };
     await run("go", ["build", ...flags, "-o", TELEGRAF, "."], options);
+  },
+  mvn() {
+    const pom = join(import.meta.dirname, "java/pom.xml");
+    return unlessInstalled("java", readFileSync(pom, "utf8"), async () => {
+      rmSync(JAVA_LIBRARIES, { recursive: true, force: true });
+      await run("mvn", ["-q", "-B", "-f", pom, "dependency:copy-dependencies", `-DoutputDirectory=${JAVA_LIBRARIES}`]);
+    });
   },
   python3: () =>
     unlessInstalled("python", readFileSync(join(import.meta.dirname, "requirements.txt"), "utf8"), async () => {

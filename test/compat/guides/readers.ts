@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { NODE_KIT } from "./kits.ts";
+import { join } from "node:path";
+import { JAVA_LIBRARIES, NODE_KIT } from "./kits.ts";
 import { deployFlow } from "./node-red.ts";
 import { LANGUAGES } from "./senders.ts";
 import { blockOf, PASSWORD, Program, type Site } from "./site.ts";
@@ -174,6 +175,23 @@ export const READERS: readonly Reader[] = [
     name: "home_assistant",
     needs: ["python3"],
     read: async (site) => void (await outputOf(site, "python3", HOME_ASSISTANT)),
+  },
+  {
+    name: "java_batches",
+    needs: ["java", "mvn"],
+    async read(site) {
+      await site.sql("GRANT USER app PRIVILEGES INSERT_TIMESERIES, READ_TIMESERIES ON root.batches");
+      const java = ["java", "-cp", `${JAVA_LIBRARIES}/*`, join(import.meta.dirname, "java/Batches.java")];
+      const program = new Program([...java, site.adapt("http://10.0.0.1:8086"), "app", PASSWORD], site.directory);
+      await program.ended();
+      assert.deepEqual(program.output.trim().split("\n"), [
+        "create: error=null",
+        "type: FieldTypeConflictException",
+        "type: 4999 stored",
+        "close: UnableToParseException",
+        "close: 4999 stored",
+      ]);
+    },
   },
 ];
 

@@ -101,7 +101,7 @@ function lineMaker(random: SeededRandom): (unit: string) => string {
     return type === "i" ? `${random.below(2e9) - 1e9}i` : String((random.unit() - 0.5) * 10 ** random.between(-9, 22));
   };
   return (unit) => {
-    if (random.chance(0.01)) return random.pick(["", "  ", "# comment", "m", "m f", "m f=1,", "m =1", "m time=1"]);
+    if (random.chance(0.01)) return random.pick(["", "  ", "# comment", "m", "m f", "m f=1,", "m =1"]);
     const [measurement, ...tags] = random.pick(series);
     const key = measurement + (random.chance(0.5) ? tags : tags.toReversed()).join("") + rarely(BAD_TAGS, "");
     const pairs = Array.from({ length: 1 + random.below(5) }, () => random.pick(fields)).map(
@@ -110,7 +110,7 @@ function lineMaker(random: SeededRandom): (unit: string) => string {
     const extremes =
       unit === "n" ? ["9223372036854775806", "1700000000123456789", "-1700000000123456789"] : ["1700000000123"];
     const time = rarely(BAD_TIMES, rarely(extremes, String(random.below(14) - 3)));
-    return `${key}${rarely(["  "], " ")}${pairs.join()}${rarely([",time=1"], "")}${rarely(["  "], " ")}${time}${rarely([" "], "")}`;
+    return `${key}${rarely(["  "], " ")}${pairs.join()}${rarely(["  "], " ")}${time}${rarely([" "], "")}`;
   };
 }
 
@@ -166,7 +166,8 @@ it.skipIf(!hasInflux)("InfluxDB behaves as the manual's table of differences say
     ["crlf f=1 1\r\n", 400],
     ["\uFEFFbom f=1 1", 204],
     ["unsigned f=1u 1", 400],
-    ["typed,t=a f=1 1", 204],
+    ["typed,t=a f=1,time=1 1", 204],
+    ["only time=1 1", 400],
     ["typed,t=a f=2i,fother=2 2", 400],
     ["typed,t=b f=3i 3", 400],
     ['open s="a 1\nopen f=2 2\nopen s="b" 3\nopen f=4 4', 400],

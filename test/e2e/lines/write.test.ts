@@ -125,7 +125,7 @@ describe("a write", () => {
     const counts = (): Promise<number[]> =>
       Promise.all(["timeTruncated", "valueSkipped", "expired"].map((how) => metric(`protocol_adjusted_total.*${how}`)));
     const before = await counts();
-    expect((await post("/write?db=old", "m v=1,time=1 1000001\nm v=1 2000000\nm v=2")).status).toBe(204);
+    expect((await post("/write?db=old", "m v=1,v=1 1000001\nm v=1 2000000\nm v=2")).status).toBe(400);
     expect((await counts()).map((count, i) => count - (before[i] ?? 0))).toEqual([1, 1, 2]);
   });
 
@@ -259,11 +259,13 @@ describe("bad input", () => {
   });
 });
 
-it("answers InfluxDB's probes, and changes nothing on GET", async () => {
+it("answers InfluxDB's probes, and changes nothing on a browser's GET", async () => {
   const ping = await send(`${urlOf(state, "influx")}/ping`);
   expect([ping.status, ping.headers.get("x-influxdb-version")]).toEqual([204, expect.stringMatching(/^1\.8/)]);
   expect(JSON.parse((await send(`${urlOf(state, "influx")}/health`)).text)).toMatchObject({ status: "pass" });
-  expect((await send(`${urlOf(state)}/query?q=CREATE+DATABASE+x`)).status).toBe(400);
+  expect(
+    (await send(`${urlOf(state)}/query?q=CREATE+DATABASE+x`, undefined, { "user-agent": "Mozilla/5.0" })).status,
+  ).toBe(400);
 });
 
 it("responds with 503 while the cluster is read-only, even if a line is bad", async () => {

@@ -1,44 +1,28 @@
-import { type ErrorCode, RingtideError, yieldTurn } from "@ringtide/common";
+import { RingtideError, yieldTurn } from "@ringtide/common";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { BatchWriter } from "../rows/batch-writer.ts";
 import { RowBatch } from "../rows/row-batch.ts";
 import type { ExportFile } from "./export-file.ts";
 import type { NameCache } from "./name-cache.ts";
 import { LineParser, type LineRefusal } from "./parser.ts";
+import type { Collision, RecentLines } from "./recent-lines.ts";
+import { collisionLoss, describe, expiredLines, type Loss, Report } from "./report.ts";
 import { LineStream } from "./stream.ts";
-import type { TimeUnit } from "./times.ts";
+import { isFinerThan, type TimeUnit } from "./times.ts";
 
 /** The input that is parsed without yielding to the event loop. */
 const STRETCH_BYTES = 256 * 1024;
-const NAMED_LINES = 10;
 
 /** What the requests of one port share. */
 export interface LineParts {
   readonly host: DoorHost;
   readonly cache: NameCache;
+  /** Allocates its memory at the first call. */
+  readonly recentLines: () => RecentLines;
   readonly writer: BatchWriter;
 }
 
-/** The outcome of a body. */
-export class Report {
-  points = 0;
-  /** The lines that were refused, entirely or in part. */
-  badLines = 0;
-  readonly codes = new Set<ErrorCode>();
-  /** The first refusal of each of the first bad lines. */
-  first: readonly LineRefusal[] = [];
-
-  /** Takes all refusals of the lines that follow those already added. */
-  add(refusals: readonly LineRefusal[]): void {
-    const sorted = refusals.toSorted((a, b) => a.origin - b.origin);
-    const lines = sorted.filter(({ origin }, i) => origin !== sorted[i - 1]?.origin);
-    for (const { code } of refusals) this.codes.add(code);
-    this.badLines += lines.length;
-    this.first = [...this.first, ...lines.slice(0, NAMED_LINES - this.first.length)];
-  }
-}
-
-/** A refusal takes about this much memory until its batch is written. */
+/** A refusal or collision takes about this much memory until its batch is written. */
 const REFUSAL_BYTES = 256;
 
 /** Writes one body of any size. While a batch is being written, the next one is parsed, and no more than that. */
@@ -49,6 +33,7 @@ export class BodyWrite {
   readonly #report = new Report();
   #batch = new RowBatch();
   #refusals: LineRefusal[] = [];
+  #collisions: Collision[] = [];
   #writing: Promise<void> = Promise.resolve();
   /**
    * The latest wait, for the login or a batch. The rest of the body may have arrived before it, so it counts against the
@@ -60,13 +45,16 @@ export class BodyWrite {
     this.#parts = parts;
     this.#caller = caller;
     this.#waitedMs = caller.logInMs ?? 0;
+    const precision = parts.host.config.timestampPrecision;
+    const recentLines = isFinerThan(unit, precision) ? parts.recentLines() : undefined;
     this.#parser = new LineParser(parts.cache, {
       database: file.path,
       file,
       unit,
-      precision: parts.host.config.timestampPrecision,
+      precision,
       now: caller.node.cluster.time.nowTicks(),
       refuse: (refusal) => this.#refusals.push(refusal),
+      observe: recentLines?.observer((collision) => this.#collisions.push(collision)),
     });
   }
 
@@ -81,7 +69,8 @@ export class BodyWrite {
         const piece = chunk.subarray(at, at + STRETCH_BYTES);
         stream.take(this.#batch, piece);
         if (stream.isStuck) await this.#giveUp();
-        if (this.#batch.sizeBytes + REFUSAL_BYTES * this.#refusals.length >= this.#parts.writer.maxBatchBytes) {
+        const refusalBytes = REFUSAL_BYTES * (this.#refusals.length + this.#collisions.length);
+        if (this.#batch.sizeBytes + refusalBytes >= this.#parts.writer.maxBatchBytes) {
           const sinceMs = clock.monotonicMs();
           await shared.inTime(this.#writing);
           this.#waitedMs = clock.monotonicMs() - sinceMs;
@@ -128,24 +117,42 @@ export class BodyWrite {
 
   /** Writes the current batch after the one before it, so that the later of two points wins. */
   #send(): void {
-    const { host, writer } = this.#parts;
+    const { host } = this.#parts;
     const batch = this.#batch;
     const unparsed = this.#refusals;
+    const collisions = this.#collisions;
     this.#batch = new RowBatch();
+    this.#collisions = [];
     this.#refusals = [];
     this.#parser.countAdjustments(host.protocols, "line");
     for (const [code, all] of Map.groupBy(unparsed, (refusal) => refusal.code))
       host.protocols.refused("line", code, all.length, describe(all[0] as LineRefusal));
-    this.#writing = this.#writing.then(async () => {
-      const outcome = batch.rows === 0 ? undefined : await writer.write(this.#caller, batch);
-      this.#report.points += outcome?.points ?? 0;
-      this.#report.add([...unparsed, ...(outcome?.refusals ?? [])]);
-    });
+    this.#writing = this.#writing.then(() => this.#write(batch, unparsed, collisions));
     // The next wait gets the error. There is none if the body fails first, and then the client gets that error.
     this.#writing.catch(() => undefined);
   }
-}
 
-export function describe({ origin, message, text }: LineRefusal): string {
-  return text === undefined ? `line ${origin}: ${message}` : `line ${origin}: unable to parse '${text}': ${message}`;
+  async #write(batch: RowBatch, unparsed: readonly Loss[], collisions: readonly Collision[]): Promise<void> {
+    if (batch.rows === 0) return this.#report.add(0, unparsed);
+    const { host, writer } = this.#parts;
+    const precision = host.config.timestampPrecision;
+    const { points, refusals, expired } = await writer.write(this.#caller, batch);
+    const { ttls } = this.#caller.node.cluster.metaState;
+    const tooOld = expired === undefined ? [] : expiredLines(batch, refusals, { expired, ttls, precision });
+    const losses: Loss[] = [...unparsed, ...refusals, ...tooOld];
+    // A value that was not stored has overwritten nothing, and its line is reported anyway.
+    const badLines = new Set<number | undefined>(losses.map(({ origin }) => origin));
+    let overwritten = 0;
+    let example = "";
+    for (const collision of collisions) {
+      if (badLines.has(collision.line) || badLines.has(collision.earlierLine)) continue;
+      const loss = collisionLoss(collision, precision);
+      overwritten += collision.points;
+      example ||= describe(loss);
+      // Otherwise all points of this request can be read.
+      if (collision.earlierLine !== undefined) losses.push(loss);
+    }
+    if (overwritten > 0) host.protocols.adjusted("line", "timeCollided", overwritten, example);
+    this.#report.add(points, losses);
+  }
 }

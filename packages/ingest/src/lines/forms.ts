@@ -1,6 +1,7 @@
 import type { RingtideError } from "@ringtide/common";
 import { type HttpResponse, influxResponse } from "@ringtide/http";
 import type { DoorHost } from "@ringtide/session";
+import { finalText, transientText } from "./phrases.ts";
 
 /** The codes of version 2, by status. */
 const V2_CODES: Readonly<Record<number, string>> = {
@@ -23,5 +24,6 @@ export function failure(host: DoorHost, form: ErrorForm, error: RingtideError, s
   const { code, message } = error;
   host.calls.failed(error);
   host.protocols.refused("line", code, 1, message);
-  return influxResponse(status, form(`${message} (${code})`, status), message);
+  const text = status < 500 ? finalText(message, [code]) : transientText(message);
+  return influxResponse(status, form(`${text} (${code})`, status), text);
 }

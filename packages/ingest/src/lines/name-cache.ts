@@ -7,6 +7,8 @@ export interface Shape {
   readonly layout: Layout | undefined;
   /** The positions of the fields that are written, or undefined for all. */
   readonly kept: readonly number[] | undefined;
+  /** The name under which a field called `time` is stored, if the line has one. */
+  readonly timeName: string | undefined;
 }
 
 /**
@@ -27,6 +29,8 @@ export class Name {
   firstField: Name | undefined = undefined;
   /** For a field: the shape of the last line that ended with it. */
   shape: Shape | undefined = undefined;
+  /** For a series key: a hash that does not depend on the order of its tags. Computed when it is needed. */
+  textHash: number | undefined = undefined;
 
   constructor(scope: Name["scope"], hash: number, offset: number, bytes: Uint8Array, text: string) {
     this.scope = scope;
@@ -35,6 +39,13 @@ export class Name {
     this.length = bytes.length;
     this.text = text;
     this.hasLineBreak = bytes.includes(0x0a);
+  }
+
+  /** Returns the fields of a line that ends with this one. */
+  fieldsOfLine(): readonly string[] {
+    const names = [this.text];
+    for (let field = this.scope; typeof field === "object"; field = field.scope) names.push(field.text);
+    return names.reverse();
   }
 }
 
@@ -48,6 +59,8 @@ const FIRST_ARENA_BYTES = 4096;
 export class NameCache {
   /** The series key of the last line. */
   lastKey: Name | undefined;
+  /** Changes when the cache is emptied. */
+  generation = 0;
   readonly #maxBytes: number;
   /** A name replaces another with the same hash, so that collisions cannot slow down a lookup. */
   readonly #byHash = new Map<number, Name>();
@@ -114,6 +127,7 @@ export class NameCache {
   trim(): void {
     if (this.#usedBytes <= this.#maxBytes) return;
     this.#byHash.clear();
+    this.generation++;
     this.lastKey = undefined;
     this.#arenaBytes = 0;
     this.#usedBytes = 0;

@@ -7,6 +7,7 @@ import * as syntax from "./bytes.ts";
 import type { ExportFile } from "./export-file.ts";
 import type { Name, NameCache, Shape } from "./name-cache.ts";
 import { deviceOf, malformed, measurementOf } from "./paths.ts";
+import type { LineObserver } from "./recent-lines.ts";
 import { TimeReader, type TimeUnit } from "./times.ts";
 import { BAD, INCOMPLETE, TOO_LARGE, ValueReader } from "./values.ts";
 
@@ -41,6 +42,8 @@ export interface ParserOptions {
   /** The cluster's time, for lines without a timestamp. A function may return undefined to skip a line. */
   readonly now: bigint | ((device: string) => bigint | undefined);
   readonly refuse: (refusal: LineRefusal) => void;
+  /** Gets each line that has a timestamp. */
+  readonly observe?: LineObserver | undefined;
 }
 
 /** Parses the lines of one body or message into batches. A bad line is refused, and has no effect on the others. */
@@ -57,6 +60,14 @@ export class LineParser {
   #origin: number | undefined;
   readonly #truncated = { count: 0, example: "" };
   readonly #skipped = { count: 0, example: "" };
+  readonly #renamed = { count: 0, example: "" };
+  readonly #in1970 = { count: 0, example: "" };
+  readonly #adjustments = [
+    ["timeTruncated", this.#truncated],
+    ["valueSkipped", this.#skipped],
+    ["fieldRenamed", this.#renamed],
+    ["timeIn1970", this.#in1970],
+  ] as const;
   #bytes = NO_BYTES;
   #view = NO_VIEW;
   #end = 0;
@@ -117,12 +128,10 @@ export class LineParser {
 
   /** Counts what the lines so far have lost without being refused. */
   countAdjustments(counts: Pick<ProtocolCounts, "adjusted">, protocol: Protocol): void {
-    const truncated = this.#truncated;
-    const skipped = this.#skipped;
-    if (truncated.count > 0) counts.adjusted(protocol, "timeTruncated", truncated.count, truncated.example);
-    if (skipped.count > 0) counts.adjusted(protocol, "valueSkipped", skipped.count, skipped.example);
-    truncated.count = 0;
-    skipped.count = 0;
+    for (const [how, events] of this.#adjustments) {
+      if (events.count > 0) counts.adjusted(protocol, how, events.count, events.example);
+      events.count = 0;
+    }
   }
 
   /** Returns the position of the next line, BAD or INCOMPLETE. */
@@ -151,10 +160,23 @@ export class LineParser {
     const time = hasTime ? this.#times.read(bytes, timeStart, timeEnd) : this.#now(key.text);
     if (time === undefined && hasTime) return this.#fail(timeOutOfRange(this.#options.unit));
     if (time === undefined) batch.dropRow();
-    else if (!this.#endRow(batch, key.text, time)) return BAD;
-    if (hasTime && this.#times.wasTruncated && this.#truncated.count++ === 0)
-      this.#truncated.example = `${key.text}: time ${textOf(bytes, timeStart, timeEnd)} is stored as ${time} ${this.#options.precision}`;
+    else {
+      this.#endRow(batch, key.text, time);
+      if (hasTime) this.#checkTime(key, time, timeStart, timeEnd);
+    }
     return lineEnd + 1;
+  }
+
+  /** Counts a timestamp that was truncated, or that probably has another unit than the request says. */
+  #checkTime(key: Name, time: number | bigint, from: number, to: number): void {
+    const { observe, now, unit, precision } = this.#options;
+    const { restNanos } = this.#times;
+    observe?.(key, this.#found as Name, Number(time), restNanos, this.line);
+    if (restNanos !== 0 && this.#truncated.count++ === 0)
+      this.#truncated.example = `${key.text}: time ${textOf(this.#bytes, from, to)} is stored as ${time} ${precision}`;
+    const likely = typeof now === "bigint" ? this.#times.likelyUnit(now) : undefined;
+    if (likely !== undefined && this.#in1970.count++ === 0)
+      this.#in1970.example = `time ${textOf(this.#bytes, from, to)} was read as ${unit}, but probably needs precision=${likely}: ${key.text}`;
   }
 
   /** True for a comment, and for a statement in the header of an exported file. */
@@ -253,42 +275,37 @@ export class LineParser {
     return to + 1;
   }
 
-  #endRow(batch: RowBatch, device: string, time: number | bigint): boolean {
+  #endRow(batch: RowBatch, device: string, time: number | bigint): void {
     const last = this.#found as Name;
     const count = this.#fieldCount;
     let shape = last.shape;
     for (let i = 0; i < count && shape !== undefined; i++) if (shape.types[i] !== types[i]) shape = undefined;
     if (shape === undefined) {
       if (last.shape === undefined) this.#cache.count(256 + 24 * count);
-      shape = shapeOf(namesUpTo(last), types.slice(0, count));
+      shape = shapeOf(last.fieldsOfLine(), types.slice(0, count));
       last.shape = shape;
     }
-    if (shape.kept !== undefined && !this.#leaveOut(batch, device, shape.kept)) return false;
+    if (shape.kept !== undefined) this.#leaveOut(batch, device, shape.kept);
+    if (shape.timeName !== undefined && this.#renamed.count++ === 0)
+      this.#renamed.example = `the field time is stored as ${device}.${shape.timeName}`;
     if (shape.layout === undefined) batch.dropRow();
     else batch.endRow(device, shape.layout, time, this.#origin ?? this.line);
-    return true;
   }
 
-  /** Removes the values that are not kept, and reports each. Returns false if that makes the line BAD. */
-  #leaveOut(batch: RowBatch, device: string, kept: readonly number[]): boolean {
+  /** Removes the values that are not kept, and reports each. */
+  #leaveOut(batch: RowBatch, device: string, kept: readonly number[]): void {
     const origin = this.#origin ?? this.line;
     const { refuse } = this.#options;
-    const names = namesUpTo(this.#found as Name);
-    if (names.every((name) => name === "time")) {
-      this.#fail(malformed('invalid field name: a field cannot be called "time"'));
-      return false;
-    }
+    const names = (this.#found as Name).fieldsOfLine();
     const isKept = new Set(kept);
     for (const [i, name] of names.entries()) {
       if (isKept.has(i)) continue;
       const path = `${device}.${shown(name)}`;
       if (types[i] === TOO_LARGE)
         refuse({ origin, code: "VALUE_OUT_OF_RANGE", message: `${path}: the unsigned integer is too large for INT64` });
-      else if (this.#skipped.count++ === 0)
-        this.#skipped.example = `${path}: ${name === "time" ? "a field cannot have this name" : "a line has this field twice"}`;
+      else if (this.#skipped.count++ === 0) this.#skipped.example = `${path}: a line has this field twice`;
     }
     batch.keepValues(kept);
-    return true;
   }
 
   #fail(reason: Reason): number {
@@ -355,20 +372,20 @@ function lineFeedsIn(bytes: Uint8Array, from: number, to: number): number {
   return count;
 }
 
-function namesUpTo(last: Name): readonly string[] {
-  const names: string[] = [];
-  for (let field: Name["scope"] = last; typeof field === "object"; field = field.scope) names.push(field.text);
-  return names.reverse();
-}
-
-/** As in InfluxDB, the last of two fields with one name wins, and a field called `time` is skipped. */
+/** As in InfluxDB, the last of two fields with one name wins. */
 function shapeOf(names: readonly string[], given: Uint8Array): Shape {
   const lastPlaces = new Map(names.map((name, i) => [name, i]));
-  const kept = names.flatMap((name, i) =>
-    lastPlaces.get(name) === i && name !== "time" && given[i] !== TOO_LARGE ? i : [],
-  );
-  const measurements = kept.map((i) => names[i] as string);
+  const kept = names.flatMap((name, i) => (lastPlaces.get(name) === i && given[i] !== TOO_LARGE ? i : []));
+  // A result in InfluxQL cannot have a second column called time.
+  let timeName = "time_";
+  while (lastPlaces.has(timeName)) timeName += "_";
+  const measurements = kept.map((i) => (names[i] === "time" ? timeName : (names[i] as string)));
   const keptTypes = kept.map((i) => given[i] as FieldType);
   const layout = kept.length === 0 ? undefined : layoutFor(measurements, keptTypes);
-  return { types: given, layout, kept: kept.length === names.length ? undefined : kept };
+  return {
+    types: given,
+    layout,
+    kept: kept.length === names.length ? undefined : kept,
+    timeName: measurements.includes(timeName) ? timeName : undefined,
+  };
 }

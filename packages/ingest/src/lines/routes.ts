@@ -11,10 +11,13 @@ import {
 } from "@ringtide/http";
 import type { Caller, DoorHost } from "@ringtide/session";
 import { BatchWriter } from "../rows/batch-writer.ts";
-import { BodyWrite, describe, type LineParts, type Report } from "./body.ts";
+import { BodyWrite, type LineParts } from "./body.ts";
 import { ExportFile } from "./export-file.ts";
 import { type ErrorForm, failure, V1_ERROR, V2_ERROR, V3_ERROR } from "./forms.ts";
 import { NameCache } from "./name-cache.ts";
+import { finalText } from "./phrases.ts";
+import { RecentLines } from "./recent-lines.ts";
+import { describe, type Report } from "./report.ts";
 import type { TimeUnit } from "./times.ts";
 
 /** One version of InfluxDB's write API. */
@@ -38,7 +41,10 @@ const APIS: readonly Api[] = [
     precisions: ["auto", "nanosecond", "microsecond", "millisecond", "second"],
     error: V3_ERROR,
     partial: (report) => ({
-      error: `partial write of line protocol occurred: ${summaryOf(report)}`,
+      error: finalText(
+        `partial write of line protocol occurred: ${summaryOf(report)}${adviceFor(report)}`,
+        report.codes,
+      ),
       data: report.first.map(({ origin, message, text = "" }) => {
         return { original_line: text, line_number: origin, error_message: message };
       }),
@@ -60,7 +66,13 @@ const UNITS = new Map<string, TimeUnit>([
 
 /** Returns the routes that write line protocol. */
 export function lineRoutes(host: DoorHost): readonly Route<Caller>[] {
-  const parts: LineParts = { host, cache: new NameCache(), writer: new BatchWriter(host, "line") };
+  const cache = new NameCache();
+  let recent: RecentLines | undefined;
+  const recentLines = (): RecentLines => {
+    recent ??= new RecentLines(cache);
+    return recent;
+  };
+  const parts: LineParts = { host, cache, recentLines, writer: new BatchWriter(host, "line") };
   return APIS.map(
     (api): Route<Caller> => ({
       path: api.path,
@@ -93,13 +105,20 @@ async function write(parts: LineParts, api: Api, request: HttpRequest, caller: C
   const isForbidden = report.points === 0 && report.codes.size === 1 && report.codes.has("NO_PERMISSION");
   const status = isForbidden ? 403 : 400;
   const lines = report.first.map(describe).join("\n");
-  const message = `${isForbidden ? "forbidden" : "partial write"}: ${summaryOf(report)}: ${lines} dropped=${report.badLines}`;
+  const text = `${isForbidden ? "forbidden" : "partial write"}: ${summaryOf(report)}: ${lines}${adviceFor(report)}`;
+  const message = `${finalText(text, report.codes)} dropped=${report.badLines}`;
   return influxResponse(status, api.partial?.(report) ?? api.error(message, status), message);
 }
 
 function summaryOf({ badLines, first, points }: Report): string {
   const named = badLines > first.length ? `; the first ${first.length}` : "";
   return `${badLines} ${badLines === 1 ? "line has" : "lines have"} errors, ${points} ${points === 1 ? "point was" : "points were"} written${named}`;
+}
+
+function adviceFor({ hasLossIn1970 }: Report): string {
+  return hasLossIn1970
+    ? "; some times are in January 1970: set the parameter precision to the unit of the timestamps, such as precision=s or precision=ms"
+    : "";
 }
 
 function invalid(message: string): RingtideError {

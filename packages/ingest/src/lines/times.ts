@@ -14,11 +14,25 @@ const MAX_NANOS = 2n ** 63n - 2n;
 /** Up to here, a time in microseconds is a safe integer. */
 const FAST_SECONDS = 9e9;
 const MAX_DIGITS = 64;
+/** Today's time falls into January 1970 if it is read in a unit that is at least 1,000 times too fine. */
+const JANUARY_SECONDS = 31 * 86_400;
+const YEAR_SECONDS = 365 * 86_400;
+
+export function isInJanuary1970(time: number | bigint, precision: Precision): boolean {
+  return time >= 0 && time < JANUARY_SECONDS * (1e9 / NANOS[precision]);
+}
+
+/** True if timestamps in this unit can have digits below the precision. */
+export function isFinerThan(unit: TimeUnit, precision: Precision): boolean {
+  return NANOS[unit === "auto" ? "ns" : unit] < NANOS[precision];
+}
 
 /** Converts the timestamps of lines to the cluster's precision. */
 export class TimeReader {
-  /** True if the last timestamp had digits below that precision. */
-  wasTruncated = false;
+  /** The part of the last timestamp that is below that precision. */
+  restNanos = 0;
+  /** The last timestamp as it was sent if it is in January 1970, and otherwise 0. */
+  #early = 0;
   readonly #unit: TimeUnit;
   readonly #tickNanos: number;
 
@@ -41,19 +55,28 @@ export class TimeReader {
     const unitNanos = NANOS[unit];
     const point = Math.max(from, to - FRACTION_DIGITS[unit]);
     const seconds = digitsOf(bytes, from, point) * Math.max(1, unitNanos / 1e9);
+    this.#early = !isNegative && seconds < JANUARY_SECONDS ? digitsOf(bytes, from, to) : 0;
     if (isNegative || seconds >= FAST_SECONDS) return this.#exact(BigInt(textOf(bytes, from, to)) * BigInt(unitNanos));
     const nanos = digitsOf(bytes, point, to) * unitNanos;
     const tickNanos = this.#tickNanos;
     const ticks = Math.floor(nanos / tickNanos);
-    this.wasTruncated = ticks * tickNanos !== nanos;
+    this.restNanos = nanos - ticks * tickNanos;
     return tickNanos === 1 ? BigInt(seconds) * 1_000_000_000n + BigInt(nanos) : seconds * (1e9 / tickNanos) + ticks;
+  }
+
+  /** If the last timestamp is in January 1970, returns the unit in which it is within the last 20 years or the next. */
+  likelyUnit(now: bigint): KnownUnit | undefined {
+    if (this.#early === 0) return undefined;
+    const unit = guessed(this.#early);
+    const ageSeconds = (Number(now) * this.#tickNanos - this.#early * NANOS[unit]) / 1e9;
+    return unit !== this.#unit && ageSeconds > -YEAR_SECONDS && ageSeconds < 20 * YEAR_SECONDS ? unit : undefined;
   }
 
   #exact(nanos: bigint): bigint | undefined {
     if (nanos > MAX_NANOS || nanos < -MAX_NANOS) return undefined;
     const tickNanos = BigInt(this.#tickNanos);
     const rest = nanos % tickNanos;
-    this.wasTruncated = rest !== 0n;
+    this.restNanos = Number(rest < 0n ? rest + tickNanos : rest);
     return nanos / tickNanos - (rest < 0n ? 1n : 0n);
   }
 }

@@ -11,7 +11,7 @@ const UNATTENDED: Readonly<Record<string, string>> = { line: "line protocol", mq
 
 /** Finds HTTP and MQTT ports that are closed although they are configured, and senders that lose data. */
 export function protocolProblems(evidence: Evidence): readonly Problem[] {
-  return [...unopenedPorts(evidence), ...rejectedWrites(evidence, false)];
+  return [...unopenedPorts(evidence), ...rejectedWrites(evidence, false), ...lostTimes(evidence)];
 }
 
 /** Anyone who reaches a port can cause these rejections, so they must not change doctor's exit code. */
@@ -22,6 +22,22 @@ export function protocolRemarks(evidence: Evidence): readonly Remark[] {
 /** A wrong password, or bytes that are not MQTT, such as those of a port scanner. */
 function mayBeStranger(protocol: string, { reason }: AdvisedEvents): boolean {
   return reason === "UNAUTHENTICATED" || (protocol === "mqtt" && reason === "FRAME_MALFORMED");
+}
+
+/** The adjustments of line protocol after which points cannot be found at their time. */
+const LOST_TIMES: Readonly<Record<string, { readonly problem: string; readonly what: string }>> = {
+  timeCollided: { problem: "times-collide", what: "overwrote points whose times differ by less than its precision" },
+  timeIn1970: { problem: "times-in-1970", what: "received line protocol with times in January 1970" },
+};
+
+function lostTimes(evidence: Evidence): readonly Problem[] {
+  const line = protocolsReport(evidence).protocols.find(({ protocol }) => protocol === "line");
+  return (line?.adjusted ?? []).flatMap(({ reason, agoMs, node, example, advice }) => {
+    const kind = LOST_TIMES[reason];
+    if (kind === undefined || agoMs >= RECENT_MS) return [];
+    const text = `node ${node} ${kind.what}, ${durationText(agoMs)} ago: ${example}`;
+    return { problem: kind.problem, text, advice, commands: [nodetool(evidence, "protocols")] };
+  });
 }
 
 function unopenedPorts(evidence: Evidence): readonly Problem[] {

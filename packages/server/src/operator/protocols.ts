@@ -76,6 +76,10 @@ const ASK_NEWER_NODE = "A node of a later release reported this. Ask that node f
 function adjustmentAdvice(reason: string, precision: Facts["precision"]): string {
   const advice: Readonly<Record<string, string>> = {
     timeTruncated: `Timestamp digits finer than the cluster's precision (${precision}) were truncated. That is harmless unless a series has several points within 1 ${precision}, which overwrite each other. Only a new cluster can have another timestamp_precision.`,
+    timeCollided: `Points of one series were less than 1 ${precision} apart, and only the last one was kept. Check that the parameter precision is the unit of the sender's timestamps. If it is, tell the points apart with a tag, or move to a new cluster with timestamp_precision=ns.`,
+    timeIn1970:
+      "Set the parameter precision in the sender's URL to the unit of its timestamps. Without it, they are read as nanoseconds. Then send the data again, and delete the points in 1970.",
+    fieldRenamed: "A field cannot be called time, so it got another name. It does not set the timestamp of its line.",
     retainedSkipped:
       "A bridge sends all retained messages again when it connects. Those without a timestamp are old values, and are not stored. No action is needed.",
     systemTopicSkipped: "Topics that begin with $ carry a broker's own state, and are not stored. No action is needed.",
@@ -87,7 +91,7 @@ function adjustmentAdvice(reason: string, precision: Facts["precision"]): string
     messageDropped:
       "Messages with QoS 0 could not be written within 30 s, or were still unread when the node closed their connection. Their senders do not retry. Publish with QoS 1.",
     expired:
-      "The data was already older than its TTL, so no query returns it. Check the sender's clock and timestamp unit, and SHOW ALL TTL.",
+      "The data was already older than its TTL, so no query returns it. Check the sender's clock, its timestamp unit (in line protocol, the parameter precision), and SHOW ALL TTL.",
   } satisfies Record<Adjustment, string>;
   return advice[reason] ?? ASK_NEWER_NODE;
 }
