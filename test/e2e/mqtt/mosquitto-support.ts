@@ -19,6 +19,7 @@ export class BridgedBroker {
   connections = 0;
   /** If true, the bridge gets no responses from the node. */
   dropsResponses = false;
+  log = "";
   #port = 0;
   #state: "delaying" | "open" | "refusing" = "delaying";
   #bridge: Socket | undefined;
@@ -39,9 +40,8 @@ export class BridgedBroker {
     );
     const child = spawn("mosquitto", ["-c", file], { stdio: ["ignore", "ignore", "pipe"] });
     const closed = once(child, "close");
-    let log = "";
     child.stderr.on("data", (piece: Buffer) => {
-      log += piece.toString();
+      broker.log += piece.toString();
     });
     onTestFinished(async () => {
       child.kill();
@@ -50,8 +50,8 @@ export class BridgedBroker {
       relay.close();
     });
     await eventually("mosquitto runs", () => {
-      expect(child.exitCode, log).toBeNull();
-      return log.includes(" running");
+      expect(child.exitCode, broker.log).toBeNull();
+      return broker.log.includes(" running");
     });
     return broker;
   }

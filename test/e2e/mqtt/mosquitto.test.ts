@@ -71,7 +71,7 @@ describe.skipIf(missing.length > 0)("mosquitto", () => {
   /** Waits until the series `v` of a device has a value. Fails as soon as the bridge reconnects by itself. */
   function arrival(broker: BridgedBroker, device: string, value: number, connections = 1): Promise<void> {
     return eventually(`${device} has the value ${value}`, async () => {
-      expect(broker.connections, "connections of the bridge").toBe(connections);
+      expect(broker.connections, `connections of the bridge for ${device}:\n${broker.log}`).toBe(connections);
       return (await valuesOf(device, "v")).includes(value);
     });
   }
@@ -156,8 +156,10 @@ describe.skipIf(missing.length > 0)("mosquitto", () => {
       const backlog = values.map((v): Sent => ({ topic: `sensors/${device}/v`, payload: `${v}`, qos }));
       await broker.publish([...backlog, { topic: `sensors/${device}_end/v`, payload: "1", qos }]);
       await broker.open();
-      await arrival(broker, `${device}_end`, 1);
-      await arrival(broker, device, values.length - 1);
+      // mosquitto may have given up waiting for CONNACK while it queued the backlog.
+      const { connections } = broker;
+      await arrival(broker, `${device}_end`, 1, connections);
+      await arrival(broker, device, values.length - 1, connections);
       expect(await valuesOf(device, "v"), device).toEqual(values);
     };
     await Promise.all(BRIDGES.map(check));
