@@ -100,7 +100,7 @@ describe("a request", () => {
     });
     expect(await client.rows("SHOW DATABASES")).toEqual([["db"]]);
     expect((await client.ask("\nDROP DATABASE db")).error).toBe(
-      "DROP DATABASE is not supported in InfluxQL at line 2, char 1: send DROP DATABASE root.db to POST /sql (UNSUPPORTED)",
+      "DROP DATABASE is not supported in InfluxQL at line 2, char 1: send DROP DATABASE root.<database> to POST /sql (UNSUPPORTED)",
     );
   });
 
