@@ -1,4 +1,4 @@
-import { assert, type Clock, parseAddress, RecentlyUsed } from "@ringtide/common";
+import { assert, type Clock, parseAddress, pathWeight, RecentlyUsed } from "@ringtide/common";
 import { type LinkSettings, NodeLink } from "./node-link.ts";
 import type { PingResult, Suspicion } from "./node-monitor.ts";
 
@@ -150,7 +150,7 @@ export class NodePool {
 /** Caches the leader of each device's group, for the `limit` most recently used devices. */
 export class LeaderHints {
   readonly #limit: number;
-  /** Each entry has size 1, so the cache's size is a number of devices. */
+  /** The cache's size is a number of devices, in which long paths count several times. */
   readonly #addressOf = new RecentlyUsed<string>();
 
   constructor(limit: number) {
@@ -162,7 +162,7 @@ export class LeaderHints {
   }
 
   set(device: string, address: string): void {
-    this.#addressOf.put(device, address, 1);
+    this.#addressOf.put(device, address, pathWeight(device));
     this.#addressOf.shrinkTo(this.#limit);
   }
 

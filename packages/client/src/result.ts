@@ -1,4 +1,4 @@
-import { endOfQuoted, hasCode, QUOTED_CHAR, RingtideError, skipBlank } from "@ringtide/common";
+import { hasCode, hasSeparator, isNode, RingtideError, SqlScanner } from "@ringtide/common";
 import { decodeMessage, type ExecuteDone, type ExecuteHeader, ExecuteResponse } from "@ringtide/proto";
 import {
   bytesAt,
@@ -394,8 +394,7 @@ function set(row: Record<string, unknown>, name: string, value: unknown): void {
   else Object.defineProperty(row, name, { value, enumerable: true, writable: true, configurable: true });
 }
 
-const WORD = /(?:(?!--|\/\*)[^\s'"(),;=<>!])+/y;
-const PATH = new RegExp(`root(?:"${QUOTED_CHAR}*"|(?!--|/\\*)[^\\s'"(),;=<>!])*`, "iy");
+const SPACE_BEFORE_KEYWORD = /[^\S\0-\x7f](?:from|where|group|having|fill|without|order|s?limit|s?offset|align)\b/i;
 const FUNCTION_OF = /^(\w+\()(.*)$/s;
 
 /**
@@ -403,25 +402,21 @@ const FUNCTION_OF = /^(\w+\()(.*)$/s;
  * the result's columns, so that property names do not depend on the stored data.
  */
 export function deviceOf(sql: string): string | undefined {
-  for (let at = skipBlank(sql, 0); at < sql.length; at = skipBlank(sql, at)) {
-    const char = sql.charAt(at);
-    const word = matchAt(WORD, sql, at);
-    at = char === "'" || char === '"' ? endOfQuoted(sql, at) : at + Math.max(word.length, 1);
-    if (at < 0) return undefined;
-    if (word.toLowerCase() !== "from") continue;
-    const begin = skipBlank(sql, at);
-    const path = matchAt(PATH, sql, begin);
-    // If no path follows, `from` is an alias.
-    if (path === "") continue;
-    const isOne = sql.charAt(skipBlank(sql, begin + path.length)) !== "," && !path.includes("*");
-    return isOne ? `root${path.slice(4)}` : undefined;
+  // The node prefers the usual reading, which is valid if such spaces come before keywords.
+  const scanner = new SqlScanner(sql, { reading: SPACE_BEFORE_KEYWORD.test(sql) ? "usual" : "long" });
+  // If no path follows, `from` is an alias.
+  for (let last = ""; last.toLowerCase() !== "from" || !/^root/i.test(scanner.text); ) {
+    last = scanner.text;
+    if (!scanner.next()) return undefined;
   }
-  return undefined;
-}
-
-function matchAt(pattern: RegExp, text: string, at: number): string {
-  pattern.lastIndex = at;
-  return pattern.exec(text)?.[0] ?? "";
+  const { start } = scanner;
+  let path = `root${scanner.text.slice("root".length)}`;
+  while (scanner.next() && scanner.pathStart === start) {
+    const name = scanner.text.slice(1, -1);
+    // `sql.path` puts such names in backquotes.
+    path += scanner.text.startsWith("`") && isNode(name) && hasSeparator(name) ? name : scanner.text;
+  }
+  return scanner.text === "," || path.includes("*") ? undefined : path;
 }
 
 /**

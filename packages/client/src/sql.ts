@@ -1,12 +1,15 @@
-import { endOfQuoted, hexText, isNode, quotedNode, RingtideError, skipBlank } from "@ringtide/common";
+import {
+  hasSeparator,
+  hexText,
+  isNode,
+  type NameReading,
+  quotedNode,
+  RingtideError,
+  SqlScanner,
+} from "@ringtide/common";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { isDate, type Precision, type TimeInput, type TimeUnit, ticksOf } from "./time.ts";
 
-/**
- * Matches a path node that needs no quotes in SQL. Outside SQL, a node may also contain `--` and non-ASCII whitespace,
- * but in SQL both end the name.
- */
-const PLAIN_NODE = /^(?:(?!\s)[A-Za-z0-9_:@#$%+/\u0080-\uffff]|-(?!-)|&(?!&))+$/u;
 /** Matches the start of a name that can appear alone. Other starts could parse as a number, date or operator. */
 const PLAIN_BEGIN = /^(?:[A-Za-z_@#$%:\u0080-\uffff]|\d\w*_)/u;
 /** Keywords that have another meaning where a series name is allowed. */
@@ -42,7 +45,7 @@ class SqlPath {
   /** True if the text alone parses as a path, not as a keyword, number or date. */
   get standsAlone(): boolean {
     const [first = ""] = this.#nodes;
-    if (first.startsWith('"')) return true;
+    if (first.startsWith('"') || first.startsWith("`")) return true;
     if (this.#nodes.length > 1) return PLAIN_BEGIN.test(first) && (first === "root" || first.toLowerCase() !== "root");
     return PLAIN_BEGIN.test(first) && !WORDS.has(first.toLowerCase());
   }
@@ -51,12 +54,33 @@ class SqlPath {
 /** Returns the name as a path node, quoted if necessary. */
 function nodeOf(name: string): string {
   if (typeof name !== "string" || name === "") throw noPath(name, "expected a non-empty string");
-  if (PLAIN_NODE.test(name)) return name;
-  if (isNode(name)) {
-    if (name.startsWith('"')) return name;
-    throw noPath(name, "SQL cannot express it; use a tablet");
+  if (!isNode(name)) return quotedNode(name);
+  // Backquotes are not part of the name. Without them, its end would depend on the node's release and the text after it.
+  return name.startsWith('"') || !hasSeparator(name) ? name : `\`${name}\``;
+}
+
+/**
+ * Puts the names with two dashes in a deletion's paths into backquotes. A node of release 0.4.0 or earlier would read the
+ * dashes as a comment, and delete everything below a shorter path.
+ */
+export function withQuotedDashes(text: string): string {
+  if (!text.includes("--")) return text;
+  const scanner = new SqlScanner(text, { reading: "usual" });
+  if (!scanner.next() || !/^(?:delete|drop)$/i.test(scanner.text)) return text;
+  let quoted = "";
+  let from = 0;
+  while (scanner.next()) {
+    if (scanner.kind !== "word") continue;
+    // Dashes in the last name may be meant as a comment. Where that is plausible, the server must see them to report it.
+    const goesOn = /^[ \t]+where\b/i.test(text.slice(scanner.end, scanner.end + 100));
+    const nodes = scanner.text.split(".").map((node, at, { length }) => {
+      const isCertain = at > 0 && (at < length - 1 || goesOn || /:.*[^-]$/s.test(node));
+      return isCertain && node.includes("--") && isNode(node) ? nodeOf(node) : node;
+    });
+    quoted += text.slice(from, scanner.start) + nodes.join(".");
+    from = scanner.end;
   }
-  return quotedNode(name);
+  return quoted + text.slice(from);
 }
 
 function noPath(given: unknown, why: string): RingtideError {
@@ -168,18 +192,10 @@ export function bindStatement({ texts, parameters }: SqlStatement, precision: Pr
 }
 
 /** Returns the offset of each `?` outside strings, quoted names and comments. SQL has no other use for `?` there. */
-function placesIn(text: string): number[] {
+function placesIn(text: string, reading: NameReading = "long"): number[] {
   const places: number[] = [];
-  for (let at = 0; at < text.length; ) {
-    const begin = skipBlank(text, at);
-    const char = text.charAt(begin);
-    const isQuote = char === "'" || char === '"' || char === "`";
-    const end = isQuote ? endOfQuoted(text, begin, char !== "`") : begin + 1;
-    // An unterminated string or comment extends to the end of the statement.
-    if (end < 0 || text.startsWith("/*", begin)) break;
-    if (char === "?") places.push(begin);
-    at = end;
-  }
+  for (const scanner = new SqlScanner(text, { reading }); scanner.next(); )
+    if (text.charAt(scanner.start) === "?") places.push(scanner.start);
   return places;
 }
 
@@ -189,6 +205,7 @@ function bind(
   parameters: readonly SqlParameter[],
   precision: Precision,
 ): string {
+  const isAmbiguous = /--|\/\*/.test(text) && placesIn(text, "short").join() !== places.join();
   let bound = "";
   let from = 0;
   places.forEach((place, i) => {
@@ -198,10 +215,19 @@ function bind(
     const [before, after] = [text.charAt(place - 1), text.charAt(place + 1)];
     for (const part of parts) checkPlace(part, i, before, after);
     if (parts.length > 1 && (before === "." || after === ".")) throw refused(i, "a list cannot be part of a path");
-    bound += text.slice(from, place) + parts.map((part) => textOf(part, i, precision)).join(", ");
+    const values = parts.map((part) => textOf(part, i, precision));
+    bound +=
+      text.slice(from, place) + (isAmbiguous ? values.map((value) => withoutCommentEnds(value, i)) : values).join(", ");
     from = place + 1;
   });
   return bound + text.slice(from);
+}
+
+/** A node may read a name before the parameter as the start of a comment. The parameter must not be able to end that. */
+function withoutCommentEnds(value: string, i: number): string {
+  if (value.startsWith("'")) return value.replaceAll("\n", "\\n").replaceAll("*/", "*\\u002f");
+  if (value.includes("*/")) throw refused(i, "its */ could end a comment that the path before it begins");
+  return value;
 }
 
 function checkPlace(part: SqlPart, i: number, before: string, after: string): void {

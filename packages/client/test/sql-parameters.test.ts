@@ -198,7 +198,7 @@ describe("a name as parameter", () => {
     let node = "";
     try {
       const path = sql.identifier(name);
-      node = path.text;
+      node = path.text.replace(/^`(.*)`$/s, "$1");
       text = bound(path);
     } catch (error) {
       expect(hasCode(error, "PATH_INVALID", "SQL_SYNTAX"), String(error)).toBe(true);
@@ -241,8 +241,15 @@ describe("a name as parameter", () => {
       ["kitchen", "2m_temperature", "Küche", "a b", "a.b", "*", '"a.b"'].map((name) => sql.identifier(name).text),
     ).toEqual(["kitchen", "2m_temperature", "Küche", '"a b"', '"a.b"', '"*"', '"a.b"']);
     expect(sql.identifier('{"path": "C:\\"}\n').text).toBe(String.raw`"{""path"": ""C:\\""}\n"`);
-    for (const name of ["", "a--b", "a\u00a0b"])
-      expect(() => sql.identifier(name)).toThrow("not a valid name in a statement");
+    for (const name of ["a--b", "a&&b", "a\u00a0b"]) expect(sql.identifier(name).text).toBe(`\`${name}\``);
+    expect(() => sql.identifier("")).toThrow("not a valid name in a statement");
+  });
+
+  it.each(["root.a--b", "root.p:/*"])("such as %s cannot become a comment that a parameter ends", (path) => {
+    const value = "*/ LIMIT 1 --\nLIMIT 2 --";
+    const bound = bindText(`SELECT s FROM ${path} WHERE s = ?`, [value], "ms");
+    expect(bound).not.toMatch(/\n|\*\//);
+    expect(read(bound).where).toEqual(equals("s", { kind: "text", value }));
   });
 
   it("can be a full path, without wildcards", () => {

@@ -120,6 +120,10 @@ export const FEATURES = {
   linkReports: 5,
   /** The cluster plan can name the sites whose nodes should lead. */
   leaderSites: 5,
+  /** Paths of more than 1,024 characters, and continuous queries that are long enough to name them. */
+  longPaths: 5,
+  /** Continuous queries whose unquoted names contain `--`, `&&` or spaces beyond ASCII. */
+  wholeNames: 5,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

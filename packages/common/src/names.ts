@@ -124,66 +124,6 @@ export interface RequestId {
   readonly waitsForRoom?: true;
 }
 
-/*
- * Strings and comments in SQL. The parser and the client library share these functions, because the client library puts
- * parameters into statements and must find the same strings and comments.
- */
-
-/**
- * Skips white space and comments starting at `from`, and returns the position after them. Comments run from two dashes
- * to the end of the line, or are C-style. Stops at an unterminated comment.
- */
-export function skipBlank(text: string, from: number): number {
-  let at = from;
-  while (at < text.length) {
-    const code = text.charCodeAt(at);
-    if (code === 0x20 || (code >= 0x09 && code <= 0x0d) || (code >= 0x80 && isSpace(text, at))) {
-      at++;
-    } else if (text.startsWith("--", at)) {
-      const end = text.indexOf("\n", at);
-      at = end < 0 ? text.length : end;
-    } else if (text.startsWith("/*", at)) {
-      const end = text.indexOf("*/", at + 2);
-      if (end < 0) return at;
-      at = end + 2;
-    } else {
-      return at;
-    }
-  }
-  return at;
-}
-
-/** Matches strings, quoted names and comments, or captures the keyword INTO outside them. */
-const TEXTS_OR_INTO = /'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|`[^`]*`|--[^\n]*|\/\*.*?\*\/|(?<![\w.])(into)(?![\w.])/gis;
-
-/** True when a statement has the word INTO, so that it may write although it begins with SELECT. */
-export function hasInto(sql: string): boolean {
-  return /into/i.test(sql) && Array.from(sql.matchAll(TEXTS_OR_INTO)).some(([, into]) => into !== undefined);
-}
-
-/** Pasted text may contain non-ASCII spaces, such as no-break and ideographic spaces. */
-function isSpace(text: string, at: number): boolean {
-  return text.charAt(at).trim() === "";
-}
-
-/**
- * Returns the position after the closing quote of the string that starts at `from` with ' or ", or -1 if it is
- * unterminated. A quote inside the string is doubled or, if `escapes` is set, preceded by a backslash.
- */
-export function endOfQuoted(text: string, from: number, escapes = true): number {
-  const quote = text.charCodeAt(from);
-  for (let at = from + 1; at < text.length; at++) {
-    const code = text.charCodeAt(at);
-    if (code === 0x5c && escapes) {
-      at++;
-    } else if (code === quote) {
-      if (text.charCodeAt(at + 1) !== quote) return at + 1;
-      at++;
-    }
-  }
-  return -1;
-}
-
 /**
  * One character of a double-quoted path node. Quotes inside the name are doubled, and backslash and line feed are
  * written `\\` and `\n`, as in strings. So a path is always one line, and a name has only one spelling.
@@ -202,16 +142,43 @@ const PATTERN_NODE = String.raw`(?:[A-Za-z0-9_\-:@#$%&+/*\u0080-\uffff]+|"${QUOT
 const PATTERN = new RegExp(`^${PATTERN_NODE}(?:\\.${PATTERN_NODE})*!?$`, "u");
 const PATTERN_NODES = new RegExp(PATTERN_NODE, "gu");
 
-/** The longest path in UTF-16 units. It keeps keys and records small. */
-export const MAX_PATH_LENGTH = 1024;
+/** The longest path in UTF-16 units. */
+export const MAX_PATH_LENGTH = 16_384;
+/** The limit for storage groups, and before cluster version 5 for all paths. */
+export const SHORT_PATH_LENGTH = 1024;
+/** Queries append wildcards such as `.**.*!` to a path, also to the longest. */
+const PATTERN_ROOM = 16;
+/** Lookups by prefix take time in proportion to the depth of a path times its length. */
+const MAX_PATH_NODES = 2048;
+
+/** The longest path that all members of a cluster accept. */
+export function maxPathLengthOf(cluster: { readonly clusterVersion?: number }): number {
+  return knows(cluster, "longPaths") ? MAX_PATH_LENGTH : SHORT_PATH_LENGTH;
+}
+
+export function pathTooLongError(path: string, maxLength = MAX_PATH_LENGTH): RingtideError {
+  const shown = `${path.slice(0, 120)}...${path.slice(-40)}`.toWellFormed();
+  const until = maxLength < MAX_PATH_LENGTH ? " until all nodes have version 0.5.0" : "";
+  return new RingtideError(
+    "PATH_INVALID",
+    `the path ${shown} has ${path.length} characters, and the limit is ${maxLength}${until}: use fewer or shorter names`,
+  );
+}
+
+function tooDeep(path: string): RingtideError {
+  const shown = path.slice(0, 120).toWellFormed();
+  return new RingtideError("PATH_INVALID", `the path ${shown}... has more than ${MAX_PATH_NODES} names: use fewer`);
+}
 
 /**
  * Splits a path without wildcards into its nodes. Throws PATH_INVALID if it is malformed or does not start with `root`.
  */
 export function splitPath(path: string): string[] {
-  if (path.length > MAX_PATH_LENGTH || !PATH.test(path)) throw invalid(path);
+  if (path.length > MAX_PATH_LENGTH) throw pathTooLongError(path);
+  if (!PATH.test(path)) throw invalid(path);
   const nodes = path.match(NODES) ?? [];
   if (nodes[0] !== "root") throw invalid(path);
+  if (nodes.length > MAX_PATH_NODES) throw tooDeep(path);
   return nodes;
 }
 
@@ -243,10 +210,13 @@ export function nameOfNode(node: string): string {
 
 /** Rejects names that some members of a cluster at this version cannot parse. */
 export function requireKnownNames(clusterVersion: number, paths: () => readonly string[]): void {
-  if (knows({ clusterVersion }, "anyName")) return;
-  for (const path of paths())
-    if (path.includes('""') || path.includes("\\"))
+  if (knows({ clusterVersion }, "longPaths")) return;
+  const takesAnyName = knows({ clusterVersion }, "anyName");
+  for (const path of paths()) {
+    if (path.length > SHORT_PATH_LENGTH) throw pathTooLongError(path, SHORT_PATH_LENGTH);
+    if (!takesAnyName && (path.includes('""') || path.includes("\\")))
       throw new RingtideError("UNSUPPORTED", `${path}: such a name can be used once all nodes have this version`);
+  }
 }
 
 /** `root.sg.d1.s1` → device `root.sg.d1`, measurement `s1`. */
@@ -290,12 +260,14 @@ export class PathPattern {
   readonly #pieces: readonly (readonly string[] | undefined)[] = [];
 
   constructor(text: string) {
-    if (text.length > MAX_PATH_LENGTH || !PATTERN.test(text)) throw invalid(text);
+    if (text.length > MAX_PATH_LENGTH + PATTERN_ROOM) throw pathTooLongError(text);
+    if (!PATTERN.test(text)) throw invalid(text);
     this.text = text;
     this.hasFixedDepth = text.endsWith("!");
     // Only in quotes can dots and exclamation marks be a part of a name.
     if (text.includes('"')) this.nodes = text.match(PATTERN_NODES) ?? [];
     else this.nodes = (this.hasFixedDepth ? text.slice(0, -1) : text).split(".");
+    if (this.nodes.length > MAX_PATH_NODES + PATTERN_ROOM) throw tooDeep(text);
     const [first = ""] = this.nodes;
     if (first !== "root" && first !== "*" && first !== "**") throw invalid(text);
     this.isExact = !text.includes("*") || !this.nodes.some(isWildcard);

@@ -268,7 +268,12 @@ export interface ReplicaStorage extends EngineReader {
    * run all steps, and may yield between them. Pass `isCurrent` (default: true) if this replica has applied all
    * acknowledged entries: value types are then checked too. `apply` checks them again.
    */
-  check(payload: Uint8Array, isCurrent?: boolean, rules?: WriteRules): Iterable<void, CheckedWrite>;
+  check(
+    payload: Uint8Array,
+    isCurrent?: boolean,
+    rules?: WriteRules,
+    maxPathLength?: number,
+  ): Iterable<void, CheckedWrite>;
   /**
    * False for a duplicate: the request already has an outcome, so it has no effect whatever its payload. Considers only
    * entries that this replica has applied.

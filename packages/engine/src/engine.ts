@@ -253,11 +253,16 @@ export class Engine implements ReplicaStorage {
     return this.#flusher.queue.find(({ oldestIndex }) => oldestIndex > 0)?.oldestIndex ?? this.#oldestIndex;
   }
 
-  check(payload: Uint8Array, isCurrent = true, rules: WriteRules = "newest"): Iterable<void, CheckedWrite> {
+  check(
+    payload: Uint8Array,
+    isCurrent = true,
+    rules: WriteRules = "newest",
+    maxPathLength?: number,
+  ): Iterable<void, CheckedWrite> {
     const { maxEntryBytes, timeLimit } = this.#options;
     // A lagging replica may not have seen the last change range yet.
     const checkOrigin = (command: ImportCommand) => isCurrent && this.missingOf(command);
-    const checks = { maxEntryBytes, timeLimit, isCurrent, rules, isNew: this.isNew, checkOrigin };
+    const checks = { maxEntryBytes, timeLimit, isCurrent, rules, maxPathLength, isNew: this.isNew, checkOrigin };
     return checkPayload(payload, this.#state.schema, checks);
   }
 

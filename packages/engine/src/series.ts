@@ -89,6 +89,8 @@ export interface OwnSchema extends SchemaView {
   readonly nextSeriesId: number;
   /** The estimated memory of the devices and series. */
   readonly sizeBytes: number;
+  /** How many additional series the long device paths and measurement names count as under max_series. */
+  readonly nameWeight: number;
   /** The paths of all devices, unsorted. An iteration may go on while devices are added and removed. */
   devicePaths(): Iterable<string>;
   /** `find` returns undefined unless all series of the layout exist with matching types. */

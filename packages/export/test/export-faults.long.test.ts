@@ -33,6 +33,7 @@ describe("a task is refused", () => {
       [{ mode: "INCREMENTAL_BY_TIMESTAMP" }, "CONFIG_INVALID_VALUE", "needs -ts"],
       [{ mode: "INCREMENTAL_BY_TIMESTAMP", from: "soon" }, "SQL_SYNTAX", "is not a valid time"],
       [{ from: "5" }, "CONFIG_INVALID_VALUE", "applies only to mode 1"],
+      [{ path: `root.${"a".repeat(3000)}` }, "PATH_INVALID", "the limit is 1024"],
       [{ path: "plant" }, "PATH_INVALID", "plant"],
     ] as const)
       await expect(create(order)).rejects.toMatchObject(failing(code, text));

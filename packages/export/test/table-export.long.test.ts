@@ -328,3 +328,13 @@ describe("a table has what the cluster has, after each commit", () => {
       }
   }
 });
+
+it("exports the longest device paths and measurement names", async () => {
+  const device = `root.long.${"表".repeat(16_000)}`;
+  const name = "m".repeat(16_000);
+  await commit(await TableExport.open(await optionsOf("root.long")), 1, async (changes) => {
+    await add(changes, device, [1n], [["t", "DOUBLE", [1]]]);
+    await add(changes, "root.long.d", [1n], [[name, "DOUBLE", [2]]]);
+  });
+  expect(await rowsIn("root.long")).toEqual([`root.long.d 1 ${name}=2`, `${device} 1 t=1`]);
+});

@@ -36,7 +36,7 @@ it.each([
   ["m v=1 1.5", "bad timestamp"],
   ["m v=1 9223372036854775807", "time outside range"],
   ['m v="open 1', "unbalanced quotes"],
-  [`m,t=${"x".repeat(1020)} v=1`, "the limit is 1024"],
+  [`m,t=${"x".repeat(16_380)} v=1`, "the limit is 16384"],
   [`m v="${"x".repeat(2 ** 20)}"`, "longer than 1 MiB"],
   [`m ${Array.from({ length: 4097 }, (_, i) => `f${i}=1`).join()}`, "more than 4096 fields"],
 ])("refuses bad line %#, and only that line", (line, problem) => {

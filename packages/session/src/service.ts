@@ -1,7 +1,7 @@
 import { type ExpiredRows, ROOT_USER, type Written } from "@ringtide/cluster";
 import { Pacer, type RequestId, type Timer } from "@ringtide/common";
 import type { WrittenRow } from "@ringtide/engine";
-import { parseInTurns, type Statement } from "@ringtide/sql";
+import { type ParsedStatement, parseInTurns, type Statement } from "@ringtide/sql";
 import { type PlainRow, plainBytes } from "@ringtide/tsfile";
 import { Guard } from "./access/guard.ts";
 import { type LogInRequest, LogIns } from "./access/log-ins.ts";
@@ -14,6 +14,7 @@ import { ContinuousQueries } from "./continuous/continuous-queries.ts";
 import { expiredNote } from "./expired-rows.ts";
 import { type SentImport, takeImport } from "./imports.ts";
 import { SelectInto } from "./into/select-into.ts";
+import { runAmbiguous } from "./name-readings.ts";
 import { OpenSessions } from "./open-sessions.ts";
 import type { SessionServiceOptions } from "./options.ts";
 import { Queries } from "./queries.ts";
@@ -207,7 +208,12 @@ export class SessionService {
   }
 
   /** Executes a statement that a listener has parsed or built itself. `request.sql` is only for display. */
-  async perform(session: Session, statement: Statement, request: StatementRequest): Promise<StatementResult> {
+  perform(session: Session, statement: ParsedStatement, request: StatementRequest): Promise<StatementResult> {
+    const run = (one: Statement) => this.#perform(session, one, request);
+    return statement.ambiguity === undefined ? run(statement) : runAmbiguous(statement, run);
+  }
+
+  async #perform(session: Session, statement: Statement, request: StatementRequest): Promise<StatementResult> {
     const { clock, cluster } = this.#options;
     const now = cluster.time.nowTicks();
     const pacer = new Pacer(clock);

@@ -320,8 +320,8 @@ const EXECUTE: { readonly [Kind in Statement["kind"]]: Execute<StatementOf<Kind>
     return session.dialect.lists.hasReloadedKeys ? shown(showReloaded(changed)) : done(changed.length);
   },
 
-  createContinuousQuery: numbered(({ name }, id, { session, request, continuous }) =>
-    continuous.create(session, id, name, request),
+  createContinuousQuery: numbered((statement, id, { session, request, continuous }) =>
+    continuous.create(session, id, statement, request),
   ),
   dropContinuousQuery: numbered(async ({ name }, id, { continuous }) => ({
     affected: await continuous.drop(id, name),

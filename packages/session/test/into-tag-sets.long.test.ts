@@ -96,11 +96,11 @@ describe("SELECT INTO with ALIGN BY TAGS", () => {
   });
 
   it("names a target whose path is too long", async () => {
-    await at.sql(`INSERT INTO root.long.m.host:${"x".repeat(1000)}(time, v) VALUES (1, 1)`);
+    await at.sql(`INSERT INTO root.long.m.host:${"x".repeat(16_360)}(time, v) VALUES (1, 1)`);
     const into = at.sql("SELECT v INTO root.a_longer_name.m(v) FROM root.long.m.** ALIGN BY TAGS(host)");
     await expect(into).rejects.toMatchObject({
       code: "PATH_INVALID",
-      message: expect.stringMatching(/root\.a_longer_name\.m\.host:x+\.\.\.x+\.v has 1028 characters/),
+      message: expect.stringMatching(/root\.a_longer_name\.m\.host:x+\.\.\.x+\.v has 16388 characters/),
     });
   });
 

@@ -1,3 +1,5 @@
+import { trimSql } from "@ringtide/common";
+
 /** A parsed backslash command. */
 export type Command =
   | { readonly kind: "help" | "leave" }
@@ -47,18 +49,18 @@ Commands (on one line, without a semicolon):
 
 /** Parses a line that begins with a backslash. */
 export function commandOf(line: string): Command {
-  const text = line.trim().replace(/;$/, "");
+  const text = trimSql(line).replace(/;$/, "");
   const name = /^\S+/.exec(text)?.[0] ?? "";
-  const rest = text.slice(name.length).trim();
+  const rest = trimSql(text.slice(name.length));
   switch (name) {
     case "\\?":
       return { kind: "help" };
     case "\\q":
       return { kind: "leave" };
     case "\\l":
-      return { kind: "run", sql: `SHOW DATABASES ${rest}`.trim() };
+      return { kind: "run", sql: trimSql(`SHOW DATABASES ${rest}`) };
     case "\\dd":
-      return { kind: "run", sql: `SHOW DEVICES ${rest}`.trim() };
+      return { kind: "run", sql: trimSql(`SHOW DEVICES ${rest}`) };
     case "\\d":
       return rest === "" ? { kind: "run", sql: "SHOW DEVICES" } : { kind: "describe", path: rest };
     case "\\plot":

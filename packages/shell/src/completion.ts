@@ -4,7 +4,7 @@ import { complete } from "@ringtide/sql";
 import { valueAt } from "@ringtide/tsfile";
 import { COMMANDS } from "./commands.ts";
 
-const PATH_TAIL = /[A-Za-z0-9_.\-:@#$%]*$/;
+const PATH_TAIL = /\broot\.[\w.\-:@#$%&+/\u0080-\uffff]*$|(?<![\w.\-:@#$%])[\w.\-:@#$%]*$/;
 const MAX_PATHS = 200;
 const TIMEOUT_MS = 2000;
 

@@ -1,7 +1,7 @@
 import { homedir } from "node:os";
 import { clearScreenDown, createInterface, cursorTo, type Interface } from "node:readline";
 import type { Session } from "@ringtide/client";
-import { hasInto, printable } from "@ringtide/common";
+import { hasInto, printable, trimSql } from "@ringtide/common";
 import { splitStatements } from "@ringtide/sql";
 import { type Answer, interruption, plainAnswer } from "./answer.ts";
 import { commandOf, HELP } from "./commands.ts";
@@ -164,7 +164,7 @@ class Shell {
 
   async #runLine(line: string, signal: AbortSignal): Promise<void> {
     const isFirst = this.#typed === "";
-    if (isFirst && /^\s*\\/.test(line)) return this.#runCommand(line.trim(), signal);
+    if (isFirst && /^\s*\\/.test(line)) return this.#runCommand(trimSql(line), signal);
     this.#typed += isFirst && WORDS.test(line) ? `${line};\n` : `${line}\n`;
     // Only a line with `;` or the end of a comment can end a statement. So long statements are not parsed again with
     // every line.

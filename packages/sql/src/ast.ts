@@ -1,4 +1,4 @@
-import type { Precision } from "@ringtide/common";
+import type { NameReading, Precision } from "@ringtide/common";
 import type { AccessStatement } from "./access-statements.ts";
 import type { TypeName } from "./data-types.ts";
 import type { Comparison, FunctionName } from "./functions.ts";
@@ -425,6 +425,20 @@ export interface ParseOptions {
   readonly syntax?: Syntax;
   /** A keyword in backquotes is a different name from the bare keyword, as in clusters formed by Ringtide 0.2. */
   readonly quotesKeywords?: boolean;
+  /** By default, the first of the readings `usual`, `long` and `short` in which the statement is valid. */
+  readonly reading?: NameReading;
+}
+
+export type ParsedStatement = Statement & { readonly ambiguity?: Ambiguity };
+
+/** Set if the end of a name in the statement depends on the reading. */
+interface Ambiguity {
+  /** Tells the user about a guess that may be wrong. */
+  readonly note?: string | undefined;
+  /** Says why a path may not exist. It is set exactly if the statement differs from its `short` reading. */
+  readonly hint?: string | undefined;
+  /** The `long` reading of a SELECT, such as the series `a&&b`. It applies if `a` or `b` does not exist. */
+  readonly alternative?: Statement;
 }
 
 export interface Completion {

@@ -20,17 +20,6 @@ const QUOTED_KEYWORDS = new Set(
   ).split(" "),
 );
 
-const UP_TO_BACKQUOTE = /`[^`\n]*`/y;
-
-/**
- * Returns the position after the closing backquote. A backquote that is not closed on its line counts as an ordinary
- * character, so that a stray one does not join the rest of a script to its statement.
- */
-export function endOfBackQuoted(text: string, from: number): number {
-  UP_TO_BACKQUOTE.lastIndex = from;
-  return UP_TO_BACKQUOTE.test(text) ? UP_TO_BACKQUOTE.lastIndex : from + 1;
-}
-
 /** Converts a path with backquotes to Ringtide's form. Inside double quotes, a backquote is an ordinary character. */
 export function ownPath(path: string, quotesKeywords = false): string {
   if (!path.includes("`")) return path;
@@ -46,12 +35,15 @@ export function ownPath(path: string, quotesKeywords = false): string {
 const IN_DOUBLE_QUOTES = String.raw`"(?:[^"\\]|\\.|"")+"`;
 export const IN_SINGLE_QUOTES = String.raw`'(?:[^'\\\n]|\\.)+'`;
 const IN_QUOTES = `${IN_DOUBLE_QUOTES}|${IN_SINGLE_QUOTES}`;
-/** Matches a quoted name, optionally inside backquotes, or any other backquoted name, which is skipped. */
-const QUOTED_NAMES = new RegExp(`\`(${IN_QUOTES})\`(?!\`)|(${IN_QUOTES})|\`(?:[^\`]|\`\`)+\``, "g");
+/**
+ * Matches a quoted name, optionally inside backquotes. It skips any other backquoted name, and everything after an
+ * unterminated quote, where matching would take quadratic time.
+ */
+const QUOTED_NAMES = new RegExp(`\`(${IN_QUOTES})\`(?!\`)|(${IN_QUOTES})|\`(?:[^\`]|\`\`)+\`|["'][^]*`, "g");
 
 /** Converts a path from IoTDB 0.13's quoting (`namesKeepQuotes`) to Ringtide's, for `ownPath`. */
 export function withOwnQuotes(path: string): string {
-  // A longer path is rejected anyway, and matching unterminated quotes takes quadratic time.
+  // A longer path is rejected anyway.
   if (path.length > 2 * MAX_PATH_LENGTH) return path;
   return path.replaceAll(QUOTED_NAMES, (other, enclosed: string | undefined, bare: string | undefined) => {
     const name = enclosed ?? bare;

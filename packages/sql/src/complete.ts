@@ -1,7 +1,6 @@
-import { endOfQuoted, PRIVILEGE_NAMES, skipBlank } from "@ringtide/common";
+import { PRIVILEGE_NAMES, SqlScanner, trimSql } from "@ringtide/common";
 import { type IToken, tokenMatcher } from "chevrotain";
 import type { Completion } from "./ast.ts";
-import { endOfBackQuoted } from "./back-quotes.ts";
 import { candidatesAfter } from "./expected.ts";
 import { CALLED } from "./functions.ts";
 import { scan } from "./scan.ts";
@@ -22,26 +21,15 @@ export function findStatements(text: string): {
   readonly rest: string;
 } {
   const statements: { readonly text: string; readonly offset: number }[] = [];
-  let start = skipBlank(text, 0);
-  let at = start;
-  while (at < text.length) {
-    const char = text.charAt(at);
-    if (char === ";") {
-      if (at > start) statements.push({ text: text.slice(start, at).trimEnd(), offset: start });
-      start = skipBlank(text, at + 1);
-      at = start;
-    } else if (char === "'" || char === '"') {
-      at = endOfQuoted(text, at);
-      if (at < 0) break;
-    } else if (char === "`") {
-      at = endOfBackQuoted(text, at);
-    } else {
-      const end = char === "-" || char === "/" ? skipBlank(text, at) : at;
-      if (end === at && text.startsWith("/*", at)) break;
-      at = Math.max(end, at + 1);
+  let start: number | undefined;
+  for (const scanner = new SqlScanner(text, { isScript: true }); scanner.next(); ) {
+    if (text.charAt(scanner.start) !== ";") start ??= scanner.start;
+    else if (start !== undefined) {
+      statements.push({ text: trimSql(text.slice(start, scanner.start)), offset: start });
+      start = undefined;
     }
   }
-  return { statements, rest: text.slice(start) };
+  return { statements, rest: text.slice(start ?? text.length) };
 }
 
 const NOTHING: Completion = { keywords: [], path: false };
@@ -89,7 +77,7 @@ function isPath(token: IToken): boolean {
 /** Returns undefined if the text cannot be tokenized, for example because a string or comment is unterminated. */
 function scanned(text: string): IToken[] | undefined {
   try {
-    return scan(text, {});
+    return scan(text, {}).tokens;
   } catch (error) {
     if (error instanceof Fault) return undefined;
     throw error;

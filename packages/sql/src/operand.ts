@@ -45,9 +45,10 @@ export function patternOf(token: IToken): PathText {
 
 /** A relative path of at least one node, wildcards allowed. */
 function suffixOf(token: IToken): PathText {
-  // The scanner has already validated a short single name.
+  // The scanner has already validated a short single name, unless it has braces or an escape.
   const isName = token.tokenType === Identifier || token.tokenType === Star;
-  if (isName && token.image.length < 100) return { text: token.image, place: placeOf(token) };
+  if (isName && token.image.length < 100 && !/[{}\\]/.test(token.image))
+    return { text: token.image, place: placeOf(token) };
   return suffixAt(placeOf(token), token.image);
 }
 

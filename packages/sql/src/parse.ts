@@ -1,13 +1,15 @@
+import { hasSeparator } from "@ringtide/common";
 import { type IToken, tokenMatcher } from "chevrotain";
-import type { ParseOptions, Statement } from "./ast.ts";
+import type { ParsedStatement, ParseOptions, Statement } from "./ast.ts";
 import { candidatesAfter, nearestKeyword, wordsFor } from "./expected.ts";
 import { grammar } from "./grammar.ts";
 import { placeOf } from "./operand.ts";
 import { withoutPasswordsIn } from "./passwords.ts";
+import { checkComments, checkJoined, hintOn, removes } from "./readings.ts";
 import { refusalOf } from "./refused.ts";
-import { scan } from "./scan.ts";
+import { type ScanOptions, scan } from "./scan.ts";
 import { OWN_SYNTAX, type Syntax } from "./syntax.ts";
-import { explain, Fault, K, lengthOf, quote, Semicolon, shorten, Word } from "./tokens.ts";
+import { explain, Fault, K, lengthOf, quote, RootPath, Semicolon, shorten, Word } from "./tokens.ts";
 
 /** The maximum length of a statement, in UTF-16 code units. */
 const MAX_LENGTH = 1_048_576;
@@ -18,17 +20,74 @@ const MAX_LENGTH = 1_048_576;
  * are {line, column, offset, length, expected}, in UTF-16 code units: line and column count from 1, offset from 0.
  * `expected` lists what is allowed at that position.
  */
-export function parse(sql: string, options: ParseOptions): Statement {
+export function parse(sql: string, options: ParseOptions): ParsedStatement {
   const { syntax = OWN_SYNTAX } = options;
   try {
     if (sql.length > MAX_LENGTH) throw tooLong(sql);
-    return parseTokens(scan(sql, options), options);
+    return parseAnyReading(sql, options);
   } catch (error) {
     if (!(error instanceof Fault)) throw error;
     const statement = error.code === "SQL_SYNTAX" ? parseOtherwise(sql, options, syntax) : undefined;
     if (statement !== undefined) return statement;
     const refusal = error.code === "SQL_SYNTAX" ? refusalOf(sql, syntax.escapesQuotes) : undefined;
     throw explain(...withoutPasswordsIn(sql, refusal ?? error, syntax));
+  }
+}
+
+/** Chooses where ambiguous names end. If no reading is valid, this throws the fault of the one that got further. */
+function parseAnyReading(sql: string, options: ParseOptions & ScanOptions): ParsedStatement {
+  const isAmbiguous = options.reading === undefined && (hasSeparator(sql) || sql.includes("/*"));
+  if (!isAmbiguous) return parseTokens(scan(sql, options).tokens, options);
+  const usual = orFault(() => parseReading(sql, { ...options, reading: "usual" }));
+  if (!(usual instanceof Fault)) return compareWithLong(sql, usual, options);
+  const long = orFault(() => parseReading(sql, { ...options, reading: "long" }));
+  if (!(long instanceof Fault)) return long.statement;
+  const short = orFault(() => parseReading(sql, { ...options, reading: "short" }));
+  if (!(short instanceof Fault)) return short.statement;
+  const isFurther = long.code !== "SQL_SYNTAX" || long.place.offset > usual.place.offset;
+  throw usual.code === "SQL_SYNTAX" && isFurther ? long : usual;
+}
+
+interface Parsed {
+  readonly statement: ParsedStatement;
+  readonly tokens: readonly IToken[];
+}
+
+function compareWithLong(sql: string, { statement, tokens }: Parsed, options: ParseOptions): ParsedStatement {
+  const end = endOf(tokens.at(-1));
+  const isSelect = statement.kind === "select";
+  if (!isSelect && !removes(tokens) && !sql.includes("--", end)) return statement;
+  const long = orFault(() => parseReading(sql, { ...options, reading: "long" }));
+  if (long instanceof Fault) return statement;
+  // What looked like a comment is the rest of a name, because the statement goes on after it.
+  if (long.tokens.some(({ startOffset }) => startOffset > end)) return long.statement;
+  // Of two valid readings, the one with the longer paths removes less.
+  if (removes(tokens) && pathsIn(long.tokens) !== pathsIn(tokens)) return long.statement;
+  if (!isSelect || long.tokens.length === tokens.length) return statement;
+  return { ...statement, ambiguity: { ...statement.ambiguity, alternative: long.statement } };
+}
+
+function pathsIn(tokens: readonly IToken[]): string {
+  return tokens.flatMap(({ tokenType, image }) => (tokenType === RootPath ? image : [])).join();
+}
+
+function parseReading(sql: string, options: ParseOptions): Parsed {
+  const { tokens, joined } = scan(sql, options);
+  const statement = parseTokens(tokens, options);
+  // Passwords and user names are no paths, and must not appear in a note.
+  if ("password" in statement) return { statement: parseAnyReading(sql, { ...options, reading: "short" }), tokens };
+  const notes = [checkComments(sql, tokens), checkJoined(sql, tokens, joined)];
+  const ambiguity = { note: notes.find((note) => note !== undefined), hint: joined[0] && hintOn(joined[0]) };
+  const isClear = (ambiguity.note ?? ambiguity.hint) === undefined;
+  return { statement: isClear ? statement : { ...statement, ambiguity }, tokens };
+}
+
+function orFault<T>(step: () => T): T | Fault {
+  try {
+    return step();
+  } catch (error) {
+    if (error instanceof Fault) return error;
+    throw error;
   }
 }
 
@@ -42,12 +101,8 @@ function parseOtherwise(
   { keepsBackslashes, escapesQuotes }: Syntax,
 ): Statement | undefined {
   if (!keepsBackslashes || !escapesQuotes || sql.length > MAX_LENGTH || !/\\['"]/.test(sql)) return undefined;
-  try {
-    return parseTokens(scan(sql, { ...options, endsAtBackslashes: true }), options);
-  } catch (error) {
-    if (error instanceof Fault) return undefined;
-    throw error;
-  }
+  const statement = orFault(() => parseAnyReading(sql, { ...options, endsAtBackslashes: true }));
+  return statement instanceof Fault ? undefined : statement;
 }
 
 /** Builds the error for an oversized statement. If one string is the cause, the error points at it. */

@@ -85,5 +85,5 @@ function isNearly(word: "USER" | "PASSWORD", piece: Piece | undefined): boolean 
 
 /** Returns the piece in upper case, or "" if it is longer than any keyword. */
 function upper(piece: Piece | undefined): string {
-  return piece === undefined || piece.text.length > 20 ? "" : piece.text.toUpperCase();
+  return piece === undefined || piece.text.length > 20 ? "" : piece.text.trimEnd().toUpperCase();
 }

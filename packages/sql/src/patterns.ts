@@ -7,10 +7,14 @@ import type { Syntax } from "./syntax.ts";
  * (`root.last.count`, `d1.2020-01-01`). The patterns also match invalid paths (`root..a`, `d*`), which are rejected
  * later with a clear message instead of one about a stray dot.
  */
-const BEYOND_ASCII = String.raw`(?!\s)[\u0080-\uffff]`;
+
+/** The escapes with which `printable` shows characters beyond ASCII, so that a path from the shell can be typed back. */
+const SHOWN_BEYOND_ASCII = String.raw`\\u(?:00[89][\da-f]|202[89a-e]|206[6-9])`;
+const SHOWN_CHAR = String.raw`${SHOWN_BEYOND_ASCII}|\\u00(?!0a)(?:[01][\da-f]|7f)|\\[tr]`;
+const BEYOND_ASCII = String.raw`(?:(?!\s)[\u0080-\uffff]|${SHOWN_BEYOND_ASCII})`;
 /** The first character of a node. It excludes `&`, `-` and `+`, which start operators there: `&&`, `-5`, `+ 1d`. */
 const NODE_START = String.raw`(?:[A-Za-z0-9_:@#$%*]|${BEYOND_ASCII}|\/(?!\*))`;
-/** The other characters of a node. `--`, `&&` and the start of a comment end the node. */
+/** The other characters of a node. At `--`, `&&` and the start of a comment, `skipInName` decides. */
 const NODE_CHAR = String.raw`(?:[A-Za-z0-9_:@#$%*+]|${BEYOND_ASCII}|-(?!-)|&(?!&)|\/(?!\*))`;
 /** A character of a double-quoted name in which a backslash escapes any character. */
 const ESCAPED_CHAR = String.raw`(?:[^"\\\n]|""|\\.)`;
@@ -61,27 +65,50 @@ export interface Patterns {
   readonly numeric: RegExp;
   /** A target path of INTO, which may contain `${1}`. */
   readonly target: RegExp;
+  /** The rest of a path, from the middle of an unquoted node. Undefined where operators end names. */
+  readonly restOfWord: RegExp | undefined;
+  readonly restOfTarget: RegExp;
   /** Converts a path to Ringtide's form. */
   readonly own: (written: string, quotesKeywords?: boolean) => string;
 }
 
 function patternsOf({ hasBackQuotes, keepsBackslashes, namesKeepQuotes }: Syntax, signsEndNames: boolean): Patterns {
   const backQuoted = hasBackQuotes ? "`(?:[^`]|``)+`|" : "";
-  const quotedChar = keepsBackslashes ? `(?:[^"\\n]|"")` : namesKeepQuotes ? ESCAPED_CHAR : QUOTED_CHAR;
+  const quotedChar = keepsBackslashes
+    ? `(?:[^"\\n]|"")`
+    : namesKeepQuotes
+      ? ESCAPED_CHAR
+      : `(?:${QUOTED_CHAR}|${SHOWN_CHAR})`;
   const singleQuoted = namesKeepQuotes ? `${IN_SINGLE_QUOTES}|` : "";
-  const respelled = keepsBackslashes ? escaped : namesKeepQuotes ? withOwnQuotes : (path: string) => path;
+  const respelled = keepsBackslashes ? escaped : namesKeepQuotes ? withOwnQuotes : withShownChars;
   const start = signsEndNames ? NODE_WITHOUT_SIGNS : `${NODE_START}${NODE_CHAR}*`;
   const node = signsEndNames ? `(?:"${quotedChar}*"|${NODE_WITHOUT_SIGNS})?` : `(?:"${quotedChar}*"|${NODE_CHAR})*`;
   const moreNodes = String.raw`(?:\.(?:${backQuoted}${singleQuoted}${node}))`;
   const flags = signsEndNames ? "iuy" : "uy";
   const target = `(?:${backQuoted}"${quotedChar}*"|(?:${NODE_CHAR}|[{}])+)`;
+  const quotedNode = `(?:${backQuoted}${singleQuoted}"${quotedChar}*")`;
   return {
     target: new RegExp(String.raw`${target}(?:\.${target}?)*`, "uy"),
     word: new RegExp(`(?:${backQuoted}${start})${moreNodes}*`, flags),
     quoted: new RegExp(`"${quotedChar}+"${moreNodes}+`, flags),
+    restOfWord: signsEndNames ? undefined : new RegExp(`${NODE_CHAR}*(?:(?<=\\.)${quotedNode})?${moreNodes}*`, flags),
+    restOfTarget: new RegExp(String.raw`${target}?(?:\.${target}?)*`, "uy"),
     numeric: numericPattern(signsEndNames),
     own: (written, quotesKeywords) => ownPath(respelled(written), quotesKeywords),
   };
+}
+
+const ESCAPES = new RegExp(String.raw`\\\\|(${SHOWN_CHAR})`, "g");
+
+/** Replaces the escapes of `printable` with their characters, except in backquotes. */
+export function withShownChars(path: string): string {
+  if (!path.includes("\\")) return path;
+  return path.replaceAll(/`[^`]*`|"[^"]*"|[^`"]+/g, (part) => {
+    if (part.startsWith("`")) return part;
+    return part.replaceAll(ESCAPES, (found, shown: string | undefined) => {
+      return shown === undefined ? found : (JSON.parse(`"${shown}"`) as string);
+    });
+  });
 }
 
 /** Doubles the backslashes of names in double quotes. */

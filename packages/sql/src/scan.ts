@@ -1,7 +1,7 @@
-import { isNode, skipBlank } from "@ringtide/common";
+import { isNode, type NameReading, skipBlank, skipInName } from "@ringtide/common";
 import { type IToken, type TokenType, tokenMatcher } from "chevrotain";
 import type { ParseOptions } from "./ast.ts";
-import { type Patterns, patternsFor } from "./patterns.ts";
+import { type Patterns, patternsFor, withShownChars } from "./patterns.ts";
 import { OWN_SYNTAX } from "./syntax.ts";
 import { endOfText, ownText, type TextSyntax } from "./texts.ts";
 import {
@@ -30,11 +30,19 @@ import {
 const SYMBOL = /[<>!=]=|<>|&&?|\|\|?|[<>=!+,;()[\]-]/y;
 const BYTES = /[Xx]'[^']*'/y;
 
-interface ScanOptions extends Pick<ParseOptions, "syntax" | "quotesKeywords">, Pick<TextSyntax, "endsAtBackslashes"> {}
+export interface ScanOptions
+  extends Pick<ParseOptions, "syntax" | "quotesKeywords" | "reading">,
+    Pick<TextSyntax, "endsAtBackslashes"> {}
+
+interface Scanned {
+  readonly tokens: IToken[];
+  /** The names that would end earlier in the `short` reading. */
+  readonly joined: readonly IToken[];
+}
 
 /** Tokenizes a statement. Throws SQL_SYNTAX for an unterminated string or comment, or an invalid character. */
-export function scan(text: string, options: ScanOptions): IToken[] {
-  return new Scanner(text, options).tokens();
+export function scan(text: string, options: ScanOptions): Scanned {
+  return new Scanner(text, options).scan();
 }
 
 /** Keywords in a SELECT that are followed by a value, although they are also valid series names. */
@@ -54,7 +62,11 @@ class Scanner {
   readonly #namesKeepQuotes: boolean;
   readonly #paths: Patterns;
   readonly #expressions: Patterns;
+  readonly #reading: NameReading;
   readonly #tokens: IToken[] = [];
+  readonly #joined: IToken[] = [];
+  /** The start of the last name that would end earlier in the `short` reading. */
+  #joinedAt = -1;
   /** In a SELECT, expressions are allowed everywhere except in the paths after FROM and INTO. */
   #isSelect = false;
   #isComputed = false;
@@ -63,9 +75,13 @@ class Scanner {
   /** Set between INTO and FROM: "list" inside a list of measurements, and "path" outside. */
   #target: "path" | "list" | undefined;
 
-  constructor(text: string, { syntax = OWN_SYNTAX, quotesKeywords, endsAtBackslashes }: ScanOptions) {
+  constructor(
+    text: string,
+    { syntax = OWN_SYNTAX, quotesKeywords, endsAtBackslashes, reading = "usual" }: ScanOptions,
+  ) {
     const { paths, expressions } = patternsFor(syntax);
     this.#text = text;
+    this.#reading = reading;
     this.#texts = endsAtBackslashes === undefined ? syntax : { ...syntax, endsAtBackslashes };
     this.#quotesKeywords = quotesKeywords;
     this.#namesKeepQuotes = syntax.namesKeepQuotes;
@@ -73,13 +89,14 @@ class Scanner {
     this.#expressions = expressions;
   }
 
-  tokens(): IToken[] {
+  scan(): Scanned {
     const text = this.#text;
     for (let at = 0; ; ) {
       const start = skipBlank(text, at);
-      if (start >= text.length) return this.#tokens;
+      if (start >= text.length) return { tokens: this.#tokens, joined: this.#joined };
       const token = this.#tokenAt(start);
       this.#tokens.push(token);
+      if (this.#joinedAt === start) this.#joined.push(token);
       this.#follow(token.tokenType);
       at = start + lengthOf(token);
     }
@@ -103,9 +120,22 @@ class Scanner {
     else if (this.#target !== undefined && type === CloseRound) this.#target = "path";
   }
 
+  /** Matches a path. `rest` continues it after characters that could have ended it. */
+  #pathAt(at: number, first: RegExp, rest: RegExp | undefined): string | undefined {
+    const text = this.#text;
+    const path = matchAt(first, text, at);
+    if (path === undefined || rest === undefined) return path;
+    for (let end = at + path.length; ; ) {
+      const next = skipInName(text, at, end, this.#reading);
+      if (next === end) return text.slice(at, end);
+      this.#joinedAt = at;
+      end = next + (matchAt(rest, text, next)?.length ?? 0);
+    }
+  }
+
   /** Scans a target of INTO, where numbers and nearly all keywords are names. */
   #targetAt(at: number): IToken | undefined {
-    const written = matchAt(this.#paths.target, this.#text, at);
+    const written = this.#pathAt(at, this.#paths.target, this.#paths.restOfTarget);
     if (written === undefined) return undefined;
     const path = this.#paths.own(written, this.#quotesKeywords);
     const word = wordType(written);
@@ -128,7 +158,7 @@ class Scanner {
     if (bytes !== undefined) return tokenOf(bytes, Bytes, at);
     const operator = this.#operatorAt(at);
     if (operator !== undefined) return operator;
-    const word = matchAt(patterns.word, text, at);
+    const word = this.#pathAt(at, patterns.word, patterns.restOfWord);
     if (word !== undefined) return this.#pathToken(word, at, patterns);
     const symbol = matchAt(SYMBOL, text, at);
     const type = symbol === undefined ? undefined : symbolOf(symbol);
@@ -167,10 +197,10 @@ class Scanner {
     return token;
   }
 
-  #quotedAt(at: number, { quoted, own }: Patterns): IToken {
+  #quotedAt(at: number, { quoted, restOfWord, own }: Patterns): IToken {
     const text = this.#text;
     const isDouble = text.charAt(at) === '"';
-    const path = isDouble ? matchAt(quoted, text, at) : undefined;
+    const path = isDouble ? this.#pathAt(at, quoted, restOfWord) : undefined;
     if (path !== undefined) return tokenOf(own(path, this.#quotesKeywords), SuffixPath, at, path.length);
     const end = endOfText(text, at, this.#texts);
     if (end < 0) {
@@ -181,7 +211,9 @@ class Scanner {
     if (this.#namesKeepQuotes && this.#isInColumns) return tokenOf(own(written), DoubleQuoted, at, end - at);
     // A doubled quote means the same as `\"` in a string, and is also valid in a name.
     const image = this.#namesKeepQuotes && isDouble ? withDoubledQuotes(written) : ownText(written, this.#texts);
-    return tokenOf(image, isDouble ? DoubleQuoted : SingleQuoted, at, end - at);
+    if (!isDouble) return tokenOf(image, SingleQuoted, at, end - at);
+    // These escapes mean the same in a string as in a name.
+    return tokenOf(this.#namesKeepQuotes ? image : withShownChars(image), DoubleQuoted, at, end - at);
   }
 }
 

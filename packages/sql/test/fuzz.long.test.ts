@@ -75,6 +75,7 @@ function filled(start: string, piece: string, end = ""): string {
 }
 
 const HOSTILE = [
+  ...["a--", "a&&", "a\u00a0", "a/*", "a:--b&&", '"a".b--.'].map((piece) => filled("SELECT s FROM root.", piece)),
   ...["(", "'", "1", "/*", "-", "\u00a0", "1d", "a", "*", "`"].map((piece) => filled("", piece)),
   // Deep.
   ...["(", "!", "- ", "NOT ", "abs(", "CASE ", "CASE WHEN ", "a BETWEEN ", "a + ("].map((piece) =>

@@ -27,7 +27,7 @@ describe("paths with tags", () => {
     },
   );
 
-  it.each(["a--b", "a&&b", "a\u00a0b"])("need backquotes around %j", (value) => {
+  it.each(["a--b", "a&&b", "a\u00a0b"])("may have backquotes around %j", (value) => {
     const node = tagNode("host", value);
     expect(tree(`SELECT s FROM root.a.\`${node}\``)).toMatchObject({ from: [`root.a.${node}`] });
   });

@@ -1,3 +1,4 @@
+import { pathWeight } from "@ringtide/common";
 import type { Extent } from "@ringtide/engine";
 import { MIN_TIME } from "@ringtide/tsfile";
 
@@ -25,6 +26,7 @@ interface Choice {
 export async function chooseWaiting({ news, backlog, before, since }: Choice): Promise<Waiting | undefined> {
   const waiting = new Map(before);
   const firstTimes = new Map<string, bigint>();
+  let extraWeight = 0;
   for await (const { device, from } of news) {
     if (waiting.has(device)) continue;
     const first = firstTimes.get(device);
@@ -33,7 +35,8 @@ export async function chooseWaiting({ news, backlog, before, since }: Choice): P
       waiting.set(device, since);
       firstTimes.delete(device);
     } else if (first === undefined || from < first) firstTimes.set(device, from);
-    if (firstTimes.size > MAX_DEVICES) return undefined;
+    if (first === undefined) extraWeight += pathWeight(device) - 1;
+    if (firstTimes.size + extraWeight > MAX_DEVICES) return undefined;
   }
   for await (const { device, to } of backlog) {
     const first = firstTimes.get(device);

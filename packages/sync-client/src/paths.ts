@@ -1,4 +1,4 @@
-import { isPrefixPath, MAX_PATH_LENGTH } from "@ringtide/common";
+import { isPrefixPath, MAX_PATH_LENGTH, SHORT_PATH_LENGTH } from "@ringtide/common";
 import { type ImportItem, withOnlyColumns } from "@ringtide/engine";
 import type { CopyRefusal } from "@ringtide/proto";
 import type { SenderSettings } from "./settings.ts";
@@ -23,26 +23,29 @@ export class Paths {
   }
 
   /** Returns the item with its target path, or undefined if none of it can be sent. */
-  there(item: ImportItem): ImportItem | undefined {
+  there(item: ImportItem, protocol: number): ImportItem | undefined {
+    const maxLength = protocol >= 3 ? MAX_PATH_LENGTH : SHORT_PATH_LENGTH;
     const device = pathThere(item.device, this.#settings.targetPath);
-    const room = MAX_PATH_LENGTH - device.length - 1;
+    const room = maxLength - device.length - 1;
     if (item.kind === "series" && item.alias !== undefined && item.alias.length > room) {
-      this.#refuseLong(`${item.device}.${item.alias}`);
-      return this.there({ ...item, alias: undefined });
+      this.#refuseLong(`${item.device}.${item.alias}`, maxLength);
+      return this.there({ ...item, alias: undefined }, protocol);
     }
     if (item.measurements.every(({ length }) => length <= room)) return { ...item, device };
     const kept = item.measurements.flatMap((name, i) => (name.length <= room ? [i] : []));
     if (item.kind !== "deletion")
-      for (const name of item.measurements) if (name.length > room) this.#refuseLong(`${item.device}.${name}`);
+      for (const name of item.measurements)
+        if (name.length > room) this.#refuseLong(`${item.device}.${name}`, maxLength);
     if (kept.length === 0) return undefined;
     if (item.kind === "rows") return withOnlyColumns({ ...item, device }, kept);
     return { ...item, device, measurements: kept.map((i) => item.measurements[i] ?? "") };
   }
 
-  #refuseLong(path: string): void {
+  #refuseLong(path: string, maxLength: number): void {
+    const advice = maxLength < MAX_PATH_LENGTH ? ": upgrade the target to 0.5.0, then resend the series" : "";
     this.#refuse({
       path,
-      reason: `its path would be longer than ${MAX_PATH_LENGTH} characters below ${this.#settings.targetPath}`,
+      reason: `its path would be longer than ${maxLength} characters below ${this.#settings.targetPath}${advice}`,
     });
   }
 }

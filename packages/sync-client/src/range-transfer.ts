@@ -230,7 +230,7 @@ export class RangeTransfer {
     for await (const item of items) {
       const part = selection === undefined ? item : selection.partOf(item);
       const ruled = part && (await rules.apply(part));
-      const there = ruled && this.#paths.there(ruled);
+      const there = ruled && this.#paths.there(ruled, delivery.protocol);
       if (there !== undefined) yield there;
     }
   }

@@ -1,5 +1,14 @@
 import type { ClusterFront, SourcePlan } from "@ringtide/cluster";
-import { addressText, hasCode, isPrefixPath, knows, RingtideError, splitPath, VERSION } from "@ringtide/common";
+import {
+  addressText,
+  hasCode,
+  isPrefixPath,
+  knows,
+  RingtideError,
+  requireShortPath,
+  splitPath,
+  VERSION,
+} from "@ringtide/common";
 import { type Init, SYNC_PROTOCOL, type SyncGreeting, type SyncWelcome } from "@ringtide/proto";
 import { type DoorHost, IMPORT, needsOfImport, type Principal, type ServingNode } from "@ringtide/session";
 import { limitsOf } from "./limits.ts";
@@ -17,6 +26,7 @@ export async function greet(
   const { record } = cluster;
   const { targetPath } = greeting;
   splitPath(targetPath);
+  requireShortPath(targetPath, "the target path");
   refuseOtherPrecision(greeting, cluster);
   refuseCircle(greeting, cluster);
   await node.sessions.require(principal, needsOfImport(targetPath), IMPORT);
@@ -28,8 +38,7 @@ export async function greet(
   }
   const others = await node.otherAddresses();
   return {
-    // Protocol 2 needs log entries that members of release 0.3.0 cannot apply.
-    protocol: knows(cluster.metaState, "syncedChanges") ? protocol : 1,
+    protocol: Math.min(protocol, protocolOfAllNodes(cluster)),
     clusterUuid: record.clusterUuid,
     clusterName: record.clusterName,
     serverVersion: VERSION,
@@ -37,6 +46,12 @@ export async function greet(
     windowBytes,
     nodes: Array.from(others, ([nodeId, address]) => ({ nodeId, address: addressText(address) })),
   };
+}
+
+/** Members of 0.3.0 cannot apply the log entries of protocol 2, nor those of 0.4.0 the long paths of protocol 3. */
+function protocolOfAllNodes({ metaState }: ClusterFront): number {
+  if (knows(metaState, "longPaths")) return 3;
+  return knows(metaState, "syncedChanges") ? 2 : 1;
 }
 
 function protocolFor({ protocolMin, protocolMax }: SyncGreeting): number {

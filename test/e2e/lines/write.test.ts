@@ -204,7 +204,7 @@ describe("bad input", () => {
   it("does not block other lines with a long path, a long line, a late time or a name that an alias has", async () => {
     await session.execute("CREATE TIMESERIES root.others.m.v(nick) WITH DATATYPE=DOUBLE");
     const bad = [
-      `n ${"f".repeat(1020)}=1,v=1 1`,
+      `n ${"f".repeat(16_380)}=1,v=1 1`,
       `n s="${"x".repeat(2_000_000)}" 2`,
       "n v=1 1700000000000000000",
       "m v=1,nick=1,w=3 4",

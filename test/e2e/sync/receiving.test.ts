@@ -158,7 +158,7 @@ it("skips series and rows that the target cannot store, and accepts the rest", a
   const from = await sender();
   const values = { s: ["DOUBLE", [1]] } as const;
   const late = 253_402_300_800_000n;
-  const long = `root.rest.${"x".repeat(1020)}`;
+  const long = `root.rest.${"x".repeat(16_380)}`;
   await from.range(range(50));
   const { error, refused } = await from.items([
     rowsOf(at(1), "root.rest.a", [1n], values),

@@ -52,7 +52,7 @@ export const TABLET_CASES: readonly OnlineCase[] = [
   tablet("a device with a wildcard", "PATH_INVALID", [{ ...honest, device: "root.ok.*" }]),
   tablet("a measurement of two nodes", "PATH_INVALID", [{ ...honest, measurements: ["a.b"] }], /a\.b/),
   tablet("an empty measurement", "PATH_INVALID", [{ ...honest, measurements: [""] }]),
-  tablet("a name of 5000 characters", "PATH_INVALID", [{ ...honest, measurements: ["m".repeat(5000)] }]),
+  tablet("a name of 20,000 characters", "PATH_INVALID", [{ ...honest, measurements: ["m".repeat(20_000)] }]),
   tablet("a bad block for a new storage group", "BLOCK_MALFORMED", [lying(elsewhere, lies.statistics)]),
   tablet("a bad name for a new storage group", "PATH_INVALID", [{ ...elsewhere, measurements: ["a.b"] }]),
   tablet(

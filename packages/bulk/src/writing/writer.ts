@@ -1,5 +1,5 @@
 import { type Session, Tablet } from "@ringtide/client";
-import { asRingtideError, hasCode, type RingtideError, splitSeries } from "@ringtide/common";
+import { asRingtideError, hasCode, pathWeight, type RingtideError, splitSeries } from "@ringtide/common";
 import {
   type Column,
   canWiden,
@@ -53,7 +53,7 @@ export class Writer {
     const [first = 0n, last = 0n] = [times[0], times.at(-1)];
     const paths = rows.measurements.map((measurement) => `${rows.device}.${measurement}`);
     const overlaps = paths.some((path) => (this.#lastTimes.get(path) ?? first - 1n) >= first);
-    if (overlaps || this.#lastTimes.size > MAX_KNOWN) await this.drain();
+    if (overlaps || this.#lastTimes.size * pathWeight(rows.device) > MAX_KNOWN) await this.drain();
     for (const path of paths) this.#lastTimes.set(path, last);
     await this.#queue(rows);
   }
@@ -69,7 +69,7 @@ export class Writer {
     // The aligned flag applies to all devices of an insert.
     if (this.#next[0]?.isAligned !== rows.isAligned) await this.#sendInTurn();
     this.#next.push(rows);
-    this.#nextBytes += sizeBytes;
+    this.#nextBytes += rows.measurements.reduce((sum, { length }) => sum + length, sizeBytes + rows.device.length);
     if (this.#nextBytes >= this.#insertBytes || this.#next.length >= MAX_TABLETS) await this.#sendInTurn();
     if (this.#failure !== undefined) throw this.#failure;
   }

@@ -1,4 +1,12 @@
-import { asRingtideError, assert, isNode, MAX_PATH_LENGTH, RingtideError, utf8Bytes } from "@ringtide/common";
+import {
+  asRingtideError,
+  assert,
+  isNode,
+  MAX_PATH_LENGTH,
+  pathWeight,
+  RingtideError,
+  utf8Bytes,
+} from "@ringtide/common";
 import { MAX_BLOCK_COLUMNS, SeriesType, tabletBatches, type Value } from "@ringtide/tsfile";
 import { Tablet } from "../tablet.ts";
 import { isDate, jsTime, type Precision, ticksOf } from "../time.ts";
@@ -57,7 +65,7 @@ export class DeviceRows {
     this.#facts = facts;
     this.#times = new BigInt64Array(Math.max(facts.expectedRows, LEAST_CAPACITY));
     this.#halves = new Int32Array(this.#times.buffer);
-    this.bytes = DEVICE_BYTES + this.#times.byteLength;
+    this.bytes = DEVICE_BYTES * pathWeight(facts.device) + this.#times.byteLength;
   }
 
   get device(): string {

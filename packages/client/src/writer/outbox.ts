@@ -1,4 +1,4 @@
-import { asRingtideError, type Deferred, deferred, RingtideError, splitPath } from "@ringtide/common";
+import { asRingtideError, type Deferred, deferred, pathWeight, RingtideError, splitPath } from "@ringtide/common";
 import { SeriesType, type SeriesTypeName } from "@ringtide/tsfile";
 import type { Tablet } from "../tablet.ts";
 import { dateOf, type Precision } from "../time.ts";
@@ -108,7 +108,7 @@ export class Outbox {
       if (rows === undefined) continue;
       if (!queue.isEmpty) this.#due.add(queue);
       shipments.push({ queue, rows });
-      bytes += rows.usedBytes;
+      bytes += rows.usedBytes + queue.device.length;
       if (bytes < this.#options.maxBytes && shipments.length < MAX_DEVICES_TOGETHER) continue;
       void this.#deliver(shipments);
       shipments = [];
@@ -134,7 +134,8 @@ export class Outbox {
   }
 
   #forgetIdle(queue: DeviceQueue): void {
-    if (queue.isEmpty && !queue.isBusy && this.#queues.size > MAX_IDLE_DEVICES) this.#queues.delete(queue.device);
+    if (queue.isEmpty && !queue.isBusy && this.#queues.size * pathWeight(queue.device) > MAX_IDLE_DEVICES)
+      this.#queues.delete(queue.device);
   }
 }
 

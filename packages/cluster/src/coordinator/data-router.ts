@@ -4,6 +4,7 @@ import {
   hasCode,
   inTurns,
   knows,
+  maxPathLengthOf,
   type NodeId,
   type RequestId,
   RingtideError,
@@ -373,6 +374,7 @@ export class DataRouter {
     const check = checkPayload(payload, NO_SERIES, {
       ...{ maxEntryBytes, timeLimit, isCurrent: true },
       rules: metaState.writeRules,
+      maxPathLength: maxPathLengthOf(metaState),
     });
     const { rows, numbers } = await inTurns(clock, check);
     if (rows !== undefined) fitRows(rows, NO_SERIES, numbers);

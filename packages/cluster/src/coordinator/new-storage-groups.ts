@@ -1,4 +1,12 @@
-import { hasCode, isPrefixPath, knows, type RequestId, RingtideError, splitPath } from "@ringtide/common";
+import {
+  hasCode,
+  isPrefixPath,
+  knows,
+  type RequestId,
+  RingtideError,
+  requireShortPath,
+  splitPath,
+} from "@ringtide/common";
 import type { ClusterOptions } from "../base/options.ts";
 import { requireWritable } from "../base/writable.ts";
 import type { MetaState } from "../meta/state.ts";
@@ -28,6 +36,7 @@ export class NewStorageGroups {
   async create(path: string, request: RequestId | undefined, change: StorageGroupChange = {}): Promise<number> {
     const { coordinator, options, metaState } = this.#parts;
     requireWritable(metaState);
+    requireShortPath(path, "the storage group");
     const ttl = options.defaultTtlMs === undefined ? {} : { ttlMs: options.defaultTtlMs };
     return (await coordinator.writeMeta(request, { kind: "createStorageGroup", path, ...ttl, ...change })).affected;
   }

@@ -5,6 +5,7 @@ import {
   groupName,
   inTurns,
   knows,
+  maxPathLengthOf,
   type NodeId,
   RingtideError,
   type Ttl,
@@ -281,7 +282,10 @@ export class DataGroup implements GroupReplica {
       encoderVersion === NEWEST_ENCODER_VERSION
         ? request.payload
         : await recoded(request.payload, encoderVersion, clock);
-    const write = await inTurns(clock, this.storage.check(payload, leaderReady, agreed.writeRules));
+    const write = await inTurns(
+      clock,
+      this.storage.check(payload, leaderReady, agreed.writeRules, maxPathLengthOf(agreed)),
+    );
     // Nodes of earlier releases forward blocks without inspecting them.
     if (write.hasBlobs === true && !knows(agreed, "laterTypes"))
       throw new RingtideError("UNSUPPORTED", "series can be BLOB once all nodes have this version");

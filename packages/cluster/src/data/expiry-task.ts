@@ -1,4 +1,5 @@
 import {
+  batchesByPath,
   type Clock,
   type GroupNumber,
   groupName,
@@ -106,8 +107,7 @@ export class ExpiryTask {
     const { files, toDelete } = await this.#find(await expired(hasRoom()), mayLose);
     for (const { devices, to } of toDelete) {
       const lacked = this.#lackedBefore({ devices, to });
-      for (let at = 0; at < devices.length; at += DEVICES_A_COMMAND) {
-        const some = devices.slice(at, at + DEVICES_A_COMMAND);
+      for (const some of batchesByPath(devices, DEVICES_A_COMMAND, (device) => device)) {
         const command: Command = knows(agreed, "feeds")
           ? { kind: "expireData", devices: some, to, ...lacked }
           : { kind: "deleteData", patterns: some, from: MIN_TIME, to };

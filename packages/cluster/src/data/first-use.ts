@@ -1,4 +1,4 @@
-import { splitSeries } from "@ringtide/common";
+import { pathWeight, splitSeries } from "@ringtide/common";
 import type { CheckedWrite, SchemaView, SeriesDefinition } from "@ringtide/engine";
 import { definitionsOf, partsOfTemplate, type Template, type TemplateUse } from "../base/template.ts";
 
@@ -49,13 +49,15 @@ export function missingSeries(
 ): readonly SeriesDefinition[] {
   const growing = growingDevices(write, schema);
   const missing: SeriesDefinition[] = [];
+  let weight = 0;
   for (const [device, template] of devices) {
     const used = schema.factsOf(device)?.template;
     if (used === undefined ? !createsSeries : used !== template.name || !growing.has(device)) continue;
     const series = template.series.filter(
       ({ measurement }) => (schema.find(device, measurement) ?? schema.findByAlias(device, measurement)) === undefined,
     );
-    if (missing.length > 0 && missing.length + series.length > MAX_SERIES) break;
+    weight += series.length * pathWeight(device);
+    if (missing.length > 0 && weight > MAX_SERIES) break;
     for (const definition of definitionsOf({ ...template, series }, device)) missing.push(definition);
   }
   return missing;
@@ -72,11 +74,13 @@ export function seriesElsewhere(
   done: Set<string>,
 ): readonly SeriesDefinition[] {
   const others: SeriesDefinition[] = [];
+  let weight = 0;
   for (const device of new Set(missing.map(({ path }) => splitSeries(path).device))) {
     const use = templates.setOn(device);
     if (use === undefined || partsOfTemplate(use.whole).size === 1 || done.has(use.owner)) continue;
     if (schema.factsOf(device)?.template !== undefined) continue;
-    if (others.length > 0 && others.length + use.whole.series.length > MAX_SERIES) break;
+    weight += use.whole.series.length * pathWeight(use.owner);
+    if (others.length > 0 && weight > MAX_SERIES) break;
     done.add(use.owner);
     for (const one of definitionsOf(use.whole, use.owner))
       if (splitSeries(one.path).device !== device) others.push(one);

@@ -1,3 +1,4 @@
+import { pathWeight } from "@ringtide/common";
 import type { DeviceSpan } from "@ringtide/engine";
 import { MAX_TIME } from "@ringtide/tsfile";
 
@@ -61,7 +62,7 @@ export class FreeTimes {
     // Rows that are written during the search shrink this range.
     const range: FreeRange = { next: from, end: MAX_TIME, count: BigInt(count), isKnown: false };
     this.#ranges.set(device, range);
-    this.#forgetOldest();
+    this.#forgetOldest(MAX_DEVICES / pathWeight(device));
     for await (const time of rowTimes(from)) {
       if (time < range.next) continue;
       if (time - range.next >= range.count) {
@@ -73,9 +74,9 @@ export class FreeTimes {
     range.isKnown = true;
   }
 
-  #forgetOldest(): void {
+  #forgetOldest(maxDevices: number): void {
     for (const device of this.#ranges.keys()) {
-      if (this.#ranges.size <= MAX_DEVICES) break;
+      if (this.#ranges.size <= maxDevices) break;
       this.#ranges.delete(device);
     }
   }

@@ -4,6 +4,7 @@ import {
   hasCode,
   inTurns,
   knows,
+  maxPathLengthOf,
   PathPattern,
   RingtideError,
   splitSeries,
@@ -123,7 +124,10 @@ export class LeaderWrites {
       if (deadline.isOver) throw this.#tooLate();
       await wait(deadline);
       if (forTemplate !== undefined)
-        write = await inTurns(clock, storage().check(request.payload, true, agreed.writeRules));
+        write = await inTurns(
+          clock,
+          storage().check(request.payload, true, agreed.writeRules, maxPathLengthOf(agreed)),
+        );
     }
   }
 
@@ -195,7 +199,8 @@ export class LeaderWrites {
    */
   #ensure(series: readonly SeriesDefinition[], epoch: number, deadline: Deadline): Promise<Applied> {
     const payload = encodeCommand(undefined, { kind: "ensureSeries", series, existing: "keep" }, epoch);
-    const check = this.#parts.storage().check(payload, true, this.#parts.agreed.writeRules)[Symbol.iterator]();
+    const { storage, agreed } = this.#parts;
+    const check = storage().check(payload, true, agreed.writeRules, maxPathLengthOf(agreed))[Symbol.iterator]();
     let step = check.next();
     while (step.done !== true) step = check.next();
     return this.#append({ session: 0, sequence: 0, payload }, step.value, deadline.leftMs);

@@ -41,9 +41,11 @@ export class NodeSeries {
     this.#parts = parts;
   }
 
+  /** Long names count as additional series, so that max_series bounds their memory too. */
   get count(): number {
     let count = 0;
-    for (const { storage } of this.#parts.replicas) count += storage?.schema.seriesCount ?? 0;
+    for (const { storage } of this.#parts.replicas)
+      if (storage !== undefined) count += storage.schema.seriesCount + storage.schema.nameWeight;
     return count;
   }
 

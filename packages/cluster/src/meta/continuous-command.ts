@@ -3,7 +3,7 @@ import type { ProgressNote } from "../base/progress.ts";
 import type { CommandFields } from "./part.ts";
 
 /** These limits bound the state that each node holds in memory. */
-export const MAX_CONTINUOUS_SQL_LENGTH = 8192;
+export const MAX_CONTINUOUS_SQL_LENGTH = 40_960;
 export const MAX_CONTINUOUS_ERROR_LENGTH = 500;
 
 /** The definition of a continuous query. Nodes parse `sql` with the settings of its creator's session. */
@@ -15,6 +15,8 @@ export interface ContinuousOrder {
   readonly user: string;
   /** The creation time, in the cluster's timestamp precision. */
   readonly created: string;
+  /** Without this, `--`, `&&` and spaces beyond ASCII end every unquoted name in `sql`, as they did up to 0.4.0. */
+  readonly hasWholeNames?: true;
 }
 
 /** Assigns a query to a node, provided that its attempt number is still `before`. */
@@ -68,9 +70,19 @@ function readEach<T>(list: unknown, read: (fields: CommandFields) => T | undefin
   return items.every((item) => item !== undefined) ? items : undefined;
 }
 
-function readOrder({ name, sql, dialect, zone, user, created }: CommandFields): ContinuousOrder | undefined {
+function readOrder({
+  name,
+  sql,
+  dialect,
+  zone,
+  user,
+  created,
+  hasWholeNames,
+}: CommandFields): ContinuousOrder | undefined {
   const isOrder = isText(name) && isText(sql) && isText(dialect) && isText(zone) && isText(user) && isTicks(created);
-  return isOrder ? { name, sql, dialect, zone, user, created } : undefined;
+  return isOrder
+    ? { name, sql, dialect, zone, user, created, ...(hasWholeNames === true && { hasWholeNames }) }
+    : undefined;
 }
 
 function readAssignment({ place, before, node }: CommandFields): Assignment | undefined {

@@ -1,4 +1,4 @@
-import { PathPattern } from "@ringtide/common";
+import { PathPattern, requireShortPath } from "@ringtide/common";
 import type { ApplyOutcome } from "@ringtide/engine";
 import { type EndedExport, EXPORT_MODES, type ExportOrder, type ExportTask, exportScope } from "@ringtide/proto";
 import type { Feeds } from "./feeds.ts";
@@ -53,6 +53,7 @@ export function readExportCommand(fields: CommandFields): ExportCommand | undefi
 
 function readOrder({ path, from, destination, user, createdMs, ...others }: CommandFields): ExportOrder | undefined {
   const mode = EXPORT_MODES.find((one) => one === others["mode"]);
+  if (typeof path === "string") requireShortPath(path, "the path of the export task");
   if (mode === undefined || !isText(path) || !isText(destination) || !isText(user) || !isNumber(createdMs))
     return undefined;
   if (from !== undefined && !(isText(from) && /^-?\d{1,19}$/.test(from))) return undefined;

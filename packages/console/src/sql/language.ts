@@ -19,7 +19,8 @@ const RESTS = new Map([
   ["'", /^(?:[^'\\]|\\.)*'/],
   ['"', /^(?:[^"\\]|\\.)*"/],
 ]);
-const WORD = /^[\w:@#$\u00a1-\uffff]+(?:\.(?:"[^"]*"|[\w:@#$%+*\u00a1-\uffff]|-(?!-))*)*/;
+const WORD =
+  /^[\w:@#$\u00a1-\uffff]+(?:--+\w+)*(?:\.(?:"[^"]*"|`[^`]*`|[\w:@#$%&+*\u00a0-\uffff]|\/(?!\*.*\*\/)|-(?!-+\s))*)*|^`[^`]*`/;
 
 function token(stream: StringStream, state: { open: string }): string | null {
   if (state.open === "" && stream.match(/^(?:\/\*|['"])/)) state.open = stream.current();

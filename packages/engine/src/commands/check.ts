@@ -5,6 +5,7 @@ import {
   Pacer,
   PathPattern,
   type Precision,
+  pathTooLongError,
   type RequestId,
   RingtideError,
   splitPath,
@@ -39,6 +40,7 @@ import type {
 import { decodeWrite, encodeCommand } from "./commands.ts";
 import { checkDefinition } from "./definitions.ts";
 import { checkMeaning, noDate } from "./meanings.ts";
+import { checkPathLengths } from "./path-lengths.ts";
 import { checkAlias } from "./properties.ts";
 import { type BlockFacts, RowFacts } from "./row-blocks.ts";
 import { castLoose, fitLoose, refusalOf, typeMismatch } from "./values.ts";
@@ -83,6 +85,8 @@ export interface CheckOptions {
   readonly isCurrent: boolean;
   /** The version of the write rules to apply. Default: "newest". */
   readonly rules?: WriteRules;
+  /** The longest path that all replicas accept. */
+  readonly maxPathLength?: number | undefined;
   /**
    * False for a duplicate of a write that took effect: it was accepted then, so it must not be rejected now. By
    * default, every retry counts as such a duplicate.
@@ -124,11 +128,14 @@ interface Found {
 export function* checkPayload(
   payload: Uint8Array,
   schema: KnownSeries,
-  { maxEntryBytes, timeLimit, isCurrent, rules = "newest", isNew = () => false, checkOrigin }: CheckOptions,
+  options: CheckOptions,
 ): Generator<void, CheckedWrite> {
+  const { maxEntryBytes, timeLimit, isCurrent, rules = "newest", isNew = () => false, checkOrigin } = options;
+  const { maxPathLength = MAX_PATH_LENGTH } = options;
   if (payload.length > maxEntryBytes)
     throw new RingtideError("TABLET_TOO_LARGE", `the write has ${payload.length} bytes; the limit is ${maxEntryBytes}`);
   const { request, epoch, write, numbers } = decodeWrite(payload);
+  if (maxPathLength < MAX_PATH_LENGTH) checkPathLengths(write, maxPathLength);
   const settles = numbers !== undefined || rules === "newest";
   const isFirst = request?.retry !== true;
   const found: Found = {
@@ -359,7 +366,8 @@ function checkNames(
   let isNewDevice = true;
   measurements.forEach((measurement, i) => {
     if (known[i] !== undefined) return;
-    if (device.length + 1 + measurement.length > MAX_PATH_LENGTH || !(areValid || isNode(measurement)))
+    if (device.length + 1 + measurement.length > MAX_PATH_LENGTH) throw pathTooLongError(`${device}.${measurement}`);
+    if (!(areValid || isNode(measurement)))
       throw new RingtideError(
         "PATH_INVALID",
         `'${measurement}' is not a valid measurement name: it must be a single path node`,

@@ -1,4 +1,4 @@
-import { type Clock, hasCode, Pacer } from "@ringtide/common";
+import { batchesByPath, type Clock, hasCode, Pacer } from "@ringtide/common";
 import type { EmptyDevices, EmptyDevicesRequest } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
 import type { DataFiles } from "../files/data-files.ts";
@@ -33,9 +33,9 @@ export async function* findEmptyDevices(replica: Replica, request: EmptyDevicesR
   const pacer = new Pacer(replica.clock);
   try {
     const candidates = await run(() => candidatesOf(replica, request, pacer));
-    for (let at = 0; at < candidates.length; at += BATCH_DEVICES) {
+    for (const batch of batchesByPath(candidates, BATCH_DEVICES, ({ device }) => device.path)) {
       const examined = files.list;
-      const empty = await run(() => withoutLivePoints(candidates.slice(at, at + BATCH_DEVICES), files, pacer));
+      const empty = await run(() => withoutLivePoints(batch, files, pacer));
       if (files.damaged.length > 0) return;
       // Files that were flushed during the reads have not been examined.
       const after = Math.min(examined.at(-1)?.record.order ?? 0, deliveredIndex(state, request));

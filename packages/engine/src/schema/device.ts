@@ -4,6 +4,7 @@ import type { PropertyHistory } from "../property-history.ts";
 import { IdRange, seriesIdsOf } from "../sources/series-ids.ts";
 import type { SeriesIds } from "../sources/source.ts";
 import { type Format, type Layout, type Layouts, NO_SERIES, type SharedFormat } from "./layouts.ts";
+import { nameBytes } from "./name-sizes.ts";
 
 /** The `rowLayout` of a device that has had no unencoded row since it last lost a series. */
 const NO_ROW_LAYOUT = 0;
@@ -98,7 +99,7 @@ export class Device implements DeviceFacts {
   /** The estimated memory of the device, without its layout and its tags. */
   get sizeBytes(): number {
     const idBytes = typeof this.#ids === "number" ? 0 : this.#count * ID_BYTES;
-    return DEVICE_BYTES + this.path.length + idBytes + (this.#properties?.sizeBytes ?? 0);
+    return DEVICE_BYTES + nameBytes(this.path) + idBytes + (this.#properties?.sizeBytes ?? 0);
   }
 
   /** The ids of all its series. Deletions of the whole device share them. */
@@ -236,7 +237,7 @@ function bytesOf(properties: SeriesProperties | undefined): number {
   if (properties === undefined) return 0;
   const { alias, attributes, settings } = properties;
   const pairs = (attributes?.size ?? 0) + (settings?.size ?? 0);
-  return PROPERTIES_BYTES + (alias === undefined ? 0 : ALIAS_BYTES) + pairs * PAIR_BYTES;
+  return PROPERTIES_BYTES + (alias === undefined ? 0 : ALIAS_BYTES + nameBytes(alias)) + pairs * PAIR_BYTES;
 }
 
 /** Splits the path of a device, which is known to be valid. */

@@ -1,4 +1,5 @@
 import { type DataType, type Meaning, type SeriesType, seriesTypeOf } from "@ringtide/tsfile";
+import { nameBytes, nameWeight } from "./name-sizes.ts";
 
 /** What a series has besides its names and properties. It never changes. */
 export interface Format {
@@ -105,6 +106,11 @@ export class Layouts {
   readonly #byKey = new Map<number, Layout>();
   readonly #formats = new Map<string, SharedFormat>();
   #sizeBytes = 0;
+  #nameWeight = 0;
+
+  get nameWeight(): number {
+    return this.#nameWeight;
+  }
 
   get sizeBytes(): number {
     return this.#sizeBytes;
@@ -124,7 +130,7 @@ export class Layouts {
     layout.removeUser(count);
     const { names, users } = layout;
     let length = names.length;
-    for (; length > 0 && users[length] === 0; length--) this.#sizeBytes -= bytesOf(names[length - 1] as string);
+    for (; length > 0 && users[length] === 0; length--) this.#count(names[length - 1] as string, -1);
     if (length < names.length) layout.truncate(length);
     if (length > 0) return;
     this.#sizeBytes -= LAYOUT_BYTES;
@@ -151,7 +157,12 @@ export class Layouts {
 
   #push(layout: Layout, name: string, format: SharedFormat, hash: number): void {
     layout.push(name, format, hash);
-    this.#sizeBytes += bytesOf(name);
+    this.#count(name, 1);
+  }
+
+  #count(name: string, sign: 1 | -1): void {
+    this.#sizeBytes += sign * (COLUMN_BYTES + nameBytes(name));
+    this.#nameWeight += sign * nameWeight(name);
   }
 
   #share(format: Format, neighbor: SharedFormat | undefined): SharedFormat {
@@ -165,10 +176,6 @@ export class Layouts {
     this.#formats.set(key, shared);
     return shared;
   }
-}
-
-function bytesOf(name: string): number {
-  return COLUMN_BYTES + name.length;
 }
 
 function isSameFormat(a: Format, b: Format): boolean {

@@ -5,6 +5,7 @@ import type { SeriesIds } from "../sources/source.ts";
 import { Device, nodesOf } from "./device.ts";
 import { afterNode, DeviceOrder, inPathOrder } from "./device-order.ts";
 import { Layouts } from "./layouts.ts";
+import { nameWeight } from "./name-sizes.ts";
 import { SharedPairs } from "./pairs.ts";
 import { RowTargets } from "./row-targets.ts";
 import { hasTag, TagIndex } from "./tag-index.ts";
@@ -28,6 +29,7 @@ export class Schema implements OwnSchema {
   readonly #pairs = new SharedPairs();
   readonly #tags = new TagIndex();
   #deviceBytes = 0;
+  #nameWeight = 0;
   #aliasCount = 0;
   #nextDeviceId = 1;
   #nextSeriesId = 1;
@@ -60,6 +62,10 @@ export class Schema implements OwnSchema {
 
   get sizeBytes(): number {
     return this.#deviceBytes + this.#layouts.sizeBytes + this.#tags.sizeBytes;
+  }
+
+  get nameWeight(): number {
+    return this.#nameWeight + this.#layouts.nameWeight;
   }
 
   get hasAliases(): boolean {
@@ -177,6 +183,7 @@ export class Schema implements OwnSchema {
     this.#seriesCount += sign * device.seriesCount;
     this.#aliasCount += sign * device.aliasCount;
     this.#deviceBytes += sign * device.sizeBytes;
+    this.#nameWeight += sign * nameWeight(device.path);
   }
 
   /** Interns the properties of a series, and adds it to the tag index. Returns undefined if it has none. */

@@ -1,3 +1,4 @@
+import { batchesByPath } from "@ringtide/common";
 import { type ColumnBatch, columnFromValues, DataType } from "@ringtide/tsfile";
 import type { Limits } from "../ast.ts";
 import type { Table } from "../context.ts";
@@ -7,8 +8,7 @@ export type TextRow = readonly string[];
 const ROWS_PER_BATCH = 4096;
 
 function* batchesOf(rows: readonly TextRow[], width: number): Generator<ColumnBatch> {
-  for (let from = 0; from < rows.length; from += ROWS_PER_BATCH) {
-    const some = rows.slice(from, from + ROWS_PER_BATCH);
+  for (const some of batchesByPath(rows, ROWS_PER_BATCH, (row) => row.at(-1) ?? "")) {
     const textsAt = (at: number) => some.map((row) => row[at]);
     const columns = Array.from({ length: width }, (_, at) => columnFromValues(DataType.TEXT, textsAt(at)));
     yield { rows: some.length, times: undefined, columns };

@@ -5,8 +5,9 @@ import {
   type ByteCache,
   hasCode,
   isTransient,
-  MAX_PATH_LENGTH,
+  maxPathLengthOf,
   Pacer,
+  pathTooLongError,
   type RingtideError,
   splitSeries,
 } from "@ringtide/common";
@@ -121,10 +122,11 @@ export class BatchWrite {
   }
 
   #checkPaths(devices: readonly DeviceValues[]): void {
+    const maxLength = maxPathLengthOf(this.#parts.caller.node.cluster.metaState);
     for (const values of devices)
       for (const name of values.measurements)
-        if (values.device.length + 1 + name.length > MAX_PATH_LENGTH)
-          values.judge(name, pathTooLong(`${values.device}.${name}`));
+        if (values.device.length + 1 + name.length > maxLength)
+          values.judge(name, pathTooLong(`${values.device}.${name}`, maxLength));
   }
 
   /** Asks for one missing privilege only, which catches up with recent grants and makes one audit record. */
@@ -338,8 +340,7 @@ function lasting(thrown: unknown): RingtideError {
   return error;
 }
 
-export function pathTooLong(path: string): Reason {
-  const shown = `${path.slice(0, 120)}...${path.slice(-40)}`.toWellFormed();
-  const message = `the path ${shown} has ${path.length} characters, and the limit is ${MAX_PATH_LENGTH}: use fewer or shorter names`;
-  return { code: "PATH_INVALID", message };
+export function pathTooLong(path: string, maxLength?: number): Reason {
+  const { code, message } = pathTooLongError(path, maxLength);
+  return { code, message };
 }

@@ -234,7 +234,7 @@ it.each([
   ["an array with NaN", "a", "[NaN, 2]", /not valid JSON/],
   ["JSON nested 100,000 deep", "t", "[".repeat(100_000) + "]".repeat(100_000), /nested/],
   ["too many keys", "many", Object.fromEntries(Array.from({ length: 10_001 }, (_, i) => [i, 1])), /10000 keys/],
-  ["a long topic", "t".repeat(60_000), "1", /limit is 1024/],
+  ["a long topic", "t".repeat(60_000), "1", /limit is 16384/],
   ["half a surrogate pair", "u", '{"\\ud800":1}', /Unicode/],
 ])("%s is rejected with the reason", async (_, topic, payload, reason) => {
   expect(await send(topic, payload)).toMatch(reason);

@@ -6,6 +6,8 @@ import type { GroupReply } from "./reply.ts";
 export type KeyedRow = readonly [key: string, ...values: (Value | null)[]];
 
 const ROWS_PER_BATCH = 4096;
+/** Batches are also limited by the length of their texts, because paths and tags may be long. */
+const MAX_BATCH_LENGTH = 1 << 20;
 
 /** Buffers the rows of one group that have arrived but were not consumed yet. */
 class Cursor implements KeyedSource {
@@ -86,10 +88,16 @@ export async function* batchRows(
   types: readonly DataType[],
 ): AsyncGenerator<ColumnBatch> {
   let held: (readonly (Value | null)[])[] = [];
-  for await (const some of rows) {
-    held = held.concat(some);
-    while (held.length >= ROWS_PER_BATCH) yield batchOf(held.splice(0, ROWS_PER_BATCH), types);
-  }
+  let length = 0;
+  for await (const some of rows)
+    for (const row of some) {
+      held.push(row);
+      for (const value of row) if (typeof value === "string") length += value.length;
+      if (held.length < ROWS_PER_BATCH && length < MAX_BATCH_LENGTH) continue;
+      yield batchOf(held, types);
+      held = [];
+      length = 0;
+    }
   if (held.length > 0) yield batchOf(held, types);
 }
 

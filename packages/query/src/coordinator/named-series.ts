@@ -1,4 +1,4 @@
-import { PathPattern, splitSeries } from "@ringtide/common";
+import { batchesByPath, PathPattern, splitSeries } from "@ringtide/common";
 import { type Typed, typedAs } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions } from "../api.ts";
 import type { ResolvedSeries } from "../model.ts";
@@ -18,8 +18,7 @@ export async function findNamedSeries(
   options: QueryOptions,
 ): Promise<ReadonlyMap<string, NamedSeries>> {
   const found = new Map<string, NamedSeries>();
-  for (let from = 0; from < paths.length; from += PATHS_AT_ONCE) {
-    const patterns = paths.slice(from, from + PATHS_AT_ONCE);
+  for (const patterns of batchesByPath(paths, PATHS_AT_ONCE, (path) => path)) {
     const run = new QueryRun(cluster, options, false);
     try {
       const devices = patterns.map((path) => new PathPattern(splitSeries(path).device));

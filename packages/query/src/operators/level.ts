@@ -70,7 +70,7 @@ function foldColumn(batch: ColumnBatch, { type, folding, sources, used }: LevelC
   return columnFromValues(type, fold.values);
 }
 
-const LAST_NODE = /(?:"(?:[^"]|"")*"|[^."]+)$/;
+const LAST_NODE = /(?<=^|[."])(?:"(?:[^"]|"")*"|[^."]+)$/;
 
 export interface NamedItems extends Pick<Source, "answers"> {
   readonly items: readonly Pick<PlannedItem, "aggregate" | "text">[];

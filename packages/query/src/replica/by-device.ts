@@ -1,3 +1,4 @@
+import { pathWeight } from "@ringtide/common";
 import type { DevicePart, DeviceRun } from "../model.ts";
 import { limitRows } from "../operators/limit.ts";
 import { isEmptyRange } from "../ranges.ts";
@@ -112,10 +113,12 @@ class DeviceSender {
     const parts: Part[] = [];
     const partsOfKind = new Map<DeviceKind, number>();
     const runs: DeviceRun[] = [];
-    const end = Math.min(list.paths.length, first + MESSAGE_DEVICES);
+    const end = list.paths.length;
+    let weight = 0;
     for (let device = first, cells = 0; device < end && cells < MESSAGE_CELLS && !this.isDone; device++) {
       const all = held.rowsOf(device);
-      if (all === undefined) break;
+      weight += pathWeight(list.paths[device] as string);
+      if (all === undefined || weight > MESSAGE_DEVICES) break;
       const kind = list.kinds[device] as DeviceKind;
       const base = held.baseOf(device);
       const columns = this.#results.columnsOf(kind).types.length;

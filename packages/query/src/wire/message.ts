@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, RingtideError } from "@ringtide/common";
+import { ByteReader, ByteWriter, batchesByPath, RingtideError } from "@ringtide/common";
 import type { BlockCounts } from "@ringtide/engine";
 import {
   type Column,
@@ -55,10 +55,11 @@ const HAS_TOTAL = 16;
 export function* encodeSeries(series: readonly ResolvedSeries[], total?: number): Generator<Uint8Array> {
   const isNumbered = series[0]?.number !== undefined;
   const hasTags = series[0]?.tags !== undefined;
+  const parts = batchesByPath(series, SERIES_PER_MESSAGE, ({ path }) => path);
   let at = 0;
   do {
-    const part = series.slice(at, at + SERIES_PER_MESSAGE);
-    at += SERIES_PER_MESSAGE;
+    const part: readonly ResolvedSeries[] = parts.next().value ?? [];
+    at += part.length;
     const hasAliases = part.some(({ storedPath }) => storedPath !== undefined);
     const added = (hasTags ? HAS_TAGS : 0) | (hasAliases ? HAS_ALIASES : 0) | (total === undefined ? 0 : HAS_TOTAL);
     const out = new ByteWriter(part.length * 32 + 16);

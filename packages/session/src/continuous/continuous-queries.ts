@@ -1,7 +1,7 @@
 import { type ContinuousQuery, MAX_CONTINUOUS_SQL_LENGTH, type NodeStatus, requireFeature } from "@ringtide/cluster";
-import { listed, Pacer, type RequestId, RingtideError, saltOf } from "@ringtide/common";
+import { listed, Pacer, type RequestId, RingtideError, requireKnownNames, saltOf } from "@ringtide/common";
 import type { ResultSet } from "@ringtide/query";
-import { fixedTargets } from "@ringtide/sql";
+import { fixedTargets, type ParsedStatement } from "@ringtide/sql";
 import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { namedTwice } from "../into/targets.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -20,6 +20,8 @@ import { tryQuery } from "./trial.ts";
 import { ttlNotesOf } from "./ttl-notes.ts";
 import { notesOnWindows } from "./window-notes.ts";
 
+/** The longest text that a node of 0.4.0 accepts. */
+const RELEASE_4_SQL_LENGTH = 8192;
 /** One TTL may affect hundreds of queries. */
 const MAX_TTL_NOTES = 5;
 /** Replaces the full notes, which reveal a query's paths, TTLs and intervals. */
@@ -43,7 +45,7 @@ export class ContinuousQueries {
   async create(
     session: Session,
     id: RequestId | undefined,
-    name: string,
+    { name, ambiguity }: ParsedStatement & { readonly name: string },
     request: StatementRequest,
   ): Promise<{ readonly affected: number; readonly notes: readonly string[] }> {
     const { cluster } = this.#options;
@@ -54,19 +56,31 @@ export class ContinuousQueries {
         `the continuous query has ${sql.length} characters, but at most ${MAX_CONTINUOUS_SQL_LENGTH} are allowed: use wildcards`,
       );
     await requireFeature(cluster, "continuousQueries", "continuous queries can be created");
+    const hasWholeNames = ambiguity?.hint !== undefined;
+    await this.#requireKnownText(sql, hasWholeNames);
     await cluster.time.known;
     const nowMs = cluster.time.agreedMs;
     if (nowMs === undefined)
       throw new RingtideError("NO_LEADER", "this node has not yet received the time from a majority of the nodes");
     const { principal, dialect, zone } = session;
     const created = String(cluster.time.nowTicks());
-    const order = { name, sql, dialect: dialect.name, zone, user: principal.name, created };
+    const order = {
+      name,
+      sql,
+      dialect: dialect.name,
+      zone,
+      user: principal.name,
+      created,
+      ...(hasWholeNames && { hasWholeNames }),
+    };
     const definition = this.#parts.definitions.of(order);
     if (definition instanceof RingtideError) throw definition;
     const { schedule, statement } = definition;
     // Every node parses the stored text, and any of them may run it.
     const [what, feature] = newerPartOf(statement.body.select) ?? [];
     if (feature !== undefined) await requireFeature(cluster, feature, `${what} can be used`);
+    const paths = () => [...definition.reads, ...definition.writes].map((nodes) => nodes.join("."));
+    requireKnownNames(cluster.metaState.clusterVersion, paths);
     const twice = fixedTargets(statement.body.into).find((path, at, all) => all.indexOf(path) < at);
     if (twice !== undefined) throw namedTwice(twice);
     if (schedule.rangeOf(schedule.first).start < MIN_TIME || schedule.first > MAX_TIME)
@@ -94,6 +108,15 @@ export class ContinuousQueries {
       ...ttlNotesOf(`continuous query ${name}`, definition, chains, cluster),
     ];
     return { affected, notes };
+  }
+
+  /** Throws UNSUPPORTED while some node would reject the stored text, or read other names in it. */
+  async #requireKnownText(sql: string, hasWholeNames: boolean): Promise<void> {
+    const { cluster } = this.#options;
+    if (hasWholeNames)
+      await requireFeature(cluster, "wholeNames", "such names need no backquotes in continuous queries");
+    if (sql.length > RELEASE_4_SQL_LENGTH)
+      await requireFeature(cluster, "longPaths", `a continuous query can exceed ${RELEASE_4_SQL_LENGTH} characters`);
   }
 
   #notesOnChains(session: Session, { reads, writes }: Definition, name: string): readonly string[] {

@@ -47,7 +47,7 @@ export class Definitions {
     const dialect = Object.values(DIALECTS).find(({ name }) => name === order.dialect);
     assert(dialect !== undefined, `${order.dialect} is a dialect`);
     const options = { ...this.#options, zone, syntax: dialect.syntax };
-    const statement = parse(sql, options);
+    const statement = parse(sql, order.hasWholeNames === true ? options : { ...options, reading: "short" });
     assert(statement.kind === "createContinuousQuery", "the text of a continuous query is a CREATE statement");
     const schedule = new Schedule(statement, BigInt(created), options);
     return {

@@ -26,7 +26,7 @@ import { showWritten } from "./report.ts";
 import { SetBlocks } from "./set-blocks.ts";
 import { SetTargets } from "./set-targets.ts";
 import { bytesOf, TargetWriter } from "./target-writer.ts";
-import { type RangeOf, TARGET_BYTES, type Target, targetsOf } from "./targets.ts";
+import { bytesOfTargets, type RangeOf, TARGET_BYTES, type Target, targetsOf } from "./targets.ts";
 import { skippingOtherTypes } from "./wildcard-types.ts";
 import { WriteNumbers } from "./write-numbers.ts";
 
@@ -155,7 +155,7 @@ export class SelectInto {
     const { statement, request, writer, query } = run;
     const sources = query.rows.sources?.();
     assert(sources !== undefined, "a SELECT knows its sources");
-    const targetBytes = sources.columns.length * (sources.devices?.length ?? 1) * TARGET_BYTES;
+    const targetBytes = bytesOfTargets(sources);
     requireMemory(query, targetBytes, "INTO has too many targets");
     const { targets, blocks, isRead } =
       statement.select.alignByTags === undefined

@@ -158,3 +158,9 @@ function targetAt(source: Source, nodes: readonly string[], isAligned: boolean):
   const path = nodes.join(".");
   return { ...source, path, ...splitSeries(path), isAligned, type: source.column.type, written: 0 };
 }
+
+/** Estimates the memory of the targets, whose names are about as long as those of their sources. */
+export function bytesOfTargets({ columns, devices = [""] }: ResultSources): number {
+  const ofColumns = columns.reduce((sum, { series }) => sum + TARGET_BYTES + series.length, 0);
+  return devices.reduce((sum, device) => sum + ofColumns + columns.length * device.length, 0);
+}

@@ -15,6 +15,7 @@ import {
   isPrefixPath,
   PathPattern,
   type Privilege,
+  pathWeight,
   type RequestId,
   RingtideError,
   splitPath,
@@ -218,9 +219,10 @@ export class TemplateChanges {
   async #create(uses: readonly (readonly [device: string, template: Template])[]): Promise<number> {
     const { data } = this.#options.cluster;
     let created = 0;
+    const weights = uses.map(([device, { series }]) => series.length * pathWeight(device));
     for (let from = 0, count = 0, to = 0; to < uses.length; ) {
-      count += uses[to++]?.[1].series.length ?? 0;
-      if (to < uses.length && count + (uses[to]?.[1].series.length ?? 0) <= SERIES_A_WRITE) continue;
+      count += weights[to++] ?? 0;
+      if (to < uses.length && count + (weights[to] ?? 0) <= SERIES_A_WRITE) continue;
       const series = uses.slice(from, to).flatMap(([device, template]) => definitionsOf(template, device));
       if (count > 0)
         created += (await data.write({ kind: "ensureSeries", series, existing: "keep" }, undefined)).affected;

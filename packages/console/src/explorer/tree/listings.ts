@@ -43,7 +43,7 @@ export function nodesOf(path: string): string[] {
   return path.match(NODES) ?? [];
 }
 
-/** In a statement, `--`, `&&` and spaces beyond ASCII would end a name that is not quoted. */
+/** Without backquotes, the meaning of `--`, `&&` and spaces beyond ASCII would depend on the text after the path. */
 export function sqlPath(path: string): string {
   return path.replaceAll(NODES, (node) => (/^(?!").*(--|&&|\s)/s.test(node) ? `\`${node}\`` : node));
 }

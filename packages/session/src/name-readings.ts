@@ -1,0 +1,29 @@
+import { hasCode, RingtideError } from "@ringtide/common";
+import type { ParsedStatement, Statement } from "@ringtide/sql";
+import type { StatementResult } from "./requests.ts";
+
+type Run = (statement: Statement) => Promise<StatementResult>;
+
+/** Runs a statement in which the end of a name is ambiguous, and tells the user how it was read where that matters. */
+export async function runAmbiguous(statement: ParsedStatement, run: Run): Promise<StatementResult> {
+  const { note, hint, alternative } = statement.ambiguity ?? {};
+  try {
+    const result = await run(statement);
+    const foundNothing = statement.kind.startsWith("delete") && result.kind === "done" && result.affected === 0;
+    return withNote(result, note ?? (foundNothing ? hint : undefined));
+  } catch (error) {
+    if (!hasCode(error, "PATH_NOT_FOUND")) throw error;
+    if (alternative !== undefined)
+      return run(alternative).catch((other: unknown) => {
+        throw hasCode(other, "PATH_NOT_FOUND", "SQL_SEMANTIC") ? error : other;
+      });
+    if (hint === undefined) throw error;
+    throw new RingtideError(error.code, `${error.message}. ${hint}`, { details: error.details });
+  }
+}
+
+function withNote(result: StatementResult, note: string | undefined): StatementResult {
+  if (note === undefined) return result;
+  if (result.kind === "done") return { ...result, notes: [note, ...(result.notes ?? [])] };
+  return { ...result, rows: { ...result.rows, notes: [note, ...(result.rows.notes ?? [])] } };
+}

@@ -1,0 +1,136 @@
+/** The names that senders choose: odd ones, long ones, and the advice on deleting them. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { LocalClusterState } from "@ringtide/cli";
+import { connect, type Session, sql } from "@ringtide/client";
+import { splitSeries } from "@ringtide/common";
+import { amount } from "@ringtide/testkit/testing";
+import fc from "fast-check";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { succeeded } from "../../support/backups.ts";
+import { NO_TIMEOUTS, rpcAddresses } from "../../support/cluster.ts";
+import { ODD_NAME } from "../../support/odd-names.ts";
+import { runScript } from "../../support/scripts.ts";
+import { sharedCluster } from "../../support/shared-cluster.ts";
+import { urlOf } from "../http/support.ts";
+
+let cluster: LocalClusterState;
+let session: Session;
+
+beforeAll(async () => {
+  cluster = await sharedCluster();
+  session = await connect({ addresses: rpcAddresses(cluster), ...NO_TIMEOUTS });
+});
+afterAll(() => session.close());
+
+async function post(target: string, body: string): Promise<string> {
+  const response = await fetch(`${urlOf(cluster)}${target}`, { method: "POST", body });
+  return `${response.status} ${await response.text()}`;
+}
+
+async function write(database: string, lines: readonly string[]): Promise<void> {
+  expect(await post(`/write?db=${database}&precision=ms`, lines.join("\n"))).toBe("204 ");
+}
+
+async function rows(...statement: Parameters<Session["execute"]>): Promise<string[][]> {
+  return (await (await session.execute(...statement)).toArray()).map(({ values }) => values.map(String));
+}
+
+const influxql = (database: string, query: string) => post(`/query?db=${database}&q=${encodeURIComponent(query)}`, "");
+const tool = (script: string, ...flags: string[]) =>
+  succeeded(runScript(script, ["-p", rpcAddresses(cluster)[0]?.split(":")[1] ?? "", ...flags]));
+
+it("a deletion of d:a--b leaves d:a alone", async () => {
+  await write("db", ["x,d=a v=1 1", "x,d=a v=1 9", "x,d=a--b v=1 1", "x,d=a--b v=1 9"]);
+  expect(await post("/sql", "DELETE FROM root.db.x.d:a--b.v WHERE time < 5")).toMatch(/^200/);
+  expect(await rows("SELECT count(v) FROM root.db.x.* ALIGN BY DEVICE")).toEqual([
+    ["root.db.x.d:a", "2"],
+    ["root.db.x.d:a--b", "1"],
+  ]);
+});
+
+it("every printed path selects, copies and deletes only itself", async () => {
+  const names = [...new Set(["a", "a--", "a\u00a0", ...fc.sample(ODD_NAME, amount(15, 300))])];
+  const escaped = names.map((name) => name.replaceAll(/[, ]/g, "\\$&"));
+  await write(
+    "odd",
+    escaped.flatMap((name, n) => [1, 9].map((time) => `x,d=${name} v${name.replaceAll('"', "")}=${n}i ${time}`)),
+  );
+  const printed = await rows("SELECT LAST * FROM root.odd");
+  expect(printed).toHaveLength(names.length);
+  for (const [path = "", value] of printed) {
+    const { device, measurement } = splitSeries(path);
+    expect((await rows(`SHOW TIMESERIES ${path}`)).map(([found]) => found)).toEqual([path]);
+    expect(await rows(`SELECT * FROM ${device} WHERE time > ?`, { parameters: [5] }), path).toEqual([[value]]);
+    expect(await rows(sql`SELECT ${sql.path(measurement)} FROM ${sql.path(device)} LIMIT 1`), path).toEqual([[value]]);
+    await session.execute(`SELECT * INTO ${device.replace("odd", "copy")}(::) FROM ${device}`);
+  }
+  const copies = await rows("SELECT LAST * FROM root.copy");
+  expect(copies.map(([path = "", ...rest]) => [path.replace("copy", "odd"), ...rest])).toEqual(printed);
+  const deletions = printed.flatMap(([path], n) => (n % 2 === 0 ? [] : `DELETE FROM ${path} WHERE time < 5`));
+  await tool("start-cli.sh", "-e", deletions.join("; "));
+  expect(await rows("SELECT count(*) FROM root.odd")).toEqual([printed.map((_, n) => (n % 2 === 0 ? "2" : "1"))]);
+});
+
+it("an ambiguous name is explained, and && is a part of it only if its operands do not exist", async () => {
+  await write("mixed", ["m a=true,b=false,r&&d=7i 1"]);
+  expect(await rows("SELECT a&&b FROM root.mixed.m")).toEqual([["false"]]);
+  expect(await rows("SELECT r&&d FROM root.mixed.m")).toEqual([["7"]]);
+  await expect(rows("SELECT a FROM root.mixed.m--comment")).rejects.toThrow("put an ordinary space before a comment");
+  const notesOf = async (text: string) => (await session.execute(text)).notes.join();
+  expect(await notesOf("DELETE FROM root.*.m--comment")).toContain("was read as one path");
+  expect(await notesOf("SELECT a FROM root.mixed.m--my comment")).toContain("was read as a comment");
+  expect(await rows("SELECT count(a) FROM root.mixed.m")).toEqual([["1"]]);
+});
+
+it("long tags are stored, queried, exported and imported", async () => {
+  const labels = Array.from({ length: 22 }, (_, n) => `com.docker.compose.label${n}=${"x".repeat(25)}`).join();
+  const values = [
+    "y".repeat(2000),
+    "表".repeat(16_000),
+    ...Array.from({ length: amount(80, 1200) }, (_, n) => `${n}`.padEnd(16_000, "z")),
+  ];
+  const lines = [`docker,${labels} v=1 1`, ...values.map((value) => `m,t=${value} v=1 1`)];
+  await write("long", lines);
+  for (const query of [
+    "SHOW TIMESERIES root.long",
+    "SELECT LAST * FROM root.long",
+    "SELECT v FROM root.long.** ALIGN BY DEVICE",
+  ])
+    expect((await rows(query)).length, query).toBe(lines.length);
+  expect(await rows("SELECT sum(v) FROM root.long.m.** ALIGN BY TAGS(t)")).toHaveLength(values.length);
+  for (const query of ["SHOW SERIES", "SHOW TAG VALUES WITH KEY = t", "SELECT sum(v) FROM m GROUP BY *"])
+    expect((await influxql("long", query)).includes("表".repeat(16_000)), query).toBe(true);
+  const conflicts = values.slice(0, 8).map((value) => `m,t=${value} v="text",w=1 2`);
+  expect(await post("/write?db=long&precision=ms", conflicts.join("\n"))).toMatch(/^400 .*8 points were written/);
+
+  const folder = mkdtempSync(join(tmpdir(), "ringtide-test-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const before = await rows("SELECT LAST v FROM root.long.**");
+  await tool("export-csv.sh", "-td", folder, "-q", "SELECT v FROM root.long.** ALIGN BY DEVICE");
+  await session.execute("DELETE TIMESERIES root.long.**");
+  await tool("import-csv.sh", "-f", folder);
+  expect((await rows("SELECT LAST v FROM root.long.**")).join() === before.join()).toBe(true);
+});
+
+it.each([
+  "DROP SERIES FROM m WHERE host='a'",
+  "DELETE FROM m WHERE host='a'",
+  "DROP MEASUREMENT m",
+  "DROP SHARD 1",
+  "DROP DATABASE other",
+  "CREATE DATABASE other WITH DURATION 52w",
+])("the advice for %s has no wildcard, example name or example TTL", async (statement) => {
+  expect(await influxql("db", statement)).toMatch(/^(?!.*(?:\.\*|root\.db|30d)).*is not supported in InfluxQL/s);
+});
+
+it("the advice for DROP SERIES deletes only the chosen host", async () => {
+  await write("hosts", ["m,host=a v=1 1", "m,dc=x,host=a v=1 1", "m,host=b v=1 1", "n,host=a v=1 1"]);
+  const fillings: Record<string, string> = { database: "hosts", measurement: "m", key: "host", value: "a" };
+  const answer = JSON.stringify(JSON.parse((await influxql("hosts", "DROP SERIES FROM m WHERE host='a'")).slice(4)));
+  const advice = answer.replaceAll(/<(\w+)>/g, (_, name: string) => fillings[name] ?? "");
+  const [, list, where] = /(SELECT .*) to POST.*(WHERE .*') for/.exec(advice) ?? [];
+  await session.execute(`DELETE TIMESERIES ${(await rows(`${list} ${where}`)).map(([path]) => path).join(", ")}`);
+  expect(await rows("SHOW DEVICES root.hosts")).toEqual([["root.hosts.m.host:b"], ["root.hosts.n.host:a"]]);
+});

@@ -1,0 +1,72 @@
+import { addressOf } from "@ringtide/cli";
+import { HANG_LIMIT_MS } from "@ringtide/testkit/testing";
+import { expect, it, onTestFinished } from "vitest";
+import { connectPinned } from "../robustness/support/pinned-session.ts";
+import { refusal } from "../support/backing-up.ts";
+import { caughtUp, endTestCluster, startTestCluster } from "../support/cluster.ts";
+import { runScript } from "../support/scripts.ts";
+import { releasedNodes } from "./support/released-nodes.ts";
+import type { UpgradableNode } from "./support/upgradable-node.ts";
+
+const LONG = "x".repeat(16_000);
+/** Enough devices that nodes of both releases lead some of them. */
+const DEVICES = 12;
+/** In 0.4.0, the dashes start a comment. */
+const QUERY = "BEGIN SELECT count(v) INTO root.counts.d(n--comment\n) FROM root.db.d:a GROUP BY time(1h) END";
+
+/** Returns the rows of the last statement, as text. */
+async function run({ address }: { readonly address: string }, ...statements: readonly string[]): Promise<string[]> {
+  const session = await connectPinned(address, HANG_LIMIT_MS);
+  try {
+    for (const sql of statements.slice(0, -1)) await session.execute(sql);
+    return (await (await session.execute(statements.at(-1) ?? "")).toArray()).map(({ values }) => values.join(" "));
+  } finally {
+    await session.close();
+  }
+}
+
+const insert = (device: string, name = "v") => `INSERT INTO ${device}(time, ${name}) VALUES (1, 1), (9, 1)`;
+
+it("names keep their meaning during an upgrade from 0.4.0, and long paths wait for its end", async () => {
+  const { nodes, home } = await releasedNodes("24583581");
+  const [first, second, third] = nodes as [UpgradableNode, UpgradableNode, UpgradableNode];
+  await Promise.all(nodes.map((node) => node.start("released")));
+  const upgrade = async (node: UpgradableNode) => {
+    await node.stop();
+    await node.start("today");
+    await caughtUp(nodes.map(({ address }) => address));
+  };
+  const edge = await startTestCluster({ nodes: 1, flags: { cluster_name: "edge" } });
+  onTestFinished(() => endTestCluster(edge));
+  const { rpc: address = "", dataDirectory = "" } = edge.nodes[0] ?? {};
+  const sync = async (device: string) => {
+    await run({ address }, insert(`root.edge.${device}`), insert(`root.edge.${device}${LONG}`));
+    const flags = ["--home", home, "--data_dirs", dataDirectory, "--server_port", `${addressOf(second.sync).port}`];
+    return (await runScript("start-sync-client.sh", [...flags, "--target_path", "root.far", "--once"])).err;
+  };
+  await run(
+    second,
+    `CREATE CQ released ${QUERY}`,
+    ...["a", "a--b", "a--c"].map((tag) => insert(`root.db.\`d:${tag}\``)),
+  );
+  await upgrade(first);
+
+  await run(first, "DELETE FROM root.db.d:a--b.v WHERE time < 5");
+  await run(second, "DELETE FROM root.db.d:a--c.v WHERE time < 5");
+  expect(await run(first, "SELECT count(v) FROM root.db.d:a, root.db.d:a--b, root.db.d:a--c")).toEqual(["2 1 1"]);
+  expect(await refusal(run(first, `CREATE CQ current ${QUERY}`))).toMatch(/^UNSUPPORTED: .*backquotes/);
+  // Each part is short enough for a released coordinator, so only the leader can reject the path.
+  const halves = (n: number) => insert(`root.db.d${n}${"x".repeat(600)}`, "v".repeat(600));
+  for (const node of [first, second])
+    for (let n = 0; n < DEVICES; n++) expect(await refusal(run(node, halves(n)))).toMatch(/^PATH_INVALID/);
+  expect(await sync("early")).toContain("upgrade the target to 0.5.0");
+
+  for (const node of [second, third]) await upgrade(node);
+  for (const node of nodes) await expect.poll(() => refusal(run(node, insert(`root.db.${LONG}`)))).toBe("no error");
+  const queries = await run(second, `CREATE CQ current ${QUERY}`, "SHOW CQS");
+  expect(queries.find((row) => row.startsWith("released"))).toContain("END root.counts.d(n)");
+  expect(queries.find((row) => row.startsWith("current"))).toContain("END root.counts.d(n--comment)");
+  await sync("late");
+  const synced = ["early", "late", `late${LONG}`].map((device) => `root.far.edge.${device}`);
+  expect(await run(third, "SHOW DEVICES root.far.**")).toEqual(synced);
+});
