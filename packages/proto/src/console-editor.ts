@@ -12,8 +12,16 @@ export interface EditorStatement {
   readonly kind: "select" | "explain" | "read" | "change" | "invalid";
   /** The text after `withoutPasswords`, if the statement may contain a password. */
   readonly masked?: string;
+  /** The statement deletes every point of its paths, so the console asks for an `EditorDeletion` first. */
+  readonly deletesAll?: true;
   /** Absent for an invalid statement that further typing at the end of the text may complete. */
   readonly problem?: EditorProblem;
+}
+
+/** The response to `POST console/deletion` with `{ text, zone }`, where the text is one statement. */
+export interface EditorDeletion {
+  /** Says what would be deleted, if that is enough to need a confirmation. */
+  readonly warning?: string;
 }
 
 export interface EditorProblem {

@@ -26,6 +26,7 @@ export {
 } from "./functions.ts";
 export { newerFunctionOf } from "./functions-newer.ts";
 export { type SetInto, setIntoOf } from "./into-sets.ts";
+export { pathsEmptiedBy, warningBefore } from "./large-deletions.ts";
 export { PARSE_STATEMENT, parseInTurns, parseToBytes } from "./long-statements.ts";
 export { oneLine } from "./one-line.ts";
 export { textLiteral } from "./operand.ts";

@@ -7,6 +7,7 @@ import { CopyButton } from "../ui/copy.tsx";
 import { Icon } from "../ui/icon.tsx";
 import { Empty, Notice } from "../ui/parts.tsx";
 import { href, useRoute } from "../ui/route.ts";
+import { ConfirmDeletion } from "./confirm.tsx";
 import { Editor } from "./editor.tsx";
 import { Examples } from "./examples.tsx";
 import { followLink } from "./hand-over.ts";
@@ -151,6 +152,7 @@ function Toolbar({ workspace }: Props): JSX.Element {
         <Icon name="history" /> History
       </button>
       <CopyButton icon="link" label="Copy link" text={() => linkTo(tab.text)} />
+      {tab.run?.question !== undefined && <ConfirmDeletion question={tab.run.question} />}
       {isHistoryOpen && <HistoryDialog onClose={closeHistory} />}
     </div>
   );

@@ -1,6 +1,6 @@
 /* Runs the statements of a tab one after the other, and keeps their results. */
 
-import type { EditorProblem, EditorStatement, EditorStatements } from "@ringtide/proto";
+import type { EditorDeletion, EditorProblem, EditorStatement, EditorStatements } from "@ringtide/proto";
 import { asCallError, type CallError, call, UNREACHABLE } from "../api/calls.ts";
 import { type Column, type Row, type Summary, streamSql } from "../api/sql.ts";
 import { NO_PASSWORD } from "./passwords.ts";
@@ -46,6 +46,13 @@ export interface RunRequest {
   readonly zone: string;
 }
 
+/** A large deletion that waits for the user. */
+export interface Question {
+  readonly sql: string;
+  readonly warning: string;
+  readonly answer: (isConfirmed: boolean) => void;
+}
+
 export class Run {
   readonly request: RunRequest;
   /** The statements that have been started. */
@@ -56,6 +63,7 @@ export class Run {
   error: CallError | undefined;
   /** The index of the step that the user has chosen to see instead of the last one. */
   chosen: number | undefined;
+  question: Question | undefined;
   #abort: AbortController | undefined;
   #isDrawDue = false;
   readonly #onChange: () => void;
@@ -76,9 +84,10 @@ export class Run {
   /** Closes the connection, which ends the query on all nodes. */
   stop(): void {
     this.#abort?.abort();
+    this.question?.answer(false);
   }
 
-  /** Stops at the first error. `remember` receives each statement, masked by the node, as it starts. */
+  /** Stops at the first error or canceled deletion. `remember` receives each statement, masked by the node, as it starts. */
   start(remember: (sql: string) => void): void {
     const { text, from, to, zone } = this.request;
     const [body, base] = from === to ? [{ text, at: from, zone }, 0] : [{ text: text.slice(from, to), zone }, from];
@@ -87,6 +96,7 @@ export class Run {
       this.total = statements.length;
       for (const statement of statements) {
         const sql = body.text.slice(statement.from, statement.to);
+        if (statement.deletesAll === true && !(await this.#confirm(sql, signal))) break;
         const step = { ...statement, from: base + statement.from, to: base + statement.to, sql, result: newResult() };
         this.steps.push(step);
         remember(statement.masked?.replace(/'\*\*\*'$/, NO_PASSWORD) ?? sql);
@@ -95,6 +105,22 @@ export class Run {
         if (signal.aborted || step.result.state === "failed") break;
       }
     });
+  }
+
+  /** Asks just before the statement runs, because earlier statements of the script may change what it deletes. */
+  async #confirm(sql: string, signal: AbortSignal): Promise<boolean> {
+    const body = { text: sql, zone: this.request.zone };
+    const { warning } = await call<EditorDeletion>("deletion", { body, signal, timeoutMs: SPLIT_TIMEOUT_MS }).catch(
+      (thrown: unknown) => ({ warning: `The affected series could not be counted (${asCallError(thrown).code}).` }),
+    );
+    if (signal.aborted) return false;
+    if (warning === undefined) return true;
+    const isConfirmed = await new Promise<boolean>((answer) => {
+      this.question = { sql, warning, answer };
+      this.#onChange();
+    });
+    this.question = undefined;
+    return isConfirmed;
   }
 
   /** Fetches the plan of a query. With `analyze`, the node runs the query again. */

@@ -1,9 +1,9 @@
 /* Splits, checks and completes the text of the console's SQL editor, so that the browser needs no parser. */
 
-import { endOfQuoted, MAX_PATH_LENGTH, Pacer, RingtideError } from "@ringtide/common";
-import type { EditorCompletions, EditorStatement, EditorStatements } from "@ringtide/proto";
-import { complete, findStatements, withoutPasswords } from "@ringtide/sql";
-import { valueAt } from "@ringtide/tsfile";
+import { endOfQuoted, Pacer, RingtideError, SHORT_PATH_LENGTH, trimSql } from "@ringtide/common";
+import type { EditorCompletions, EditorDeletion, EditorStatement, EditorStatements } from "@ringtide/proto";
+import { complete, findStatements, pathsEmptiedBy, warningBefore, withoutPasswords } from "@ringtide/sql";
+import { valueAt, valuesIn } from "@ringtide/tsfile";
 import { READS_ONLY } from "../sql-route/sql-route.ts";
 import type { ConsoleCall, ConsoleRequest } from "./call.ts";
 
@@ -12,6 +12,7 @@ const MAX_STATEMENTS = 1000;
 const MAX_NAMES = 200;
 const MAX_FROM_PATHS = 3;
 const NAMES_TIMEOUT_MS = 2000;
+const COUNT_TIMEOUT_MS = 5000;
 
 const NAME = String.raw`[\w:@#$%\u00a1-\uffff][\w:@#$%+\u00a1-\uffff-]*`;
 const NODE = String.raw`(?:[\w:@#$%+*\u00a1-\uffff-]+|(?:"[^"\n]*")+)`;
@@ -23,6 +24,7 @@ const FROM_PATHS = new RegExp(String.raw`\b(?:FROM|INSERT\s+INTO)\s+(${ROOT_PATH
 export const EDITOR_CALLS: readonly ConsoleCall[] = [
   { name: "statements", method: "POST", needs: [], answer: statementsOf },
   { name: "complete", method: "POST", needs: [], answer: completionsOf },
+  { name: "deletion", method: "POST", needs: [], answer: deletionOf },
 ];
 
 function inputOf({ body: { text, at, zone = "" } }: ConsoleRequest): { text: string; at?: number; zone: string } {
@@ -42,7 +44,7 @@ type Range = Pick<EditorStatement, "from" | "to">;
 
 function rangesOf(text: string): Range[] {
   const { statements, rest } = findStatements(text);
-  if (rest !== "") statements.push({ text: rest.trimEnd(), offset: text.length - rest.length });
+  if (rest !== "") statements.push({ text: trimSql(rest), offset: text.length - rest.length });
   return statements.map(({ text: { length }, offset }) => ({ from: offset, to: offset + length }));
 }
 
@@ -74,7 +76,12 @@ async function statementsOf(request: ConsoleRequest): Promise<EditorStatements> 
       const statement = await serving.sessions.parse(session, sql);
       const { kind } = statement;
       const use = kind === "select" || kind === "explain" ? kind : READS_ONLY.test(kind) ? "read" : "change";
-      statements.push({ ...range, kind: use, ...("password" in statement && { masked: withoutPasswords(sql) }) });
+      statements.push({
+        ...range,
+        kind: use,
+        ...("password" in statement && { masked: withoutPasswords(sql) }),
+        ...(pathsEmptiedBy(statement).length > 0 && { deletesAll: true }),
+      });
     } catch (error) {
       if (!(error instanceof RingtideError) || typeof error.details["offset"] !== "number") throw error;
       await pacer.pace();
@@ -93,10 +100,28 @@ function problemOf({ message, details }: RingtideError, text: string, range: Ran
   return { problem: { from, to, message: message.replace(/^line \d+:\d+: |\n.*/gs, "") } };
 }
 
+async function deletionOf(request: ConsoleRequest): Promise<EditorDeletion> {
+  const { serving, principal, signal } = request;
+  const { sessions } = serving;
+  const { text, zone } = inputOf(request);
+  const session = sessions.requestSession({ session: 0, principal, zone });
+  const how = { numbering: undefined, timeoutMs: COUNT_TIMEOUT_MS, consistency: undefined, signal };
+  let statementId = 0;
+  const warning = await warningBefore(await sessions.parse(session, text), async (sql) => {
+    const result = await sessions.execute(session, { ...how, sql, statementId: ++statementId });
+    const texts: string[] = [];
+    if (result.kind === "rows")
+      for await (const { columns } of result.rows.batches)
+        texts.push(...columns.slice(0, 1).flatMap((column) => valuesIn(column).map(String)));
+    return texts;
+  });
+  return warning === undefined ? {} : { warning };
+}
+
 async function completionsOf(request: ConsoleRequest): Promise<EditorCompletions> {
   const { text, at = text.length } = inputOf(request);
   const before = findStatements(text.slice(0, at)).rest;
-  const [path = "", parent = "", typed = ""] = PATH_TAIL.exec(before.slice(-MAX_PATH_LENGTH)) ?? [];
+  const [path = "", parent = "", typed = ""] = PATH_TAIL.exec(before.slice(-SHORT_PATH_LENGTH)) ?? [];
   const next = complete(before.slice(0, before.length - path.length));
   const isInInsertColumns = /^INSERT\b[^()]*\([^()]*$/i.test(before);
   const options: EditorCompletions["options"][number][] = [];
@@ -108,7 +133,7 @@ async function completionsOf(request: ConsoleRequest): Promise<EditorCompletions
   if (parent.startsWith("root.")) parents = [parent];
   // In a query, measurements are allowed exactly where the time column is.
   else if (next.path && (isInInsertColumns || next.keywords.includes("TIME"))) {
-    const rest = text.slice(at - before.length, at + 10 * MAX_PATH_LENGTH);
+    const rest = text.slice(at - before.length, at + 10 * SHORT_PATH_LENGTH);
     const paths = FROM_PATHS.exec(rest.slice(0, rangesOf(rest)[0]?.to))?.[1]?.match(new RegExp(ROOT_PATH, "gi")) ?? [];
     parents = paths.slice(0, MAX_FROM_PATHS).map((from) => `${from}.${parent}`);
   }
