@@ -58,6 +58,7 @@ export {
   MAX_CONTINUOUS_SQL_LENGTH,
 } from "./meta/continuous-command.ts";
 export { type ContinuousQuery, isNews, withEarlierProgress } from "./meta/continuous-queries.ts";
+export { MAX_MQTT_RULE_LENGTH } from "./meta/mqtt-rules.ts";
 export { RestoredMeta } from "./meta/restored-meta.ts";
 export type { SourcePlan } from "./meta/sources.ts";
 export { ClusterNode } from "./node/cluster-node.ts";

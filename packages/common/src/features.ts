@@ -124,6 +124,8 @@ export const FEATURES = {
   longPaths: 5,
   /** Continuous queries whose unquoted names contain `--`, `&&` or spaces beyond ASCII. */
   wholeNames: 5,
+  /** The meta group keeps rules by MQTT topic. */
+  mqttRules: 5,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

@@ -9,6 +9,7 @@ export type * from "./disks.ts";
 export * from "./exports.ts";
 export * from "./generated/types.ts";
 export type * from "./jobs.ts";
+export type * from "./mqtt-rules.ts";
 export type * from "./operator.ts";
 export type * from "./protocols.ts";
 export type * from "./queries.ts";

@@ -5,6 +5,7 @@ import { type ContinuousCommand, readContinuousCommand } from "./continuous-comm
 import { type ExportCommand, readExportCommand } from "./exports.ts";
 import { type FeedCommand, readFeedCommand } from "./feeds.ts";
 import { type ModeCommand, readModeCommand } from "./mode.ts";
+import { type MqttRuleCommand, readMqttRuleCommand } from "./mqtt-rules.ts";
 import type { CommandFields, ReadCommand } from "./part.ts";
 import { type PlanCommand, readPlanCommand } from "./plan-command.ts";
 import { readSourceCommand, type SourceCommand } from "./sources.ts";
@@ -25,6 +26,7 @@ export interface CommandsByPart {
   readonly mode: ModeCommand;
   readonly templates: TemplateCommand;
   readonly continuousQueries: ContinuousCommand;
+  readonly mqttRules: MqttRuleCommand;
 }
 
 export type PartName = keyof CommandsByPart;
@@ -62,6 +64,7 @@ const READERS: { readonly [Part in PartName]: ReadCommand<CommandsByPart[Part]> 
   mode: readModeCommand,
   templates: readTemplateCommand,
   continuousQueries: readContinuousCommand,
+  mqttRules: readMqttRuleCommand,
 };
 
 /** A command and the part of the state that executes it. */

@@ -26,6 +26,7 @@ const NEWER_PARTS = {
   mode: "cannot be read-only",
   templates: "does not support templates",
   continuousQueries: "does not support continuous queries",
+  mqttRules: "does not support MQTT rules",
 } as const;
 
 function isNewer(part: string): part is keyof typeof NEWER_PARTS {

@@ -12,7 +12,7 @@ import {
   utf8Text,
 } from "@ringtide/common";
 import type { ApplyOutcome, SplitPart, WriteRules } from "@ringtide/engine";
-import type { CopyFeed } from "@ringtide/proto";
+import type { CopyFeed, MqttRule } from "@ringtide/proto";
 import { type Entry, EntryKind } from "@ringtide/raft";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import type { FormationRecord, NodeRecord } from "../base/members.ts";
@@ -31,6 +31,7 @@ import { ContinuousQueries, type ContinuousQuery } from "./continuous-queries.ts
 import { Exports } from "./exports.ts";
 import { Feeds } from "./feeds.ts";
 import { Mode } from "./mode.ts";
+import { MqttRules } from "./mqtt-rules.ts";
 import type { MetaPart } from "./part.ts";
 import type { PartitionTable } from "./partition-table.ts";
 import { Requests } from "./requests.ts";
@@ -60,6 +61,7 @@ function makeParts(formation: FormationRecord) {
     mode: new Mode(),
     continuousQueries: new ContinuousQueries(access),
     templates: new Templates(storageGroups),
+    mqttRules: new MqttRules(),
   } satisfies AnyParts;
 }
 
@@ -138,6 +140,11 @@ export class MetaState {
 
   get templates(): Pick<Templates, "isEmpty" | "all" | "named" | "pathsOf" | "setOn"> {
     return this.#parts.templates;
+  }
+
+  /** Returns the same array until a rule changes. */
+  get mqttRules(): readonly MqttRule[] {
+    return this.#parts.mqttRules.list;
   }
 
   /** Users and roles. */
