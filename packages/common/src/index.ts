@@ -3,6 +3,7 @@ export type { BrokenRule, QueryRule, SchemaRule } from "./broken-rules.ts";
 export { ByteCache, RecentlyUsed, UseOrder } from "./byte-cache.ts";
 export * from "./bytes.ts";
 export * from "./config/index.ts";
+export { nearest } from "./config/settings.ts";
 export { databasePath } from "./database-path.ts";
 export * from "./errors.ts";
 export { renderErrorDocs } from "./errors-doc.ts";

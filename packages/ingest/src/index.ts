@@ -1,2 +1,5 @@
 export { influxProbes, lineRoutes } from "./lines/routes.ts";
 export { mqttDoor } from "./mqtt/door.ts";
+export { previewMessage } from "./mqtt/preview.ts";
+export { checkedRule, nameOfSetting } from "./mqtt/rule-syntax.ts";
+export { inPrecedence, ruleFor, suggestedRule } from "./mqtt/topics.ts";

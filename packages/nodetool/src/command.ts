@@ -40,6 +40,8 @@ export interface Command {
   /** The name and positional arguments, in yargs syntax. */
   readonly usage: string;
   readonly describe: string;
+  /** The end of the command's own help. */
+  readonly details?: string;
   readonly options?: Readonly<Record<string, Options>>;
   /** The command applies to the contacted node, so it must not fall back to another. */
   readonly isForOneNode?: boolean;

@@ -1,4 +1,5 @@
 import { type DoctorReport, operate } from "@ringtide/client";
+import { printable } from "@ringtide/common";
 import type { Command } from "./command.ts";
 import { protocolsText } from "./protocols.ts";
 import { countText, toleranceLines, wrapped } from "./text.ts";
@@ -14,7 +15,12 @@ export const doctor: Command = {
 
 export function doctorText({ problems, remarks = [], protocols, tolerableFailures }: DoctorReport): string {
   const findings = [...problems, ...remarks.map((remark) => ({ ...remark, problem: "note" }))].flatMap(
-    ({ problem, text, advice }) => [wrapped(`${problem}: ${text}`, ""), wrapped(`→ ${advice}`, "  ")],
+    ({ problem, text, advice, fix }) => [
+      wrapped(`${problem}: ${text}`, ""),
+      wrapped(`→ ${advice}`, "  "),
+      // A wrapped command could not be pasted.
+      ...(fix === undefined ? [] : [`    ${printable(fix)}`]),
+    ],
   );
   const gap = findings.length === 0 ? [] : [""];
   const counters = protocols === undefined ? [] : [...gap, protocolsText(protocols), ""];

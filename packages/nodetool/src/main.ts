@@ -12,6 +12,7 @@ import { log } from "./log.ts";
 import { logview } from "./logview.ts";
 import { moveDisk } from "./move-disk.ts";
 import { moves } from "./moves.ts";
+import { mqttRule, mqttTest } from "./mqtt.ts";
 import { readOriginalForms } from "./original-forms.ts";
 import { partition } from "./partition.ts";
 import { protocols } from "./protocols.ts";
@@ -37,6 +38,8 @@ runTool({
     doctor,
     wait,
     protocols,
+    mqttRule,
+    mqttTest,
     queries,
     usage,
     disks,

@@ -29,16 +29,21 @@ export function protocolsText(totals: readonly Totals[]): string {
   return ["HTTP and MQTT since the nodes started:", ...totals.flatMap(linesOf)].join("\n");
 }
 
+function topicText({ topic, count }: { readonly topic: string; readonly count: number }): string {
+  return `${topic} (${count.toLocaleString("en-US")})`;
+}
+
 function linesOf({ protocol, points, writtenAgoMs, refused, adjusted }: Totals): readonly string[] {
   const last = writtenAgoMs === undefined ? "" : `, last ${durationText(writtenAgoMs)} ago`;
   // InfluxQL only reads.
   const written = protocol === "influxql" ? "" : ` ${counted(points, "point")} written${last}`;
   const eventLines = (verb: string, events: Totals["refused"]) =>
-    events.flatMap(({ reason, count, agoMs, node, example, advice }) => [
+    events.flatMap(({ reason, count, agoMs, node, example, advice, topics }) => [
       wrapped(
         `${count.toLocaleString("en-US")} ${verb} (${reason}), last ${durationText(agoMs)} ago on node ${node}: ${example}`,
         "  ",
       ),
+      ...(topics === undefined ? [] : [wrapped(`topics: ${topics.map(topicText).join(", ")}`, "    ")]),
       wrapped(`→ ${advice}`, "    "),
     ]);
   return [

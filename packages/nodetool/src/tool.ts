@@ -50,10 +50,11 @@ function parse({ script, summary, commands, options: own = {}, examples, prepare
     })
     .strictOptions();
   withHelpLast(parser).options(own);
-  for (const { usage, describe, options = {} } of commands)
+  for (const { usage, describe, details, options = {} } of commands)
     parser.command(usage, describe, (one) => {
       // Parse positionals as strings, so that yargs cannot coerce an id or a port to a different number.
       for (const [, name = ""] of usage.matchAll(/[<[]([\w-]+)[\]>]/g)) one.positional(name, { type: "string" });
+      if (details !== undefined) one.epilog(details);
       return one.options(options);
     });
   return parser;

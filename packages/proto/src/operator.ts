@@ -1,11 +1,13 @@
 import type { CopyNotices, CopyRefusal, CopySettings } from "./copies.ts";
 import type { ExportCommand } from "./exports.ts";
 import type { JobOrder } from "./jobs.ts";
+import type { MqttCommand } from "./mqtt-rules.ts";
 import type { ProtocolTotals } from "./protocols.ts";
 
 /** The operator requests, sent with `operate`. */
 export type OperatorCommand =
   | ExportCommand
+  | MqttCommand
   /** Lists the data groups, with their slots, replicas and sizes. Returns `GroupsReport`. */
   | { readonly do: "groups" }
   /** Lists the running queries of all nodes, and at most `slow` (default 100) slow ones. Returns `QueriesReport`. */
@@ -444,10 +446,12 @@ export interface Problem {
    * problem. None of them deletes data. Absent in 0.3 and earlier.
    */
   readonly commands?: readonly string[];
+  /** A command line that completes the advice. */
+  readonly fix?: string;
 }
 
 /** Something that an operator may want to know, and that is not a problem. */
-export interface Remark extends Pick<Problem, "text" | "advice"> {
+export interface Remark extends Pick<Problem, "text" | "advice" | "fix"> {
   /** A stable name. */
   readonly remark: string;
 }

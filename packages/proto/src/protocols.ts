@@ -20,6 +20,18 @@ export interface ProtocolEvents {
   readonly example: string;
   /** The time since the last one. */
   readonly agoMs: number;
+  /** For MQTT, the 20 most recent topics, the latest first. Absent in 0.4 and earlier. */
+  readonly topics?: readonly TopicEvents[];
+}
+
+export interface TopicEvents {
+  /** Shortened and escaped like an example. */
+  readonly topic: string;
+  /** The events since the topic entered the list. */
+  readonly count: number;
+  readonly agoMs: number;
+  /** The settings of a rule that would avoid them. */
+  readonly settings?: readonly string[];
 }
 
 /** The counters of all nodes that respond, added up. */

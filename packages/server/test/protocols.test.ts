@@ -2,6 +2,7 @@ import { createMetrics, systemClock } from "@ringtide/common/node";
 import { describe, expect, it } from "vitest";
 import { ProtocolCounters } from "../src/doors/protocol-counters.ts";
 import { problemsOf } from "../src/operator/doctor.ts";
+import { mqttRemarks } from "../src/operator/mqtt-problems.ts";
 import { protocolRemarks } from "../src/operator/protocol-problems.ts";
 import { protocolsReport } from "../src/operator/protocols.ts";
 import { soundCluster } from "./support/cluster-facts.ts";
@@ -94,6 +95,27 @@ describe("doctor", () => {
     ]);
     time.nowMs = 300_000;
     expect(problemsOf(facts())).toEqual([]);
+  });
+
+  it("prints the rule for overwritten values and for an unused time, until it is added", () => {
+    const { one, two, facts } = twoNodes();
+    for (const node of [one, two])
+      node.adjusted("mqtt", "valueOverwritten", 2, "x", [{ topic: "hall 3/$a", count: 2, settings: ["tags=id"] }]);
+    one.adjusted("mqtt", "timeUnused", 1, "x", [{ topic: "meter", count: 1, settings: ["time=ts"] }]);
+    const withRule = (...settings: string[]) => ({ ...facts(), mqttRules: [{ topics: "#", settings }] });
+    expect(protocolsReport(facts()).protocols[0]?.adjusted[0]?.topics).toMatchObject([{ count: 4 }]);
+    expect(problemsOf(withRule("unit=s"))).toMatchObject([
+      { problem: "mqtt-values-overwritten", fix: expect.stringContaining("mqtt-rule 'hall 3/$a' unit=s tags=id") },
+    ]);
+    expect(mqttRemarks(facts())).toMatchObject([{ fix: expect.stringMatching(/ mqtt-rule meter time=ts$/) }]);
+    expect([...problemsOf(withRule("tags=id")), ...mqttRemarks(withRule("time=ts"))]).toEqual([]);
+  });
+
+  it("keeps the 20 most recent topics of a reason", () => {
+    const { one } = twoNodes();
+    for (let i = 0; i < 50; i++) one.refused("mqtt", "TYPE_MISMATCH", 1, "x", [{ topic: `t${i}`, count: 1 }]);
+    const { count, topics = [] } = one.status[0]?.refused[0] ?? {};
+    expect([count, topics.length, topics[0]?.topic]).toEqual([50, 20, "t49"]);
   });
 
   it("names the ports that a node could not open", () => {

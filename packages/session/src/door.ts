@@ -75,15 +75,35 @@ export type Adjustment =
   | "retainedSkipped"
   | "systemTopicSkipped"
   | "valueSkipped"
+  | "valueConverted"
+  | "numberAsText"
+  | "numberQuoted"
+  | "valueOverwritten"
+  | "repeatSkipped"
+  | "rowsMixed"
+  | "rowsUnnamed"
+  | "formatGuessed"
+  | "skippedByRule"
+  | "keyMissing"
+  | "timeReplaced"
+  | "timeUnused"
   | "timeGuessed"
   | "timeShifted"
   | "messageDropped"
   | "expired";
 
+/** The share of one MQTT topic in a count. */
+export interface TopicCount {
+  readonly topic: string;
+  readonly count: number;
+  /** The settings of a rule that would avoid these events. */
+  readonly settings?: readonly string[];
+}
+
 /** Counts what each protocol wrote, refused and adjusted. Call it once per batch and reason, never per point. */
 export interface ProtocolCounts {
   written(protocol: Protocol, points: number): void;
   /** Counts lines, messages, fields or whole requests. `example` says what was wrong with one of them. */
-  refused(protocol: Protocol, code: ErrorCode, count: number, example: string): void;
-  adjusted(protocol: Protocol, how: Adjustment, count: number, example: string): void;
+  refused(protocol: Protocol, code: ErrorCode, count: number, example: string, topics?: readonly TopicCount[]): void;
+  adjusted(protocol: Protocol, how: Adjustment, count: number, example: string, topics?: readonly TopicCount[]): void;
 }

@@ -17,6 +17,7 @@ export type {
   Protocol,
   ProtocolCounts,
   ServingNode,
+  TopicCount,
 } from "./door.ts";
 export { withEarlierTypes } from "./earlier-types.ts";
 export { addExpired } from "./expired-rows.ts";
@@ -27,6 +28,7 @@ export type { ListedStatement, StatementResult, Told } from "./requests.ts";
 export { SessionService } from "./service.ts";
 export type { OpenRequest, Session } from "./session.ts";
 export type { SharedWrite } from "./shared-sessions.ts";
+export { knownEverywhere } from "./upkeep/known-everywhere.ts";
 export { MAX_REPORTED_QUERIES } from "./upkeep/running-queries.ts";
 export { usageOf } from "./upkeep/usage.ts";
 export { writtenRows } from "./writes.ts";

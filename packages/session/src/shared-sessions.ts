@@ -1,5 +1,6 @@
 import { type Clock, msText, type Random, type RequestId, RingtideError, randomId, within } from "@ringtide/common";
 import { MAX_OUTCOMES } from "@ringtide/engine";
+import type { Typed } from "@ringtide/tsfile";
 import type { Principal } from "./access/principal.ts";
 import type { DialectName } from "./dialects/dialect.ts";
 import { WriteNumbers } from "./into/write-numbers.ts";
@@ -21,7 +22,7 @@ interface SharedSessionsParts {
   readonly random: Random;
   readonly guard: { requireCurrent(principal: Principal): void };
   readonly open: (request: OpenRequest) => Session;
-  readonly existing: (paths: readonly string[]) => Promise<ReadonlySet<string>>;
+  readonly existing: (paths: readonly string[]) => Promise<ReadonlyMap<string, Typed>>;
   readonly retryCause: (withinMs: number) => string | undefined;
 }
 
@@ -90,8 +91,8 @@ export class SharedSessions {
     }
   }
 
-  /** Returns those of the paths that name a series, according to the leaders. The caller checks privileges. */
-  existingSeries(paths: readonly string[]): Promise<ReadonlySet<string>> {
+  /** Returns the types of the paths that name a series, according to the leaders. The caller checks privileges. */
+  existingSeries(paths: readonly string[]): Promise<ReadonlyMap<string, Typed>> {
     return this.#parts.existing(paths);
   }
 

@@ -39,6 +39,7 @@ const users = ["none", ...PRIVILEGES];
 const WITH_SEVERAL = new Map([
   ["copier", ["READ_TIMESERIES", "INSERT_TIMESERIES"]],
   ["scheduler", ["READ_TIMESERIES", "INSERT_TIMESERIES", "CREATE_CONTINUOUS_QUERY"]],
+  ["tester", ["MONITOR", "READ_TIMESERIES"]],
   ["exporter", ["MAINTAIN", "READ_TIMESERIES"]],
 ]);
 
@@ -117,6 +118,10 @@ const ORDERS: readonly OperatorCommand[] = [
   { do: "logs" },
   { do: "config" },
   { do: "protocols" },
+  { do: "mqttRules" },
+  { do: "testMqtt", topic: "t", payload: "1" },
+  { do: "setMqttRule", topics: "unused/#", settings: ["ignore"] },
+  { do: "deleteMqttRule", topics: "unused/#" },
   { do: "queries" },
   { do: "usage" },
   { do: "disks" },

@@ -1,4 +1,6 @@
 import { readdirSync, statSync, writeFileSync } from "node:fs";
+import { addressOf } from "@ringtide/cli";
+import { type MqttRulesReport, operate } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
 import { restoreCluster } from "../../support/backups.ts";
 import { flip } from "../../support/damage.ts";
@@ -33,6 +35,8 @@ export function backupScenarios(cluster: Cluster): void {
     await db.run("CREATE TIMESERIES root.saved.d0.s(speed) DOUBLE TAGS(unit='rpm')");
     await insert("(1, 1), (2, 2), (3, 3)");
     expect(await backUp()).toMatchObject({ code: 0, out: expect.stringMatching(/^backup 1 /) });
+    const rule = { topics: "saved/#", settings: ["time=ts"] };
+    await operate(addressOf(cluster.node(1).rpc), { do: "setMqttRule", ...rule });
     await insert("(3, 30), (4, 40)");
     await db.run("DELETE FROM root.saved.*.s WHERE time = 2", "SET TTL TO root.saved 9000000000000");
     expect(await backUp()).toMatchObject({ code: 0, out: expect.stringMatching(/^backup 2 /) });
@@ -49,6 +53,8 @@ export function backupScenarios(cluster: Cluster): void {
     const restored = new Cluster((await restoreCluster({ nodes: 1, words: from })).directory);
     onTestFinished(() => restored.destroy());
     expect(await contentOf(await restored.connect())).toEqual(saved);
+    const { rules } = await operate<MqttRulesReport>(addressOf(restored.node(1).rpc), { do: "mqttRules" });
+    expect(rules).toContainEqual(rule);
 
     const part = ["--into", cluster.node(1).rpc, "-sg", "root.saved", "--backup", "1"];
     expect(await runScript("restore.sh", [...from, ...part])).toMatchObject({ code: 0 });

@@ -55,6 +55,21 @@ export function protocolScenarios(cluster: Cluster): void {
     expect(metrics).toContain('ringtide_protocol_written_points_total{protocol="mqtt"} 1\n');
   });
 
+  it("reads an MQTT message by a rule that was added on another node", async () => {
+    const added = await cluster.run("nodetool.sh", [
+      "mqtt-rule",
+      "plc/#",
+      "rows=values",
+      "name=id",
+      "value=v",
+      "time=t",
+    ]);
+    expect(added).toMatchObject({ code: 0, out: 'added: "plc/#" rows=values name=id value=v time=t\n' });
+    await publish(cluster.node(3).mqtt, "plc/press", '{"values":[{"id":"force","v":7.5,"t":1767225600000}]}');
+    const db = await cluster.connect();
+    expect(await db.rows("SELECT force FROM root.mqtt.plc.press")).toEqual([[1_767_225_600_000, 7.5]]);
+  });
+
   it("answers a dashboard's InfluxQL on another node than the one that took the lines", async () => {
     const lines = "cpu,host=a idle=1 60\ncpu,host=a idle=3 70\ncpu,host=b idle=5 130\n";
     expect(await post(cluster.node(1).influx, "/write?db=panel&precision=s", lines)).toEqual([204, ""]);

@@ -41,6 +41,8 @@ export interface ParserOptions {
   readonly precision: Precision;
   /** The cluster's time, for lines without a timestamp. A function may return undefined to skip a line. */
   readonly now: bigint | ((device: string) => bigint | undefined);
+  /** Returns the time to store for a timestamp, or undefined to skip its line. */
+  readonly replaceTime?: ((device: string, time: number | bigint) => number | bigint | undefined) | undefined;
   readonly refuse: (refusal: LineRefusal) => void;
   /** Gets each line that has a timestamp. */
   readonly observe?: LineObserver | undefined;
@@ -159,10 +161,12 @@ export class LineParser {
     const hasTime = timeEnd > timeStart;
     const time = hasTime ? this.#times.read(bytes, timeStart, timeEnd) : this.#now(key.text);
     if (time === undefined && hasTime) return this.#fail(timeOutOfRange(this.#options.unit));
-    if (time === undefined) batch.dropRow();
+    const { replaceTime } = this.#options;
+    const stored = hasTime && time !== undefined && replaceTime !== undefined ? replaceTime(key.text, time) : time;
+    if (stored === undefined) batch.dropRow();
     else {
-      this.#endRow(batch, key.text, time);
-      if (hasTime) this.#checkTime(key, time, timeStart, timeEnd);
+      this.#endRow(batch, key.text, stored);
+      if (hasTime) this.#checkTime(key, stored, timeStart, timeEnd);
     }
     return lineEnd + 1;
   }

@@ -1,21 +1,31 @@
 import { asRingtideError, ByteCache, type ErrorCode, RingtideError } from "@ringtide/common";
 import type { Adjustment, ProtocolCounts } from "@ringtide/session";
-import { DataType } from "@ringtide/tsfile";
+import { DataType, type SeriesType, type Value } from "@ringtide/tsfile";
 import type { Reason } from "../rows/device-values.ts";
-import { type FieldType, type Layout, layoutFor, RowBatch } from "../rows/row-batch.ts";
-import type { Receipt } from "./message.ts";
-
-/** A bigint is an integer that a double cannot hold. */
-export type Scalar = number | bigint | boolean | string;
+import { EventCounts } from "../rows/event-counts.ts";
+import { type FieldType, type Layout, layoutFor, type Messages, RowBatch } from "../rows/row-batch.ts";
+import type { Message, Receipt } from "./message.ts";
+import type { TopicState } from "./topics.ts";
+import { type Scalar, valueOfType } from "./values.ts";
 
 /** A message that is being converted to rows. */
-export interface Reading {
-  readonly topic: string;
-  readonly isRetained: boolean;
+export interface Reading extends Message {
+  readonly state: TopicState;
+  /** Numbers the messages of a node. */
+  readonly serial: number;
+  readonly nowMs: number;
   readonly into: Gathering;
-  /** The keys and elements read so far, at all depths. */
+  /** True if text that spells a number or boolean stands for one. */
+  guessesTypes: boolean;
+  readonly isInLongArray: boolean;
+  /** The keys read so far at all depths, and the values in long arrays. */
   names: number;
+  elements: number;
   badElements: number;
+  /** How many earlier rows were searched for repeats. */
+  comparisons: number;
+  /** The checksum of the payload, once it was needed. */
+  checksum: number | undefined;
 }
 
 /** Rejects the message, or a part of it, and names its topic. */
@@ -34,19 +44,18 @@ export function refuseElement(reading: Reading, thrown: unknown): void {
   else throw message.endsWith(REST_UNREAD) ? thrown : new RingtideError(code, message + REST_UNREAD);
 }
 
-interface Events {
-  count: number;
-  readonly example: string;
-}
-
 /** Messages that are written together: their rows, and what was rejected or adjusted while they were read. */
-export class Gathering {
-  readonly batch = new RowBatch();
+export class Gathering implements Messages {
+  readonly batch: RowBatch = new RowBatch(this);
   /** A row's origin is the position of its message here. */
   readonly receipts: Receipt[] = [];
   payloadBytes = 0;
-  readonly #refused = new Map<ErrorCode, Events>();
-  readonly #adjusted = new Map<Adjustment, Events>();
+  /** The cluster's time when the first payload was read. */
+  nowMs: number | undefined;
+  readonly refusals = new EventCounts<ErrorCode>();
+  readonly adjustments = new EventCounts<Adjustment>();
+  /** The text of each cell that was parsed from text, so that a TEXT series gets 1.10 rather than 1.1. */
+  readonly #spellings = new Map<number, string>();
 
   /** The position of the message that is being read. */
   get origin(): number {
@@ -57,7 +66,14 @@ export class Gathering {
     return Math.max(this.batch.sizeBytes, this.payloadBytes);
   }
 
-  addRow(device: string, layout: Layout, values: readonly Scalar[], time: number | bigint): void {
+  /** `given` has the values as they were sent, some of them as text. */
+  addRow(
+    device: string,
+    layout: Layout,
+    values: readonly Scalar[],
+    time: number | bigint,
+    given: readonly Scalar[],
+  ): void {
     const { batch } = this;
     for (let i = 0; i < values.length; i++) {
       const value = values[i] as Scalar;
@@ -67,31 +83,37 @@ export class Gathering {
       else batch.addInteger(value);
     }
     batch.endRow(device, layout, time, this.origin);
+    if (given === values) return;
+    const start = batch.starts[batch.rows - 1] as number;
+    for (let i = 0; i < values.length; i++)
+      if (given[i] !== values[i]) this.#spellings.set(start + i, String(given[i]));
   }
 
   /** Rejects the message that is being read, or a part of it. */
   refuse({ code, message }: Reason): void {
     const receipt = this.receipts.at(-1) as Receipt;
     receipt.refusal ??= { code, message };
-    add(this.#refused, code, 1, message);
+    this.refusals.add(code, 1, message, receipt.topic);
   }
 
-  adjusted(how: Adjustment, count: number, example: string): void {
-    add(this.#adjusted, how, count, example);
+  /** `settings` are those of a rule that would avoid the adjustment. */
+  adjusted(how: Adjustment, count: number, example: string, settings?: readonly string[]): void {
+    this.adjustments.add(how, count, example, this.topicOf(this.origin), settings);
+  }
+
+  topicOf(origin: number): string {
+    return (this.receipts[origin] as Receipt).topic;
+  }
+
+  reinterpreted(cell: number, type: SeriesType): Value | undefined {
+    return valueOfType(this.#spellings.get(cell) ?? String(this.batch.valueAt(cell)), type);
   }
 
   /** Reports the counts, once for each reason. */
   report(counts: ProtocolCounts): void {
-    for (const [code, { count, example }] of this.#refused) counts.refused("mqtt", code, count, example);
-    for (const [how, { count, example }] of this.#adjusted) counts.adjusted("mqtt", how, count, example);
+    this.refusals.report((...events) => counts.refused("mqtt", ...events));
+    this.adjustments.report((...events) => counts.adjusted("mqtt", ...events));
   }
-}
-
-function add<Key>(events: Map<Key, Events>, key: Key, count: number, example: string): void {
-  if (count === 0) return;
-  const known = events.get(key);
-  if (known === undefined) events.set(key, { count, example });
-  else known.count += count;
 }
 
 const LAYOUT_BYTES = 4 * 1024 * 1024;

@@ -1,32 +1,41 @@
 import { ByteCache, isNode, MAX_PATH_LENGTH, quotedNode, RingtideError, splitPath } from "@ringtide/common";
-import type { ServingNode } from "@ringtide/session";
+import type { SessionService } from "@ringtide/session";
 import { ownPath } from "@ringtide/sql";
-import { DataType } from "@ringtide/tsfile";
 import type { Arrivals } from "./arrivals.ts";
-import { type Gathering, Layouts, type Reading, refuseElement, type Scalar } from "./gathering.ts";
+import { type Gathering, Layouts, type Reading, refuseElement } from "./gathering.ts";
+import { countValues } from "./json.ts";
 import { MAX_NAMES } from "./message.ts";
-import { isObject, isScalar, type JsonObject, valueOfText } from "./values.ts";
+import type { Rule } from "./rule-syntax.ts";
+import { guessedValue, isObject, isScalar, type JsonObject, valueOfText } from "./values.ts";
 
 const DEVICE_BYTES = 16 * 1024 * 1024;
+const KEYS: ReadonlySet<string> = new Set(["device", "measurements", "timestamp", "timestamps", "values"]);
 
 interface IotdbMessage extends JsonObject {
   readonly device: string;
   readonly measurements: readonly unknown[];
 }
 
-export function isIotdbMessage(json: unknown): json is IotdbMessage {
-  return isObject(json) && typeof json["device"] === "string" && Array.isArray(json["measurements"]);
+/** A rule can say that JSON with these keys is of another kind. */
+export function isIotdbMessage(json: unknown, { format, rows }: Rule): json is IotdbMessage {
+  if (format !== undefined || rows !== undefined) return false;
+  return (
+    isObject(json) &&
+    typeof json["device"] === "string" &&
+    Array.isArray(json["measurements"]) &&
+    !isObject(json["measurements"][0])
+  );
 }
 
 /** Reads the JSON of IoTDB's MQTT service, which names its device itself. */
 export class IotdbJson {
-  readonly #node: ServingNode;
+  readonly #sessions: SessionService;
   readonly #arrivals: Arrivals;
   readonly #devices = new ByteCache<string>(DEVICE_BYTES);
   readonly #layouts = new Layouts((name) => this.#nodeOf(name));
 
-  constructor(node: ServingNode, arrivals: Arrivals) {
-    this.#node = node;
+  constructor(sessions: SessionService, arrivals: Arrivals) {
+    this.#sessions = sessions;
     this.#arrivals = arrivals;
   }
 
@@ -36,6 +45,9 @@ export class IotdbJson {
     const { measurements, timestamp, timestamps, values } = json;
     if (measurements.length > MAX_NAMES || !measurements.every((name) => typeof name === "string"))
       throw misshapen(device, `"measurements" must be at most ${MAX_NAMES} strings`);
+    for (const key in json)
+      if (!KEYS.has(key))
+        into.adjusted("valueSkipped", countValues(json[key]), `${device}: IoTDB's JSON has no key "${key}"`);
     if (timestamps !== undefined && timestamps !== null) {
       if (!Array.isArray(timestamps) || !Array.isArray(values) || values.length !== timestamps.length)
         throw misshapen(device, `"values" must have an array for each element of "timestamps"`);
@@ -55,29 +67,19 @@ export class IotdbJson {
   #addRow(device: string, names: readonly string[], given: unknown, time: number | bigint, into: Gathering): void {
     if (!Array.isArray(given) || given.length !== names.length)
       throw misshapen(device, `a row of "values" must be an array with a value for each measurement`);
-    const all: unknown[] = given;
-    let areScalars = all.length > 0;
-    for (let i = 0; i < all.length; i++) {
-      const value = all[i];
-      if (typeof value === "string") all[i] = this.#ofText(device, names[i] as string, value);
-      areScalars &&= isScalar(all[i]);
-    }
-    if (areScalars) {
-      into.addRow(device, this.#layouts.of(names, all as Scalar[]), all as Scalar[], time);
-      return;
-    }
-    const values = all.filter(isScalar);
-    into.adjusted("valueSkipped", all.length - values.length, `${device}: a value is null, an array or an object`);
-    const kept = names.filter((_, i) => isScalar(all[i]));
-    if (values.length > 0) into.addRow(device, this.#layouts.of(kept, values), values, time);
-  }
-
-  /** Senders for IoTDB may put any value in quotes. */
-  #ofText(device: string, name: string, text: string): Scalar {
-    const value = valueOfText(text);
-    if (typeof value === "string") return text;
-    const series = this.#node.cluster.data.localSchemaOf(device)?.find(device, name);
-    return series?.type === DataType.TEXT ? text : value;
+    const all: readonly unknown[] = given;
+    const sent = all.every(isScalar) ? all : all.filter(isScalar);
+    if (sent !== all)
+      into.adjusted(
+        "valueSkipped",
+        all.length - sent.length,
+        `${device}: a value is null, empty, an array or an object`,
+      );
+    if (sent.length === 0) return;
+    const kept = sent === all ? names : names.filter((_, i) => isScalar(all[i]));
+    // Senders for IoTDB may put any value in quotes.
+    const values = sent.map(guessedValue);
+    into.addRow(device, this.#layouts.of(kept, values), values, time, sent);
   }
 
   #deviceOf(given: string): string {
@@ -99,7 +101,7 @@ export class IotdbJson {
   #own(name: string): string {
     if (name.length > MAX_PATH_LENGTH || !name.isWellFormed())
       throw new RingtideError("PATH_INVALID", `a name has over ${MAX_PATH_LENGTH} characters, or is not valid Unicode`);
-    return ownPath(name, this.#node.sessions.quotesKeywords);
+    return ownPath(name, this.#sessions.quotesKeywords);
   }
 }
 

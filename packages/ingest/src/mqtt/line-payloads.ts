@@ -1,9 +1,13 @@
-import type { Precision } from "@ringtide/common";
+import { type Precision, TICKS_PER_MS } from "@ringtide/common";
+import { formatTimestamp } from "@ringtide/sql";
 import { NameCache } from "../lines/name-cache.ts";
 import { LineParser } from "../lines/parser.ts";
+import type { TimeUnit } from "../lines/times.ts";
+import type { Reason } from "../rows/device-values.ts";
 import type { Arrivals } from "./arrivals.ts";
 import { type Reading, refuse, refuseElement } from "./gathering.ts";
 import { DATABASE } from "./message.ts";
+import { isPlausibleNumber } from "./times.ts";
 
 /** Matches comments, and then a measurement with its tags and the key of a field. */
 const LINE_START = /^(?:#.*\n\s*)*(?:[^ \n\\#]|\\.)(?:[^ \n\\]|\\.)* +(?:[^ \n=\\]|\\.)+=/;
@@ -17,27 +21,26 @@ export function isLineProtocol(text: string): boolean {
 
 /** Reads payloads in line protocol. Most have one line, so they share a parser and a buffer. */
 export class LinePayloads {
-  readonly #parser: LineParser;
+  readonly #names = new NameCache();
+  readonly #parsers = new Map<TimeUnit, LineParser>();
+  readonly #precision: Precision;
+  readonly #ticksPerMs: number;
   readonly #arrivals: Arrivals;
-  /** The arrival times of the current message, by device. Its lines may be fields of one row. */
+  /** The arrival times of the current message, by device and timestamp. Its lines may be fields of one row. */
   readonly #times = new Map<string, bigint>();
   #buffer = new Uint8Array(0);
   #reading: Reading | undefined;
 
   constructor(precision: Precision, arrivals: Arrivals) {
+    this.#precision = precision;
+    this.#ticksPerMs = Number(TICKS_PER_MS[precision]);
     this.#arrivals = arrivals;
-    this.#parser = new LineParser(new NameCache(), {
-      database: DATABASE,
-      unit: "auto",
-      precision,
-      now: (device) => this.#arrivalOf(device),
-      refuse: (reason) => refuse(this.#reading as Reading, reason),
-    });
   }
 
-  read(payload: Uint8Array, reading: Reading): void {
-    const { into } = reading;
-    const parser = this.#parser;
+  read(reading: Reading): void {
+    const { into, payload, state } = reading;
+    const unit = state.rule.unit ?? "auto";
+    const parser = this.#parsers.get(unit) ?? this.#createParser(unit);
     this.#reading = reading;
     if (this.#times.size > 0) this.#times.clear();
     parser.restart(into.origin);
@@ -45,11 +48,39 @@ export class LinePayloads {
     parser.countAdjustments({ adjusted: (_, how, count, example) => into.adjusted(how, count, example) }, "mqtt");
   }
 
-  #arrivalOf(device: string): bigint | undefined {
+  #createParser(unit: TimeUnit): LineParser {
+    const parser = new LineParser(this.#names, {
+      database: DATABASE,
+      unit,
+      precision: this.#precision,
+      now: (device) => this.#arrivalOf(device, device),
+      replaceTime: unit === "auto" ? (device, time) => this.#plausible(device, time) : undefined,
+      refuse: (reason) => this.#refuse(reason),
+    });
+    this.#parsers.set(unit, parser);
+    return parser;
+  }
+
+  #refuse({ code, message }: Reason): void {
+    const reading = this.#reading as Reading;
+    const mayBeText = code === "REQUEST_INVALID" && reading.state.rule.format === undefined;
+    const advice = mayBeText ? ". If this is not line protocol, add a rule with format=text" : "";
+    refuse(reading, { code, message: message + advice });
+  }
+
+  #plausible(device: string, time: number | bigint): number | bigint | undefined {
+    const { into, nowMs } = this.#reading as Reading;
+    if (isPlausibleNumber(Number(time) / this.#ticksPerMs, nowMs)) return time;
+    const shown = formatTimestamp(BigInt(time), this.#precision, "Z");
+    into.adjusted("timeReplaced", 1, `${device}: the timestamp of a line would be ${shown}, which is not plausible`);
+    return this.#arrivalOf(device, `${time} ${device}`);
+  }
+
+  #arrivalOf(device: string, row: string): bigint | undefined {
     const reading = this.#reading as Reading;
     try {
-      const time = this.#times.get(device) ?? this.#arrivals.next(device, reading);
-      if (time !== undefined) this.#times.set(device, time);
+      const time = this.#times.get(row) ?? this.#arrivals.next(device, reading);
+      if (time !== undefined) this.#times.set(row, time);
       return time;
     } catch (thrown) {
       refuseElement(reading, thrown);

@@ -44,3 +44,6 @@ export const DATABASE = "root.mqtt";
 
 /** The limit on the keys or measurements of one JSON message. */
 export const MAX_NAMES = 10_000;
+
+/** Without a rule, the first of these keys that an object has is its time. */
+export const TIME_KEYS = ["time", "timestamp", "Time", "Timestamp"] as const;

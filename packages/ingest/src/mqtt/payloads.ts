@@ -1,76 +1,209 @@
-import { asRingtideError, type Config, RingtideError } from "@ringtide/common";
+import { asRingtideError, type Config, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import type { MqttRule } from "@ringtide/proto";
 import type { ServingNode } from "@ringtide/session";
 import { Arrivals } from "./arrivals.ts";
+import { Collisions } from "./collisions.ts";
 import { type Gathering, type Reading, refuse, refuseElement } from "./gathering.ts";
 import { IotdbJson, isIotdbMessage } from "./iotdb-json.ts";
+import { parsePayload } from "./json.ts";
 import { isLineProtocol, LinePayloads } from "./line-payloads.ts";
 import type { Message } from "./message.ts";
+import type { Format } from "./rule-syntax.ts";
+import { resolveSenml } from "./senml.ts";
+import { inspect } from "./suggestions.ts";
+import { parseCsvLine, parsePairs } from "./text-formats.ts";
+import { PayloadTimes } from "./times.ts";
 import { TopicValues } from "./topic-values.ts";
-import { isObject, parsePayload, valueOfText } from "./values.ts";
+import { Topics } from "./topics.ts";
+import { isObject, NO_VALUE, valueOfText } from "./values.ts";
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
-/** What firmware sends for a sensor without a reading. Stored as text, it would fix the type of a new series. */
-const NO_VALUE = /^(?:|null|none|[+-]?(?:nan|inf|infinity)|unknown|unavailable)$/i;
 /** Text such as `[OK]` or `[12:00] started`: a word that is no value, or more text after the closing bracket. */
 const LABELED = /^\[(?:(?!(?:true|false|null|none|nan|inf|infinity)\b)\p{L}|[^[\]{"]*\].)/isu;
+/** As line protocol, text that begins with a pair, a reading or a time would create a measurement for each message. */
+const BEGINS_WITH_PAIR = /^[^\s,\\=#]+=/;
+const BEGINS_WITH_READING = /^(?:[+-]?\d+\.\d+|\[?(?:\d{4}-\d\d-\d\dT)?\d\d:\d\d:\d\d(?:[.Z+-][\d:Z+-]*)?\]?) /;
+/** The payloads of a topic rarely change their form, so a finding is reused for this long. */
+const INSPECTION_MS = 10_000;
 
-/** Recognizes the format of each payload, and converts it to rows. */
+export type ReadingNode = Pick<ServingNode, "cluster" | "sessions">;
+
+/** Converts each payload to rows, in the format that its rule names or that it appears to have. */
 export class Payloads {
   /** The write queue uses it to pace bursts, and to give a retransmitted message its earlier times. */
   readonly arrivals: Arrivals;
+  readonly #topics = new Topics();
+  readonly #rules: () => readonly MqttRule[];
+  readonly #nowMs: () => number;
+  readonly #times: PayloadTimes;
+  readonly #collisions: Collisions;
   readonly #iotdb: IotdbJson;
-  readonly #topics: TopicValues;
+  readonly #values: TopicValues;
   readonly #lines: LinePayloads;
+  #serial = 0;
 
-  constructor(node: ServingNode, config: Config) {
-    const arrivals = new Arrivals(config.timestampPrecision, () => node.cluster.time.nowTicks());
+  /** A preview has rules of its own, and a clock that stands still. */
+  constructor(
+    node: ReadingNode,
+    config: Config,
+    preview?: { readonly rules: readonly MqttRule[]; readonly now: bigint },
+  ) {
+    const precision = config.timestampPrecision;
+    const now = (): bigint => preview?.now ?? node.cluster.time.nowTicks();
+    const arrivals = new Arrivals(precision, now);
     this.arrivals = arrivals;
-    this.#lines = new LinePayloads(config.timestampPrecision, arrivals);
-    this.#iotdb = new IotdbJson(node, arrivals);
-    this.#topics = new TopicValues(config.timestampPrecision, config.timeZone, arrivals);
+    this.#rules = () => preview?.rules ?? node.cluster.metaState.mqttRules;
+    this.#nowMs = () => Number(now() / TICKS_PER_MS[precision]);
+    this.#times = new PayloadTimes(precision, config.timeZone);
+    this.#collisions = new Collisions(precision);
+    this.#lines = new LinePayloads(precision, arrivals);
+    this.#iotdb = new IotdbJson(node.sessions, arrivals);
+    this.#values = new TopicValues(this.#times, arrivals, this.#collisions);
   }
 
   /** Adds the rows of the gathering's latest message, or rejects it there. */
-  read({ topic, payload: sent, isRetained }: Message, into: Gathering): void {
+  read({ topic, payload, isRetained, isResent }: Message, into: Gathering): void {
     if (topic.startsWith("$")) {
       into.adjusted("systemTopicSkipped", 1, topic);
       return;
     }
-    const reading: Reading = { topic, isRetained, into, names: 0, badElements: 0 };
+    const state = this.#topics.stateOf(topic, this.#rules());
+    if (state.rule.ignores) {
+      into.adjusted("skippedByRule", 1, `topic ${topic} is ignored`);
+      return;
+    }
+    into.nowMs ??= this.#nowMs();
+    const reading: Reading = {
+      topic,
+      state,
+      payload: withoutTerminator(payload),
+      isRetained,
+      isResent: isResent || isRetained,
+      serial: ++this.#serial,
+      nowMs: into.nowMs,
+      into,
+      guessesTypes: true,
+      isInLongArray: false,
+      names: 0,
+      elements: 0,
+      badElements: 0,
+      comparisons: 0,
+      checksum: undefined,
+    };
     try {
-      const payload = withoutTerminator(sent);
-      const text = textOf(payload);
-      if (isJson(text)) this.#readJson(parsePayload(text, payload), reading);
-      else if (isLineProtocol(text)) this.#lines.read(payload, reading);
-      else if (NO_VALUE.test(text)) into.adjusted("valueSkipped", 1, `topic ${topic}: the payload is '${text}'`);
-      else this.#topics.readValue(valueOfText(text), reading);
+      this.#readText(textOf(reading.payload), reading);
     } catch (thrown) {
       into.batch.dropRow();
       refuse(reading, asRingtideError(thrown));
     }
   }
 
-  #readJson(json: unknown, reading: Reading): void {
-    if (isIotdbMessage(json)) this.#iotdb.read(json, reading);
-    else if (isObject(json)) this.#topics.readObject(json, reading);
-    else if (!Array.isArray(json) || json.length === 0 || !json.every(isObject)) this.#topics.readValue(json, reading);
-    else for (const element of json) this.#readElement(element, reading);
+  #readText(untrimmed: string, reading: Reading): void {
+    const text = untrimmed.trim();
+    const { into, topic, state } = reading;
+    const format = text === "" ? "value" : (state.rule.format ?? formatOf(text));
+    const fromRow = into.batch.rows;
+    switch (format) {
+      case "json":
+        reading.guessesTypes = state.rule.readsNumbers;
+        this.#readDocument(parsePayload(text, reading), reading);
+        break;
+      case "senml":
+        reading.guessesTypes = false;
+        this.#readDocument(resolveSenml(parsePayload(text, reading), reading.nowMs), reading);
+        break;
+      case "line":
+        try {
+          this.#lines.read(reading);
+        } finally {
+          this.#collisions.count(fromRow, reading);
+        }
+        break;
+      case "pairs":
+        this.#readPairs(text, reading);
+        break;
+      case "csv":
+        this.#readCsv(untrimmed, reading);
+        break;
+      case "text":
+        reading.guessesTypes = false;
+        this.#values.readValue(text, reading);
+        break;
+      case "value":
+        if (NO_VALUE.test(text)) into.adjusted("valueSkipped", 1, `topic ${topic}: the payload is '${text}'`);
+        else this.#values.readValue(text, reading);
+    }
   }
 
-  /** Like a bad line, a bad element does not keep the others from being written. */
-  #readElement(element: unknown, reading: Reading): void {
-    try {
-      this.#readJson(element, reading);
-    } catch (thrown) {
-      refuseElement(reading, thrown);
+  #readPairs(text: string, reading: Reading): void {
+    const { into, topic, state } = reading;
+    const pairs = parsePairs(text);
+    if (state.rule.format === "pairs") {
+      if (pairs === undefined)
+        throw new RingtideError(
+          "REQUEST_INVALID",
+          "format=pairs needs a payload such as temp=21.5 hum=40, with each key once",
+        );
+      this.#readDocument(pairs, reading);
+    } else if (pairs !== undefined && isLineProtocol(text)) {
+      into.adjusted("formatGuessed", 1, `topic ${topic}: the payload was read as key=value pairs`);
+      this.#readDocument(pairs, reading);
+    } else {
+      // Release 0.4.0 stored pairs without a space between them as one text, and that series must continue.
+      const hasNumber = Object.values(pairs ?? {}).some((value) => typeof valueOfText(String(value)) === "number");
+      if (hasNumber)
+        into.adjusted("numberAsText", 1, `${state.path} has key=value pairs as one text`, ["format=pairs"]);
+      this.#values.readValue(text, reading);
     }
+  }
+
+  #readCsv(text: string, reading: Reading): void {
+    for (const line of text.split(/\r\n?|\n/))
+      try {
+        const row = parseCsvLine(line, reading.state.rule.columns);
+        if (row !== undefined) this.#readDocument(row, reading);
+      } catch (thrown) {
+        refuseElement(reading, thrown);
+      }
+  }
+
+  #readDocument(json: unknown, reading: Reading): void {
+    const { state, nowMs, into } = reading;
+    if (Math.abs(nowMs - state.inspectedMs) >= INSPECTION_MS) {
+      const first: unknown = Array.isArray(json) ? json[0] : json;
+      state.inspectedMs = nowMs;
+      state.finding = isIotdbMessage(first, state.rule) ? undefined : inspect(json, this.#times, reading);
+    }
+    if (state.finding !== undefined) into.adjusted(state.finding.how, 1, state.finding.text, state.finding.settings);
+    if (!Array.isArray(json) || json.length === 0 || !json.every(isObject)) {
+      this.#readElement(json, reading);
+      return;
+    }
+    // Like a bad line, a bad element does not keep the others from being written.
+    for (const element of json)
+      try {
+        this.#readElement(element, reading);
+      } catch (thrown) {
+        refuseElement(reading, thrown);
+      }
+  }
+
+  #readElement(json: unknown, reading: Reading): void {
+    const fromRow = reading.into.batch.rows;
+    if (isIotdbMessage(json, reading.state.rule)) {
+      this.#iotdb.read(json, reading);
+      this.#collisions.count(fromRow, reading);
+    } else if (isObject(json)) this.#values.readObject(json, reading);
+    else this.#values.readValue(json, reading);
   }
 }
 
 /** Broken JSON counts as JSON. Stored as text, it would fix the type of a new series. */
-function isJson(text: string): boolean {
+function formatOf(text: string): Format {
   const first = text[0];
-  return first === "{" || first === '"' || (first === "[" && !LABELED.test(text));
+  if (first === "{" || first === '"' || (first === "[" && !LABELED.test(text))) return "json";
+  if (BEGINS_WITH_PAIR.test(text)) return "pairs";
+  return isLineProtocol(text) && !BEGINS_WITH_READING.test(text) ? "line" : "value";
 }
 
 /** Firmware often sends a C string with its null characters. Stored as text, it would fix the type of a new series. */
@@ -80,8 +213,9 @@ function withoutTerminator(payload: Uint8Array): Uint8Array {
 
 function textOf(payload: Uint8Array): string {
   try {
-    return UTF8.decode(payload).trim();
+    return UTF8.decode(payload);
   } catch {
-    throw new RingtideError("REQUEST_INVALID", "the payload is not UTF-8: send JSON, line protocol or a value as text");
+    const advice = "send JSON, line protocol or a value as text, or ignore the topic with a rule";
+    throw new RingtideError("REQUEST_INVALID", `the payload is not UTF-8: ${advice}`);
   }
 }

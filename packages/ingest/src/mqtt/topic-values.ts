@@ -1,115 +1,155 @@
-import { ByteCache, MAX_PATH_LENGTH, type Precision, plainNode, RingtideError } from "@ringtide/common";
-import { pathTooLong } from "../rows/batch-write.ts";
+import { listed } from "@ringtide/common";
 import type { Arrivals } from "./arrivals.ts";
-import { Layouts, type Reading, type Scalar } from "./gathering.ts";
-import { DATABASE, MAX_NAMES } from "./message.ts";
-import { isObject, isScalar, type JsonObject, JsonTimeReader } from "./values.ts";
+import type { Collisions } from "./collisions.ts";
+import { type Reading, refuseElement } from "./gathering.ts";
+import { countValues, findMember, type Member, take } from "./json.ts";
+import { countNames, Members, requireShort } from "./members.ts";
+import { TIME_KEYS } from "./message.ts";
+import { type Labels, NO_LABELS, pathOf, type RowPath, takeLabels } from "./row-paths.ts";
+import { ARRIVAL } from "./rule-syntax.ts";
+import type { PayloadTimes } from "./times.ts";
+import { isObject, isScalar, type JsonObject } from "./values.ts";
 
-const TOPIC_BYTES = 32 * 1024 * 1024;
-const TIME_KEYS = ["time", "timestamp", "Time", "Timestamp"] as const;
-/** Each element of an array is a series. A longer array is more likely a list than a few channels. */
-const MAX_ELEMENTS = 16;
-const MAX_DEPTH = 8;
-
-interface Topic {
-  readonly path: string;
-  /** The path without its last node, and the last level: the device and measurement of a bare value. */
-  readonly parent: string;
-  readonly names: readonly [string];
+/** What the rows of an array inherit from the object around it. */
+interface Envelope {
+  readonly labels: Labels;
+  readonly time: number | bigint | undefined;
 }
 
-/** Reads the payloads whose series are named by their topic: JSON objects and bare values. */
-export class TopicValues {
-  readonly #topics = new ByteCache<Topic>(TOPIC_BYTES);
-  readonly #layouts = new Layouts(nodeOf);
-  readonly #times: JsonTimeReader;
-  readonly #arrivals: Arrivals;
+/** An object after its rule has been applied. */
+interface Row {
+  /** The remaining keys. */
+  readonly json: JsonObject;
+  /** The content of the key in `value`. */
+  readonly value: unknown;
+  readonly target: RowPath;
+  readonly time: number | bigint | undefined;
+}
 
-  constructor(precision: Precision, zone: string, arrivals: Arrivals) {
-    this.#times = new JsonTimeReader(precision, zone);
+const NO_ENVELOPE: Envelope = { labels: NO_LABELS, time: undefined };
+const SHOWN_KEYS = 10;
+
+/** Reads the payloads whose series are named by their topic and its rule: objects and bare values. */
+export class TopicValues {
+  readonly #members = new Members();
+  readonly #times: PayloadTimes;
+  readonly #arrivals: Arrivals;
+  readonly #collisions: Collisions;
+
+  constructor(times: PayloadTimes, arrivals: Arrivals, collisions: Collisions) {
+    this.#times = times;
     this.#arrivals = arrivals;
+    this.#collisions = collisions;
   }
 
   readValue(value: unknown, reading: Reading): void {
-    const topic = this.#topicOf(reading.topic);
-    const time = this.#arrivals.next(topic.path, reading);
+    const { path, parent, lastLevel } = reading.state;
+    requireShort(path);
+    const fromRow = reading.into.batch.rows;
+    const time = this.#arrivals.next(path, reading);
     if (time === undefined) return;
-    if (isScalar(value)) reading.into.addRow(topic.parent, this.#layouts.of(topic.names, [value]), [value], time);
-    else this.#addMembers(topic.parent, { [topic.names[0]]: value }, undefined, time, reading, 0);
+    this.#members.addValue(parent, lastLevel, value, time, reading);
+    this.#collisions.count(fromRow, reading);
   }
 
   readObject(json: JsonObject, reading: Reading): void {
-    const topic = this.#topicOf(reading.topic);
-    const timeKey = TIME_KEYS.find((key) => json[key] !== undefined);
-    const own = timeKey === undefined ? undefined : this.#times.read(json[timeKey], topic.path, reading.into);
-    const time = own ?? this.#arrivals.next(topic.path, reading);
-    if (time === undefined) return;
-    if (own === undefined && timeKey !== undefined)
-      reading.into.adjusted(
-        "timeGuessed",
-        1,
-        `${topic.path}: "${timeKey}" is not a time, so the arrival time was used`,
-      );
-    this.#addMembers(topic.path, json, timeKey, time, reading, 0);
-  }
-
-  /** The scalars of an object or array are one row, and each nested one is a device below it. */
-  #addMembers(
-    device: string,
-    members: object,
-    timeKey: string | undefined,
-    time: number | bigint,
-    reading: Reading,
-    depth: number,
-  ): void {
-    const { into } = reading;
-    if (device.length > MAX_PATH_LENGTH) throw tooLong(device);
-    const keys = Object.keys(members);
-    reading.names += keys.length;
-    if (reading.names > MAX_NAMES)
-      throw new RingtideError("TABLET_TOO_LARGE", `the JSON has more than ${MAX_NAMES} keys: send several messages`);
-    if (keys.length === (timeKey === undefined ? 0 : 1)) into.adjusted("valueSkipped", 1, `${device} has no values`);
-    const names: string[] = [];
-    const values: Scalar[] = [];
-    for (const key of keys) {
-      if (key === timeKey) continue;
-      const value = (members as JsonObject)[key];
-      if (isScalar(value)) {
-        names.push(key);
-        values.push(value);
-      } else if (depth < MAX_DEPTH && (isObject(value) || (Array.isArray(value) && value.length <= MAX_ELEMENTS)))
-        this.#addMembers(`${device}.${nodeOf(key)}`, value, undefined, time, reading, depth + 1);
-      else into.adjusted("valueSkipped", 1, `${device}.${key} is ${whyUnfit(value, depth)}`);
+    const { rule, path } = reading.state;
+    requireShort(path);
+    const member = rule.rows === undefined ? undefined : findMember(json, rule.rows);
+    const rows: unknown = isObject(member?.value) ? [member.value] : member?.value;
+    if (member === undefined || !Array.isArray(rows)) {
+      if (rule.rows !== undefined) noteMissing(rule.rows, json, reading);
+      this.#readRow(json, NO_ENVELOPE, reading);
+      return;
     }
-    if (values.length > 0) into.addRow(device, this.#layouts.of(names, values), values, time);
+    take(member);
+    const labels = takeLabels(json, NO_LABELS, reading);
+    const target = pathOf(labels, reading);
+    const time = this.#takeTime(json, target.path, reading);
+    skipKeys(json, reading);
+    if (countValues(json) > 0 || rows.length === 0) this.#store({ json, value: undefined, target, time }, reading);
+    for (const row of rows)
+      try {
+        // The positions in a row such as [1767225600, 21.5] are its keys.
+        if (typeof row === "object" && row !== null) this.#readRow(row as JsonObject, { labels, time }, reading);
+        else this.#store({ json: { [member.key]: row }, value: undefined, target, time }, reading);
+      } catch (thrown) {
+        refuseElement(reading, thrown);
+      }
   }
 
-  #topicOf(name: string): Topic {
-    const known = this.#topics.get(name);
-    if (known !== undefined) return known;
-    if (name.length > MAX_PATH_LENGTH) throw tooLong(`${DATABASE}.${name}`);
-    const levels = name.split("/");
-    const last = levels.pop() as string;
-    const parent = [DATABASE, ...levels.map(plainNode)].join(".");
-    const topic: Topic = { path: `${parent}.${plainNode(last)}`, parent, names: [last] };
-    this.#topics.put(name, topic, 256 + 4 * topic.path.length);
-    return topic;
+  #readRow(json: JsonObject, envelope: Envelope, reading: Reading): void {
+    const { rule } = reading.state;
+    const labels = takeLabels(json, envelope.labels, reading);
+    for (const key of rule.names) if (!labels.has(key)) noteMissing(key, json, reading);
+    for (const key of rule.tags) if (!labels.has(key)) noteMissing(key, json, reading);
+    const needsTime = rule.time !== undefined && rule.time !== ARRIVAL && envelope.time === undefined;
+    if (needsTime && findMember(json, rule.time) === undefined) noteMissing(rule.time, json, reading);
+    const target = pathOf(labels, reading);
+    const time = this.#takeTime(json, target.path, reading) ?? envelope.time;
+    // The value may be within a key that is skipped, or contain one.
+    skipKeys(json, reading, (key) => key.startsWith(`${rule.value}.`));
+    const member = rule.value === undefined ? undefined : findMember(json, rule.value);
+    if (rule.value !== undefined && member === undefined) noteMissing(rule.value, json, reading);
+    const value = member && take(member);
+    skipKeys(json, reading);
+    this.#store({ json, value, target, time }, reading);
+  }
+
+  /** A key whose value is not a plausible time stays in the object, and is stored like any other. */
+  #takeTime(json: JsonObject, path: string, reading: Reading): number | bigint | undefined {
+    const member = timeMemberOf(json, reading.state.rule.time);
+    if (member === undefined) return undefined;
+    const time = this.#times.read(member.value, json, path, reading);
+    if (time === undefined) {
+      const shown = isScalar(member.value) ? ` (${String(member.value).slice(0, 40)})` : "";
+      reading.into.adjusted("timeReplaced", 1, `${path}: "${member.key}"${shown} is not a plausible time`);
+    } else take(member);
+    return time;
+  }
+
+  #store({ json, value, target, time: ownTime }: Row, reading: Reading): void {
+    const { into } = reading;
+    const { path } = target;
+    const fromRow = into.batch.rows;
+    const time = ownTime ?? this.#arrivals.next(path, reading);
+    if (time === undefined) {
+      countNames(reading, 1);
+      return;
+    }
+    if (isObject(value)) this.#members.add(path, value, time, reading);
+    else if (value !== undefined) this.#members.addValue(target.parent, target.lastLevel, value, time, reading);
+    this.#members.add(path, json, time, reading);
+    if (into.batch.rows === fromRow && value === undefined && hasOnlyTaken(json))
+      into.adjusted("valueSkipped", 1, `${path} has no values`);
+    this.#collisions.resolve({ json, path, fromRow, isArrival: ownTime === undefined }, reading);
   }
 }
 
-function nodeOf(name: string): string {
-  if (name.length > MAX_PATH_LENGTH) throw tooLong(name);
-  if (!name.isWellFormed()) throw new RingtideError("PATH_INVALID", "a key of the JSON is not valid Unicode");
-  return plainNode(name);
+function timeMemberOf(json: JsonObject, named: string | undefined): Member | undefined {
+  if (named === ARRIVAL) return undefined;
+  const member = named === undefined ? undefined : findMember(json, named);
+  if (member !== undefined) return member;
+  const key = TIME_KEYS.find((one) => json[one] !== undefined);
+  return key === undefined ? undefined : { owner: json, key, value: json[key] };
 }
 
-function tooLong(path: string): RingtideError {
-  const { code, message } = pathTooLong(path);
-  return new RingtideError(code, message);
+function hasOnlyTaken(json: JsonObject): boolean {
+  return Object.keys(json).length > 0 && countValues(json) === 0;
 }
 
-function whyUnfit(value: unknown, depth: number): string {
-  if (value === null) return "null";
-  if (typeof value !== "object") return typeof value === "string" ? "not valid Unicode" : "not a finite number";
-  return depth < MAX_DEPTH ? `an array of more than ${MAX_ELEMENTS} elements` : `nested over ${MAX_DEPTH} levels deep`;
+function skipKeys(json: JsonObject, { state, into }: Reading, only?: (key: string) => boolean): void {
+  for (const key of state.rule.skipped) {
+    const member = only?.(key) === false ? undefined : findMember(json, key);
+    if (member !== undefined) into.adjusted("skippedByRule", countValues(take(member)), `${state.path}: skip=${key}`);
+  }
+}
+
+function noteMissing(key: string, json: JsonObject, { topic, into }: Reading): void {
+  const keys = listed(Object.keys(json), SHOWN_KEYS);
+  into.adjusted(
+    "keyMissing",
+    1,
+    `topic ${topic}: the rule names "${key}", which is missing or unusable. The keys are ${keys}`,
+  );
 }

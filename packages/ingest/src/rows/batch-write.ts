@@ -3,6 +3,7 @@ import {
   allEnded,
   asRingtideError,
   type ByteCache,
+  type Config,
   hasCode,
   isTransient,
   maxPathLengthOf,
@@ -13,6 +14,7 @@ import {
 } from "@ringtide/common";
 import { type DeviceBlock, LAST_TICKS } from "@ringtide/engine";
 import {
+  type Adjustment,
   addExpired,
   type Caller,
   type DoorHost,
@@ -21,6 +23,7 @@ import {
   type SharedWrite,
 } from "@ringtide/session";
 import {
+  DataType,
   encodeBlock,
   MAX_PLAIN_BYTES,
   MAX_PLAIN_ROWS,
@@ -29,9 +32,11 @@ import {
   type SeriesType,
   seriesTypeNamed,
   seriesTypeOf,
+  storedType,
   tabletBatches,
 } from "@ringtide/tsfile";
 import { DeviceValues, halvesOf, type Reason, type Refusal } from "./device-values.ts";
+import type { EventCounts } from "./event-counts.ts";
 import type { RowBatch } from "./row-batch.ts";
 
 /** The types of a device's series that leaders have reported, for groups without a replica on this node. */
@@ -52,6 +57,7 @@ interface BatchWriteParts extends SharedWrite {
   readonly host: DoorHost;
   readonly caller: Caller;
   readonly learned: ByteCache<LearnedTypes>;
+  readonly adjustments: EventCounts<Adjustment>;
 }
 
 /** A device with up to this many rows is sent unencoded. Blocks this small would be split into rows anyway. */
@@ -105,13 +111,12 @@ export class BatchWrite {
 
   #byDevice(): readonly DeviceValues[] {
     const batch = this.#batch;
-    const { allowTimesAfter9999, timestampPrecision } = this.#parts.host.config;
-    const last = LAST_TICKS[timestampPrecision];
+    const { config } = this.#parts.host;
     const devices = new Map<string, DeviceValues>();
     batch.devices.forEach((device, row) => {
-      if (batch.timeOf(row) > last && !allowTimesAfter9999) {
-        const message = `${device}: time ${batch.timeOf(row)} is beyond the year 9999 at the precision ${timestampPrecision}`;
-        this.#refusals.push({ origin: batch.origins[row] as number, code: "TIME_OUT_OF_RANGE", message });
+      const problem = timeProblem(batch, row, config);
+      if (problem !== undefined) {
+        this.#refusals.push({ origin: batch.origins[row] as number, ...problem });
         return;
       }
       const values = devices.get(device) ?? new DeviceValues(batch, device);
@@ -235,7 +240,8 @@ export class BatchWrite {
     } catch (error) {
       return this.#recover(devices, lasting(error), round);
     }
-    for (const values of devices) this.#points += values.tally((refusal) => this.#refusals.push(refusal));
+    for (const values of devices)
+      this.#points += values.tally((refusal) => this.#refusals.push(refusal), this.#parts.adjustments);
   }
 
   /** Finds the values that caused an error, and writes the others. */
@@ -273,6 +279,8 @@ export class BatchWrite {
       const type = seriesTypeNamed(want);
       if (byDevice.get(device)?.judge(measurement, type) === true) isNew = true;
       if (caller.node.cluster.data.localSchemaOf(device)?.find(device, measurement) !== undefined) continue;
+      // Any MQTT value fits a text series, so the learned type would recreate a series that was deleted for that type.
+      if (this.#batch.messages !== undefined && storedType(type) === DataType.TEXT) continue;
       const known = learned.get(device);
       const entry =
         known !== undefined && known.untilMs > nowMs ? known : { types: new Map(), untilMs: nowMs + LEARNED_MS };
@@ -331,6 +339,13 @@ export class BatchWrite {
     }
     return isNew ? [devices] : undefined;
   }
+}
+
+export function timeProblem(batch: RowBatch, row: number, config: Config): Reason | undefined {
+  const time = batch.timeOf(row);
+  if (time <= LAST_TICKS[config.timestampPrecision] || config.allowTimesAfter9999) return undefined;
+  const message = `${batch.devices[row]}: time ${time} is beyond the year 9999 at the precision ${config.timestampPrecision}`;
+  return { code: "TIME_OUT_OF_RANGE", message };
 }
 
 /** Returns an error that is about the values. Throws any other, which fails the whole write. */

@@ -1,6 +1,8 @@
-import { ByteCache } from "@ringtide/common";
-import type { Caller, DoorHost, Protocol } from "@ringtide/session";
+import { ByteCache, type ErrorCode } from "@ringtide/common";
+import type { Adjustment, Caller, DoorHost, Protocol } from "@ringtide/session";
 import { type BatchOutcome, BatchWrite, type LearnedTypes } from "./batch-write.ts";
+import { EventCounts } from "./event-counts.ts";
+import { expiredTopics } from "./expired-rows.ts";
 import type { RowBatch } from "./row-batch.ts";
 
 const MAX_BATCH_BYTES = 4 * 1024 * 1024;
@@ -32,15 +34,27 @@ export class BatchWriter {
     const { shared } = caller.node.sessions;
     const sinceMs = host.calls.nowMs;
     return shared.write(caller.principal, { bytes: batch.sizeBytes }, async (write) => {
-      const outcome = await new BatchWrite({ ...write, host, caller, learned: this.#learned }, batch).run();
+      const adjustments = new EventCounts<Adjustment>();
+      const outcome = await new BatchWrite(
+        { ...write, host, caller, learned: this.#learned, adjustments },
+        batch,
+      ).run();
       const { rows, points, refusals, expired } = outcome;
       if (rows > 0) host.calls.inserted(sinceMs, rows);
       host.protocols.written(this.#protocol, points);
-      for (const [code, all] of Map.groupBy(refusals, (refusal) => refusal.code))
-        host.protocols.refused(this.#protocol, code, all.length, all[0]?.message ?? "");
+      const refused = new EventCounts<ErrorCode>();
+      for (const { code, message, origin } of refusals) refused.add(code, 1, message, batch.messages?.topicOf(origin));
+      refused.report((...events) => host.protocols.refused(this.#protocol, ...events));
+      adjustments.report((...events) => host.protocols.adjusted(this.#protocol, ...events));
       if (expired !== undefined) {
         const note = caller.node.sessions.expiredNote(write.session, expired);
-        host.protocols.adjusted(this.#protocol, "expired", expired.rows, note);
+        host.protocols.adjusted(
+          this.#protocol,
+          "expired",
+          expired.rows,
+          note,
+          expiredTopics(batch, caller.node.cluster),
+        );
       }
       return outcome;
     });

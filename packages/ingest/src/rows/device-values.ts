@@ -1,6 +1,6 @@
 import type { ErrorCode } from "@ringtide/common";
 import type { OwnSchema } from "@ringtide/engine";
-import type { DeviceRows } from "@ringtide/session";
+import type { Adjustment, DeviceRows } from "@ringtide/session";
 import {
   type Column,
   columnFromValues,
@@ -17,6 +17,7 @@ import {
   type Value,
 } from "@ringtide/tsfile";
 import { converted } from "./conversion.ts";
+import type { EventCounts } from "./event-counts.ts";
 import type { Layout, RowBatch } from "./row-batch.ts";
 
 /** Why values are not written. The message names the series. */
@@ -158,20 +159,16 @@ export class DeviceValues {
   }
 
   #verdictOn({ name, cells }: Field, hints: Hints): Verdict {
-    const batch = this.#batch;
     const judged = this.#judged?.get(name);
     if (judged !== undefined) return judged;
     const hint = hints.typeOf(name);
     if (hint !== undefined && (hints.isTrusted || cells.every((cell) => this.#fits(cell, hint)))) return hint;
-    // The first value decides, except that integers give way to floats.
-    const first = batch.typeAt(cells[0] as number);
-    const widens = first === DataType.INT64 && cells.some((cell) => batch.typeAt(cell) === DataType.DOUBLE);
-    return widens ? DataType.DOUBLE : first;
+    return typeOfNewSeries(this.#batch, cells);
   }
 
   #fits(cell: number, verdict: Verdict): boolean {
     if (typeof verdict === "object") return false;
-    return this.#batch.typeAt(cell) === verdict || converted(this.#batch.valueAt(cell), verdict) !== undefined;
+    return this.#batch.typeAt(cell) === verdict || this.#batch.valueAs(cell, verdict) !== undefined;
   }
 
   #allFields(): readonly Field[] {
@@ -207,7 +204,7 @@ export class DeviceValues {
       }
       const start = batch.starts[row] as number;
       const values = layout.types.map((_, i) => batch.valueAt(start + i));
-      const sent = this.#verdicts === undefined ? undefined : fitting(layout, values, this.#verdicts);
+      const sent = this.#verdicts === undefined ? undefined : fitting(batch, row, this.#verdicts);
       if (sent?.values.length === 0) continue;
       const { measurements, types } = sent ?? layout;
       const one = plainRow({ device: this.device, measurements, types }, batch.timeOf(row), sent?.values ?? values);
@@ -271,12 +268,12 @@ export class DeviceValues {
       return batch.column(own, cells);
     return columnFromValues(
       type,
-      cells.map((cell) => (cell < 0 ? null : converted(batch.valueAt(cell), type))),
+      cells.map((cell) => (cell < 0 ? null : batch.valueAs(cell, type))),
     );
   }
 
-  /** Reports the values that the last attempt left out, and returns the number of those that it sent. */
-  tally(refuse: (refusal: Refusal) => void): number {
+  /** Reports the values that the last attempt left out or reinterpreted, and returns the number of those that it sent. */
+  tally(refuse: (refusal: Refusal) => void, adjustments: EventCounts<Adjustment>): number {
     const batch = this.#batch;
     if (this.#verdicts === undefined)
       return this.rows.reduce((sum, row) => sum + (batch.layouts[row] as Layout).types.length, 0);
@@ -284,23 +281,46 @@ export class DeviceValues {
     for (const { name, cells, places } of this.#allFields()) {
       const verdict = this.#verdicts.get(name) as Verdict;
       if (verdict === ELSEWHERE) continue;
+      const path = `${this.device}.${name}`;
       cells.forEach((cell, i) => {
-        if (this.#fits(cell, verdict)) points++;
+        const origin = batch.origins[this.rows[places[i] as number] as number] as number;
+        if (typeof verdict === "object") refuse({ origin, code: verdict.code, message: verdict.message });
+        else if (!this.#fits(cell, verdict)) refuse({ origin, ...mismatch(path, verdict, batch.valueAt(cell)) });
         else {
-          const { code, message } = typeof verdict === "object" ? verdict : this.#mismatch(name, verdict, cell);
-          refuse({ origin: batch.origins[this.rows[places[i] as number] as number] as number, code, message });
+          points++;
+          if (batch.messages !== undefined && batch.typeAt(cell) !== verdict)
+            noteReinterpreted(adjustments, { batch, cell, origin }, path, verdict);
         }
       });
     }
     return points;
   }
+}
 
-  #mismatch(measurement: string, type: SeriesType, cell: number): Reason {
-    const value = this.#batch.valueAt(cell);
-    const shown = typeof value === "string" ? "a string" : String(value);
-    const message = `${this.device}.${measurement} is ${typeName(type)}, but the value is ${shown}`;
-    return { code: "TYPE_MISMATCH", message };
-  }
+/** The first value decides, except that integers give way to floats. */
+export function typeOfNewSeries(batch: RowBatch, cells: readonly number[]): SeriesType {
+  const first = batch.typeAt(cells[0] as number);
+  const widens = first === DataType.INT64 && cells.some((cell) => batch.typeAt(cell) === DataType.DOUBLE);
+  return widens ? DataType.DOUBLE : first;
+}
+
+export function mismatch(path: string, type: SeriesType, value: Value): Reason {
+  const shown = typeof value === "string" ? "a string" : String(value);
+  return { code: "TYPE_MISMATCH", message: `${path} is ${typeName(type)}, but the value is ${shown}` };
+}
+
+/** Counts a stored value if it fits its series only as another kind of value. */
+export function noteReinterpreted(
+  adjustments: EventCounts<Adjustment>,
+  { batch, cell, origin }: { readonly batch: RowBatch; readonly cell: number; readonly origin: number },
+  path: string,
+  type: SeriesType,
+): void {
+  const value = batch.valueAt(cell);
+  if (converted(value, type) !== undefined) return;
+  const how = storedType(type) === DataType.TEXT && typeof value !== "boolean" ? "numberAsText" : "valueConverted";
+  const shown = typeof value === "string" ? `the text "${value}"` : value;
+  adjustments.add(how, 1, `${path} is ${typeName(type)}, so ${shown} was converted`, batch.messages?.topicOf(origin));
 }
 
 const rowLayouts = new WeakMap<Layout, RowLayout | undefined>();
@@ -315,11 +335,11 @@ function rowLayoutOf(layout: Layout): RowLayout | undefined {
 }
 
 /** Converts the values of a row, and leaves out those that are refused. */
-function fitting(layout: Layout, given: readonly Value[], verdicts: ReadonlyMap<string, Verdict>) {
+function fitting(batch: RowBatch, row: number, verdicts: ReadonlyMap<string, Verdict>) {
   const kept = { measurements: [] as string[], types: [] as SeriesType[], values: [] as Value[] };
-  layout.measurements.forEach((name, i) => {
+  (batch.layouts[row] as Layout).measurements.forEach((name, i) => {
     const type = verdicts.get(name);
-    const value = typeof type === "number" ? converted(given[i] as Value, type) : undefined;
+    const value = typeof type === "number" ? batch.valueAs((batch.starts[row] as number) + i, type) : undefined;
     if (typeof type !== "number" || value === undefined) return;
     kept.measurements.push(name);
     kept.types.push(type);

@@ -5,9 +5,11 @@ import {
   type PackedValues,
   pooledValues,
   presenceBytes,
+  type SeriesType,
   setBit,
   type Value,
 } from "@ringtide/tsfile";
+import { converted } from "./conversion.ts";
 
 /** The types that foreign protocols have. */
 export type FieldType = (typeof DataType)["BOOLEAN" | "INT64" | "DOUBLE" | "TEXT"];
@@ -39,11 +41,19 @@ const TWO_32 = 2 ** 32;
 
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
+/** The MQTT messages from which a batch was read. Unlike line protocol over HTTP, they do not declare types. */
+export interface Messages {
+  topicOf(origin: number): string;
+  /** Reads a value as another kind, such as the text "21.5" as a number. Returns undefined if it is not one. */
+  reinterpreted(cell: number, type: SeriesType): Value | undefined;
+}
+
 /**
  * Rows of any devices, in arrival order. Add the values of a row, then call `endRow`. A value takes one 8-byte cell of
  * a typed array. Writing does not change the batch, so it can be written again.
  */
 export class RowBatch {
+  readonly messages: Messages | undefined;
   readonly devices: string[] = [];
   readonly layouts: Layout[] = [];
   /** For each row, the number of its line or message. */
@@ -61,6 +71,10 @@ export class RowBatch {
   #cells = 0;
   #rowStart = 0;
   #rowTextStart = 0;
+
+  constructor(messages?: Messages) {
+    this.messages = messages;
+  }
 
   get rows(): number {
     return this.starts.length;
@@ -169,6 +183,10 @@ export class RowBatch {
     return this.#integers[this.timeCellOf(row)] as bigint;
   }
 
+  setTime(row: number, time: bigint): void {
+    this.#integers[this.timeCellOf(row)] = time;
+  }
+
   typeAt(cell: number): FieldType {
     return this.#types[cell] as FieldType;
   }
@@ -179,6 +197,23 @@ export class RowBatch {
     if (type === DataType.INT64) return this.#integers[cell] as bigint;
     if (type === DataType.BOOLEAN) return this.#words[2 * cell] === 1;
     return utf8.decode(this.#texts.subarray(this.#words[2 * cell], this.#words[2 * cell + 1]));
+  }
+
+  /** Returns a value as a series of this type stores it, or undefined if it does not fit. */
+  valueAs(cell: number, type: SeriesType): Value | undefined {
+    return converted(this.valueAt(cell), type) ?? this.messages?.reinterpreted(cell, type);
+  }
+
+  /** Returns 32 bits that are equal for equal values. */
+  hashAt(cell: number): number {
+    const type = this.#types[cell];
+    const low = this.#words[2 * cell] as number;
+    const high = this.#words[2 * cell + 1] as number;
+    if (type === DataType.BOOLEAN) return low + 1;
+    if (type !== DataType.TEXT) return Math.imul(low ^ (low >>> 15), 0x9e3779b1) ^ high;
+    let hash = 0x811c9dc5;
+    for (let at = low; at < high; at++) hash = Math.imul(hash ^ (this.#texts[at] as number), 0x01000193);
+    return hash;
   }
 
   /** Returns the cells of a row without copying them, if a plain row would have the same bytes: all are numbers. */

@@ -119,7 +119,7 @@ describe("other JSON", () => {
   });
 
   it("may have nulls, long arrays, and 21 before 21.5, as Zigbee2MQTT's", async () => {
-    await send("z/Living room", { t: 21, action: null, open: false, list: Array(17).fill(0), update: {} });
+    await send("z/Living room", { t: 21, action: null, open: false, list: Array(10_001).fill(0), update: {} });
     await send("z/Living room", '{"t":21.5,"id":18446744073709551615,"count":9007199254740993,"far":1e999}');
     await send("z/Living room/t/unit", "C");
     expect(await node.values('root.mqtt.z."Living room"')).toEqual({
@@ -129,7 +129,7 @@ describe("other JSON", () => {
       id: [2 ** 64],
       count: [9007199254740993n],
     });
-    expect(counts()).toMatchObject({ valueSkipped: 4 });
+    expect(counts()).toMatchObject({ valueSkipped: 3 + 10_001, valueConverted: 1 });
   });
 
   it.each([
@@ -158,8 +158,9 @@ describe("other JSON", () => {
         [T, 1],
         [expect.closeTo(nowMs, -3), 2],
       ],
+      time: [[expect.closeTo(nowMs, -3), "noon"]],
     });
-    expect(counts()).toEqual({ timeGuessed: 1 });
+    expect(counts()).toEqual({ timeReplaced: 1 });
   });
 });
 
@@ -231,7 +232,6 @@ it.each([
   ["binary", "t", Buffer.from([0xff, 0xd8]), /not UTF-8/],
   ["broken JSON", "t", '{"password":"secret",}', /^(?!.*secret).*not valid JSON/],
   ["an array that is cut off", "a", "[1, 2", /not valid JSON/],
-  ["an array with NaN", "a", "[NaN, 2]", /not valid JSON/],
   ["JSON nested 100,000 deep", "t", "[".repeat(100_000) + "]".repeat(100_000), /nested/],
   ["too many keys", "many", Object.fromEntries(Array.from({ length: 10_001 }, (_, i) => [i, 1])), /10000 keys/],
   ["a long topic", "t".repeat(60_000), "1", /limit is 16384/],

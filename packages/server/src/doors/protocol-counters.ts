@@ -6,11 +6,12 @@ import {
   printable,
   type RingtideError,
 } from "@ringtide/common";
-import type { ProtocolEvents, ProtocolStatus } from "@ringtide/proto";
-import type { Adjustment, Protocol, ProtocolCounts } from "@ringtide/session";
+import type { ProtocolEvents, ProtocolStatus, TopicEvents } from "@ringtide/proto";
+import type { Adjustment, Protocol, ProtocolCounts, TopicCount } from "@ringtide/session";
 
 const PROTOCOLS: readonly Protocol[] = ["sql", "rest", "line", "mqtt"];
 const MAX_EXAMPLE_LENGTH = 300;
+const MAX_TOPICS = 20;
 /** Matches the text that precedes a password in a statement, a field, a JSON object, a URL or a header. */
 const BEFORE_PASSWORD =
   /\b(?:create|alter)\s+user\s+\S+\s+(?:set\s+password\s+)?|(?:password|passwd|pwd|secret|token)\\?["']?\s*[=:]\s*|\bpassword\s+(?=\\?["'])|[?&]p=|\bauthorization:\s*/i;
@@ -31,6 +32,8 @@ interface Events {
   count: number;
   example: string;
   lastMs: number;
+  /** The most recent topic comes last. */
+  readonly topics: Map<string, TopicCount & { readonly lastMs: number }>;
 }
 
 interface Tally {
@@ -79,15 +82,27 @@ export class ProtocolCounters implements ProtocolCounts {
     this.#written.add(points, { protocol });
   }
 
-  refused(protocol: Protocol, code: ErrorCode, count: number, example: string): void {
+  refused(
+    protocol: Protocol,
+    code: ErrorCode,
+    count: number,
+    example: string,
+    topics: readonly TopicCount[] = [],
+  ): void {
     if (count === 0) return;
-    this.#addRefused(protocol, code, count, example);
+    this.#addRefused(protocol, code, count, example, topics);
     this.#refused.add(count, { protocol, code });
   }
 
-  adjusted(protocol: Protocol, how: Adjustment, count: number, example: string): void {
+  adjusted(
+    protocol: Protocol,
+    how: Adjustment,
+    count: number,
+    example: string,
+    topics: readonly TopicCount[] = [],
+  ): void {
     if (count === 0) return;
-    this.#add(this.#tallyOf(protocol).adjusted, how, count, example);
+    this.#add(this.#tallyOf(protocol).adjusted, how, count, example, topics);
     this.#adjusted.add(count, { protocol, reason: how });
   }
 
@@ -109,11 +124,12 @@ export class ProtocolCounters implements ProtocolCounts {
   get status(): readonly ProtocolStatus[] {
     const nowMs = this.#clock.monotonicMs();
     const listOf = (events: ReadonlyMap<string, Events>): ProtocolEvents[] =>
-      Array.from(events, ([reason, { count, example, lastMs }]) => ({
+      Array.from(events, ([reason, { count, example, lastMs, topics }]) => ({
         reason,
         count,
         example,
         agoMs: Math.round(nowMs - lastMs),
+        ...(topics.size > 0 && { topics: topicsOf(topics, nowMs) }),
       }));
     return Array.from(this.#tallies, ([protocol, { points, lastWriteMs, refused, adjusted }]) => ({
       protocol,
@@ -130,10 +146,16 @@ export class ProtocolCounters implements ProtocolCounts {
     tally.lastWriteMs = this.#clock.monotonicMs();
   }
 
-  #addRefused(protocol: Protocol | ClientPort, code: ErrorCode, count: number, example: string): void {
+  #addRefused(
+    protocol: Protocol | ClientPort,
+    code: ErrorCode,
+    count: number,
+    example: string,
+    topics: readonly TopicCount[] = [],
+  ): void {
     // A client that confuses its settings sends the password as the user name. The audit log has the name.
     const shown = code === "UNAUTHENTICATED" ? "the user name or password is missing or wrong" : example;
-    this.#add(this.#tallyOf(protocol).refused, code, count, shown);
+    this.#add(this.#tallyOf(protocol).refused, code, count, shown, topics);
   }
 
   #tallyOf(protocol: Protocol | ClientPort): Tally {
@@ -145,10 +167,34 @@ export class ProtocolCounters implements ProtocolCounts {
     return tally;
   }
 
-  #add<Reason>(events: Map<Reason, Events>, reason: Reason, count: number, example: string): void {
-    const earlier = events.get(reason)?.count ?? 0;
-    events.set(reason, { count: earlier + count, example: safeExample(example), lastMs: this.#clock.monotonicMs() });
+  #add<Reason>(
+    events: Map<Reason, Events>,
+    reason: Reason,
+    count: number,
+    example: string,
+    topics: readonly TopicCount[] = [],
+  ): void {
+    const lastMs = this.#clock.monotonicMs();
+    const earlier = events.get(reason);
+    const known: Events["topics"] = earlier?.topics ?? new Map();
+    for (const added of topics) {
+      const topic = known.has(added.topic) ? added.topic : safeExample(added.topic);
+      // A rule for a shortened topic would match nothing.
+      const settings = topic === added.topic ? added.settings : undefined;
+      const total = added.count + (known.get(topic)?.count ?? 0);
+      known.delete(topic);
+      known.set(topic, { topic, count: total, lastMs, ...(settings && { settings }) });
+    }
+    for (const topic of known.keys()) if (known.size > MAX_TOPICS) known.delete(topic);
+    events.set(reason, { count: (earlier?.count ?? 0) + count, example: safeExample(example), lastMs, topics: known });
   }
+}
+
+function topicsOf(topics: Events["topics"], nowMs: number): readonly TopicEvents[] {
+  return Array.from(topics.values(), ({ lastMs, ...events }) => ({
+    ...events,
+    agoMs: Math.round(nowMs - lastMs),
+  })).reverse();
 }
 
 /** Shortens a client's text, escapes its control characters, and cuts it off where a password may begin. */

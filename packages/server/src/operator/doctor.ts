@@ -13,6 +13,7 @@ import { forceProblems } from "./force-problems.ts";
 import { groupProblems, majorityProblems } from "./group-problems.ts";
 import { linkProblems } from "./link-problems.ts";
 import { moveProblems } from "./move-problems.ts";
+import { mqttProblems, mqttRemarks } from "./mqtt-problems.ts";
 import { nodeProblems, nodeRemarks } from "./node-problems.ts";
 import { protocolProblems, protocolRemarks } from "./protocol-problems.ts";
 import { protocolsReport } from "./protocols.ts";
@@ -28,7 +29,12 @@ export async function examine(serving: Serving): Promise<DoctorReport> {
   const { facts, earlier } = await sampleTwice(serving);
   const evidence = await evidenceOf(serving, facts, earlier);
   const problems = problemsOf(evidence);
-  const remarks = [...nodeRemarks(evidence), ...diskRemarks(evidence), ...protocolRemarks(evidence)];
+  const remarks = [
+    ...nodeRemarks(evidence),
+    ...diskRemarks(evidence),
+    ...protocolRemarks(evidence),
+    ...mqttRemarks(evidence),
+  ];
   const { protocols } = protocolsReport(facts);
   return {
     problems,
@@ -55,6 +61,7 @@ export async function evidenceOf(serving: Serving, facts: ClusterFacts, earlier:
     installation: await installationOf(cluster.self, config),
     lastBackup: cluster.metaState.backups.last,
     backupMaxAgeHours: config.backupMaxAgeHours,
+    mqttRules: cluster.metaState.mqttRules,
     isReadOnly: cluster.metaState.isReadOnly,
     continuousQueries: await sessions.continuous.states(facts.statuses.values()),
   };
@@ -77,6 +84,7 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
     backupProblems,
     continuousProblems,
     protocolProblems,
+    mqttProblems,
     settingProblems,
   ].flatMap((find) => find(evidence));
 }

@@ -7,7 +7,7 @@ import {
   type SourcePlan,
 } from "@ringtide/cluster";
 import { type GroupNumber, groupName, META_GROUP, type NodeId, type Precision, RingtideError } from "@ringtide/common";
-import type { CopyFeed, ExportTask, LastBackup } from "@ringtide/proto";
+import type { CopyFeed, ExportTask, LastBackup, MqttRule } from "@ringtide/proto";
 import type { ContinuousState } from "@ringtide/session";
 import type { Statuses } from "../readiness.ts";
 import type { Installation } from "./commands.ts";
@@ -45,6 +45,7 @@ export interface Evidence extends ClusterFacts {
   readonly lastBackup?: LastBackup | undefined;
   /** The setting of the queried node. */
   readonly backupMaxAgeHours?: number;
+  readonly mqttRules?: readonly MqttRule[];
   readonly isReadOnly?: boolean;
   readonly installation?: Installation;
 }

@@ -17,6 +17,7 @@ import { drain, lead } from "./leading.ts";
 import { logsReport } from "./logs.ts";
 import { acceptLoss } from "./losses.ts";
 import { cancelMoves, movesReport, msOf, plannedMove } from "./moves.ts";
+import { deleteMqttRule, mqttRulesReport, setMqttRule, testMqtt } from "./mqtt-rules.ts";
 import { partitionsReport } from "./partitions.ts";
 import { pendingReport } from "./pending.ts";
 import { protocolsReport } from "./protocols.ts";
@@ -27,7 +28,7 @@ import { acknowledgeLosses, forgetSync, pauseCopy, syncReport } from "./sync.ts"
 import { usageReport } from "./usage.ts";
 import { verifyReport } from "./verify.ts";
 
-type Answer = (serving: Serving, fields: Fields) => unknown;
+type Answer = (serving: Serving, fields: Fields, principal: Principal) => unknown;
 
 /** Read-only commands, which need MONITOR. */
 const QUESTIONS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
@@ -39,6 +40,8 @@ const QUESTIONS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ],
   ["partitions", (serving, fields) => partitionsReport(serving, textOf(fields, "path"), rangeOf(fields))],
   ["leaderSites", ({ cluster }) => leaderSitesReport(cluster)],
+  ["mqttRules", ({ cluster }) => mqttRulesReport(cluster)],
+  ["testMqtt", testMqtt],
   ["logs", ({ cluster }) => logsReport(cluster)],
   ["config", (serving) => configReport(serving)],
   ["sync", async ({ cluster }) => syncReport(await collectFacts(cluster))],
@@ -73,6 +76,8 @@ const ORDERS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["undrain", ({ cluster }) => drain(cluster, false)],
   ["lead", ({ cluster }, fields) => lead(cluster, textOf(fields, "group"), numberOf(fields, "node"))],
   ["setLeaderSites", ({ cluster }, fields) => setLeaderSites(cluster, fields)],
+  ["setMqttRule", ({ cluster }, fields) => setMqttRule(cluster, fields)],
+  ["deleteMqttRule", ({ cluster }, fields) => deleteMqttRule(cluster, fields)],
   ["moveDisk", ({ cluster }, fields) => moveDisk(cluster, fields)],
   ["pauseSync", ({ cluster }, fields) => pauseCopy(cluster, textOf(fields, "name"), flagOf(fields, "isPaused"))],
   ["acknowledgeSync", ({ cluster }, fields) => acknowledgeLosses(cluster, textOf(fields, "name"))],
@@ -94,11 +99,11 @@ export async function operate(serving: Serving, principal: Principal, json: stri
   const question = QUESTIONS.get(asked);
   if (question !== undefined) {
     await sessions.require(principal, [{ privilege: "MONITOR" }], json);
-    return question(serving, fields);
+    return question(serving, fields, principal);
   }
   const order = ORDERS.get(asked);
   if (order === undefined) throw new RingtideError("UNSUPPORTED", `unknown operator command '${String(asked)}'`);
-  return sessions.order(principal, json, async () => order(serving, fields));
+  return sessions.order(principal, json, async () => order(serving, fields, principal));
 }
 
 type PlanCommand = Parameters<RunningCluster["coordinator"]["writeMeta"]>[1];

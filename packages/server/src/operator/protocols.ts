@@ -1,7 +1,9 @@
 import { ERRORS, type ErrorCode, isErrorCode, isTransient, type NodeId, RingtideError } from "@ringtide/common";
-import type { AdvisedEvents, ProtocolEvents, ProtocolStatus, ProtocolsReport } from "@ringtide/proto";
+import type { AdvisedEvents, ProtocolEvents, ProtocolStatus, ProtocolsReport, TopicEvents } from "@ringtide/proto";
 import type { Adjustment } from "@ringtide/session";
 import type { ClusterFacts } from "./facts.ts";
+
+const MAX_TOPICS = 20;
 
 type Facts = Pick<ClusterFacts, "statuses" | "precision">;
 type Counted = ProtocolStatus & { readonly node: NodeId };
@@ -43,7 +45,19 @@ function totalsOf(
     const last = totals.get(events.reason) ?? { ...events, count: 0, advice: adviceFor(events) };
     totals.set(events.reason, { ...last, count: last.count + events.count });
   }
-  return Array.from(totals.values());
+  return Array.from(totals.values(), (total) => {
+    const topics = topicTotals(all.flatMap((events) => (events.reason === total.reason ? (events.topics ?? []) : [])));
+    return topics.length === 0 ? total : { ...total, topics };
+  });
+}
+
+function topicTotals(all: readonly TopicEvents[]): readonly TopicEvents[] {
+  const totals = new Map<string, TopicEvents>();
+  for (const events of all.toSorted((a, b) => a.agoMs - b.agoMs)) {
+    const last = totals.get(events.topic) ?? { ...events, count: 0 };
+    totals.set(events.topic, { ...last, count: last.count + events.count });
+  }
+  return Array.from(totals.values()).slice(0, MAX_TOPICS);
 }
 
 /** True if the sender was told to try again. A code of a later release counts as lasting. */
@@ -84,10 +98,28 @@ function adjustmentAdvice(reason: string, precision: Facts["precision"]): string
       "A bridge sends all retained messages again when it connects. Those without a timestamp are old values, and are not stored. No action is needed.",
     systemTopicSkipped: "Topics that begin with $ carry a broker's own state, and are not stored. No action is needed.",
     valueSkipped: "A value that no series can hold was left out, and the rest of its message was written.",
+    valueConverted: "A value was converted to the type of its series. If the example is right, no action is needed.",
+    numberAsText:
+      "Text cannot be plotted or averaged. If these are readings and the series got its type from a first value such as n/a, drop it with DELETE TIMESERIES, which deletes its points. If they are text, say so with a rule with format=text.",
+    numberQuoted:
+      "A number in quotes creates a TEXT series, unless a rule says numbers. Existing series keep their type until they are dropped.",
+    valueOverwritten:
+      "A series has one value for each time. In a rule, tags= separates sensors, time=arrival replaces a clock that stands still, and overwrite accepts corrections.",
+    repeatSkipped: "A message was sent again, and its values were stored once. No action is needed.",
+    rowsMixed: "All values are stored, a tick apart. A rule with tags= or name= gives each sensor its own series.",
+    rowsUnnamed:
+      "One series may get the values of different sensors. In a rule, rows= reads each element as a row, and name= or tags= chooses its series.",
+    formatGuessed: "The payload was not in a standard format. nodetool mqtt-test shows how it is read.",
+    skippedByRule: "A rule with ignore, skip or overwrite discarded this. nodetool mqtt-rule lists the rules.",
+    keyMissing:
+      "A message lacks a key that its rule names, and was stored without that setting. Check the spelling with nodetool mqtt-test.",
+    timeReplaced:
+      "The arrival time was used, and a JSON key was stored as a value. Set the device's clock. If the key is a counter, add a rule with time=arrival. If the time is right, state its unit in a rule, or send it with an offset.",
+    timeUnused: "The arrival time is wrong for a message that was delayed. A rule with time= uses the device's own.",
     timeGuessed:
-      "A JSON message did not state the unit or zone of its time, or its time was unreadable. If the example was read correctly, no action is needed. Otherwise send ISO times with an offset, or set time_zone.",
+      "A message did not state the unit or zone of its time. If the example was read correctly, no action is needed. Otherwise add a rule with unit= or zone= (nodetool mqtt-rule).",
     timeShifted:
-      "Messages without a timestamp arrived together on one topic, and got consecutive times so that none overwrites another. For exact times, put a timestamp into each message.",
+      "Messages on one topic had no timestamp or the same second, and got consecutive times so that none overwrites another. For exact times, put a timestamp with milliseconds into each message.",
     messageDropped:
       "Messages with QoS 0 could not be written within 30 s, or were still unread when the node closed their connection. Their senders do not retry. Publish with QoS 1.",
     expired:

@@ -1,7 +1,7 @@
 import type { ClusterFront } from "@ringtide/cluster";
 import { Deadline, isPrefixPath, RingtideError } from "@ringtide/common";
 import { executeQuery, findNamedSeries, type QueryStatement } from "@ringtide/query";
-import { type ColumnBatch, valuesIn } from "@ringtide/tsfile";
+import { type ColumnBatch, type Typed, valuesIn } from "@ringtide/tsfile";
 import type { SessionServiceOptions } from "../options.ts";
 
 export type SearchOptions = Pick<
@@ -73,18 +73,18 @@ export async function* rowsFound(
   }
 }
 
-/** Returns those of the exact paths that name a series or an alias. Asks the leaders, ignoring privileges. */
+/** Returns the types of the exact paths that name a series or an alias. Asks the leaders, ignoring privileges. */
 export async function existingSeries(
   { cluster, clock, precision, queryMemoryBytes: maxMemoryBytes, queryTimeoutMs }: SearchOptions,
   paths: readonly string[],
-): Promise<ReadonlySet<string>> {
+): Promise<ReadonlyMap<string, Typed>> {
   const deadline = new Deadline(clock, queryTimeoutMs);
   const abort = new AbortController();
   const { signal } = abort;
   const how = { consistency: "strong", deadline, signal, onServed: () => undefined, visible: undefined } as const;
   const options = { now: cluster.time.nowTicks(), maxMemoryBytes, deadline, signal, precision, zone: "UTC" };
   try {
-    return new Set((await cluster.data.read(how, (view) => findNamedSeries(paths, view, options))).keys());
+    return await cluster.data.read(how, (view) => findNamedSeries(paths, view, options));
   } finally {
     abort.abort(new RingtideError("QUERY_CANCELLED", "the search has ended"));
   }

@@ -1,0 +1,124 @@
+import { ByteCache, crc32c, type Precision, TICKS_PER_MS } from "@ringtide/common";
+import type { Layout, RowBatch } from "../rows/row-batch.ts";
+import type { Reading } from "./gathering.ts";
+import { RecentValues } from "./recent-values.ts";
+import { separatingSettings } from "./suggestions.ts";
+import type { JsonObject } from "./values.ts";
+
+const SECONDS_BYTES = 16 * 1024 * 1024;
+/** At any precision, a row that is shifted by this many ticks stays within its second. */
+const MAX_SHIFT = 999;
+/** Bounds the time that one message spends on searching for earlier rows. */
+const MAX_COMPARISONS = 20_000;
+
+/** A second in which a path had several rows, and the message that added the last of them. */
+interface BusySecond {
+  readonly lastShift: number;
+  readonly checksum: number;
+  readonly serial: number;
+}
+
+/** An object whose values are the rows from `fromRow` to the end of the batch. They share their time. */
+interface AddedObject {
+  readonly json: JsonObject;
+  readonly path: string;
+  readonly fromRow: number;
+  readonly isArrival: boolean;
+}
+
+/** Handles values that have the series and time of an earlier, different value. */
+export class Collisions {
+  readonly #recent = new RecentValues();
+  readonly #seconds = new ByteCache<BusySecond>(SECONDS_BYTES);
+  readonly #ticksPerMs: number;
+  readonly #ticksPerSecond: bigint;
+
+  constructor(precision: Precision) {
+    this.#ticksPerMs = Number(TICKS_PER_MS[precision]);
+    this.#ticksPerSecond = 1000n * TICKS_PER_MS[precision];
+  }
+
+  /** Counts what the rows from `fromRow` on overwrite. In line protocol and IoTDB's JSON, that is how to correct a value. */
+  count(fromRow: number, reading: Reading): void {
+    const { batch } = reading.into;
+    for (let row = fromRow; row < batch.rows; row++) {
+      this.#recent.select(batch, row, row + 1);
+      if (this.#recent.record(batch.timeOf(row)) === "different") this.#reportOverwritten(row, undefined, reading);
+    }
+  }
+
+  /** A clock with whole seconds gives different readings one time, so those get the next free tick. */
+  resolve(added: AddedObject, reading: Reading): void {
+    const { fromRow } = added;
+    const { into, state } = reading;
+    const { batch } = into;
+    if (fromRow === batch.rows) return;
+    const recent = this.#recent;
+    const stated = batch.timeOf(fromRow);
+    let time = stated;
+    recent.select(batch, fromRow, batch.rows);
+    if (!added.isArrival && !state.rule.overwrites && stated % this.#ticksPerSecond === 0n) {
+      if (recent.compare(stated) !== "unknown") time += BigInt(this.#shiftOf(added, stated, reading));
+      state.latestMs = Math.max(state.latestMs, Number(stated) / this.#ticksPerMs);
+    }
+    if (time !== stated) for (let row = fromRow; row < batch.rows; row++) batch.setTime(row, time);
+    if (recent.record(time) === "different") this.#reportOverwritten(fromRow, added.json, reading);
+  }
+
+  /** Returns the shift of the row that this one repeats, or else the next free one. */
+  #shiftOf(added: AddedObject, time: bigint, reading: Reading): number {
+    const { into, state, serial } = reading;
+    const key = `${time} ${added.path}`;
+    const second = this.#seconds.get(key);
+    const lastShift = second?.lastShift ?? 0;
+    reading.checksum ??= crc32c(reading.payload);
+    const isOld = added.path === state.path && state.latestMs > Number(time) / this.#ticksPerMs;
+    // ON, OFF, ON are three readings, so only a message that is sent again can repeat another row than the last.
+    const mayBeResent =
+      second?.serial !== serial && (reading.isResent || isOld || second?.checksum === reading.checksum);
+    // A sender with a finer clock may have used the next tick itself.
+    const isFull = lastShift === MAX_SHIFT || this.#recent.compare(time + BigInt(lastShift + 1)) === "different";
+    let isLatest = true;
+    for (let shift = lastShift; shift >= 0 && (isLatest || mayBeResent); shift--) {
+      if (shift < lastShift && ++reading.comparisons > MAX_COMPARISONS) break;
+      const comparison = this.#recent.compare(time + BigInt(shift));
+      if (comparison === "same" && !isLatest)
+        into.adjusted("repeatSkipped", 1, `${added.path}: a row equals an earlier one of the same second`);
+      if (comparison === "same") return shift;
+      isLatest &&= comparison === "unknown";
+    }
+    if (isFull) return lastShift;
+    this.#seconds.put(key, { lastShift: lastShift + 1, checksum: reading.checksum, serial }, 64);
+    this.#reportShifted(added, reading);
+    return lastShift + 1;
+  }
+
+  #reportShifted({ json, path, fromRow }: AddedObject, reading: Reading): void {
+    const { into } = reading;
+    const settings = separatingSettings(json, this.#differingSeries(into.batch, fromRow), reading);
+    if (settings === undefined) into.adjusted("timeShifted", 1, `${path}: different values have the same second`);
+    else into.adjusted("rowsMixed", 1, `${path} gets the values of several sensors with the same time`, settings);
+  }
+
+  #reportOverwritten(fromRow: number, json: JsonObject | undefined, reading: Reading): void {
+    const { into, state } = reading;
+    const paths = this.#differingSeries(into.batch, fromRow);
+    const example = `${paths[0]} got a second value for the time ${into.batch.timeOf(fromRow)}, which replaced the first`;
+    if (state.rule.overwrites) {
+      into.adjusted("skippedByRule", paths.length, example);
+      return;
+    }
+    const settings = json === undefined ? ["overwrite"] : separatingSettings(json, paths, reading);
+    into.adjusted("valueOverwritten", paths.length, example, settings ?? ["time=arrival"]);
+  }
+
+  #differingSeries(batch: RowBatch, fromRow: number): readonly string[] {
+    const namesOf = (row: number): readonly string[] => (batch.layouts[row] as Layout).measurements;
+    let row = fromRow;
+    let before = 0;
+    return this.#recent.differing.map((position) => {
+      while (position >= before + namesOf(row).length) before += namesOf(row++).length;
+      return `${batch.devices[row]}.${namesOf(row)[position - before]}`;
+    });
+  }
+}

@@ -1,0 +1,131 @@
+/** Parses JSON as firmware writes it, and finds keys in it. */
+import { RingtideError } from "@ringtide/common";
+import { JsonShape, whyNotJson } from "@ringtide/http";
+import { parseInt64 } from "@ringtide/sql";
+import type { Reading } from "./gathering.ts";
+import { guessedValue, INTEGER, type JsonObject, NO_VALUE } from "./values.ts";
+
+/** Shorter JSON is parsed quickly however it is nested. */
+const SHORT_JSON_BYTES = 1024;
+/** Matches what may be an integer that a double cannot hold. Without a quantifier, the search can skip ahead. */
+const LONG_INTEGER = new RegExp(`[^\\d.]${"\\d".repeat(16)}`);
+const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"?/gs;
+/** Matches a string, a word outside strings, a colon without a value, or the end of an object that another follows. */
+const TOKEN = new RegExp(String.raw`${STRING.source}|[^\s"{}[\],:]+|:(?=\s*[,}])|\}(?=\s*\{)`, "gs");
+const QUOTE = 0x22;
+const SPACE = 0x20;
+
+/** Parses JSON, and keeps all digits of 64-bit integers. An invalid value, such as `nan`, becomes null. */
+export function parsePayload(text: string, reading: Reading): unknown {
+  const { payload, into, topic } = reading;
+  if (payload.length > SHORT_JSON_BYTES) new JsonShape().check(payload);
+  let json: unknown;
+  try {
+    json = parseExactly(text, reading);
+  } catch (error) {
+    json = parseRepaired(text, reading, error);
+  }
+  const keys = countKeys(json);
+  // The first count is cheaper, but includes some colons within strings.
+  if (countKeyEnds(text) > keys) {
+    const repeated = countKeyEnds(text.replaceAll(STRING, '""')) - keys;
+    into.adjusted("valueSkipped", repeated, `topic ${topic}: an object has a key twice, and only the last is stored`);
+  }
+  return json;
+}
+
+function parseExactly(text: string, { into, topic }: Reading): unknown {
+  if (!LONG_INTEGER.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (key: string, value: unknown, context?: { readonly source?: string }): unknown => {
+    const source = context?.source ?? "";
+    if (typeof value !== "number" || Number.isSafeInteger(value) || !INTEGER.test(source)) return value;
+    const exact = parseInt64(source);
+    if (exact === undefined)
+      into.adjusted(
+        "valueConverted",
+        1,
+        `topic ${topic}: "${key}" is too large for INT64, and was rounded to ${value}`,
+      );
+    return exact ?? value;
+  });
+}
+
+function parseRepaired(text: string, reading: Reading, error: unknown): unknown {
+  let hasSeveral = false;
+  const repaired = text.replaceAll(TOKEN, (token) => {
+    hasSeveral ||= token === "}";
+    return repairedToken(token);
+  });
+  try {
+    const json = parseExactly(hasSeveral && text.startsWith("{") ? `[${repaired}]` : repaired, reading);
+    reading.into.adjusted("formatGuessed", 1, `topic ${reading.topic}: repaired invalid JSON: ${whyNotJson(error)}`);
+    return json;
+  } catch {
+    // The first error has the position in the sender's own text.
+    throw new RingtideError("REQUEST_INVALID", `the payload is not valid JSON: ${whyNotJson(error)}`);
+  }
+}
+
+function repairedToken(token: string): string {
+  if (token.startsWith('"')) return token.replaceAll(/\p{Cc}/gu, (control) => JSON.stringify(control).slice(1, -1));
+  if (token === ":") return ":null";
+  if (token === "}") return "},";
+  if (NO_VALUE.test(token)) return "null";
+  const value = guessedValue(token);
+  if (typeof value !== "string") return String(value);
+  return INTEGER.test(token) ? token.replace(/^\+?0*(?=\d)/, "") : "null";
+}
+
+function countKeyEnds(text: string): number {
+  let count = 0;
+  for (let at = text.indexOf(":"); at >= 0; at = text.indexOf(":", at + 1)) {
+    const before = text.charCodeAt(at - 1);
+    if (before === QUOTE || before <= SPACE) count++;
+  }
+  return count;
+}
+
+function countKeys(json: unknown): number {
+  if (typeof json !== "object" || json === null) return 0;
+  let count = 0;
+  if (Array.isArray(json)) for (const element of json) count += countKeys(element);
+  else for (const key in json) count += 1 + countKeys((json as JsonObject)[key]);
+  return count;
+}
+
+/** Counts the scalars and nulls at all depths. */
+export function countValues(json: unknown): number {
+  if (typeof json !== "object" || json === null) return json === undefined ? 0 : 1;
+  return Object.values(json).reduce((sum: number, member) => sum + countValues(member), 0);
+}
+
+/** A member of an object or array. */
+export interface Member {
+  readonly owner: JsonObject;
+  readonly key: string;
+  readonly value: unknown;
+}
+
+/** Finds a key such as `params.ts` or `sensors.0.id`. A dot may also be a part of a key. */
+export function findMember(json: unknown, key: string): Member | undefined {
+  if (typeof json !== "object" || json === null) return undefined;
+  const owner = json as JsonObject;
+  if (hasMember(owner, key)) return { owner, key, value: owner[key] };
+  for (let dot = key.indexOf("."); dot >= 0; dot = key.indexOf(".", dot + 1)) {
+    const first = key.slice(0, dot);
+    const member = hasMember(owner, first) ? findMember(owner[first], key.slice(dot + 1)) : undefined;
+    if (member !== undefined) return member;
+  }
+  return undefined;
+}
+
+/** Inherited properties and the length of an array are not members. */
+function hasMember(owner: JsonObject, key: string): boolean {
+  return Object.prototype.propertyIsEnumerable.call(owner, key) && owner[key] !== undefined;
+}
+
+/** Keeps a member from being stored as a value, and returns it. `delete` would make the object slow to read. */
+export function take({ owner, key, value }: Member): unknown {
+  owner[key] = undefined;
+  return value;
+}

@@ -1,0 +1,92 @@
+import { MAX_PATH_LENGTH, plainNode, RingtideError } from "@ringtide/common";
+import { pathTooLong } from "../rows/batch-write.ts";
+import { Layouts, type Reading } from "./gathering.ts";
+import { countValues } from "./json.ts";
+import { MAX_NAMES } from "./message.ts";
+import { guessedValue, isScalar, type JsonObject, type Scalar } from "./values.ts";
+
+/** Longer arrays have a limit of their own, so that a waveform cannot get the rest of its message rejected. */
+const SHORT_ARRAY = 16;
+const MAX_DEPTH = 8;
+
+/** Converts the members of JSON objects and arrays to rows. */
+export class Members {
+  readonly #layouts = new Layouts(nodeOf);
+
+  /** The scalars of an object or array are one row, and each nested one is a device below it. */
+  add(device: string, members: object, time: number | bigint, reading: Reading, depth = 0): void {
+    const { into } = reading;
+    requireShort(device);
+    const keys = Object.keys(members);
+    if (!reading.isInLongArray) countNames(reading, keys.length);
+    if (keys.length === 0) into.adjusted("valueSkipped", 1, `${device} has no values`);
+    const names: string[] = [];
+    const values: Scalar[] = [];
+    for (const key of keys) {
+      const value = (members as JsonObject)[key];
+      if (isScalar(value)) {
+        names.push(key);
+        values.push(value);
+      } else if (typeof value === "object" && value !== null)
+        this.#addNested(`${device}.${nodeOf(key)}`, value, time, reading, depth + 1);
+      else if (value !== undefined) into.adjusted("valueSkipped", 1, `${device}.${key} is ${whyUnfit(value)}`);
+    }
+    if (values.length > 0) this.#addRow(device, names, values, time, reading);
+  }
+
+  addValue(device: string, name: string, value: unknown, time: number | bigint, reading: Reading): void {
+    requireShort(device);
+    if (isScalar(value)) this.#addRow(device, [name], [value], time, reading);
+    else this.add(device, { [name]: value }, time, reading);
+  }
+
+  #addRow(device: string, names: string[], given: Scalar[], time: number | bigint, reading: Reading): void {
+    const values = reading.guessesTypes ? given.map(guessedValue) : given;
+    reading.into.addRow(device, this.#layouts.of(names, values), values, time, given);
+  }
+
+  #addNested(device: string, members: object, time: number | bigint, reading: Reading, depth: number): void {
+    const skip = (why: string): void =>
+      reading.into.adjusted("valueSkipped", Math.max(1, countValues(members)), `${device} ${why}`);
+    if (depth > MAX_DEPTH) {
+      skip(`is nested over ${MAX_DEPTH} levels deep`);
+      return;
+    }
+    if (reading.isInLongArray || !Array.isArray(members) || members.length <= SHORT_ARRAY) {
+      this.add(device, members, time, reading, depth);
+      return;
+    }
+    const elements = reading.elements + Math.max(members.length, countValues(members));
+    if (elements > MAX_NAMES) {
+      skip(`is too long: the arrays of a message may have ${MAX_NAMES} values`);
+      return;
+    }
+    reading.elements = elements;
+    this.add(device, members, time, { ...reading, isInLongArray: true }, depth);
+  }
+}
+
+export function countNames(reading: Reading, count: number): void {
+  reading.names += count;
+  if (reading.names > MAX_NAMES)
+    throw new RingtideError("TABLET_TOO_LARGE", `the payload has more than ${MAX_NAMES} keys: send several messages`);
+}
+
+export function nodeOf(name: string): string {
+  requireShort(name);
+  if (!name.isWellFormed()) throw new RingtideError("PATH_INVALID", "a key of the JSON is not valid Unicode");
+  return plainNode(name);
+}
+
+export function requireShort(path: string): void {
+  if (path.length <= MAX_PATH_LENGTH) return;
+  const { code, message } = pathTooLong(path);
+  throw new RingtideError(code, message);
+}
+
+function whyUnfit(value: unknown): string {
+  if (value === null) return "null, or not a valid value";
+  if (typeof value !== "string") return "not a finite number";
+  if (!value.isWellFormed()) return "not valid Unicode";
+  return value.trim() === "" ? "empty" : value;
+}

@@ -1,0 +1,24 @@
+import type { ClusterFront } from "@ringtide/cluster";
+import { TICKS_PER_MS, ttlFinder } from "@ringtide/common";
+import type { TopicCount } from "@ringtide/session";
+import { EventCounts } from "./event-counts.ts";
+import type { RowBatch } from "./row-batch.ts";
+
+/** Returns the rows of a batch that are older than the TTL of their device. */
+export function expiredRows(batch: RowBatch, { metaState, time, record }: ClusterFront): readonly number[] {
+  const ttlMsOf = ttlFinder(metaState.ttls);
+  const now = time.nowTicks();
+  return batch.devices.flatMap((device, row) => {
+    const ttlMs = ttlMsOf(device);
+    return ttlMs !== undefined && batch.timeOf(row) < now - BigInt(ttlMs) * TICKS_PER_MS[record.precision] ? row : [];
+  });
+}
+
+/** An insert reports only how many rows have expired, so this finds their MQTT topics. */
+export function expiredTopics(batch: RowBatch, cluster: ClusterFront): readonly TopicCount[] {
+  const { messages, origins } = batch;
+  if (messages === undefined) return [];
+  const counts = new EventCounts<"expired">();
+  for (const row of expiredRows(batch, cluster)) counts.add("expired", 1, "", messages.topicOf(origins[row] as number));
+  return counts.topicsOf("expired");
+}

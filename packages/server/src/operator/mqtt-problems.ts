@@ -1,0 +1,76 @@
+import { counted, durationText } from "@ringtide/common";
+import { nameOfSetting, ruleFor, suggestedRule } from "@ringtide/ingest";
+import { quoted } from "@ringtide/program";
+import type { MqttRule, Problem, Remark, TopicEvents } from "@ringtide/proto";
+import type { Adjustment } from "@ringtide/session";
+import { nodetool } from "./commands.ts";
+import type { Evidence } from "./facts.ts";
+import { protocolsReport } from "./protocols.ts";
+
+/** The counters only restart with the node, so a finding ends some time after its last event. */
+const PROBLEM_MS = 5 * 60_000;
+/** Some devices send once per hour. */
+const REMARK_MS = 2 * 60 * 60_000;
+const MAX_FINDINGS_PER_REASON = 5;
+const RULE_ADVICE = "Add this rule, with + in place of a level that differs between devices:";
+
+/** An adjustment, the stable name of its finding, and what it means for a topic. */
+type Kind = readonly [reason: Adjustment, name: string, text: string];
+
+const PROBLEMS: readonly Kind[] = [
+  ["valueOverwritten", "mqtt-values-overwritten", "values overwrote others with the same series and time"],
+  ["rowsMixed", "mqtt-rows-mixed", "the values of several sensors go into the same series"],
+];
+const REMARKS: readonly Kind[] = [
+  ["timeUnused", "mqtt-time-unused", "messages get the arrival time although they seem to have their own"],
+  ["rowsUnnamed", "mqtt-rows-unnamed", "the rows of an array are not stored by their own names and times"],
+  ["numberQuoted", "mqtt-numbers-quoted", "numbers are sent in quotes"],
+  ["numberAsText", "mqtt-numbers-as-text", "numbers are stored as text"],
+];
+
+/** Finds the MQTT topics that lose or confuse values, and the rules that they need. */
+export function mqttProblems(evidence: Evidence): readonly Problem[] {
+  return PROBLEMS.flatMap((kind) => findingsOf(evidence, kind, PROBLEM_MS)).map(({ name, ...finding }) => ({
+    problem: name,
+    ...finding,
+    commands: [finding.fix ?? nodetool(evidence, "protocols")],
+  }));
+}
+
+/** Finds the MQTT topics that lose nothing, but that a rule would store better. */
+export function mqttRemarks(evidence: Evidence): readonly Remark[] {
+  const findings = REMARKS.flatMap((kind) => findingsOf(evidence, kind, REMARK_MS));
+  const printed = new Set(mqttProblems(evidence).flatMap(({ fix }) => fix ?? []));
+  return findings
+    .filter(({ fix = "" }) => !printed.has(fix))
+    .map(({ name, ...finding }) => ({ remark: name, ...finding }));
+}
+
+type Finding = Omit<Remark, "remark"> & { readonly name: string };
+
+/** Topics that need the same settings make one finding. */
+function findingsOf(evidence: Evidence, [reason, name, text]: Kind, recentMs: number): readonly Finding[] {
+  const { mqttRules = [] } = evidence;
+  const mqtt = protocolsReport(evidence).protocols.find(({ protocol }) => protocol === "mqtt");
+  const { topics = [], advice = "" } = mqtt?.adjusted.find((events) => events.reason === reason) ?? {};
+  const open = topics.filter((events) => events.agoMs < recentMs && !isSettled(events, mqttRules));
+  const groups = Array.from(Map.groupBy(open, ({ settings }) => String(settings)).values());
+  return groups.slice(0, MAX_FINDINGS_PER_REASON).map((alike) => {
+    const { topic, agoMs, settings } = alike[0] as TopicEvents;
+    const others = alike.length > 1 ? ` and at least ${counted(alike.length - 1, "other")}` : "";
+    const finding = { name, text: `MQTT topic ${topic}${others}: ${text}, last ${durationText(agoMs)} ago`, advice };
+    const rule = settings && suggestedRule(topic, settings, ruleFor(topic, mqttRules));
+    if (rule === undefined) return finding;
+    const fix = nodetool(evidence, ["mqtt-rule", rule.topics, ...rule.settings].map(quoted).join(" "));
+    return { ...finding, advice: reason === "numberAsText" ? RULE_ADVICE : `${advice} ${RULE_ADVICE}`, fix };
+  });
+}
+
+/** True if the topic has got a rule that decides the matter since, in the suggested way or another. */
+function isSettled({ topic, settings, agoMs }: TopicEvents, rules: readonly MqttRule[]): boolean {
+  const current = ruleFor(topic, rules)?.settings ?? [];
+  if (current.includes("ignore")) return true;
+  const [main] = settings ?? [];
+  if (main === undefined) return false;
+  return agoMs < PROBLEM_MS ? current.includes(main) : current.map(nameOfSetting).includes(nameOfSetting(main));
+}

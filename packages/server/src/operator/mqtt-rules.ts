@@ -1,0 +1,50 @@
+import { type RunningCluster, requireFeature } from "@ringtide/cluster";
+import { nearest, RingtideError } from "@ringtide/common";
+import { checkedRule, inPrecedence, previewMessage } from "@ringtide/ingest";
+import type { MqttPreview, MqttRuleChange, MqttRulesReport } from "@ringtide/proto";
+import { knownEverywhere, type Principal } from "@ringtide/session";
+import { type Fields, textOf } from "../fields.ts";
+import type { Serving } from "../readiness.ts";
+
+export async function mqttRulesReport({ metaState, metaFreshness }: RunningCluster): Promise<MqttRulesReport> {
+  await metaFreshness.pending();
+  return { rules: inPrecedence(metaState.mqttRules) };
+}
+
+/** Returns once all live nodes apply the rule. */
+export async function setMqttRule(cluster: RunningCluster, fields: Fields): Promise<MqttRuleChange> {
+  const after = checkedRule({ topics: textOf(fields, "topics"), settings: settingsOf(fields) });
+  await cluster.coordinator.catchUpMetaForWrite();
+  await requireFeature(cluster, "mqttRules", "MQTT rules can be added");
+  const before = cluster.metaState.mqttRules.find(({ topics }) => topics === after.topics);
+  const { index } = await cluster.coordinator.writeMeta(undefined, { kind: "setMqttRule", ...after });
+  await knownEverywhere(cluster, index, "the rule is stored");
+  return { ...(before && { before }), after };
+}
+
+export async function deleteMqttRule(cluster: RunningCluster, fields: Fields): Promise<MqttRuleChange> {
+  const topics = textOf(fields, "topics");
+  await cluster.coordinator.catchUpMetaForWrite();
+  const rules = cluster.metaState.mqttRules;
+  const before = rules.find((rule) => rule.topics === topics);
+  if (before === undefined) {
+    const shown = topics.slice(0, 100);
+    const filters = rules.map((rule) => rule.topics);
+    const advice = rules.length === 0 ? "the cluster has no rules" : `did you mean '${nearest(shown, filters)}'?`;
+    throw new RingtideError("CONFIG_INVALID_VALUE", `there is no rule for '${shown}': ${advice}`);
+  }
+  const { index } = await cluster.coordinator.writeMeta(undefined, { kind: "deleteMqttRule", topics });
+  await knownEverywhere(cluster, index, "the rule is deleted");
+  return { before };
+}
+
+export function testMqtt(serving: Serving, fields: Fields, principal: Principal): Promise<MqttPreview> {
+  const { payload } = fields;
+  if (typeof payload !== "string") throw new RingtideError("CONFIG_INVALID_VALUE", "'payload' must be a string");
+  return previewMessage(serving, principal, { topic: textOf(fields, "topic"), payload, settings: settingsOf(fields) });
+}
+
+function settingsOf({ settings = [] }: Fields): readonly string[] {
+  if (Array.isArray(settings) && settings.every((word) => typeof word === "string")) return settings;
+  throw new RingtideError("CONFIG_INVALID_VALUE", `'settings' must be a list of words, such as ["time=ts"]`);
+}
