@@ -1,5 +1,4 @@
-import { MAX_PATH_LENGTH, plainNode, RingtideError } from "@ringtide/common";
-import { pathTooLong } from "../rows/batch-write.ts";
+import { MAX_PATH_LENGTH, pathTooLongError, plainNode, RingtideError } from "@ringtide/common";
 import { Layouts, type Reading } from "./gathering.ts";
 import { countValues } from "./json.ts";
 import { MAX_NAMES } from "./message.ts";
@@ -79,9 +78,7 @@ export function nodeOf(name: string): string {
 }
 
 export function requireShort(path: string): void {
-  if (path.length <= MAX_PATH_LENGTH) return;
-  const { code, message } = pathTooLong(path);
-  throw new RingtideError(code, message);
+  if (path.length > MAX_PATH_LENGTH) throw pathTooLongError(path);
 }
 
 function whyUnfit(value: unknown): string {
