@@ -88,7 +88,7 @@ async function check(rows: Rows, passed: (bytes: number) => void): Promise<Repea
   // Check duplicates first: a value column looks mixed until its rows are split into series.
   checkRepeats(plan, repeats);
   const hasKeys = plan.deviceColumns.length > 0 || plan.measurementAt !== undefined;
-  if (hasKeys && plan.columns.some((column) => mayBeInDoubt(column, plan)))
+  if (hasKeys && plan.columns.some(mayBeInDoubt))
     for await (const records of rows.read(passed)) await targets.learn(records);
   checkValues(plan, targets.uses);
   return repeats;

@@ -12,18 +12,13 @@ import { mixedSourcesIn } from "./duplicate-advice.ts";
 const MAX_NAMED = 5;
 
 /** Whether a column may be ambiguous, depending on the type of its series. */
-export function mayBeInDoubt({ type, values }: PlannedColumn, { isExported }: Plan): boolean {
-  // In an export, NaN is a stored value.
-  return type === undefined && values.doubt !== undefined && !(isExported && values.doubt.kind === "notFinite");
+export function mayBeInDoubt({ type, values }: PlannedColumn): boolean {
+  return type === undefined && values.doubt !== undefined && values.doubt.kind !== "notFinite";
 }
 
-/** Throws CSV_AMBIGUOUS if a numeric column would become TEXT, or has values that would distort its aggregates. */
+/** Throws CSV_AMBIGUOUS if a numeric column would become TEXT. An existing numeric series rejects the rows with words. */
 export function checkValues(plan: Plan, uses: readonly ColumnUse[]): void {
-  const doubtful = uses.filter(({ column, type, isInferred }) => {
-    if (!mayBeInDoubt(column, plan)) return false;
-    // An existing numeric series rejects rows with words, but would accept NaN.
-    return column.values.doubt?.kind === "notFinite" ? type === "DOUBLE" || type === "FLOAT" : isInferred;
-  });
+  const doubtful = uses.filter(({ column, isInferred }) => isInferred && mayBeInDoubt(column));
   const columns = [...new Set(doubtful.map(({ column }) => column))];
   const first = columns.find(({ values }) => values.doubt?.words.length === 0) ?? columns[0];
   const doubt = first?.values.doubt;
@@ -46,12 +41,11 @@ export function checkValues(plan: Plan, uses: readonly ColumnUse[]): void {
           columns.slice(1).map(({ name }) => shown(name)),
           MAX_NAMED,
         )})`;
-  const [effect, keep] =
-    doubt.kind === "notFinite"
-      ? ["which would distort its sums and averages", `To store it, pass ${typed("DOUBLE")}`]
-      : ["which would make its series TEXT", `To store text, pass ${typed("TEXT")}`];
   const nulls = words.map((word) => `--null ${quoted(word)}`).join(" ");
-  throw ambiguous(plan.file.path, `${where}${others}, ${effect}. If that means null, pass ${nulls}. ${keep}`);
+  throw ambiguous(
+    plan.file.path,
+    `${where}${others}, which would make its series TEXT. If that means null, pass ${nulls}. To store text, pass ${typed("TEXT")}`,
+  );
 }
 
 /** Reports which values were dropped, changed or guessed. */
@@ -72,6 +66,7 @@ export function* valueNotices(plan: Plan, uses: readonly ColumnUse[]): Generator
   const dropped = Array.from(missing, ([word, counts]) => `${shown(word)} in ${counted(sum(counts), "field")}`);
   if (dropped.length > 0) yield `read as null: ${listed(dropped, MAX_NAMED)}`;
   if (plan.isExported) return;
+  yield* notFiniteNotices(uses);
   const found = others.flatMap(({ name, values }) =>
     values.sentinels.map(([value, count]) => ({ name, value, count })),
   );
@@ -90,4 +85,14 @@ export function* valueNotices(plan: Plan, uses: readonly ColumnUse[]): Generator
   const flag = mixedSourcesIn(plan);
   if (flag !== undefined)
     yield `all rows are stored in the same series. If they come from several sources, ${REDO} ${flag}`;
+}
+
+function* notFiniteNotices(uses: readonly ColumnUse[]): Generator<string> {
+  const floats = new Set(uses.filter(({ type }) => type === "DOUBLE" || type === "FLOAT").map(({ column }) => column));
+  const columns = [...floats].filter(({ type, values }) => type === undefined && values.doubt?.kind === "notFinite");
+  if (columns.length === 0) return;
+  const words = [...new Set(columns.flatMap(({ values }) => values.doubt?.words ?? []))].slice(0, 20);
+  const names = columns.map(({ name }) => name);
+  const nulls = words.map((word) => `--null ${quoted(word)}`).join(" ");
+  yield `${words.join(", ")} is stored as a number in ${listed(names, MAX_NAMED)}, and distorts sums and averages. If it means null, ${REDO} ${nulls}`;
 }
