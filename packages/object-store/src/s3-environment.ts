@@ -6,8 +6,8 @@ import type { S3Credentials, S3Place } from "./s3-store.ts";
 /* Resolves region, endpoint and credentials with the precedence of the AWS SDKs. */
 
 const DEFAULT_REGION = "us-east-1";
-/** A profile with one of these settings selects a different identity than any keys that it contains. */
-const OTHER_IDENTITY = ["role_arn", "sso_session", "sso_start_url"];
+/** A profile with one of these settings and no keys must not fall back to the role of the machine. */
+const OTHER_IDENTITY = ["role_arn", "sso_session", "sso_start_url", "credential_process"];
 
 /** Resolves a bucket's region and endpoint. */
 export async function placeIn(bucket: string, folder: string, environment: Environment): Promise<S3Place> {
@@ -51,26 +51,36 @@ function configuredEndpoint(
 }
 
 /**
- * Takes key, secret and token from the first source that has a key. Credentials are never read from the command line,
- * where other users of the machine could see them.
+ * Takes key, secret and token from the first source that has a key. If that has no secret, the others complete it.
+ * Credentials are never read from the command line, where other users of the machine could see them.
  */
 export async function credentialsIn(
   environment: Environment,
   role?: { credentials(): Promise<S3Credentials | undefined> },
 ): Promise<S3Credentials> {
-  const inEnvironment = keysIn(
-    (name) => variableIn(environment, name.toUpperCase()),
-    "AWS_ACCESS_KEY_ID is set without AWS_SECRET_ACCESS_KEY",
-  );
+  const fromEnvironment: Lookup = (name) => variableIn(environment, name.toUpperCase());
+  const inEnvironment = keysIn(fromEnvironment);
   if (inEnvironment !== undefined) return inEnvironment;
   const profile = await profileIn(environment);
-  refuseSettings(profile, OTHER_IDENTITY);
-  for (const { path, section } of profile.sources) {
-    const incomplete = `the profile ${profile.name} in ${path} has aws_access_key_id without aws_secret_access_key`;
-    const inFile = keysIn((name) => section[name], incomplete);
-    if (inFile !== undefined) return inFile;
+  const sources = [
+    fromEnvironment,
+    ...profile.sources.map(
+      ({ section }): Lookup =>
+        (name) =>
+          section[name],
+    ),
+  ];
+  const first = sources.find((read) => read("aws_access_key_id") !== undefined);
+  if (first !== undefined) {
+    const fromAny: Lookup = (name) => sources.map((read) => read(name)).find((value) => value !== undefined);
+    const keys = keysIn(first) ?? keysIn(fromAny);
+    if (keys !== undefined) return keys;
+    throw new RingtideError(
+      "UNAUTHENTICATED",
+      `the access key for S3 has no secret: set AWS_SECRET_ACCESS_KEY, or aws_secret_access_key in the profile ${profile.name}`,
+    );
   }
-  refuseSettings(profile, ["credential_process"]);
+  refuseSettings(profile, OTHER_IDENTITY);
   const ofRole = await role?.credentials();
   if (ofRole !== undefined) return ofRole;
   throw new RingtideError(
@@ -79,11 +89,13 @@ export async function credentialsIn(
   );
 }
 
-function keysIn(read: (name: string) => string | undefined, incomplete: string): S3Credentials | undefined {
+type Lookup = (name: string) => string | undefined;
+
+function keysIn(read: Lookup): S3Credentials | undefined {
   const accessKeyId = read("aws_access_key_id");
   if (accessKeyId === undefined) return undefined;
   const [secretAccessKey, sessionToken] = [read("aws_secret_access_key"), read("aws_session_token")];
-  if (secretAccessKey === undefined) throw new RingtideError("UNAUTHENTICATED", `${incomplete}: set both, or neither`);
+  if (secretAccessKey === undefined) return undefined;
   return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) };
 }
 

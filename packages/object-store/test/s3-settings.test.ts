@@ -30,11 +30,21 @@ describe("credentials", () => {
     expect(await credentialsIn(home({}), ROLE)).toEqual(from("role"));
   });
 
-  it("are refused when a source has a key without its secret", async () => {
-    const files = home({ config: `[default]\n${keysOf("config")}`, credentials: "[default]\naws_access_key_id = a" });
+  it("complete a key with the secret of another source, and are refused without any", async () => {
+    const files = home({ credentials: "[default]\naws_access_key_id = a" });
+    const split = await credentialsIn({ ...files, AWS_SECRET_ACCESS_KEY: "s" }, ROLE);
+    expect(split).toEqual({ accessKeyId: "a", secretAccessKey: "s" });
     await expect(credentialsIn({ ...files, AWS_ACCESS_KEY_ID: "a" }, ROLE)).rejects.toThrow("AWS_SECRET_ACCESS_KEY");
-    await expect(credentialsIn(files, ROLE)).rejects.toThrow(/credentials.*aws_secret_access_key/);
+    await expect(credentialsIn(files, ROLE)).rejects.toThrow("aws_secret_access_key");
   });
+
+  it.each(["role_arn", "sso_session"])(
+    "are the keys that a login tool has stored in a profile with %s",
+    async (key) => {
+      const files = home({ config: `[default]\n${key} = x\n`, credentials: `[default]\n${keysOf("file")}` });
+      expect(await credentialsIn(files, ROLE)).toEqual(from("file"));
+    },
+  );
 
   it.each(["role_arn", "sso_session", "sso_start_url", "credential_process"])(
     "of another identity never stand in for a profile with %s",
