@@ -126,6 +126,8 @@ export const FEATURES = {
   wholeNames: 5,
   /** The meta group keeps rules by MQTT topic. */
   mqttRules: 5,
+  /** Replicas count series by type and skip those of given types. A continuous query's progress says what it skipped. */
+  skippedSeries: 5,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

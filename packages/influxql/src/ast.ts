@@ -15,6 +15,8 @@ export interface Name {
   /** Without quotes. In `a.b`, the dots are part of the name. */
   readonly name: string;
   readonly cast?: Cast;
+  /** Set if the name replaces a wildcard or a pattern, so that the user has not written its cast. */
+  readonly isExpanded?: true;
   readonly place: Place;
 }
 

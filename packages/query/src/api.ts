@@ -116,6 +116,8 @@ export interface ResultSet {
 }
 
 export interface QueryResult extends ResultSet {
+  /** Those of the notes that report series which were skipped because of their type. */
+  readonly skipNotes?: readonly string[];
   /** The bytes that the coordinator currently holds for the query, excluding the batch last returned. */
   heldBytes(): number;
   /** What the replicas have sent so far. */
@@ -219,6 +221,8 @@ export interface AnswerStyle {
   readonly requiresSeries: boolean;
   /** Results carry hints for the user (`ResultSet.notes`). */
   readonly hasNotes: boolean;
+  /** Series of unsuitable types are skipped with a note, and numbers of all types share a column of ALIGN BY DEVICE. */
+  readonly mixesTypes: boolean;
   /** A result keeps its columns even if no series matched them. */
   readonly keepsColumns: boolean;
   /** Column names spell function names as the statement does. */
@@ -281,6 +285,7 @@ export const OWN_ANSWERS: AnswerStyle = {
   ranksAnyType: false,
   requiresSeries: true,
   hasNotes: true,
+  mixesTypes: true,
   keepsColumns: false,
   namesAsTyped: false,
   namesInShort: false,

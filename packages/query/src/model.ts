@@ -58,6 +58,11 @@ export interface PathTags {
   readonly filtersDevices: boolean;
   /** If set, a selected pattern whose measurement is a wildcard matches only series of these types. */
   readonly wildcardTypes?: readonly SeriesType[] | undefined;
+  /**
+   * The `skipKey`s of the series that are not read. Even if it is empty, the replica checks the predicate's types before
+   * its first message, while the coordinator can still restart the query. Requires the feature `skippedSeries`.
+   */
+  readonly skipped?: ReadonlySet<string> | undefined;
 }
 
 /** An item of the SELECT clause. */
@@ -103,6 +108,8 @@ export interface Source {
   /** GROUP BY TAGS. Series are grouped as with GROUP BY LEVEL, but by the values of these tags. */
   readonly tagKeys: readonly string[] | undefined;
   readonly pathTags: PathTags | undefined;
+  /** See `SelectStatement`. */
+  readonly keepsMissing?: true;
 }
 
 /** The part of a query that one data group runs. */
@@ -171,6 +178,8 @@ export type Operation =
   | { readonly kind: "fill"; readonly time: bigint; readonly rules: readonly FillRule[] }
   | { readonly kind: "listSeries" | "listDevices"; readonly limit: number | undefined }
   | { readonly kind: "listChildren" }
+  /** Names the first series of each measurement and type, with the count of such series as its `number`. */
+  | { readonly kind: "countTypes" }
   /** Lists the values of a tag, or without `key` the keys. */
   | { readonly kind: "listTags"; readonly key: string | undefined; readonly limit: number | undefined }
   /** See `SummaryStatement`. */

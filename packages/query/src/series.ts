@@ -25,6 +25,25 @@ export function filtersEachDevice({ byDevice, pathTags }: Pick<Fragment, "byDevi
   return byDevice || pathTags?.filtersDevices === true;
 }
 
+type TypedMeasurement = Pick<ResolvedSeries, "measurement" | "type">;
+
+/**
+ * Identifies the series of one measurement and type that a pattern is not to match. For a predicate that filters each
+ * device, the pattern is the measurement. Nodes exchange these keys, so keep their form.
+ */
+export function skipKey(pattern: string, { measurement, type }: TypedMeasurement): string {
+  return JSON.stringify([pattern, measurement, type]);
+}
+
+export function isSkipped(
+  { pathTags }: Pick<Fragment, "pathTags">,
+  pattern: string,
+  series: TypedMeasurement,
+): boolean {
+  const skipped = pathTags?.skipped;
+  return skipped !== undefined && skipped.size > 0 && skipped.has(skipKey(pattern, series));
+}
+
 /** True if the path has no wildcards. */
 export function isExact(path: string): boolean {
   return new PathPattern(path).isExact;
@@ -108,7 +127,7 @@ export function findSeries(source: Source, groups: readonly (readonly ResolvedSe
  * tags may leave out any series.
  */
 export function checkFound(source: Source, found: Found): void {
-  if (hasAll(found) || source.pathTags?.condition !== undefined) return;
+  if (hasAll(found) || source.keepsMissing === true || source.pathTags?.condition !== undefined) return;
   const texts = [...source.patterns, ...source.filterPatterns];
   const places = placesOf(texts);
   for (const item of source.answers.requiresSeries ? source.items : []) {

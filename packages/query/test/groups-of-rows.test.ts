@@ -58,7 +58,10 @@ describe("data-driven windows", () => {
     ["SELECT avg(s) FROM root.a.d1 GROUP BY VARIATION(s > 2, 1)", /needs numbers, not BOOLEAN/],
     ["SELECT avg(s) FROM root.a.d1 GROUP BY CONDITION(abs(s))", /CONDITION needs a condition, and abs\(.*\) is DOUBLE/],
     ["SELECT LAST __endTime FROM root.a.d1 GROUP BY SESSION(1ms)", /SELECT LAST cannot have GROUP BY/],
-    ["SELECT avg(s) FROM root.a.d1 HAVING last_value(s)", /HAVING needs a condition, and last_value\(.*\) is DOUBLE/],
+    [
+      "SELECT avg(s) FROM root.a.d1 HAVING last_value(CAST(s AS TEXT))",
+      /HAVING needs a condition, and last_value\(.*\) is TEXT/,
+    ],
     ["SELECT avg(s) FROM root.a.d1 HAVING avg(sum(s)) > 0", /avg takes series, but sum\(s\) is an aggregate/],
     ["SELECT count_if(s > 1, 'keep'='x1') FROM root.a.d1", /count_if takes a number of consecutive rows/],
     ["SELECT avg(s) FROM root.a.* WITHOUT NULL ANY (device) ALIGN BY DEVICE", /device returns a row per point/],

@@ -195,7 +195,6 @@ describe("GROUP BY TAGS", () => {
   });
 
   it.each([
-    ["SELECT max_value(s2) FROM root.f.* GROUP BY TAGS(city)", "would mix INT32 and DOUBLE"],
     ["SELECT s1 FROM root.f.* GROUP BY TAGS(city)", "needs aggregates"],
     ["SELECT avg(s1) + 1 FROM root.f.* GROUP BY TAGS(city)", "not expressions"],
     ["SELECT avg(s1) AS city FROM root.f.* GROUP BY TAGS(city)", "has a column for the key"],

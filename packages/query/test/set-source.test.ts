@@ -157,7 +157,7 @@ describe("a fragment for tag sets", () => {
 });
 
 describe("untidy devices", () => {
-  it("share a column if their types are numbers, and are an error otherwise", async () => {
+  it("share a column if their types are numbers, and are skipped otherwise", async () => {
     const engines = await openEngines();
     write(engines, "root.g.m.k:a", 0n, ["i", INT32, [1]], ["n", INT64, [2n]], ["t", TEXT, ["x"]]);
     write(engines, "root.g.m.k:b", 0n, ["i", INT64, [2n ** 60n + 1n]], ["n", FLOAT, [0.5]], ["t", INT32, [1]]);
@@ -168,9 +168,7 @@ describe("untidy devices", () => {
     ]);
     const sql = "SELECT min_value(i), last_value(i), first_value(n) FROM root.g.m.* ALIGN BY TAGS()";
     expect(await rowsOf(cluster, sql)).toEqual([[1n, 2n ** 60n + 1n, 2]]);
-    await expect(cluster.rows("SELECT t FROM root.g.m.* ALIGN BY TAGS()")).rejects.toThrow(
-      "root.g.m.k:a.t is TEXT, but root.g.m.k:b.t is INT32",
-    );
+    expect(await rowsOf(cluster, "SELECT t FROM root.g.m.* ALIGN BY TAGS()")).toEqual([[0, 1]]);
   });
 
   it("may have a long tag, which is repeated only for a few rows at a time", async () => {

@@ -93,7 +93,6 @@ describe("statistics, rates and running sums", () => {
     ["integral(s, 1mo) FROM root.a.d1", "must have a fixed length above 0"],
     ["integral(s, 0s) FROM root.a.d1", "must have a fixed length above 0"],
     ["median(distinct) FROM root.a.d1", "median needs numbers"],
-    ["percentile(max, 50) FROM root.*.* GROUP BY LEVEL = 0", "would mix INT32 and DOUBLE series"],
   ])("refuses SELECT %s", async (rest, message) => {
     await expect(linesOf(`SELECT ${rest}`)).rejects.toThrow(message);
   });

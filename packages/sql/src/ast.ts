@@ -61,6 +61,8 @@ export interface PathText {
   readonly place: Place;
   /** Set for `TAGS(key)`, whose `text` is the key. Outside a `tagCondition`, it needs ALIGN BY TAGS. */
   readonly isTag?: true;
+  /** Set by a front end that knows that the series differ in type. Series of other types than these are skipped. */
+  readonly types?: readonly TypeName[];
 }
 
 export type Expression =
@@ -185,6 +187,10 @@ export interface SelectStatement {
   readonly tagCondition?: Expression;
   /** If set, a wildcard for the measurement matches only series of these types. Set by SELECT INTO, not by the parser. */
   readonly wildcardTypes?: readonly TypeName[];
+  /** The series that are not read because of their type. Set by the query package, not by the parser. */
+  readonly skipped?: ReadonlySet<string>;
+  /** A path without series gives an empty column. Set by continuous queries, which must outlive their sources. */
+  readonly keepsMissing?: true;
   readonly groupBy: GroupByTime | undefined;
   /** GROUP BY LEVEL = n, m, in ascending order and without duplicates. Requires aggregates. */
   readonly groupByLevels: readonly number[] | undefined;

@@ -126,7 +126,7 @@ it("reads a BLOB in hexadecimal, a DATE as a string and a TIMESTAMP as an intege
   expect(await lines("SELECT distinct(raw) FROM (SELECT * FROM m)", types)).toEqual(["m 0 0xcafe"]);
 });
 
-it("compares a field whose type differs between devices, or names the device that does not fit", async () => {
+it("compares a field whose type differs between devices", async () => {
   await sql(
     "CREATE TIMESERIES root.mixed.m.a.state STRING",
     "CREATE TIMESERIES root.mixed.m.b.state INT32",
@@ -141,7 +141,7 @@ it("compares a field whose type differs between devices, or names the device tha
   expect(await where("device =~ /a$/ AND state =~ /^o/")).toEqual(["m 1 1.5"]);
   expect(await where("device =~ /b$/ AND state > 0")).toEqual(["m 2 2.5"]);
   expect(await where("device =~ /c$/ AND true = state")).toEqual(["m 3 3.5"]);
-  await expect(where("state = 'on'")).rejects.toThrow(/root\.mixed\.m\.[bc]\.state is/);
+  expect(await where("state = 'on'")).toEqual(["m 1 1.5"]);
 });
 
 it("sees a new field, tag or measurement at once", async () => {

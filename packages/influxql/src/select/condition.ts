@@ -47,7 +47,7 @@ function translated(condition: Expression, scope: Scope): Condition {
     : false;
 }
 
-/** If only some devices have the type, the comparison is made, and SQL reports a device that has another. */
+/** If only some devices have the type, the comparison is made, and the query skips the series of the others. */
 function mayBe({ type, types = [] }: Typed, wanted: ValueType): boolean {
   return type === wanted || types.includes(wanted);
 }

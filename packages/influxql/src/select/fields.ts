@@ -63,7 +63,7 @@ function expanded(
     .filter(({ name, type }) =>
       subject.kind === "pattern" ? matches(subject, name) : only === undefined || (only === "tag") === (type === "tag"),
     )
-    .map(({ name, type }) => ({ kind: "name", name, cast: type, place: subject.place }) as const);
+    .map(({ name, type }) => ({ kind: "name", name, cast: type, isExpanded: true, place: subject.place }) as const);
   if (expression.kind !== "call") return names.map(unnamed);
   const call = innermost(expression);
   if (only === "tag") invalid(subject, `unable to use tag wildcard in ${call.name}()`);

@@ -50,7 +50,7 @@ export function measurementInput(
   }));
   const operand = (name: Name): Typed => {
     const type = query.typeOf(name);
-    return { sql: type === "unknown" ? NULL : seriesOf(measurement, name.name, type), type };
+    return { sql: type === "unknown" ? NULL : seriesOf(measurement, name, type), type };
   };
   const condition = conditionOf(query.where, (name) => {
     const own = operand(name);

@@ -149,7 +149,8 @@ function isTableOfSeries({ fields, subqueries: [only, ...others] }: Query): bool
 /** Returns a key that is equal for the same call or name, wherever it stands. `max(a)` and `max(a::field)` are one call. */
 function keyOf(expression: Expression, query: Query): string {
   return JSON.stringify(expression, (name, value: unknown) => {
-    if (name !== "inputs") return name === "place" ? undefined : typeof value === "bigint" ? String(value) : value;
+    if (name === "place" || name === "isExpanded") return undefined;
+    if (name !== "inputs") return typeof value === "bigint" ? String(value) : value;
     return (value as Call["inputs"]).map((one) => (one.kind === "name" ? [one.name, query.typeOf(one)] : one));
   });
 }

@@ -81,13 +81,24 @@ export function asType({ sql, type }: Typed, wanted: ValueType): Sql {
 }
 
 /** Reads a field of a measurement, or its tag, as the type that the name has in the statement. */
-export function seriesOf(measurement: Measurement, name: string, type: ValueType): Sql {
+export function seriesOf(measurement: Measurement, written: Name, type: ValueType): Sql {
+  const { name } = written;
   const field = measurement.fields.get(name);
   if (type === "tag") return tag(name);
   if (field === undefined) return cast(NULL, type);
-  const own = typeIn(measurement, name);
-  const isForeign = field.types.some((one) => one === "TIMESTAMP" || one === "DATE");
-  return asType({ sql: isForeign ? cast(column(field.node), own) : column(field.node), type: own }, type);
+  const alike = field.types.filter((one) => areAlike(OF_SERIES[one], type));
+  const isMixed = alike.length > 0 && alike.length < field.types.length;
+  const isCast = written.cast === type && written.isExpanded !== true;
+  // Without a cast, the query chooses among the types of the selected devices.
+  const types = isMixed && isCast ? alike : field.types;
+  const own = commonType(types.map((one) => OF_SERIES[one]));
+  const read: Sql = { kind: "series", path: { text: field.node, place: NOWHERE, ...(isMixed && { types }) } };
+  const isForeign = types.some((one) => one === "TIMESTAMP" || one === "DATE");
+  return asType({ sql: isForeign ? cast(read, own) : read, type: own }, type);
+}
+
+function areAlike(a: ValueType, b: ValueType): boolean {
+  return a === b || (isNumeric(a) && isNumeric(b));
 }
 
 /** Where an expression stands. */

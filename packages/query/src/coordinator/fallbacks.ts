@@ -5,6 +5,7 @@ import { readPaths } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { isExact } from "../series.ts";
 import { executeQuery } from "./execute.ts";
+import { withMixedTypes } from "./mixed-types.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
 
 /*
@@ -12,14 +13,22 @@ import { plainFragment, QueryRun } from "./reply.ts";
  * on the schema, so it first runs as for other clients, and is rerun only if that was not enough.
  */
 
-/** Like `executeQuery`, but also implements `selectsBelow` and `ranksAnyType` of the answer style. */
+/** Like `executeQuery`, but also implements `mixesTypes`, `selectsBelow` and `ranksAnyType` of the answer style. */
 export function executeWithFallbacks(
   statement: QueryStatement,
   cluster: QueryCluster,
   options: QueryOptions,
 ): Promise<QueryResult> {
-  if (statement.kind !== "select" || statement.alignByTags !== undefined)
-    return executeQuery(statement, cluster, options);
+  if (statement.kind === "explain")
+    return withMixedTypes(statement.select, cluster, options, (select) =>
+      executeQuery({ ...statement, select }, cluster, options),
+    );
+  if (statement.kind !== "select") return executeQuery(statement, cluster, options);
+  return withMixedTypes(statement, cluster, options, (select) => executeSelect(select, cluster, options));
+}
+
+function executeSelect(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): Promise<QueryResult> {
+  if (statement.alignByTags !== undefined) return executeQuery(statement, cluster, options);
   const selectsBelow = options.answers?.selectsBelow === true && !statement.alignByDevice;
   return selectsBelow ? withParentPaths(statement, cluster, options) : withAnyType(statement, cluster, options);
 }

@@ -21,6 +21,11 @@ const SERIES_A_GROUP = 512;
 /** The maximum number of path nodes to examine. */
 const MAX_NODES = 16;
 
+/** Shortens the long paths in a note, so that its reason is still there when the note is truncated. */
+export function withShortPaths(note: string): string {
+  return note.replace(/\S{164,}/g, (path) => `${path.slice(0, 120)}...${path.slice(-40)}`.toWellFormed());
+}
+
 /** Adds the notes of a SELECT about the series that it has not found, or has left out. */
 export async function noteSelected(run: QueryRun, source: Source, found: Found): Promise<void> {
   if (!source.answers.hasNotes) return;

@@ -5,26 +5,29 @@ import type { Program } from "../expressions/bound.ts";
 import { combinationsOf, countCombinations } from "../expressions/combinations.ts";
 import { compareColumn, type TypedComparison } from "../functions/comparisons.ts";
 import type { ExpressionLeaf, RowColumn } from "../model.ts";
+import { commonType } from "./common-type.ts";
 import { type ComputedMask, type FilterColumn, mergeMask } from "./row-mask.ts";
 
 /** Bounds the work per row, because every combination of series is evaluated. */
 const MAX_COMBINATIONS = 10_000;
 
-const IS_TRUE: TypedComparison = { kind: "number", comparison: "=", value: 1 };
+const IS_TRUE: TypedComparison = { kind: "number", comparison: "!=", value: 0 };
+const IS_TRUE_INT64: TypedComparison = { kind: "int64", comparison: "!=", value: 0n };
 
-/** Throws SQL_SEMANTIC if a clause's condition is not BOOLEAN. */
+/** Throws SQL_SEMANTIC if a clause's condition is not BOOLEAN. HAVING also takes a number, such as a flag of 0 or 1. */
 export function checkCondition({ key, type, isMissing }: RowColumn, clause: string): void {
   if (type === DataType.BOOLEAN || isMissing === true) return;
+  if (clause === "HAVING" && commonType(type, DataType.DOUBLE) !== undefined) return;
   throw new RingtideError(
     "SQL_SEMANTIC",
     `${clause} needs a condition, and ${key} is ${typeName(type)}: compare it with a value`,
   );
 }
 
-/** Returns one byte per row: 1 where the column is true, and 0 where it is false or null. */
+/** Returns one byte per row: 1 where the column is true or a number other than 0. */
 export function trueRows(column: Column, rows: number): Uint8Array {
   const mask = new Uint8Array(rows);
-  compareColumn(column, rows, IS_TRUE, mask);
+  compareColumn(column, rows, column.type === DataType.INT64 ? IS_TRUE_INT64 : IS_TRUE, mask);
   return mask;
 }
 

@@ -17,6 +17,7 @@ import type { KeyedColumn, PlannedItem, RowColumn, Rows, Source } from "../model
 import { comparePaths } from "../series.ts";
 import { columnKey } from "./aggregate-columns.ts";
 import type { AskedRun } from "./asked-run.ts";
+import { commonType, widened } from "./common-type.ts";
 
 /** A column that is folded from partial results of several series, or of several groups. */
 export interface LevelColumn extends KeyedColumn {
@@ -28,7 +29,7 @@ export interface LevelColumn extends KeyedColumn {
   readonly used: readonly (readonly number[])[];
 }
 
-/** Groups the columns to fold together, in order of first appearance. Throws SQL_SEMANTIC if their types differ. */
+/** Groups the columns to fold together, in order of first appearance. Throws SQL_SEMANTIC without a common type. */
 export function foldPlan(columns: readonly KeyedColumn[]): LevelColumn[] {
   const folded = new Map<string, { column: KeyedColumn; sources: number[] }>();
   columns.forEach((column, at) => {
@@ -38,12 +39,14 @@ export function foldPlan(columns: readonly KeyedColumn[]): LevelColumn[] {
       folded.set(key, { column, sources: [at] });
       return;
     }
-    if (known.column.type !== column.type) {
+    const type = commonType(known.column.type, column.type);
+    if (type === undefined) {
       throw new RingtideError(
         "SQL_SEMANTIC",
         `${column.aggregate}(${column.key}) would mix ${typeName(known.column.type)} and ${typeName(column.type)} series`,
       );
     }
+    if (type !== known.column.type) known.column = { ...known.column, type };
     known.sources.push(at);
   });
   return [...folded.values()].map(({ column, sources }) => {
@@ -67,7 +70,10 @@ function foldColumn(batch: ColumnBatch, { type, folding, sources, used }: LevelC
     const [values, others, more] = [source, used[0]?.[i], used[1]?.[i]].map(valuesOf);
     for (let row = 0; row < batch.rows; row++) fold.add(row, values?.(row), others?.(row), more?.(row));
   }
-  return columnFromValues(type, fold.values);
+  return columnFromValues(
+    type,
+    fold.values.map((value) => widened(value, type)),
+  );
 }
 
 const LAST_NODE = /(?<=^|[."])(?:"(?:[^"]|"")*"|[^."]+)$/;

@@ -1,6 +1,15 @@
 import { nameOfNode, RingtideError } from "@ringtide/common";
-import { aggregateResultType, entryOf } from "@ringtide/sql";
-import { type Column, type ColumnBatch, columnAt, DataType, emptyColumn, SeriesType, typeName } from "@ringtide/tsfile";
+import { aggregateResultType } from "@ringtide/sql";
+import {
+  type Column,
+  type ColumnBatch,
+  castColumn,
+  columnAt,
+  DataType,
+  emptyColumn,
+  SeriesType,
+  typeName,
+} from "@ringtide/tsfile";
 import { constantText } from "../columns.ts";
 import {
   type DevicePart,
@@ -16,7 +25,8 @@ import {
 import { isExact } from "../series.ts";
 import { aggregateColumns, SentColumns } from "./aggregate-columns.ts";
 import type { AskedRun } from "./asked-run.ts";
-import { checkAlias, noRows } from "./columns.ts";
+import { checkAlias, noRows, typeOfMissing } from "./columns.ts";
+import { commonType } from "./common-type.ts";
 import { batchesByDevice, batchesOfDevices } from "./device-batches.ts";
 
 type MeasurementsStep = Extract<Step, { kind: "measurements" }>;
@@ -69,13 +79,14 @@ function inOrderOfFrom(items: readonly PlannedItem[], devices: readonly DeviceRo
 
 /**
  * Returns the measurements of each item, ordered by FROM prefix and then path. Throws SQL_SEMANTIC if a measurement has
- * different types in different devices.
+ * types in different devices that cannot share a column.
  */
 async function columnsOf(
   { source, pacer, inOrder }: AskedRun,
   devices: readonly DeviceRows[],
 ): Promise<readonly MeasurementColumn[]> {
   const columns: MeasurementColumn[] = [];
+  const widens = source.answers.mixesTypes || source.keepsMissing === true;
   for (const [at, item] of source.items.entries()) {
     const seen = new Map<string, { type: SeriesType; path: string }>();
     for (const pattern of item.patterns) {
@@ -84,14 +95,15 @@ async function columnsOf(
         for (const one of inOrder(series)) {
           if (!one.patterns.includes(pattern)) continue;
           const type = item.aggregate === undefined ? one.type : typeOfFunction(item, one);
-          const known = seen.get(one.measurement);
-          if (known === undefined) seen.set(one.measurement, { type, path: one.path });
-          else if (known.type !== type) {
+          const known = seen.get(one.measurement) ?? { type, path: one.path };
+          const common = commonType(known.type, type);
+          if (common === undefined || (known.type !== type && !widens)) {
             throw new RingtideError(
               "SQL_SEMANTIC",
               `ALIGN BY DEVICE: ${known.path} is ${typeName(known.type)}, but ${one.path} is ${typeName(type)}`,
             );
           }
+          seen.set(one.measurement, { type: common, path: known.path });
         }
       }
     }
@@ -116,12 +128,6 @@ async function columnsOf(
       });
   }
   return columns;
-}
-
-/** A series that no device has defaults to TEXT, unless an aggregate with a fixed result type is applied to it. */
-export function typeOfMissing({ aggregate }: Pick<PlannedItem, "aggregate">): SeriesType {
-  const result = aggregate === undefined ? "input" : entryOf(aggregate).result;
-  return typeof result === "string" && result !== "input" ? SeriesType[result] : DataType.TEXT;
 }
 
 function typeOfFunction(item: PlannedItem, series: ResolvedSeries): SeriesType {
@@ -177,12 +183,15 @@ function projected(
     const one = series[at];
     const isSelected = one && items[column.item]?.patterns.some((pattern) => one.patterns.includes(pattern));
     // A device that was created during the query may have the measurement with another type.
-    if (one === undefined || isSelected !== true || typeInColumn(column, one.type) !== column.type) {
+    const type = one !== undefined && isSelected === true ? typeInColumn(column, one.type) : undefined;
+    if (type === undefined || commonType(column.type, type) !== column.type) {
       const blank = blanks.get(column.type) ?? emptyColumn(column.type, batch.rows);
       blanks.set(column.type, blank);
       return blank;
     }
-    return columnAt(batch, column.aggregate === undefined ? at : sent.placeOf({ ...column, item: WHOLE }, likely));
+    const place = column.aggregate === undefined ? at : sent.placeOf({ ...column, type, item: WHOLE }, likely);
+    const own = columnAt(batch, place);
+    return castColumn(own, typeName(column.type)) ?? own;
   });
   return { rows: batch.rows, times: step.hasTime ? batch.times : undefined, columns: values };
 }

@@ -5,6 +5,7 @@ import { foldingOf, partsOf } from "../functions/aggregates.ts";
 import type { ResolvedSeries, SetItem } from "../model.ts";
 import { comparePaths } from "../series.ts";
 import { aggregateColumns, columnKey } from "./aggregate-columns.ts";
+import { commonType, ignoresValues } from "./common-type.ts";
 
 /** A measurement that an item matches, with the type that holds its values in all devices. */
 export interface SetMeasurement {
@@ -27,9 +28,6 @@ export interface ColumnInput {
   readonly aggregate: AggregateName | undefined;
 }
 
-const INTEGERS: readonly SeriesType[] = [DataType.INT32, DataType.INT64];
-const NUMBERS: readonly SeriesType[] = [...INTEGERS, DataType.FLOAT, DataType.DOUBLE];
-
 /**
  * The columns of a group's messages. The replica and the coordinator both derive them from the series that the replica
  * names. Throws SQL_SEMANTIC for types that cannot share a column, or that an aggregate does not support.
@@ -50,7 +48,8 @@ export class SetLayout {
         const { measurement } = one;
         const key = columnKey(item, name, measurement);
         const { first = one, type = one.type } = found.get(key) ?? {};
-        found.set(key, { item, aggregate: name, measurement, first, type: commonType(type, first, one) });
+        const common = ignoresValues(name) ? type : requireCommonType(type, first, one);
+        found.set(key, { item, aggregate: name, measurement, first, type: common });
       }
     this.measurements = [...found.values()].sort(
       (a, b) => a.item - b.item || comparePaths(a.measurement, b.measurement),
@@ -99,10 +98,9 @@ function partType(aggregate: AggregateName | undefined, type: SeriesType): Serie
 }
 
 /** `type` is the common type of the series so far, of which `first` is one. */
-function commonType(type: SeriesType, first: ResolvedSeries, next: ResolvedSeries): SeriesType {
-  if (type === next.type) return type;
-  if (INTEGERS.includes(type) && INTEGERS.includes(next.type)) return DataType.INT64;
-  if (NUMBERS.includes(type) && NUMBERS.includes(next.type)) return DataType.DOUBLE;
+function requireCommonType(type: SeriesType, first: ResolvedSeries, next: ResolvedSeries): SeriesType {
+  const common = commonType(type, next.type);
+  if (common !== undefined) return common;
   throw new RingtideError(
     "SQL_SEMANTIC",
     `ALIGN BY TAGS: ${first.path} is ${typeName(first.type)}, but ${next.path} is ${typeName(next.type)}: select the devices of one type`,

@@ -7,6 +7,7 @@ import { comparePaths } from "../series.ts";
 import { seriesKey } from "./aggregate-columns.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { checkAlias } from "./columns.ts";
+import { commonType, widened } from "./common-type.ts";
 import { rowsPerBatch } from "./merge.ts";
 
 type TagsStep = Extract<Step, { kind: "tags" }>;
@@ -21,10 +22,9 @@ interface TagGroup {
   readonly places: (number | undefined)[];
 }
 
-/** A result column, and the first input column that contributes to it. */
+/** A result column, and its position. */
 interface TagColumn {
   readonly column: RowColumn;
-  readonly first: number;
   readonly at: number;
 }
 
@@ -47,12 +47,13 @@ export async function rowsOfTags(rows: Rows, { keys, aliases }: TagsStep, run: A
     const name = computedFrom === undefined ? `${source.items[read.item]?.called}(${measurement})` : read.name;
     const id = `${read.item} ${measurement}`;
     const column = { ...read, name: aliases[read.item] ?? name, key: measurement };
-    const known = columns.get(id) ?? { column, first: place, at: columns.size };
-    if (known.column.type !== read.type) {
+    const known = columns.get(id) ?? { column, at: columns.size };
+    const type = commonType(known.column.type, read.type);
+    if (type === undefined) {
       const types = `${typeName(known.column.type)} and ${typeName(read.type)}`;
       throw new RingtideError("SQL_SEMANTIC", `${name} would mix ${types} series`);
     }
-    columns.set(id, known);
+    columns.set(id, { ...known, column: { ...known.column, type } });
     const group = groups.get(tags) ?? { values: JSON.parse(tags) as TagValues, places: [] };
     group.places[known.at] = place;
     groups.set(tags, group);
@@ -104,12 +105,12 @@ function partOf(batch: ColumnBatch, { keys, groups, results }: Shape, from: numb
   const windows = Uint32Array.from({ length: rows }, (_, row) => Math.floor((from + row) / groups.length));
   const ofRows = Array.from(windows, (_, row) => groups[(from + row) % groups.length] as TagGroup);
   const tags = keys.map((_, key) => textColumn(ofRows.map(({ values }) => values[key] ?? undefined)));
-  const aggregates = results.map(({ first, at }) => {
+  const aggregates = results.map(({ column: { type }, at }) => {
     const values = ofRows.map(({ places }, row) => {
       const place = places[at];
-      return place === undefined ? null : valueAt(columnAt(batch, place), windows[row] as number);
+      return place === undefined ? null : widened(valueAt(columnAt(batch, place), windows[row] as number), type);
     });
-    return columnFromValues(columnAt(batch, first).type, values);
+    return columnFromValues(type, values);
   });
   const { times } = takeRows({ rows: batch.rows, times: batch.times, columns: [] }, windows);
   return { rows, times, columns: [...tags, ...aggregates] };

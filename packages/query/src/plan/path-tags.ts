@@ -9,7 +9,7 @@ import { predicateOf } from "./range.ts";
 export function choiceByTags(
   condition: Expression | undefined,
   cluster: QueryCluster,
-  wildcardTypes?: SelectStatement["wildcardTypes"],
+  { wildcardTypes, skipped }: Pick<SelectStatement, "wildcardTypes" | "skipped"> = {},
 ): PathTags {
   if (!knows(cluster, "pathTags"))
     throw new RingtideError("UNSUPPORTED", "queries by tag are not supported until all nodes have this version");
@@ -18,6 +18,7 @@ export function choiceByTags(
     fullPatterns: [],
     filtersDevices: false,
     ...(wildcardTypes && { wildcardTypes: wildcardTypes.map(seriesTypeNamed) }),
+    ...(skipped && { skipped }),
   };
 }
 
@@ -26,14 +27,15 @@ export function choiceByTags(
  * its earlier meaning in all groups: it sees only stored tags, and a filter must hold for all devices at once.
  */
 export function pathTagsOf(statement: SelectStatement, cluster: QueryCluster): PathTags | undefined {
-  const { items, where, tagCondition, groupByTags, wildcardTypes } = statement;
+  const { items, where, tagCondition, groupByTags, wildcardTypes, skipped } = statement;
   const isGrouped = groupByTags !== undefined && knows(cluster, "pathTags");
-  if (tagCondition === undefined && !isGrouped && wildcardTypes === undefined) return undefined;
+  if (tagCondition === undefined && !isGrouped && wildcardTypes === undefined && skipped === undefined)
+    return undefined;
   // With deeper paths, the device's own series would not be those that the statement names and has privileges for.
   const namesMeasurements = () =>
     seriesIn(where).every(({ text }) => isOneNode(text) && !hasWildcard(text)) &&
     items.every(({ expression }) => seriesIn(expression).every(({ text }) => isOneNode(text)));
-  return { ...choiceByTags(tagCondition, cluster, wildcardTypes), filtersDevices: isGrouped && namesMeasurements() };
+  return { ...choiceByTags(tagCondition, cluster, statement), filtersDevices: isGrouped && namesMeasurements() };
 }
 
 function isOneNode(path: string): boolean {

@@ -69,7 +69,7 @@ export function readPaths(statement: SelectStatement): readonly string[] {
 }
 
 /** Returns patterns for the devices that may have matching series. A trailing wildcard matches any depth. */
-function devicesOf(series: string): string[] {
+export function devicesOf(series: string): string[] {
   const { nodes } = new PathPattern(series);
   const tail = nodes.at(-1);
   const device = nodes.slice(0, -1).join(".");
@@ -135,6 +135,7 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
     ordersByFrom: statement.alignByDevice && answers.ordersByFrom && statement.from.length > 1,
     levels: statement.groupByLevels,
     tagKeys: statement.groupByTags,
+    ...(statement.keepsMissing && { keepsMissing: true }),
     pathTags: pathTags && { ...pathTags, fullPatterns: fullPathsIn(statement.where).flatMap(patternsOf) },
   };
 }
@@ -213,6 +214,12 @@ export function findAgain(source: Source, cluster: QueryCluster): Source {
   };
 }
 
+/** Returns the patterns that `sourceOf` gives a path of the statement. */
+export function patternsOfPath(text: string, statement: SelectStatement, options: QueryOptions): readonly string[] {
+  const prefixes = prefixesOf(statement, options.answers ?? OWN_ANSWERS);
+  return prefixes.flatMap((prefix) => seriesPatterns(joinPath(prefix, text), statement, options));
+}
+
 function prefixesOf({ from, alignByDevice }: SelectStatement, { findsDeepDevices }: AnswerStyle): string[] {
   if (!alignByDevice || !findsDeepDevices) return from.map(({ text }) => text);
   return from.flatMap(({ text }) => (endsWithAny(text) ? text.replace(/\.\*$/, ".**") : [text, `${text}.**`]));
@@ -234,7 +241,7 @@ function seriesPatterns(
   return answers.selectsBelow && !alignByDevice && !endsWithAny(path) ? [path, `${path}.*`] : [path];
 }
 
-function groupsOf(cluster: QueryCluster, patterns: readonly string[]): readonly GroupNumber[] {
+export function groupsOf(cluster: QueryCluster, patterns: readonly string[]): readonly GroupNumber[] {
   const devices = new Set(patterns.flatMap(devicesOf));
   return [...new Set(cluster.groupsOf(Array.from(devices, (device) => new PathPattern(device))))];
 }

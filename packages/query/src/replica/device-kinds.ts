@@ -1,10 +1,11 @@
 import { splitSeries } from "@ringtide/common";
 import type { ScannedSeries, Series } from "@ringtide/engine";
+import { seriesTypeOf } from "@ringtide/tsfile";
 import type { ResolvedSeries } from "../model.ts";
 import { levelOfNodes } from "../operators/aggregate-columns.ts";
 import { leafSeries } from "../plan/range.ts";
 import { measurementKey } from "../resumed.ts";
-import { comparePaths, filtersEachDevice, seriesBytes } from "../series.ts";
+import { comparePaths, filtersEachDevice, isSkipped, seriesBytes } from "../series.ts";
 import type { NamedSeries } from "./alias-reader.ts";
 import { nodesOf, type SeriesPattern } from "./device-paths.ts";
 import { isForWildcards, type ReplicaContext, resolvedAs } from "./resolve.ts";
@@ -144,7 +145,11 @@ export class DeviceKinds {
         ...(named.get(one.measurement) ?? []),
         ...wild.filter((w) => w.matchesMeasurement(one.measurement)),
       ];
-      const positions = matching.map(({ at }) => at).sort((a, b) => a - b);
+      const typed = { measurement: one.measurement, type: seriesTypeOf(one) };
+      const positions = matching
+        .filter(({ text }) => !isSkipped(fragment, text, typed))
+        .map(({ at }) => at)
+        .sort((a, b) => a - b);
       if (positions.length === 0) continue;
       const resolved = resolvedAs(one, positions, fragment);
       if (this.#known?.has(measurementKey(resolved)) !== false) byName.set(one.measurement, resolved);

@@ -6,6 +6,7 @@ import { comparePaths } from "../series.ts";
 export class SeriesPattern {
   /** The pattern's position in the fragment. */
   readonly at: number;
+  readonly text: string;
   readonly pattern: PathPattern;
   /** The measurement, if the pattern's last node has no wildcard. */
   readonly measurement: string | undefined;
@@ -14,6 +15,7 @@ export class SeriesPattern {
 
   constructor(text: string, at: number) {
     this.at = at;
+    this.text = text;
     this.pattern = new PathPattern(text);
     const last = this.pattern.nodes.at(-1) ?? "";
     this.measurement = isWildcard(last) ? undefined : last;

@@ -5,6 +5,7 @@ import { gathersTogether } from "../functions/aggregates.ts";
 import type { Fold } from "../functions/folds.ts";
 import type { AggregateColumn, ResolvedSeries } from "../model.ts";
 import { aggregateColumns, columnKey, keyedColumns, levelOfDevice } from "../operators/aggregate-columns.ts";
+import { commonType, widened } from "../operators/common-type.ts";
 import { foldPlan, type LevelColumn } from "../operators/level.ts";
 import type { WindowGrid } from "../operators/window-grid.ts";
 import {
@@ -47,7 +48,7 @@ export async function* runLevels(
   const parts = aggregateColumns(operation.items, named, true);
   const columns = foldPlan(keyedColumns(parts, named, operation.levels));
   // The first series that is folded into a column represents all of them.
-  const names = columns.map(({ sources }) => parts[sources[0] as number] as AggregateColumn);
+  const names = columns.map(({ sources, type }) => ({ ...(parts[sources[0] as number] as AggregateColumn), type }));
   yield* encodeNamed(context.fragment, 0, names, levelBatches(context, operation, read, columns));
 }
 
@@ -116,7 +117,8 @@ function foldInputs(
   const own = items.filter(({ pattern }) => patterns.has(pattern));
   return aggregateColumns(own, series, true).flatMap(({ item, name, series: at, type }) => {
     const column = places.get(columnKey(item, name, `${series[at]?.tags ?? place}.${series[at]?.measurement}`)) ?? -1;
-    if (folded[column]?.type !== type) return [];
+    const columnType = folded[column]?.type;
+    if (columnType === undefined || commonType(columnType, type) !== columnType) return [];
     return [foldInput({ series: at, name, column })];
   });
 }
@@ -127,7 +129,7 @@ function windowValues(fold: Fold | undefined, begin: number): WindowValues {
     column: ({ type }, [from, to], allocate) =>
       columnFromValues(
         type,
-        Array.from({ length: to - from }, (_, i) => values[from - begin + i]),
+        Array.from({ length: to - from }, (_, i) => widened(values[from - begin + i], type)),
         allocate,
       ),
   };

@@ -61,7 +61,9 @@ class SeriesList {
 
   /** Adds all matches, whatever their tags. */
   addAll(pattern: string, at: number): Promise<void> {
-    return this.#addFound(this.#asking({ patterns: [pattern], pathTags: undefined }), at);
+    const { pathTags } = this.#context.fragment;
+    const anyTags = pathTags?.skipped && { ...pathTags, condition: undefined, wildcardTypes: undefined };
+    return this.#addFound(this.#asking({ patterns: [pattern], pathTags: anyTags }), at);
   }
 
   /** Adds the matches in the devices that already have a series in the list. */

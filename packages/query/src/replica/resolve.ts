@@ -5,7 +5,7 @@ import type { MemoryBudget, QueryPacer } from "../budget.ts";
 import type { DeviceSeries, Fragment, ResolvedSeries } from "../model.ts";
 import { mergeSorted } from "../operators/merge.ts";
 import { leafSeries } from "../plan/range.ts";
-import { byDevice, columnBytes, seriesBytes } from "../series.ts";
+import { byDevice, columnBytes, isSkipped, seriesBytes } from "../series.ts";
 import { encodeSeries } from "../wire/message.ts";
 import type { NamedSeries } from "./alias-reader.ts";
 import { tagGroupOf } from "./series-tags.ts";
@@ -75,6 +75,7 @@ async function matchesOf(context: ReplicaContext, text: string, at: number): Pro
     if (pacer.isDue) await pacer.pace();
     if (isWildcard && !isForWildcards(series, fragment)) continue;
     const resolved = resolvedAs(series, [at], fragment);
+    if (isSkipped(fragment, text, resolved)) continue;
     budget.reserve(resolvedBytes(resolved, fragment));
     found.push(resolved);
   }

@@ -20,6 +20,7 @@ import { listTags } from "./list-tags.ts";
 import { runRaw } from "./raw.ts";
 import { seriesToRead } from "./read-series.ts";
 import { type ReplicaContext, type ScanThreads, seriesMessages } from "./resolve.ts";
+import { checkFilterTypes, countTypes } from "./series-types.ts";
 import { runSets } from "./sets/run-sets.ts";
 import { summarize } from "./summary.ts";
 import { VisibleReader } from "./visible-reader.ts";
@@ -155,6 +156,9 @@ async function* messagesOf(context: ReplicaContext): AsyncGenerator<Uint8Array> 
     case "count":
       yield* countSeries(context, operation.level);
       return;
+    case "countTypes":
+      yield* countTypes(withAliases(context));
+      return;
     case "last":
       yield* runLast(withAliases(context));
       return;
@@ -181,6 +185,7 @@ async function* selectMessages(context: ReplicaContext, operation: SelectOperati
   const { fragment } = context;
   if (fragment.streamsDevices === true && operation.kind !== "fill") {
     const found = await findDevices(context);
+    await checkFilterTypes(context, found);
     yield* seriesMessages(context, namedSeriesOf(found), found.seriesCount);
     yield* runByDevice(context, operation, found);
     return;
@@ -188,6 +193,7 @@ async function* selectMessages(context: ReplicaContext, operation: SelectOperati
   if (operation.kind === "aggregate" && operation.levels !== undefined) {
     const aligns = fragment.predicate !== undefined && !filtersEachDevice(fragment);
     const read = aligns ? await seriesToRead(context) : await findDevices(context);
+    await checkFilterTypes(context, read);
     const named =
       fragment.resumed?.series ??
       (await firstOfEachLevel(context, "kinds" in read ? namedSeriesOf(read) : read, operation.levels));
@@ -196,6 +202,7 @@ async function* selectMessages(context: ReplicaContext, operation: SelectOperati
     return;
   }
   const series = await seriesToRead(context);
+  await checkFilterTypes(context, series);
   yield* seriesMessages(context, series);
   switch (operation.kind) {
     case "raw":

@@ -8,7 +8,7 @@ import { passingRows } from "../operators/filter-rows.ts";
 import { judgeOf } from "../operators/judge.ts";
 import { mergeByTime, type TypedStream } from "../operators/merge.ts";
 import { isEmptyRange } from "../ranges.ts";
-import { byDevice, filtersEachDevice } from "../series.ts";
+import { byDevice, filtersEachDevice, isSkipped } from "../series.ts";
 import { isThere, type ReplicaContext, type ScanContext, withFilterSeries } from "./resolve.ts";
 
 /**
@@ -125,7 +125,11 @@ export function findColumns(
 ): (text: string) => readonly FilterColumn[] {
   const columns = series.map((one, index) => ({ index, type: one.type, name: one.path }));
   if (filtersEachDevice(fragment)) {
-    return (text) => columns.filter((column) => series[column.index]?.measurement === text);
+    return (text) =>
+      columns.filter(
+        ({ index, type }) =>
+          series[index]?.measurement === text && !isSkipped(fragment, text, { measurement: text, type }),
+      );
   }
   const patterns = [...fragment.patterns, ...fragment.filterPatterns];
   return (text) => {

@@ -61,7 +61,7 @@ const HAS_PROPERTIES = 16;
 const TAKES_POINTS = 32;
 /** Asks for the rows of many devices per message. Supported from cluster version 4. */
 const STREAMS_DEVICES = 64;
-/** `listTags` and the kinds after it require cluster version 4. */
+/** `listTags` and the kinds after it require cluster version 4, and `countTypes` version 5. */
 const KINDS = [
   "raw",
   "aggregate",
@@ -74,6 +74,7 @@ const KINDS = [
   "listTags",
   "summary",
   "sets",
+  "countTypes",
 ] as const;
 const SUMMARIES = ["names", "tag values", "series"] as const;
 const FILTERS = ["here", "mark", "later"] as const;
@@ -224,6 +225,7 @@ function writeOperation(out: ByteWriter, operation: Operation): void {
       return;
     case "last":
     case "listChildren":
+    case "countTypes":
       return;
   }
 }
@@ -269,6 +271,7 @@ function readOperation(input: ByteReader): Operation {
       return { kind, level: readOptional(input, () => input.u32()) };
     case "last":
     case "listChildren":
+    case "countTypes":
       return { kind };
   }
 }

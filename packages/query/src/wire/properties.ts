@@ -19,6 +19,8 @@ const IS_RESUMED = 4;
 /** The flags of `PathTags`. */
 const FILTERS_DEVICES = 1;
 const HAS_TYPES = 2;
+/** Requires cluster version 5. */
+const HAS_SKIPPED = 4;
 
 type Properties = AskedProperties & Pick<Fragment, "pathTags" | "resumed">;
 
@@ -34,12 +36,15 @@ export function writeProperties(out: ByteWriter, { search, needsPoint, tagKeys, 
 function writePathTags(out: ByteWriter, pathTags: PathTags): void {
   writeOptional(out, pathTags.condition, (condition) => writePredicate(out, condition));
   writeList(out, pathTags.fullPatterns, (text) => out.text(text));
-  out.u8((pathTags.filtersDevices ? FILTERS_DEVICES : 0) + (pathTags.wildcardTypes === undefined ? 0 : HAS_TYPES));
+  const { filtersDevices, wildcardTypes, skipped } = pathTags;
+  const lists = (wildcardTypes === undefined ? 0 : HAS_TYPES) + (skipped === undefined ? 0 : HAS_SKIPPED);
+  out.u8((filtersDevices ? FILTERS_DEVICES : 0) + lists);
   writeTypes(out, pathTags);
 }
 
-function writeTypes(out: ByteWriter, { wildcardTypes }: PathTags): void {
+function writeTypes(out: ByteWriter, { wildcardTypes, skipped }: PathTags): void {
   if (wildcardTypes !== undefined) writeList(out, wildcardTypes, (type) => out.text(typeName(type)));
+  if (skipped !== undefined) writeList(out, [...skipped], (key) => out.text(key));
 }
 
 export function readProperties(input: ByteReader): Properties {
@@ -65,6 +70,7 @@ function readPathTags(input: ByteReader): PathTags {
     fullPatterns,
     filtersDevices: (flags & FILTERS_DEVICES) !== 0,
     ...((flags & HAS_TYPES) !== 0 && { wildcardTypes: readList(input, 4, () => seriesTypeNamed(input.text())) }),
+    ...((flags & HAS_SKIPPED) !== 0 && { skipped: new Set(readList(input, 4, () => input.text())) }),
   };
 }
 

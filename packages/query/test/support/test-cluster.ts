@@ -69,7 +69,7 @@ export class TestCluster implements QueryCluster {
   readonly readers: Map<GroupNumber, EngineReader>;
   readonly #storageGroups: readonly string[];
   maxMemoryBytes = 64 << 20;
-  clusterVersion = 4;
+  clusterVersion = 5;
   /** Replicas only send rows. */
   computesHere = false;
   expiredNow: readonly Expired[] = [];

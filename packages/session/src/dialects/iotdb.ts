@@ -28,6 +28,7 @@ export const IOTDB_ANSWERS: AnswerStyle = {
   ...OWN_ANSWERS,
   requiresSeries: false,
   hasNotes: false,
+  mixesTypes: false,
   keepsColumns: true,
   namesAsTyped: true,
   countsMeasurementsTogether: true,

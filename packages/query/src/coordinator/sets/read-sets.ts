@@ -16,8 +16,7 @@ import {
 } from "@ringtide/tsfile";
 import { byLevelOf, partsOf } from "../../functions/aggregates.ts";
 import type { PlannedItem, RowColumn, SetsOperation, Source } from "../../model.ts";
-import { checkAlias } from "../../operators/columns.ts";
-import { typeOfMissing } from "../../operators/measurements.ts";
+import { checkAlias, typeOfMissing } from "../../operators/columns.ts";
 import { foldRuns, SetLayout, type SetMeasurement } from "../../operators/set-layout.ts";
 import { choiceByTags } from "../../plan/path-tags.ts";
 import { predicateOf, splitByTime } from "../../plan/range.ts";
@@ -30,7 +29,10 @@ import { type MergedRows, mergeSets } from "./merge-groups.ts";
 
 /** What ALIGN BY TAGS reads from the replicas. */
 export interface SetRead
-  extends Pick<SelectStatement, "from" | "items" | "where" | "tagCondition" | "wildcardTypes" | "descending"> {
+  extends Pick<
+    SelectStatement,
+    "from" | "items" | "where" | "tagCondition" | "wildcardTypes" | "skipped" | "descending"
+  > {
   readonly keys: readonly string[];
   /** The windows of the aggregates. They may reach beyond the range of `where`, which limits the points. */
   readonly windows: WindowSpec | undefined;
@@ -73,7 +75,7 @@ export async function readSets(run: QueryRun, read: SetRead): Promise<SetRows> {
   const { range, rest: predicate } = splitByTime(
     read.where && predicateOf(withNamedTags(read.where), { now: run.options.now, expand: (name) => [name] }),
   );
-  const pathTags = { ...choiceByTags(read.tagCondition, run.cluster, read.wildcardTypes), filtersDevices: true };
+  const pathTags = { ...choiceByTags(read.tagCondition, run.cluster, read), filtersDevices: true };
   const fragment = {
     ...plainFragment(run, { patterns: source.patterns, range }, operation),
     predicate,

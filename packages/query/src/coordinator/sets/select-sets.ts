@@ -203,10 +203,11 @@ class SetSelect {
       }
       return this.#add("merge subqueries", readSubqueries(all, { ...read, ...subqueries }, this.#run));
     }
-    const { from, tagCondition, wildcardTypes } = this.#statement;
+    const { from, tagCondition, wildcardTypes, skipped } = this.#statement;
     const rows = await readSets(this.#run, {
       ...read,
       ...{ from, where: this.#where, ...(tagCondition && { tagCondition }), ...(wildcardTypes && { wildcardTypes }) },
+      ...(skipped && { skipped }),
       windows: reduces ? undefined : this.#windows.windows,
       mostRows: reduces ? undefined : this.#mostInputRows,
     });

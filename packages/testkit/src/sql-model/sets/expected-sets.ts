@@ -43,13 +43,13 @@ export function expectedSets(
   question: Question,
   series: readonly Series[],
   options: Options & ParseOptions,
-): TiedAnswer | "SQL_SEMANTIC" {
+): TiedAnswer {
   const { items, where, tagCondition, having, clauses, tagKeys: keys = [] } = question;
   const parsed = parse(sqlOf(question), options) as SelectStatement;
   // These trees are the ones that the text was generated from, so that parser bugs show up.
   const statement = { ...parsed, where, ...(tagCondition && { tagCondition }), alignByTags: { keys } };
   const read = readSets(statement, [...items, ...(having ? [having] : [])].map(withTagColumns), series);
-  if ([...read.types.values()].includes(undefined)) return "SQL_SEMANTIC";
+  if ([...read.types.values()].includes(undefined)) throw new Unspecified("which series of mixed types are skipped");
   const selected = () => readSets(statement, items.map(withTagColumns), series).sets();
   const windows = windowsOfQuery(statement, options.zone, selected);
   const query = { ...resolved(question, read), statement, windows, clauses, ...options };

@@ -1,0 +1,217 @@
+/*
+ * One sender can give its series another type than the rest of a fleet has. A query that fails on types therefore asks
+ * the groups which types its paths have, and runs again without the series that it cannot use. Other queries make no
+ * extra request.
+ */
+
+import { knows } from "@ringtide/common";
+import { type SelectStatement, seriesIn } from "@ringtide/sql";
+import { typeName } from "@ringtide/tsfile";
+import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type QueryResult } from "../api.ts";
+import { QueryPacer } from "../budget.ts";
+import type { ResolvedSeries } from "../model.ts";
+import { choiceByTags, pathTagsOf } from "../plan/path-tags.ts";
+import { devicesOf, groupsOf, patternsOfPath, readPaths } from "../plan/select.ts";
+import {
+  countOf,
+  isTypeError,
+  minorityOf,
+  type PathUse,
+  pathUsesOf,
+  suits,
+  TYPE_RULES,
+  type TypeRule,
+} from "../plan/type-choice.ts";
+import { ALL_TIMES } from "../ranges.ts";
+import { isExact, skipKey } from "../series.ts";
+import { NO_SERIES, withShortPaths } from "./notes.ts";
+import { plainFragment, QueryRun } from "./reply.ts";
+
+/** A path of a SELECT with its series. Each entry stands for those of one measurement and type in one group. */
+interface CountedPath extends PathUse {
+  /** The `skipKey`s that make the replicas skip each entry. */
+  readonly keys: ReadonlyMap<ResolvedSeries, readonly string[]>;
+  readonly unsuitable: ReadonlySet<ResolvedSeries>;
+}
+
+interface Skip {
+  readonly series: ResolvedSeries;
+  readonly keys: readonly string[];
+  readonly reason: string;
+}
+
+const MAX_EXAMPLES = 3;
+const UNSUITABLE = "the statement needs another type";
+const OUTNUMBERED = "other devices have this measurement with another type. Query them separately";
+
+/** Runs a SELECT, if necessary without the series whose types would make it fail for all others. */
+export async function withMixedTypes(
+  statement: SelectStatement,
+  cluster: QueryCluster,
+  options: QueryOptions,
+  execute: (statement: SelectStatement) => Promise<QueryResult>,
+): Promise<QueryResult> {
+  const maySkip = (options.answers ?? OWN_ANSWERS).mixesTypes || statement.keepsMissing === true;
+  if (!maySkip || statement.last || !knows(cluster, "skippedSeries")) return await execute(statement);
+  const errors: unknown[] = [];
+  const attempt = (select: SelectStatement): Promise<QueryResult | undefined> =>
+    execute(select).catch((error: unknown) => {
+      if (!isTypeError(error)) throw error;
+      errors.push(error);
+      return undefined;
+    });
+  const reads = readsOf(statement);
+  const tried = new Set<string>();
+  if (!reads.some(namesTypes)) {
+    const result = await attempt(filtersFleet(statement) ? { ...statement, skipped: new Set() } : statement);
+    if (result !== undefined) return result;
+    tried.add("");
+  }
+  const counted = new Map<SelectStatement, readonly CountedPath[]>();
+  for (const read of reads) counted.set(read, await countPaths(read, cluster, options));
+  for (const rule of TYPE_RULES) {
+    const skips = new Map(Array.from(counted, ([read, paths]) => [read, skipsOf(read, paths, rule)]));
+    const all = Array.from(skips.values()).flat();
+    const key = all.flatMap(({ keys }) => keys).join();
+    if (tried.has(key)) continue;
+    tried.add(key);
+    const result = await attempt(withSkips(statement, skips));
+    if (result !== undefined) return withNotes(result, all);
+  }
+  throw errors[0];
+}
+
+/** Returns the SELECTs that read series, rather than the rows of subqueries. */
+function readsOf(select: SelectStatement): readonly SelectStatement[] {
+  return select.alignByTags?.subqueries?.selects.flatMap(readsOf) ?? [select];
+}
+
+function withSkips(select: SelectStatement, skips: ReadonlyMap<SelectStatement, readonly Skip[]>): SelectStatement {
+  const { alignByTags } = select;
+  if (alignByTags?.subqueries === undefined)
+    return { ...select, skipped: new Set(skips.get(select)?.flatMap(({ keys }) => keys)) };
+  const selects = alignByTags.subqueries.selects.map((one) => withSkips(one, skips));
+  return { ...select, alignByTags: { ...alignByTags, subqueries: { ...alignByTags.subqueries, selects } } };
+}
+
+function namesTypes({ items, where, alignByTags }: SelectStatement): boolean {
+  if (alignByTags === undefined) return false;
+  const expressions = [where, ...items.map(({ expression }) => expression)];
+  return expressions.some((expression) => seriesIn(expression).some(({ types }) => types !== undefined));
+}
+
+/** True if replicas must be asked to check the types of WHERE in advance. For tag sets, they always do. */
+function filtersFleet(select: SelectStatement): boolean {
+  if (select.alignByTags !== undefined || seriesIn(select.where).length === 0) return false;
+  return select.from.length > 1 || !readPaths(select).every(isExact);
+}
+
+/** Asks the groups for the types of the series that each path of a SELECT matches. */
+async function countPaths(
+  select: SelectStatement,
+  cluster: QueryCluster,
+  options: QueryOptions,
+): Promise<readonly CountedPath[]> {
+  const uses = pathUsesOf(select);
+  const alignByDevice = select.alignByDevice || select.alignByTags !== undefined;
+  const filtersDevices = alignByDevice || pathTagsOf(select, cluster)?.filtersDevices === true;
+  const ownPatterns = ({ text }: PathUse): readonly string[] =>
+    patternsOfPath(text, { ...select, alignByDevice }, options);
+  // `*` also selects deeper devices, and a filter reads the measurements of each selected device.
+  const devices = new Set(
+    uses
+      .filter(({ isSelected }) => isSelected)
+      .flatMap(ownPatterns)
+      .flatMap(devicesOf),
+  );
+  const isPerDevice = ({ isFiltered, text }: PathUse): boolean =>
+    filtersDevices && isFiltered && !text.startsWith("root.");
+  const patterns = uses.map((use) => [
+    ...ownPatterns(use),
+    ...(isPerDevice(use) ? Array.from(devices, (device) => `${device}.${use.text}`) : []),
+  ]);
+  const found = await seriesByPattern([...new Set(patterns.flat())], select, new QueryRun(cluster, options));
+  const pacer = new QueryPacer(options.deadline.clock, options.signal);
+  const counted: CountedPath[] = [];
+  for (const [at, use] of uses.entries()) {
+    if (pacer.isDue) await pacer.pace();
+    const keys = new Map<ResolvedSeries, string[]>();
+    for (const pattern of new Set(patterns[at]))
+      for (const series of found.get(pattern) ?? []) {
+        const known = keys.get(series) ?? (isPerDevice(use) ? [skipKey(use.text, series)] : []);
+        keys.set(series, [...known, skipKey(pattern, series)]);
+      }
+    const unsuitable = Array.from(Map.groupBy(keys.keys(), ({ type }) => type)).flatMap(([type, series]) =>
+      use.expressions.values().every((expression) => suits(expression, use.text, type)) ? [] : series,
+    );
+    counted.push({ ...use, keys, unsuitable: new Set(unsuitable) });
+  }
+  return counted;
+}
+
+async function seriesByPattern(
+  patterns: readonly string[],
+  select: SelectStatement,
+  run: QueryRun,
+): Promise<ReadonlyMap<string, readonly ResolvedSeries[]>> {
+  try {
+    const fragment = {
+      ...plainFragment(run, { patterns, range: ALL_TIMES }, { kind: "countTypes" }),
+      // With `byDevice`, listing the names is not charged any column memory.
+      byDevice: true,
+      pathTags: choiceByTags(select.tagCondition, run.cluster, select),
+    };
+    const replies = await run.openSelect(new Map(groupsOf(run.cluster, patterns).map((group) => [group, fragment])));
+    const found = new Map<string, ResolvedSeries[]>(patterns.map((pattern) => [pattern, []]));
+    for (const series of replies.flatMap((reply) => reply.series))
+      for (const at of series.patterns) found.get(patterns[at] as string)?.push(series);
+    return found;
+  } finally {
+    await run.close();
+  }
+}
+
+/** Returns nothing if the statement itself is wrong, so that it keeps its error. */
+function skipsOf(select: SelectStatement, paths: readonly CountedPath[], rule: TypeRule): readonly Skip[] {
+  const hasSeries = paths.some(({ isSelected, keys, unsuitable }) => isSelected && keys.size > unsuitable.size);
+  // A front end that names types has checked the statement against all devices, not only the selected ones.
+  const mayLosePath = namesTypes(select) || (select.keepsMissing === true && hasSeries);
+  const lost = paths.filter(({ keys, unsuitable }) => keys.size > 0 && unsuitable.size === keys.size);
+  if (lost.some((path) => !mayLosePath || needsSeveralTypes(path))) return [];
+  const unwanted = new Set(paths.flatMap(({ unsuitable }) => [...unsuitable]));
+  return paths.flatMap(({ keys, unsuitable, sharesColumn }) => {
+    const competing = sharesColumn || rule !== "columns" ? keys.keys().filter((one) => !unsuitable.has(one)) : [];
+    const outnumbered = Map.groupBy(competing, ({ measurement }) => measurement)
+      .values()
+      .flatMap((series) => minorityOf(series, rule, (one) => unwanted.has(one)));
+    return [...unsuitable, ...outnumbered].map((series) => ({
+      series,
+      keys: keys.get(series) ?? [],
+      reason: unsuitable.has(series) ? UNSUITABLE : OUTNUMBERED,
+    }));
+  });
+}
+
+/** True if each expression suits some of the path's series, as in `v > 1 OR v = 'n/a'`. */
+function needsSeveralTypes({ text, expressions, keys }: CountedPath): boolean {
+  const types = [...new Set(keys.keys().map(({ type }) => type))];
+  return expressions.values().every((expression) => types.some((type) => suits(expression, text, type)));
+}
+
+function withNotes(result: QueryResult, skips: readonly Skip[]): QueryResult {
+  const distinct = new Map(skips.map((skip) => [skip.series.path, skip]));
+  const groups = Map.groupBy(distinct.values(), ({ series, reason }) => `${series.type} ${reason}`);
+  const skipNotes = Array.from(groups.values(), (group) => {
+    const { series: first, reason } = group[0] as Skip;
+    const count = countOf(group.map(({ series }) => series));
+    const examples = group
+      .map(({ series }) => withShortPaths(series.path))
+      .sort()
+      .slice(0, MAX_EXAMPLES);
+    const more = count > examples.length ? ` and ${count - examples.length} more` : "";
+    return `skipped ${count} ${typeName(first.type)} series (${examples.join(", ")}${more}): ${reason}`;
+  }).sort();
+  const misleading = new Set(Array.from(distinct.keys(), (path) => `${NO_SERIES} ${path}`));
+  const others = result.notes?.filter((note) => !misleading.has(note)) ?? [];
+  return { ...result, notes: [...skipNotes, ...others], skipNotes };
+}
