@@ -21,6 +21,12 @@ it("a text among numbers fails a query as before, and is skipped after the last 
   await session.execute("INSERT INTO root.raw.odd(time, v) VALUES (1, 'n/a')");
   expect(await refusal(rows())).toMatch(/^SQL_SEMANTIC: .*root.raw.odd.v is TEXT/);
 
+  // The target of the long tag is too long for the released nodes, and the other set is written all the same.
+  for (const host of ["a".repeat(1000), "b"])
+    await session.execute(`INSERT INTO root.tags.m.host:${host}(time, v) VALUES (1, 1)`);
+  const into = "SELECT v INTO root.a_longer_name.m(v) FROM root.tags.m.** ALIGN BY TAGS(host)";
+  expect(await refusal(session.execute(into))).toMatch(/^PATH_INVALID: .*INTO has written 1 points/);
+
   for (const node of others) {
     await node.stop();
     await node.start("today");

@@ -177,15 +177,18 @@ describe("a continuous query with ALIGN BY TAGS", () => {
     expect(counts.length).toBeGreaterThan(12);
   });
 
-  it("describes its targets, and refuses what its runs cannot compute", async () => {
+  it("describes its targets, and warns of what its runs cannot compute", async () => {
     const at = await running();
     await at.sql("INSERT INTO root.raw.m.host:a(time, v) VALUES (1, 1)");
-    const create = (item: string, target: string, rest: string) =>
-      at.execute(`CREATE CQ q BEGIN ${select(item, target, "raw", rest)} END`);
-    await expect(create("sum(v)", "q", "GROUP BY time(1h) FILL(0)")).rejects.toThrow("fill when reading");
-    await expect(create("cumulative_sum(sum(v))", "q", "GROUP BY time(1h)")).rejects.toThrow("cumulative_sum");
-    await expect(create("sum(v)", "raw", "GROUP BY time(1h)")).rejects.toThrow("reads what it writes");
-    const notes = (await create("sum(v)", "q", "GROUP BY time(1h, 15m)")).notes.join("\n");
+    const create = async (item: string, target: string, rest: string) => {
+      const { notes } = await at.execute(`CREATE CQ q BEGIN ${select(item, target, "raw", rest)} END`);
+      await at.sql("DROP CQ q");
+      return notes.join("\n");
+    };
+    expect(await create("sum(v)", "q", "GROUP BY time(1h) FILL(0)")).toMatch(/^warning: .*fill when reading/);
+    expect(await create("cumulative_sum(sum(v))", "q", "GROUP BY time(1h)")).toMatch(/^warning: .*cumulative_sum/);
+    expect(await create("sum(v)", "raw", "GROUP BY time(1h)")).toMatch(/^warning: .*reads what it writes/);
+    const notes = await create("sum(v)", "q", "GROUP BY time(1h, 15m)");
     expect(notes).toContain("for each tag set: root.q.m.host:*.v");
     expect(notes).toContain("the step between windows, not an offset");
   });

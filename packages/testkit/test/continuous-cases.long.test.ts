@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { splitStatements } from "@ringtide/sql";
 import { describe, expect, it } from "vitest";
-import { backingUp, refusal } from "../../../test/support/backing-up.ts";
+import { backingUp } from "../../../test/support/backing-up.ts";
 import { EPOCH_MS, type SimClusterOptions } from "../src/index.ts";
 
 const [HOUR, DAY] = [3_600_000, 86_400_000];
@@ -38,13 +38,6 @@ async function running(options: Partial<SimClusterOptions> = { nodes: 1 }, zone 
       await cluster.run(forMs);
       await cluster.form();
       await cluster.run(4000);
-    },
-    /** Stores a query without the checks of CREATE, as release 0.3.0 did. */
-    store: async (name: string, select: string, resample = "") => {
-      const order = { name, sql: create(name, select, resample), dialect: "ringtide", zone, user: "root" };
-      const created = String(Math.floor(EPOCH_MS + cluster.world.nowMs));
-      const command = { kind: "createContinuousQuery", order: { ...order, created }, salt: "" } as const;
-      await during(Promise.resolve(cluster.node(0).node?.cluster.coordinator.writeMeta(undefined, command)));
     },
   };
 }
@@ -149,14 +142,13 @@ describe("CREATE CONTINUOUS QUERY", () => {
     ["SELECT count(v) * 1 INTO root.t.h(v) FROM root.t.h* GROUP BY (1s)", "", "reads what it writes"],
   ] as const;
 
-  it("refuses what no schedule can compute; stored queries of that kind keep running, and doctor names them", async () => {
+  it("warns of what no schedule can compute; such queries run, and doctor names them", async () => {
     const at = await running();
     await at.fill("root.raw.d", EPOCH_MS, 60);
     await at.fill("root.t.h", 1, 1);
     for (const [number, [select, range, words]] of INEXACT.entries()) {
       const resample = `RESAMPLE EVERY 2s ${range}`;
-      expect(await refusal(at.sql(create("q", select, resample)))).toMatch(new RegExp(`^SQL_SEMANTIC: .*${words}`));
-      await at.store(`q${number}`, select, resample);
+      expect(await at.notes(create(`q${number}`, select, resample))).toMatch(new RegExp(`^warning: .*${words}`));
     }
     await at.cluster.run(5000);
     for (const row of await at.show()) expect(row["points"]).toBeGreaterThan(0);
@@ -167,14 +159,13 @@ describe("CREATE CONTINUOUS QUERY", () => {
     );
   });
 
-  it("refuses a cycle; a stored cycle does not wait for itself", async () => {
+  it("warns of a cycle, which does not wait for itself", async () => {
     const at = await running();
     await at.sql("CREATE TIMESERIES root.c.d.v DOUBLE");
     const counting = (to: string, from: string) =>
       `SELECT count(v) * 1 INTO root.${to}.::(::) FROM root.${from}.** GROUP BY (1s)`;
     await at.sql(create("a", counting("a", "c")), create("b", counting("b", "a")));
-    expect(await refusal(at.sql(create("c", counting("c", "b"))))).toMatch(/^SQL_SEMANTIC: .*reads what it writes/);
-    await at.store("c", counting("c", "b"));
+    expect(await at.notes(create("c", counting("c", "b")))).toMatch(/^warning: .*reads what it writes/);
     await at.cluster.run(5000);
     expect((await at.values("c")).length).toBeGreaterThan(2);
     expect(await at.doctor()).toHaveLength(3);
@@ -189,7 +180,7 @@ describe("CREATE CONTINUOUS QUERY", () => {
     expect(await mean("good", "root.raw.*")).toMatch(/reads 2 series and writes 2: root.good.d.v, root.good.e.v/);
     expect(await mean("misspelt", "root.rav.*")).toMatch(/matches no series.*did you mean root.raw\?/s);
     await mean("never", "root.raw.* WHERE v > 1");
-    expect(await mean("unknown", "root.raw.f")).toMatch(/runs fail until .*root.raw.f.v/);
+    expect(await mean("unknown", "root.raw.f")).toMatch(/matches no series.*root.raw.f.v/s);
     expect(await at.notes(summing("twin", "good", "1s").replace("root.twin", "root.never"))).toMatch(
       /continuous query never may write to the same series/,
     );

@@ -14,6 +14,8 @@ export interface ContinuousProgress {
     readonly emptyRuns: number;
   };
   readonly error?: string;
+  /** The series that a recent run has skipped. The first run after `until` clears it. Requires cluster version 5. */
+  readonly omission?: { readonly text: string; readonly until: string };
   /** Set while the next run fails: `passing` if the cause is transient, `lasting` if it needs operator action. */
   readonly trouble?: "passing" | "lasting";
 }

@@ -90,7 +90,8 @@ function readAssignment({ place, before, node }: CommandFields): Assignment | un
 }
 
 function readNote({ place, attempt, serial, progress }: CommandFields): ProgressNote | undefined {
-  const { next, last, skipped, output, error, trouble }: CommandFields = Object(progress);
+  const { next, last, skipped, output, error, omission, trouble }: CommandFields = Object(progress);
+  const { text, until }: CommandFields = Object(omission);
   const { points, targets, emptyRuns }: CommandFields = Object(output);
   if (!isCount(place) || !isCount(attempt) || !isCount(serial) || !isCount(skipped)) return undefined;
   return {
@@ -101,6 +102,7 @@ function readNote({ place, attempt, serial, progress }: CommandFields): Progress
       skipped,
       ...(isCount(points) && isCount(targets) && isCount(emptyRuns) && { output: { points, targets, emptyRuns } }),
       ...(isText(error, MAX_CONTINUOUS_ERROR_LENGTH) && { error }),
+      ...(isText(text, MAX_CONTINUOUS_ERROR_LENGTH) && isTicks(until) && { omission: { text, until } }),
       ...((trouble === "passing" || trouble === "lasting") && { trouble }),
     },
   };

@@ -17,6 +17,7 @@ export function continuousProblems({ continuousQueries = [] }: Evidence): readon
     ({ output }) => output?.targets === 0 || (output?.emptyRuns ?? 0) >= MIN_EMPTY_RUNS,
   );
   const inexact = continuousQueries.filter(({ inexactness }) => inexactness !== undefined);
+  const skipping = continuousQueries.filter(({ omission }) => omission !== undefined);
   const waiting = ({ name }: ContinuousState) => {
     const [first, ...others] = continuousQueries.filter(({ waitsFor }) => waitsFor?.order.name === name);
     if (first === undefined) return "";
@@ -36,6 +37,13 @@ export function continuousProblems({ continuousQueries = [] }: Evidence): readon
       problem: "continuous-query-behind",
       text,
       advice: "if the lag in SHOW CONTINUOUS QUERIES grows, make the query read less or run less often, or use DISCARD",
+      commands: SHOW_QUERIES,
+    })),
+    ...named(skipping, ({ omission = "" }) => omission).map((text) => ({
+      problem: "continuous-query-skips-series",
+      text,
+      advice:
+        "it writes all other series. Correct the sender and the series, or exclude them from the query; then fill the gap with SELECT INTO (docs/continuous-queries.md)",
       commands: SHOW_QUERIES,
     })),
     ...named(idle, ({ output }) =>

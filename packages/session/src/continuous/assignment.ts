@@ -19,6 +19,7 @@ export interface RunOutcome {
   /** True if the run skipped windows that no earlier run has written. */
   readonly isIncomplete?: boolean;
   readonly warning?: string;
+  readonly omission?: ContinuousProgress["omission"];
 }
 
 /** The state of a continuous query on the node that runs it, for one attempt (one assignment by the meta group). */
@@ -63,8 +64,11 @@ export class Assignment {
   }
 
   /** Records a run as complete. Call it only after all its points are written. */
-  done(border: bigint, schedule: Schedule, { output, isIncomplete, warning }: RunOutcome = {}): void {
-    const { trouble: _, ...progress } = this.#progress;
+  done(border: bigint, schedule: Schedule, { output, isIncomplete, warning, omission }: RunOutcome = {}): void {
+    const { trouble: _, omission: earlier, ...progress } = this.#progress;
+    // A run without output has not looked at the series.
+    const isOver = earlier !== undefined && output !== undefined && BigInt(earlier.until) < border;
+    const reported = omission ?? (isOver ? undefined : earlier);
     this.#failure = undefined;
     this.#pauseMs = FIRST_PAUSE_MS;
     const hasWritten = output?.points !== 0 || progress.output?.emptyRuns === 0;
@@ -76,6 +80,7 @@ export class Assignment {
       skipped: progress.skipped + (isIncomplete === true ? 1 : 0),
       ...(output !== undefined && { output: { ...output, emptyRuns } }),
       ...(warning !== undefined && { error: shortened(warning) }),
+      ...(reported !== undefined && { omission: { ...reported, text: shortened(reported.text) } }),
     });
   }
 

@@ -93,15 +93,12 @@ export class ContinuousQueries {
     const { chains } = this.#parts;
     await chains.follow();
     const inexactness = definition.inexactness ?? (chains.feedsItself(definition, name) ? FEEDS_ITSELF : undefined);
-    // IoTDB clients may create whatever their release accepts.
-    if (inexactness !== undefined && dialect.name === "ringtide")
-      throw new RingtideError("SQL_SEMANTIC", `this continuous query ${inexactness}`);
     const chainNotes = this.#notesOnChains(session, definition, name);
     const salt = saltOf(principal.credential ?? "");
     const { affected } = await cluster.coordinator.writeMeta(id, { kind: "createContinuousQuery", order, salt });
     const notes = [
+      ...(inexactness === undefined ? [] : [`warning: continuous query ${name} ${inexactness}`]),
       ...(await tryQuery(this.#options, this.#parts, { session, request, definition })),
-      ...(inexactness === undefined ? [] : [`continuous query ${name} ${inexactness}`]),
       ...notesOnWindows(statement.body.select, { sql, zone, precision: this.#options.precision, nowMs }),
       ...notesOnIntegral(statement.body.select),
       ...chainNotes,

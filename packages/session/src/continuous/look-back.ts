@@ -1,4 +1,4 @@
-import { hasCode, Pacer } from "@ringtide/common";
+import { Pacer } from "@ringtide/common";
 import { earlier, later, type QueryResult, type ResultSources, type SourcedColumn } from "@ringtide/query";
 import { callOf, roughTicks, type SelectStatement, seriesIn } from "@ringtide/sql";
 import { type ColumnBatch, columnAt, isPresent, MIN_TIME, timeAt, valueAt } from "@ringtide/tsfile";
@@ -208,22 +208,17 @@ export class LookBack {
     see: (batch: ColumnBatch, device: string | undefined, sources: ResultSources) => void,
   ): Promise<void> {
     this.#queries++;
-    try {
-      await this.#parts.ask(select, async (result) => {
-        const sources = result.sources?.();
-        const pacer = new Pacer(this.#parts.options.clock);
-        for await (const batch of result.batches) {
-          if (batch.rows === 0 || sources === undefined) continue;
-          for (const [device, rows] of rowsBySource(batch, select)) {
-            see(rows, device, sources);
-            if (pacer.isDue) await pacer.pace();
-          }
+    await this.#parts.ask(select, async (result) => {
+      const sources = result.sources?.();
+      const pacer = new Pacer(this.#parts.options.clock);
+      for await (const batch of result.batches) {
+        if (batch.rows === 0 || sources === undefined) continue;
+        for (const [device, rows] of rowsBySource(batch, select)) {
+          see(rows, device, sources);
+          if (pacer.isDue) await pacer.pace();
         }
-      });
-    } catch (error) {
-      // This reads only some of the run's series. The run itself reports a missing one if that matters.
-      if (!hasCode(error, "PATH_NOT_FOUND")) throw error;
-    }
+      }
+    });
   }
 }
 

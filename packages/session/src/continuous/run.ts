@@ -1,13 +1,14 @@
-import { hasCode, knows } from "@ringtide/common";
+import { hasCode, knows, listed, TICKS_PER_MS } from "@ringtide/common";
 import { later } from "@ringtide/query";
-import { formatTimestamp } from "@ringtide/sql";
+import { formatTimestamp, type SelectIntoStatement } from "@ringtide/sql";
 import type { Guard } from "../access/guard.ts";
 import { expiredNote } from "../expired-rows.ts";
-import type { OnTargets, SelectInto } from "../into/select-into.ts";
+import type { IntoOutcome, OnTargets, SelectInto } from "../into/select-into.ts";
 import { skippingOtherTypes } from "../into/wildcard-types.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { Queries } from "../queries.ts";
 import { Session } from "../session.ts";
+import { MAX_LISTED } from "../ttl/scope.ts";
 import type { Assignment, RunOutcome } from "./assignment.ts";
 import type { Definition } from "./definition.ts";
 import { hasNoTime } from "./dependences.ts";
@@ -33,6 +34,8 @@ interface Run {
 
 /** If a run exceeds the query limits after looking back this many times its own range, the next try looks back less. */
 const FAR_BACK = 16n;
+/** A target may be skipped only in the runs that have rows for it, so `doctor` keeps reporting it for this long. */
+const REPORTED_MS = 5n * 60_000n;
 
 /** Computes and writes the rows of one run, as the creator of the query. */
 export async function computeRun(options: SessionServiceOptions, parts: RunParts, run: Run): Promise<RunOutcome> {
@@ -52,7 +55,7 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
   const { wildcardTypes } = skippingOtherTypes(statement.body, dialect.answers, options.cluster.metaState).statement
     .select;
   const ask: Ask = (given, read) => {
-    const select = { ...given, ...(wildcardTypes && { wildcardTypes }) };
+    const select = { ...given, keepsMissing: true as const, ...(wildcardTypes && { wildcardTypes }) };
     const asked = { session, statement: select, request, now: border, watch: guard.watch(principal, select) };
     return queries.use(asked, (query) => read(query.rows));
   };
@@ -68,12 +71,16 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     };
     const limited = limitTargets(options, definition, { rows, newFrom, beginning, beganMs, onSkip });
     const body = statementOver(definition, { start: beginning.from, end: rows.readEnd });
-    const { targets, expired } = await into.run(session, body, request, border, assignment.numbers, limited);
+    const writing = { numbers: assignment.numbers, onTargets: limited, isContinuous: true };
+    const outcome = await despiteMissingSources(body, (one) => into.run(session, one, request, border, writing));
+    const { targets, expired } = outcome;
     if (!lookBack.hasGivenUp) assignment.lookBackLimit = undefined;
     const points = targets.reduce((sum, { written }) => sum + written, 0);
     const output = { points, targets: targets.filter(({ column }) => !column.isMissing).length };
     const since = formatTimestamp(rows.start, options.precision, zone);
+    const omission = omissionOf(outcome, border, options);
     const warnings = [
+      ...notesOnSeries(outcome),
       // The upstream query is not named, because this query's creator may not be allowed to see it.
       isEarly &&
         `the run for the rows from ${since} on stopped waiting for an upstream query because its source rows were about to expire under their TTL: its results lack what that query writes later`,
@@ -83,6 +90,7 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     ].filter((warning) => warning !== false);
     return {
       ...(knows(options.cluster.metaState, "continuousOutput") && { output }),
+      ...(omission !== undefined && { omission }),
       isIncomplete: last !== undefined && newFrom < rows.end && skipsNewRows,
       ...(warnings.length > 0 && { warning: warnings.join("; ") }),
     };
@@ -93,6 +101,38 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     if (isTooMuch && back > FAR_BACK * (rows.readEnd - rows.start)) assignment.lookBackLimit = back / FAR_BACK;
     throw error;
   }
+}
+
+/**
+ * Runs a query's SELECT INTO, and if that fails on its sources, runs it again with empty columns for those that are
+ * missing. It cannot begin with those: INTO may list targets only for the series that exist.
+ */
+export async function despiteMissingSources(
+  body: SelectIntoStatement,
+  run: (statement: SelectIntoStatement) => Promise<IntoOutcome>,
+): Promise<IntoOutcome> {
+  try {
+    // Devices and tag sets often lack a measurement, which needs no report.
+    return { ...(await run(body)), emptyColumns: [] };
+  } catch (error) {
+    if (!hasCode(error, "PATH_NOT_FOUND", "SQL_SEMANTIC", "TYPE_MISMATCH")) throw error;
+    return await run({ ...body, select: { ...body.select, keepsMissing: true } });
+  }
+}
+
+export function notesOnSeries({ skippedSources, skippedTargets, emptyColumns }: IntoOutcome): readonly string[] {
+  const empty = `these columns are empty, because they have no source series: ${listed(emptyColumns, MAX_LISTED)}`;
+  return [...skippedSources, ...skippedTargets, ...(emptyColumns.length > 0 ? [empty] : [])];
+}
+
+function omissionOf(
+  { skippedSources, skippedTargets }: IntoOutcome,
+  border: bigint,
+  { cluster, precision }: SessionServiceOptions,
+): RunOutcome["omission"] {
+  const text = [...skippedSources, ...skippedTargets].join("; ");
+  if (text === "" || !knows(cluster.metaState, "skippedSeries")) return undefined;
+  return { text, until: String(skippedTargets.length > 0 ? border + REPORTED_MS * TICKS_PER_MS[precision] : border) };
 }
 
 /** Returns the query's SELECT INTO restricted to a range. */

@@ -33,6 +33,8 @@ export interface ContinuousState {
   readonly isLate: boolean;
   readonly skipped: number;
   readonly error: string | undefined;
+  /** Describes the series that a recent run has skipped. */
+  readonly omission: string | undefined;
   readonly output: ContinuousProgress["output"];
   /** The upstream query that a due run is waiting for. */
   readonly waitsFor: ContinuousQuery | undefined;
@@ -77,6 +79,7 @@ export async function statesOf(
       ...{ name, user, sql, created: BigInt(created), definition, node: query.node, lagMs, isLate },
       state: stateOf(query, progress, { isReadOnly, isLate, isWaiting: waitsFor !== undefined }),
       output: progress.output,
+      omission: progress.omission?.text,
       waitsFor,
       inexactness: definition && inexactnessNow(definition, chains, cluster),
       lastRange: progress.last === undefined ? undefined : definition?.schedule.rangeOf(BigInt(progress.last)),

@@ -1,5 +1,6 @@
 import { asRingtideError, listed } from "@ringtide/common";
 import { formatTimestamp } from "@ringtide/sql";
+import type { OnTargets } from "../into/select-into.ts";
 import { WriteNumbers } from "../into/write-numbers.ts";
 import type { SessionServiceOptions } from "../options.ts";
 import type { StatementRequest } from "../requests.ts";
@@ -7,7 +8,7 @@ import type { Session } from "../session.ts";
 import { MAX_LISTED } from "../ttl/scope.ts";
 import { isLasting } from "./assignment.ts";
 import type { Definition } from "./definition.ts";
-import { type RunParts, statementOver } from "./run.ts";
+import { despiteMissingSources, notesOnSeries, type RunParts, statementOver } from "./run.ts";
 
 interface Trial {
   readonly session: Session;
@@ -33,28 +34,24 @@ export async function tryQuery(
   const { start } = grid.rowsOf(schedule.rangeOf(schedule.first));
   const statement = statementOver(definition, { start, end: start + 1n });
   const asked = { ...request, numbering: undefined, timeoutMs: TIMEOUT_MS };
+  const onTargets: OnTargets = (targets, sources, missing, skipped) => {
+    const paths = targets.flatMap(({ path, column }) => (column.isMissing ? [] : path));
+    const matched =
+      statement.select.alignByTags === undefined
+        ? `the query now reads ${new Set(sources.series).size} series and writes ${paths.length}: ${listed(paths, MAX_LISTED)}`
+        : `the query writes these series for each tag set: ${listed(paths, MAX_LISTED)}`;
+    notes.push(paths.length > 0 ? matched : "the query matches no series now, and writes nothing until it does");
+    notes.push(...skipped, ...missing);
+    return () => ({ start, end: start });
+  };
+  const how = { numbers: new WriteNumbers(0), onTargets, isContinuous: true };
   try {
-    await into.run(
-      session,
-      statement,
-      asked,
-      schedule.first,
-      new WriteNumbers(0),
-      (targets, sources, missing, skipped) => {
-        const paths = targets.flatMap(({ path, column }) => (column.isMissing ? [] : path));
-        const matched =
-          statement.select.alignByTags === undefined
-            ? `the query now reads ${new Set(sources.series).size} series and writes ${paths.length}: ${listed(paths, MAX_LISTED)}`
-            : `the query writes these series for each tag set: ${listed(paths, MAX_LISTED)}`;
-        notes.push(paths.length > 0 ? matched : "the query matches no series now, and writes nothing until it does");
-        notes.push(...skipped, ...missing);
-        return () => ({ start, end: start });
-      },
-    );
+    const outcome = await despiteMissingSources(statement, (one) => into.run(session, one, asked, schedule.first, how));
+    notes.push(...notesOnSeries(outcome));
   } catch (cause) {
     const error = asRingtideError(cause);
     const effect = isLasting(error) ? "its runs fail until this is corrected" : "its dry run failed";
     notes.push(`the query was created, but ${effect}: ${error.message}`);
   }
-  return [...notes, `its first run is at ${time(schedule.first)}, and its results begin at ${time(start)}`];
+  return [...new Set(notes), `its first run is at ${time(schedule.first)}, and its results begin at ${time(start)}`];
 }

@@ -1,8 +1,11 @@
+import { RingtideError } from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
 import type { ResultSet } from "@ringtide/query";
 import {
+  blockBatch,
   type Column,
   type ColumnBatch,
+  canWiden,
   castColumn,
   columnAt,
   countBits,
@@ -19,6 +22,8 @@ import {
   typeName,
   valueAt,
 } from "@ringtide/tsfile";
+import { exactNumbers } from "./exact-numbers.ts";
+import type { SkippedTargets } from "./skipped-targets.ts";
 import type { Target } from "./targets.ts";
 
 const BLOCK_ROWS = 8192;
@@ -31,9 +36,11 @@ export interface TargetBlock {
   readonly block: DeviceBlock;
   readonly targets: readonly Target[];
   readonly points: readonly number[];
+  readonly encoderVersion: EncoderVersion;
 }
 
 export interface BlockStyle extends Pick<ResultSet, "timesOrdered" | "descending"> {
+  readonly skipped: SkippedTargets;
   readonly encoderVersion: EncoderVersion;
 }
 
@@ -68,16 +75,47 @@ export class TargetBlocks {
 /** Returns the blocks for targets of one device and one range. */
 export function* blocksOfDevice(
   rows: ColumnBatch,
-  targets: readonly Target[],
-  { descending, encoderVersion }: BlockStyle,
+  all: readonly Target[],
+  { descending, encoderVersion, skipped }: BlockStyle,
 ): Generator<TargetBlock> {
+  const targets = all.filter((target) => !skipped.has(target));
+  if (targets.length === 0) return;
   const columns = targets.map(({ place }) => columnAt(rows, place));
   // Aggregates without windows have no timestamp, and are written at time 0.
   const times = rows.times ?? { base: 0n, offsets: new Float64Array(rows.rows) };
   const batch = rowsWithValues({ rows: rows.rows, times, columns });
   const ascending = batch.rows < 2 ? batch : sortBatchByTime(descending ? reverseBatch(batch) : batch);
-  for (const part of inBlockSizes(rowsWithin(ascending, targets[0]?.range)))
-    yield encode(part, targets, encoderVersion);
+  const converted = withTargetTypes(rowsWithin(ascending, targets[0]?.range), targets, skipped);
+  for (const part of inBlockSizes(converted)) yield encode(part, targets, encoderVersion);
+}
+
+function withTargetTypes(batch: ColumnBatch, targets: readonly Target[], skipped: SkippedTargets): ColumnBatch {
+  if (targets.every(({ type }, at) => type === columnAt(batch, at).type)) return batch;
+  const columns = targets.map((target, at) => {
+    const { path, type } = target;
+    const own = columnAt(batch, at);
+    const [have, want] = [typeName(own.type), typeName(type)];
+    if (have === want || canWiden(have, want)) return castColumn(own, want) ?? own;
+    const { column, unfit } = exactNumbers(own, type);
+    if (unfit === undefined) return column;
+    const message = `INTO: ${path} is ${want}, but its column ${target.column.name} has the value ${unfit}: use CAST, or another target`;
+    const details = { path, have, want, column: target.column.name };
+    skipped.addValues(target, new RingtideError("TYPE_MISMATCH", message, { details }));
+    return column;
+  });
+  return rowsWithValues({ rows: batch.rows, times: batch.times, columns });
+}
+
+/** Returns the blocks with only these targets. */
+export function blocksWith(blocks: readonly TargetBlock[], kept: ReadonlySet<Target>): readonly TargetBlock[] {
+  return blocks.flatMap((whole) => {
+    const targets = whole.targets.filter((target) => kept.has(target));
+    if (targets.length === whole.targets.length) return whole;
+    if (targets.length === 0) return [];
+    const { rows, times, columns: all } = blockBatch(whole.block.block);
+    const columns = all.filter((_, at) => kept.has(whole.targets[at] as Target));
+    return encode(rowsWithValues({ rows, times, columns }), targets, whole.encoderVersion);
+  });
 }
 
 function encode(
@@ -93,14 +131,14 @@ function encode(
     if (count === 0) continue;
     const target = ofColumns[at] as Target;
     targets.push(target);
-    columns.push(castColumn(column, typeName(target.type)) ?? column);
+    columns.push(column);
     points.push(count);
   }
   const { device } = ofColumns[0] as Target;
   const measurements = targets.map(({ measurement }) => measurement);
   const block = encodeBlock({ rows, times, columns }, encoderVersion);
   const meanings = targets.map(({ column }) => column.meaning);
-  return { block: { device, measurements, block, meanings }, targets, points };
+  return { block: { device, measurements, block, meanings }, targets, points, encoderVersion };
 }
 
 function blockKeyOf({ device, range }: Target): string {

@@ -2,8 +2,11 @@ import { type ClusterFront, type ExpiredRows, requireWritable } from "@ringtide/
 import {
   assert,
   type BrokenRule,
+  hasCode,
+  maxPathLengthOf,
   Pacer,
   PathPattern,
+  pathTooLongError,
   RingtideError,
   randomId,
   splitPath,
@@ -20,11 +23,13 @@ import type { Queries, WorkingQuery } from "../queries.ts";
 import type { StatementRequest, StatementResult } from "../requests.ts";
 import type { Session } from "../session.ts";
 import { type BlockStyle, type TargetBlock, TargetBlocks } from "./blocks.ts";
+import { isNumeric } from "./exact-numbers.ts";
 import { pathsOf } from "./paths.ts";
 import { PatternIndex } from "./pattern-index.ts";
 import { showWritten } from "./report.ts";
 import { SetBlocks } from "./set-blocks.ts";
 import { SetTargets } from "./set-targets.ts";
+import { SkippedTargets } from "./skipped-targets.ts";
 import { bytesOf, TargetWriter } from "./target-writer.ts";
 import { bytesOfTargets, type RangeOf, TARGET_BYTES, type Target, targetsOf } from "./targets.ts";
 import { skippingOtherTypes } from "./wildcard-types.ts";
@@ -48,15 +53,32 @@ interface Output {
   readonly isRead: boolean;
 }
 
+interface RunOptions {
+  readonly numbers: WriteNumbers;
+  readonly onTargets: OnTargets | undefined;
+  /** Nobody sees the error of a continuous query in time, so its run succeeds without the targets that it cannot write. */
+  readonly isContinuous: boolean;
+}
+
+export interface IntoOutcome {
+  readonly targets: readonly Target[];
+  readonly expired: ExpiredRows | undefined;
+  /** Notes on the series that were not read, and on those that were not written. */
+  readonly skippedSources: readonly string[];
+  readonly skippedTargets: readonly string[];
+  /** The names of the columns whose series do not exist. */
+  readonly emptyColumns: readonly string[];
+}
+
 /** One execution of a statement. */
-interface Run {
+interface Run extends RunOptions {
+  readonly skipped: SkippedTargets;
   readonly session: Session;
   readonly statement: SelectIntoStatement;
   readonly request: StatementRequest;
   readonly writer: TargetWriter;
   readonly query: WorkingQuery;
   readonly pacer: Pacer;
-  readonly onTargets: OnTargets | undefined;
   /** Notes about the statement itself. */
   readonly notes: readonly string[];
 }
@@ -85,19 +107,15 @@ export class SelectInto {
     const numbers = this.#unusedNumbers.pop() ?? new WriteNumbers(randomId(this.#options.random));
     try {
       const notes: string[] = [];
-      const { targets, expired } = await this.run(
-        session,
-        statement,
-        request,
-        now,
-        numbers,
-        (_, __, ofQuery, ofStatement) => {
-          notes.push(...ofStatement);
-          // A misspelled key would otherwise merge all sets unnoticed, because the result does not list them.
-          if (statement.select.alignByTags !== undefined) notes.push(...ofQuery);
-          return () => undefined;
-        },
-      );
+      const onTargets: OnTargets = (_, __, ofQuery, ofStatement) => {
+        notes.push(...ofStatement);
+        // A misspelled key would otherwise merge all sets unnoticed, because the result does not list them.
+        if (statement.select.alignByTags !== undefined) notes.push(...ofQuery);
+        return () => undefined;
+      };
+      const how = { numbers, onTargets, isContinuous: false };
+      const { targets, expired, skippedSources } = await this.run(session, statement, request, now, how);
+      if (statement.select.alignByTags === undefined) notes.push(...skippedSources);
       if (expired !== undefined) notes.push(expiredNote(expired, this.#options.precision, session.zone));
       const { writes, lists } = session.dialect;
       if (writes.separatesQueries)
@@ -121,22 +139,22 @@ export class SelectInto {
     written: SelectIntoStatement,
     request: StatementRequest,
     now: bigint,
-    numbers: WriteNumbers,
-    onTargets?: OnTargets,
-  ): Promise<{ readonly targets: readonly Target[]; readonly expired: ExpiredRows | undefined }> {
+    how: RunOptions,
+  ): Promise<IntoOutcome> {
     const { cluster, clock } = this.#options;
     requireWritable(cluster.metaState);
     const { statement, notes } = skippingOtherTypes(written, session.dialect.answers, cluster.metaState);
+    // Tag sets have no check before the first write, so the other sets are completed before an error is reported.
+    const skipped = new SkippedTargets(how.isContinuous || statement.select.alignByTags !== undefined);
     const writer = new TargetWriter(async (blocks, isAligned) => {
       await this.#requireRights(session, blocks, request.sql);
-      return numbers.write((id) => cluster.data.write({ kind: "blocks", blocks, isAligned }, id));
-    });
+      return how.numbers.write((id) => cluster.data.write({ kind: "blocks", blocks, isAligned }, id));
+    }, skipped);
     const watch = this.#guard.watch(session.principal, statement.select);
     try {
-      const targets = await this.#queries.use({ session, statement: statement.select, request, now, watch }, (query) =>
-        this.#write({ session, statement, request, writer, query, pacer: new Pacer(clock), onTargets, notes }),
+      return await this.#queries.use({ session, statement: statement.select, request, now, watch }, (query) =>
+        this.#write({ ...how, session, statement, request, writer, skipped, query, pacer: new Pacer(clock), notes }),
       );
-      return { targets, expired: writer.expired };
     } catch (error) {
       throw await writer.explain(error);
     }
@@ -151,8 +169,8 @@ export class SelectInto {
     return rights.require(principal, () => rights.missingForSeries(principal.name, written), sql);
   }
 
-  async #write(run: Run): Promise<readonly Target[]> {
-    const { statement, request, writer, query } = run;
+  async #write(run: Run): Promise<IntoOutcome> {
+    const { statement, request, writer, query, skipped, isContinuous } = run;
     const sources = query.rows.sources?.();
     assert(sources !== undefined, "a SELECT knows its sources");
     const targetBytes = bytesOfTargets(sources);
@@ -162,34 +180,56 @@ export class SelectInto {
         ? await this.#outputOf(run, sources)
         : this.#outputOfSets(run, sources);
     if (isRead) requireFirstAttempt(request);
-    for await (const block of isRead ? await complete(blocks, query, targetBytes) : blocks) {
+    const ready = isRead ? await complete(blocks, query, targetBytes) : blocks;
+    if (!isContinuous) skipped.throwIfAny();
+    for await (const block of ready) {
       query.check();
       await writer.add(block);
     }
     query.check();
     await writer.finish();
-    return targets;
+    // If no target can be written, waiting costs the others nothing, and a corrected query catches up.
+    const hasTarget = targets.some((target) => !target.column.isMissing && !skipped.has(target));
+    if (!isContinuous || !hasTarget) skipped.throwIfAny();
+    return {
+      targets,
+      expired: writer.expired,
+      skippedSources: query.rows.skipNotes ?? [],
+      skippedTargets: skipped.notes,
+      emptyColumns: sources.columns.flatMap(({ name, isMissing }) => (isMissing ? name : [])),
+    };
   }
 
   async #outputOf(run: Run, sources: ResultSources): Promise<Output> {
-    const { session, statement, request, query, pacer } = run;
-    const targets = await targetsOf(statement, sources, pacer);
-    const named = targets.map(({ device, measurement }) => ({ device, measurements: [measurement] }));
-    await this.#requireRights(session, named, request.sql);
+    const { statement, query, pacer, skipped } = run;
+    const targets = await targetsOf(statement, sources, pacer, skipped);
+    await this.#checkPrivileges(targets, run);
     const existing = await this.#fit(targets, run);
     const rangeOf = run.onTargets?.(targets, sources, query.rows.notes ?? [], run.notes);
     for (const target of targets) target.range = rangeOf?.(target);
     return { targets, blocks: this.#blocksOf(targets, run), isRead: await readsAny(existing, sources, run) };
   }
 
+  async #checkPrivileges(targets: readonly Target[], { session, request, skipped }: Run): Promise<void> {
+    const named = targets.map(({ device, measurement }) => ({ device, measurements: [measurement] }));
+    try {
+      await this.#requireRights(session, named, request.sql);
+    } catch (error) {
+      if (!skipped.isEnabled || !hasCode(error, "NO_PERMISSION")) throw error;
+      for (const [at, one] of named.entries())
+        if (this.#guard.rights.missingForSeries(session.principal.name, [one]) !== undefined)
+          skipped.add(targets[at], error);
+    }
+  }
+
   /** The statement has required the privilege on the parent of all targets, so their names need no check here. */
   #outputOfSets(run: Run, sources: ResultSources): Output {
     const { session, statement, query, pacer } = run;
-    const targets = new SetTargets(setIntoOf(statement), sources.columns);
+    const targets = new SetTargets(setIntoOf(statement), sources.columns, run.skipped);
     const blocks = new SetBlocks({
       targets,
       pacer,
-      style: this.#styleOf(query),
+      style: this.#styleOf(run),
       rangeOf: run.onTargets?.(targets.totals, sources, query.rows.notes ?? [], run.notes),
       fit: (some) => this.#fit(some, run),
       timeText: (ticks) => formatTimestamp(ticks, this.#options.precision, session.zone),
@@ -198,16 +238,23 @@ export class SelectInto {
   }
 
   #fit(targets: readonly Target[], run: Run): Promise<ReadonlySet<string>> {
-    return fitToSeries(targets, run, this.#guard, this.#options.cluster.metaState.templates);
+    // During an upgrade, one longer path would fail the lookup of all targets.
+    const maxLength = maxPathLengthOf(this.#options.cluster.metaState);
+    for (const target of targets)
+      if (target.path.length > maxLength) run.skipped.add(target, pathTooLongError(target.path, maxLength));
+    const valid = targets.filter((target) => !run.skipped.has(target));
+    return fitToSeries(valid, run, this.#guard, this.#options.cluster.metaState.templates);
   }
 
-  #styleOf({ rows: { timesOrdered, descending } }: WorkingQuery): BlockStyle {
-    return { timesOrdered, descending, encoderVersion: this.#options.cluster.metaState.encoderVersion };
+  #styleOf({ query, skipped }: Run): BlockStyle {
+    const { timesOrdered, descending } = query.rows;
+    return { timesOrdered, descending, skipped, encoderVersion: this.#options.cluster.metaState.encoderVersion };
   }
 
-  async *#blocksOf(targets: readonly Target[], { query, pacer }: Run): AsyncGenerator<TargetBlock> {
+  async *#blocksOf(targets: readonly Target[], run: Run): AsyncGenerator<TargetBlock> {
+    const { query, pacer } = run;
     if (targets.length === 0) return;
-    const blocks = new TargetBlocks(targets, this.#styleOf(query));
+    const blocks = new TargetBlocks(targets, this.#styleOf(run));
     for await (const batch of query.rows.batches)
       for (const block of blocks.of(batch)) {
         yield block;
@@ -217,40 +264,48 @@ export class SelectInto {
 }
 
 /**
- * Gives existing targets the names and types of their series, and returns the paths of the series to be written. Throws
- * TYPE_MISMATCH if a series cannot store its column.
+ * Gives existing targets the names and types of their series, and returns the paths of the series to be written. A series
+ * that cannot store its column is skipped with TYPE_MISMATCH.
  */
 async function fitToSeries(
   targets: readonly Target[],
-  { session, statement, query }: Run,
+  { session, statement, query, skipped, isContinuous }: Run,
   { rights }: Guard,
   templates: Templates,
 ): Promise<ReadonlySet<string>> {
   const paths = targets.map(({ path }) => path);
   const existing = await query.askLeaders((cluster) => findNamedSeries(paths, cluster, query.options));
   const written = new Set<string>();
-  // With ALIGN BY TAGS, a column's type depends on which devices exist, so it may become narrower between two runs.
-  const castsNumbers = session.dialect.writes.castsNumbers || statement.select.alignByTags !== undefined;
+  // The type of a column that devices share depends on which of them exist, so it may change between two runs.
+  const { alignByTags, alignByDevice, groupByLevels } = statement.select;
+  const convertsNumbers = alignByTags !== undefined || (isContinuous && (alignByDevice || groupByLevels !== undefined));
   for (const target of targets) {
     const { path, column } = target;
     const series = existing.get(path) ?? { ...target, ...newTypeOf(target, templates) };
     const ofDevice = { privilege: "INSERT_TIMESERIES", path: target.device } as const;
     // Aliases need the privilege on the whole device. Keep this text: `iotdb/src/apply-errors.ts` matches it.
     if (series.path !== path && rights.missing(session.principal.name, [ofDevice]) !== undefined)
-      throw new RingtideError("SERIES_EXISTS", `${path} exists as an alias`, { details: { path } });
+      skipped.add(target, new RingtideError("SERIES_EXISTS", `${path} exists as an alias`, { details: { path } }));
     target.measurement = series.measurement;
     if (written.has(series.path))
-      throw new RingtideError("SQL_SEMANTIC", `INTO names ${series.path} twice: once by its alias`, {
-        details: { rule: "intoDuplicateTarget" } satisfies BrokenRule,
-      });
+      skipped.add(
+        target,
+        new RingtideError("SQL_SEMANTIC", `INTO names ${series.path} twice: once by its alias`, {
+          details: { rule: "intoDuplicateTarget" } satisfies BrokenRule,
+        }),
+      );
     written.add(series.path);
-    if (column.isMissing) continue;
+    if (column.isMissing || skipped.has(target)) continue;
     const [have, want] = [typeName(seriesTypeOf(column)), typeName(seriesTypeOf(series))];
-    if (!takes(series, column, castsNumbers))
-      throw new RingtideError(
-        "TYPE_MISMATCH",
-        `INTO: ${path} is ${want}, but its column ${column.name} is ${have}: use CAST, or another target`,
-        { details: { path, have, want, column: column.name } },
+    const isConverted = convertsNumbers && isNumeric(series) && isNumeric(column);
+    if (!isConverted && !takes(series, column, session.dialect.writes.castsNumbers))
+      skipped.add(
+        target,
+        new RingtideError(
+          "TYPE_MISMATCH",
+          `INTO: ${path} is ${want}, but its column ${column.name} is ${have}: use CAST, or another target`,
+          { details: { path, have, want, column: column.name } },
+        ),
       );
     target.type = series.type;
   }

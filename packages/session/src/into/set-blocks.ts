@@ -90,7 +90,8 @@ export class SetBlocks {
   }
 
   /** Plain rows of a set's devices may have the same time, and one value would silently replace the other. */
-  #requireOneValuePerTime(rows: ColumnBatch, { place, path }: Target): void {
+  #requireOneValuePerTime(rows: ColumnBatch, target: Target): void {
+    const { place, path } = target;
     const { times } = rows as SetBatch;
     const column = columnAt(rows, place);
     let last = -1;
@@ -98,12 +99,17 @@ export class SetBlocks {
       if (!isPresent(column, row)) continue;
       const isRepeat =
         last < 0 ? timeAt(times, row) === this.#lastTimes[place] : times.offsets[row] === times.offsets[last];
-      if (isRepeat)
-        throw new RingtideError(
-          "SQL_SEMANTIC",
-          `INTO has several values for ${path} at ${this.#parts.timeText(timeAt(times, row))}, from devices of one tag set: aggregate them with GROUP BY time(), or add the keys that distinguish the devices to ALIGN BY TAGS`,
-          { details: { path } },
+      if (isRepeat) {
+        this.#parts.style.skipped.add(
+          target,
+          new RingtideError(
+            "SQL_SEMANTIC",
+            `INTO has several values for ${path} at ${this.#parts.timeText(timeAt(times, row))}, from devices of one tag set: aggregate them with GROUP BY time(), or add the keys that distinguish the devices to ALIGN BY TAGS`,
+            { details: { path } },
+          ),
         );
+        return;
+      }
       last = row;
     }
     this.#lastTimes[place] = timeAt(times, last);

@@ -1,6 +1,7 @@
 import { MAX_PATH_LENGTH, plainNode, RingtideError, tagNode } from "@ringtide/common";
 import { type SourcedColumn, type TagSet, valuesOfSet } from "@ringtide/query";
 import { SAME, type SetInto } from "@ringtide/sql";
+import type { SkippedTargets } from "./skipped-targets.ts";
 import { namedTwice, requireCount, type Target } from "./targets.ts";
 
 /**
@@ -11,8 +12,10 @@ export class SetTargets {
   /** One for each column, with `*` for the tags' values. It sums up what the column's targets have written. */
   readonly totals: readonly Target[];
   readonly #into: SetInto;
+  readonly #skipped: SkippedTargets;
 
-  constructor(into: SetInto, columns: readonly SourcedColumn[]) {
+  constructor(into: SetInto, columns: readonly SourcedColumn[], skipped: SkippedTargets) {
+    this.#skipped = skipped;
     this.#into = into;
     const { parent, tags, measurements, isAligned } = into;
     const copiesNames = measurements[0] === SAME;
@@ -30,14 +33,26 @@ export class SetTargets {
     });
   }
 
-  /** Returns a target for each of the columns of `totals`. Throws PATH_INVALID if a path is too long. */
+  /** Returns a target for each of the columns of `totals`. One whose path is too long is skipped. */
   of(set: TagSet, totals: readonly Target[]): readonly Target[] {
     const device = this.#deviceOf(valuesOfSet(set));
     return totals.map((total) => {
       const { column, place, measurement, isAligned, type } = total;
       const path = `${device}.${measurement}`;
-      if (path.length > MAX_PATH_LENGTH) throw tooLong(path);
-      return { sourceDevice: set, column, place, path, device, measurement, isAligned, type, written: 0, total };
+      const target = {
+        sourceDevice: set,
+        column,
+        place,
+        path,
+        device,
+        measurement,
+        isAligned,
+        type,
+        written: 0,
+        total,
+      };
+      if (path.length > MAX_PATH_LENGTH) this.#skipped.add(target, tooLong(path));
+      return target;
     });
   }
 

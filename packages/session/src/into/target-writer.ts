@@ -2,7 +2,9 @@ import type { ExpiredRows, Written } from "@ringtide/cluster";
 import { asRingtideError, RingtideError } from "@ringtide/common";
 import type { DeviceBlock } from "@ringtide/engine";
 import { addExpired } from "../expired-rows.ts";
-import type { TargetBlock } from "./blocks.ts";
+import { refusedSeries } from "../partial-writes.ts";
+import { blocksWith, type TargetBlock } from "./blocks.ts";
+import { isErrorOfTarget, type SkippedTargets } from "./skipped-targets.ts";
 import type { Target } from "./targets.ts";
 
 /** The limit on writes in flight. More would crowd out other clients' writes. */
@@ -17,6 +19,7 @@ type Write = (blocks: readonly DeviceBlock[], isAligned: boolean) => Promise<Wri
 /** Writes the blocks of SELECT INTO, and counts the points written to each target. */
 export class TargetWriter {
   readonly #write: Write;
+  readonly #skipped: SkippedTargets;
   readonly #underWay = new Set<Promise<void>>();
   /** The first targets that were written. */
   readonly #named: Target[] = [];
@@ -30,7 +33,8 @@ export class TargetWriter {
   /** Written rows that were already older than the TTL of their target. */
   expired: ExpiredRows | undefined;
 
-  constructor(write: Write) {
+  constructor(write: Write, skipped: SkippedTargets) {
+    this.#skipped = skipped;
     this.#write = write;
   }
 
@@ -69,6 +73,7 @@ export class TargetWriter {
       );
       this.expired = addExpired(this.expired, expired);
     } catch (error) {
+      if (this.#skipped.isEnabled && isErrorOfTarget(error)) return await this.#writeOthers(blocks, error);
       const failure = asRingtideError(error);
       this.#failure ??= failure;
       // Each group accepts or rejects its own devices' blocks, so a rejected write may have partly succeeded.
@@ -79,6 +84,20 @@ export class TargetWriter {
     }
     for (const { targets, points } of blocks)
       for (const [at, target] of targets.entries()) this.#count(target, points[at] ?? 0);
+  }
+
+  /**
+   * Writes rejected blocks again without the targets that caused the error. If the error does not list those, halving
+   * finds them. Groups that have accepted their part get the same points again.
+   */
+  async #writeOthers(blocks: readonly TargetBlock[], error: RingtideError): Promise<void> {
+    const all = [...new Set(blocks.flatMap(({ targets }) => targets))];
+    const listed = new Set(error.code === "SERIES_LIMIT" ? refusedSeries(error).map(({ path }) => path) : []);
+    for (const target of all) if (all.length === 1 || listed.has(target.path)) this.#skipped.add(target, error);
+    const others = all.filter((target) => !this.#skipped.has(target));
+    const half = others.length >>> 1;
+    for (const part of others.length < all.length ? [others] : [others.slice(0, half), others.slice(half)])
+      if (part.length > 0 && this.#failure === undefined) await this.#writeAndCount(blocksWith(blocks, new Set(part)));
   }
 
   #count(target: Target, points: number): void {

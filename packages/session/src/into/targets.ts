@@ -1,4 +1,4 @@
-import { type BrokenRule, type Pacer, RingtideError, splitSeries } from "@ringtide/common";
+import { type BrokenRule, type Pacer, PathPattern, RingtideError, splitSeries } from "@ringtide/common";
 import type { ResultColumn, ResultSources, SourcedColumn } from "@ringtide/query";
 import {
   filledNode,
@@ -10,6 +10,7 @@ import {
   SAME,
   type SelectIntoStatement,
 } from "@ringtide/sql";
+import { isErrorOfTarget, type SkippedTargets } from "./skipped-targets.ts";
 
 /** A series that receives the values of one column (of one device or tag set, with ALIGN BY). */
 export interface Target {
@@ -43,6 +44,9 @@ export const TARGET_BYTES = 512;
 
 type Source = Pick<Target, "sourceDevice" | "column" | "place">;
 
+/** Builds the target of one source. Throws if the placeholders give no valid path for it. */
+type Match = () => Target;
+
 function semantic(message: string, details: BrokenRule): RingtideError {
   return new RingtideError("SQL_SEMANTIC", message, { details });
 }
@@ -51,18 +55,26 @@ export function namedTwice(path: string): RingtideError {
   return semantic(`INTO names ${path} twice: each column needs a series of its own`, { rule: "intoDuplicateTarget" });
 }
 
-/** Returns the targets in device and column order. Throws SQL_SEMANTIC unless each column has its own target. */
+/** Returns the targets in device and column order. Throws SQL_SEMANTIC if INTO has too few or too many. */
 export async function targetsOf(
   statement: SelectIntoStatement,
   sources: ResultSources,
   pacer: Pacer,
+  skipped: SkippedTargets,
 ): Promise<readonly Target[]> {
   const targets = new Map<string, Target>();
   const aligned = new Map<string, boolean>();
-  for (const target of matched(statement, sources)) {
+  for (const match of matched(statement, sources)) {
     if (pacer.isDue) await pacer.pace();
+    const target = validTarget(match, skipped);
+    // FILL could give an empty column values, and with them a type that its source never had.
+    if (target === undefined || (target.column.isMissing && statement.select.keepsMissing === true)) continue;
     const { path, device, isAligned } = target;
-    if (targets.has(path)) throw namedTwice(path);
+    // Nothing tells which source the earlier points came from, so neither is written.
+    if (targets.has(path)) {
+      skipped.add(targets.get(path), namedTwice(path));
+      continue;
+    }
     if (aligned.get(device) === !isAligned)
       throw semantic(`INTO names ${device} both with and without ALIGNED`, { rule: "intoMixedAlignment" });
     targets.set(path, target);
@@ -71,15 +83,33 @@ export async function targetsOf(
   return [...targets.values()];
 }
 
-function matched({ select, into }: SelectIntoStatement, { columns, devices }: ResultSources): Iterable<Target> {
+function validTarget(match: Match, skipped: SkippedTargets): Target | undefined {
+  try {
+    return match();
+  } catch (error) {
+    if (!isErrorOfTarget(error)) throw error;
+    skipped.add(undefined, error);
+    return undefined;
+  }
+}
+
+function matched({ select, into }: SelectIntoStatement, { columns, devices }: ResultSources): Iterable<Match> {
+  if (columns.length === 0 && select.keepsMissing === true) return [];
   if (into.form === "series") {
     const from = nodesOfTarget(select.from[0]?.text ?? "root");
     return ofSeries(into.series, into.isAligned, columns, from);
   }
   if (columns.length === 0 || devices?.length === 0) return [];
-  if (devices === undefined) return byTime(into.devices, columns);
+  if (devices === undefined) return byTime(into.devices, columns, select.keepsMissing === true);
   const isReversed = select.orderBy?.find(({ expression }) => isDevice(expression))?.descending === true;
-  return byDevice(into.devices, columns, isReversed ? devices.toReversed() : devices);
+  // A device that FROM names keeps its position after its series have expired.
+  const named =
+    select.keepsMissing === true
+      ? select.from.map(({ text }) => text).filter((text) => new PathPattern(text).isExact)
+      : [];
+  const all =
+    named.length > 0 && devices.length < into.devices.length ? [...new Set([...devices, ...named])].sort() : devices;
+  return byDevice(into.devices, columns, isReversed ? all.toReversed() : all);
 }
 
 /** A single series with placeholders applies to all columns. */
@@ -88,7 +118,7 @@ function* ofSeries(
   isAligned: boolean,
   columns: readonly SourcedColumn[],
   from: readonly string[],
-): Generator<Target> {
+): Generator<Match> {
   const [first = []] = series;
   const hasWildcards = from.some((node) => node.includes("*"));
   const isForAll = series.length === 1 && first.some(hasPlaceholder) && (hasWildcards || columns.length === 0);
@@ -97,22 +127,29 @@ function* ofSeries(
       rule: "intoSeriesCount",
     });
   for (const [place, column] of columns.entries()) {
-    const nodes = filledNodes(series[place] ?? first, hasWildcards ? seriesOf(column) : from);
-    yield targetAt({ sourceDevice: undefined, column, place }, nodes, isAligned);
+    const source = hasWildcards ? seriesOf(column) : from;
+    yield () =>
+      targetAt({ sourceDevice: undefined, column, place }, filledNodes(series[place] ?? first, source), isAligned);
   }
 }
 
-function* byTime(items: readonly IntoDevice[], columns: readonly SourcedColumn[]): Generator<Target> {
+/** With `isLenient`, a single target such as `root.b.::(mean)` also serves the devices that have appeared since. */
+function* byTime(
+  items: readonly IntoDevice[],
+  columns: readonly SourcedColumn[],
+  isLenient: boolean,
+): Generator<Match> {
   const named = items.flatMap((item) => item.measurements.map((name) => ({ item, name })));
   const hasPlaceholders = named.some(({ name }) => hasPlaceholder(name));
   if (hasPlaceholders && named.length !== 1 && named.length !== columns.length)
     throw semantic(`INTO is ambiguous: it names ${named.length} targets for ${columns.length} columns`, {
       rule: "intoAmbiguous",
     });
-  if (!hasPlaceholders) requireCount(named.length, columns.length);
+  const isForAll = isLenient && named.length === 1 && items.some(({ device }) => device.some(hasPlaceholder));
+  if (!hasPlaceholders && !isForAll) requireCount(named.length, columns.length);
   for (const [place, column] of columns.entries()) {
     const { item, name } = named[place % named.length] as (typeof named)[number];
-    yield targetOf({ sourceDevice: undefined, column, place }, item, name, seriesOf(column));
+    yield () => targetOf({ sourceDevice: undefined, column, place }, item, name, seriesOf(column));
   }
 }
 
@@ -120,7 +157,7 @@ function* byDevice(
   items: readonly IntoDevice[],
   columns: readonly SourcedColumn[],
   devices: readonly string[],
-): Generator<Target> {
+): Generator<Match> {
   const isForAll = items.some(({ device }) => device.some(hasPlaceholder));
   if (!isForAll && items.length !== devices.length)
     throw semantic(`INTO names ${items.length} devices, but the query found ${devices.length}`, {
@@ -134,7 +171,7 @@ function* byDevice(
     for (const [at, column] of columns.entries()) {
       const name = measurements[at % measurements.length] as string;
       // The first column of the batches is the device.
-      yield targetOf({ sourceDevice, column, place: at + 1 }, item, name, [...device, column.series]);
+      yield () => targetOf({ sourceDevice, column, place: at + 1 }, item, name, [...device, column.series]);
     }
   }
 }
