@@ -5,6 +5,7 @@ import type { Reason } from "../rows/device-values.ts";
 export interface Message {
   readonly topic: string;
   readonly payload: Uint8Array;
+  /** True only in a bridge's replay of its retained messages. Any other message with RETAIN is a new reading. */
   readonly isRetained: boolean;
   /** The DUP flag: the client may have sent this message before. */
   readonly isResent: boolean;

@@ -3,6 +3,7 @@ import type { Port } from "@ringtide/rpc";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { BatchWriter } from "../rows/batch-writer.ts";
 import type { Reason } from "../rows/device-values.ts";
+import { EventCounts } from "../rows/event-counts.ts";
 import { Gathering } from "./gathering.ts";
 import { type Message, type Receipt, type Sender, STALL_MS } from "./message.ts";
 import type { Payloads } from "./payloads.ts";
@@ -112,9 +113,9 @@ export class WriteQueue {
 
   /** Counts lost messages with QoS 0, given the topic of each. */
   countDropped(topics: readonly string[], cause: RingtideError): void {
-    const topic = topics.at(-1);
-    if (topic === undefined) return;
-    this.#parts.host.protocols.adjusted("mqtt", "messageDropped", topics.length, withTopic(topic, cause.message));
+    const dropped = new EventCounts<"messageDropped">();
+    for (const topic of topics) dropped.add("messageDropped", 1, withTopic(topic, cause.message), topic);
+    dropped.report((...events) => this.#parts.host.protocols.adjusted("mqtt", ...events));
   }
 
   #append(receipt: Receipt, payloadBytes: number, read: (into: Gathering) => void): void {
