@@ -1,7 +1,7 @@
 import { murmur3 } from "@ringtide/common";
 import type { Name, NameCache } from "./name-cache.ts";
 
-/** The number of lines that are remembered, which take 7 MiB. A power of two. */
+/** The number of lines that are remembered, which take 8 MiB. A power of two. */
 const CAPACITY = 2 ** 17;
 /** The most lines and fields that one line is compared with, so that parsing takes linear time. */
 const MAX_STEPS = 1024;
@@ -23,8 +23,8 @@ export type LineObserver = (key: Name, lastField: Name, time: number, restNanos:
 
 /**
  * Finds collisions among the latest lines of a port, in any order and across batches and requests. The lines are
- * numbered from 1, and kept in a ring buffer with hash chains by device and time. The chains are built only while some
- * timestamps are truncated.
+ * numbered from 1, and kept in a ring buffer with hash chains by device and time. The chains are built only when a line
+ * may collide: some timestamps are truncated, and its time is not the latest of its device.
  */
 export class RecentLines {
   readonly #cache: NameCache;
@@ -40,6 +40,8 @@ export class RecentLines {
   /** The latest line of each hash, and for each line the one before it. */
   readonly #heads = new Float64Array(CAPACITY);
   readonly #previous = new Float64Array(CAPACITY);
+  /** The latest time of the devices with each hash. */
+  readonly #latestTimes = new Float64Array(CAPACITY);
   #oldest = 1;
   #newest = 0;
   #lastChained = 0;
@@ -63,11 +65,18 @@ export class RecentLines {
       this.#requests[slot] = request;
       this.#lines[slot] = line;
       if (restNanos !== 0) this.#lastTruncated = this.#newest;
-      if (this.#lastTruncated < this.#oldest) return;
+      if (this.#advances(key, time) || this.#lastTruncated < this.#oldest) return;
       this.#extendChains();
       const collision = this.#collisionOf(slot);
       if (collision !== undefined) report(collision);
     };
+  }
+
+  #advances(key: Name, time: number): boolean {
+    const device = slotOf(hashOf(key));
+    if (time <= (this.#latestTimes[device] as number)) return false;
+    this.#latestTimes[device] = time;
+    return true;
   }
 
   #nextSlot(): number {
@@ -86,8 +95,7 @@ export class RecentLines {
     for (let number = Math.max(this.#oldest, this.#lastChained + 1); number <= this.#newest; number++) {
       const slot = slotOf(number);
       const key = this.#keys[slot] as Name;
-      key.textHash ??= murmur3(key.text, 0) | 0;
-      const hash = slotOf(Math.imul(key.textHash ^ (this.#times[slot] as number), 0x9e3779b1) >>> 15);
+      const hash = slotOf(Math.imul(hashOf(key) ^ (this.#times[slot] as number), 0x9e3779b1) >>> 15);
       this.#previous[slot] = this.#heads[hash] as number;
       this.#heads[hash] = number;
       this.#isMixed[slot] = 0;
@@ -131,6 +139,11 @@ export class RecentLines {
     }
     return undefined;
   }
+}
+
+function hashOf(key: Name): number {
+  key.textHash ??= murmur3(key.text, 0) | 0;
+  return key.textHash;
 }
 
 function slotOf(number: number): number {
