@@ -1,4 +1,4 @@
-import { randomBytes } from "node:crypto";
+import { hash } from "node:crypto";
 import { connect } from "node:tls";
 import { gzipSync } from "node:zlib";
 import { textResponse } from "@ringtide/http";
@@ -9,6 +9,7 @@ import { authority, certificatesOf } from "../../../test/support/tls.ts";
 import { ask, headOf, MIB, route, serve, UNREAD_MS, until, Wire } from "./support.ts";
 
 const GZIP = { "content-encoding": "gzip" };
+const INCOMPRESSIBLE = Buffer.concat(Array.from({ length: MIB / 64 }, (_, i) => hash("sha512", String(i), "buffer")));
 
 it("refuses 10 GB of zeros after a small part of them", async () => {
   let seenBytes = 0;
@@ -97,7 +98,7 @@ it.each([
   let [sentBytes, isEnded] = [0, false];
   async function* body() {
     try {
-      for (; ; sentBytes += MIB) yield randomBytes(MIB);
+      for (; ; sentBytes += MIB) yield INCOMPRESSIBLE;
     } finally {
       isEnded = true;
     }

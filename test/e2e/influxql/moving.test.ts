@@ -109,7 +109,7 @@ it("rp renames the only policy of an export", async () => {
 it("an export whose databases or policies would be mixed is refused before anything is written", async () => {
   const databases = exported(["a", "autogen", RAW], ["b.c", "autogen", RAW]);
   expect(await load("db=mixed", databases)).toMatch(/^400 .*line 4: the export has the databases .*a.* and .*b\.c/);
-  expect(await load("db=mixed&rp=year", withTwoPolicies("a"))).toMatch(/^400 .*remove the policy from the URL \(/);
+  expect(await load("db=mixed&rp=year", withTwoPolicies("a"))).toMatch(/^400 .*remove the policy from the URL;/);
   expect(JSON.stringify(await ask(ringtide, "", "SHOW DATABASES"))).not.toContain("mixed");
   const withoutHeader = databases.slice(databases.indexOf("# CONTEXT"));
   expect(await load("db=partly", withoutHeader)).toMatch(/^400 .*Lines before it may have been written/);

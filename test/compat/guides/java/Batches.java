@@ -19,6 +19,8 @@ public class Batches {
       write(client, "type", Point.measurement("type").time(nanosOf(600), TimeUnit.NANOSECONDS).addField("v", "n/a").build());
       write(client, "close", Point.measurement("close").time(nanosOf(599) + 1, TimeUnit.NANOSECONDS).addField("v", 1.0).build());
     }
+    // The timer of the batch writer would keep the process alive.
+    System.exit(0);
   }
 
   static long nanosOf(int point) {
