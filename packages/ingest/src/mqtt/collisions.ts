@@ -1,7 +1,7 @@
 import { ByteCache, crc32c, type Precision, TICKS_PER_MS } from "@ringtide/common";
 import type { Layout, RowBatch } from "../rows/row-batch.ts";
 import type { Reading } from "./gathering.ts";
-import { RecentValues } from "./recent-values.ts";
+import { RecentValues, type Rows } from "./recent-values.ts";
 import { separatingSettings } from "./suggestions.ts";
 import type { JsonObject } from "./values.ts";
 
@@ -9,7 +9,7 @@ const SECONDS_BYTES = 16 * 1024 * 1024;
 /** At any precision, a row that is shifted by this many ticks stays within its second. */
 const MAX_SHIFT = 999;
 /** Bounds the time that one message spends on searching for earlier rows. */
-const MAX_COMPARISONS = 20_000;
+const MAX_COMPARISONS = 500_000;
 
 /** A second in which a path had several rows, and the message that added the last of them. */
 interface BusySecond {
@@ -18,11 +18,10 @@ interface BusySecond {
   readonly serial: number;
 }
 
-/** An object whose values are the rows from `fromRow` to the end of the batch. They share their time. */
-interface AddedObject {
+/** An object and the rows with its values, which share their time. */
+interface AddedObject extends Rows {
   readonly json: JsonObject;
   readonly path: string;
-  readonly fromRow: number;
   readonly isArrival: boolean;
 }
 
@@ -42,27 +41,28 @@ export class Collisions {
   count(fromRow: number, reading: Reading): void {
     const { batch } = reading.into;
     for (let row = fromRow; row < batch.rows; row++) {
-      this.#recent.select(batch, row, row + 1);
-      if (this.#recent.record(batch.timeOf(row)) === "different") this.#reportOverwritten(row, undefined, reading);
+      const rows = { batch, fromRow: row, toRow: row + 1 };
+      const time = batch.timeOf(row);
+      if (this.#recent.recordIfLatest(rows, time)) continue;
+      if (this.#recent.record(rows, time) === "different") this.#reportOverwritten(row, undefined, reading);
     }
   }
 
   /** A clock with whole seconds gives different readings one time, so those get the next free tick. */
   resolve(added: AddedObject, reading: Reading): void {
-    const { fromRow } = added;
-    const { into, state } = reading;
-    const { batch } = into;
-    if (fromRow === batch.rows) return;
+    const { batch, fromRow, toRow, isArrival } = added;
+    const { state } = reading;
+    if (fromRow === toRow) return;
     const recent = this.#recent;
-    const stated = batch.timeOf(fromRow);
-    let time = stated;
-    recent.select(batch, fromRow, batch.rows);
-    if (!added.isArrival && !state.rule.overwrites && stated % this.#ticksPerSecond === 0n) {
-      if (recent.compare(stated) !== "unknown") time += BigInt(this.#shiftOf(added, stated, reading));
-      state.latestMs = Math.max(state.latestMs, Number(stated) / this.#ticksPerMs);
+    let time = batch.timeOf(fromRow);
+    if (!isArrival) state.latestMs = Math.max(state.latestMs, Number(time) / this.#ticksPerMs);
+    if (recent.recordIfLatest(added, time)) return;
+    const mayShift = !isArrival && !state.rule.overwrites && time % this.#ticksPerSecond === 0n;
+    if (mayShift && recent.compare(added, time) !== "unknown") {
+      time += BigInt(this.#shiftOf(added, time, reading));
+      for (let row = fromRow; row < toRow; row++) batch.setTime(row, time);
     }
-    if (time !== stated) for (let row = fromRow; row < batch.rows; row++) batch.setTime(row, time);
-    if (recent.record(time) === "different") this.#reportOverwritten(fromRow, added.json, reading);
+    if (recent.record(added, time) === "different") this.#reportOverwritten(fromRow, added.json, reading);
   }
 
   /** Returns the shift of the row that this one repeats, or else the next free one. */
@@ -77,11 +77,12 @@ export class Collisions {
     const mayBeResent =
       second?.serial !== serial && (reading.isResent || isOld || second?.checksum === reading.checksum);
     // A sender with a finer clock may have used the next tick itself.
-    const isFull = lastShift === MAX_SHIFT || this.#recent.compare(time + BigInt(lastShift + 1)) === "different";
+    const isFull = lastShift === MAX_SHIFT || this.#recent.compare(added, time + BigInt(lastShift + 1)) === "different";
     let isLatest = true;
     for (let shift = lastShift; shift >= 0 && (isLatest || mayBeResent); shift--) {
-      if (shift < lastShift && ++reading.comparisons > MAX_COMPARISONS) break;
-      const comparison = this.#recent.compare(time + BigInt(shift));
+      reading.comparisons += added.toRow - added.fromRow;
+      if (shift < lastShift && reading.comparisons > MAX_COMPARISONS) break;
+      const comparison = this.#recent.compare(added, time + BigInt(shift));
       if (comparison === "same" && !isLatest)
         into.adjusted("repeatSkipped", 1, `${added.path}: a row equals an earlier one of the same second`);
       if (comparison === "same") return shift;

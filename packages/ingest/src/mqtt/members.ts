@@ -2,7 +2,7 @@ import { MAX_PATH_LENGTH, pathTooLongError, plainNode, RingtideError } from "@ri
 import { Layouts, type Reading } from "./gathering.ts";
 import { countValues } from "./json.ts";
 import { MAX_NAMES } from "./message.ts";
-import { guessedValue, isScalar, type JsonObject, type Scalar } from "./values.ts";
+import { guessedValue, isScalar, type Scalar } from "./values.ts";
 
 /** Longer arrays have a limit of their own, so that a waveform cannot get the rest of its message rejected. */
 const SHORT_ARRAY = 16;
@@ -21,8 +21,11 @@ export class Members {
     if (keys.length === 0) into.adjusted("valueSkipped", 1, `${device} has no values`);
     const names: string[] = [];
     const values: Scalar[] = [];
-    for (const key of keys) {
-      const value = (members as JsonObject)[key];
+    // This is faster than reading each member by its key.
+    const all: readonly unknown[] = Object.values(members);
+    for (let i = 0; i < keys.length; i++) {
+      const key = keys[i] as string;
+      const value = all[i];
       if (isScalar(value)) {
         names.push(key);
         values.push(value);

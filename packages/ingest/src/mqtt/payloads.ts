@@ -208,7 +208,9 @@ function formatOf(text: string): Format {
 
 /** Firmware often sends a C string with its null characters. Stored as text, it would fix the type of a new series. */
 function withoutTerminator(payload: Uint8Array): Uint8Array {
-  return payload.at(-1) === 0 ? payload.subarray(0, payload.findLastIndex((byte) => byte !== 0) + 1) : payload;
+  return payload[payload.length - 1] === 0
+    ? payload.subarray(0, payload.findLastIndex((byte) => byte !== 0) + 1)
+    : payload;
 }
 
 function textOf(payload: Uint8Array): string {

@@ -6,7 +6,7 @@ import { countValues, findMember, type Member, take } from "./json.ts";
 import { countNames, Members, requireShort } from "./members.ts";
 import { TIME_KEYS } from "./message.ts";
 import { type Labels, NO_LABELS, pathOf, type RowPath, takeLabels } from "./row-paths.ts";
-import { ARRIVAL } from "./rule-syntax.ts";
+import { ARRIVAL, NO_RULE } from "./rule-syntax.ts";
 import type { PayloadTimes } from "./times.ts";
 import { isObject, isScalar, type JsonObject } from "./values.ts";
 
@@ -80,6 +80,11 @@ export class TopicValues {
 
   #readRow(json: JsonObject, envelope: Envelope, reading: Reading): void {
     const { rule } = reading.state;
+    if (rule === NO_RULE) {
+      const target = reading.state;
+      this.#store({ json, value: undefined, target, time: this.#takeTime(json, target.path, reading) }, reading);
+      return;
+    }
     const labels = takeLabels(json, envelope.labels, reading);
     for (const key of rule.names) if (!labels.has(key)) noteMissing(key, json, reading);
     for (const key of rule.tags) if (!labels.has(key)) noteMissing(key, json, reading);
@@ -122,7 +127,10 @@ export class TopicValues {
     this.#members.add(path, json, time, reading);
     if (into.batch.rows === fromRow && value === undefined && hasOnlyTaken(json))
       into.adjusted("valueSkipped", 1, `${path} has no values`);
-    this.#collisions.resolve({ json, path, fromRow, isArrival: ownTime === undefined }, reading);
+    this.#collisions.resolve(
+      { json, path, batch: into.batch, fromRow, toRow: into.batch.rows, isArrival: ownTime === undefined },
+      reading,
+    );
   }
 }
 

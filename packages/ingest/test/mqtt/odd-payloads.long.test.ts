@@ -136,6 +136,19 @@ it.each([
   expect(plant.said()).toEqual({ valueOverwritten: 1 });
 });
 
+it("an overwritten value is noticed 100,000 values later, also after older ones were forgotten", async () => {
+  const message = (from: number, length: number, v: number) => ({
+    device: `root.mqtt.${topic}`,
+    measurements: ["v"],
+    timestamps: Array.from({ length }, (_, i) => from + i),
+    values: Array.from({ length }, () => [v]),
+  });
+  for (let from = 0; from < 200_000; from += 50_000) await plant.send(topic, message(from, 50_000, 1));
+  for (const from of [100_000, 199_990]) await plant.send(topic, message(from, 10, 2));
+  await plant.send(topic, message(150_000, 50_000 - 10, 1));
+  expect(plant.said()).toEqual({ valueOverwritten: 20 });
+});
+
 describe("local times in the repeated hour", () => {
   const firstMs = Date.UTC(2025, 9, 26);
   const HOUR_MS = 3_600_000;
@@ -145,6 +158,17 @@ describe("local times in the repeated hour", () => {
       for (const [v, minute] of ["00", "30", "00", "30"].entries())
         await plant.send(topic, { Time: `2025-10-26T02:${minute}:00`, v }, { dup });
     expect(await plant.points(topic)).toEqual({ v: [0, 1, 2, 3].map((v) => [firstMs + (v * HOUR_MS) / 2, v]) });
+  });
+
+  it("are told apart by their arrival if they are current", async () => {
+    const live = await Plant.start(1, { time_zone: "Europe/Berlin" });
+    const times = [0, 1].map((hour) => Date.UTC(2026, 9, 25, hour, 30));
+    for (const ms of times) {
+      live.node.cluster.node(0).machine.jumpWall(ms - live.wallMs);
+      await live.node.cluster.run(2000);
+      await live.send(topic, { Time: "2026-10-25T02:30:00", v: 1 });
+    }
+    expect(await live.points(topic)).toEqual({ v: times.map((ms) => [ms, 1]) });
   });
 
   it("are all kept if the value does not change", async () => {
