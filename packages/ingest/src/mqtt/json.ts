@@ -7,8 +7,6 @@ import { guessedValue, INTEGER, type JsonObject, NO_VALUE } from "./values.ts";
 
 /** Shorter JSON is parsed quickly however it is nested. */
 const SHORT_JSON_BYTES = 1024;
-/** Matches what may be an integer that a double cannot hold. Without a quantifier, the search can skip ahead. */
-const LONG_INTEGER = new RegExp(`[^\\d.]${"\\d".repeat(16)}`);
 const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"?/gs;
 /** Matches a string, a word outside strings, a colon without a value, or the end of an object that another follows. */
 const TOKEN = new RegExp(String.raw`${STRING.source}|[^\s"{}[\],:]+|:(?=\s*[,}])|\}(?=\s*\{)`, "gs");
@@ -19,23 +17,25 @@ const SPACE = 0x20;
 export function parsePayload(text: string, reading: Reading): unknown {
   const { payload, into, topic } = reading;
   if (payload.length > SHORT_JSON_BYTES) new JsonShape().check(payload);
+  let valid = text;
   let json: unknown;
   try {
-    json = parseExactly(text, reading);
+    json = JSON.parse(text);
   } catch (error) {
-    json = parseRepaired(text, reading, error);
+    valid = repaired(text);
+    json = parseRepaired(valid, reading, error);
   }
-  const keys = countKeys(json);
+  const found: Survey = { keys: 0, hasLongInteger: false };
+  survey(json, found);
   // The first count is cheaper, but includes some colons within strings.
-  if (countKeyEnds(text) > keys) {
-    const repeated = countKeyEnds(text.replaceAll(STRING, '""')) - keys;
+  if (countKeyEnds(text) > found.keys) {
+    const repeated = countKeyEnds(text.replaceAll(STRING, '""')) - found.keys;
     into.adjusted("valueSkipped", repeated, `topic ${topic}: an object has a key twice, and only the last is stored`);
   }
-  return json;
+  return found.hasLongInteger ? parseExactly(valid, reading) : json;
 }
 
 function parseExactly(text: string, { into, topic }: Reading): unknown {
-  if (!LONG_INTEGER.test(text)) return JSON.parse(text);
   return JSON.parse(text, (key: string, value: unknown, context?: { readonly source?: string }): unknown => {
     const source = context?.source ?? "";
     if (typeof value !== "number" || Number.isSafeInteger(value) || !INTEGER.test(source)) return value;
@@ -50,14 +50,18 @@ function parseExactly(text: string, { into, topic }: Reading): unknown {
   });
 }
 
-function parseRepaired(text: string, reading: Reading, error: unknown): unknown {
+function repaired(text: string): string {
   let hasSeveral = false;
-  const repaired = text.replaceAll(TOKEN, (token) => {
+  const tokens = text.replaceAll(TOKEN, (token) => {
     hasSeveral ||= token === "}";
     return repairedToken(token);
   });
+  return hasSeveral && text.startsWith("{") ? `[${tokens}]` : tokens;
+}
+
+function parseRepaired(text: string, reading: Reading, error: unknown): unknown {
   try {
-    const json = parseExactly(hasSeveral && text.startsWith("{") ? `[${repaired}]` : repaired, reading);
+    const json: unknown = JSON.parse(text);
     reading.into.adjusted("formatGuessed", 1, `topic ${reading.topic}: repaired invalid JSON: ${whyNotJson(error)}`);
     return json;
   } catch {
@@ -85,12 +89,18 @@ function countKeyEnds(text: string): number {
   return count;
 }
 
-function countKeys(json: unknown): number {
-  if (typeof json !== "object" || json === null) return 0;
-  let count = 0;
-  if (Array.isArray(json)) for (const element of json) count += countKeys(element);
-  else for (const key in json) count += 1 + countKeys((json as JsonObject)[key]);
-  return count;
+interface Survey {
+  keys: number;
+  /** True if a number may be an integer that a double cannot hold. */
+  hasLongInteger: boolean;
+}
+
+function survey(json: unknown, found: Survey): void {
+  if (typeof json === "number") found.hasLongInteger ||= Math.abs(json) > Number.MAX_SAFE_INTEGER;
+  if (typeof json !== "object" || json === null) return;
+  const members: readonly unknown[] = Array.isArray(json) ? json : Object.values(json);
+  if (members !== json) found.keys += members.length;
+  for (const member of members) survey(member, found);
 }
 
 /** Counts the scalars and nulls at all depths. */
