@@ -34,6 +34,8 @@ function pathsIn(page: string): string[] {
     if (/[<>$…]|:\/\/|node_modules|\.(?:crt|key)$/.test(word)) return false;
     // The URLs of the web console begin like the name of its package.
     if (word.startsWith("/console/")) return false;
+    // The key of the time in a Shelly message ends like a source file.
+    if (word === "params.ts") return false;
     const [first = "", ...others] = word.replace(/^\.?\//, "").split("/");
     return SOURCE.test(word) || (others.length > 0 && FOLDERS.has(first));
   });
