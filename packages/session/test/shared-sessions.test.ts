@@ -26,7 +26,7 @@ function start(): { readonly sessions: OpenSessions; readonly shared: SharedSess
     random: new SeededRandom(SEED),
     guard: { requireCurrent: () => undefined },
     open: (request) => sessions.open(request),
-    existing: async () => new Set(),
+    existing: async () => new Map(),
     retryCause: () => undefined,
   });
   return { sessions, shared };
