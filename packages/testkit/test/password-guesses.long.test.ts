@@ -52,3 +52,12 @@ it("a sender that repeats an outdated password does not delay the other senders 
   expect(outdated.ms).toBeGreaterThan(3000);
   expect(working).toEqual({ outcome: "accepted", ms: 0 });
 });
+
+it("a full queue also refuses the correct password while a working sender of that host waits in it", async () => {
+  const { during, logIn, guess } = await withCachedPassword();
+  const [, working, wrong, correct] = await during(
+    Promise.all([logIn(GUESSER, "first"), logIn(GUESSER, "secret"), guess(20), logIn(GUESSER, "secret")]),
+  );
+  expect(working.outcome).toBe("accepted");
+  expect(correct).toEqual(wrong.at(-1));
+});

@@ -66,11 +66,16 @@ export class LogInQueue {
     return line !== undefined && (line.waitingGuesses > 0 || this.#clock.monotonicMs() < line.guessDelayEndMs);
   }
 
+  /** Throws OVERLOADED if too many logins of this user and host are waiting. */
+  requireRoom(attempt: LogInAttempt): void {
+    if ((this.#lines.get(keyOf(attempt))?.waiting ?? 0) >= MAX_FOR_USER) throw tooMany();
+  }
+
   /** Runs the check when a slot is free. Throws OVERLOADED if too many logins are waiting. */
   async check(attempt: LogInAttempt, verify: () => Promise<boolean>): Promise<boolean> {
     const { machine, mark, isKnown = false } = attempt;
     const line = this.#lineOf(keyOf(attempt));
-    if (line.waiting >= MAX_FOR_USER) throw tooMany();
+    this.requireRoom(attempt);
     const isGuess = !isKnown && !line.wrong.includes(mark);
     line.waiting++;
     if (isGuess) line.waitingGuesses++;

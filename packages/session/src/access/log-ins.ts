@@ -162,7 +162,11 @@ export class LogIns {
     // Each host has its own delay, so hosts do not share a check.
     const key = `${machine} ${mark}`;
     const running = this.#checks.get(key);
-    if (running !== undefined) return running;
+    if (running !== undefined) {
+      // Otherwise a full queue would refuse every guess at once, except the password of a sender that waits in it.
+      this.#queue.requireRoom(attempt);
+      return running;
+    }
     const check = this.#queue
       .check(attempt, async () => {
         // A fleet logs in with one password from many hosts at once.
