@@ -27,6 +27,8 @@ it.each([
   ["* FROM m", ["1 a 1 5", "1 b null 6", "2 a 3 null"], "b"],
   ["v * 2 FROM m", ["1 2", "2 6"], "b"],
   ["w FROM m WHERE v > 0", ["1 5"], "b"],
+  ["w FROM m WHERE v > 0 OR v = 'n/a'", ["1 5"], "b"],
+  ["w FROM m WHERE v =~ /a/ OR (w > 0 AND v > 0)", ["1 5"], "b"],
   ["w FROM m WHERE v < w", ["1 5"], "b"],
   ["sum(x) FROM (SELECT last(v) AS x FROM m GROUP BY host)", ["0 3"], "b"],
   ["v::string FROM m", ["1 n/a"], "a"],

@@ -10,12 +10,34 @@ export type Condition = Sql | boolean;
 
 /** Translates a WHERE without its conditions on time. A comparison of unlike types is false. */
 export function conditionOf(where: Expression | undefined, operand: (name: Name) => Typed): Condition {
-  const scope: Scope = {
+  if (where === undefined) return true;
+  const withMainType = (name: Name): Typed => ({ ...operand(name), types: [] });
+  let compared: ReadonlySet<string> | undefined;
+  // A query reads a field with one type. In `v > 0 OR v = 'n/a'`, a device with texts must not make it fail for all.
+  const withUsableTypes = (name: Name): Typed => {
+    const typed = operand(name);
+    if ((typed.types?.length ?? 0) < 2) return typed;
+    const paths = compared ?? new Set(comparedPaths(where, scopeOf(withMainType)));
+    compared = paths;
+    return seriesIn(typed.sql).some((path) => paths.has(path.text)) ? withMainType(name) : typed;
+  };
+  return translated(where, scopeOf(withUsableTypes));
+}
+
+/** Returns the paths in those comparisons whose sides have like types. */
+function comparedPaths(condition: Expression, scope: Scope): readonly string[] {
+  if (condition.kind === "binary" && (condition.operator === "and" || condition.operator === "or"))
+    return chainOf(condition, condition.operator, []).flatMap((part) => comparedPaths(part, scope));
+  const sql = translated(condition, scope);
+  return typeof sql === "boolean" ? [] : seriesIn(sql).flatMap((path) => (path.isTag === true ? [] : path.text));
+}
+
+function scopeOf(operand: (name: Name) => Typed): Scope {
+  return {
     operand: (one) =>
       one.kind === "name" ? operand(one) : invalid(one, `invalid function call in condition: ${one.name}()`),
     dividesIntegers: true,
   };
-  return where === undefined ? true : translated(where, scope);
 }
 
 /** Translates the WHERE of a SHOW statement, in which every name is a tag and conditions on time are ignored. */
