@@ -21,7 +21,7 @@ export { printable, printableLines, printableMessage } from "./printable.ts";
 export * from "./privileges.ts";
 export { type RetryOptions, retry } from "./retry.ts";
 export { readSealedJson, sealedJson } from "./sealed-json.ts";
-export { hasSeparator, type NameReading, skipInName } from "./sql-names.ts";
+export { hasSeparator, mayFollowPath, type NameReading, skipInName, withQuotedEnd } from "./sql-names.ts";
 export { endOfQuoted, hasInto, SqlScanner, skipBlank, trimSql } from "./sql-text.ts";
 export * from "./time.ts";
 export { isTransient } from "./transient.ts";

@@ -3,6 +3,8 @@
  * patterns may contain a slash before a star. Elsewhere, the same characters start a comment, mean AND or separate words.
  */
 
+import { isNode } from "./names.ts";
+
 /**
  * - `short`: these characters always end a name, as they did up to release 0.4.0.
  * - `usual`: they belong to the name where ending it would leave a valid statement about another path.
@@ -38,6 +40,12 @@ const AFTER_NAME = new RegExp(
     String.raw`attributes|add|set|drop|rename|upsert|to|on|inf|boolean|int32|int64|float|double|text|string|blob|date|timestamp)\b)`,
   "iy",
 );
+/** What a statement can have after a path. Unlike AFTER_NAME, it lacks common words such as `to` and `in`. */
+const AFTER_PATH = new RegExp(
+  String.raw`[^\S\n]*(?:$|[\n,;]|--|/\*)|\s+(?:\(\s*time|(?:\d\w*|inf|\?)\s*(?:;|$)|` +
+    String.raw`(?:where|s?limit|s?offset|fill|having|without|disable|(?:group|order|align)\s+by)\b)`,
+  "iy",
+);
 const AFTER_TRAILING_SPACE = /$|[\s,;().]/y;
 
 /** No decision looks further back than this, which keeps the scan linear. */
@@ -69,24 +77,42 @@ export function skipInName(text: string, start: number, at: number, reading: Nam
     const isPath = node.length < at - start;
     return isPath && !isClosedComment(text, at) ? at + 2 : at;
   }
-  if (text.startsWith("--", at)) return skipDashes(text, at, node, rest) ?? at;
+  if (text.startsWith("--", at)) return skipDashes(text, at, node, rest, reading) ?? at;
   if (text.startsWith("&&", at)) {
     if (node.includes(":")) return endOfMatch(rest, text, at);
     return reading === "long" ? at + 2 : at;
   }
   if (spacesSeparate) return at;
   const end = endOfMatch(SPACES, text, at);
-  if (text.startsWith("--", end)) return skipDashes(text, end, node, rest) ?? at;
+  if (text.startsWith("--", end)) return skipDashes(text, end, node, rest, reading) ?? at;
   return reading === "long" || endOfMatch(AFTER_TRAILING_SPACE, text, end) >= 0 ? end : at;
 }
 
 /** Returns the end of the name if the dashes at `at` continue its `node`, and undefined if they start a comment. */
-function skipDashes(text: string, at: number, node: string, rest: RegExp): number | undefined {
+function skipDashes(text: string, at: number, node: string, rest: RegExp, reading: NameReading): number | undefined {
   const end = endOfMatch(rest, text, at);
   const attached = text.slice(at, end);
-  if (node === "" || attached.includes(".") || (node.includes(":") && /[^-]/.test(attached))) return end;
+  const [isTag, hasOnlyDashes] = [node.includes(":"), !/[^-]/.test(attached)];
+  if (node === "" || attached.includes(".") || (isTag && !hasOnlyDashes)) return end;
   if (node === "*" || node === "**") return undefined;
+  const next = text.charAt(end);
+  // Dashes before a space start a comment. Tags are an exception, because senders write `--` for a missing value.
+  if (hasOnlyDashes && /\s/.test(next)) return isTag && mayFollowPath(text, end) ? end : undefined;
+  // `a--, b` is a common way to comment out the rest of a list.
+  if (hasOnlyDashes && next === "," && !isTag && reading === "usual") return undefined;
   return endOfMatch(AFTER_NAME, text, end) >= 0 ? end : undefined;
+}
+
+/** True if the text at `at` looks like the rest of a statement after a path, rather than the words of a comment. */
+export function mayFollowPath(text: string, at: number): boolean {
+  return endOfMatch(AFTER_PATH, text, at) >= 0;
+}
+
+/** Puts the last name of a path into backquotes if it ends in dashes, which a space after it would make a comment. */
+export function withQuotedEnd(path: string): string {
+  const at = path.lastIndexOf(".") + 1;
+  const last = path.slice(at);
+  return last.endsWith("--") && isNode(last) ? `${path.slice(0, at)}\`${last}\`` : path;
 }
 
 /** The end of a later comment does not count. */

@@ -1,4 +1,4 @@
-import { asRingtideError, splitSeries } from "@ringtide/common";
+import { asRingtideError, splitSeries, withQuotedEnd } from "@ringtide/common";
 import type { Statement } from "./ast.ts";
 
 /* Decides which deletions the shell and the console confirm first. A path includes everything below it. */
@@ -40,7 +40,7 @@ async function sizeOf(
   const devices = new Set<string>();
   for (const path of paths) {
     const [names, [count]] = await Promise.all([
-      firstColumn(`SHOW TIMESERIES ${path} LIMIT ${SERIES_LOOKED_AT}`),
+      firstColumn(`SHOW TIMESERIES ${withQuotedEnd(path)} LIMIT ${SERIES_LOOKED_AT}`),
       firstColumn(`COUNT TIMESERIES ${path}`),
     ]);
     series += Number(count ?? 0);

@@ -1,3 +1,4 @@
+import { mayFollowPath } from "@ringtide/common";
 import type { IToken } from "chevrotain";
 import { placeOf } from "./operand.ts";
 import { Fault, K, keywordOf, lengthOf, quote, RootPath } from "./tokens.ts";
@@ -37,10 +38,12 @@ export function checkComments(sql: string, tokens: readonly IToken[]): string | 
     const comment = ATTACHED_COMMENT.exec(sql)?.[1];
     if (comment === undefined || !isUnquotedName(sql, token)) continue;
     const hasSpace = /^(?:-+|\/\*+)[ \t\r\n]/.test(comment);
-    if (removes(tokens) && (!hasSpace || LIKE_SQL.test(comment))) throw ambiguous(token);
-    if (hasSpace || comment.startsWith("/*") || token.image.endsWith("*")) continue;
+    const mayBeSql =
+      LIKE_SQL.test(comment) || (comment.startsWith("--") && mayFollowPath(comment.replace(/^-+/, ""), 0));
+    if (removes(tokens) && (!hasSpace || mayBeSql)) throw ambiguous(token);
+    if ((hasSpace && !mayBeSql) || comment.startsWith("/*") || token.image.endsWith("*")) continue;
     const mayBePath = LIKE_SQL.test(comment) || /^\S*\.\S/.test(comment) || /:[^.]*$/.test(token.image);
-    if (token.tokenType === RootPath && mayBePath) throw ambiguous(token);
+    if (token.tokenType === RootPath && !hasSpace && mayBePath) throw ambiguous(token);
     note ??= `the -- after ${quote(token.image)} was read as a comment: ${ADVICE}`;
   }
   return note;

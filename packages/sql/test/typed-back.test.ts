@@ -10,7 +10,10 @@ const NODE = fc.oneof(
   ODD_NAME.map((value) => tagNode("d", value)),
   fc.constant(plainNode("\\t\n\\")),
 );
-const PATH = fc.array(NODE, { minLength: 1, maxLength: 3 }).map((nodes) => `root.db.${nodes.join(".")}`);
+/** Two dashes before a space start a comment. The cases for such paths are below. */
+const PATH = fc
+  .array(NODE, { minLength: 1, maxLength: 3 })
+  .map((nodes) => `root.db.${nodes.join(".")}`.replace(/--$/, "--.v"));
 
 /** Statements with the path as it is typed, and what their trees must have. */
 function usesOf(typed: string, path: string): readonly (readonly [string, object])[] {
@@ -67,12 +70,15 @@ describe("a printed path", () => {
   });
 });
 
-it.each(["a--b", "a--", "a\u00a0b", "a\u3000", "d:a&&b.v", "d.--v", '"a b".c--d'])("%j is a relative name", (name) => {
-  expect(tree(`SELECT avg(${name}) FROM root.a WHERE ${name} > 1`)).toMatchObject({
-    items: [{ expression: ["avg", name] }],
-    where: [">", name, {}],
-  });
-});
+it.each(["a--b", "a--.v", "a\u00a0b", "a\u3000", "d:a&&b.v", "d.--v", '"a b".c--d'])(
+  "%j is a relative name",
+  (name) => {
+    expect(tree(`SELECT avg(${name}) FROM root.a WHERE ${name} > 1`)).toMatchObject({
+      items: [{ expression: ["avg", name] }],
+      where: [">", name, {}],
+    });
+  },
+);
 
 it.each(["root.disk.path:/*.used", "root.disk.path:/var/*/*", "root.x.*--b.v"])("%s is a pattern", (pattern) => {
   const sql = `DELETE FROM ${pattern} WHERE time < 5 /* old */`;
@@ -95,6 +101,13 @@ it.each([
   ["SELECT *--all\nFROM root.**--all\nALIGN BY DEVICE--each", "SELECT * FROM root.** ALIGN BY DEVICE"],
   ["SELECT a\u00a0+\u00a01 FROM root.a\u00a0LIMIT\u00a05", "SELECT a + 1 FROM root.a LIMIT 5"],
   ["SELECT a&&b FROM root.a WHERE root.a.b&&c=true--c", "SELECT a && b FROM root.a WHERE root.a.b && c = true"],
+  ["SELECT a FROM root.a-- WHERE a > 1", "SELECT a FROM root.a"],
+  ["SELECT a FROM root.a-- LIMIT 1; DELETE FROM root.a;", "SELECT a FROM root.a"],
+  ["SELECT a FROM root.a-- ; DELETE FROM root.a;", "SELECT a FROM root.a"],
+  ["SELECT a FROM root.d:a-- in Bob's hall", "SELECT a FROM root.d:a"],
+  ["SELECT a-- as before\n, b-- + 1\n, c--\n, d--, e\nFROM root.a", "SELECT a, b, c, d FROM root.a"],
+  ["DELETE FROM root.a-- 2 days; no more\nWHERE time < 5", "DELETE FROM root.a WHERE time < 5"],
+  ["DELETE FROM root.d:a-- to save space; see above\nWHERE time < 5", "DELETE FROM root.d:a WHERE time < 5"],
 ])("%j means what it did in 0.4.0", (sql, plain) => {
   expect(meaningOf(sql)).toEqual(meaningOf(plain));
   expect(splitStatements(`${sql}\n;`)).toMatchObject({ statements: [expect.any(String)], rest: "" });
@@ -108,9 +121,31 @@ it.each([
   "DELETE FROM root.x.a--old rows",
   "DELETE FROM root.x.a--, root.x.b",
   "DELETE FROM root.x.path:/*log*/ WHERE time < 5",
+  "DELETE FROM root.x.a-- WHERE time < 5",
+  "DELETE FROM root.x.a--\nWHERE time < 5",
+  "DELETE FROM root.x.a-- \r\nWHERE time < 5",
+  "DELETE FROM root.x.a-- -- old rows",
+  "DELETE FROM root.x.a-- ;",
+  "DELETE FROM root.x.d:a-- without a doubt",
   "DROP DATABASE root.a--b c",
   "SET TTL TO root.a--b c\n1000",
   "SELECT v FROM root.x.d:a--b LIMT 5",
 ])("%j is rejected, and does not run on another path", (sql) => {
   expect(errorOf(() => parse(sql, MS)).code).toBe("SQL_SYNTAX");
+});
+
+it.each([
+  ["DELETE FROM root.x.a--;", { paths: ["root.x.a--"] }],
+  ["DELETE FROM root.x.`a--` WHERE time < 5", { paths: ["root.x.a--"], to: { value: 4n } }],
+  ["DELETE FROM root.x.d:-- WHERE time < 5", { paths: ["root.x.d:--"], to: { value: 4n } }],
+  ["SELECT v FROM root.x.a--, root.x.d:a-- LIMIT 7", { from: ["root.x.a--", "root.x.d:a--"], limit: 7 }],
+  ["SELECT a--, abs(b--) FROM root.x", { items: [{ expression: "a--" }, { expression: ["abs", "b--"] }] }],
+  ["SET TTL TO root.x.d:a-- 30d", { path: "root.x.d:a--" }],
+  ["INSERT INTO root.x.d:a-- (time, v) VALUES (1, 1)", { device: "root.x.d:a--" }],
+])("%j has a name that ends in dashes", (sql, expected) => {
+  expect(tree(sql)).toMatchObject(expected);
+});
+
+it("a comment that could be the rest of a query gets a note", () => {
+  expect(parse("SELECT v FROM root.a-- ALIGN BY DEVICE", MS).ambiguity?.note).toContain("was read as a comment");
 });

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { LocalClusterState } from "@ringtide/cli";
 import { connect, type Session, sql } from "@ringtide/client";
-import { splitSeries } from "@ringtide/common";
+import { splitSeries, withQuotedEnd } from "@ringtide/common";
 import { amount } from "@ringtide/testkit/testing";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
@@ -68,7 +68,9 @@ it("every printed path selects, copies and deletes only itself", async () => {
   }
   const copies = await rows("SELECT LAST * FROM root.copy");
   expect(copies.map(([path = "", ...rest]) => [path.replace("copy", "odd"), ...rest])).toEqual(printed);
-  const deletions = printed.flatMap(([path], n) => (n % 2 === 0 ? [] : `DELETE FROM ${path} WHERE time < 5`));
+  const deletions = printed.flatMap(([path = ""], n) =>
+    n % 2 === 0 ? [] : `DELETE FROM ${withQuotedEnd(path)} WHERE time < 5`,
+  );
   await tool("start-cli.sh", "-e", deletions.join("; "));
   expect(await rows("SELECT count(*) FROM root.odd")).toEqual([printed.map((_, n) => (n % 2 === 0 ? "2" : "1"))]);
 });

@@ -12,6 +12,7 @@ import {
   ttlsFor,
   ttlText,
   ttlTopOf,
+  withQuotedEnd,
 } from "@ringtide/common";
 import { blockBatch, type Column, type ColumnBatch, sliceBatch } from "@ringtide/tsfile";
 import { ttlsOf } from "../ttls.ts";
@@ -98,7 +99,7 @@ export class PartWriter {
         : as;
     // Milliseconds, because nodes of earlier releases accept no other unit.
     const value = ttlMs === FOREVER_MS ? "INF" : ttlMs;
-    const set = `SET TTL TO ${target.replace(/!$/, "")} ${value}`;
+    const set = `SET TTL TO ${withQuotedEnd(target.replace(/!$/, ""))} ${value}`;
     say(`${path} had a TTL of ${ttlText(ttlMs)}, which is not restored. To set it, run: ${set}`);
   }
 

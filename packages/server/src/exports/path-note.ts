@@ -1,4 +1,4 @@
-import { asRingtideError } from "@ringtide/common";
+import { asRingtideError, withQuotedEnd } from "@ringtide/common";
 import { NO_SERIES } from "@ringtide/query";
 import type { Principal } from "@ringtide/session";
 import type { Serving } from "../readiness.ts";
@@ -22,7 +22,7 @@ export async function noteOnPath(
       session,
       { kind: "showTimeseries", path: pattern, limit: 1, offset: 0 },
       {
-        ...{ sql: `SHOW TIMESERIES ${path} LIMIT 1`, statementId: 1, numbering: undefined },
+        ...{ sql: `SHOW TIMESERIES ${withQuotedEnd(path)} LIMIT 1`, statementId: 1, numbering: undefined },
         ...{ timeoutMs: TIMEOUT_MS, consistency: "mid", signal: new AbortController().signal },
       },
     );

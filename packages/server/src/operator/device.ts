@@ -1,11 +1,12 @@
-import { splitSeries } from "@ringtide/common";
+import { splitSeries, withQuotedEnd } from "@ringtide/common";
 import { valueAt } from "@ringtide/tsfile";
 import type { Serving } from "../readiness.ts";
 
 /** Returns the path itself, or its device if it is a series. Undefined if there are devices below the path. */
 export async function deviceOf(serving: Serving, path: string): Promise<string | undefined> {
-  if ((await firstOf(serving, `SHOW TIMESERIES ${path} LIMIT 1`)) === path) return splitSeries(path).device;
-  const device = await firstOf(serving, `SHOW DEVICES ${path} LIMIT 1`);
+  if ((await firstOf(serving, `SHOW TIMESERIES ${withQuotedEnd(path)} LIMIT 1`)) === path)
+    return splitSeries(path).device;
+  const device = await firstOf(serving, `SHOW DEVICES ${withQuotedEnd(path)} LIMIT 1`);
   return device === undefined || device === path ? path : undefined;
 }
 
