@@ -37,6 +37,8 @@ export async function backingUp(options: Partial<SimClusterOptions> = {}) {
   await write(1);
   const restoreOn = (node: SimNode, choice?: RestoreChoice) =>
     during(site.restore(node, choice)).finally(() => node.kill());
+  const doctor = (of: typeof cluster) =>
+    during(operate<DoctorReport>(parseAddress(clientAddress(of.node(0).name)), { do: "doctor" }, { net: process.net }));
   return {
     ...{ site, cluster, store, process, during, connect, write, restoreOn, ...own },
     backUp: (changes?: Partial<BackupOptions>, of?: SimCluster) => during(site.backUp(process, changes, of)),
@@ -52,10 +54,8 @@ export async function backingUp(options: Partial<SimClusterOptions> = {}) {
       await restored.form();
       return restored;
     },
-    problems: async (of = cluster) => {
-      const at = parseAddress(clientAddress(of.node(0).name));
-      return (await during(operate<DoctorReport>(at, { do: "doctor" }, { net: process.net }))).problems;
-    },
+    problems: async (of = cluster) => (await doctor(of)).problems,
+    remarks: async () => (await doctor(cluster)).remarks,
   };
 }
 

@@ -187,6 +187,21 @@ describe("a continuous query", () => {
     expect(await at.written()).toEqual(["d.v 2"]);
   });
 
+  it.each([
+    `root.results.::(::) ${HOSTS}`,
+    `root.results.::(::) ${HOSTS} ALIGN BY DEVICE`,
+    `root.results.m(::) ${HOSTS} ALIGN BY TAGS(host)`,
+  ])("notes a text among numbers, but no measurement that is always a text: avg(*) INTO %s", async (rest) => {
+    const at = await running();
+    await at.sql(create(`avg(*) INTO ${rest}`));
+    await at.send({ "host:a.v": 1, "host:a.state": "'on'", "host:b.v": "'n/a'" });
+    expect(await at.written()).toEqual(["m.host:a.v 1"]);
+    const note = "skipped 1 TEXT series (root.raw.m.host:b.v)";
+    expect(await at.status()).toContain(note);
+    expect(JSON.stringify(await at.remarks())).toContain(note);
+    expect(await at.doctor()).toEqual([]);
+  });
+
   it("has an empty column while its source has expired or is a text", async () => {
     const at = await running({ nodes: 1, flags: { expiry_interval_ms: "1000" } });
     await at.sql("CREATE DATABASE root.raw WITH TTL=6s, EXPIRE_SERIES=true");

@@ -187,6 +187,8 @@ export interface SelectStatement {
   readonly tagCondition?: Expression;
   /** If set, a wildcard for the measurement matches only series of these types. Set by SELECT INTO, not by the parser. */
   readonly wildcardTypes?: readonly TypeName[];
+  /** Asks for notes on the series that `wildcardTypes` excludes, if other devices have them with a suitable type. */
+  readonly reportsExcluded?: true;
   /** The series that are not read because of their type. Set by the query package, not by the parser. */
   readonly skipped?: ReadonlySet<string>;
   /** A path without series gives an empty column. Set by continuous queries, which must outlive their sources. */

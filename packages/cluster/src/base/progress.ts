@@ -15,7 +15,12 @@ export interface ContinuousProgress {
   };
   readonly error?: string;
   /** The series that a recent run has skipped. The first run after `until` clears it. Requires cluster version 5. */
-  readonly omission?: { readonly text: string; readonly until: string };
+  readonly omission?: {
+    readonly text: string;
+    readonly until: string;
+    /** Set if the query is meant to skip such series, as `avg(*)` is, so that `doctor` reports no problem. */
+    readonly isRemark?: true;
+  };
   /** Set while the next run fails: `passing` if the cause is transient, `lasting` if it needs operator action. */
   readonly trouble?: "passing" | "lasting";
 }

@@ -91,7 +91,7 @@ function readAssignment({ place, before, node }: CommandFields): Assignment | un
 
 function readNote({ place, attempt, serial, progress }: CommandFields): ProgressNote | undefined {
   const { next, last, skipped, output, error, omission, trouble }: CommandFields = Object(progress);
-  const { text, until }: CommandFields = Object(omission);
+  const { text, until, isRemark }: CommandFields = Object(omission);
   const { points, targets, emptyRuns }: CommandFields = Object(output);
   if (!isCount(place) || !isCount(attempt) || !isCount(serial) || !isCount(skipped)) return undefined;
   return {
@@ -102,7 +102,8 @@ function readNote({ place, attempt, serial, progress }: CommandFields): Progress
       skipped,
       ...(isCount(points) && isCount(targets) && isCount(emptyRuns) && { output: { points, targets, emptyRuns } }),
       ...(isText(error, MAX_CONTINUOUS_ERROR_LENGTH) && { error }),
-      ...(isText(text, MAX_CONTINUOUS_ERROR_LENGTH) && isTicks(until) && { omission: { text, until } }),
+      ...(isText(text, MAX_CONTINUOUS_ERROR_LENGTH) &&
+        isTicks(until) && { omission: { text, until, ...(isRemark === true && { isRemark }) } }),
       ...((trouble === "passing" || trouble === "lasting") && { trouble }),
     },
   };

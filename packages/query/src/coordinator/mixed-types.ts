@@ -4,7 +4,7 @@
  * extra request.
  */
 
-import { knows } from "@ringtide/common";
+import { hasCode, knows } from "@ringtide/common";
 import { type SelectStatement, seriesIn } from "@ringtide/sql";
 import { typeName } from "@ringtide/tsfile";
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type QueryResult } from "../api.ts";
@@ -61,10 +61,11 @@ export async function withMixedTypes(
       return undefined;
     });
   const reads = readsOf(statement);
+  const excluded = statement.reportsExcluded === true ? await excludedSeries(statement, cluster, options) : [];
   const tried = new Set<string>();
   if (!reads.some(namesTypes)) {
     const result = await attempt(filtersFleet(statement) ? { ...statement, skipped: new Set() } : statement);
-    if (result !== undefined) return result;
+    if (result !== undefined) return excluded.length === 0 ? result : withNotes(result, excluded);
     tried.add("");
   }
   const counted = new Map<SelectStatement, readonly CountedPath[]>();
@@ -76,9 +77,30 @@ export async function withMixedTypes(
     if (tried.has(key)) continue;
     tried.add(key);
     const result = await attempt(withSkips(statement, skips));
-    if (result !== undefined) return withNotes(result, all);
+    if (result !== undefined) return withNotes(result, [...excluded, ...all]);
   }
   throw errors[0];
+}
+
+/** Returns the series that `wildcardTypes` excludes, except for the measurements that no device has with a suitable type. */
+async function excludedSeries(
+  { wildcardTypes: _, ...select }: SelectStatement,
+  cluster: QueryCluster,
+  options: QueryOptions,
+): Promise<readonly Skip[]> {
+  const paths = await countPaths(select, cluster, options).catch((error: unknown) => {
+    // The query itself does not hold the names of the excluded series, so their number must not make it fail.
+    if (!hasCode(error, "QUERY_TOO_LARGE")) throw error;
+    return [];
+  });
+  return paths
+    .filter(({ isSelected }) => isSelected)
+    .flatMap(({ keys, unsuitable }) => {
+      const read = new Set(keys.keys().flatMap((series) => (unsuitable.has(series) ? [] : [series.measurement])));
+      return [...unsuitable]
+        .filter(({ measurement }) => read.has(measurement))
+        .map((series) => ({ series, keys: [], reason: UNSUITABLE }));
+    });
 }
 
 /** Returns the SELECTs that read series, rather than the rows of subqueries. */

@@ -1,5 +1,5 @@
 import { durationText } from "@ringtide/common";
-import type { Problem } from "@ringtide/proto";
+import type { Problem, Remark } from "@ringtide/proto";
 import type { ContinuousState } from "@ringtide/session";
 import type { Evidence } from "./facts.ts";
 
@@ -17,7 +17,7 @@ export function continuousProblems({ continuousQueries = [] }: Evidence): readon
     ({ output }) => output?.targets === 0 || (output?.emptyRuns ?? 0) >= MIN_EMPTY_RUNS,
   );
   const inexact = continuousQueries.filter(({ inexactness }) => inexactness !== undefined);
-  const skipping = continuousQueries.filter(({ omission }) => omission !== undefined);
+  const skipping = continuousQueries.filter(({ omission }) => omission !== undefined && omission.isRemark !== true);
   const waiting = ({ name }: ContinuousState) => {
     const [first, ...others] = continuousQueries.filter(({ waitsFor }) => waitsFor?.order.name === name);
     if (first === undefined) return "";
@@ -39,7 +39,7 @@ export function continuousProblems({ continuousQueries = [] }: Evidence): readon
       advice: "if the lag in SHOW CONTINUOUS QUERIES grows, make the query read less or run less often, or use DISCARD",
       commands: SHOW_QUERIES,
     })),
-    ...named(skipping, ({ omission = "" }) => omission).map((text) => ({
+    ...named(skipping, ({ omission }) => omission?.text ?? "").map((text) => ({
       problem: "continuous-query-skips-series",
       text,
       advice:
@@ -62,6 +62,16 @@ export function continuousProblems({ continuousQueries = [] }: Evidence): readon
       commands: SHOW_QUERIES,
     })),
   ];
+}
+
+/** Unrelated devices may use one name for a text and a number, so what `avg(*)` skips need not be a mistake. */
+export function continuousRemarks({ continuousQueries = [] }: Evidence): readonly Remark[] {
+  const skipping = continuousQueries.filter(({ omission }) => omission?.isRemark === true);
+  return named(skipping, ({ omission }) => omission?.text ?? "").map((text) => ({
+    remark: "continuous-query-skips-series",
+    text,
+    advice: "if these series should be numbers, correct their sender and replace them (docs/continuous-queries.md)",
+  }));
 }
 
 function named(states: readonly ContinuousState[], say: (state: ContinuousState) => string): readonly string[] {

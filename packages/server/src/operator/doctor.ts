@@ -4,7 +4,7 @@ import { replicationOf, tolerableFailures } from "../health/replication.ts";
 import type { Serving, Statuses } from "../readiness.ts";
 import { backupProblems } from "./backup-problems.ts";
 import { installationOf } from "./commands.ts";
-import { continuousProblems } from "./continuous-problems.ts";
+import { continuousProblems, continuousRemarks } from "./continuous-problems.ts";
 import { damageProblems } from "./damage-problems.ts";
 import { diskProblems, diskRemarks } from "./disk-problems.ts";
 import { exportProblems } from "./export-problems.ts";
@@ -32,6 +32,7 @@ export async function examine(serving: Serving): Promise<DoctorReport> {
   const remarks = [
     ...nodeRemarks(evidence),
     ...diskRemarks(evidence),
+    ...continuousRemarks(evidence),
     ...protocolRemarks(evidence),
     ...mqttRemarks(evidence),
   ];

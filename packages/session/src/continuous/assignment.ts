@@ -68,7 +68,9 @@ export class Assignment {
     const { trouble: _, omission: earlier, ...progress } = this.#progress;
     // A run without output has not looked at the series.
     const isOver = earlier !== undefined && output !== undefined && BigInt(earlier.until) < border;
-    const reported = omission ?? (isOver ? undefined : earlier);
+    const kept = isOver ? undefined : earlier;
+    // A remark must not replace a problem that is still to be reported.
+    const reported = omission?.isRemark === true ? (kept ?? omission) : (omission ?? kept);
     this.#failure = undefined;
     this.#pauseMs = FIRST_PAUSE_MS;
     const hasWritten = output?.points !== 0 || progress.output?.emptyRuns === 0;

@@ -70,7 +70,8 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
       skipsNewRows = true;
     };
     const limited = limitTargets(options, definition, { rows, newFrom, beginning, beganMs, onSkip });
-    const body = statementOver(definition, { start: beginning.from, end: rows.readEnd });
+    const plain = statementOver(definition, { start: beginning.from, end: rows.readEnd });
+    const body = wildcardTypes === undefined ? plain : reportingExcluded(plain);
     const writing = { numbers: assignment.numbers, onTargets: limited, isContinuous: true };
     const outcome = await despiteMissingSources(body, (one) => into.run(session, one, request, border, writing));
     const { targets, expired } = outcome;
@@ -78,7 +79,7 @@ export async function computeRun(options: SessionServiceOptions, parts: RunParts
     const points = targets.reduce((sum, { written }) => sum + written, 0);
     const output = { points, targets: targets.filter(({ column }) => !column.isMissing).length };
     const since = formatTimestamp(rows.start, options.precision, zone);
-    const omission = omissionOf(outcome, border, options);
+    const omission = omissionOf(outcome, border, options, wildcardTypes !== undefined);
     const warnings = [
       ...notesOnSeries(outcome),
       // The upstream query is not named, because this query's creator may not be allowed to see it.
@@ -125,14 +126,20 @@ export function notesOnSeries({ skippedSources, skippedTargets, emptyColumns }: 
   return [...skippedSources, ...skippedTargets, ...(emptyColumns.length > 0 ? [empty] : [])];
 }
 
+function reportingExcluded(body: SelectIntoStatement): SelectIntoStatement {
+  return { ...body, select: { ...body.select, reportsExcluded: true } };
+}
+
 function omissionOf(
   { skippedSources, skippedTargets }: IntoOutcome,
   border: bigint,
   { cluster, precision }: SessionServiceOptions,
+  expectsOtherTypes: boolean,
 ): RunOutcome["omission"] {
   const text = [...skippedSources, ...skippedTargets].join("; ");
   if (text === "" || !knows(cluster.metaState, "skippedSeries")) return undefined;
-  return { text, until: String(skippedTargets.length > 0 ? border + REPORTED_MS * TICKS_PER_MS[precision] : border) };
+  if (skippedTargets.length > 0) return { text, until: String(border + REPORTED_MS * TICKS_PER_MS[precision]) };
+  return { text, until: String(border), ...(expectsOtherTypes && { isRemark: true }) };
 }
 
 /** Returns the query's SELECT INTO restricted to a range. */

@@ -34,7 +34,7 @@ export interface ContinuousState {
   readonly skipped: number;
   readonly error: string | undefined;
   /** Describes the series that a recent run has skipped. */
-  readonly omission: string | undefined;
+  readonly omission: ContinuousProgress["omission"];
   readonly output: ContinuousProgress["output"];
   /** The upstream query that a due run is waiting for. */
   readonly waitsFor: ContinuousQuery | undefined;
@@ -79,7 +79,7 @@ export async function statesOf(
       ...{ name, user, sql, created: BigInt(created), definition, node: query.node, lagMs, isLate },
       state: stateOf(query, progress, { isReadOnly, isLate, isWaiting: waitsFor !== undefined }),
       output: progress.output,
-      omission: progress.omission?.text,
+      omission: progress.omission,
       waitsFor,
       inexactness: definition && inexactnessNow(definition, chains, cluster),
       lastRange: progress.last === undefined ? undefined : definition?.schedule.rangeOf(BigInt(progress.last)),
