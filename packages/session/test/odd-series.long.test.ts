@@ -202,6 +202,17 @@ describe("a continuous query", () => {
     expect(await at.doctor()).toEqual([]);
   });
 
+  it.each([
+    ["", true],
+    ["ALIGN BY DEVICE", false],
+  ])("gets a warning if a new host would stall it: %s", async (align, stalls) => {
+    const at = await running();
+    const { notes } = await at.answer(create(`sum(v), avg(v) INTO root.results.::(total, mean) ${HOSTS} ${align}`));
+    expect(notes.join().includes("by position")).toBe(stalls);
+    await at.send({ "a.v": 1, "b.v": 1 });
+    expect((await at.status()).includes("standing still")).toBe(stalls);
+  });
+
   it("has an empty column while its source has expired or is a text", async () => {
     const at = await running({ nodes: 1, flags: { expiry_interval_ms: "1000" } });
     await at.sql("CREATE DATABASE root.raw WITH TTL=6s, EXPIRE_SERIES=true");

@@ -1,5 +1,5 @@
-import { asRingtideError, listed } from "@ringtide/common";
-import { formatTimestamp } from "@ringtide/sql";
+import { asRingtideError, hasWildcard, listed } from "@ringtide/common";
+import { formatTimestamp, hasPlaceholder, type SelectIntoStatement } from "@ringtide/sql";
 import type { OnTargets } from "../into/select-into.ts";
 import { WriteNumbers } from "../into/write-numbers.ts";
 import type { SessionServiceOptions } from "../options.ts";
@@ -18,6 +18,8 @@ interface Trial {
 
 /** The query is already created, so the dry run must not delay the response for long. */
 const TIMEOUT_MS = 3000;
+const POSITIONAL =
+  "INTO lists its targets by position, so the query stalls when FROM matches more or fewer devices: use ALIGN BY DEVICE with a target such as root.results.::(a, b)";
 
 /**
  * Dry-runs a new query over one tick, and returns notes on what it matches. Never rejects: sources, targets and
@@ -48,10 +50,21 @@ export async function tryQuery(
   try {
     const outcome = await despiteMissingSources(statement, (one) => into.run(session, one, asked, schedule.first, how));
     notes.push(...notesOnSeries(outcome));
+    if (dependsOnDeviceCount(statement)) notes.push(POSITIONAL);
   } catch (cause) {
     const error = asRingtideError(cause);
     const effect = isLasting(error) ? "its runs fail until this is corrected" : "its dry run failed";
     notes.push(`the query was created, but ${effect}: ${error.message}`);
   }
   return [...new Set(notes), `its first run is at ${time(schedule.first)}, and its results begin at ${time(start)}`];
+}
+
+/** True if FROM can match a new device, for which INTO has no target. */
+function dependsOnDeviceCount({ select, into }: SelectIntoStatement): boolean {
+  if (into.form !== "devices" || (select.alignByTags ?? select.groupByLevels) !== undefined) return false;
+  if (!select.from.some(({ text }) => hasWildcard(text))) return false;
+  const followsDevice = into.devices.some(({ device }) => device.some(hasPlaceholder));
+  if (select.alignByDevice) return !followsDevice;
+  const names = into.devices.flatMap(({ measurements }) => measurements);
+  return names.length > 1 || !(followsDevice || names.some(hasPlaceholder));
 }
