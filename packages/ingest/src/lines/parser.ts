@@ -42,7 +42,9 @@ export interface ParserOptions {
   /** The cluster's time, for lines without a timestamp. A function may return undefined to skip a line. */
   readonly now: bigint | ((device: string) => bigint | undefined);
   /** Returns the time to store for a timestamp, or undefined to skip its line. */
-  readonly replaceTime?: ((device: string, time: number | bigint) => number | bigint | undefined) | undefined;
+  readonly replaceTime?:
+    | ((device: string, time: number | bigint, isSeconds: boolean) => number | bigint | undefined)
+    | undefined;
   readonly refuse: (refusal: LineRefusal) => void;
   /** Gets each line that has a timestamp. */
   readonly observe?: LineObserver | undefined;
@@ -162,7 +164,10 @@ export class LineParser {
     const time = hasTime ? this.#times.read(bytes, timeStart, timeEnd) : this.#now(key.text);
     if (time === undefined && hasTime) return this.#fail(timeOutOfRange(this.#options.unit));
     const { replaceTime } = this.#options;
-    const stored = hasTime && time !== undefined && replaceTime !== undefined ? replaceTime(key.text, time) : time;
+    const stored =
+      hasTime && time !== undefined && replaceTime !== undefined
+        ? replaceTime(key.text, time, this.#times.wasSeconds)
+        : time;
     if (stored === undefined) batch.dropRow();
     else {
       this.#endRow(batch, key.text, stored);

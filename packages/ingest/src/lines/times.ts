@@ -31,6 +31,8 @@ export function isFinerThan(unit: TimeUnit, precision: Precision): boolean {
 export class TimeReader {
   /** The part of the last timestamp that is below that precision. */
   restNanos = 0;
+  /** True if the last timestamp was read as seconds. */
+  wasSeconds = false;
   /** The last timestamp as it was sent if it is in January 1970, and otherwise 0. */
   #early = 0;
   readonly #unit: TimeUnit;
@@ -52,6 +54,7 @@ export class TimeReader {
     if (to - from > MAX_DIGITS) return undefined;
     const isNegative = bytes[from] === MINUS;
     const unit = this.#unit === "auto" ? guessed(digitsOf(bytes, isNegative ? from + 1 : from, to)) : this.#unit;
+    this.wasSeconds = unit === "s";
     const unitNanos = NANOS[unit];
     const point = Math.max(from, to - FRACTION_DIGITS[unit]);
     const seconds = digitsOf(bytes, from, point) * Math.max(1, unitNanos / 1e9);

@@ -54,7 +54,7 @@ export class LinePayloads {
       unit,
       precision: this.#precision,
       now: (device) => this.#arrivalOf(device, device),
-      replaceTime: unit === "auto" ? (device, time) => this.#plausible(device, time) : undefined,
+      replaceTime: unit === "auto" ? (device, time, isSeconds) => this.#plausible(device, time, isSeconds) : undefined,
       refuse: (reason) => this.#refuse(reason),
     });
     this.#parsers.set(unit, parser);
@@ -68,9 +68,9 @@ export class LinePayloads {
     refuse(reading, { code, message: message + advice });
   }
 
-  #plausible(device: string, time: number | bigint): number | bigint | undefined {
+  #plausible(device: string, time: number | bigint, isSeconds: boolean): number | bigint | undefined {
     const { into, nowMs } = this.#reading as Reading;
-    if (isPlausibleNumber(Number(time) / this.#ticksPerMs, nowMs)) return time;
+    if (isPlausibleNumber(Math.round(Number(time) / this.#ticksPerMs), nowMs, isSeconds)) return time;
     const shown = formatTimestamp(BigInt(time), this.#precision, "Z");
     into.adjusted("timeReplaced", 1, `${device}: the timestamp of a line would be ${shown}, which is not plausible`);
     return this.#arrivalOf(device, `${time} ${device}`);

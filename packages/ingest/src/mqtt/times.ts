@@ -20,15 +20,23 @@ const DAY_MS = 86_400_000;
 /** Forecasts and tariffs have times in the future. */
 const MAX_AHEAD_MS = 366 * DAY_MS;
 const FIRST_NUMERIC_MS = Date.UTC(2000, 1);
+/** As milliseconds, dates such as 202612291000 and 261229100000 are earlier than this. */
+const FIRST_HISTORY_MS = Date.UTC(1980, 1);
+/** The epoch of MicroPython and Zigbee. */
+const YEAR_2000_MS = Date.UTC(2000, 0);
 /** Besides 1970, real-time clocks and GPS receivers start in these months. */
-const RESET_MS = [Date.UTC(1980, 0), Date.UTC(2000, 0)];
+const RESET_MS = [Date.UTC(1980, 0), YEAR_2000_MS];
 /** How far the time of a message that was sent just now may differ from the cluster's clock. */
 const LIVE_MS = 5 * MINUTE_MS;
 const CACHE_BYTES = 8 * 1024 * 1024;
 
 /** True if a number whose unit was guessed can be the time of a reading. */
-export function isPlausibleNumber(ms: number, nowMs: number): boolean {
-  return ms >= FIRST_NUMERIC_MS && ms <= nowMs + MAX_AHEAD_MS;
+export function isPlausibleNumber(ms: number, nowMs: number, isSeconds: boolean): boolean {
+  if (ms >= FIRST_NUMERIC_MS) return ms <= nowMs + MAX_AHEAD_MS;
+  // Earlier seconds cannot be told from an uptime in milliseconds. A finer counter rarely ends in three zeros.
+  if (isSeconds || ms % 1000 !== 0) return false;
+  const countsFrom2000 = Math.abs(ms + YEAR_2000_MS - nowMs) <= DAY_MS;
+  return ms >= FIRST_HISTORY_MS && ms < YEAR_2000_MS && !countsFrom2000;
 }
 
 /** A time with a stated unit or offset is believed, unless it is a zero or the maximum of some clock. */
@@ -68,7 +76,7 @@ export class PayloadTimes {
     const { into, nowMs } = reading;
     const { rule } = reading.state;
     const mayBeTicks = this.#precision === "ms" && rule.unit === undefined && Number.isInteger(given);
-    if (mayBeTicks && isPlausibleNumber(given as number, nowMs)) return given as number;
+    if (mayBeTicks && isPlausibleNumber(given as number, nowMs, false)) return given as number;
     const time = this.#parse(given, rule, nowMs);
     if (time === undefined) return undefined;
     const nanos = time.repeatsAfterMs ? this.#inRepeatedHour(time, row, path, reading) : time.nanos;
@@ -169,8 +177,8 @@ function ofNumber(value: number | bigint, rule: Rule, nowMs: number): ParsedTime
   const isGuessed = rule.unit === undefined;
   const unit = UNITS.find((one) => (isGuessed ? value < one.end : one.unit === rule.unit));
   if (unit === undefined) return undefined;
-  const ms = (Number(value) * Number(unit.nanos)) / 1e6;
-  if (!(isGuessed ? isPlausibleNumber(ms, nowMs) : isPlausibleStated(ms))) return undefined;
+  const ms = Math.round((Number(value) * Number(unit.nanos)) / 1e6);
+  if (!(isGuessed ? isPlausibleNumber(ms, nowMs, unit.unit === "s") : isPlausibleStated(ms))) return undefined;
   const guess = isGuessed && unit.unit !== "ms" ? `was read as ${unit.name}` : undefined;
   if (typeof value === "bigint") return { nanos: value * unit.nanos, guess };
   // Below a microsecond, the fraction of a double is rounding noise.
