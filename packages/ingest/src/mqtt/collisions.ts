@@ -10,6 +10,8 @@ const SECONDS_BYTES = 16 * 1024 * 1024;
 const MAX_SHIFT = 999;
 /** Bounds the time that one message spends on searching for earlier rows. */
 const MAX_COMPARISONS = 500_000;
+/** The readings of one second follow each other. A sender that returns from a time this far away corrects a value. */
+const CORRECTION_STEP_MS = 60_000;
 
 /** A second in which a path had several rows, and the message that added the last of them. */
 interface BusySecond {
@@ -55,14 +57,31 @@ export class Collisions {
     if (fromRow === toRow) return;
     const recent = this.#recent;
     let time = batch.timeOf(fromRow);
-    if (!isArrival) state.latestMs = Math.max(state.latestMs, Number(time) / this.#ticksPerMs);
+    const ms = Number(time) / this.#ticksPerMs;
+    const stepMs = Math.abs(ms - (state.previousMs ?? ms));
+    if (!isArrival) {
+      state.latestMs = Math.max(state.latestMs, ms);
+      state.previousMs = ms;
+    }
     if (recent.recordIfLatest(added, time)) return;
     const mayShift = !isArrival && !state.rule.overwrites && time % this.#ticksPerSecond === 0n;
     if (mayShift && recent.compare(added, time) !== "unknown") {
+      if (stepMs >= CORRECTION_STEP_MS && this.#isCorrection(added, time, reading)) {
+        this.count(fromRow, reading);
+        return;
+      }
       time += BigInt(this.#shiftOf(added, time, reading));
       for (let row = fromRow; row < toRow; row++) batch.setTime(row, time);
     }
     if (recent.record(added, time) === "different") this.#reportOverwritten(fromRow, added.json, reading);
+  }
+
+  /** Call after `compare`. Rules out the other reasons for which a topic returns to an earlier second. */
+  #isCorrection({ json, path, batch, fromRow }: AddedObject, time: bigint, reading: Reading): boolean {
+    // Local times repeat when clocks go back, and the sensors of one topic may have different clocks.
+    if (reading.hasLocalTime || path !== reading.state.path) return false;
+    if (this.#seconds.get(`${time} ${path}`) !== undefined) return false;
+    return separatingSettings(json, this.#differingSeries(batch, fromRow), reading) === undefined;
   }
 
   /** Returns the shift of the row that this one repeats, or else the next free one. */

@@ -17,6 +17,8 @@ export interface Reading extends Message {
   readonly into: Gathering;
   /** True if text that spells a number or boolean stands for one. */
   guessesTypes: boolean;
+  /** True once a row has had a time without an offset. */
+  hasLocalTime: boolean;
   readonly isInLongArray: boolean;
   /** The keys read so far at all depths, and the values in long arrays. */
   names: number;

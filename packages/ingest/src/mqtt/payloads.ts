@@ -83,6 +83,7 @@ export class Payloads {
       nowMs: into.nowMs,
       into,
       guessesTypes: true,
+      hasLocalTime: false,
       isInLongArray: false,
       names: 0,
       elements: 0,

@@ -53,7 +53,7 @@ interface ParsedTime {
   readonly nanos: bigint;
   /** What was assumed, as the end of a sentence about the time. */
   readonly guess?: string | undefined;
-  /** For a local time that occurs twice, how much later the second one is. */
+  /** Only for a local time: how much later it occurs again, or 0. */
   readonly repeatsAfterMs?: number;
 }
 
@@ -79,6 +79,7 @@ export class PayloadTimes {
     if (mayBeTicks && isPlausibleNumber(given as number, nowMs, false)) return given as number;
     const time = this.#parse(given, rule, nowMs);
     if (time === undefined) return undefined;
+    reading.hasLocalTime ||= time.repeatsAfterMs !== undefined;
     const nanos = time.repeatsAfterMs ? this.#inRepeatedHour(time, row, path, reading) : time.nanos;
     if (time.guess !== undefined) into.adjusted("timeGuessed", 1, `${path}: the time ${given} ${time.guess}`);
     const ticks = nanos / this.#nanosPerTick;

@@ -22,6 +22,8 @@ export interface TopicState {
   readonly lastLevel: string;
   /** The latest time that a payload has stated. */
   latestMs: number;
+  /** The time that the previous row has stated. */
+  previousMs: number | undefined;
   /** When a payload was last searched for a finding, and the result. */
   inspectedMs: number;
   finding: Finding | undefined;
@@ -49,7 +51,16 @@ export class Topics {
     const lastLevel = levels.pop() as string;
     const parent = [DATABASE, ...levels.map(plainNode)].join(".");
     const path = `${parent}.${plainNode(lastLevel)}`;
-    const state: TopicState = { rule, path, parent, lastLevel, latestMs: 0, inspectedMs: 0, finding: undefined };
+    const state: TopicState = {
+      rule,
+      path,
+      parent,
+      lastLevel,
+      latestMs: 0,
+      previousMs: undefined,
+      inspectedMs: 0,
+      finding: undefined,
+    };
     this.#known.put(name, state, 640 + 4 * path.length);
     return state;
   }

@@ -33,3 +33,25 @@ describe("a numeric time before 2000", () => {
     expect(plant.said()).toMatchObject({ timeReplaced: 2 });
   });
 });
+
+describe("a sender that returns to a whole second", () => {
+  const times = [T, T + 900_000, T + 1_800_000];
+
+  it("corrects its values", async () => {
+    const forecast = (v: number) => times.map((time) => ({ time, v }));
+    for (const v of [1, 2, 3]) await plant.send(topic, forecast(v));
+    await plant.send(topic, { time: new Date(T).toISOString(), v: 4 });
+    expect(await plant.points(topic)).toEqual({ v: times.map((time) => [time, time === T ? 4 : 3]) });
+    expect(plant.said()).toEqual({ valueOverwritten: 7 });
+  });
+
+  it.each([
+    ["local times", ["02:00", "02:30", "02:00", "02:30"].map((time) => ({ time: `2025-10-26T${time}:00` }))],
+    ["another sensor", ["a", "b"].flatMap((id) => times.map((time) => ({ time, id })))],
+    ["slightly reordered messages", [T, T + 1000, T].map((time) => ({ time }))],
+    ["a backlog after a current message", [T, T - 900_000, T - 900_000].map((time) => ({ time }))],
+  ])("loses nothing with %s", async (_, rows) => {
+    for (const [v, row] of rows.entries()) await plant.send(topic, { ...row, v });
+    expect((await plant.values(topic))["v"]).toHaveLength(rows.length);
+  });
+});
