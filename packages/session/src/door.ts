@@ -82,6 +82,7 @@ export type Adjustment =
   | "repeatSkipped"
   | "rowsMixed"
   | "rowsUnnamed"
+  | "topicShared"
   | "formatGuessed"
   | "skippedByRule"
   | "keyMissing"

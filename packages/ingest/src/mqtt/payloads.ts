@@ -10,7 +10,7 @@ import { isLineProtocol, LinePayloads } from "./line-payloads.ts";
 import type { Message } from "./message.ts";
 import type { Format } from "./rule-syntax.ts";
 import { resolveSenml } from "./senml.ts";
-import { inspect } from "./suggestions.ts";
+import { inspect, watchSensors } from "./suggestions.ts";
 import { parseCsvLine, parsePairs } from "./text-formats.ts";
 import { PayloadTimes } from "./times.ts";
 import { TopicValues } from "./topic-values.ts";
@@ -174,7 +174,9 @@ export class Payloads {
       const first: unknown = Array.isArray(json) ? json[0] : json;
       state.inspectedMs = nowMs;
       state.finding = isIotdbMessage(first, state.rule) ? undefined : inspect(json, this.#times, reading);
+      if (!isIotdbMessage(first, state.rule)) state.sensors ??= watchSensors(json, reading);
     }
+    if (isObject(json)) state.sensors?.check(json, reading);
     if (state.finding !== undefined) into.adjusted(state.finding.how, 1, state.finding.text, state.finding.settings);
     if (!Array.isArray(json) || json.length === 0 || !json.every(isObject)) {
       this.#readElement(json, reading);

@@ -5,6 +5,7 @@ import { findMember } from "./json.ts";
 import { TIME_KEYS } from "./message.ts";
 import { ARRIVAL } from "./rule-syntax.ts";
 import { isSenml } from "./senml.ts";
+import { SharedTopic } from "./shared-topic.ts";
 import type { PayloadTimes } from "./times.ts";
 import type { Finding } from "./topics.ts";
 import { isObject, isScalar, type JsonObject } from "./values.ts";
@@ -53,6 +54,20 @@ function telegrafSettings(json: JsonObject): readonly string[] | undefined {
   return isTelegraf ? ["name=name", "tags=tags", "value=fields"] : undefined;
 }
 
+function isIdentity(name: string, value: unknown): boolean {
+  return IDENTITY.test(name) && isScalar(value) && (name !== "n" || typeof value === "string");
+}
+
+/** Returns a detector for a topic whose messages name a sensor, unless its rule already separates them. */
+export function watchSensors(json: unknown, { state: { rule } }: Reading): SharedTopic | undefined {
+  if (!isObject(json) || telegrafSettings(json) !== undefined || rule.names.length + rule.tags.length > 0)
+    return undefined;
+  const keys = Object.keys(json).filter(
+    (key) => PLAIN_KEY.test(key) && isIdentity(key, json[key]) && !rule.skipped.includes(key),
+  );
+  return keys.length === 0 ? undefined : new SharedTopic(keys.slice(0, MAX_TAGS));
+}
+
 /** Returns the settings that give an object series of its own, if one of the `differing` series identifies a sensor. */
 export function separatingSettings(
   json: JsonObject,
@@ -61,7 +76,7 @@ export function separatingSettings(
 ): readonly string[] | undefined {
   if (state.finding?.how === "rowsUnnamed") return state.finding.settings;
   const keys = entriesOf(json)
-    .filter(({ name, value }) => IDENTITY.test(name) && isScalar(value) && (name !== "n" || typeof value === "string"))
+    .filter(({ name, value }) => isIdentity(name, value))
     .filter(({ key }) => {
       const suffix = `.${key.split(".").map(plainNode).join(".")}`;
       return differing.some((path) => path.endsWith(suffix));

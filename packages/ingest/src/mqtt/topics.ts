@@ -3,6 +3,7 @@ import type { MqttRule } from "@ringtide/proto";
 import type { Adjustment } from "@ringtide/session";
 import { DATABASE } from "./message.ts";
 import { ARRIVAL, checkedRule, NO_RULE, nameOfSetting, parseRule, type Rule } from "./rule-syntax.ts";
+import type { SharedTopic } from "./shared-topic.ts";
 
 const TOPIC_BYTES = 64 * 1024 * 1024;
 
@@ -27,6 +28,7 @@ export interface TopicState {
   /** When a payload was last searched for a finding, and the result. */
   inspectedMs: number;
   finding: Finding | undefined;
+  sensors: SharedTopic | undefined;
 }
 
 /** Finds the rule and the path of each topic. */
@@ -60,8 +62,9 @@ export class Topics {
       previousMs: undefined,
       inspectedMs: 0,
       finding: undefined,
+      sensors: undefined,
     };
-    this.#known.put(name, state, 640 + 4 * path.length);
+    this.#known.put(name, state, 896 + 4 * path.length);
     return state;
   }
 }

@@ -55,3 +55,22 @@ describe("a sender that returns to a whole second", () => {
     expect((await plant.values(topic))["v"]).toHaveLength(rows.length);
   });
 });
+
+describe("a topic whose messages have different ids and times", () => {
+  async function sendIds(ids: readonly number[]): Promise<void> {
+    for (const [v, id] of ids.entries()) await plant.send(topic, { time: T + 1000 * v, model: "Tower", id, v });
+  }
+
+  it("is reported until a rule separates the sensors", async () => {
+    await sendIds([731, 12, 731]);
+    expect(plant.said()).toEqual({ topicShared: 1 });
+    await plant.addRule(`${topic} tags=model,id`);
+    await sendIds([731, 12, 731]);
+    expect(plant.said()).toEqual({});
+  });
+
+  it("is not reported if the ids number the messages", async () => {
+    await sendIds([1, 2, 2, 3, 4]);
+    expect(plant.said()).toEqual({});
+  });
+});

@@ -24,6 +24,7 @@ const PROBLEMS: readonly Kind[] = [
 const REMARKS: readonly Kind[] = [
   ["timeUnused", "mqtt-time-unused", "messages get the arrival time although they seem to have their own"],
   ["rowsUnnamed", "mqtt-rows-unnamed", "the rows of an array are not stored by their own names and times"],
+  ["topicShared", "mqtt-topic-shared", "several sensors seem to share the topic"],
   ["numberQuoted", "mqtt-numbers-quoted", "numbers are sent in quotes"],
   ["numberAsText", "mqtt-numbers-as-text", "numbers are stored as text"],
 ];

@@ -107,6 +107,7 @@ function adjustmentAdvice(reason: string, precision: Facts["precision"]): string
       "A series has one value for each time. In a rule, tags= separates sensors, time=arrival replaces a clock that stands still, and overwrite accepts corrections.",
     repeatSkipped: "A message was sent again, and its values were stored once. No action is needed.",
     rowsMixed: "All values are stored, a tick apart. A rule with tags= or name= gives each sensor its own series.",
+    topicShared: "All values are stored, but in the same series. A rule with tags= gives each sensor its own.",
     rowsUnnamed:
       "One series may get the values of different sensors. In a rule, rows= reads each element as a row, and name= or tags= chooses its series.",
     formatGuessed: "The payload was not in a standard format. nodetool mqtt-test shows how it is read.",
