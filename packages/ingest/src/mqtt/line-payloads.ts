@@ -1,4 +1,4 @@
-import { type Precision, TICKS_PER_MS } from "@ringtide/common";
+import { MAX_PATH_LENGTH, type Precision, TICKS_PER_MS } from "@ringtide/common";
 import { formatTimestamp } from "@ringtide/sql";
 import { NameCache } from "../lines/name-cache.ts";
 import { LineParser } from "../lines/parser.ts";
@@ -12,7 +12,7 @@ import { isPlausibleNumber } from "./times.ts";
 /** Matches comments, and then a measurement with its tags and the key of a field. */
 const LINE_START = /^(?:#.*\n\s*)*(?:[^ \n\\#]|\\.)(?:[^ \n\\]|\\.)* +(?:[^ \n=\\]|\\.)+=/;
 /** The start of a payload that is compared with `LINE_START`. It is longer than any path. */
-const LINE_START_LENGTH = 8192;
+const LINE_START_LENGTH = 4 * MAX_PATH_LENGTH;
 const LINE_FEED = 0x0a;
 
 export function isLineProtocol(text: string): boolean {

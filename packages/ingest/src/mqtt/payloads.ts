@@ -23,6 +23,8 @@ const LABELED = /^\[(?:(?!(?:true|false|null|none|nan|inf|infinity)\b)\p{L}|[^[\
 /** As line protocol, text that begins with a pair, a reading or a time would create a measurement for each message. */
 const BEGINS_WITH_PAIR = /^[^\s,\\=#]+=/;
 const BEGINS_WITH_READING = /^(?:[+-]?\d+\.\d+|\[?(?:\d{4}-\d\d-\d\dT)?\d\d:\d\d:\d\d(?:[.Z+-][\d:Z+-]*)?\]?) /;
+/** A first word such as `21`, `21.5C` or `T:21.5` may be a reading, or the number of a device. */
+const MAY_BEGIN_WITH_READING = /^(?:\p{L}+:)?[+-]?\d+(?:\.\d+)?[°%\p{L}]{0,3} /u;
 /** The payloads of a topic rarely change their form, so a finding is reused for this long. */
 const INSPECTION_MS = 10_000;
 
@@ -114,6 +116,8 @@ export class Payloads {
         this.#readDocument(resolveSenml(parsePayload(text, reading), reading.nowMs), reading);
         break;
       case "line":
+        if (state.rule.format === undefined && MAY_BEGIN_WITH_READING.test(text))
+          into.adjusted("formatGuessed", 1, `topic ${topic}: a number was read as the measurement of line protocol`);
         try {
           this.#lines.read(reading);
         } finally {

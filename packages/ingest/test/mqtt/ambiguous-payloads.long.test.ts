@@ -74,3 +74,14 @@ describe("a topic whose messages have different ids and times", () => {
     expect(plant.said()).toEqual({});
   });
 });
+
+it("a line with 10,000 characters of tags is line protocol", async () => {
+  const label = "x".repeat(10_000);
+  await plant.send(topic, `${topic},label=${label} v=1`);
+  expect(Object.values(await plant.values(topic))).toEqual([[1]]);
+});
+
+it.each(["21 hum=40", "21.5C hum=40", "T:21.5 hum=40"])("%s is not read as a line silently", async (payload) => {
+  await plant.send(topic, payload);
+  expect(plant.said()).toEqual({ formatGuessed: 1 });
+});
