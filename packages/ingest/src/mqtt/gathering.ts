@@ -15,6 +15,8 @@ export interface Reading extends Message {
   readonly serial: number;
   readonly nowMs: number;
   readonly into: Gathering;
+  /** The `pathBytes` of the earlier messages. */
+  readonly earlierPathBytes: number;
   /** True if text that spells a number or boolean stands for one. */
   guessesTypes: boolean;
   /** True once a row has had a time without an offset. */
@@ -52,6 +54,8 @@ export class Gathering implements Messages {
   /** A row's origin is the position of its message here. */
   readonly receipts: Receipt[] = [];
   payloadBytes = 0;
+  /** The size of the long device paths that were composed from keys. Each repeats its topic and the keys above it. */
+  pathBytes = 0;
   /** The cluster's time when the first payload was read. */
   nowMs: number | undefined;
   readonly refusals = new EventCounts<ErrorCode>();
@@ -65,7 +69,7 @@ export class Gathering implements Messages {
   }
 
   get sizeBytes(): number {
-    return Math.max(this.batch.sizeBytes, this.payloadBytes);
+    return Math.max(this.batch.sizeBytes + this.pathBytes, this.payloadBytes);
   }
 
   /** `given` has the values as they were sent, some of them as text. */

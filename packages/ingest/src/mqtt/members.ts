@@ -1,4 +1,4 @@
-import { MAX_PATH_LENGTH, pathTooLongError, plainNode, RingtideError } from "@ringtide/common";
+import { bytesText, MAX_PATH_LENGTH, pathTooLongError, plainNode, RingtideError } from "@ringtide/common";
 import { Layouts, type Reading } from "./gathering.ts";
 import { countValues } from "./json.ts";
 import { MAX_NAMES } from "./message.ts";
@@ -7,6 +7,9 @@ import { guessedValue, isScalar, type Scalar } from "./values.ts";
 /** Longer arrays have a limit of their own, so that a waveform cannot get the rest of its message rejected. */
 const SHORT_ARRAY = 16;
 const MAX_DEPTH = 8;
+/** Shorter paths are bounded by the number of keys. */
+const SHORT_PATH = 1024;
+const MAX_PATH_BYTES = 16 * 1024 * 1024;
 
 /** Converts the members of JSON objects and arrays to rows. */
 export class Members {
@@ -15,7 +18,7 @@ export class Members {
   /** The scalars of an object or array are one row, and each nested one is a device below it. */
   add(device: string, members: object, time: number | bigint, reading: Reading, depth = 0): void {
     const { into } = reading;
-    requireShort(device);
+    countPath(device, reading);
     const keys = Object.keys(members);
     if (!reading.isInLongArray) countNames(reading, keys.length);
     if (keys.length === 0) into.adjusted("valueSkipped", 1, `${device} has no values`);
@@ -37,7 +40,7 @@ export class Members {
   }
 
   addValue(device: string, name: string, value: unknown, time: number | bigint, reading: Reading): void {
-    requireShort(device);
+    countPath(device, reading);
     if (isScalar(value)) this.#addRow(device, [name], [value], time, reading);
     else this.add(device, { [name]: value }, time, reading);
   }
@@ -72,6 +75,17 @@ export function countNames(reading: Reading, count: number): void {
   reading.names += count;
   if (reading.names > MAX_NAMES)
     throw new RingtideError("TABLET_TOO_LARGE", `the payload has more than ${MAX_NAMES} keys: send several messages`);
+}
+
+function countPath(device: string, { into, earlierPathBytes }: Reading): void {
+  if (device.length <= SHORT_PATH) return;
+  requireShort(device);
+  into.pathBytes += device.length;
+  if (into.pathBytes - earlierPathBytes > MAX_PATH_BYTES)
+    throw new RingtideError(
+      "TABLET_TOO_LARGE",
+      `the paths of the payload take more than ${bytesText(MAX_PATH_BYTES)}: send several messages`,
+    );
 }
 
 export function nodeOf(name: string): string {

@@ -84,6 +84,7 @@ export class Payloads {
       serial: ++this.#serial,
       nowMs: into.nowMs,
       into,
+      earlierPathBytes: into.pathBytes,
       guessesTypes: true,
       hasLocalTime: false,
       isInLongArray: false,

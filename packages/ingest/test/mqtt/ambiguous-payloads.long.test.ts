@@ -85,3 +85,8 @@ it.each(["21 hum=40", "21.5C hum=40", "T:21.5 hum=40"])("%s is not read as a lin
   await plant.send(topic, payload);
   expect(plant.said()).toEqual({ formatGuessed: 1 });
 });
+
+it("the paths of one message are limited by their size", async () => {
+  const members = Object.fromEntries(Array.from({ length: 2000 }, (_, i) => [`k${i}`, {}]));
+  expect(await plant.send(topic, { ["x".repeat(15_000)]: members })).toMatch(/paths.*send several messages/);
+});
