@@ -8,8 +8,16 @@ import { guessedValue, INTEGER, type JsonObject, NO_VALUE } from "./values.ts";
 /** Shorter JSON is parsed quickly however it is nested. */
 const SHORT_JSON_BYTES = 1024;
 const STRING = /"[^"\\]*(?:\\.[^"\\]*)*"?/gs;
-/** Matches a string, a word outside strings, a colon without a value, or the end of an object that another follows. */
-const TOKEN = new RegExp(String.raw`${STRING.source}|[^\s"{}[\],:]+|:(?=\s*[,}])|\}(?=\s*\{)`, "gs");
+const WORDS = /[^\s"{}[\],:][^"{}[\],:]*/;
+const BEFORE_MISSING_VALUE = /:(?=\s*[,}])|[[,](?=\s*,)/;
+const TRAILING_COMMA = /,\s*(?=[\]}])/;
+const BEFORE_NEXT_OBJECT = /\}(?=\s*\{)/;
+/** Matches what may need a repair. The only group is a trailing comma. */
+const TOKEN = new RegExp(
+  `${STRING.source}|${WORDS.source}|${BEFORE_MISSING_VALUE.source}|(${TRAILING_COMMA.source})|${BEFORE_NEXT_OBJECT.source}`,
+  "gs",
+);
+const ESCAPE = /\\(?:["\\/bfnrt]|u[\dA-Fa-f]{4})/g;
 const QUOTE = 0x22;
 const SPACE = 0x20;
 
@@ -52,9 +60,9 @@ function parseExactly(text: string, { into, topic }: Reading): unknown {
 
 function repaired(text: string): string {
   let hasSeveral = false;
-  const tokens = text.replaceAll(TOKEN, (token) => {
+  const tokens = text.replaceAll(TOKEN, (token, trailingComma: string | undefined) => {
     hasSeveral ||= token === "}";
-    return repairedToken(token);
+    return trailingComma === undefined ? repairedToken(token.trimEnd()) : "";
   });
   return hasSeveral && text.startsWith("{") ? `[${tokens}]` : tokens;
 }
@@ -71,13 +79,19 @@ function parseRepaired(text: string, reading: Reading, error: unknown): unknown 
 }
 
 function repairedToken(token: string): string {
-  if (token.startsWith('"')) return token.replaceAll(/\p{Cc}/gu, (control) => JSON.stringify(control).slice(1, -1));
-  if (token === ":") return ":null";
+  if (token.startsWith('"')) return repairedString(token);
+  if (token === ":" || token === "[" || token === ",") return `${token}null`;
   if (token === "}") return "},";
   if (NO_VALUE.test(token)) return "null";
   const value = guessedValue(token);
   if (typeof value !== "string") return String(value);
   return INTEGER.test(token) ? token.replace(/^\+?0*(?=\d)/, "") : "null";
+}
+
+function repairedString(token: string): string {
+  // One invalid escape shows that the sender escapes nothing, as in C:\data\new.
+  const isVerbatim = token.replaceAll(ESCAPE, "").includes("\\");
+  return token.replaceAll(isVerbatim ? /\p{Cc}|\\(?!")/gu : /\p{Cc}/gu, (one) => JSON.stringify(one).slice(1, -1));
 }
 
 function countKeyEnds(text: string): number {

@@ -18,6 +18,7 @@ import { Topics } from "./topics.ts";
 import { isObject, NO_VALUE, valueOfText } from "./values.ts";
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true });
+const LENIENT_UTF8 = new TextDecoder();
 /** Text such as `[OK]` or `[12:00] started`: a word that is no value, or more text after the closing bracket. */
 const LABELED = /^\[(?:(?!(?:true|false|null|none|nan|inf|infinity)\b)\p{L}|[^[\]{"]*\].)/isu;
 /** As line protocol, text that begins with a pair, a reading or a time would create a measurement for each message. */
@@ -225,6 +226,9 @@ function textOf(payload: Uint8Array): string {
   try {
     return UTF8.decode(payload);
   } catch {
+    // A unit in Latin-1 must not lose the readings beside it. A string with a lone surrogate is skipped and counted.
+    const text = LENIENT_UTF8.decode(payload);
+    if (/^[\s[]*\{\s*"/.test(text)) return text.replaceAll("\ufffd", "\ud800");
     const advice = "send JSON, line protocol or a value as text, or ignore the topic with a rule";
     throw new RingtideError("REQUEST_INVALID", `the payload is not UTF-8: ${advice}`);
   }

@@ -90,3 +90,16 @@ it("the paths of one message are limited by their size", async () => {
   const members = Object.fromEntries(Array.from({ length: 2000 }, (_, i) => [`k${i}`, {}]));
   expect(await plant.send(topic, { ["x".repeat(15_000)]: members })).toMatch(/paths.*send several messages/);
 });
+
+it.each([
+  ['{"A":17.1,}', {}],
+  ['{"A":17.1,"B":[,1,,2, ]}', { "B.1": [1], "B.3": [2] }],
+  ['{"A":17.1,"B":- nan}', {}],
+  ['{"A":17.1,"B":no data}', {}],
+  ['{"A":17.1,"B":"C:\\data\\new"}', { B: ["C:\\data\\new"] }],
+  ['{"A":17.1,"B":"\xb0C"}', {}],
+])("the flaw in %s loses no other value", async (text, others) => {
+  expect(await plant.send(topic, "", { payload: Buffer.from(text, "latin1") })).toBeUndefined();
+  expect(await plant.values(topic)).toEqual({ A: [17.1], ...others });
+  expect(plant.said()).not.toEqual({});
+});

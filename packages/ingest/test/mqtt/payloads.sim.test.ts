@@ -230,7 +230,7 @@ it("the lines of one message share their arrival time", async () => {
 it.each([
   ["a key with a byte order mark", "t", { "\uFEFFx": 1, x: 2 }, /byte order mark/],
   ["binary", "t", Buffer.from([0xff, 0xd8]), /not UTF-8/],
-  ["broken JSON", "t", '{"password":"secret",}', /^(?!.*secret).*not valid JSON/],
+  ["broken JSON", "t", '{"password":"secret",1}', /^(?!.*secret).*not valid JSON/],
   ["an array that is cut off", "a", "[1, 2", /not valid JSON/],
   ["JSON nested 100,000 deep", "t", "[".repeat(100_000) + "]".repeat(100_000), /nested/],
   ["too many keys", "many", Object.fromEntries(Array.from({ length: 10_001 }, (_, i) => [i, 1])), /10000 keys/],
