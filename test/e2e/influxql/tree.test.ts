@@ -160,3 +160,10 @@ it("refuses conditions on fields in SHOW, and ignores those on time", async () =
   expect((await plant.ask("SHOW TAG KEYS WHERE _name = 'pumps'")).error).toContain("_name is not supported");
   expect(await lines("SHOW MEASUREMENTS WHERE time > now() - 1h AND hall = 'east'")).toEqual(["measurements pumps"]);
 });
+
+it("gives a series called time a column name of its own", async () => {
+  await sql("INSERT INTO root.uptime.m(timestamp, `time`, v) VALUES (1, 12345, 2)");
+  expect(await new InfluxClient(cluster, "uptime").series("SELECT *::field FROM m")).toMatchObject([
+    { columns: ["time", "time_1", "v"], values: [[1, 12345, 2]] },
+  ]);
+});

@@ -89,10 +89,12 @@ function namesIn(expression: Expression): readonly string[] {
 }
 
 /** Returns the names of the columns. A name that is taken gets a number, unless it is an alias. */
-export function columnNames(fields: readonly Field[]): readonly string[] {
+export function columnNames(fields: readonly Field[], timeColumn: string): readonly string[] {
   const nextNumbers = new Map<string, number>(
     fields.flatMap(({ alias }) => (alias === undefined ? [] : [[alias, 1] as const])),
   );
+  // Unlike in InfluxDB, a series can be called time. Clients that read rows by name would take it for the timestamp.
+  if (timeColumn === "time") nextNumbers.set(timeColumn, 1);
   return fields.map((field) => {
     const wanted = nameOf(field);
     if (field.alias !== undefined) return wanted;

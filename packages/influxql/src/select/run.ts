@@ -9,7 +9,7 @@ import { translate } from "./translate.ts";
 export async function* runSelect(select: Select, context: Context): AsyncGenerator<Table> {
   const query = await queryOf(select, context);
   const names = measurementNames(query);
-  const columns = [query.timeColumn, ...columnNames(query.fields)];
+  const columns = [query.timeColumn, ...columnNames(query.fields, query.timeColumn)];
   for (const name of select.descending === true ? names.toReversed() : names) {
     await context.pace();
     const tree = query.fields.length === 0 ? undefined : translate(query, name, context);
