@@ -182,7 +182,10 @@ export class Payloads {
       state.finding = isIotdbMessage(first, state.rule) ? undefined : inspect(json, this.#times, reading);
       if (!isIotdbMessage(first, state.rule)) state.sensors ??= watchSensors(json, reading);
     }
-    if (isObject(json)) state.sensors?.check(json, reading);
+    if (isObject(json) && state.sensors?.isReturning(json)) {
+      const keys = state.sensors.keys.join(",");
+      into.adjusted("topicShared", 1, `${state.path} gets messages with different ${keys}`, [`tags=${keys}`]);
+    }
     if (state.finding !== undefined) into.adjusted(state.finding.how, 1, state.finding.text, state.finding.settings);
     if (!Array.isArray(json) || json.length === 0 || !json.every(isObject)) {
       this.#readElement(json, reading);
