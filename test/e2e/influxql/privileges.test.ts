@@ -94,7 +94,10 @@ it("answers the same for a hidden name as for one that does not exist", async ()
 });
 
 it("does not report the type that a field has in a hidden series", async () => {
-  expect((await root.ask("SELECT mean(v) FROM cpu")).error).toBeDefined();
+  expect((await root.ask("SELECT mean(v) FROM cpu")).results[0]?.messages?.[0]?.text).toContain("secret");
+  expect((await ann.ask("SELECT mean(v) FROM cpu")).results[0]?.messages).toEqual([
+    { level: "warning", text: "the result is limited to what user ann may read; there may be more" },
+  ]);
   expect(await ann.rows("SELECT mean(v) FROM cpu")).toEqual([[0, 1]]);
   expect(await ann.rows("SELECT * FROM cpu")).toEqual([[1, "a", 1, 1]]);
 });
