@@ -3,7 +3,7 @@
 import type { LastBackup } from "./backups.ts";
 import type { ExportsReport } from "./exports.ts";
 import type { JobReport } from "./jobs.ts";
-import type { MovesReport, Problem, SyncReport } from "./operator.ts";
+import type { MovesReport, Problem, Remark, SyncReport } from "./operator.ts";
 import type { ProtocolsReport } from "./protocols.ts";
 import type { QueriesReport } from "./queries.ts";
 import type { UsageReport } from "./usage.ts";
@@ -54,6 +54,8 @@ export interface ConsoleReports {
 export interface ConsoleCluster {
   /** The problems that `nodetool doctor` reports. */
   readonly problems: readonly Problem[];
+  /** Its notes. */
+  readonly remarks: readonly Remark[];
   /** As in `DoctorReport`. */
   readonly tolerableFailures: number;
   /** The number of replicas that each slot should have. */

@@ -85,6 +85,14 @@ describe.skipIf(!hasChromium)("the login form", () => {
     expect((await call("sql", SELECT, { ...CONSOLE, cookie: `${name}=${cookies[0]?.value}` })).status).toBe(401);
   });
 
+  it("leads to an overview that shows a sender's wrong password as a note", async () => {
+    expect((await call("write?db=a", "m v=1", basic("stranger", "wrong"))).status).toBe(401);
+    const page = await openConsole(cluster);
+    await logIn(page, "root", PASSWORD);
+    await page.locator(".notice.info", { hasText: "sender-refused" }).first().waitFor();
+    expect(await accessibilityProblems(page)).toEqual([]);
+  });
+
   it("returns when the password changes", async () => {
     await createUser("ann", "READ_TIMESERIES");
     const page = await openConsole(cluster, { fragment, expectedErrors: [/status of 401/] });

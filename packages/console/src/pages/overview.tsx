@@ -1,6 +1,6 @@
 /* The page that says whether all is well: problems first, then the last hour, then the size of the data. */
 
-import type { ConsoleCluster, ConsoleHistory, Problem, StorageGroupUsage, UsageReport } from "@ringtide/proto";
+import type { ConsoleCluster, ConsoleHistory, Problem, Remark, StorageGroupUsage, UsageReport } from "@ringtide/proto";
 import type { JSX } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { report } from "../api/calls.ts";
@@ -30,6 +30,7 @@ export function OverviewPage(): JSX.Element {
   return (
     <>
       <Loaded of={cluster}>{(data) => <Health cluster={data} />}</Loaded>
+      <Remarks remarks={cluster.data?.remarks ?? []} />
       <Loaded of={history}>{(data) => <LastHour history={data} atMs={history.atMs ?? 0} />}</Loaded>
       <Card title="Storage groups" aside="Points and sizes are estimates, for one replica">
         <Loaded of={usage}>{(data) => <Usage usage={data} />}</Loaded>
@@ -75,6 +76,23 @@ function Health({ cluster }: { readonly cluster: ConsoleCluster }): JSX.Element 
             ))}
           </Notice>
         ))}
+    </Card>
+  );
+}
+
+function Remarks({ remarks }: { readonly remarks: readonly Remark[] }): JSX.Element | null {
+  if (remarks.length === 0) return null;
+  return (
+    <Card title={counted(remarks.length, "note")}>
+      {remarks.map(({ remark, text, advice, fix }, at) => (
+        <Notice key={`${remark} ${at}`} tone="info">
+          <p>
+            <strong>{sentence(text)}</strong> <code class="muted">{remark}</code>
+          </p>
+          <p>{sentence(advice)}</p>
+          {fix !== undefined && <Code text={fix} />}
+        </Notice>
+      ))}
     </Card>
   );
 }

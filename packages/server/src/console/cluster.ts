@@ -4,7 +4,7 @@ import type { NodeRecord, RunningCluster } from "@ringtide/cluster";
 import { type GroupNumber, groupName, type NodeId, sleep } from "@ringtide/common";
 import type { ConsoleCluster, ConsoleGroup, ConsoleNode } from "@ringtide/proto";
 import { replicationOf, tolerableFailures } from "../health/replication.ts";
-import { evidenceOf, PAUSE_MS, problemsOf } from "../operator/doctor.ts";
+import { evidenceOf, PAUSE_MS, problemsOf, remarksOf } from "../operator/doctor.ts";
 import {
   allGroups,
   bytesOf,
@@ -36,8 +36,10 @@ export class ClusterReports {
     const { cluster } = this.#serving;
     const slots = new Map(cluster.metaState.table.store().map((plan) => [plan.group, plan.slots]));
     const { facts, earlier } = await this.#withEarlier(sample);
+    const evidence = await evidenceOf(this.#serving, facts, earlier);
     return {
-      problems: problemsOf(await evidenceOf(this.#serving, facts, earlier)),
+      problems: problemsOf(evidence),
+      remarks: remarksOf(evidence),
       tolerableFailures: tolerableFailures(replicationOf({ ...facts, earlier })),
       replicas: facts.replicas,
       slots: cluster.record.slotStrategy.slotCount,

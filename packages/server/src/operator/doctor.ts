@@ -1,5 +1,5 @@
 import { sleep } from "@ringtide/common";
-import type { DoctorReport, Problem } from "@ringtide/proto";
+import type { DoctorReport, Problem, Remark } from "@ringtide/proto";
 import { replicationOf, tolerableFailures } from "../health/replication.ts";
 import type { Serving, Statuses } from "../readiness.ts";
 import { backupProblems } from "./backup-problems.ts";
@@ -29,13 +29,7 @@ export async function examine(serving: Serving): Promise<DoctorReport> {
   const { facts, earlier } = await sampleTwice(serving);
   const evidence = await evidenceOf(serving, facts, earlier);
   const problems = problemsOf(evidence);
-  const remarks = [
-    ...nodeRemarks(evidence),
-    ...diskRemarks(evidence),
-    ...continuousRemarks(evidence),
-    ...protocolRemarks(evidence),
-    ...mqttRemarks(evidence),
-  ];
+  const remarks = remarksOf(evidence);
   const { protocols } = protocolsReport(facts);
   return {
     problems,
@@ -88,4 +82,9 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
     mqttProblems,
     settingProblems,
   ].flatMap((find) => find(evidence));
+}
+
+/** Returns the findings that do not affect the exit code. */
+export function remarksOf(evidence: Evidence): readonly Remark[] {
+  return [nodeRemarks, diskRemarks, continuousRemarks, protocolRemarks, mqttRemarks].flatMap((find) => find(evidence));
 }
