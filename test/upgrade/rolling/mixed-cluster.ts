@@ -13,6 +13,7 @@ import { Fleet } from "../support/fleet.ts";
 import { Hosts, rowsOfHosts } from "../support/hosts.ts";
 import { Load } from "../support/load.ts";
 import { compareNodes } from "../support/mixed-state.ts";
+import { Pace } from "../support/pace.ts";
 import { ReleasedPrograms } from "../support/released-programs.ts";
 import type { Release } from "../support/releases.ts";
 import { SEEDS, UpgradableNode, type Version } from "../support/upgradable-node.ts";
@@ -27,6 +28,7 @@ export class MixedCluster {
   /** Stops the programs that run beside the cluster across several tests. */
   readonly beforeEnd: (() => unknown)[] = [];
   readonly #programs: ReleasedPrograms;
+  readonly #pace = new Pace();
   readonly #report: string[] = [];
   readonly #beginMs = performance.now();
   #fleet: Fleet | undefined;
@@ -64,14 +66,14 @@ export class MixedCluster {
     this.#joining = this.nodes.pop();
     await Promise.all(this.nodes.map((node) => node.start("released")));
     const released = await this.#programs.client();
-    this.#fleet = new Fleet({ old_client: released, new_client: today });
+    this.#fleet = new Fleet({ old_client: released, new_client: today }, this.#pace);
     await this.#fleet.start(released, this.addresses);
     await this.#askFleet();
     this.loads.push(
-      await Load.start("old_client", released, this.addresses),
-      await Load.start("new_client", today, this.addresses.toReversed()),
+      await Load.start("old_client", released, this.addresses, this.#pace),
+      await Load.start("new_client", today, this.addresses.toReversed(), this.#pace),
     );
-    await this.hosts.start([released, today], this.addresses);
+    await this.hosts.start([released, today], this.addresses, this.#pace);
     return [...this.nodes] as [UpgradableNode, UpgradableNode, UpgradableNode];
   }
 
@@ -83,10 +85,12 @@ export class MixedCluster {
   }
 
   async replace(node: UpgradableNode, by: Version): Promise<void> {
+    this.#pace.isClusterChanging = true;
     await caughtUp(this.addresses);
     expect(await node.stop()).toBe(0);
     await node.start(by);
     await caughtUp(this.addresses);
+    this.#pace.isClusterChanging = false;
     const program = by === "today" ? "today" : this.release.number;
     this.say(`node ${this.nodes.indexOf(node) + 1} runs again, with the program of ${program}`);
   }
@@ -125,6 +129,7 @@ export class MixedCluster {
   /** Adds a fourth node, which runs the current version. */
   async join(): Promise<UpgradableNode> {
     const joining = this.#joining as UpgradableNode;
+    this.#pace.isClusterChanging = true;
     this.nodes.push(joining);
     await joining.start("today");
     await eventually("the groups have split, and replicas have moved to the node that joined", async () => {
@@ -132,6 +137,7 @@ export class MixedCluster {
       const [, ...own] = groups.filter(({ replicas }) => replicas.some(({ node, serves }) => node === 4 && serves));
       return own.length * SEEDS >= groups.length;
     });
+    this.#pace.isClusterChanging = false;
     this.say("a node has joined");
     return joining;
   }

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Session, Tablet } from "@ringtide/client";
-import { amount, letTimePass } from "@ringtide/testkit/testing";
+import { amount } from "@ringtide/testkit/testing";
 import { rowsWithRetries } from "./load.ts";
+import type { Pace } from "./pace.ts";
 import type { Client } from "./released-programs.ts";
 
 /** In path order. Every third device has no series `w`. */
@@ -45,10 +46,12 @@ export class Fleet {
   readonly failures: string[] = [];
   answers = 0;
   readonly #clients: Readonly<Record<string, Client>>;
+  readonly #pace: Pace;
   #running = true;
   #done: Promise<unknown> = Promise.resolve();
 
-  constructor(clients: Readonly<Record<string, Client>>) {
+  constructor(clients: Readonly<Record<string, Client>>, pace: Pace) {
+    this.#pace = pace;
     this.#clients = clients;
   }
 
@@ -88,7 +91,7 @@ export class Fleet {
     const session = await client.connect({ addresses });
     for (let turn = 0; this.#running; turn++) {
       await this.#ask(name, session, QUERIES[turn % QUERIES.length] as (typeof QUERIES)[number]);
-      await letTimePass(APART_MS);
+      await this.#pace.pause(APART_MS);
     }
     await session.close();
   }

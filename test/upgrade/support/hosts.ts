@@ -1,7 +1,8 @@
 import { connect, type Session } from "@ringtide/client";
-import { amount, letTimePass } from "@ringtide/testkit/testing";
+import { amount } from "@ringtide/testkit/testing";
 import { expect } from "vitest";
 import { rowsWithRetries } from "./load.ts";
+import type { Pace } from "./pace.ts";
 import type { Client } from "./released-programs.ts";
 
 export const HOSTS = "root.hosts";
@@ -25,12 +26,16 @@ export class Hosts {
   #running = true;
   #done: Promise<unknown> = Promise.resolve();
 
-  async start(clients: readonly Client[], addresses: readonly string[]): Promise<void> {
+  async start(clients: readonly Client[], addresses: readonly string[], pace: Pace): Promise<void> {
     const writers = await Promise.all(
       clients.map(async (client) => ({ client, session: await client.connect({ addresses }) })),
     );
     const write = async () => {
-      while (this.#running) for (const { client, session } of writers) await this.#round(client, session);
+      while (this.#running)
+        for (const { client, session } of writers) {
+          await this.#round(client, session);
+          await pace.pause(APART_MS);
+        }
       for (const { session } of writers) await session.close();
     };
     this.#done = write();
@@ -47,7 +52,6 @@ export class Hosts {
     });
     await session.insert(tablets).catch((error: unknown) => this.refused.push(`round ${round} of the hosts: ${error}`));
     this.rounds++;
-    await letTimePass(APART_MS);
   }
 
   /** True if there are enough `ids` for the first `rounds`. */

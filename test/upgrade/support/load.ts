@@ -1,5 +1,6 @@
 import type { Row, Session } from "@ringtide/client";
 import { amount, letTimePass } from "@ringtide/testkit/testing";
+import type { Pace } from "./pace.ts";
 import type { Client } from "./released-programs.ts";
 
 const ROWS = 20;
@@ -26,19 +27,21 @@ export class Load {
   longestPauseMs = 0;
   readonly #client: Client;
   readonly #session: Session;
+  readonly #pace: Pace;
   #sentRows = 0;
   #sentRounds = 0;
   #running = true;
   #done: Promise<unknown> = Promise.resolve();
 
-  private constructor(name: string, client: Client, session: Session) {
+  private constructor(name: string, client: Client, session: Session, pace: Pace) {
     this.name = name;
     this.#client = client;
     this.#session = session;
+    this.#pace = pace;
   }
 
-  static async start(name: string, client: Client, addresses: readonly string[]): Promise<Load> {
-    const load = new Load(name, client, await client.connect({ addresses }));
+  static async start(name: string, client: Client, addresses: readonly string[], pace: Pace): Promise<Load> {
+    const load = new Load(name, client, await client.connect({ addresses }), pace);
     await load.#round();
     load.#done = Promise.all([load.#repeat(() => load.#round()), load.#repeat(() => load.#read())]);
     return load;
@@ -71,7 +74,7 @@ export class Load {
     await this.#write(now, () => this.#session.execute(now));
     this.rows += ROWS;
     this.rounds = round;
-    await letTimePass(APART_MS);
+    await this.#pace.pause(APART_MS);
   }
 
   async #first(sql: string): Promise<readonly unknown[]> {
@@ -95,7 +98,7 @@ export class Load {
     } catch (error) {
       this.refused.push(`a read: ${error}`);
     }
-    await letTimePass(APART_MS);
+    await this.#pace.pause(APART_MS);
   }
 
   /** Stops sending requests. Used when a test has failed. */
