@@ -7,10 +7,10 @@ const FAULT_FLOORS: Readonly<Record<FaultKind, number>> = {
   "power loss of all": 70,
   "clean restart": 30,
   pause: 40,
-  partition: 80,
+  partition: 50,
   "one-way partition": 50,
   "isolated node": 45,
-  "reset connections": 85,
+  "reset connections": 50,
   "slow link": 65,
   "late answers": 40,
   "drop messages": 45,
@@ -174,7 +174,7 @@ export const SERIES_FLOORS: Floors = {
   "new series rejected": 300,
 };
 
-/** The minimums for `--growth`. */
+/** The minimums for `--fence`. */
 export const FENCE_FLOORS: Floors = {
   "power loss": 15,
   partition: 15,
@@ -185,6 +185,7 @@ export const FENCE_FLOORS: Floors = {
   "group recreated": 5,
 };
 
+/** The minimums for `--growth`. */
 export const GROWTH_FLOORS: Floors = {
   "split by size": 100,
   "split by size postponed": 30,

@@ -103,6 +103,7 @@ const UPKEEP_EVERY_MS = 10_000;
 /** Polling interval for injecting a difference, which needs all nodes to be healthy. That is rare. */
 const LOOK_FOR_PEACE_MS = 500;
 const NEXT_DIFFERENCE_MS = 20_000;
+const STORE_RETRIES = 20;
 
 /** Share of the seeds with joins in which all other faults end before groups split. */
 const CALM_CHANCE = 0.8;
@@ -208,7 +209,15 @@ export class Nemesis {
     const { random } = this.#scene;
     const { kinds, isElastic } = this.#plan;
     if (isElastic && random.chance(ELASTIC_SHARE)) shuffled(random, ELASTIC_KINDS).some((kind) => this.begin(kind));
-    else this.begin(random.pick(kinds));
+    else this.#beginOrRetry(random.pick(kinds), STORE_RETRIES);
+  }
+
+  /** A store may only be damaged while all replicas are up to date, which is rare among other faults. */
+  #beginOrRetry(kind: FaultKind, retries: number): void {
+    if (this.begin(kind) || kind !== "rotten store" || retries === 0) return;
+    this.#owner.after(LOOK_FOR_PEACE_MS, "fault", () => {
+      if (!this.#stopped && !this.#isCalm) this.#beginOrRetry(kind, retries - 1);
+    });
   }
 
   /** Starts a fault, even after `stop`. Returns false if it is not applicable now. */
