@@ -14,6 +14,7 @@ export { requireFeature } from "./base/older-nodes.ts";
 export type { ClusterLimits, ClusterOptions, Ports, SeedWait } from "./base/options.ts";
 export type { ContinuousProgress, ProgressNote } from "./base/progress.ts";
 export { type Applied, type GroupRequest, RequestKind } from "./base/request.ts";
+export { PLACE_PARTS, placesIn } from "./base/spread.ts";
 export { differenceText, type StateDifference, standingOf, stateDifference } from "./base/state-difference.ts";
 export {
   type DiskMove,
@@ -71,14 +72,12 @@ export type { ExaminedReplica } from "./repair/examination.ts";
 export type { JobPart } from "./repair/job.ts";
 export type { JobParts } from "./repair/jobs.ts";
 export type { GroupLoss } from "./repair/losses.ts";
-export { CAUGHT_UP_ENTRIES } from "./tasks/members-task.ts";
-export { PLACE_PARTS, placesIn } from "./tasks/place-replicas.ts";
 export {
   balancedPlacements,
   duePlacements,
-  MAX_MOVES,
   type PlannedCluster,
-  partsNeeded,
-} from "./tasks/placement-task.ts";
+} from "./tasks/due-placements.ts";
+export { CAUGHT_UP_ENTRIES } from "./tasks/members-task.ts";
+export { MAX_MOVES, partsNeeded } from "./tasks/placement-task.ts";
 export { Forwarder, serveForward } from "./transport/forwarder.ts";
 export { Transport } from "./transport/transport.ts";

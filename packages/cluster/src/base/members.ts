@@ -23,6 +23,8 @@ export interface NodeRecord extends MemberRecord {
   readonly location?: string;
   /** The node never returns: it was fenced or replaced. Its addresses are free once it is also leaving. */
   readonly isLost?: true;
+  /** The node has been silent for so long that its replicas move to other nodes. It stays a member, and may return. */
+  readonly isDead?: true;
 }
 
 /** The settings that the nodes agree on when the cluster forms. Every member stores them in its data directory. */

@@ -1,4 +1,5 @@
 import type { GroupNumber, NodeId } from "@ringtide/common";
+import { PLACE_PARTS, placesIn } from "../base/spread.ts";
 
 export interface PlaceableNode {
   readonly id: NodeId;
@@ -26,8 +27,6 @@ export interface Placement {
   readonly members: readonly NodeId[];
 }
 
-/** Site, rack and machine. */
-export const PLACE_PARTS = 3;
 const MORE_THAN_MEMBERS = 1000;
 
 /**
@@ -47,12 +46,6 @@ export function placeReplicas(
     // Each step makes the loads more even, so the loop terminates.
   }
   return placing.result();
-}
-
-/** `a/b/c` → `a`, `a/b`, `a/b/c`. A location with fewer parts repeats its last level. */
-export function placesIn(place: string): readonly string[] {
-  const parts = place.split("/");
-  return Array.from({ length: PLACE_PARTS }, (_, i) => parts.slice(0, i + 1).join("/"));
 }
 
 class Placing {

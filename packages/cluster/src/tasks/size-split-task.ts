@@ -2,7 +2,7 @@ import { asRingtideError, type Clock, groupName, knows, type Logger, type NodeId
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { MetaState } from "../meta/state.ts";
-import { sizeOf } from "./placement-task.ts";
+import { sizeOf } from "./due-placements.ts";
 
 type Statuses = ReadonlyMap<NodeId, NodeStatus | undefined>;
 
