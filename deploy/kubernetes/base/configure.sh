@@ -16,3 +16,10 @@ cat "$SETTINGS/ringtide-cluster.properties" >conf/ringtide-cluster.properties
 cat "$SETTINGS/ringtide-engine.properties" >conf/ringtide-engine.properties
 printf '\ncluster_rpc_ip=%s\nseed_nodes=%s\n' "$POD_NAME.$domain" "$seeds" >>conf/ringtide-cluster.properties
 printf '\ninternal_secret=%s\n' "$secret" >>conf/ringtide-engine.properties
+
+location="$(sed -n "s/^ *$POD_NAME *= *//p" "$SETTINGS/locations.properties")"
+location="${location:-${POD_ZONE:-}}"
+# A key may be set only once, so a location in the shared file takes precedence.
+if [ -n "$location" ] && ! grep -q '^ *location *=' conf/ringtide-cluster.properties; then
+  printf 'location=%s\n' "$location" >>conf/ringtide-cluster.properties
+fi

@@ -22,5 +22,6 @@ configMapGenerator:
     files:
       - ringtide-cluster.properties
       - ringtide-engine.properties
+      - locations.properties
       - configure.sh
       - start.sh

@@ -44,6 +44,15 @@ spec:
                 matchLabels:
                   app.kubernetes.io/name: ringtide
                   app.kubernetes.io/component: node
+      topologySpreadConstraints:
+        # DoNotSchedule would leave the pods pending on machines without a zone label.
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: ringtide
+              app.kubernetes.io/component: node
       containers:
         - name: node
           image: ringtide
@@ -56,6 +65,10 @@ spec:
             - name: POD_NAMESPACE
               valueFrom:
                 fieldRef: { fieldPath: metadata.namespace }
+            # Kubernetes 1.35 and later copy this label from the machine to the pod. Without it, the value is empty.
+            - name: POD_ZONE
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" }
             # This ConfigMap exists only while a pod with a lost volume is being replaced.
             - name: REPLACED_POD
               valueFrom:

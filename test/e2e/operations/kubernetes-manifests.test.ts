@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { checkStart, VERSION } from "@ringtide/common";
 import { readConfigFiles } from "@ringtide/common/node";
 import { expect, it, onTestFinished } from "vitest";
@@ -52,6 +52,20 @@ it.each([
 it("only the pod named in REPLACED_POD replaces a lost node", () => {
   const roles = ["ringtide-1", "ringtide-11"].map((pod) => configure(pod, { REPLACED_POD: "ringtide-1" }).role);
   expect(roles).toEqual(["replaced", "added"]);
+});
+
+it("a pod's location is its zone, unless locations.properties names the pod", () => {
+  const settings = temporaryDirectory();
+  onTestFinished(() => rmSync(settings, { recursive: true }));
+  cpSync(BASE, settings, { recursive: true });
+  appendFileSync(`${settings}/locations.properties`, "ringtide-10 = hall/rack2\r\n");
+  const locationOf = (pod: string, zone: string) =>
+    configure(pod, { SETTINGS: settings, POD_ZONE: zone }).config.location;
+  expect(locationOf("ringtide-0", "")).toBe("");
+  expect(locationOf("ringtide-1", "eu-central-1b")).toBe("eu-central-1b");
+  expect(locationOf("ringtide-10", "eu-central-1b")).toBe("hall/rack2");
+  appendFileSync(`${settings}/ringtide-cluster.properties`, "location=plant\n");
+  expect(locationOf("ringtide-1", "eu-central-1b")).toBe("plant");
 });
 
 it("ports, probes, memory and the grace period match the node's configuration", () => {

@@ -194,6 +194,7 @@ export class Pods {
     const { fieldRef, configMapKeyRef: ref } = valueFrom;
     const fields = new Map([
       ["metadata.name", pod.name],
+      ["metadata.labels['topology.kubernetes.io/zone']", ""],
       ["metadata.namespace", this.#nodes.metadata.namespace ?? "default"],
     ]);
     const found =
