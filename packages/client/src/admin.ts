@@ -9,6 +9,7 @@ import {
   NodeStatusRequest,
   type OperatorCommand,
   RingRequest,
+  type SiteReport,
 } from "@ringtide/proto";
 import { netOf } from "./client-net.ts";
 import type { ConnectOptions } from "./connect.ts";
@@ -60,6 +61,8 @@ export interface NodeReport {
   readonly drains?: boolean;
   /** The node's configured location, such as a rack or zone. */
   readonly location?: string;
+  /** The weight that placement uses for the node. Absent if it is 1. */
+  readonly weight?: number;
   /** Number of data groups that have a replica on the node. `leads` counts those that it leads. */
   readonly replicas?: number;
   readonly leads?: number;
@@ -75,6 +78,8 @@ export interface StatusReport {
   readonly sessions: number;
   /** How many nodes, whichever they are, may fail now without stopping writes. Absent in 0.4 and earlier. */
   readonly tolerableFailures?: number;
+  /** Absent unless the nodes name at least two sites, and in 0.4 and earlier. */
+  readonly sites?: readonly SiteReport[];
   /** Warnings for the operator. Older nodes omit this field. */
   readonly warnings?: readonly string[];
   readonly nodes: readonly NodeReport[];

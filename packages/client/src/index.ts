@@ -40,6 +40,7 @@ export type {
   QueriesReport,
   RemovalReport,
   ReplicasReport,
+  SiteReport,
   SourceReport,
   SyncReport,
   UsageReport,

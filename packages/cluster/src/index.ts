@@ -14,7 +14,7 @@ export { requireFeature } from "./base/older-nodes.ts";
 export type { ClusterLimits, ClusterOptions, Ports, SeedWait } from "./base/options.ts";
 export type { ContinuousProgress, ProgressNote } from "./base/progress.ts";
 export { type Applied, type GroupRequest, RequestKind } from "./base/request.ts";
-export { PLACE_PARTS, placesIn } from "./base/spread.ts";
+export { canImproveSpread, placeOf } from "./base/spread.ts";
 export { differenceText, type StateDifference, standingOf, stateDifference } from "./base/state-difference.ts";
 export {
   type DiskMove,
@@ -72,12 +72,9 @@ export type { ExaminedReplica } from "./repair/examination.ts";
 export type { JobPart } from "./repair/job.ts";
 export type { JobParts } from "./repair/jobs.ts";
 export type { GroupLoss } from "./repair/losses.ts";
-export {
-  balancedPlacements,
-  duePlacements,
-  type PlannedCluster,
-} from "./tasks/due-placements.ts";
+export { balancedPlacements, duePlacements } from "./tasks/due-placements.ts";
 export { CAUGHT_UP_ENTRIES } from "./tasks/members-task.ts";
+export { type PlannedCluster, plannedCluster } from "./tasks/placement-input.ts";
 export { MAX_MOVES, partsNeeded } from "./tasks/placement-task.ts";
 export { Forwarder, serveForward } from "./transport/forwarder.ts";
 export { Transport } from "./transport/transport.ts";

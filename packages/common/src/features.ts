@@ -120,6 +120,8 @@ export const FEATURES = {
   linkReports: 5,
   /** The cluster plan can name the sites whose nodes should lead. */
   leaderSites: 5,
+  /** Nodes have weights, and placement balances bytes per weight instead of replica counts. */
+  weights: 5,
   /** Paths of more than 1,024 characters, and continuous queries that are long enough to name them. */
   longPaths: 5,
   /** Continuous queries whose unquoted names contain `--`, `&&` or spaces beyond ASCII. */

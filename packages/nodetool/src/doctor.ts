@@ -2,7 +2,7 @@ import { type DoctorReport, operate } from "@ringtide/client";
 import { printable } from "@ringtide/common";
 import type { Command } from "./command.ts";
 import { protocolsText } from "./protocols.ts";
-import { countText, toleranceLines, wrapped } from "./text.ts";
+import { countText, siteLines, toleranceLines, wrapped } from "./text.ts";
 
 export const doctor: Command = {
   usage: "doctor",
@@ -13,7 +13,7 @@ export const doctor: Command = {
   },
 };
 
-export function doctorText({ problems, remarks = [], protocols, tolerableFailures }: DoctorReport): string {
+export function doctorText({ problems, remarks = [], protocols, sites, tolerableFailures }: DoctorReport): string {
   const findings = [...problems, ...remarks.map((remark) => ({ ...remark, problem: "note" }))].flatMap(
     ({ problem, text, advice, fix }) => [
       wrapped(`${problem}: ${text}`, ""),
@@ -26,5 +26,5 @@ export function doctorText({ problems, remarks = [], protocols, tolerableFailure
   const counters = protocols === undefined ? [] : [...gap, protocolsText(protocols), ""];
   const verdict = problems.length === 0 ? "nothing is wrong" : countText(problems.length, "problem");
   // Scripts read the verdict from the last line.
-  return [...findings, ...counters, ...toleranceLines(tolerableFailures), verdict].join("\n");
+  return [...findings, ...counters, ...siteLines(sites), ...toleranceLines(tolerableFailures), verdict].join("\n");
 }

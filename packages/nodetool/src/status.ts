@@ -2,7 +2,7 @@ import { addressText, fetchStatus, type NodeReport, type ReplicaReport, type Sta
 import { asRingtideError, bytesText, msText, printable, printableLines } from "@ringtide/common";
 import type { Command } from "./command.ts";
 import { table } from "./table.ts";
-import { countText, toleranceLines } from "./text.ts";
+import { countText, siteLines, toleranceLines } from "./text.ts";
 
 export const status: Command = {
   usage: "status",
@@ -50,8 +50,10 @@ export function shortStatus(report: StatusReport): string {
     head,
     nodes.toString(),
     ...loadTable(report),
+    ...locationTable(report),
     groups.toString(),
     ...problemsOf(report),
+    ...siteLines(report.sites),
     ...toleranceLines(report.tolerableFailures),
   ].join("\n");
 }
@@ -63,6 +65,13 @@ function loadTable({ nodes }: StatusReport): string[] {
     if (replicas !== undefined)
       rows.push([node, replicas, leads, bytesText(fileBytes), bytesText(logBytes), `${oldestPendingSyncMs ?? 0} ms`]);
   return rows.length === 0 ? [] : [rows.toString()];
+}
+
+function locationTable({ nodes }: StatusReport): string[] {
+  if (nodes.every(({ location, weight }) => location === undefined && weight === undefined)) return [];
+  const rows = table(["Node", "Location", "Weight"]);
+  for (const { node, location = "", weight = 1 } of nodes) rows.push([node, printable(location), weight]);
+  return [rows.toString()];
 }
 
 /** A disk write that has been pending for longer than this is reported, because it slows the cluster down. */
@@ -131,7 +140,13 @@ export function fullStatus(report: StatusReport): string {
   }
   const { uuid, name, replicas } = report.cluster;
   const head = `Cluster ${name} (${uuid}), ${countText(replicas, "replica")}, as node ${report.answeredBy} sees it`;
-  return [head, nodes.toString(), groups.toString(), ...toleranceLines(report.tolerableFailures)].join("\n");
+  return [
+    head,
+    nodes.toString(),
+    groups.toString(),
+    ...siteLines(report.sites),
+    ...toleranceLines(report.tolerableFailures),
+  ].join("\n");
 }
 
 function addressOf({ host, clientPort }: NodeReport): string {

@@ -1,4 +1,5 @@
-import { printable } from "@ringtide/common";
+import type { SiteReport } from "@ringtide/client";
+import { listed, printable } from "@ringtide/common";
 
 /** Formats a count with its noun: `1 group`, `2 groups`. */
 export function countText(count: number, what: string): string {
@@ -17,6 +18,21 @@ export function leaderText(leader: number): string {
 export function toleranceLines(tolerableFailures: number | undefined): readonly string[] {
   if (tolerableFailures === undefined) return [];
   return [`${tolerableFailures === 0 ? "no node" : countText(tolerableFailures, "node")} may fail right now`];
+}
+
+/** The maximum number of groups that a line lists. */
+const MAX_LISTED = 5;
+
+/** Says which groups the loss of each site would stop, and which sites may fail. */
+export function siteLines(sites: readonly SiteReport[] | undefined): readonly string[] {
+  if (sites === undefined) return [];
+  const losses = sites
+    .filter(({ wouldStop }) => wouldStop.length > 0)
+    .map(({ site, wouldStop }) => `losing site ${site} would stop ${listed(wouldStop, MAX_LISTED)}`);
+  const spare = sites.filter(({ wouldStop }) => wouldStop.length === 0).map(({ site }) => site);
+  const some = spare.length === 0 ? "no site" : `site ${spare.join(" or ")}`;
+  const verdict = `${losses.length === 0 ? "any one site" : some} may fail right now`;
+  return [...losses, verdict].map((line) => wrapped(line, ""));
 }
 
 const WIDTH = 80;

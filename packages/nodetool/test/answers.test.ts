@@ -287,3 +287,16 @@ it("doctor prints problems, then notes, then counters, and its verdict last", ()
   });
   expect(text).toMatch(/^node-down: a\n.*\nnote: c\n.*\n\nHTTP and MQTT.*\nline protocol.*\n\n1 problem$/);
 });
+
+it("doctor says which site may fail before its verdict", () => {
+  const linesOf = (...stopped: string[][]) => {
+    const sites = stopped.map((wouldStop, i) => ({ site: "abc".charAt(i), nodes: [i + 1], wouldStop }));
+    return doctorText({ problems: [], sites }).split("\n");
+  };
+  expect(linesOf([], [], [])).toEqual(["any one site may fail right now", "nothing is wrong"]);
+  expect(linesOf(["meta", "data(1,0)"], [], []).slice(0, 2)).toEqual([
+    "losing site a would stop meta, data(1,0)",
+    "site b or c may fail right now",
+  ]);
+  expect(linesOf(["meta"], ["meta"])).toContain("no site may fail right now");
+});

@@ -3,7 +3,7 @@
 import type { LastBackup } from "./backups.ts";
 import type { ExportsReport } from "./exports.ts";
 import type { JobReport } from "./jobs.ts";
-import type { MovesReport, Problem, Remark, SyncReport } from "./operator.ts";
+import type { MovesReport, Problem, Remark, SiteReport, SyncReport } from "./operator.ts";
 import type { ProtocolsReport } from "./protocols.ts";
 import type { QueriesReport } from "./queries.ts";
 import type { UsageReport } from "./usage.ts";
@@ -58,6 +58,7 @@ export interface ConsoleCluster {
   readonly remarks: readonly Remark[];
   /** As in `DoctorReport`. */
   readonly tolerableFailures: number;
+  readonly sites?: readonly SiteReport[];
   /** The number of replicas that each slot should have. */
   readonly replicas: number;
   readonly slots: number;

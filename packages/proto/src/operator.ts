@@ -351,10 +351,20 @@ export interface PendingReport {
   readonly tolerableFailures: number;
 }
 
+/** A site is the first part of a node's `location`. */
+export interface SiteReport {
+  readonly site: string;
+  readonly nodes: readonly number[];
+  /** The groups that would accept no writes if the site failed now. Empty if it may fail. */
+  readonly wouldStop: readonly string[];
+}
+
 export interface DoctorReport {
   readonly problems: readonly Problem[];
   /** How many nodes, whichever they are, may fail now without stopping writes. Absent in 0.4 and earlier. */
   readonly tolerableFailures?: number;
+  /** Absent unless the nodes name at least two sites, and in 0.4 and earlier. */
+  readonly sites?: readonly SiteReport[];
   /** Absent if there are none. */
   readonly remarks?: readonly Remark[];
   /** As in `ProtocolsReport`. Absent if no protocol has been used. */

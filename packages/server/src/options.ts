@@ -41,6 +41,7 @@ export function clusterOptions(
     clusterName: config.clusterName,
     addresses: addressesOf(config),
     location: config.location === "" ? undefined : config.location,
+    weight: config.weight,
     bindHost: bindHostOf(config),
     ...formationOptions(foundingConfig(config), others),
     internalSecret: config.internalSecret,

@@ -159,3 +159,13 @@ it("doctor and the metrics name a node with a slow network", async () => {
   expect((await doctor()).texts, "a distant node does not change the exit code").not.toHaveProperty("node-slow");
   expect(await nodes[2]?.scrape()).toContain('ringtide_node_slow{cause="network"} 1');
 });
+
+it("a new cluster with five replicas in sites of 3 + 2 + 1 nodes moves them until any site may fail", async () => {
+  const location = (position: number) => "aaabbc".charAt(position);
+  const { cluster, nodes, wait, status } = await started({ nodes: 6, location, flags: { default_replica_num: "5" } });
+  await cluster.run(10_000);
+  await wait();
+  const { sites } = await status();
+  expect(sites?.map(({ wouldStop }) => wouldStop.filter((group) => group !== "meta"))).toEqual([[], [], []]);
+  expect(await nodes[0]?.scrape()).toContain('ringtide_site_dependent_groups{site="b"} 0');
+});

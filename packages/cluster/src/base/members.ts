@@ -21,6 +21,8 @@ export interface NodeRecord extends MemberRecord {
   readonly isLeaving?: true;
   /** The node's failure domain: `site/rack/machine`, or a prefix of it. Nodes in one location may fail together. */
   readonly location?: string;
+  /** The node's share of the data, relative to the other nodes. Absent if it is 1. */
+  readonly weight?: number;
   /** The node never returns: it was fenced or replaced. Its addresses are free once it is also leaving. */
   readonly isLost?: true;
   /** The node has been silent for so long that its replicas move to other nodes. It stays a member, and may return. */

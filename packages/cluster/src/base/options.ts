@@ -39,6 +39,8 @@ export interface ClusterOptions {
   readonly addresses: NodeAddresses;
   /** The node's failure domain; see NodeRecord. */
   readonly location?: string | undefined;
+  /** The node's share of the data; see NodeRecord. */
+  readonly weight?: number;
   readonly bindHost: string;
   /** Returns the addresses of the node's open ports. */
   readonly doorAddresses?: () => DoorAddresses;

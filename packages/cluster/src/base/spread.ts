@@ -1,7 +1,7 @@
 import type { NodeRecord } from "./members.ts";
 
 /** Site, rack and machine. */
-export const PLACE_PARTS = 3;
+const PLACE_PARTS = 3;
 
 /** The failure domain of a node. Without a `location`, each host counts as a site of its own. */
 export function placeOf({ location, addresses }: NodeRecord): string {
@@ -42,6 +42,19 @@ export function compareSpread(some: readonly string[], others: readonly string[]
     }
   }
   return 0;
+}
+
+/** Whether exchanging one of `places` for one of `others` spreads them better. */
+export function canImproveSpread(places: readonly string[], others: readonly string[]): boolean {
+  if (countsAt(places, 0).size === places.length) return false;
+  // Locations that branch off at the same domain are equally good, so a large cluster needs only a few comparisons.
+  const used = Array.from({ length: PLACE_PARTS }, (_, level) => countsAt(places, level));
+  const sharedBy = (other: string): string =>
+    placesIn(other)
+      .filter((domain, level) => used[level]?.has(domain))
+      .join();
+  const kinds = new Map(others.map((other) => [sharedBy(other), other]));
+  return [...kinds.values()].some((other) => places.some((_, i) => compareSpread(places.with(i, other), places) < 0));
 }
 
 /** The sites whose loss would leave the voters at these locations without a majority. */

@@ -21,6 +21,8 @@ export interface ReplicaStatus {
   readonly checkpointIndex: number;
   /** The total size of the data files. Nodes before 0.2 do not send it. */
   readonly fileBytes?: number;
+  /** What the replica counts toward max_series. Nodes of 0.4 and earlier do not send it. */
+  readonly series?: number;
   /** The index of the oldest entry in the log. */
   readonly firstIndex?: number;
   /** The number of leader changes that the replica has seen since the node started. */

@@ -209,6 +209,7 @@ export class DataGroup implements GroupReplica {
     const feeds = this.raft.status().role === "leader" ? this.#feeds.status() : [];
     return {
       ...replicaStatus(this.raft, checkpointIndex, { fileBytes, damagedFiles }),
+      series: this.storage.schema.seriesCount + this.storage.schema.nameWeight,
       ...(epoch > 0 && { epoch }),
       ...(filesToClean > 0 && { filesToClean }),
       ...(feeds.length > 0 && { feeds }),

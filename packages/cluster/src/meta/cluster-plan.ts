@@ -148,6 +148,8 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
         return this.#forget(command.node);
       case "setAddresses":
         return this.#move(command);
+      case "setWeight":
+        return this.#setWeight(command.node, command.weight);
       case "moveGroup":
         return this.#moveGroup(command);
       case "groupMoved":
@@ -253,6 +255,12 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
       addressText(node.addresses) === addressText(addresses) && before === location
         ? undefined
         : { ...node, addresses, ...(location !== undefined && { location }) },
+    );
+  }
+
+  #setWeight(id: NodeId, weight: number): ApplyOutcome {
+    return this.#change(id, ({ weight: before = 1, ...node }) =>
+      before === weight ? undefined : { ...node, ...(weight !== 1 && { weight }) },
     );
   }
 

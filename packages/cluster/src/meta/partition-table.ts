@@ -29,6 +29,7 @@ export class PartitionTable {
   /** The groups with a planned split, in the order in which they split. */
   readonly splitting: readonly DataGroupPlan[];
   readonly #byGroup: ReadonlyMap<GroupNumber, DataGroupPlan>;
+  #slotCounts: Map<GroupNumber, number> | undefined;
 
   constructor(groups: readonly DataGroupPlan[], slots: Uint32Array) {
     this.groups = groups.toSorted((a, b) => a.group - b.group);
@@ -184,8 +185,10 @@ export class PartitionTable {
   }
 
   slotsOf(group: GroupNumber): number {
-    let count = 0;
-    for (const owner of this.slots) if (owner === group) count++;
-    return count;
+    if (this.#slotCounts === undefined) {
+      this.#slotCounts = new Map();
+      for (const owner of this.slots) this.#slotCounts.set(owner, (this.#slotCounts.get(owner) ?? 0) + 1);
+    }
+    return this.#slotCounts.get(group) ?? 0;
   }
 }

@@ -19,6 +19,7 @@ export type PlanCommand =
   /** Completes a removal, once no group has a replica on the node. */
   | { readonly kind: "forgetNode"; readonly node: NodeId }
   | (NodePlace & { readonly kind: "setAddresses"; readonly node: NodeId })
+  | { readonly kind: "setWeight"; readonly node: NodeId; readonly weight: number }
   /** The group's replicas should be on these nodes, and `home` should lead it. */
   | {
       readonly kind: "moveGroup";
@@ -65,6 +66,10 @@ export function readPlanCommand(fields: CommandFields): PlanCommand | undefined 
       return isId(node) ? { kind, node } : undefined;
     case "setAddresses":
       return isId(node) && where !== undefined ? { kind, node, ...where } : undefined;
+    case "setWeight": {
+      const { weight } = fields;
+      return isId(node) && typeof weight === "number" && weight > 0 ? { kind, node, weight } : undefined;
+    }
     case "moveGroup": {
       const wanted = idsOf(fields["wanted"]);
       if (!isId(group) || !isId(home) || !wanted?.includes(home)) return undefined;

@@ -116,7 +116,9 @@ export class AddressBook {
     const { self } = membership;
     const record = membership.find(self);
     if (record === undefined || !knows(state, "plan")) return;
-    const { addresses, location } = options;
+    const { addresses, location, weight = 1 } = options;
+    if (knows(state, "weights") && (record.weight ?? 1) !== weight)
+      await coordinator.writeMeta(undefined, { kind: "setWeight", node: self, weight });
     if (addressText(record.addresses) === addressText(addresses) && record.location === location) return;
     const where = { addresses, ...(location !== undefined && { location }) };
     await coordinator.writeMeta(undefined, { kind: "setAddresses", node: self, ...where });

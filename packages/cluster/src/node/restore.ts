@@ -29,6 +29,7 @@ import { encodeGroupState } from "../group/group-state.ts";
 import { writeMetaState } from "../meta/meta-store.ts";
 import type { RestoredMeta } from "../meta/restored-meta.ts";
 import { placeReplicas } from "../tasks/place-replicas.ts";
+import { YOUNG_GROUP_BYTES } from "../tasks/placement-input.ts";
 
 export interface NodeDirectories
   extends Pick<ClusterOptions, "dataDirectory" | "otherDataDirectories" | "logDirectory"> {
@@ -60,14 +61,23 @@ const TERM = 1;
 /** The root of an otherwise empty file system may contain this directory. */
 const OF_FILE_SYSTEM = "lost+found";
 
-/** Assigns the groups to the seeds as a running cluster would, so that no replica moves after startup. */
+/**
+ * Assigns the groups to the seeds as a running cluster would. Each seed must reach the same result on its own, and knows
+ * only the hosts of the others, so locations, weights and sizes take effect after startup.
+ */
 export function placeRestored(
   groups: readonly GroupToPlace[],
   seeds: readonly NodeAddresses[],
   replicas: number,
 ): Restored["groups"] {
   const nodes = seeds.map(({ host }, i) => ({ id: i + 1, isOpen: true, isLeaving: false, place: host }));
-  const nowhere = groups.map(({ group }) => ({ group, home: 0, members: [], sizeBytes: 0 }));
+  const nowhere = groups.map(({ group }) => ({
+    group,
+    home: 0,
+    members: [],
+    sizeBytes: 0,
+    assumedBytes: YOUNG_GROUP_BYTES,
+  }));
   return placeReplicas(nowhere, nodes, replicas).map((placed, i) => {
     const { epoch, slots } = groups[i] as GroupToPlace;
     return { ...placed, ...(epoch > 0 && { epoch }), slots };

@@ -1,16 +1,8 @@
 import type { GroupNumber, NodeId } from "@ringtide/common";
 import { areSame, type DataGroupPlan, isInLeaderSite, type NodeRecord } from "../base/members.ts";
-import { placeOf } from "../base/spread.ts";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import { type Placement, placeReplicas } from "./place-replicas.ts";
-
-/** The part of the cluster's plan that says where replicas should be. */
-export interface PlannedCluster {
-  readonly nodes: readonly NodeRecord[];
-  readonly replicas: number;
-  readonly leaderSites?: readonly string[];
-  readonly groups: readonly DataGroupPlan[];
-}
+import { type PlannedCluster, placementInput } from "./placement-input.ts";
 
 /** Whether the group is moving to a leaving or lost node. Such a move may never finish, and must be redirected. */
 export function isStuck({ wanted = [] }: DataGroupPlan, nodes: readonly NodeRecord[]): boolean {
@@ -19,23 +11,12 @@ export function isStuck({ wanted = [] }: DataGroupPlan, nodes: readonly NodeReco
 
 /** Returns the members and the preferred leader that each group has in a balanced cluster. */
 export function balancedPlacements(
-  { nodes, replicas, leaderSites, groups }: PlannedCluster,
+  cluster: PlannedCluster,
   statuses: ReadonlyMap<NodeId, NodeStatus | undefined>,
+  maxRounds?: number,
 ): readonly Placement[] {
-  const placeable = nodes.map((node) => ({
-    id: node.id,
-    isLeaving: node.isLeaving === true || node.isLost === true,
-    isOpen: node.isLeaving !== true && statuses.get(node.id)?.diskLevel === 0,
-    place: placeOf(node),
-    isInLeaderSite: isInLeaderSite(node, leaderSites),
-  }));
-  const sized = groups.map((one) => ({
-    group: one.group,
-    home: one.home,
-    members: one.wanted ?? one.members,
-    sizeBytes: sizeOf(one.group, statuses),
-  }));
-  return placeReplicas(sized, placeable, replicas);
+  const { groups, nodes } = placementInput(cluster, statuses);
+  return placeReplicas(groups, nodes, cluster.replicas, maxRounds);
 }
 
 /**
@@ -50,7 +31,8 @@ export function duePlacements(
   const { nodes, leaderSites, groups } = cluster;
   const lost = new Set(nodes.filter(({ isLost }) => isLost === true).map(({ id }) => id));
   const plans = new Map(groups.map((plan) => [plan.group, plan]));
-  const changed = balancedPlacements(cluster, statuses).filter(({ group, home, members }) => {
+  // The moves of a later round are worthwhile only after those of the first.
+  const changed = balancedPlacements(cluster, statuses, 1).filter(({ group, home, members }) => {
     const now = plans.get(group);
     if (now === undefined) return false;
     // A group without a survivor has nothing to copy, and its move would keep other groups from moving.

@@ -7,6 +7,7 @@ import { MAX_PARTS } from "../meta/plan-command.ts";
 import type { MetaState } from "../meta/state.ts";
 import { duePlacements, isStuck } from "./due-placements.ts";
 import type { Placement } from "./place-replicas.ts";
+import { plannedCluster } from "./placement-input.ts";
 
 interface PlacementTaskParts {
   readonly state: MetaState;
@@ -107,9 +108,8 @@ export class PlacementTask {
   }
 
   #due(statuses: ReadonlyMap<NodeId, NodeStatus | undefined>): readonly Placement[] {
-    const { plan, table } = this.#parts.state;
-    const { nodes, replicas, leaderSites } = plan;
-    const due = duePlacements({ nodes, replicas, leaderSites, groups: table.groups }, statuses);
+    const { table } = this.#parts.state;
+    const due = duePlacements(plannedCluster(this.#parts.state), statuses);
     return due.filter(({ group }) => table.plan(group)?.parts === undefined && mayMove(table.plan(group), statuses));
   }
 }

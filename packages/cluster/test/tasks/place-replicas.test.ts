@@ -1,7 +1,8 @@
 import { checksSpeed } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
 import { nextMembers } from "../../src/tasks/members-task.ts";
-import { type PlaceableGroup, type PlaceableNode, placeReplicas } from "../../src/tasks/place-replicas.ts";
+import { placeReplicas } from "../../src/tasks/place-replicas.ts";
+import type { PlaceableGroup, PlaceableNode } from "../../src/tasks/replica-layout.ts";
 
 function nodes(count: number, changes: Readonly<Record<number, Partial<PlaceableNode>>> = {}): PlaceableNode[] {
   return Array.from({ length: count }, (_, i) => {
@@ -18,6 +19,7 @@ function ring(count: number, replicas: number, groups = count): PlaceableGroup[]
     home: (i % count) + 1,
     members: Array.from({ length: replicas }, (_, step) => ((i + step) % count) + 1),
     sizeBytes: 100 - i,
+    assumedBytes: 1000,
   }));
 }
 
@@ -38,7 +40,7 @@ describe("placeReplicas", () => {
     const groups = ring(79, 3, 320);
     const sinceMs = performance.now();
     const placed = placeReplicas(groups, nodes(80), 3);
-    // An event loop stall of 4 s costs the node its leaderships. This takes 0.1 to 0.3 s.
+    // An event loop stall of 4 s costs the node its leaderships.
     if (checksSpeed) expect(performance.now() - sinceMs).toBeLessThan(2000);
     expect(loadsOf(placed, 80).every((load) => load === 12)).toBe(true);
   });
@@ -95,7 +97,7 @@ describe("placeReplicas", () => {
 
   it("keeps a replica on a leaving node while no other can take it", () => {
     const [group] = placeReplicas(ring(3, 3, 1), nodes(4, { 1: { isLeaving: true }, 4: { isOpen: false } }), 3);
-    expect(group?.members).toEqual([1, 2, 3]);
+    expect(group?.members.toSorted()).toEqual([1, 2, 3]);
   });
 
   it("adds replicas when nodes join, and removes some when fewer are wanted", () => {

@@ -1,9 +1,14 @@
 import { MAX_GROUPS_PER_HEADER } from "../names.ts";
 import { isHost, parseSeed, type Seed } from "./addresses.ts";
 import { ALLOW_KEYS, PORT_KEYS, whiteList } from "./doors.ts";
-import { ANY_DELAY, ANY_SIZE, boolean, choice, integer, list, PORT_PAIR, text } from "./key.ts";
+import { ANY_DELAY, ANY_SIZE, boolean, choice, integer, list, PORT_PAIR, special, text } from "./key.ts";
 
 const anyText = (): boolean => true;
+
+function parseWeight(given: string): number | undefined {
+  const weight = Number(given);
+  return /^\d*\.?\d+$/.test(given) && weight >= 0.01 && weight <= 1000 ? weight : undefined;
+}
 
 /** ip_white_list is in the engine file, next to sync_server_port, where IoTDB users expect it. */
 const { ip_white_list: _, ...OWN_ALLOW_KEYS } = ALLOW_KEYS;
@@ -54,6 +59,9 @@ export const CLUSTER_KEYS = {
       help: "Failure domain of the node: site, site/rack or site/rack/machine. Replicas of a slot are spread across sites if possible, then across racks, then across machines. Empty: nodes with the same cluster_rpc_ip count as one machine.",
     },
   ),
+  weight: special("1", "number", "a number from 0.01 to 1000", parseWeight, {
+    help: "The node's share of the data, relative to the other nodes. A node of weight 2 stores about twice as many bytes as one of weight 1, as far as the locations and the replication factor allow.",
+  }),
   seed_nodes: {
     ...SEED_LIST,
     allowed: `${SEED_LIST.allowed}, or self`,

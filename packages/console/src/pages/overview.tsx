@@ -1,6 +1,14 @@
 /* The page that says whether all is well: problems first, then the last hour, then the size of the data. */
 
-import type { ConsoleCluster, ConsoleHistory, Problem, Remark, StorageGroupUsage, UsageReport } from "@ringtide/proto";
+import type {
+  ConsoleCluster,
+  ConsoleHistory,
+  Problem,
+  Remark,
+  SiteReport,
+  StorageGroupUsage,
+  UsageReport,
+} from "@ringtide/proto";
 import type { JSX } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { report } from "../api/calls.ts";
@@ -16,6 +24,7 @@ import { Table, type TableColumn } from "../ui/table.tsx";
 const URGENT =
   /^(node-(down|stale)|no-leader|link-broken|disk-(full|hangs)|replica-(stopped|out)|files-damaged|state-differs)$/;
 
+const NAMED_GROUPS = 8;
 const GIB = 2 ** 30;
 /** The charts of a cluster that has just started show less than an hour, but at least this many steps. */
 const MIN_STEPS = 30;
@@ -31,12 +40,32 @@ export function OverviewPage(): JSX.Element {
     <>
       <Loaded of={cluster}>{(data) => <Health cluster={data} />}</Loaded>
       <Remarks remarks={cluster.data?.remarks ?? []} />
+      {cluster.data?.sites && <Sites sites={cluster.data.sites} />}
       <Loaded of={history}>{(data) => <LastHour history={data} atMs={history.atMs ?? 0} />}</Loaded>
       <Card title="Storage groups" aside="Points and sizes are estimates, for one replica">
         <Loaded of={usage}>{(data) => <Usage usage={data} />}</Loaded>
       </Card>
     </>
   );
+}
+
+function Sites({ sites }: { readonly sites: readonly SiteReport[] }): JSX.Element {
+  const mayAnyFail = sites.every(({ wouldStop }) => wouldStop.length === 0);
+  return (
+    <Card title="Sites" aside={mayAnyFail ? "Any one site may fail right now" : "The loss of a site can stop writes"}>
+      {sites.map(({ site, nodes, wouldStop }) => (
+        <p key={site}>
+          <strong>{site}</strong> ({nodesText(nodes)}): {lossText(wouldStop)}
+        </p>
+      ))}
+    </Card>
+  );
+}
+
+function lossText(groups: readonly string[]): string {
+  if (groups.length === 0) return "may fail";
+  const more = groups.length > NAMED_GROUPS ? ` and ${groups.length - NAMED_GROUPS} more` : "";
+  return `its loss would stop ${groups.slice(0, NAMED_GROUPS).join(", ")}${more}`;
 }
 
 function Health({ cluster }: { readonly cluster: ConsoleCluster }): JSX.Element {

@@ -3,7 +3,7 @@
 import type { NodeRecord, RunningCluster } from "@ringtide/cluster";
 import { type GroupNumber, groupName, type NodeId, sleep } from "@ringtide/common";
 import type { ConsoleCluster, ConsoleGroup, ConsoleNode } from "@ringtide/proto";
-import { replicationOf, tolerableFailures } from "../health/replication.ts";
+import { toleranceOf } from "../health/sites.ts";
 import { evidenceOf, PAUSE_MS, problemsOf, remarksOf } from "../operator/doctor.ts";
 import {
   allGroups,
@@ -40,7 +40,7 @@ export class ClusterReports {
     return {
       problems: problemsOf(evidence),
       remarks: remarksOf(evidence),
-      tolerableFailures: tolerableFailures(replicationOf({ ...facts, earlier })),
+      ...toleranceOf(evidence),
       replicas: facts.replicas,
       slots: cluster.record.slotStrategy.slotCount,
       nodes: facts.nodes.filter(({ id }) => facts.statuses.has(id)).map((node) => nodeOf(cluster, facts, node)),

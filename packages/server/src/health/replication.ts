@@ -6,6 +6,7 @@
 import {
   type DataGroupPlan,
   type PlannedCluster,
+  plannedCluster,
   type ReplicaStatus,
   type RunningCluster,
   replicaIn,
@@ -30,12 +31,14 @@ export interface GroupReplication {
   /** Why the other current and planned members do not count, as in "node 3 is catching up". */
   readonly reasons: readonly string[];
   readonly tolerableFailures: number;
+  /** Whether the group would still accept writes without these nodes. */
+  readonly survives: (lost: readonly NodeId[]) => boolean;
 }
 
 type Group = Pick<DataGroupPlan, "group" | "members" | "wanted">;
 
-export function replicationFacts({ metaState: { plan, table } }: RunningCluster, statuses: Statuses): ReplicationFacts {
-  return { nodes: plan.nodes, replicas: plan.replicas, groups: table.groups, statuses };
+export function replicationFacts({ metaState }: RunningCluster, statuses: Statuses): ReplicationFacts {
+  return { ...plannedCluster(metaState), statuses };
 }
 
 /** Returns all groups, the meta group first. */
@@ -81,7 +84,8 @@ function groupReplication(
     if (reason === undefined) upToDate.push(node);
     else reasons.push(`node ${node} ${reason}`);
   }
-  if (newest?.role !== "leader") return { group, configured, upToDate, reasons, tolerableFailures: 0 };
+  if (newest?.role !== "leader")
+    return { group, configured, upToDate, reasons, tolerableFailures: 0, survives: () => false };
 
   const available = upToDate.filter((node) => blockedReason(statuses.get(node), group) === undefined);
   // A follower that has not received the latest membership change would hold an election among the previous voters.
@@ -95,7 +99,14 @@ function groupReplication(
     // After the replication factor was lowered, the surplus replicas may be dropped at any moment.
     configured - majorityOf(configured),
   );
-  return { group, configured, upToDate, reasons, tolerableFailures: Math.max(0, spare) };
+  const survives = (lost: readonly NodeId[]): boolean => {
+    const hasMajority = (set: readonly NodeId[], working: readonly NodeId[]): boolean => {
+      const left = working.filter((node) => !lost.includes(node));
+      return spareVoters(set, left, broken) >= 0;
+    };
+    return current.every((set) => hasMajority(set, available)) && hasMajority(wanted, afterMove);
+  };
+  return { group, configured, upToDate, reasons, tolerableFailures: Math.max(0, spare), survives };
 }
 
 /** Returns the leader of the highest term, or else the replica of that term with the longest log. */

@@ -2,6 +2,7 @@ import type { RunningCluster } from "@ringtide/cluster";
 import { type Clock, type Gauge, groupName, type Metrics } from "@ringtide/common";
 import { brokenPairs } from "../health/links.ts";
 import { missingReplicas, replicationFacts, replicationOf, tolerableFailures } from "../health/replication.ts";
+import { siteReports } from "../health/sites.ts";
 import type { Statuses } from "../readiness.ts";
 import { Shared } from "../shared.ts";
 
@@ -13,6 +14,7 @@ export class HealthMetrics {
   readonly #cluster: RunningCluster;
   readonly #statuses: Shared<Statuses>;
   readonly #tolerableFailures: Gauge;
+  readonly #siteDependentGroups: Gauge;
   readonly #underReplicated: Gauge;
   readonly #missingReplicas: Gauge;
   readonly #linkBroken: Gauge;
@@ -26,6 +28,11 @@ export class HealthMetrics {
     this.#tolerableFailures = gauge(
       "tolerable_failures",
       "Nodes that may fail right now without stopping writes, as this node sees the cluster",
+    );
+    this.#siteDependentGroups = gauge(
+      "site_dependent_groups",
+      "Groups that would accept no writes if `site` failed right now. Absent with fewer than two sites",
+      ["site"],
     );
     this.#underReplicated = gauge(
       "under_replicated_groups",
@@ -53,6 +60,9 @@ export class HealthMetrics {
     const statuses = await this.#statuses.get();
     const groups = replicationOf(replicationFacts(cluster, statuses));
     this.#tolerableFailures.set(tolerableFailures(groups));
+    this.#siteDependentGroups.clear();
+    for (const { site, wouldStop } of siteReports(cluster.members, groups))
+      this.#siteDependentGroups.set(wouldStop.length, { site });
     this.#underReplicated.set(groups.filter((group) => missingReplicas(group) > 0).length);
     this.#missingReplicas.clear();
     for (const replication of groups.filter(({ group }) => cluster.replica(group) !== undefined))

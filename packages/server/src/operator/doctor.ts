@@ -1,6 +1,6 @@
 import { sleep } from "@ringtide/common";
 import type { DoctorReport, Problem, Remark } from "@ringtide/proto";
-import { replicationOf, tolerableFailures } from "../health/replication.ts";
+import { toleranceOf } from "../health/sites.ts";
 import type { Serving, Statuses } from "../readiness.ts";
 import { backupProblems } from "./backup-problems.ts";
 import { installationOf } from "./commands.ts";
@@ -19,6 +19,7 @@ import { protocolProblems, protocolRemarks } from "./protocol-problems.ts";
 import { protocolsReport } from "./protocols.ts";
 import { replicationProblems } from "./replication-problems.ts";
 import { settingProblems } from "./setting-problems.ts";
+import { siteRemarks } from "./site-problems.ts";
 import { syncProblems } from "./sync-problems.ts";
 
 /** The least time between the two samples. */
@@ -33,7 +34,7 @@ export async function examine(serving: Serving): Promise<DoctorReport> {
   const { protocols } = protocolsReport(facts);
   return {
     problems,
-    tolerableFailures: tolerableFailures(replicationOf(evidence)),
+    ...toleranceOf(evidence),
     ...(remarks.length > 0 && { remarks }),
     ...(protocols.length > 0 && { protocols }),
   };
@@ -86,5 +87,7 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
 
 /** Returns the findings that do not affect the exit code. */
 export function remarksOf(evidence: Evidence): readonly Remark[] {
-  return [nodeRemarks, diskRemarks, continuousRemarks, protocolRemarks, mqttRemarks].flatMap((find) => find(evidence));
+  return [nodeRemarks, siteRemarks, diskRemarks, continuousRemarks, protocolRemarks, mqttRemarks].flatMap((find) =>
+    find(evidence),
+  );
 }

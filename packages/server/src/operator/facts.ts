@@ -1,6 +1,7 @@
 import {
   type DataGroupPlan,
   type PlannedCluster,
+  plannedCluster,
   type ReplicaStatus,
   type RunningCluster,
   replicaIn,
@@ -14,7 +15,6 @@ import type { Installation } from "./commands.ts";
 
 /** The queried node's view of the cluster: the placement plan, and the status that each node reports. */
 export interface ClusterFacts extends PlannedCluster {
-  readonly groups: readonly (DataGroupPlan & { readonly slots: number })[];
   readonly isPaused: boolean;
   /** True if the cluster requires no passwords. */
   readonly isOpen: boolean;
@@ -53,15 +53,11 @@ export interface Evidence extends ClusterFacts {
 /** Queries all nodes. A node that does not respond delays the result by 1 s. */
 export async function collectFacts(cluster: RunningCluster): Promise<ClusterFacts> {
   const statuses = await cluster.clusterStatus();
-  const { plan, table, access, feeds, sources, exports, ttls } = cluster.metaState;
-  const groups = table.groups.map((group) => ({ ...group, slots: table.slotsOf(group.group) }));
+  const { plan, access, feeds, sources, exports, ttls } = cluster.metaState;
   return {
-    nodes: plan.nodes,
-    replicas: plan.replicas,
-    leaderSites: plan.leaderSites,
+    ...plannedCluster(cluster.metaState),
     isPaused: plan.isPaused,
     isOpen: access.isOpen,
-    groups,
     statuses,
     // An "ahead" feed, which sends the newest rows first, belongs to another feed and is not listed.
     copies: feeds.filter(({ settings }) => settings.kind !== "ahead" && settings.kind !== "table"),

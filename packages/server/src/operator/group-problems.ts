@@ -1,10 +1,10 @@
 import {
+  canImproveSpread,
   type DataGroupPlan,
   differenceText,
   duePlacements,
   type NodeRecord,
-  PLACE_PARTS,
-  placesIn,
+  placeOf,
   type ReplicaStatus,
   stateDifference,
 } from "@ringtide/cluster";
@@ -179,24 +179,20 @@ function placeProblems(evidence: Evidence, { group, members }: Group): readonly 
         commands: [staying.length < replicas ? "sbin/add-node.sh --help" : nodetool(evidence, "moves")],
       },
     ];
-  if (standsApart(held, staying)) return [];
+  if (!canSpreadBetter(held, staying)) return [];
   return [
     {
       problem: "same-place",
       text: `replicas of ${name} share a site, rack or machine and may fail together: nodes ${members.join(", ")}`,
       advice:
-        "make sure that nodes in other locations are running and have free disk space; a replica then moves there automatically",
+        "make sure that nodes in other locations are running and have room for the group's files and series; a replica then moves there automatically",
       commands: [nodetool(evidence, "status")],
     },
   ];
 }
 
-/** True if the replicas are spread over as many sites, racks and machines as the cluster allows. */
-function standsApart(held: readonly NodeRecord[], all: readonly NodeRecord[]): boolean {
-  for (let part = 0; part < PLACE_PARTS; part++) {
-    const places = (nodes: readonly NodeRecord[]) =>
-      new Set(nodes.map(({ location, addresses }) => placesIn(location ?? addresses.host)[part])).size;
-    if (places(held) < Math.min(held.length, places(all))) return false;
-  }
-  return true;
+/** Replicas that share a location are no problem if the cluster has no better nodes for them, as with two sites. */
+function canSpreadBetter(held: readonly NodeRecord[], all: readonly NodeRecord[]): boolean {
+  const others = all.filter((node) => node.isLost !== true && !held.includes(node));
+  return canImproveSpread(held.map(placeOf), others.map(placeOf));
 }

@@ -1,6 +1,7 @@
 import type { DataGroupPlan, NodeRecord, NodeStatus, ReplicaStatus, RunningCluster } from "@ringtide/cluster";
 import { groupName, isLoopback, META_GROUP, type NodeId } from "@ringtide/common";
-import { replicationFacts, replicationOf, tolerableFailures } from "../health/replication.ts";
+import { replicationFacts } from "../health/replication.ts";
+import { toleranceOf } from "../health/sites.ts";
 import type { Serving } from "../readiness.ts";
 import { damageRemarks } from "./damage-problems.ts";
 import { leaderOf } from "./facts.ts";
@@ -28,7 +29,7 @@ export async function statusReport({ cluster, sessions }: Serving) {
     cluster: { uuid: record.clusterUuid, name: record.clusterName, replicas: metaState.plan.replicas },
     answeredBy: self,
     sessions: sessions.sessionCount,
-    tolerableFailures: tolerableFailures(replicationOf(replicationFacts(cluster, statuses))),
+    ...toleranceOf(replicationFacts(cluster, statuses)),
     warnings: [
       ...(metaState.access.isOpen && isReachable(statuses) ? [OPEN_TO_ALL] : []),
       ...damageRemarks({ nodes: members, statuses }),
@@ -45,6 +46,7 @@ export async function statusReport({ cluster, sessions }: Serving) {
         diskLevel: status?.diskLevel ?? null,
         diskFreeBytes: status?.diskFreeBytes ?? null,
         ...placeOf(member, metaState.table.groups),
+        ...(member.weight !== undefined && { weight: member.weight }),
         ...(status !== undefined && loadOf(status)),
       };
     }),

@@ -12,6 +12,14 @@ export const AVAILABILITY_MUTATIONS: readonly Mutation[] = [
     scenario: "availability",
   },
   {
+    name: "distinct-sites-are-counted",
+    file: `${CLUSTER}/tasks/replica-layout.ts`,
+    pattern: "if (member.site === node.site) inSite++;",
+    replacement: "if (member.site === node.site) inSite = 1;",
+    what: "placement counts distinct sites, so 3 + 1 + 1 replicas are as good as 2 + 2 + 1",
+    scenario: "availability",
+  },
+  {
     name: "silence-reports-a-known-outcome",
     file: `${CLUSTER}/transport/forwarder.ts`,
     pattern: 'this.#failSome("NET_TIMEOUT",',

@@ -1,4 +1,4 @@
-import { type DoctorReport, operate } from "@ringtide/client";
+import { type DoctorReport, operate, type SiteReport } from "@ringtide/client";
 import { type GroupNumber, groupName, META_GROUP, type NodeId } from "@ringtide/common";
 import type { Process } from "../../ports/world.ts";
 import { Violation } from "../checks/violation.ts";
@@ -52,22 +52,54 @@ export class HealthChecks {
         throw new Violation("doctor reports an outage", `${failing.name} fails, and ${at.name} finds nothing wrong`);
     }
     if (tolerableFailures > 0) this.#requireTolerated(at, tolerableFailures);
+    this.#requireSitesTolerated(at, report.sites ?? []);
     const notes = report.remarks?.map(({ remark }) => remark) ?? [];
     return { findings: [...problems, ...notes], tolerableFailures };
   }
 
   #requireTolerated(at: SimNode, failures: number): void {
-    const { nodes } = this.#cluster;
-    const dataGroups = at.node?.cluster.metaState.table.groups.map(({ group }) => group) ?? [];
-    for (const lost of subsets(nodes, failures)) {
-      const left = nodes.filter((node) => !lost.includes(node) && works(node));
-      const stopped = [META_GROUP, ...dataGroups].find((group) => !left.some((one) => this.#canLead(one, group, left)));
+    for (const lost of subsets(this.#cluster.nodes, failures)) {
+      const [stopped] = this.#stoppedWithout(at, lost);
       if (stopped === undefined) continue;
       throw new Violation(
         "as many nodes may fail as doctor says",
         `${at.name} says ${failures}, but ${groupName(stopped)} needs ${lost.map(({ name }) => name).join(" or ")}`,
       );
     }
+  }
+
+  #requireSitesTolerated(at: SimNode, sites: readonly SiteReport[]): void {
+    // A new cluster learns the locations within seconds. Until then, doctor notes that some are missing.
+    if (sites.flatMap(({ nodes }) => nodes).length < this.#cluster.nodes.length) return;
+    for (const { site, wouldStop } of sites) {
+      const lost = this.#cluster.nodes.filter((node) => siteOf(node) === site);
+      const omitted = this.#stoppedWithout(at, lost).find((group) => !wouldStop.includes(groupName(group)));
+      if (omitted !== undefined)
+        throw new Violation(
+          "doctor names the groups that need a site",
+          `${at.name} omits ${groupName(omitted)} for ${site}`,
+        );
+    }
+  }
+
+  /** In a healthy cluster at rest, no data group may depend on one site, unless every choice of nodes does. */
+  checkPlacement(at: SimNode, replicas: number): void {
+    const sites = Map.groupBy(this.#cluster.nodes, siteOf);
+    const minority = Math.floor((replicas - 1) / 2);
+    const placeable = [...sites.values()].reduce((sum, nodes) => sum + Math.min(minority, nodes.length), 0);
+    if (placeable < replicas) return;
+    this.#coverage.add("a placement survives any site");
+    for (const [site, lost] of sites) {
+      const stopped = this.#stoppedWithout(at, lost).find((group) => group !== META_GROUP);
+      if (stopped !== undefined)
+        throw new Violation("groups survive the loss of a site", `${groupName(stopped)} needs ${site}`);
+    }
+  }
+
+  #stoppedWithout(at: SimNode, lost: readonly SimNode[]): readonly GroupNumber[] {
+    const dataGroups = at.node?.cluster.metaState.table.groups.map(({ group }) => group) ?? [];
+    const left = this.#cluster.nodes.filter((node) => !lost.includes(node) && works(node));
+    return [META_GROUP, ...dataGroups].filter((group) => !left.some((one) => this.#canLead(one, group, left)));
   }
 
   /** Whether a majority of the voters, by the candidate's own log, are among `left` and connected to it. */
@@ -90,6 +122,10 @@ export class HealthChecks {
     const port = group === META_GROUP ? to.config.internalMetaPort : to.config.internalDataPort;
     return !this.#cluster.world.network.isBlocked({ from: from.name, to: to.name, listener: `${to.name}:${port}` });
   }
+}
+
+function siteOf({ config }: SimNode): string {
+  return config.location.split("/")[0] as string;
 }
 
 function works({ state, isPaused, machine }: SimNode): boolean {

@@ -113,6 +113,7 @@ class AvailabilityRun {
       index = metaState.appliedIndex;
       await cluster.run(IDLE_MS);
     }
+    this.#health.checkPlacement(this.#victim, this.#replicas);
   }
 
   async #untilHealthy(): Promise<void> {
