@@ -118,6 +118,10 @@ export const FEATURES = {
   lostNodes: 5,
   /** Heartbeats report broken links and slow nodes, and leadership moves away from them. */
   linkReports: 5,
+  /** Nodes that share no group exchange fewer heartbeats. */
+  sparseHeartbeats: 5,
+  /** One request carries all fragments that a query has for a node. */
+  batchedReads: 5,
   /** The cluster plan can name the sites whose nodes should lead. */
   leaderSites: 5,
   /** Nodes have weights, and placement balances bytes per weight instead of replica counts. */

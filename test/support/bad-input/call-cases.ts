@@ -57,6 +57,7 @@ const METHODS: readonly (readonly [door: Door, method: string, send: Send])[] = 
   ["data", "Raft", exchange],
   ["data", "Forward", exchange],
   ["data", "Read", collect],
+  ["data", "Reads", exchange],
   ["data", "Members", call],
   ["meta heartbeat", "Beats", exchange],
   ["data heartbeat", "Beats", exchange],

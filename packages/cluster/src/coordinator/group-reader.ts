@@ -97,9 +97,6 @@ interface Fragment {
 
 type LocalFragment = Omit<Fragment, "beginWithinMs"> & Omit<RunningFragment, "heldBytes">;
 
-/** The timeout of a whole read. It is long because the client may pause; each message has its own timeout. */
-const LONGEST_READ_MS = 24 * 60 * 60 * 1000;
-
 /** A read that fails repeatedly waits this much longer each time before it resumes. */
 const RESUME_PAUSE_MS = 100;
 /** A running read leaves a replica that has been unreachable for this many maximum election timeouts. */
@@ -226,9 +223,9 @@ export class GroupReader {
       ...{ group, epoch, fragment, query, confirmWithinMs: wholeMs(confirmWithinMs) },
       witnessedTerm: knows(metaState, "followerConfirmedReads") ? confirmedTerm(replicas.get(group)?.raft) : 0,
     });
-    const connection = this.#parts.transport.readConnection(node);
+    const reads = this.#parts.transport.remoteReads(node);
     const messages = (ended: AbortSignal) =>
-      connection.serverStream("Read", request, { timeoutMs: LONGEST_READ_MS, signal: ended });
+      knows(metaState, "batchedReads") ? reads.read(request, ended) : reads.readAlone(request, ended);
     const timeoutMs = (position: number): number =>
       Math.min(readTimeoutMs, position === 0 ? beginWithinMs : deadline.leftMs);
     const what = `node ${node} sent no further result for a read of ${groupName(group)}`;

@@ -1,5 +1,6 @@
 import type { Logger, NodeId } from "@ringtide/common";
 import { GROUP_PORTS, type GroupPort } from "../base/group-port.ts";
+import { areSame } from "../base/members.ts";
 import type { LinkReport } from "../base/proof-of-life.ts";
 import type { BrokenLink } from "../base/status.ts";
 
@@ -13,6 +14,8 @@ export interface LinksOptions {
 /** This node's link to one peer on one port. The times are on the clock of `Links`. */
 interface Link {
   heardAtMs: number;
+  /** What the last heartbeat announced; see `BeatBatch`. */
+  sparseIntervalMs: number;
   /** Since when the connection for entries and writes has been lost. Heartbeats have a connection of their own. */
   disconnectedSinceMs?: number | undefined;
   /** Since when the peer has been reporting that it does not hear this node. */
@@ -42,6 +45,7 @@ export class Links {
   #own: LinkReport = { meta: { unheard: [], broken: [] }, data: { unheard: [], broken: [] } };
   #others: readonly NodeId[] = [];
   #nowMs = 0;
+  #unheardChangedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: LinksOptions) {
     this.#options = options;
@@ -51,7 +55,7 @@ export class Links {
   #linkTo(peer: NodeId, port: GroupPort): Link {
     let link = this.#links[port].get(peer);
     if (link === undefined) {
-      link = { heardAtMs: this.#nowMs, isBroken: false };
+      link = { heardAtMs: this.#nowMs, sparseIntervalMs: 0, isBroken: false };
       this.#links[port].set(peer, link);
     }
     return link;
@@ -62,8 +66,10 @@ export class Links {
   }
 
   /** Records a heartbeat. Nodes before cluster version 5 send no report. */
-  heard(peer: NodeId, port: GroupPort, report: LinkReport | undefined): void {
-    this.#linkTo(peer, port).heardAtMs = this.#nowMs;
+  heard(peer: NodeId, port: GroupPort, report: LinkReport | undefined, sparseIntervalMs: number): void {
+    const arrivedOn = this.#linkTo(peer, port);
+    arrivedOn.heardAtMs = this.#nowMs;
+    arrivedOn.sparseIntervalMs = sparseIntervalMs;
     this.#reports.set(peer, report);
     for (const reported of GROUP_PORTS) {
       const link = this.#linkTo(peer, reported);
@@ -85,16 +91,41 @@ export class Links {
     return this.#elapsedMs(Math.max(this.#linkTo(node, "meta").heardAtMs, this.#linkTo(node, "data").heardAtMs));
   }
 
-  #unheardMs({ heardAtMs, disconnectedSinceMs }: Link): number {
-    return Math.max(this.#elapsedMs(heardAtMs), this.#elapsedMs(disconnectedSinceMs));
+  /**
+   * Takes the time since a peer's last heartbeat on this port and on either port. Returns the silence after which a
+   * heartbeat at the full rate would be equally overdue, so that the same limits apply to all peers.
+   */
+  discountSparse(peer: NodeId, port: GroupPort, onPortMs: number, onEitherMs: number): number {
+    const { sparseIntervalMs } = this.#linkTo(peer, port);
+    if (sparseIntervalMs === 0) return onPortMs;
+    const overdueMs = Math.max(onPortMs - 2 * sparseIntervalMs, onEitherMs - sparseIntervalMs);
+    return Math.max(0, overdueMs + this.#options.heartbeatMs);
+  }
+
+  #unheardMs(peer: NodeId, port: GroupPort): number {
+    const { heardAtMs, disconnectedSinceMs } = this.#linkTo(peer, port);
+    const silentMs = this.discountSparse(peer, port, this.#elapsedMs(heardAtMs), this.silentMs(peer));
+    return Math.max(silentMs, this.#elapsedMs(disconnectedSinceMs));
+  }
+
+  /** Whether this node or the peer reports that it does not hear the other on some port. */
+  isSuspect(peer: NodeId): boolean {
+    return GROUP_PORTS.some(
+      (port) => this.#own[port].unheard.includes(peer) || this.#linkTo(peer, port).reportedSinceMs !== undefined,
+    );
+  }
+
+  /** Whether this node has just begun or ceased to hear some peer. */
+  get hasRecentChange(): boolean {
+    return this.#elapsedMs(this.#unheardChangedAtMs) < this.#unheardAfterMs;
   }
 
   /** How long no messages have arrived in at least one direction between this node and another. */
   unreachableMs(node: NodeId, port: GroupPort): number {
     if (node === this.#options.self) return 0;
     const link = this.#linkTo(node, port);
-    if (link.reportedSinceMs === undefined) return this.#unheardMs(link);
-    return Math.max(this.#unheardMs(link), this.#unheardAfterMs + this.#elapsedMs(link.reportedSinceMs));
+    if (link.reportedSinceMs === undefined) return this.#unheardMs(node, port);
+    return Math.max(this.#unheardMs(node, port), this.#unheardAfterMs + this.#elapsedMs(link.reportedSinceMs));
   }
 
   /** Whether this node and another hear each other. */
@@ -131,7 +162,7 @@ export class Links {
   /** The peers that this node has not heard on some port for so long that they are unreachable. */
   get unheard(): readonly NodeId[] {
     return this.#others.filter((peer) =>
-      GROUP_PORTS.some((port) => this.#unheardMs(this.#linkTo(peer, port)) >= 2 * this.#unheardAfterMs),
+      GROUP_PORTS.some((port) => this.#unheardMs(peer, port) >= 2 * this.#unheardAfterMs),
     );
   }
 
@@ -158,10 +189,11 @@ export class Links {
     const broken: NodeId[] = [];
     for (const peer of this.#others) {
       const link = this.#linkTo(peer, port);
-      if (this.#unheardMs(link) >= this.#unheardAfterMs) unheard.push(peer);
+      if (this.#unheardMs(peer, port) >= this.#unheardAfterMs) unheard.push(peer);
       this.#judgeLink(link, peer, port);
       if (link.isBroken) broken.push(peer);
     }
+    if (!areSame(unheard, this.#own[port].unheard)) this.#unheardChangedAtMs = this.#nowMs;
     return { unheard, broken };
   }
 

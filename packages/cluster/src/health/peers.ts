@@ -15,6 +15,8 @@ interface PeersOptions extends LinksOptions {
 
 /** A peer counts as silent when it sent nothing for this many heartbeat intervals. */
 export const SILENT_HEARTBEATS = 8;
+/** Sparse heartbeats are at most this many heartbeat intervals apart. */
+export const SPARSE_HEARTBEATS = 3;
 const MAX_PATH_LENGTH = 4096;
 
 /** Keeps the health of the other nodes, as their heartbeats report it. */
@@ -40,9 +42,9 @@ export class Peers {
   }
 
   /** Records a heartbeat that arrived on this port. */
-  heard(peer: NodeId, port: GroupPort, proof: ProofOfLife): void {
+  heard(peer: NodeId, port: GroupPort, proof: ProofOfLife, sparseIntervalMs: number): void {
     this.#lastHeartbeatMs[port].set(peer, this.#options.clock.monotonicMs());
-    this.links.heard(peer, port, proof.links);
+    this.links.heard(peer, port, proof.links, sparseIntervalMs);
     this.#proofs.set(peer, proof);
     this.#hungDisks.note(peer, proof.oldestPendingSyncMs, proof.speed?.syncMs);
     this.#missingDirectories.delete(peer);
@@ -64,8 +66,17 @@ export class Peers {
     return this.#proofs.get(peer);
   }
 
-  /** Milliseconds since the last heartbeat of a peer at one port. Infinity before the first. */
+  /**
+   * Milliseconds since the last heartbeat of a peer at one port, less the extra time that sparse heartbeats take.
+   * Infinity before the first.
+   */
   sinceHeartbeatMs(peer: NodeId, port: GroupPort): number {
+    const metaMs = this.#sinceArrivalMs(peer, "meta");
+    const dataMs = this.#sinceArrivalMs(peer, "data");
+    return this.links.discountSparse(peer, port, port === "meta" ? metaMs : dataMs, Math.min(metaMs, dataMs));
+  }
+
+  #sinceArrivalMs(peer: NodeId, port: GroupPort): number {
     const at = this.#lastHeartbeatMs[port].get(peer);
     return at === undefined ? Number.POSITIVE_INFINITY : this.#options.clock.monotonicMs() - at;
   }

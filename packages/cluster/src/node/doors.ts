@@ -41,6 +41,7 @@ import type { LossQuestion } from "../repair/losses.ts";
 import { MAX_MESSAGE_BYTES } from "../transport/call-options.ts";
 import { serveForward } from "../transport/forwarder.ts";
 import { answerJson } from "../transport/json-call.ts";
+import { serveReads } from "../transport/serve-reads.ts";
 import { admitNode } from "./admission.ts";
 import type { FenceRequest } from "./fence.ts";
 import type { RunningCluster } from "./running-cluster.ts";
@@ -230,7 +231,13 @@ export class InternalDoors {
 
   #dataHandlers(): ServiceHandlers {
     return {
-      duplex: this.#groupHandlers("data"),
+      duplex: {
+        ...this.#groupHandlers("data"),
+        Reads: (stream, caller) => {
+          this.#member(caller);
+          serveReads(stream, (bytes, signal) => this.#read(bytes, caller, signal));
+        },
+      },
       unary: {
         Ping: async () => encodeMessage(Nothing, {}),
         OpenSnapshot: async (bytes, caller) => {
@@ -288,13 +295,15 @@ export class InternalDoors {
           const request = decodeMessage(BlockDigestsRequest, bytes, "request for the digests of a file");
           return cluster.dataFiles.blockDigests(request, AbortSignal.any([signal, this.#stopping.signal]));
         },
-        Read: (bytes, caller, signal) => {
-          const { cluster, from } = this.#member(caller);
-          const request = decodeMessage(ReadRequest, bytes, "read request");
-          return cluster.coordinator.reader.serve(request, { node: from, term: request.witnessedTerm }, signal);
-        },
+        Read: (bytes, caller, signal) => this.#read(bytes, caller, signal),
       },
     };
+  }
+
+  #read(bytes: Uint8Array, caller: Caller, signal: AbortSignal): AsyncIterable<Uint8Array> {
+    const { cluster, from } = this.#member(caller);
+    const request = decodeMessage(ReadRequest, bytes, "read request");
+    return cluster.coordinator.reader.serve(request, { node: from, term: request.witnessedTerm }, signal);
   }
 
   #heartbeatHandlers(port: GroupPort): ServiceHandlers {

@@ -4,7 +4,7 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
 import { type IdentityFile, isFencedIn } from "../formation/identity.ts";
 import { meet } from "../formation/meet.ts";
-import { type Peers, SILENT_HEARTBEATS } from "../health/peers.ts";
+import { type Peers, SILENT_HEARTBEATS, SPARSE_HEARTBEATS } from "../health/peers.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { Membership } from "./membership.ts";
@@ -67,7 +67,7 @@ export class Fence {
     const isHeard = (): boolean =>
       Math.min(peers.sinceHeartbeatMs(node, "meta"), peers.sinceHeartbeatMs(node, "data")) < silenceMs;
     // A script may have stopped the node just before the command.
-    if (isHeard()) await sleep(options.ports.clock, silenceMs + options.heartbeatMs);
+    if (isHeard()) await sleep(options.ports.clock, silenceMs + SPARSE_HEARTBEATS * options.heartbeatMs);
     return isHeard();
   }
 

@@ -5,6 +5,7 @@ import type { RaftGroup } from "../group/raft-group.ts";
 import type { NodeHealth } from "../health/node-health.ts";
 import type { Peers } from "../health/peers.ts";
 import type { Transport } from "../transport/transport.ts";
+import { HeartbeatRates } from "./heartbeat-rates.ts";
 
 const SPEED_INTERVAL_MS = 500;
 
@@ -20,6 +21,8 @@ export interface GroupTickerOptions {
   readonly pace: GroupPace;
   readonly others: () => readonly NodeId[];
   readonly isInLeaderSite: (node: NodeId) => boolean;
+  /** Whether all members understand sparse heartbeats. */
+  readonly allowsSparse: () => boolean;
   readonly peers: Peers;
   readonly transport: Pick<Transport, "heartbeatIfSilent">;
   readonly health: NodeHealth;
@@ -41,12 +44,14 @@ export interface GroupTickerOptions {
  */
 export class GroupTicker {
   readonly #options: GroupTickerOptions;
+  readonly #rates: HeartbeatRates;
   #timer: Timer | undefined;
   #closed = false;
   #nextSpeedMs = 0;
 
   constructor(options: GroupTickerOptions) {
     this.#options = options;
+    this.#rates = new HeartbeatRates(options.pace, options.peers.links, options.clock);
   }
 
   start(): void {
@@ -65,12 +70,13 @@ export class GroupTicker {
 
   #tick(lateMs: number): void {
     if (this.#closed) return;
-    const { transport, pace, peers, tickGroups } = this.#options;
+    const { transport, pace, peers, replicas, allowsSparse, tickGroups } = this.#options;
     const others = this.#options.others();
     peers.links.tick(pace.tickMs, others);
     this.#compareSpeed(others);
     this.#stepDownIfStalled(lateMs);
-    transport.heartbeatIfSilent(pace.heartbeatMs);
+    if (allowsSparse()) this.#rates.update(replicas);
+    transport.heartbeatIfSilent(this.#rates);
     this.#lookForSilence(others);
     tickGroups();
   }

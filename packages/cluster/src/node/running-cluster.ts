@@ -1,4 +1,4 @@
-import { type GroupNumber, groupName, type NodeId, RingtideError } from "@ringtide/common";
+import { type GroupNumber, groupName, knows, type NodeId, RingtideError } from "@ringtide/common";
 import { CleaningTurns, IndexCache } from "@ringtide/engine";
 import { type FormationRecord, memberOf, type NodeRecord } from "../base/members.ts";
 import type { ClusterLimits } from "../base/options.ts";
@@ -178,6 +178,7 @@ export class RunningCluster implements ClusterFront {
       pace: options,
       others: () => membership.others,
       isInLeaderSite: (node) => membership.isInLeaderSite(node),
+      allowsSparse: () => knows(this.metaState, "sparseHeartbeats"),
       onSilence: (peer, port) => {
         replicas.wake(peer, port);
         this.coordinator.rerouteWrites(peer, port);

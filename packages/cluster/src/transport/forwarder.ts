@@ -1,19 +1,16 @@
 import {
-  asRingtideError,
   type Clock,
-  detailsJson,
   type ErrorCode,
   type GroupNumber,
   hasCode,
-  isErrorCode,
   type MessageStream,
   msText,
-  parseDetails,
   RingtideError,
   type Timer,
 } from "@ringtide/common";
 import { decodeMessage, encodeMessage, ForwardRequest, ForwardResponse, type Init } from "@ringtide/proto";
 import { type Applied, type GroupRequest, requestKindOf } from "../base/request.ts";
+import { errorFromWire, errorToWire } from "./error-wire.ts";
 
 interface Pending {
   readonly group: GroupNumber;
@@ -81,7 +78,7 @@ export class Forwarder {
     const { index, affected, declined } = response;
     if (response.errorCode === "")
       pending.resolve(declined.length > 0 ? { index, affected, declined } : { index, affected });
-    else pending.reject(errorOf(response));
+    else pending.reject(errorFromWire(response));
   }
 
   #failAll(error: Error): void {
@@ -130,11 +127,6 @@ function streamLost(error: Error | undefined): Error {
   return new RingtideError("NET_CLOSED", `the stream to the leader was closed: ${error.message}`, { cause: error });
 }
 
-function errorOf(response: ForwardResponse): RingtideError {
-  const code = isErrorCode(response.errorCode) ? response.errorCode : "INTERNAL";
-  return new RingtideError(code, response.errorMessage, { details: parseDetails(response.errorDetails) });
-}
-
 async function served(
   { group, kind, session, sequence, payload, aliasesCount }: ForwardRequest,
   serve: (request: GroupRequest) => Promise<Applied>,
@@ -155,15 +147,7 @@ export function serveForward(stream: MessageStream, serve: (request: GroupReques
     if (++running === MAX_PENDING) stream.pause(true);
     served(request, serve).then(
       (applied) => answer({ id: request.id, ...applied }),
-      (error: unknown) => {
-        const known = asRingtideError(error);
-        answer({
-          id: request.id,
-          errorCode: known.code,
-          errorMessage: known.message,
-          errorDetails: detailsJson(known),
-        });
-      },
+      (error: unknown) => answer({ id: request.id, ...errorToWire(error) }),
     );
   });
   stream.onClose(() => undefined);

@@ -15,7 +15,14 @@ import {
 import { BeatBatch, decodeMessage, encodeMessage, RaftBatch } from "@ringtide/proto";
 import type { Message } from "@ringtide/raft";
 import { fencedError } from "../base/fenced.ts";
-import { DATA_SERVICE, type GroupPort, HEARTBEAT_SERVICE, META_SERVICE, portOf } from "../base/group-port.ts";
+import {
+  DATA_SERVICE,
+  GROUP_PORTS,
+  type GroupPort,
+  HEARTBEAT_SERVICE,
+  META_SERVICE,
+  portOf,
+} from "../base/group-port.ts";
 import { addressText, type MemberRecord, type NodeRecord } from "../base/members.ts";
 import type { ProofOfLife } from "../base/proof-of-life.ts";
 import type { Peers } from "../health/peers.ts";
@@ -24,6 +31,7 @@ import { Outbox } from "./outbox.ts";
 import { PortProbe } from "./port-probe.ts";
 import { proofFromWire, proofToWire } from "./proof-wire.ts";
 import { fromWire, sizeOfMessage, toWire } from "./raft-wire.ts";
+import { RemoteReads } from "./remote-reads.ts";
 
 /** What the nodes know of each other's generations; see `Ages`. */
 export interface PeerAges {
@@ -68,11 +76,27 @@ export interface TransportOptions {
 
 const MAX_BATCH_BYTES = 1024 * 1024;
 
+/** How often peers get heartbeats; see `HeartbeatRates`. */
+export interface HeartbeatSchedule {
+  readonly heartbeatMs: number;
+  /** The longest time in which a peer gets no heartbeat on either port. */
+  readonly longestGapMs: number;
+  /** See `BeatBatch`. With 0, the port gets a heartbeat every `heartbeatMs`. */
+  sparseIntervalMs(peer: NodeId, port: GroupPort): number;
+}
+
+/** The sparse interval of one peer's port. It applies only once a heartbeat has announced it. */
+interface SparseInterval {
+  wantedMs: number;
+  announcedMs: number;
+}
+
 /** The connections to one internal port of a peer, and to the heartbeat port next to it. */
 interface PortChannels {
   readonly connection: Connection;
   readonly raft: Outbox<Message>;
   readonly heartbeats: Outbox<Message>;
+  readonly sparse: SparseInterval;
   readonly forwarder: Forwarder;
   readonly probe: PortProbe;
   readonly close: () => void;
@@ -87,6 +111,7 @@ interface PeerChannels {
    * over one connection would deadlock.
    */
   readonly reads: Connection;
+  readonly remoteReads: RemoteReads;
   /** For snapshots and repair, on the data port. */
   readonly bulk: Connection;
   readonly close: () => void;
@@ -147,6 +172,10 @@ export class Transport {
     return this.#require(peer).reads;
   }
 
+  remoteReads(peer: NodeId): RemoteReads {
+    return this.#require(peer).remoteReads;
+  }
+
   /** The connection for snapshots and repair. */
   bulkConnection(peer: NodeId): Connection {
     return this.#require(peer).bulk;
@@ -181,11 +210,22 @@ export class Transport {
     this.#peers.get(peer)?.ports[port].forwarder.abandon(hasAlternative);
   }
 
-  /** Sends an empty heartbeat on each peer port that got none for this long. Quiescent groups rely on these. */
-  heartbeatIfSilent(intervalMs: number): void {
-    const dueMs = this.#options.clock.monotonicMs() - intervalMs;
-    for (const { ports } of this.#peers.values())
-      for (const { heartbeats } of [ports.meta, ports.data]) if (heartbeats.lastSentMs <= dueMs) heartbeats.sendEmpty();
+  /** Sends an empty heartbeat on each peer port where one is due. Quiescent groups rely on these. */
+  heartbeatIfSilent(schedule: HeartbeatSchedule): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    for (const [peer, { ports }] of this.#peers) {
+      for (const port of GROUP_PORTS) {
+        const { heartbeats, sparse } = ports[port];
+        sparse.wantedMs = schedule.sparseIntervalMs(peer, port);
+        const intervalMs = Math.max(schedule.heartbeatMs, 2 * Math.min(sparse.wantedMs, sparse.announcedMs));
+        if (heartbeats.lastSentMs <= nowMs - intervalMs) heartbeats.sendEmpty();
+      }
+      // Sparse heartbeats alternate between the ports, because a firewall may block only one of them.
+      const meta = ports.meta.heartbeats;
+      const data = ports.data.heartbeats;
+      if (Math.max(meta.lastSentMs, data.lastSentMs) <= nowMs - schedule.longestGapMs)
+        (meta.lastSentMs < data.lastSentMs ? meta : data).sendEmpty();
+    }
   }
 
   #openPeer(member: MemberRecord): PeerChannels {
@@ -193,11 +233,12 @@ export class Transport {
     const address = addressText(member.addresses);
     const ports = { meta: this.#openPort(member, "meta"), data: this.#openPort(member, "data") };
     const reads = this.#connect(member, DATA_SERVICE, dataPort);
+    const remoteReads = new RemoteReads(reads);
     const bulk = this.#connect(member, DATA_SERVICE, dataPort);
     const close = () => {
-      for (const channel of [ports.meta, ports.data, reads, bulk]) channel.close();
+      for (const channel of [ports.meta, ports.data, remoteReads, reads, bulk]) channel.close();
     };
-    return { address, ports, reads, bulk, close };
+    return { address, ports, reads, remoteReads, bulk, close };
   }
 
   #connect({ addresses: { host } }: MemberRecord, service: string, port: number): Connection {
@@ -211,18 +252,24 @@ export class Transport {
     const connection = this.#connect(member, SERVICES[port], number);
     const heartbeatConnection = this.#connect(member, HEARTBEAT_SERVICE, number + 1);
     const probe = new PortProbe(connection, (isConnected) => peers.links.setConnected(member.id, port, isConnected));
+    const sparse: SparseInterval = { wantedMs: 0, announcedMs: 0 };
+    const encodeHeartbeats = (batch: readonly Message[]): Uint8Array => {
+      sparse.announcedMs = sparse.wantedMs;
+      return this.#encodeHeartbeats(member.id, batch, sparse.announcedMs);
+    };
     const channels = {
       probe,
       raft: this.#outbox(member.id, port, connection, "Raft", encodeRaftBatch, (error) => probe.streamEnded(error)),
-      heartbeats: this.#outbox(member.id, port, heartbeatConnection, "Beats", (batch) =>
-        this.#encodeHeartbeats(member.id, batch),
-      ),
+      heartbeats: this.#outbox(member.id, port, heartbeatConnection, "Beats", encodeHeartbeats, () => {
+        // The announcement may have been lost, or the peer may have restarted.
+        sparse.announcedMs = 0;
+      }),
       forwarder: new Forwarder(() => connection.duplex("Forward"), clock),
     };
     const close = () => {
       for (const channel of [...Object.values(channels), connection, heartbeatConnection]) channel.close();
     };
-    return { ...channels, connection, close };
+    return { ...channels, sparse, connection, close };
   }
 
   #outbox(
@@ -253,7 +300,7 @@ export class Transport {
     });
   }
 
-  #encodeHeartbeats(to: NodeId, batch: readonly Message[]): Uint8Array {
+  #encodeHeartbeats(to: NodeId, batch: readonly Message[], sparseIntervalMs: number): Uint8Array {
     const { ages, proofOfLife, peers } = this.#options;
     const { sentMs, echoMs } = peers.roundTrips.timesFor(to);
     return encodeMessage(BeatBatch, {
@@ -261,6 +308,7 @@ export class Transport {
       messages: batch.map(toWire),
       sentMs,
       echoMs,
+      sparseIntervalMs,
       wallMs: Math.max(0, this.#options.clock.wallMs()),
       age: ages.own,
       heardAge: ages.heardOf(to),
@@ -284,7 +332,7 @@ export class Transport {
       if (batch.receiver !== 0 && batch.receiver !== self) return;
       ages.exchange(from, batch.age, batch.heardAge);
       if (!ages.mayTakePart) return;
-      peers.heard(from, port, proofFromWire(batch));
+      peers.heard(from, port, proofFromWire(batch), batch.sparseIntervalMs);
       peers.roundTrips.heard(from, batch);
       this.#checkPort(from, port);
       if (batch.wallMs > 0) onWallTime(from, batch.wallMs);

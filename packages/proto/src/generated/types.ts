@@ -405,6 +405,8 @@ export interface BeatBatch {
   readonly sentMs: number;
   /** The last sent_ms that the sender got from the receiver, plus the time since then, or 0 if it got none. On arrival, the receiver's clock is one round trip ahead of this. */
   readonly echoMs: number;
+  /** If not 0, the sender's next heartbeat may take this long, and its next one on this port twice as long. */
+  readonly sparseIntervalMs: number;
 }
 export const BeatBatch: MessageType<BeatBatch> = messageType("BeatBatch", ringtide.v1["BeatBatch"] as never);
 
@@ -489,6 +491,30 @@ export interface ReadRequest {
   readonly query: number;
 }
 export const ReadRequest: MessageType<ReadRequest> = messageType("ReadRequest", ringtide.v1["ReadRequest"] as never);
+
+/** Starts reads, or controls a running one. */
+export interface ReadsRequest {
+  /** The read that is meant. New reads are numbered consecutively from here. A stream uses no number twice. */
+  readonly id: number;
+  /** The reads to start, each an encoded ReadRequest. */
+  readonly reads: readonly Uint8Array[];
+  /** The caller has consumed this many more bytes of the result, so the callee may send as many more. */
+  readonly consumedBytes: number;
+  readonly cancel: boolean;
+}
+export const ReadsRequest: MessageType<ReadsRequest> = messageType("ReadsRequest", ringtide.v1["ReadsRequest"] as never);
+
+/** One message of a read's result, or its end. */
+export interface ReadsResponse {
+  readonly id: number;
+  readonly result: Uint8Array;
+  readonly isEnd: boolean;
+  /** Empty unless the read has ended with an error. */
+  readonly errorCode: string;
+  readonly errorMessage: string;
+  readonly errorDetails: string;
+}
+export const ReadsResponse: MessageType<ReadsResponse> = messageType("ReadsResponse", ringtide.v1["ReadsResponse"] as never);
 
 export interface ForceRequest {
   readonly group: number;

@@ -38,8 +38,8 @@ export const AVAILABILITY_MUTATIONS: readonly Mutation[] = [
   {
     name: "only-one-direction-counts",
     file: `${CLUSTER}/health/links.ts`,
-    pattern: "if (link.reportedSinceMs === undefined) return this.#unheardMs(link);",
-    replacement: "return this.#unheardMs(link);",
+    pattern: "if (link.reportedSinceMs === undefined) return this.#unheardMs(node, port);",
+    replacement: "return this.#unheardMs(node, port);",
     what: "a node that hears a peer ignores that the peer does not hear it",
     scenario: "availability",
   },
