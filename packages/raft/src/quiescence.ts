@@ -5,9 +5,9 @@ import type { Heartbeat, Message } from "./types.ts";
 
 /**
  * Ends quiescence and restarts the election clock. A leader also sends heartbeats immediately and begins a new
- * check-quorum window.
+ * check-quorum window. For a read, which needs only the voters, learners are woken by their next regular heartbeat.
  */
-export function wakeUp(state: RaftState): void {
+export function wakeUp(state: RaftState, isForRead = false): void {
   if (!state.quiet) return;
   state.quiet = false;
   restartElectionClock(state);
@@ -18,7 +18,10 @@ export function wakeUp(state: RaftState): void {
   if (leading === undefined) return;
   leading.idleTicks = 0;
   leading.windowElapsed = 0;
-  for (const peer of leading.peers.values()) peer.startWindow(state.log.lastIndex);
+  for (const peer of leading.peers.values()) {
+    peer.startWindow(state.log.lastIndex);
+    if (!isForRead) peer.sentRoundTick = Number.NEGATIVE_INFINITY;
+  }
   beginRound(state, leading);
 }
 
@@ -29,14 +32,14 @@ function isSettled(state: RaftState): boolean {
   return mayVote && commit === last && applied === last && durable.index === last;
 }
 
-/** True if nothing is in progress, and every peer has the entire log and answered the last heartbeat round. */
+/** True if nothing is in progress, and every peer has the entire log and answered its last heartbeat. */
 function mayQuiesce(state: RaftState, leading: Leading): boolean {
   const { quiesceAfterTicks } = state.options;
   if (quiesceAfterTicks === 0 || leading.idleTicks < quiesceAfterTicks) return false;
   if (!isSettled(state) || leading.transfer !== undefined || leading.reads.length > 0) return false;
   if (isJoint(state.configurations.current) || allMatchOf(state, leading) < state.log.lastIndex) return false;
   for (const peer of leading.peers.values())
-    if (peer.state !== "replicate" || peer.answeredRound < leading.rounds.last) return false;
+    if (peer.state !== "replicate" || peer.answeredRound < peer.sentRound) return false;
   return true;
 }
 

@@ -28,7 +28,9 @@ export function readIndex(state: RaftState, context: number): void {
   const { group, self } = state.options;
   if (state.commit < leading.emptyIndex)
     throw new RingtideError("NO_LEADER", `node ${self} has just become leader of group ${group}, and is not ready yet`);
-  wakeUp(state);
+  // If the group is quiescent, the round that wakes it also confirms the read.
+  const round = leading.rounds.last + 1;
+  wakeUp(state, true);
   leading.idleTicks = 0;
   const index = state.commit;
   if (state.nowMs < leaseUntilMs(state) || hasQuorum(state.configurations.current, (id) => id === self)) {
@@ -37,8 +39,8 @@ export function readIndex(state: RaftState, context: number): void {
   }
   if (leading.reads.length >= READS_MAX)
     throw new RingtideError("OVERLOADED", `group ${group}: ${READS_MAX} reads are waiting to be confirmed`);
-  leading.reads.push({ context, index, round: leading.rounds.last + 1 });
-  leading.readRoundDue = true;
+  leading.reads.push({ context, index, round });
+  leading.readRoundDue = round > leading.rounds.last;
 }
 
 function leadingOrThrow(state: RaftState): Leading {

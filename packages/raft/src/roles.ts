@@ -1,5 +1,5 @@
 import type { GroupNumber, NodeId } from "@ringtide/common";
-import { committedIndex, membersOf } from "./members.ts";
+import { committedIndex, isVoter, membersOf } from "./members.ts";
 import {
   allMatchOf,
   drawElectionTimeout,
@@ -58,8 +58,21 @@ function newRounds(): Rounds {
   return { last: 0, confirmed: 0, sent: [], leaseFromMs: Number.NEGATIVE_INFINITY, leaseForfeited: false };
 }
 
+/** An up-to-date learner gets this many heartbeats per election timeout, so that it does not miss its leader. */
+const LEARNER_HEARTBEATS = 3;
+
+/** A learner's response confirms nothing, so its heartbeats follow the clock, however many rounds the reads begin. */
+function isHeartbeatDue(state: RaftState, peer: Progress): boolean {
+  if (isVoter(state.configurations.current, peer.id)) return true;
+  const { heartbeatTicks, electionTicksMin } = state.options;
+  const isUpToDate = peer.state === "replicate" && peer.match === state.log.lastIndex;
+  const intervalTicks = isUpToDate ? Math.floor(electionTicksMin / LEARNER_HEARTBEATS) : heartbeatTicks;
+  return state.tick - peer.sentRoundTick >= intervalTicks;
+}
+
 /**
- * Begins a round by sending a heartbeat to every peer. Its commit index is capped at what the peer is known to have.
+ * Begins a round by sending a heartbeat to every voter, and to the learners that are due. Its commit index is capped at
+ * what the peer is known to have.
  */
 export function beginRound(state: RaftState, leading: Leading, quiesce = false): void {
   const { group, self } = state.options;
@@ -71,6 +84,9 @@ export function beginRound(state: RaftState, leading: Leading, quiesce = false):
   leading.readRoundDue = false;
   leading.heartbeatElapsed = 0;
   for (const peer of leading.peers.values()) {
+    if (!quiesce && !isHeartbeatDue(state, peer)) continue;
+    peer.sentRound = rounds.last;
+    peer.sentRoundTick = state.tick;
     const commit = Math.min(peer.match, state.commit);
     peer.sentCommit = Math.max(peer.sentCommit, commit);
     // As with appends: a single voter could win the same term again after a crash, so the term must be durable first.

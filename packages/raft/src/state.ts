@@ -94,6 +94,9 @@ export class Progress {
   diskReadPending = false;
   /** The last round of heartbeats that the follower answered. */
   answeredRound = 0;
+  /** The last round that was sent to the follower, and its tick. Learners are left out of most rounds. */
+  sentRound = 0;
+  sentRoundTick = Number.NEGATIVE_INFINITY;
   /** The tick when the host was last asked for a snapshot. */
   snapshotAskedTick = Number.NEGATIVE_INFINITY;
   /**

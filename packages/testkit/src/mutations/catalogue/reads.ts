@@ -20,8 +20,8 @@ export const READ_MUTATIONS: readonly Mutation[] = [
   {
     name: "read-joins-an-old-round",
     file: `${RAFT}/requests.ts`,
-    pattern: "round: leading.rounds.last + 1",
-    replacement: "round: leading.rounds.confirmed + 1",
+    pattern: "index, round }",
+    replacement: "index, round: leading.rounds.confirmed + 1 }",
     what: "a read is confirmed by a heartbeat round that was sent before the read arrived",
   },
   {
