@@ -19,6 +19,8 @@ export interface ReplicaReport {
   readonly node: number;
   readonly alive: boolean;
   readonly role?: string;
+  /** Set for a replica of the meta group that does not vote. Its `role` is `follower`. */
+  readonly isLearner?: true;
   readonly leader?: number;
   readonly term?: number;
   readonly commitIndex?: number;

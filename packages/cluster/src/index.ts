@@ -2,6 +2,7 @@ export { isFencedError } from "./base/fenced.ts";
 export { DATA_SERVICE, HEARTBEAT_SERVICE, META_SERVICE } from "./base/group-port.ts";
 export {
   addressText,
+  areSame,
   type DataGroupPlan,
   type FormationRecord,
   isInLeaderSite,

@@ -126,6 +126,8 @@ export const FEATURES = {
   leaderSites: 5,
   /** Nodes have weights, and placement balances bytes per weight instead of replica counts. */
   weights: 5,
+  /** Only some nodes vote in the meta group. A leader of an earlier release would promote all learners. */
+  metaVoters: 5,
   /** Paths of more than 1,024 characters, and continuous queries that are long enough to name them. */
   longPaths: 5,
   /** Continuous queries whose unquoted names contain `--`, `&&` or spaces beyond ASCII. */

@@ -10,7 +10,7 @@ export const forceQuorum: Command = {
     lost: {
       type: "string",
       array: true,
-      describe: "the ids of the lost nodes, such as 1,2 (default: the silent voters)",
+      describe: "the ids of the lost nodes, such as 1,2 (default: the silent members)",
     },
     "accept-loss": { type: "boolean", default: false, describe: "recreate groups without a surviving replica, empty" },
     yes: { type: "boolean", default: false, describe: "proceed, even though rows may be lost" },

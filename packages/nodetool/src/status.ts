@@ -41,7 +41,7 @@ export function shortStatus(report: StatusReport): string {
     for (const replica of replicas) {
       const { node, term = "", appliedIndex } = replica;
       const behind = appliedIndex === undefined ? "" : committed - appliedIndex;
-      const role = replica.stopped ? "STOPPED" : (replica.role ?? "DOWN");
+      const role = replica.stopped ? "STOPPED" : roleOf(replica);
       groups.push([group, node, role, term, appliedIndex ?? "", behind, servesOf(replica)]);
     }
   }
@@ -127,7 +127,7 @@ export function fullStatus(report: StatusReport): string {
         group.group,
         group.leader === 0 ? "none" : group.leader,
         replica.node,
-        replica.stopped ? `STOPPED ${printable(replica.stopped)}` : (replica.role ?? "DOWN"),
+        replica.stopped ? `STOPPED ${printable(replica.stopped)}` : roleOf(replica),
         replica.term ?? "",
         replica.commitIndex ?? "",
         replica.appliedIndex ?? "",
@@ -147,6 +147,11 @@ export function fullStatus(report: StatusReport): string {
     ...siteLines(report.sites),
     ...toleranceLines(report.tolerableFailures),
   ].join("\n");
+}
+
+function roleOf({ role, isLearner }: ReplicaReport): string {
+  if (role === undefined) return "DOWN";
+  return role === "follower" && isLearner === true ? "learner" : role;
 }
 
 function addressOf({ host, clientPort }: NodeReport): string {

@@ -96,7 +96,7 @@ export interface ConsoleGroup {
   readonly bytes: number;
   readonly replicas: readonly {
     readonly node: number;
-    readonly state: "leader" | "follower" | "catching up" | "stopped" | "down";
+    readonly state: "leader" | "follower" | "learner" | "catching up" | "stopped" | "down";
     /** Committed entries that it has not applied. */
     readonly behind?: number;
   }[];

@@ -65,7 +65,7 @@ export type OperatorCommand =
   | {
       readonly do: "forceQuorum";
       readonly isTrial: boolean;
-      /** The nodes to fence. Default: the silent voters of those groups. Nodes of 0.4 and earlier ignore it. */
+      /** The nodes to fence. Default: the silent members of those groups. Nodes of 0.4 and earlier ignore it. */
       readonly lost?: readonly number[];
       /** Recreates groups without a surviving replica, empty. Nodes of 0.4 and earlier ignore it. */
       readonly acceptsLoss?: boolean;

@@ -109,6 +109,46 @@ it("only the node that is cut off stops being ready for writes, although the oth
   expect(await writeProblems([0, 1, 2, 3], 1000)).toEqual([]);
 });
 
+it("sites of 3 + 2 + 1 nodes lose each site in turn, while writes and schema changes go on", async () => {
+  const sites = ["a", "a", "a", "b", "b", "c"];
+  const site = await started({ nodes: 6, location: (position) => sites[position] as string });
+  const { cluster, sql, write, rows, wait, writeProblems, doctor } = site;
+  const positions = [...sites.keys()];
+  const namesOf = (some: readonly number[]) => some.map((position) => cluster.node(position).name);
+  await cluster.run(5000);
+  for (const [round, name] of ["a", "b", "c"].entries()) {
+    expect(await wait()).toBe(1);
+    const lost = positions.filter((position) => sites[position] === name);
+    const left = positions.filter((position) => sites[position] !== name);
+    cluster.world.network.partition(namesOf(lost), namesOf(left));
+    expect(await writeProblems(left, 6000)).toEqual([]);
+    expect(positions.filter((position) => cluster.node(position).node?.cluster.isIsolated)).toEqual(lost);
+    await sql(`CREATE DATABASE root.without_${name}`);
+    await write(2 + round);
+    expect(await rows()).toHaveLength(12 * (2 + round));
+    expect((await doctor(left[0])).texts).not.toHaveProperty("no-leader");
+    cluster.world.network.healAll();
+  }
+});
+
+it("a learner of the meta group counts toward no majority, and gets a vote when it is asked to lead", async () => {
+  const { cluster, ask, doctor, status, wait } = await started({ nodes: 4 });
+  const meta = async () => {
+    const { leader, replicas = [] } = (await status()).groups[0] ?? {};
+    return { leader, learners: replicas.filter(({ isLearner }) => isLearner).map(({ node, role }) => [node, role]) };
+  };
+  expect(await meta()).toEqual({ leader: 1, learners: [[4, "follower"]] });
+  await ask({ do: "lead", group: "meta", node: 4 });
+  await wait();
+  expect(await meta()).toEqual({ leader: 4, learners: [[1, "follower"]] });
+
+  cluster.node(0).kill();
+  expect((await doctor(3)).texts["under-replicated"]).not.toContain("meta");
+  await expect(ask({ do: "lead", group: "meta", node: 1 }, 3)).rejects.toMatchObject({ code: "NOT_A_VOTER" });
+  const { pending } = await ask<PendingReport>({ do: "pending" }, 3);
+  expect(pending).toContain("node 1, a learner of the meta group, does not respond");
+});
+
 it("a node is not ready for writes while a group on other nodes has no majority", async () => {
   const { cluster, writeProblems } = await started({ flags: { default_replica_num: "1" } });
   cluster.node(2).losePower();

@@ -37,7 +37,9 @@ async function reasonToWait(nodes: readonly string[], access: AskOptions): Promi
 
 /** Describes the groups without a majority and their missing nodes. Returns undefined if there are none. */
 export function missingMajority({ groups, nodes }: Pick<StatusReport, "groups" | "nodes">): string | undefined {
-  const stuck = groups.filter(({ replicas }) => replicas.filter(({ alive }) => alive).length * 2 <= replicas.length);
+  const stuck = groups
+    .map(({ group, replicas }) => ({ group, replicas: replicas.filter(({ isLearner }) => isLearner !== true) }))
+    .filter(({ replicas }) => replicas.filter(({ alive }) => alive).length * 2 <= replicas.length);
   if (stuck.length === 0) return undefined;
   const silent = new Set(
     stuck.flatMap(({ replicas }) => replicas.filter(({ alive }) => !alive).map(({ node }) => node)),

@@ -147,7 +147,8 @@ it("shows groups, slots, data placement, logs and configuration", async () => {
   const logs = await json<LogsReport>(2, "logview");
   expect(logs.node).toBe(2);
   expect(logs.groups.map(({ group }) => group)).toEqual(["meta", "data(1,0)", "data(2,0)", "data(4,0)"]);
-  expect((await ask(2, "logview", "-d")).out).toContain("  voters      1, 2, 3, 4\n");
+  expect((await ask(2, "logview", "-d")).out).toContain("  voters      1, 2, 3\n  learners    4\n");
+  expect((await ask(2, "status")).out).toMatch(/│ meta +│ 4 +│ learner +│/);
   const { settings } = await json<ConfigReport>(1, "config");
   expect(settings.find(({ key }) => key === "default_replica_num")).toMatchObject({ value: "3", source: "flag" });
   expect(settings.find(({ key }) => key === "cluster_name")).toMatchObject({ source: "file" });

@@ -83,7 +83,7 @@ export function hasCaughtUp({ leader, replicas }: StatusReport["groups"][number]
 }
 
 /**
- * Whether more than half of the group's nodes are running. Checks the processes, because a node that has just started
+ * Whether more than half of the group's voters are running. Checks the processes, because a node that has just started
  * may not respond to the others yet.
  */
 function hasMajority(
@@ -92,10 +92,11 @@ function hasMajority(
   cluster: readonly LocalNode[],
 ): boolean {
   const ports = new Set(cluster.filter(isNodeRunning).map(({ rpc }) => parseAddress(rpc).port));
-  const running = replicas.filter((replica) =>
+  const voters = replicas.filter(({ isLearner }) => isLearner !== true);
+  const running = voters.filter((replica) =>
     nodes.some(({ node, clientPort }) => node === replica.node && ports.has(clientPort)),
   );
-  return running.length * 2 > replicas.length;
+  return running.length * 2 > voters.length;
 }
 
 export async function groupsWithoutMajority(node: LocalNode, cluster: readonly LocalNode[]): Promise<string[]> {

@@ -113,12 +113,12 @@ export class LeaderCall {
     );
   }
 
-  /** Without a majority, unreachable members are tried too: a refused connection shows at once that one is down. */
+  /** Without a majority, unreachable voters are tried too: a refused connection shows at once that one is down. */
   #nextNode(group: GroupNumber, attempts: number): NodeId {
     if (attempts % 4 === 3) {
-      const members = this.#leaders.membersOf(group);
-      const hasMajority = this.#leaders.reachableMembers(group).length * 2 > members.length;
-      if (!hasMajority) return members[Math.floor(attempts / 4) % members.length] ?? 0;
+      const voters = this.#leaders.votersOf(group);
+      const hasMajority = voters.filter((node) => this.#leaders.reaches(node, group)).length * 2 > voters.length;
+      if (!hasMajority) return voters[Math.floor(attempts / 4) % voters.length] ?? 0;
     }
     return this.#leaders.likelyLeader(group, attempts);
   }
@@ -129,15 +129,15 @@ export class LeaderCall {
   }
 
   /**
-   * Returns undefined while a majority may still confirm a leader. Otherwise returns a live member that has not been
+   * Returns undefined while a majority may still confirm a leader. Otherwise returns a live voter that has not been
    * tried, because it may reach nodes that this one cannot, or 0 if there is none.
    */
   #lastChance(group: GroupNumber, tried: Tried): NodeId | undefined {
     // Count responses, not time, so that a slow node does not mistake its own delay for the group's.
     if (tried.refusals * RETRY_PAUSE_MS >= LEADERLESS_ELECTIONS * this.#electionMaxMs) return 0;
-    const members = this.#leaders.membersOf(group);
-    const up = members.filter((node) => !this.#isDown(node, tried));
-    return up.length * 2 > members.length ? undefined : (up.find((node) => !tried.has(node)) ?? 0);
+    const voters = this.#leaders.votersOf(group);
+    const up = voters.filter((node) => !this.#isDown(node, tried));
+    return up.length * 2 > voters.length ? undefined : (up.find((node) => !tried.has(node)) ?? 0);
   }
 
   #isDown(node: NodeId, tried: Tried): boolean {

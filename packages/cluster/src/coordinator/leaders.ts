@@ -1,4 +1,4 @@
-import { type GroupNumber, hasCode, type NodeId, type RingtideError } from "@ringtide/common";
+import { type GroupNumber, hasCode, META_GROUP, type NodeId, type RingtideError } from "@ringtide/common";
 import { portOf } from "../base/group-port.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
@@ -37,14 +37,16 @@ export class Leaders {
 
   /**
    * Returns the node for an attempt to reach the leader, or 0 for an unknown group. Without a known leader, the attempts
-   * rotate through the members. So does every fourth attempt, in case this node's information is wrong. Unreachable
+   * rotate through the voters. So does every fourth attempt, in case this node's information is wrong. Unreachable
    * members are tried only if there are no others, because each attempt would last until its timeout.
    */
   likelyLeader(group: GroupNumber, attempt: number): NodeId {
     const leader = this.liveLeaderOf(group);
     if (leader !== 0 && attempt % 4 !== 3) return leader;
     const reachable = this.reachableMembers(group);
-    const members = reachable.length > 0 ? reachable : this.membersOf(group);
+    const voters = this.votersOf(group).filter((node) => reachable.includes(node));
+    // A learner cannot lead, but it may name a leader that this node does not know as a voter yet.
+    const members = [voters, reachable].find(({ length }) => length > 0) ?? this.membersOf(group);
     const turn = leader === 0 ? attempt : Math.floor(attempt / 4);
     return members[turn % members.length] ?? 0;
   }
@@ -64,6 +66,11 @@ export class Leaders {
 
   membersOf(group: GroupNumber): readonly NodeId[] {
     return this.#parts.metaState.membersOf(group);
+  }
+
+  /** The members of which a leader needs a majority. For a data group, only the planned members are known everywhere. */
+  votersOf(group: GroupNumber): readonly NodeId[] {
+    return group === META_GROUP ? this.#parts.replicas.metaVoters : this.membersOf(group);
   }
 
   /** Upgrades `weak` to `mid` for a group with one replica, which cannot lag and confirms itself at no cost. */

@@ -1,12 +1,12 @@
-import { asRingtideError, type Clock, type Logger, type NodeId } from "@ringtide/common";
+import { asRingtideError, type Clock, type Logger } from "@ringtide/common";
+import type { Replicas } from "../group/replicas.ts";
 import { type Peers, SILENT_HEARTBEATS } from "../health/peers.ts";
-import type { MetaState } from "../meta/state.ts";
 import type { Coordinator } from "./coordinator.ts";
 
 interface MetaFreshnessParts {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly metaState: Pick<MetaState, "members">;
+  readonly replicas: Pick<Replicas, "metaVoters">;
   readonly peers: Pick<Peers, "silentMs">;
   readonly coordinator: Pick<Coordinator, "catchUpMetaForWrite">;
   readonly options: { readonly heartbeatMs: number };
@@ -40,10 +40,11 @@ export class MetaFreshness {
     this.#lastRunMs = parts.clock.monotonicMs();
   }
 
+  /** Whether this node hears a majority of the meta group's voters. */
   get hearsMajority(): boolean {
-    const { metaState, peers } = this.#parts;
-    const isHeard = ({ id }: { readonly id: NodeId }) => peers.silentMs(id) < this.#awayMs;
-    return metaState.members.filter(isHeard).length * 2 > metaState.members.length;
+    const { replicas, peers } = this.#parts;
+    const voters = replicas.metaVoters;
+    return voters.filter((node) => peers.silentMs(node) < this.#awayMs).length * 2 > voters.length;
   }
 
   tick(): void {

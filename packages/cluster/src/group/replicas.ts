@@ -50,6 +50,20 @@ export class Replicas {
     return this.#byGroup.size - (this.#byGroup.has(META_GROUP) ? 1 : 0);
   }
 
+  /**
+   * The voters of the meta group according to this node's log. Returns all members while that log is evidently
+   * outdated, because it does not list this node yet, or does not list the leader as a voter.
+   */
+  get metaVoters(): readonly NodeId[] {
+    const meta = this.#byGroup.get(META_GROUP);
+    if (meta === undefined) return [];
+    const { leader, configuration } = meta.raft.status();
+    const { voters, votersOutgoing, learners } = configuration;
+    const listsSelf = voters.includes(this.#self) || learners.includes(this.#self);
+    const listsLeader = leader === 0 || voters.includes(leader) || votersOutgoing.includes(leader);
+    return listsSelf && listsLeader ? voters : meta.members;
+  }
+
   /** True when all groups are quiescent, so none has a running timer. */
   get areQuiet(): boolean {
     for (const { raft } of this) if (!raft.isQuiet) return false;

@@ -12,6 +12,7 @@ const START_LIMIT_MS = 3000;
 interface ClusterTimeParts {
   readonly self: NodeId;
   readonly members: () => readonly NodeId[];
+  readonly metaVoters: () => readonly NodeId[];
   readonly precision: Precision;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -98,9 +99,19 @@ export class ClusterTime {
     this.#compare(agreed, atMs);
   }
 
-  /** The latest time that a majority has reached. A member that never sent a heartbeat does not count toward it. */
+  /**
+   * A node that starts while a large site is down hears no majority of the members, although the cluster works. The meta
+   * voters then decide, unless there is only one.
+   */
   #agreedOffsetMs(): number | undefined {
-    const members = this.#parts.members();
+    const ofMembers = this.#majorityOffsetMs(this.#parts.members());
+    if (ofMembers !== undefined) return ofMembers;
+    const voters = this.#parts.metaVoters();
+    return voters.length > 1 ? this.#majorityOffsetMs(voters) : undefined;
+  }
+
+  /** The latest time that a majority has reached. A member that never sent a heartbeat does not count toward it. */
+  #majorityOffsetMs(members: readonly NodeId[]): number | undefined {
     const offsets = members.flatMap((member) => this.#heard.get(member)?.offsetMs ?? []).sort((a, b) => b - a);
     return offsets[Math.floor(members.length / 2)];
   }

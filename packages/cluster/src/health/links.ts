@@ -133,14 +133,6 @@ export class Links {
     return this.unreachableMs(node, port) < 2 * this.#unheardAfterMs;
   }
 
-  /** Whether this node has exchanged messages with a majority of the cluster, on both ports, within this time. */
-  reachesMajority(withinMs: number): boolean {
-    return GROUP_PORTS.every((port) => {
-      const reached = this.#others.filter((peer) => this.unreachableMs(peer, port) < withinMs);
-      return (reached.length + 1) * 2 > this.#others.length + 1;
-    });
-  }
-
   /** The nodes that a peer says it does not hear, if this node is one of them. Otherwise undefined. */
   unheardWithSelfBy(peer: NodeId, port: GroupPort): readonly NodeId[] | undefined {
     const reportedMs = this.#elapsedMs(this.#linkTo(peer, port).reportedSinceMs);

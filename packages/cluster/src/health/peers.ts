@@ -98,11 +98,6 @@ export class Peers {
     return this.links.reaches(node, port);
   }
 
-  /** True if this node has reached no majority of the cluster for the longest election timeout. */
-  get isIsolated(): boolean {
-    return !this.links.reachesMajority(this.#options.electionMaxMs);
-  }
-
   /**
    * Called periodically with this node's median sync time and the other members. Round trips are compared only with
    * nodes in leader sites, because the operator may have chosen a distant site.

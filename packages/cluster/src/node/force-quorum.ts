@@ -1,4 +1,4 @@
-import { asRingtideError, groupName, knows, type NodeId, RingtideError } from "@ringtide/common";
+import { asRingtideError, groupName, knows, META_GROUP, type NodeId, RingtideError } from "@ringtide/common";
 import { encodeMessage, type ForceReport, ForceRequest } from "@ringtide/proto";
 import { holdersOf, type NodeRecord, type StoredGroup } from "../base/members.ts";
 import { askJson } from "../transport/json-call.ts";
@@ -9,7 +9,7 @@ import type { RunningCluster } from "./running-cluster.ts";
 export interface ForceOptions {
   /** Only checks and reports. */
   readonly isTrial: boolean;
-  /** The nodes to fence. Default: the silent voters of the groups that are forced or recreated. */
+  /** The nodes to fence. Default: the silent members of the groups that are forced or recreated. */
   readonly lost?: readonly NodeId[] | undefined;
   /** Recreates the groups without a survivor, empty. */
   readonly acceptsLoss?: boolean;
@@ -98,10 +98,10 @@ function isAlreadyLost({ members }: RunningCluster, node: NodeId): boolean {
 function nodesToFence({ members }: RunningCluster, survey: Survey, options: ForceOptions): readonly NodeRecord[] {
   const { lost, acceptsLoss } = options;
   if (lost === undefined) {
-    const voters = survey.withoutMajority.flatMap((group) => group.lost);
-    if (acceptsLoss === true) voters.push(...survey.withoutSurvivor.flatMap(holdersOf));
+    const missing = survey.withoutMajority.flatMap((group) => silentMembers(group, survey));
+    if (acceptsLoss === true) missing.push(...survey.withoutSurvivor.flatMap(holdersOf));
     // A voter that runs, but has lost log entries, catches up from the forced replica.
-    return members.filter(({ id }) => voters.includes(id) && survey.silent.includes(id));
+    return members.filter(({ id }) => missing.includes(id) && survey.silent.includes(id));
   }
   for (const node of lost) {
     if (survey.survivors.includes(node))
@@ -118,14 +118,22 @@ function nodesToFence({ members }: RunningCluster, survey: Survey, options: Forc
   return members.filter(({ id }) => lost.includes(id));
 }
 
-/** A silent voter that is not fenced could return, and form a second majority with the lost nodes. */
-function requireNamed(cluster: RunningCluster, { withoutMajority, silent }: Survey, fenced: readonly NodeId[]): void {
-  for (const { name, lost } of withoutMajority) {
-    const node = lost.find((id) => silent.includes(id) && !fenced.includes(id) && !isAlreadyLost(cluster, id));
+/**
+ * The nodes that must be fenced before a group is forced. A silent voter could return, and form a second majority with
+ * the lost nodes. A silent learner of the meta group may have applied entries that no survivor has, and one of those may
+ * have made it a voter.
+ */
+function silentMembers({ group, lost }: LostGroup, { silent }: Survey): readonly NodeId[] {
+  return group === META_GROUP ? silent : lost.filter((id) => silent.includes(id));
+}
+
+function requireNamed(cluster: RunningCluster, survey: Survey, fenced: readonly NodeId[]): void {
+  for (const group of survey.withoutMajority) {
+    const node = silentMembers(group, survey).find((id) => !fenced.includes(id) && !isAlreadyLost(cluster, id));
     if (node !== undefined)
       throw new RingtideError(
         "NET_UNREACHABLE",
-        `node ${node}, a voter of ${name}, does not respond either: start it, or add it to --lost. No group was forced`,
+        `node ${node}, a member of ${group.name}, does not respond either: start it, or add it to --lost. No group was forced`,
       );
   }
 }

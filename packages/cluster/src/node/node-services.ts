@@ -45,10 +45,11 @@ export function createServices(
   const { ports, maxEntryBytes } = options;
   const membership = new Membership(self, identity);
   const health = new NodeHealth({ ...options, ...ports, log, syncs, diskWatch });
-  const time = new ClusterTime({ ...options, ...ports, self, members: () => membership.ids });
   const peers = new Peers({ ...options, ...ports, self });
   const fitness = new Fitness(self, peers);
   const replicas = new Replicas(self, peers);
+  const metaVoters = (): readonly NodeId[] => replicas.metaVoters;
+  const time = new ClusterTime({ ...options, ...ports, self, members: () => membership.ids, metaVoters });
   const series = new NodeSeries({ ...ports, self, options, peers, replicas });
   const onRemoved = removal(options, identity, replicas);
   const transport = new Transport({

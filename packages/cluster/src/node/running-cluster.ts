@@ -21,6 +21,7 @@ import type { BackupLinks } from "../hard-links/backup-links.ts";
 import type { RangeLinks } from "../hard-links/range-links.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { ExportPrograms } from "../health/export-programs.ts";
+import { isIsolated } from "../health/isolation.ts";
 import type { Peers } from "../health/peers.ts";
 import type { SenderTroubles } from "../health/sender-troubles.ts";
 import type { SourceContacts } from "../health/source-contacts.ts";
@@ -75,6 +76,7 @@ export class RunningCluster implements ClusterFront {
   readonly queries: NodeQueries;
   readonly addressBook: AddressBook;
   readonly fence: Fence;
+  readonly membersTask: MembersTask;
   readonly examination: Examination;
   readonly losses: Losses;
   readonly jobs: Jobs;
@@ -94,7 +96,6 @@ export class RunningCluster implements ClusterFront {
   readonly #ownTasks: LeaderTask[] = [];
   readonly #ticker: GroupTicker;
   readonly #follower: PlanFollower;
-  readonly #members: MembersTask;
   readonly #replaced: ReplacedDirectory;
   readonly #guard: DiskGuard;
   readonly #moves: DiskMoves;
@@ -123,7 +124,7 @@ export class RunningCluster implements ClusterFront {
     this.coordinator = new Coordinator({ self, options, metaState: state, replicas, peers, fitness, transport });
     const statuses = () => this.clusterStatus();
     const common = { self, options, clock, logger, coordinator: this.coordinator, state, metaState: state };
-    this.metaFreshness = new MetaFreshness({ ...common, peers });
+    this.metaFreshness = new MetaFreshness({ ...common, peers, replicas });
     this.expiry = new Expiry({ ...common, time });
     this.queries = new NodeQueries({ ...common, transport });
     this.data = new DataRouter({
@@ -140,7 +141,7 @@ export class RunningCluster implements ClusterFront {
     const host = this.#dataGroupHost(start, services, suspects);
     this.#own = new OwnReplicas({ ...common, log, replicas, peers, host });
     this.#follower = new PlanFollower({ ...common, membership, identity, transport, own: this.#own });
-    this.#members = new MembersTask({ ...common, replicas });
+    this.membersTask = new MembersTask({ ...common, replicas, peers });
     const { dataDirectory, scrubRoundMs } = options;
     const isMember = (uuid: string) => memberOf(membership.list, uuid) !== undefined;
     this.#replaced = new ReplacedDirectory({ ...options, disk, clock, logger, isMember });
@@ -274,6 +275,17 @@ export class RunningCluster implements ClusterFront {
     return this.#services.membership.list;
   }
 
+  /** The voters of the meta group, as far as this node knows. */
+  get metaVoters(): readonly NodeId[] {
+    return this.#replicas.metaVoters;
+  }
+
+  /** True if this node has been cut off from the working part of the cluster for the longest election timeout. */
+  get isIsolated(): boolean {
+    const shape = { nodes: this.members, metaVoters: this.metaVoters, groups: this.metaState.table.groups };
+    return isIsolated(this.peers.links, shape, this.#start.options.electionMaxMs);
+  }
+
   /** Whether the node is a former member. */
   isRemoved(node: NodeId): boolean {
     return this.#services.membership.isRemoved(node);
@@ -321,7 +333,7 @@ export class RunningCluster implements ClusterFront {
     this.#services.series.tick((device) => this.metaState.storageGroupOf(device));
     this.#services.files.tick();
     this.#follower.tick();
-    this.#members.tick();
+    this.membersTask.tick();
     this.#states.tick();
     this.#scrub.tick();
     this.#moves.tick();

@@ -8,6 +8,7 @@ import {
   type Logger,
   META_GROUP,
   type NodeId,
+  RingtideError,
 } from "@ringtide/common";
 import type { ReplicaStorage } from "@ringtide/engine";
 import type { RaftStatus } from "@ringtide/raft";
@@ -16,13 +17,16 @@ import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import { successorIn } from "../group/leadership.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
+import type { Peers } from "../health/peers.ts";
 import type { PlanCommand } from "../meta/plan-command.ts";
 import type { MetaState } from "../meta/state.ts";
+import { chooseMetaVoters } from "./choose-meta-voters.ts";
 
 interface MembersTaskParts {
   readonly state: MetaState;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   readonly replicas: Iterable<Pick<GroupReplica, "raft" | "storage">>;
+  readonly peers: Pick<Peers, "reaches" | "hasHungDisk">;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -33,24 +37,31 @@ const WARNING_INTERVAL_MS = 60_000;
 /** A learner that is at most this many entries behind has caught up. */
 export const CAUGHT_UP_ENTRIES = 256;
 
+interface Members {
+  readonly voters: readonly NodeId[];
+  readonly learners: readonly NodeId[];
+}
+
 /** A group's next configuration, or "done" if it has the wanted members, or "wait" while a change is in progress. */
-export type MembersStep =
-  | "done"
-  | "wait"
-  | { readonly voters: readonly NodeId[]; readonly learners: readonly NodeId[] };
+export type MembersStep = "done" | "wait" | Members;
 
 /**
- * Returns the next step from a group's current members to the wanted ones. New members are learners until they have
- * caught up. Then all voters change in one step.
+ * Returns the next step from a group's current members to the `wanted` voters. New voters are learners until they have
+ * caught up. Then all voters change in one step. Any other `members` are permanent learners.
  */
 export function nextMembers(
   status: Pick<RaftStatus, "configuration" | "configurationIndex" | "commit" | "lastIndex" | "peers">,
   wanted: readonly NodeId[],
+  members: readonly NodeId[] = wanted,
 ): MembersStep {
   const { voters, votersOutgoing, learners } = status.configuration;
   if (votersOutgoing.length > 0 || status.configurationIndex > status.commit) return "wait";
   const added = wanted.filter((id) => !voters.includes(id));
-  if (!areSame(learners, added)) return { voters, learners: added };
+  const withVoters = (next: readonly NodeId[]): Members => ({
+    voters: next,
+    learners: members.filter((id) => !next.includes(id)),
+  });
+  if (!areSame(learners, withVoters(voters).learners)) return withVoters(voters);
   if (areSame(voters, wanted)) return "done";
   const hasCaughtUp = (id: NodeId) => {
     const peer = status.peers.find((one) => one.id === id);
@@ -59,11 +70,11 @@ export function nextMembers(
     return peer.match >= status.configurationIndex && status.lastIndex - peer.match <= CAUGHT_UP_ENTRIES;
   };
   const ready = added.filter(hasCaughtUp);
-  if (ready.length === added.length) return { voters: wanted, learners: [] };
+  if (ready.length === added.length) return withVoters(wanted);
   // A group that only grows does not wait for nodes that are down, because each added voter makes it safer.
   const grows = voters.every((id) => wanted.includes(id));
   if (!grows || ready.length === 0) return "wait";
-  return { voters: [...voters, ...ready], learners: added.filter((id) => !ready.includes(id)) };
+  return withVoters([...voters, ...ready]);
 }
 
 /**
@@ -79,6 +90,8 @@ export class MembersTask {
   readonly #warnedAtMs = new Map<GroupNumber, number>();
   /** Groups whose leadership this node has tried to transfer since their last change. */
   readonly #handedOver = new Set<GroupNumber>();
+  /** The last choice of meta voters, which takes milliseconds in a large cluster. */
+  #choice: { readonly key: string; readonly voters: readonly NodeId[] } | undefined;
 
   constructor(parts: MembersTaskParts) {
     this.#parts = parts;
@@ -119,7 +132,7 @@ export class MembersTask {
     const { group } = raft;
     const wanted = this.#wanted(status);
     if (wanted.length === 0) return;
-    const step = nextMembers(status, wanted);
+    const step = group === META_GROUP ? this.#metaStep(status, wanted) : nextMembers(status, wanted);
     if (group === META_GROUP) this.#forgetGone(status);
     if (step === "done") this.#moved(group, wanted);
     else if (step !== "wait" && !this.#handsOver(raft, status, step.voters)) this.#change(raft, step);
@@ -138,16 +151,64 @@ export class MembersTask {
     return true;
   }
 
-  #wanted({ group, configuration }: RaftStatus): readonly NodeId[] {
-    const { plan, table } = this.#parts.state;
-    if (group === META_GROUP) return plan.metaMembers;
-    const planned = table.plan(group);
+  /** Returns the nodes that should vote in the meta group, given its voters and the nodes that do not respond. */
+  wantedMetaVoters(voters: readonly NodeId[], silent: readonly NodeId[]): readonly NodeId[] {
+    const { state } = this.#parts;
+    const { metaMembers, replicas, leaderSites } = state.plan;
+    if (!knows(state, "metaVoters")) return metaMembers;
+    const key = [state.appliedIndex, voters.join(), silent.join()].join("/");
+    if (this.#choice?.key !== key) {
+      const nodes = state.plan.nodes.filter(({ id }) => metaMembers.includes(id));
+      this.#choice = { key, voters: chooseMetaVoters({ nodes, replicas, leaderSites, voters, silent }) };
+    }
+    return this.#choice.voters;
+  }
+
+  /** On the meta leader: begins to give a learner the vote of another node, unless the next choice would undo that. */
+  promoteMetaLearner(raft: RaftGroup, node: NodeId): void {
+    const status = raft.status();
+    const { voters } = status.configuration;
+    const silent = this.#silentMetaPeers(status);
+    const wanted = voters
+      .toSorted((a, b) => Number(silent.includes(b)) - Number(silent.includes(a)))
+      .map((replaced) => [...voters.filter((id) => id !== replaced), node].sort((a, b) => a - b))
+      .find((next) => areSame(this.wantedMetaVoters(next, silent), next));
+    const step = wanted === undefined || silent.includes(node) ? "wait" : this.#metaStep(status, wanted);
+    if (typeof step === "string" || !step.voters.includes(node)) {
+      const reason = wanted === undefined ? "its location or state suits a voter less well" : "it is not up to date";
+      throw new RingtideError(
+        "NOT_A_VOTER",
+        `node ${node} is a learner of the meta group, and cannot replace a voter because ${reason}: choose one of ${voters.join(", ")}`,
+      );
+    }
+    this.#change(raft, step);
+  }
+
+  #silentMetaPeers(status: RaftStatus): readonly NodeId[] {
+    const { peers } = this.#parts;
+    return status.peers
+      .filter(({ id, recentActive }) => !recentActive || !peers.reaches(id, "meta") || peers.hasHungDisk(id))
+      .map(({ id }) => id);
+  }
+
+  #metaStep(status: RaftStatus, wanted: readonly NodeId[]): MembersStep {
+    const step = nextMembers(status, wanted, this.#parts.state.plan.metaMembers);
+    if (typeof step === "string") return step;
+    // A change takes effect when it is appended, so new voters without a running majority would stop the group.
+    const silent = this.#silentMetaPeers(status).filter((id) => step.voters.includes(id));
+    return silent.length * 2 < step.voters.length ? step : "wait";
+  }
+
+  #wanted(status: RaftStatus): readonly NodeId[] {
+    const { group, configuration } = status;
+    if (group === META_GROUP) return this.wantedMetaVoters(configuration.voters, this.#silentMetaPeers(status));
+    const planned = this.#parts.state.table.plan(group);
     // A group first splits with its current voters, because the missing ones may never return.
     if (planned?.parts !== undefined) return configuration.voters;
     return planned?.wanted ?? planned?.members ?? [];
   }
 
-  #change(raft: RaftGroup, members: Exclude<MembersStep, string>): void {
+  #change(raft: RaftGroup, members: Members): void {
     const { logger } = this.#parts;
     try {
       raft.changeConfiguration(members);

@@ -24,11 +24,12 @@ class NodeClock implements Pick<Clock, "monotonicMs" | "wallMs" | "setTimer"> {
   }
 }
 
-function timeOf(members: readonly NodeId[]) {
+function timeOf(members: readonly NodeId[], voters = members) {
   const clock = new NodeClock();
   const time = new ClusterTime({
     self: 1,
     members: () => members,
+    metaVoters: () => voters,
     clock: clock as unknown as Clock,
     logger: nullLogger,
     precision: "ms",
@@ -41,6 +42,13 @@ function timeOf(members: readonly NodeId[]) {
 }
 
 describe("the time that a cluster agrees on", () => {
+  it("comes from the meta voters while half of the members are unheard, but never from one clock", () => {
+    const { time, hear } = timeOf([1, 2, 3, 4, 5, 6], [1, 2, 3, 4, 5]);
+    hear({ 2: 0, 3: 3_600_000 });
+    expect(time.agreedMs).toBe(NOON_MS);
+    expect(timeOf([1, 2, 3], [1]).time.agreedMs).toBeUndefined();
+  });
+
   it("is unknown until a majority has reported its clocks", () => {
     const { time, hear } = timeOf([1, 2, 3, 4, 5]);
     hear({ 2: 0 });

@@ -52,8 +52,8 @@ it("a node joins, gets replicas, and keeps them over a restart", () =>
           `node ${id} has its replica of ${group}, or none`,
           () => (node.cluster.replica(group) !== undefined) === members.includes(id),
         );
-    const { voters } = joined.cluster.replica(META_GROUP)?.raft.status().configuration ?? { voters: [] };
-    expect([...voters].sort()).toEqual([1, 2, 3, 4]);
+    const { configuration } = joined.cluster.replica(META_GROUP)?.raft.status() ?? {};
+    expect(configuration).toMatchObject({ voters: [1, 2, 3], learners: [4] });
 
     await nodes.stop(4);
     const again = await nodes.start(4, JOINS);
@@ -106,6 +106,8 @@ it("a node that was down while another joined follows that one as leader", () =>
     );
     await nodes.stop(3);
     const four = await nodes.start(4, JOINS);
+    // With four replicas, all four nodes vote in the meta group.
+    await one.cluster.coordinator.writeMeta(undefined, { kind: "setReplicas", replicas: 4 });
     const statusOf = (node: ClusterNode) => node.cluster.replica(META_GROUP)?.raft.status();
     await nodes.until("the new node has a vote", () => statusOf(one)?.configuration.voters.includes(4) === true);
     const fourLeads = () => {

@@ -71,6 +71,34 @@ it("changes nothing in a trial, or if a silent voter is not named", () =>
     expect(lostIn(one)).toEqual([]);
   }));
 
+it("continues the meta group from a learner if no voter survives, and fences the silent learners too", () =>
+  simulate(async (nodes) => {
+    const { metaVoters } = await form(nodes, 7);
+    expect(metaVoters).toEqual([1, 2, 3, 4, 5]);
+    const learner = nodes.node(7).cluster;
+    for (const id of [...metaVoters, 6]) nodes.kill(id);
+    await nodes.pass(3000);
+    const onlyVoters = forceQuorum(learner, { isTrial: false, lost: metaVoters });
+    await expect(onlyVoters).rejects.toThrow("node 6, a member of meta, does not respond either");
+    expect(await forceQuorum(learner, { isTrial: false })).toMatchObject({ fenced: [1, 2, 3, 4, 5, 6] });
+    await nodes.until("the meta group commits again", () => lostIn(learner.metaState).length === 6);
+    await expect(nodes.start(6)).rejects.toMatchObject(FENCED);
+  }));
+
+it("a learner of the meta group recovers from a damaged log, and then replaces a lost voter", () =>
+  simulate(async (nodes) => {
+    const one = await form(nodes, 4);
+    await nodes.stop(4);
+    await markLogDamaged(nodes, 4, META_GROUP);
+    nodes.kill(3);
+    await one.coordinator.writeMeta(undefined, { kind: "markLost", node: 3 });
+    await nodes.pass(3000);
+    expect(one.metaVoters, "a voter is added before one is removed").toEqual([1, 2, 3]);
+    const four = (await nodes.start(4)).cluster;
+    await nodes.pass(5000);
+    expect(four.replica(META_GROUP)?.status()).toMatchObject({ voters: [1, 2, 4], mayVote: true });
+  }));
+
 it("does not fence a running voter that has only lost log entries", () =>
   simulate(async (nodes) => {
     const one = await form(nodes, 3);

@@ -22,6 +22,7 @@ const TONES: Readonly<Record<ConsoleNode["state"] | ConsoleGroup["replicas"][num
   drained: "warning",
   leader: "info",
   follower: "neutral",
+  learner: "neutral",
   "catching up": "warning",
   stopped: "bad",
 };

@@ -3,6 +3,7 @@
 import type { NodeRecord, RunningCluster } from "@ringtide/cluster";
 import { type GroupNumber, groupName, type NodeId, sleep } from "@ringtide/common";
 import type { ConsoleCluster, ConsoleGroup, ConsoleNode } from "@ringtide/proto";
+import { votingMembers } from "../health/replication.ts";
 import { toleranceOf } from "../health/sites.ts";
 import { evidenceOf, PAUSE_MS, problemsOf, remarksOf } from "../operator/doctor.ts";
 import {
@@ -101,11 +102,13 @@ function groupOf(
 ): ConsoleGroup {
   const leader = leaderOf(facts, group);
   const committed = Math.max(0, ...replicasOf(facts, group).map(({ commitIndex }) => commitIndex));
+  const voters = votingMembers(facts.statuses, { group, members });
   const replicas = members.map((node): ConsoleGroup["replicas"][number] => {
     const replica = replicaOf(facts, group, node);
     if (replica === undefined) return { node, state: facts.statuses.get(node) === undefined ? "down" : "catching up" };
     if (replica.stopped !== "") return { node, state: "stopped" };
-    const state = node === leader ? "leader" : replica.serves ? "follower" : "catching up";
+    const role = voters.includes(node) ? "follower" : "learner";
+    const state = node === leader ? "leader" : replica.serves ? role : "catching up";
     return { node, state, behind: committed - replica.appliedIndex };
   });
   return { group: groupName(group), leader, slots, bytes: bytesOf(facts, group), replicas };

@@ -123,7 +123,7 @@ function handlers({ readiness, calls }: ClientDoorParts): ServiceHandlers {
 
 /** The node only reports its state and rejects nothing, because only the client knows whether it reaches a better one. */
 function nodeStateOf({ cluster }: Serving): "ready" | "isolated" | "disk-hung" {
-  if (cluster.peers.isIsolated) return "isolated";
+  if (cluster.isIsolated) return "isolated";
   return cluster.hasHungDisk ? "disk-hung" : "ready";
 }
 

@@ -11,7 +11,7 @@ import {
   type RunningCluster,
   replicaIn,
 } from "@ringtide/cluster";
-import { type GroupNumber, META_GROUP, type NodeId } from "@ringtide/common";
+import { type GroupNumber, knows, META_GROUP, type NodeId } from "@ringtide/common";
 import type { Statuses } from "../readiness.ts";
 import { type BrokenPair, brokenPairs, fullyConnected } from "./links.ts";
 import { blockedReason, outdatedReason } from "./replica-health.ts";
@@ -20,6 +20,8 @@ export interface ReplicationFacts extends PlannedCluster {
   readonly statuses: Statuses;
   /** The statuses from at least one second earlier. They reveal a replica that is only slightly behind, but stuck. */
   readonly earlier?: Statuses;
+  /** See `wantedMetaVoters`. */
+  readonly wantedMetaVoters?: readonly NodeId[] | undefined;
 }
 
 export interface GroupReplication {
@@ -37,18 +39,35 @@ export interface GroupReplication {
 
 type Group = Pick<DataGroupPlan, "group" | "members" | "wanted">;
 
-export function replicationFacts({ metaState }: RunningCluster, statuses: Statuses): ReplicationFacts {
-  return { ...plannedCluster(metaState), statuses };
+export function replicationFacts(cluster: RunningCluster, statuses: Statuses): ReplicationFacts {
+  return { ...plannedCluster(cluster.metaState), statuses, wantedMetaVoters: wantedMetaVoters(cluster, statuses) };
+}
+
+/** Returns the nodes that should vote in the meta group, or undefined while the cluster version lets all nodes vote. */
+export function wantedMetaVoters(cluster: RunningCluster, statuses: Statuses): readonly NodeId[] | undefined {
+  if (!knows(cluster.metaState, "metaVoters")) return undefined;
+  const silent = Array.from(statuses.keys()).filter(
+    (node) => replicaIn(statuses.get(node), META_GROUP)?.stopped !== "",
+  );
+  return cluster.membersTask.wantedMetaVoters(
+    votingMembers(statuses, { group: META_GROUP, members: cluster.metaVoters }),
+    silent,
+  );
+}
+
+/** Returns a group's members without its permanent learners, which only the meta group has. */
+export function votingMembers(statuses: Statuses, { group, members }: Group): readonly NodeId[] {
+  return group === META_GROUP ? [...new Set(voterSets(newestReplica(statuses, group), members).flat())] : members;
 }
 
 /** Returns all groups, the meta group first. */
 export function replicationOf(facts: ReplicationFacts): readonly GroupReplication[] {
   const present = facts.nodes.filter(({ isLost }) => isLost !== true);
   const staying = present.filter(({ isLeaving }) => isLeaving !== true).map(({ id }) => id);
-  const meta = { group: META_GROUP, members: present.map(({ id }) => id), wanted: staying };
+  const meta = { group: META_GROUP, members: present.map(({ id }) => id), wanted: facts.wantedMetaVoters ?? staying };
   const broken = brokenPairs(facts.statuses);
   return [
-    groupReplication(facts, meta, staying.length, broken),
+    groupReplication(facts, meta, meta.wanted.length, broken),
     ...facts.groups.map((group) => groupReplication(facts, group, facts.replicas, broken)),
   ];
 }

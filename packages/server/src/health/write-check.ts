@@ -37,11 +37,11 @@ export class WriteCheck {
 
   /** Returns why writes at this node would fail. One group is enough, because most batches touch all of them. */
   problem(): string | undefined {
-    const { metaState, peers } = this.#cluster;
+    const { metaState, isIsolated } = this.#cluster;
     if (metaState.isReadOnly) return "the cluster is read-only until SET SYSTEM TO WRITABLE";
     // The leader of the meta group has a majority of the voters, whichever other members are down.
     const leadsMeta = this.#cluster.replica(META_GROUP)?.raft.status().role === "leader";
-    if (peers.isIsolated && !leadsMeta) return "this node cannot reach a majority of the nodes";
+    if (isIsolated && !leadsMeta) return "this node cannot reach a majority of the nodes";
     const own = this.#cluster.localStatus();
     for (const plan of metaState.table.groups) {
       const problem = this.#majorityProblem(plan, own) ?? this.#leaderProblem(plan.group);

@@ -106,6 +106,7 @@ class ReplicaMetrics {
       const group = { group: replica.name };
       gauges.hasLeader.set(replica.leader === 0 ? 0 : 1, group);
       gauges.leads.set(replica.role === "leader" ? 1 : 0, group);
+      gauges.isVoter.set(replica.voters?.includes(cluster.self) === true ? 1 : 0, group);
       gauges.serves.set(replica.serves ? 1 : 0, group);
       gauges.stopped.set(replica.stopped === "" ? 0 : 1, group);
       gauges.differs.set(cluster.hasDifference(replica.group) || replica.differs !== undefined ? 1 : 0, group);
@@ -131,6 +132,7 @@ function gaugesIn(metrics: Metrics) {
   return {
     hasLeader: gauge("replica_has_leader", "1 if this replica knows its group's leader"),
     leads: gauge("replica_leads", "1 if this replica leads its group"),
+    isVoter: gauge("replica_is_voter", "1 if this replica votes in its group, 0 if it is a learner"),
     serves: gauge("replica_serves", "1 if this replica serves reads; 0 if it is catching up or has stopped"),
     stopped: gauge("replica_stopped", "1 if this replica has stopped permanently; nodetool status shows the reason"),
     differs: gauge("replicas_differ", "1 if replicas of the group have diverged although they applied the same log"),

@@ -10,6 +10,7 @@ import {
 import { type GroupNumber, groupName, META_GROUP, type NodeId, type Precision, RingtideError } from "@ringtide/common";
 import type { CopyFeed, ExportTask, LastBackup, MqttRule } from "@ringtide/proto";
 import type { ContinuousState } from "@ringtide/session";
+import { wantedMetaVoters } from "../health/replication.ts";
 import type { Statuses } from "../readiness.ts";
 import type { Installation } from "./commands.ts";
 
@@ -19,6 +20,8 @@ export interface ClusterFacts extends PlannedCluster {
   /** True if the cluster requires no passwords. */
   readonly isOpen: boolean;
   readonly statuses: Statuses;
+  /** Undefined while all nodes vote in the meta group. */
+  readonly wantedMetaVoters?: readonly NodeId[] | undefined;
   /** The change feeds of sync targets. */
   readonly copies: readonly CopyFeed[];
   /** The source clusters that sync their rows to this one. */
@@ -59,6 +62,7 @@ export async function collectFacts(cluster: RunningCluster): Promise<ClusterFact
     isPaused: plan.isPaused,
     isOpen: access.isOpen,
     statuses,
+    wantedMetaVoters: wantedMetaVoters(cluster, statuses),
     // An "ahead" feed, which sends the newest rows first, belongs to another feed and is not listed.
     copies: feeds.filter(({ settings }) => settings.kind !== "ahead" && settings.kind !== "table"),
     exports: exports.tasks,

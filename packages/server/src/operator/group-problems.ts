@@ -10,6 +10,7 @@ import {
 } from "@ringtide/cluster";
 import { type GroupNumber, groupName, listed, type NodeId } from "@ringtide/common";
 import type { Problem } from "@ringtide/proto";
+import { votingMembers } from "../health/replication.ts";
 import { nodetool, startCommand } from "./commands.ts";
 import { allGroups, type ClusterFacts, type Evidence, leaderOf, replicaOf, replicasOf } from "./facts.ts";
 
@@ -45,13 +46,14 @@ function leaderProblems(evidence: Evidence, group: Group): readonly Problem[] {
   ];
 }
 
-/** Returns the members that do not respond, or whose replica does not run. */
-function absentIn(evidence: Evidence, { group, members }: Group): readonly NodeId[] {
-  return members.filter((id) => (replicaOf(evidence, group, id)?.stopped ?? "down") !== "");
+/** Returns the voters that do not respond, or whose replica does not run. */
+function absentIn(evidence: Evidence, plan: Group): readonly NodeId[] {
+  const voters = votingMembers(evidence.statuses, plan);
+  return voters.filter((id) => (replicaOf(evidence, plan.group, id)?.stopped ?? "down") !== "");
 }
 
 function lacksMajority(evidence: Evidence, group: Group): boolean {
-  return absentIn(evidence, group).length >= group.members.length / 2;
+  return absentIn(evidence, group).length >= votingMembers(evidence.statuses, group).length / 2;
 }
 
 /** The maximum number of groups that a message lists. */

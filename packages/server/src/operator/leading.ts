@@ -34,19 +34,22 @@ export async function lead(cluster: RunningCluster, name: string, node: NodeId):
   return { changed: affected > 0 };
 }
 
-/** The meta group has no preferred leader, so leadership is transferred directly. */
+/** The meta group has no preferred leader, so leadership is transferred directly. A learner first becomes a voter. */
 function leadMeta(cluster: RunningCluster, node: NodeId): Changed {
   const raft = cluster.replica(META_GROUP)?.raft;
   assert(raft !== undefined, "every node has a replica of the meta group");
   const { role, leader, configuration } = raft.status();
-  requireFit(META_GROUP, configuration.voters, node);
-  requireLeaderSite(cluster, configuration.voters, node);
+  const members = [...configuration.voters, ...configuration.learners];
+  requireFit(META_GROUP, members, node);
+  requireLeaderSite(cluster, members, node);
   if (leader === node) return { changed: false };
   if (role !== "leader")
     throw new RingtideError(
       "NOT_LEADER",
       `only the leader of the meta group can transfer its leadership: send the command to node ${leader}`,
     );
+  // The transfer waits until the node has the joint configuration. As the leader, it then completes the change.
+  if (!configuration.voters.includes(node)) cluster.membersTask.promoteMetaLearner(raft, node);
   raft.transferLeadership(node);
   return { changed: true };
 }

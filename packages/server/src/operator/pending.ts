@@ -1,11 +1,11 @@
 /* Finds what `nodetool wait` is still waiting for. */
 
-import { partsNeeded } from "@ringtide/cluster";
-import { bytesText, counted, durationText, groupName, knows, listed } from "@ringtide/common";
+import { areSame, partsNeeded } from "@ringtide/cluster";
+import { bytesText, counted, durationText, groupName, knows, listed, META_GROUP } from "@ringtide/common";
 import type { PendingReport } from "@ringtide/proto";
 import { brokenPairs, brokenPairText } from "../health/links.ts";
-import { blockedReason } from "../health/replica-health.ts";
-import { type GroupReplication, replicationOf, tolerableFailures } from "../health/replication.ts";
+import { blockedReason, outdatedReason } from "../health/replica-health.ts";
+import { type GroupReplication, replicationOf, tolerableFailures, votingMembers } from "../health/replication.ts";
 import type { Serving } from "../readiness.ts";
 import { sampleTwice } from "./doctor.ts";
 import { type ClusterFacts, leaderOf, replicaOf } from "./facts.ts";
@@ -26,6 +26,7 @@ export async function pendingReport(serving: Serving): Promise<PendingReport> {
   const pending = [
     ...(underReplicated === undefined ? [] : [underReplicated]),
     ...replicationObstacles(facts, groups),
+    ...metaGroupChanges(facts),
     ...placement,
     ...(facts.isPaused && placement.length > 0 ? ["moves are paused: run nodetool moves --resume"] : []),
     ...diskMoves(facts),
@@ -47,6 +48,21 @@ function replicationObstacles(facts: ClusterFacts, groups: readonly GroupReplica
     }),
   );
   return [...links, ...new Set(blocked)];
+}
+
+/** A learner does not count toward replication, but its node needs the meta state to serve. */
+function metaGroupChanges(facts: ClusterFacts): readonly string[] {
+  const { nodes, statuses, wantedMetaVoters: wanted } = facts;
+  if (wanted === undefined) return [];
+  const voters = votingMembers(statuses, { group: META_GROUP, members: wanted });
+  const commitIndex = replicaOf(facts, META_GROUP, leaderOf(facts, META_GROUP))?.commitIndex ?? 0;
+  const learners = nodes.filter(({ id, isLost, isDead }) => !voters.includes(id) && isLost !== true && isDead !== true);
+  const changes = learners.flatMap(({ id }) => {
+    const reason = outdatedReason(statuses.get(id), META_GROUP, commitIndex);
+    return reason === undefined ? [] : [`node ${id}, a learner of the meta group, ${reason}`];
+  });
+  if (!areSame(voters, wanted)) changes.push(`the voters of the meta group are changing to nodes ${wanted.join(", ")}`);
+  return changes;
 }
 
 /** `PlacementTask` plans this split a few seconds after a node has joined. Until then, the plan shows no work. */

@@ -1,6 +1,7 @@
 import { type DataGroupPlan, duePlacements, type RunningCluster } from "@ringtide/cluster";
 import { groupName, type NodeId, RingtideError } from "@ringtide/common";
 import type { PlannedMove, RemovalReport } from "@ringtide/proto";
+import { votingMembers } from "../health/replication.ts";
 import { allGroups, type ClusterFacts, collectFacts, leaderOf, replicaOf } from "./facts.ts";
 import { movesReport, msOf, plannedMove } from "./moves.ts";
 
@@ -57,7 +58,7 @@ function requireRemovable(facts: ClusterFacts, node: NodeId): void {
  */
 function requireSound(facts: ClusterFacts, plan: Pick<DataGroupPlan, "group" | "members">, node: NodeId): void {
   const { group } = plan;
-  const members = replicaOf(facts, group, leaderOf(facts, group))?.voters ?? plan.members;
+  const members = replicaOf(facts, group, leaderOf(facts, group))?.voters ?? votingMembers(facts.statuses, plan);
   const absent = members.filter((id) => (replicaOf(facts, group, id)?.stopped ?? "down") !== "");
   if (absent.length >= members.length / 2)
     throw new RingtideError(

@@ -1,18 +1,18 @@
 import type { DataGroupPlan, NodeRecord, NodeStatus, ReplicaStatus, RunningCluster } from "@ringtide/cluster";
 import { groupName, isLoopback, META_GROUP, type NodeId } from "@ringtide/common";
-import { replicationFacts } from "../health/replication.ts";
+import { replicationFacts, votingMembers } from "../health/replication.ts";
 import { toleranceOf } from "../health/sites.ts";
 import type { Serving } from "../readiness.ts";
 import { damageRemarks } from "./damage-problems.ts";
 import { leaderOf } from "./facts.ts";
 
-/** A group with the state of each replica. A member that does not respond has only `node` and `alive`. */
+/** A group with the state of each replica. A member that does not respond has no state. */
 interface GroupReport {
   readonly group: string;
   /** The leader named by the responding replicas with the highest term, or 0 if they name none. */
   readonly leader: number;
   readonly term: number;
-  readonly replicas: readonly ({ readonly node: number; readonly alive: boolean } & Partial<
+  readonly replicas: readonly ({ readonly node: number; readonly alive: boolean; readonly isLearner?: true } & Partial<
     Omit<ReplicaStatus, "group" | "name">
   >)[];
 }
@@ -87,11 +87,13 @@ function groupReport(
   members: readonly number[],
   statuses: ReadonlyMap<number, NodeStatus | undefined>,
 ): GroupReport {
+  const voters = votingMembers(statuses, { group, members });
   const replicas = members.map((node) => {
+    const member = { node, ...(!voters.includes(node) && { isLearner: true as const }) };
     const replica = statuses.get(node)?.replicas.find((candidate) => candidate.group === group);
-    if (replica === undefined) return { node, alive: statuses.get(node) !== undefined };
+    if (replica === undefined) return { ...member, alive: statuses.get(node) !== undefined };
     const { group: _group, name: _name, ...rest } = replica;
-    return { node, alive: true, ...rest };
+    return { ...member, alive: true, ...rest };
   });
   let term = 0;
   let leader = 0;

@@ -1,4 +1,4 @@
-import { groupName, META_GROUP, type NodeId } from "@ringtide/common";
+import { groupName, knows, META_GROUP, type NodeId } from "@ringtide/common";
 import type { SimCluster } from "./sim-cluster.ts";
 
 type Running = NonNullable<SimCluster["nodes"][number]["node"]>["cluster"];
@@ -49,7 +49,7 @@ export function splitsToCome(cluster: SimCluster): number {
 
 /**
  * Checks the placement of a cluster at rest: nothing is moving, each group has replicas on exactly the planned nodes,
- * all of them vote, and replica counts per node differ by at most one. Returns the problem, or undefined.
+ * all but the meta group's learners vote, and replica counts per node differ by at most one. Returns any problem.
  */
 export function misplaced(cluster: SimCluster): string | undefined {
   const down = cluster.nodes.find(({ state }) => state !== "runs");
@@ -62,8 +62,9 @@ export function misplaced(cluster: SimCluster): string | undefined {
   const ids = running.map(({ self }) => self);
   const members = plan.nodes.map(({ id }) => id);
   if (!areSame(ids, members)) return `nodes ${ids} run, the members are ${members}`;
-  const planned = [{ group: META_GROUP, members }, ...table.groups];
-  for (const { group, members: wanted } of planned) {
+  const metaProblem = misplacedMetaVoters(first, running);
+  if (metaProblem !== undefined) return metaProblem;
+  for (const { group, members: wanted } of table.groups) {
     const holders = running.filter((node) => node.replica(group) !== undefined);
     const found = holders.map(({ self }) => self);
     if (!areSame(found, wanted)) return `${groupName(group)} has replicas on ${found}, and should be on ${wanted}`;
@@ -75,6 +76,30 @@ export function misplaced(cluster: SimCluster): string | undefined {
   }
   const loads = members.map((id) => table.groups.filter((group) => group.members.includes(id)).length);
   return Math.max(...loads) - Math.min(...loads) > 1 ? `nodes ${members} have ${loads} replicas` : undefined;
+}
+
+/** Checks that all nodes know the same voters, that their number is right, and that all other nodes are learners. */
+function misplacedMetaVoters(first: Running, running: readonly Running[]): string | undefined {
+  const ids = running.map(({ self }) => self);
+  const counts = metaVoterCounts(first);
+  for (const node of running) {
+    const { voters = [], learners = [] } = node.replica(META_GROUP)?.raft.status().configuration ?? {};
+    if (
+      !counts.includes(voters.length) ||
+      !areSame(voters, first.metaVoters) ||
+      !areSame([...voters, ...learners], ids)
+    )
+      return `meta has the voters ${voters} and the learners ${learners} on node ${node.self}, and should have the same ${counts.join(" or ")} voters on all of ${ids}`;
+  }
+  return undefined;
+}
+
+function metaVoterCounts({ metaState }: Running): readonly number[] {
+  const { nodes, replicas } = metaState.plan;
+  if (!knows(metaState, "metaVoters") || nodes.length <= Math.max(3, replicas)) return [nodes.length];
+  if (replicas > 3) return [replicas % 2 === 0 ? replicas + 1 : replicas];
+  if (nodes.length === 4) return [3];
+  return nodes.some(({ location }) => location !== undefined) ? [3, 5] : [5];
 }
 
 function areSame(some: readonly NodeId[], others: readonly NodeId[]): boolean {

@@ -46,6 +46,14 @@ export const MEMBERSHIP_MUTATIONS: readonly Mutation[] = [
       "Math.min(majorityIndex([...configuration.voters, ...configuration.learners], matchOf), majorityIndex(",
     what: "learners count toward the commit quorum",
   },
+  {
+    name: "meta-learner-counts-toward-a-quorum",
+    file: "packages/raft/src/state.ts",
+    pattern: "(leading.peers.get(id)?.match ?? 0),",
+    replacement:
+      "Math.max(...[id, ...(state.options.group === 0 ? state.configurations.current.learners : [])].map((one) => leading.peers.get(one)?.match ?? 0)),",
+    what: "in the meta group, a learner's acknowledgment counts in place of a voter's",
+  },
 ];
 
 export const SNAPSHOT_MUTATIONS: readonly Mutation[] = [

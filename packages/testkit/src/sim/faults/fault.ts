@@ -1,3 +1,4 @@
+import { META_GROUP } from "@ringtide/common";
 import type { SeededRandom } from "../../random/seeded-random.ts";
 import type { DifferenceCheck } from "../checks/difference-check.ts";
 import type { Violation } from "../checks/violation.ts";
@@ -118,7 +119,7 @@ export function spareNode(scene: Scene): SimNode | undefined {
 
 /**
  * True if damage to one node can affect only a minority of each group. Every group must have at least three voters that
- * all may vote, no learners, and no membership change in progress.
+ * all may vote, and no membership change in progress. Only the meta group has learners without such a change.
  */
 export function canSpareCopies({ cluster, damaged }: Scene): boolean {
   if (damaged.size > 0 || cluster.nodes.some((node) => node.state !== "runs")) return false;
@@ -131,7 +132,7 @@ export function canSpareCopies({ cluster, damaged }: Scene): boolean {
         status.mayVote &&
         voters.length > 2 &&
         votersOutgoing.length === 0 &&
-        learners.length === 0 &&
+        (learners.length === 0 || group === META_GROUP) &&
         appliedIndex === commitIndex
       );
     }),
