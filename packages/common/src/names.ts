@@ -158,7 +158,7 @@ export function maxPathLengthOf(cluster: { readonly clusterVersion?: number }): 
 
 export function pathTooLongError(path: string, maxLength = MAX_PATH_LENGTH): RingtideError {
   const shown = `${path.slice(0, 120)}...${path.slice(-40)}`.toWellFormed();
-  const until = maxLength < MAX_PATH_LENGTH ? " until all nodes have version 0.5.0" : "";
+  const until = maxLength < MAX_PATH_LENGTH ? " until all nodes have version 0.5.0 and none holds the upgrade" : "";
   return new RingtideError(
     "PATH_INVALID",
     `the path ${shown} has ${path.length} characters, and the limit is ${maxLength}${until}: use fewer or shorter names`,

@@ -21,6 +21,9 @@ const DAY_MS = 86_400_000;
 const HEAP_BYTES_PER_SERIES = 1024;
 const DEFAULT_HEAP_BYTES = 2 ** 31;
 
+/** The cluster version for each value of hold_upgrade_at. */
+const HELD_VERSIONS = { none: undefined, "0.4.0": 4 } as const;
+
 /** Builds the cluster options from the configuration. Relative paths are resolved against `home`. */
 export function clusterOptions(
   {
@@ -116,6 +119,7 @@ function directoryOptions(
 export function clusterLimits(config: Config, heapLimitBytes = DEFAULT_HEAP_BYTES): ClusterLimits {
   return {
     maxSeries: config.maxSeries || Math.floor(heapLimitBytes / HEAP_BYTES_PER_SERIES / 1000) * 1000,
+    heldVersion: HELD_VERSIONS[config.holdUpgradeAt],
     connectTimeoutMs: config.connectionTimeoutMs,
     writeTimeoutMs: config.writeOperationTimeoutMs,
     readTimeoutMs: config.readOperationTimeoutMs,

@@ -84,11 +84,11 @@ export class MixedCluster {
     this.#report.push(`${seconds.padStart(5)} s  ${what}; ${rows} rows so far`);
   }
 
-  async replace(node: UpgradableNode, by: Version): Promise<void> {
+  async replace(node: UpgradableNode, by: Version, flags: readonly string[] = []): Promise<void> {
     this.#pace.isClusterChanging = true;
     await caughtUp(this.addresses);
     expect(await node.stop()).toBe(0);
-    await node.start(by);
+    await node.start(by, flags);
     await caughtUp(this.addresses);
     this.#pace.isClusterChanging = false;
     const program = by === "today" ? "today" : this.release.number;

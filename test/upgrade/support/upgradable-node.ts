@@ -30,7 +30,13 @@ export class UpgradableNode {
   readonly #log: string;
   #child: ChildProcess | undefined;
 
-  constructor(number: number, home: string, ports: readonly NodePorts[], programs: ReleasedPrograms) {
+  constructor(
+    number: number,
+    home: string,
+    ports: readonly NodePorts[],
+    programs: ReleasedPrograms,
+    conf: string = programs.conf,
+  ) {
     const own = ports[number - 1] as NodePorts;
     this.address = `127.0.0.1:${own.rpc}`;
     this.iotdb = `127.0.0.1:${own.iotdb}`;
@@ -43,7 +49,7 @@ export class UpgradableNode {
     this.#log = `${home}/node-${number}.log`;
     this.#flags = Object.entries({
       // An operator keeps the configuration files of the earlier version.
-      c: programs.conf,
+      c: conf,
       home: `${home}/node-${number}`,
       internal_meta_port: own.meta,
       internal_data_port: own.data,

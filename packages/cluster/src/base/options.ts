@@ -127,6 +127,8 @@ export interface ClusterOptions {
   readonly encoderVersion: EncoderVersion;
   /** The newest cluster version that this node supports. The cluster uses it once all members do. */
   readonly clusterVersion: ClusterVersion;
+  /** From hold_upgrade_at: the cluster must not switch to a newer version than this one. */
+  readonly heldVersion?: ClusterVersion | undefined;
   readonly shutdownGraceMs: number;
   /** For tests: how often the generation of a running node increases. The default is one hour. */
   readonly ageIntervalMs?: number;
@@ -151,7 +153,10 @@ export interface ClusterOptions {
 }
 
 /** The options that can change while the node runs. */
-export type ClusterLimits = Pick<ClusterOptions, "connectTimeoutMs" | "readTimeoutMs" | "writeTimeoutMs" | "maxSeries">;
+export type ClusterLimits = Pick<
+  ClusterOptions,
+  "connectTimeoutMs" | "readTimeoutMs" | "writeTimeoutMs" | "maxSeries" | "heldVersion"
+>;
 
 /** The seeds that a node has heard from while it forms a cluster, and those it still waits for. */
 export interface SeedWait {

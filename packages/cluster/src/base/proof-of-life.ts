@@ -14,6 +14,8 @@ export interface ProofOfLife {
   readonly encoderVersion: EncoderVersion;
   /** The newest cluster version that the sender supports, capped in the same way. */
   readonly clusterVersion: ClusterVersion;
+  /** The cluster version at which the sender holds an upgrade. */
+  readonly heldVersion?: ClusterVersion | undefined;
   /** The sender is draining: it transfers its leaderships to other nodes and accepts none. */
   readonly drains: boolean;
   /** The sender's unfit replicas, each with the sum of its `UnfitReason` values. Absent if all are fit. */

@@ -244,6 +244,8 @@ export interface NodeStatus extends DoorsStatus, DisksStatus {
   readonly version?: string;
   readonly longestTurnMs: number;
   readonly oldestPendingSyncMs: number;
+  /** The cluster version at which the node holds an upgrade. */
+  readonly heldVersion?: number | undefined;
   /** The DiskLevel of the fullest disk. */
   readonly diskLevel: number;
   /** The free space on the fullest of the data and log file systems, or null if unknown. */

@@ -17,6 +17,8 @@ export interface NodeHealthOptions {
   readonly tickMs: number;
   readonly encoderVersion: EncoderVersion;
   readonly clusterVersion: ClusterVersion;
+  /** A function, because LOAD CONFIGURATION can change it. */
+  readonly heldVersion?: () => ClusterVersion | undefined;
 }
 
 /** Measures this node's disk latency, event loop lag and disk level for its liveness report. */
@@ -65,6 +67,7 @@ export class NodeHealth {
       diskLevel: diskWatch.level,
       encoderVersion,
       clusterVersion,
+      heldVersion: this.#options.heldVersion?.(),
       drains: this.drains,
     };
   }

@@ -44,7 +44,14 @@ export function createServices(
 ) {
   const { ports, maxEntryBytes } = options;
   const membership = new Membership(self, identity);
-  const health = new NodeHealth({ ...options, ...ports, log, syncs, diskWatch });
+  const health = new NodeHealth({
+    ...options,
+    ...ports,
+    log,
+    syncs,
+    diskWatch,
+    heldVersion: () => options.heldVersion,
+  });
   const peers = new Peers({ ...options, ...ports, self });
   const fitness = new Fitness(self, peers);
   const replicas = new Replicas(self, peers);

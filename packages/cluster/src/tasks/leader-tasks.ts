@@ -55,7 +55,10 @@ export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
       ...parts,
       name: "version of the cluster",
       current: (state) => state.clusterVersion,
-      knownBy: (member) => proofOf(member)?.clusterVersion,
+      knownBy: (member) => {
+        const proof = proofOf(member);
+        return proof?.heldVersion ?? proof?.clusterVersion;
+      },
       command: (version) => ({ kind: "setClusterVersion", version }),
     }),
   ];

@@ -80,6 +80,9 @@ export const CLUSTER_KEYS = {
     agree: "always",
     help: "Name of the cluster. Nodes with a different name are rejected.",
   }),
+  hold_upgrade_at: choice("none", ["none", "0.4.0"], {
+    help: "Keeps the cluster at the formats and features of this release, so that you can return to it. Set it before a node first starts with a newer release. The upgrade finishes when no node holds it; see docs/upgrading.md.",
+  }),
   rpc_compression_enable: boolean(false, {
     agree: "always",
     help: "Compresses calls between nodes. Blocks are already encoded, so this helps only on slow networks.",

@@ -51,6 +51,7 @@ export const LIVE_KEYS: ReadonlySet<string> = new Set([
   "slow_query_ms",
   "max_query_concurrency",
   "max_series",
+  "hold_upgrade_at",
   "log_level",
 ] satisfies (keyof AllKeys)[]);
 

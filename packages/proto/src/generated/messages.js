@@ -4122,6 +4122,7 @@ export const ringtide = $root.ringtide = (() => {
             BeatBatch.prototype.sentMs = 0;
             BeatBatch.prototype.echoMs = 0;
             BeatBatch.prototype.sparseIntervalMs = 0;
+            BeatBatch.prototype.heldVersion = 0;
 
             BeatBatch.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -4178,6 +4179,8 @@ export const ringtide = $root.ringtide = (() => {
                     writer.uint32(177).double(message.echoMs);
                 if (message.sparseIntervalMs != null && $Object.hasOwnProperty.call(message, "sparseIntervalMs") && message.sparseIntervalMs !== 0)
                     writer.uint32(184).uint32(message.sparseIntervalMs);
+                if (message.heldVersion != null && $Object.hasOwnProperty.call(message, "heldVersion") && message.heldVersion !== 0)
+                    writer.uint32(192).uint32(message.heldVersion);
                 if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                     for (let i = 0; i < message.$unknowns.length; ++i)
                         writer.raw(message.$unknowns[i]);
@@ -4434,6 +4437,15 @@ export const ringtide = $root.ringtide = (() => {
                                 message.sparseIntervalMs = value;
                             else
                                 delete message.sparseIntervalMs;
+                            continue;
+                        }
+                    case 24: {
+                            if (wireType !== 0)
+                                break;
+                            if (value = reader.uint32())
+                                message.heldVersion = value;
+                            else
+                                delete message.heldVersion;
                             continue;
                         }
                     }

@@ -407,6 +407,8 @@ export interface BeatBatch {
   readonly echoMs: number;
   /** If not 0, the sender's next heartbeat may take this long, and its next one on this port twice as long. */
   readonly sparseIntervalMs: number;
+  /** The cluster version at which the sender holds an upgrade, or 0. */
+  readonly heldVersion: number;
 }
 export const BeatBatch: MessageType<BeatBatch> = messageType("BeatBatch", ringtide.v1["BeatBatch"] as never);
 

@@ -18,7 +18,7 @@ import { nodeProblems, nodeRemarks } from "./node-problems.ts";
 import { protocolProblems, protocolRemarks } from "./protocol-problems.ts";
 import { protocolsReport } from "./protocols.ts";
 import { replicationProblems } from "./replication-problems.ts";
-import { settingProblems } from "./setting-problems.ts";
+import { settingProblems, settingRemarks } from "./setting-problems.ts";
 import { siteRemarks } from "./site-problems.ts";
 import { syncProblems } from "./sync-problems.ts";
 
@@ -58,6 +58,7 @@ export async function evidenceOf(serving: Serving, facts: ClusterFacts, earlier:
     lastBackup: cluster.metaState.backups.last,
     backupMaxAgeHours: config.backupMaxAgeHours,
     mqttRules: cluster.metaState.mqttRules,
+    clusterVersion: cluster.metaState.clusterVersion,
     isReadOnly: cluster.metaState.isReadOnly,
     continuousQueries: await sessions.continuous.states(facts.statuses.values()),
   };
@@ -87,7 +88,13 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
 
 /** Returns the findings that do not affect the exit code. */
 export function remarksOf(evidence: Evidence): readonly Remark[] {
-  return [nodeRemarks, siteRemarks, diskRemarks, continuousRemarks, protocolRemarks, mqttRemarks].flatMap((find) =>
-    find(evidence),
-  );
+  return [
+    nodeRemarks,
+    siteRemarks,
+    diskRemarks,
+    continuousRemarks,
+    protocolRemarks,
+    mqttRemarks,
+    settingRemarks,
+  ].flatMap((find) => find(evidence));
 }

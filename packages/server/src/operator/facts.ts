@@ -49,6 +49,7 @@ export interface Evidence extends ClusterFacts {
   /** The setting of the queried node. */
   readonly backupMaxAgeHours?: number;
   readonly mqttRules?: readonly MqttRule[];
+  readonly clusterVersion?: number;
   readonly isReadOnly?: boolean;
   readonly installation?: Installation;
 }

@@ -1,5 +1,5 @@
-import { balancedPlacements, isInLeaderSite, type RunningCluster, siteOf } from "@ringtide/cluster";
-import { groupName, knows, listed, RingtideError } from "@ringtide/common";
+import { balancedPlacements, isInLeaderSite, type RunningCluster, requireFeature, siteOf } from "@ringtide/cluster";
+import { groupName, listed, RingtideError } from "@ringtide/common";
 import type { LeaderSitesReport } from "@ringtide/proto";
 import type { Fields } from "../fields.ts";
 import { collectFacts } from "./facts.ts";
@@ -18,8 +18,7 @@ export async function setLeaderSites(cluster: RunningCluster, { sites }: Fields)
   if (!Array.isArray(sites) || !sites.every((site) => typeof site === "string"))
     throw new RingtideError("CONFIG_INVALID_VALUE", "'sites' must be a list of names");
   await coordinator.catchUpMetaForWrite();
-  if (!knows(metaState, "leaderSites"))
-    throw new RingtideError("UNSUPPORTED", "leader sites need 0.5.0 or later on all nodes: upgrade them first");
+  await requireFeature(cluster, "leaderSites", "leader sites can be set");
   const known = [...new Set(metaState.plan.nodes.flatMap((node) => siteOf(node) ?? []))].sort();
   const unknown = sites.find((site) => !known.includes(site));
   if (unknown !== undefined) {

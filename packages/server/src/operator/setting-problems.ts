@@ -1,6 +1,6 @@
 import type { NodeSettings, NodeStatus } from "@ringtide/cluster";
 import { isLoopback, type NodeId } from "@ringtide/common";
-import type { Problem } from "@ringtide/proto";
+import type { Problem, Remark } from "@ringtide/proto";
 import { nodetool } from "./commands.ts";
 import type { Evidence } from "./facts.ts";
 import { isReachable } from "./reports.ts";
@@ -14,7 +14,37 @@ export function settingProblems(evidence: Evidence): readonly Problem[] {
     ...tlsDiffers(evidence),
     ...replicasDiffer(evidence),
     ...versionsDiffer(evidence),
+    ...holdTooLate(evidence),
   ];
+}
+
+/** Notes a held upgrade, which is easy to forget. */
+export function settingRemarks(evidence: Evidence): readonly Remark[] {
+  return holdsOf(evidence)
+    .filter(({ isEffective }) => isEffective)
+    .map(({ ids }) => ({
+      remark: "upgrade-held",
+      text: `the upgrade is held by hold_upgrade_at on ${nodesText(ids)}: new formats and features are disabled, and you can return to the earlier release`,
+      advice: "to finish the upgrade, remove that key and run LOAD CONFIGURATION on each such node (docs/upgrading.md)",
+    }));
+}
+
+function holdTooLate(evidence: Evidence): readonly Problem[] {
+  return holdsOf(evidence)
+    .filter(({ isEffective }) => !isEffective)
+    .map(({ ids }) => ({
+      problem: "upgrade-not-held",
+      text: `hold_upgrade_at has no effect on ${nodesText(ids)}: the cluster has already switched to newer formats`,
+      advice: "remove that key. To return to the earlier release, restore a backup from before the switch",
+      commands: [nodetool(evidence, "config", ids[0])],
+    }));
+}
+
+/** Groups the nodes by the cluster version at which they hold an upgrade. */
+function holdsOf(evidence: Evidence): readonly { readonly ids: readonly NodeId[]; readonly isEffective: boolean }[] {
+  const { clusterVersion = 1 } = evidence;
+  const holders = nodesBy(evidence, ({ heldVersion }) => heldVersion);
+  return Array.from(holders, ([held, ids]) => ({ ids, isEffective: clusterVersion <= held }));
 }
 
 /** Groups the nodes by `value`, and omits those for which it is undefined. */

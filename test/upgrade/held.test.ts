@@ -1,0 +1,116 @@
+import { appendFileSync, cpSync } from "node:fs";
+import { type DoctorReport, operate, parseAddress } from "@ringtide/client";
+import { expect, it, onTestFinished } from "vitest";
+import { CountingQuery } from "../support/counting-query.ts";
+import { portsFor } from "../support/ports.ts";
+import { MixedCluster } from "./rolling/mixed-cluster.ts";
+import { answerOf } from "./support/answers.ts";
+import { comparedFrom, readAsUser } from "./support/asking.ts";
+import { linesAreWritten } from "./support/line-protocol.ts";
+import { releasedNodes } from "./support/released-nodes.ts";
+import { at, createUntagged, tagsAreFound, tagsWork } from "./support/tags.ts";
+import { setTemplate, templateWorks } from "./support/templates.ts";
+import { UpgradableNode } from "./support/upgradable-node.ts";
+
+const HOLD = ["--hold_upgrade_at", "0.4.0"];
+const QUERIES = [
+  "SELECT * FROM root.week.*",
+  "SELECT count(*) FROM root.week.*",
+  "SELECT LAST * FROM root.week.*",
+  "SHOW TIMESERIES root.week.**",
+  "SHOW ALL TTL",
+  "LIST USER",
+];
+
+function run({ address }: UpgradableNode, ...statements: readonly string[]): Promise<void> {
+  return at(address, async (session) => {
+    for (const sql of statements) await (await session.execute(sql)).toArray();
+  });
+}
+
+function answersAt({ address }: UpgradableNode): Promise<unknown[]> {
+  return at(address, (session) => Promise.all(QUERIES.map((sql) => answerOf(session, sql, { consistency: "strong" }))));
+}
+
+/** Leaves changes in compacted files, in flushed files and in the log. */
+function work(node: UpgradableNode): Promise<void> {
+  const inserts = (time: number) =>
+    ["a", "b", "c", "d"].map((device) => `INSERT INTO root.week.${device}(time, v, s) VALUES (${time}, 1.5, 'on')`);
+  const compacted = [...inserts(1), "FLUSH", ...inserts(2), "DELETE FROM root.week.a.v WHERE time = 1", "FULL MERGE"];
+  const logged = [...inserts(4), "DELETE TIMESERIES root.week.b.s", "SET TTL TO root.week 3153600000000"];
+  return run(node, ...compacted, ...inserts(3), "FLUSH", ...logged);
+}
+
+async function upgradeFindings({ address }: UpgradableNode): Promise<string[]> {
+  const { problems, remarks = [] } = await operate<DoctorReport>(parseAddress(address), { do: "doctor" });
+  const names = [...problems.map(({ problem }) => problem), ...remarks.map(({ remark }) => `note: ${remark}`)];
+  return names.filter((name) => name.includes("upgrade"));
+}
+
+function useNewFeature({ address }: UpgradableNode): Promise<unknown> {
+  return operate(parseAddress(address), { do: "setLeaderSites", sites: [] });
+}
+
+it("a held upgrade returns to version 24583581 under load, with equal answers", async () => {
+  const cluster = new MixedCluster("24583581");
+  onTestFinished(() => cluster.end());
+  const [first, second, third] = await cluster.start();
+  // One node suffices to hold the upgrade, also if it does not lead.
+  for (const node of cluster.nodes) await cluster.replace(node, "today", node === second ? HOLD : []);
+  await work(first);
+  await linesAreWritten(first, cluster.nodes);
+  await createUntagged(first.address);
+  await tagsWork(cluster.addresses);
+  await setTemplate(third.address);
+  expect(await readAsUser("held", first, second)).toBe("");
+  const counting = await CountingQuery.create(cluster.addresses);
+  await expect.poll(() => upgradeFindings(third)).toEqual(["note: upgrade-held"]);
+  await expect(useNewFeature(first)).rejects.toMatchObject({ code: "UNSUPPORTED" });
+  const answers = await answersAt(first);
+
+  for (const node of [second, first, third]) {
+    await cluster.replace(node, "released");
+    expect(await answersAt(node)).toEqual(answers);
+  }
+  await expect.poll(() => comparedFrom(first)).toBe("agrees");
+  await tagsAreFound(cluster.addresses);
+  await templateWorks("back", cluster.addresses);
+  await counting.catchesUp();
+  await counting.drop();
+  await cluster.stopLoads();
+  expect(cluster.failures).toEqual([]);
+  for (const node of cluster.nodes) expect(node.log).not.toMatch(/replicas differ|FORMAT_UNKNOWN/);
+});
+
+it("a single node returns to version 24583581 after a crash, and later finishes its upgrade without a restart", async () => {
+  const { programs, home } = await releasedNodes("24583581");
+  const conf = `${home}/conf`;
+  const restoreConf = () => cpSync(programs.conf, conf, { recursive: true });
+  const hold = () => appendFileSync(`${conf}/ringtide-cluster.properties`, "hold_upgrade_at = 0.4.0\r\n");
+  const node = new UpgradableNode(1, home, await portsFor(1), programs, conf);
+  onTestFinished(async () => void (await node.stop("SIGKILL")));
+  const restart = async (version: "released" | "today") => {
+    await node.stop("SIGKILL");
+    restoreConf();
+    if (version === "today") hold();
+    await node.start(version, ["--default_replica_num", "1"]);
+  };
+  await restart("released");
+  await restart("today");
+  await work(node);
+  await expect(useNewFeature(node)).rejects.toThrow("node 1 holds the upgrade with hold_upgrade_at");
+  const answers = await answersAt(node);
+  await restart("released");
+  expect(await answersAt(node)).toEqual(answers);
+
+  await restart("today");
+  restoreConf();
+  await run(node, "LOAD CONFIGURATION");
+  await expect.poll(() => useNewFeature(node)).toMatchObject({ sites: [] });
+  expect(await upgradeFindings(node)).toEqual([]);
+  expect(await answersAt(node)).toEqual(answers);
+
+  hold();
+  await run(node, "LOAD CONFIGURATION");
+  expect(await upgradeFindings(node)).toEqual(["upgrade-not-held"]);
+});
