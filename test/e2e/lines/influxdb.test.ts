@@ -88,7 +88,8 @@ function lineMaker(random: SeededRandom): (unit: string) => string {
     Array.from({ length: count }, () => first() + text([...PIECES, ...more], 4));
   const measurements = names(15, () => "m", ["="]);
   const keys = names(8, () => "k", ["\\="]);
-  const tagValues = names(12, () => random.pick(["v", "=", "\\=", '"']), ["\\=", "\\\n"]);
+  // The "y" keeps a value from having two spellings, `=` and `\=`. InfluxDB does not merge their points.
+  const tagValues = names(12, () => random.pick(["v", "=y", "\\=", '"']), ["\\=", "\\\n"]);
   const fields = names(24, () => random.pick(["f", "i", "b", "s"]), ["\\=", '\\"']);
   const series = Array.from({ length: 300 }, () => {
     const tags = Array.from({ length: random.below(4) }, () => `,${random.pick(keys)}=${random.pick(tagValues)}`);
