@@ -206,6 +206,6 @@ it("a new cluster with five replicas in sites of 3 + 2 + 1 nodes moves them unti
   await cluster.run(10_000);
   await wait();
   const { sites } = await status();
-  expect(sites?.map(({ wouldStop }) => wouldStop.filter((group) => group !== "meta"))).toEqual([[], [], []]);
+  expect(sites?.map(({ wouldStop }) => wouldStop)).toEqual([[], [], []]);
   expect(await nodes[0]?.scrape()).toContain('ringtide_site_dependent_groups{site="b"} 0');
 });

@@ -35,6 +35,15 @@ it("removes one node at a time, and keeps enough for all replicas", () => {
   expect(plan(3, 3).execute({ kind: "removeNode", node: 1 })).toMatchObject({ code: "CLUSTER_TOO_SMALL" });
 });
 
+it("keeps a node's weight when its address changes, and does not store the default", () => {
+  const cluster = plan(3, 3);
+  cluster.execute({ kind: "setWeight", node: 2, weight: 2.5 });
+  cluster.execute({ kind: "setAddresses", node: 2, addresses: at(90) });
+  expect(cluster.nodes[1]?.weight).toBe(2.5);
+  cluster.execute({ kind: "setWeight", node: 2, weight: 1 });
+  expect(cluster.nodes[1]).not.toHaveProperty("weight");
+});
+
 it("updates a node's addresses and location, unless another node has the addresses", () => {
   const cluster = plan(3, 3);
   const move = { kind: "setAddresses", node: 2, addresses: at(90) } as const;
