@@ -160,7 +160,7 @@ export class RunningCluster implements ClusterFront {
     const reports = new StateReports(repair);
     this.stateReports = reports;
     const jobs = { kv, log, compute, random, dataDirectory, fileRepair, repairRate, reports };
-    this.jobs = new Jobs({ ...repair, ...jobs, compareSoon: () => this.#states.compareSoon() });
+    this.jobs = new Jobs({ ...repair, ...jobs, compareSoon: () => this.compareSoon() });
     this.#states = new StateWatch({ ...repair, reports, comparison: this.comparison });
     this.#tasks.push(...leaderTasks({ ...common, peers, time, proofOf: (id) => this.#versionsOf(id), statuses }));
     this.#ticker = this.#createTicker();
@@ -388,6 +388,11 @@ export class RunningCluster implements ClusterFront {
 
   clearCaches(): void {
     for (const { storage } of this.#replicas) storage?.clearCache();
+  }
+
+  /** Makes this node compare its replicas with the others within seconds. */
+  compareSoon(): void {
+    this.#states.compareSoon();
   }
 
   /** Whether any replicas of the group are known to have different states after applying the same log. */

@@ -202,6 +202,13 @@ export const DISKS_FLOORS: Floors = {
   "replica split": 50,
 };
 
+/** The minimums for `--repair`. */
+export const REPAIR_FLOORS: Floors = {
+  "healed automatically": 30,
+  "healed by a command": 15,
+  "loss accepted": 5,
+};
+
 /** The minimums for `--scans`. */
 export const SCANS_FLOORS: Floors = {
   "aggregate checked": 3000,

@@ -3,6 +3,7 @@ export const MODES = {
   availability: "hold one fault, and check that callers are served meanwhile",
   sync: "simulate sync from one cluster to another",
   compare: "compare replicas continuously in every seed",
+  repair: "enumerate the faults of three replicas, and crash nodes during the repair",
   export: "simulate an export to tables",
   backup: "simulate creating, pruning and restoring backups",
   continuous: "simulate continuous queries",

@@ -52,6 +52,7 @@ export class SimNode {
   join: NodeOptions["join"];
   /** Returns the nodes that a joining node contacts, as its operator would list them. */
   runningNodes: () => readonly string[] = () => [];
+  ageIntervalMs = AGE_INTERVAL_MS;
   readonly blockRows: number | undefined;
   #isRemoved = false;
   #state: NodeState = "off";
@@ -116,7 +117,7 @@ export class SimNode {
       compression: simCompression,
       ownerKey: OWNER_KEY,
       audit: () => undefined,
-      ageIntervalMs: AGE_INTERVAL_MS,
+      ageIntervalMs: this.ageIntervalMs,
       blockRows: this.blockRows,
       scans: this.scansOf(process),
     };

@@ -11,6 +11,7 @@ import { runFenceSeed } from "./fence/run-fence-seed.ts";
 import { runGrowthSeed } from "./growth/run-growth-seed.ts";
 import { dropLeftListeners, rememberListeners } from "./left-listeners.ts";
 import { runReadsSeed } from "./reads/run-reads-seed.ts";
+import { runRepairSeed } from "./repair/run-repair-seed.ts";
 import { runSeed, type SeedOptions, type SeedResult } from "./run-seed.ts";
 import { runScansSeed } from "./scans/run-scans-seed.ts";
 import type { Scenario } from "./scenarios.ts";
@@ -25,6 +26,7 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) 
   export: runExportSeed,
   backup: runBackupSeed,
   continuous: runContinuousSeed,
+  repair: runRepairSeed,
   reads: runReadsSeed,
   expiry: runExpirySeed,
   series: runSeriesSeed,
