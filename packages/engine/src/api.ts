@@ -296,6 +296,11 @@ export interface ReplicaStorage extends EngineReader {
   /** The state digests of up to 8 recent checkpoints, oldest first. After opening, only the stored one is known. */
   readonly stateDigests: readonly StateDigest[];
   /**
+   * Durably changes the state digest of a replica whose content is known to be wrong. From then on it matches no other
+   * replica's, until a snapshot replaces the state. `salt` must differ between replicas.
+   */
+  invalidateStateDigest(salt: number): Promise<void>;
+  /**
    * The content digests that FLUSH entries have requested since the replica was opened, oldest first, at most 4. An
    * entry appears with its checkpoint and is removed if the digest cannot be computed.
    */

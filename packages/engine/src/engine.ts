@@ -217,6 +217,10 @@ export class Engine implements ReplicaStorage {
     return this.#flusher.stateDigests;
   }
 
+  invalidateStateDigest(salt: number): Promise<void> {
+    return this.#activities.run(() => this.#flusher.invalidateStateDigest(salt));
+  }
+
   get contentDigests(): readonly ContentDigest[] {
     return this.#contents.list;
   }

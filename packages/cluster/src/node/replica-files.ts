@@ -67,8 +67,7 @@ export class ReplicaFiles {
     this.repairRate = new RepairRate(clock);
     const transfer = { disk, disks, clock, logger, replicas, connectionTo, roomBytes, passed };
     const limits = { catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond };
-    const onInstalled = (group: GroupNumber) => this.aside.noteInstalled(group);
-    const snapshots = new Snapshots({ ...transfer, ...limits, beforeGiving, onInstalled, onRotten });
+    const snapshots = new Snapshots({ ...transfer, ...limits, beforeGiving, onRotten });
     this.snapshots = snapshots;
     const repair = { ...transfer, self, compute, partTimeoutMs: readTimeoutMs };
     this.fileRepair = new FileRepair({

@@ -147,17 +147,7 @@ export class Comparison {
     const { contentDigests = [] } = this.#parts.replicas.get(group)?.storage ?? {};
     const last = contentDigests.findLast(({ content }) => content !== undefined);
     if (last === undefined || this.#agreed.get(group) === last.index) return undefined;
-    return this.#standing(nodes, { group, index: last.index, withinMs: 0 });
-  }
-
-  /** Like `last`, but compares at a new log position. Returns undefined while some nodes run an older version. */
-  async now(group: GroupNumber, nodes: readonly NodeId[], withinMs: number): Promise<ContentStanding | undefined> {
-    if (!knows(this.#parts.metaState, "contentDigests")) return undefined;
-    const { index } = await this.#parts.coordinator.digestContents(group);
-    return this.#standing(nodes, { group, index, withinMs });
-  }
-
-  async #standing(nodes: readonly NodeId[], question: ContentQuestion): Promise<ContentStanding> {
+    const question = { group, index: last.index, withinMs: 0 };
     const standing = contentStanding(this.#parts.self, contentsOf(await this.#askAll(nodes, question)));
     if (standing.is === "agrees") this.#agreed.set(question.group, question.index);
     return standing;

@@ -30,7 +30,10 @@ interface Mark {
   readonly is: "begun" | "done" | "out";
   /** Wall clock time. */
   readonly sinceMs: number;
-  /** The replica has installed a snapshot since it was last found to differ. */
+  /**
+   * The replica has been replaced as soon as its state digest agrees with a majority. Always set on a new mark. Releases
+   * up to 0.4.0 read it in the same way, but set it only after a snapshot, because they did not invalidate digests.
+   */
   readonly isReplaced?: boolean;
 }
 
@@ -81,47 +84,34 @@ export class SetAside {
     return this.#marks.get(group)?.is === "out";
   }
 
-  /** Whether the replica no longer has the state that was found to differ. */
-  isReplaced(group: GroupNumber): boolean {
-    return this.#marks.get(group)?.isReplaced === true;
-  }
-
-  /** Called after the replica has installed a snapshot. A failure is only logged. */
-  noteInstalled(group: GroupNumber): Promise<void> {
-    const note = async () => {
-      const mark = this.#marks.get(group);
-      if (mark === undefined || mark.is === "done") return;
-      // No second snapshot will follow, so this must hold until the next restart even if the write fails.
-      const replaced = { ...mark, isReplaced: true };
-      this.#marks = new Map(this.#marks).set(group, replaced);
-      await this.#write(group, replaced);
-    };
-    return this.#writing.run(note).catch((error: unknown) => {
-      this.#parts.logger.warn("failed to write the list of replicas that differed", { reason: String(error) });
-    });
+  /** Whether an older release took the replica out of service, for a difference that its state digest may not show. */
+  hasOldMark(group: GroupNumber): boolean {
+    const mark = this.#marks.get(group);
+    return mark !== undefined && mark.is !== "done" && mark.isReplaced !== true;
   }
 
   /**
-   * Marks a replica as being replaced, and tries to keep its current state. Call it before the replacement, and
-   * repeatedly until that is done. Returns false if the replica must stay out of service, because it was already
-   * replaced in the last 24 hours.
+   * Marks a replica as being replaced, and tries to keep its current state. Call it once its state digest
+   * differs, and repeatedly until it is replaced. Returns false if the replica must stay out of service, because it was
+   * already replaced in the last 24 hours.
    */
   async begin(group: GroupNumber, exporter: SnapshotExporter): Promise<boolean> {
     const { clock, logger } = this.#parts;
     const mark = this.#marks.get(group);
-    if (mark?.isReplaced === true) await this.#mark(group, { ...mark, isReplaced: false });
+    if (mark !== undefined && this.hasOldMark(group)) await this.#mark(group, { ...mark, isReplaced: true });
     if (mark?.is === "out") return false;
     if (mark?.is === "begun") return true;
     const sinceMs = Math.round(clock.wallMs());
     if (mark !== undefined && sinceMs - mark.sinceMs < DAY_MS) {
-      await this.#mark(group, { is: "out", sinceMs });
+      await this.#mark(group, { is: "out", sinceMs, isReplaced: true });
       logger.error("a replica differs again within a day; it stays out of service and needs operator action", {
         group: groupName(group),
       });
       return false;
     }
-    await this.#mark(group, { is: "begun", sinceMs });
+    // In the other order, a crash in between would let the state be replaced without being kept.
     await this.keep(group, exporter);
+    await this.#mark(group, { is: "begun", sinceMs, isReplaced: true });
     return true;
   }
 
@@ -200,7 +190,7 @@ export class SetAside {
     this.#count = states.length;
     for (const { directory, name } of states) {
       const [group = 0, sinceMs = 0] = name.split("-").map(Number);
-      // A state that is still being exported is already marked `begun`.
+      // Until the replica is replaced, it shares the files, so removing them would free no space.
       const isUsed = this.#marks.get(group)?.is === "begun";
       if (isUsed || (diskLevel() === 0 && clock.wallMs() - sinceMs < KEEP_MS)) continue;
       await disk.removeDir(`${directory}/${name}`);

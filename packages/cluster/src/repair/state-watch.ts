@@ -19,7 +19,7 @@ import {
   stateDifference,
 } from "../base/state-difference.ts";
 import { UnfitReason } from "../base/unfit-reason.ts";
-import type { GroupReplica } from "../group/group-replica.ts";
+import type { ReplicaStorage } from "@ringtide/engine";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";
@@ -34,7 +34,7 @@ interface StateWatchParts {
   readonly self: NodeId;
   readonly replicas: Replicas;
   readonly reports: Pick<StateReports, "own" | "ask">;
-  readonly comparison: Pick<Comparison, "last" | "now">;
+  readonly comparison: Pick<Comparison, "last">;
   readonly peers: Pick<Peers, "isAlive">;
   readonly fitness: Fitness;
   readonly snapshots: Pick<Snapshots, "replaceState">;
@@ -57,8 +57,6 @@ const INTERVAL_MS = 60_000;
 const SOON_MS = 2000;
 /** Short, because the other replicas write the same checkpoint at the same time, and a starting node responds soon. */
 const CONFIRM_MS = 3000;
-/** The time limit for the full content comparison that returns a replica to service. */
-const AGAIN_MS = 10_000;
 /** The first and the longest pause between polls. */
 const CONFIRM_STEPS_MS = { first: 10, last: 200 };
 
@@ -80,8 +78,6 @@ export class StateWatch {
   #isComparing = false;
   /** Counts the requests for a state, to rotate through the nodes that have it. */
   #attempts = 0;
-  /** The earliest time for the next content comparison of a replica that is out of service. */
-  readonly #nextContentMs = new Map<GroupNumber, number>();
 
   constructor(parts: StateWatchParts) {
     this.#parts = parts;
@@ -135,9 +131,9 @@ export class StateWatch {
     const reported = await this.#ask(comparable);
     for (const { replica, group, voters } of comparable) {
       const states = this.#withOwn(group, reported.get(group));
-      if (states === undefined) continue;
+      if (states === undefined || replica.storage === undefined) continue;
       if (this.#report(states, group, voters)) differing.add(group);
-      await this.#judge(states, replica, voters).catch((error: unknown) => {
+      await this.#judge(states, replica.storage, voters).catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
         logger.warn("replica state repair failed; retrying", { group: groupName(group), code, reason: message });
       });
@@ -191,25 +187,25 @@ export class StateWatch {
   /** Takes this node's replica out of service while it differs from the majority, and fetches the correct state. */
   async #judge(
     states: States,
-    { raft: { group }, snapshot }: Pick<GroupReplica, "raft" | "snapshot">,
+    storage: ReplicaStorage,
     voters: readonly NodeId[],
   ): Promise<void> {
     const { fitness, snapshots, aside, clock } = this.#parts;
+    const { group } = storage;
     const telling = this.#weigh(states, group, voters);
     await this.#suspects.save();
-    const standing = await this.#standing(telling, group, voters);
+    const standing = await this.#standing(telling, storage, voters);
     if (standing.is === "agrees") {
       this.#suspects.forget(group);
-      this.#nextContentMs.delete(group);
       fitness.note(group, UnfitReason.DIFFERS, false);
       await aside.finish(group);
       return;
     }
     if (standing.is === "unknown") return;
     fitness.note(group, UnfitReason.DIFFERS, true);
-    if (!(await aside.begin(group, snapshot.exporter))) return;
+    if (!(await aside.begin(group, storage))) return;
     this.#nextMs = clock.monotonicMs() + SOON_MS;
-    snapshots.replaceState(group, standing.from[this.#attempts++ % standing.from.length] ?? 0);
+    if (standing.from.length > 0) snapshots.replaceState(group, standing.from[this.#attempts++ % standing.from.length]);
   }
 
   /** The other voters, except those that a majority has found wrong, whose states prove nothing. */
@@ -241,39 +237,25 @@ export class StateWatch {
 
   /**
    * A replica that applied the same entries as the others may still have lost or changed data later. `verify
-   * --advanced` detects that, so the content digests at its log position are compared too. A restart loses those
-   * digests, so a replica that was out of service before is compared again.
+   * --advanced` detects that, and the replica then invalidates its state digest. The finding thus survives restarts and
+   * splits, and ends atomically with the installation of a snapshot.
    */
-  async #standing(states: States, group: GroupNumber, voters: readonly NodeId[]): Promise<Standing> {
-    const { self, aside, logger } = this.#parts;
+  async #standing(states: States, storage: ReplicaStorage, voters: readonly NodeId[]): Promise<Standing> {
+    const { self, aside, comparison, fitness, logger } = this.#parts;
+    const { group } = storage;
     const standing = standingOf(self, states, group, voters, this.#suspects.since(group) !== undefined);
     if (standing.is === "differs") return standing;
     // Replicas copied from one state also have the same content, so comparing it would prove nothing.
     if (standing.is === "unknown" && stateDifference(states, group, voters)?.hasMajority === false) return standing;
-    const wasOut = aside.unusable.includes(group);
-    const content = await this.#content(group, voters, wasOut);
-    if (content === undefined) return standing;
-    const { is, in: kinds, from } = content;
-    // The state digests may agree although the difference that took the replica out of service persists. A replaced
-    // replica does not wait for the content of the others, because they may need its snapshot to repair their files.
-    const mustWait = wasOut && (is === "differs" || !aside.isReplaced(group));
-    if (mustWait && (is === "unknown" || from.length === 0)) return { is: "unknown" };
-    if (is !== "differs" || from.length === 0) return standing;
-    logger.error("replica content differs from the majority", { group: groupName(group), differs: kinds.join() });
-    return { is, from };
-  }
-
-  /**
-   * Nodes lose their content digests when they restart. If no majority has those of the last position, a replica that
-   * is out of service is compared at a new one. That causes a flush, so it happens at most once per minute.
-   */
-  async #content(group: GroupNumber, voters: readonly NodeId[], wasOut: boolean) {
-    const { comparison, clock } = this.#parts;
-    const last = await comparison.last(group, voters);
-    const isEarly = clock.monotonicMs() < (this.#nextContentMs.get(group) ?? 0);
-    if (!wasOut || (last !== undefined && (last.from.length > 0 || isEarly))) return last;
-    this.#nextContentMs.set(group, clock.monotonicMs() + INTERVAL_MS);
-    return comparison.now(group, voters, AGAIN_MS);
+    if (!aside.hasOldMark(group)) {
+      const content = await comparison.last(group, voters);
+      if (content?.is !== "differs" || content.from.length === 0) return standing;
+      logger.error("replica content differs from the majority", { group: groupName(group), differs: content.in.join() });
+    }
+    fitness.note(group, UnfitReason.DIFFERS, true);
+    await storage.invalidateStateDigest(self);
+    // The next comparison finds the sources. By then, other replicas with wrong content have invalidated theirs too.
+    return { is: "differs", from: [] };
   }
 
   /**

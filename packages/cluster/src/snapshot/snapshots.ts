@@ -35,8 +35,6 @@ export interface SnapshotsOptions {
   readonly passed: (bytes: number, signal: AbortSignal) => Promise<void>;
   /** Called before another node gets a snapshot; see `StateWatch.beforeSnapshot`. */
   readonly beforeGiving: (group: GroupNumber) => Promise<void>;
-  /** Called after a replica has installed a snapshot. */
-  readonly onInstalled: (group: GroupNumber) => Promise<void>;
   /** Called when a sent file does not match the manifest. */
   readonly onRotten: (group: GroupNumber, name: string) => void;
 }
@@ -256,7 +254,6 @@ export class Snapshots {
     await found.snapshot.install(directory, manifest, checked);
     // This node may hold an older snapshot from when it was the leader. Its log no longer continues from that one.
     this.#source.letGo(group);
-    await this.#options.onInstalled(group);
   }
 
   /** Called once per second. */

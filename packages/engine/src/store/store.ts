@@ -243,6 +243,12 @@ export class Store {
     return (await this.#loadCheckpoint()).index;
   }
 
+  /** Durably changes the state digest of the stored checkpoint. No checkpoint may be written meanwhile. */
+  async writeStateDigest(stateDigest: string): Promise<void> {
+    const value = encodeCheckpoint({ ...(await this.#loadCheckpoint()), stateDigest });
+    await this.#kv.write([{ op: "put", key: this.#keys.key(KeyTag.checkpoint), value }], { sync: true });
+  }
+
   async #loadFiles(): Promise<FileRecord[]> {
     const files = await this.#loadAll(KeyTag.file, (key, value) => decodeFile(this.#keys.number(key, 0), value));
     return files.sort((a, b) => a.order - b.order);

@@ -11,7 +11,7 @@ import { Backlog } from "./background.ts";
 import { coveredDeletions } from "./covered.ts";
 import { FileReplacer, type ReplacedFiles } from "./file-replacer.ts";
 import { forgetDeletions, needlessDeletions } from "./garbage.ts";
-import { digestWithout, nextStateDigest } from "./state-digest.ts";
+import { digestWithout, invalidDigest, nextStateDigest } from "./state-digest.ts";
 import { type FileDevice, recordOf, type WritingOptions, writeFile } from "./write-file.ts";
 
 interface FlushPaceOptions {
@@ -162,6 +162,8 @@ export class Flusher {
   /** The digests of recent checkpoints. A checkpoint without a digest ends the chain and is not listed. */
   #stateDigests: readonly StateDigest[];
   #stateDigest: string | undefined;
+  /** Set once the state digest is invalidated, because a flush in progress may have built on the valid one. */
+  #salt: number | undefined;
 
   constructor(options: FlusherOptions) {
     this.#options = options;
@@ -196,6 +198,20 @@ export class Flusher {
 
   get stateDigests(): readonly StateDigest[] {
     return this.#stateDigests;
+  }
+
+  invalidateStateDigest(salt: number): Promise<void> {
+    const { exclusive, store, logger } = this.#options;
+    return exclusive.run(async () => {
+      const last = this.#stateDigests.at(-1);
+      if (last === undefined || this.#salt !== undefined) return;
+      const digest = await invalidDigest(last.digest, salt);
+      await store.writeStateDigest(digest);
+      this.#salt = salt;
+      this.#stateDigest = digest;
+      this.#stateDigests = [{ index: last.index, digest }];
+      logger.info("state digest invalidated", { index: last.index });
+    });
   }
 
   /** True while a flush waits for disk space. */
@@ -271,7 +287,8 @@ export class Flusher {
   ): Promise<() => Promise<void>> {
     const replacer = this.#replacer;
     const replaced = await replacer.begin(flushing.captured.replacements);
-    const stateDigest = replaced.lacksFile && logDigest !== undefined ? await digestWithout(logDigest) : logDigest;
+    let stateDigest = replaced.lacksFile && logDigest !== undefined ? await digestWithout(logDigest) : logDigest;
+    if (stateDigest !== undefined && this.#salt !== undefined) stateDigest = await invalidDigest(stateDigest, this.#salt);
     let needless: Iterable<Deletion>;
     try {
       needless = await this.#write(flushing, record, replaced, stateDigest);

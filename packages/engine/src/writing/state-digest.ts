@@ -110,8 +110,17 @@ async function byEntryAndDevice(deletions: readonly Deletion[], pacer: Pacer): P
  *
  * Do not reword the string below: it is hashed, and all releases must compute the same digest.
  */
-export async function digestWithout(digest: string): Promise<string> {
-  return (await digestOf(utf8Bytes(`${digest} without a replaced file`))).toString(16).padStart(16, "0");
+export function digestWithout(digest: string): Promise<string> {
+  return digestOfText(`${digest} without a replaced file`);
+}
+
+/** Returns a digest that no replica with another `salt` has. */
+export function invalidDigest(digest: string, salt: number): Promise<string> {
+  return digestOfText(`${digest} invalidated by ${salt}`);
+}
+
+async function digestOfText(text: string): Promise<string> {
+  return (await digestOf(utf8Bytes(text))).toString(16).padStart(16, "0");
 }
 
 /** Batches small records, because each digest update has a fixed cost. */
