@@ -1,5 +1,6 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { connect } from "@ringtide/client";
+import { addressOf } from "@ringtide/cli";
+import { connect, operate } from "@ringtide/client";
 import { expect, it, onTestFinished } from "vitest";
 import { caughtUp } from "../support/cluster.ts";
 import { releasedNodes } from "./support/released-nodes.ts";
@@ -14,8 +15,8 @@ const MARKS = [
   ["released", { is: "begun", isReplaced: true }],
 ] as const;
 
-it("0.3.0 and the current version return a replica to service that the other one has marked as differing", async () => {
-  const { nodes } = await releasedNodes("7e4ced9c");
+it("0.4.0 and the current version return a replica to service that the other one has marked as differing", async () => {
+  const { nodes } = await releasedNodes("24583581");
   const [tried, other] = nodes as [UpgradableNode, UpgradableNode];
   const addresses = nodes.map(({ address }) => address);
   await Promise.all(nodes.map((node) => node.start("released")));
@@ -34,5 +35,8 @@ it("0.3.0 and the current version return a replica to service that the other one
     await tried.start(version);
     await expect.poll(() => JSON.parse(readFileSync(path, "utf8"))).toMatchObject([[group, { is: "done" }]]);
     await caughtUp(addresses);
+    if (version === "released") continue;
+    const order = { do: "beginJob", kind: "partial", from: 1, allowsDamaged: true } as const;
+    await expect(operate(addressOf(tried.address), order)).rejects.toMatchObject({ code: "UNSUPPORTED" });
   }
 });

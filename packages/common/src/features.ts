@@ -132,6 +132,8 @@ export const FEATURES = {
   longPaths: 5,
   /** Continuous queries whose unquoted names contain `--`, `&&` or spaces beyond ASCII. */
   wholeNames: 5,
+  /** A repair can copy a replica that has damaged files: `repair --from N --allow-damaged`. */
+  damagedSnapshots: 5,
   /** The meta group keeps rules by MQTT topic. */
   mqttRules: 5,
   /** Replicas count series by type and skip those of given types. A continuous query's progress says what it skipped. */

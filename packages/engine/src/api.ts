@@ -141,6 +141,8 @@ export interface SnapshotManifest {
   readonly groupState: string;
   /** The replica's data files, plus one state file with everything else. */
   readonly files: readonly FileIdentity[];
+  /** The names of the data files that are damaged at the source. They are installed unverified. Absent if none. */
+  readonly damaged?: readonly string[];
 }
 
 /** The state digest version. FLUSH carries it so that all releases compute the same digest. 0 means no digest. */
@@ -365,9 +367,9 @@ export interface ReplicaStorage extends EngineReader {
    * Durably writes a snapshot of the last checkpoint to `directory`: hard links to the data files, and a state file.
    * The directory must be on the same file system; it is created if needed, and the caller owns it. Applies, flushes
    * and reads continue meanwhile. Throws NO_CHECKPOINT before the first FLUSH, and DISK_CORRUPT while a file is
-   * damaged. A failed export removes its files.
+   * damaged, unless `allowsDamaged` is set. A failed export removes its files.
    */
-  exportSnapshot(directory: string): Promise<SnapshotManifest>;
+  exportSnapshot(directory: string, options?: { readonly allowsDamaged: boolean }): Promise<SnapshotManifest>;
   /**
    * Writes a feed's change range to `directory` for `RangeReader`: hard links to data files, and a state file. The
    * rules for the directory are those of `exportSnapshot`. Throws BORDER_UNKNOWN if the feed's range does not end at

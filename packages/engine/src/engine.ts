@@ -367,8 +367,8 @@ export class Engine implements ReplicaStorage {
     return list.map(({ identity, record: { index, order, points } }) => ({ ...identity, index, order, points }));
   }
 
-  exportSnapshot(directory: string): Promise<SnapshotManifest> {
-    return this.#activities.run(() => exportSnapshot(this.#exportSource(), directory));
+  exportSnapshot(directory: string, { allowsDamaged = false } = {}): Promise<SnapshotManifest> {
+    return this.#activities.run(() => exportSnapshot({ ...this.#exportSource(), allowsDamaged }, directory));
   }
 
   exportRange(id: number, end: Border, directory: string): Promise<void> {

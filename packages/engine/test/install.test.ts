@@ -272,3 +272,21 @@ describe("a crash", () => {
     ports.crash();
   }
 });
+
+it("keeps an invalidated state digest through a running flush and a restart, until a snapshot is installed", async () => {
+  const source = await replica(3);
+  const target = await replica(2);
+  const digestOf = ({ engine }: Host) => engine.stateDigests.at(-1);
+  expect(source.engine.stateDigests).toContainEqual(digestOf(target));
+  insert(target, rowsFrom(20, 10));
+  await Promise.all([target.flushMemtable(), target.engine.invalidateStateDigest(1)]);
+  await target.stop();
+  await target.open();
+  expect(digestOf(target)?.index).toBe(digestOf(source)?.index);
+  expect(digestOf(target)).not.toEqual(digestOf(source));
+  const { at, manifest } = await snapshotOf(source);
+  await target.stop();
+  await target.install(at, manifest);
+  await target.open();
+  expect(digestOf(target)).toEqual(digestOf(source));
+});

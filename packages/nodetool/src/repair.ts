@@ -15,6 +15,11 @@ export const repair: Command = {
     full: { type: "boolean", describe: "replace all replicas of --node with copies from the other nodes" },
     node: { type: "string", describe: "repair only the replicas of this node" },
     from: { type: "string", describe: "treat this node as correct where there is no majority" },
+    "allow-damaged": {
+      type: "boolean",
+      implies: "from",
+      describe: "DANGER: with --from, copy that node's replicas even if they have damaged files",
+    },
     group: { type: "string", conflicts: "storage-group", describe: "repair only this data group, such as 'data(1,0)'" },
     "storage-group": { type: "string", describe: "repair only groups with devices of this storage group (also -sg)" },
     limit: { type: "string", describe: "maximum rate at which each node reads or receives, in bytes/s" },
@@ -58,6 +63,7 @@ function scopeIn(args: Arguments): Omit<JobOrder, "kind"> {
     ...(storageGroup !== undefined && { storageGroup }),
     ...(args["node"] !== undefined && { node: numberIn(args, "node") }),
     ...(args["from"] !== undefined && { from: numberIn(args, "from") }),
+    ...(args["allowDamaged"] === true && { allowsDamaged: true }),
     ...limitIn(args),
   };
 }

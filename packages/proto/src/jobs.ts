@@ -14,6 +14,8 @@ export interface JobOrder {
   readonly node?: number;
   /** The node whose replicas are treated as correct where there is no majority. */
   readonly from?: number;
+  /** The replicas of `from` are copied even if they have damaged files. */
+  readonly allowsDamaged?: boolean;
   /** The rate limit for reading or receiving, per node. */
   readonly bytesPerSecond?: number;
 }

@@ -77,6 +77,16 @@ const PLANTED: readonly (readonly [problem: string, evidence: Evidence, text: st
   ],
   ["node-stale", soundCluster({ 1: { node: { olderCopies: [2] } }, 2: undefined }), "node 2 cannot start: its data"],
   ["replica-out", soundCluster({ 3: { replicas: { differs: "out" } } }), "on node 3 diverged from the majority twice"],
+  [
+    "repair-blocked",
+    soundCluster({ 1: { replicas: { isSuspect: true, firstIndex: 3000 } }, 3: { replicas: { lastIndex: 2000 } } }),
+    "data(1,0) on node 3 needs a snapshot, but the leader's replica on node 1 differed",
+  ],
+  [
+    "repair-blocked",
+    soundCluster({ 1: { replicas: { isSuspect: true, gaveUncompared: true } }, 3: undefined }),
+    "may only be copies of each other",
+  ],
   ["scrub-behind", soundCluster({ 4: { node: { scrubBehindMs: 9 * 86_400_000 } } }), "node 4 is 9 days late"],
   [
     "state-differs",

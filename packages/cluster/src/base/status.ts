@@ -40,6 +40,8 @@ export interface ReplicaStatus {
   readonly stateDigests?: readonly StateDigest[];
   /** The replica sent a snapshot that no majority could compare, and not all voters have agreed with it since. */
   readonly gaveUncompared?: boolean;
+  /** Another replica has contradicted this one, and no majority has confirmed it since. Absent before 0.5. */
+  readonly isSuspect?: boolean;
   readonly incoming?: IncomingSnapshot;
   readonly lastTerm?: number;
   /** The voters according to the last configuration in the log. */

@@ -33,7 +33,7 @@ export interface GroupReplica {
 export interface SnapshotExporter {
   readonly checkpointIndex: number;
   /** Writes a snapshot at `checkpointIndex` or later into the directory. */
-  exportSnapshot(directory: string): Promise<SnapshotManifest>;
+  exportSnapshot(directory: string, options?: { readonly allowsDamaged: boolean }): Promise<SnapshotManifest>;
 }
 
 export interface SnapshotInstaller {

@@ -17,7 +17,7 @@ export class NodeStatuses {
   readonly #start: ClusterStart;
   readonly #services: NodeServices;
   readonly #scrub: Pick<Scrub, "behindMs">;
-  readonly #suspects: Pick<SuspectReplicas, "gaveUncompared">;
+  readonly #suspects: Pick<SuspectReplicas, "gaveUncompared" | "since">;
   readonly #progress: Pick<ProgressNotes, "unsaved">;
   readonly #moves: Pick<DiskMoves, "status">;
 
@@ -25,7 +25,7 @@ export class NodeStatuses {
     start: ClusterStart,
     services: NodeServices,
     scrub: Pick<Scrub, "behindMs">,
-    suspects: Pick<SuspectReplicas, "gaveUncompared">,
+    suspects: Pick<SuspectReplicas, "gaveUncompared" | "since">,
     progress: Pick<ProgressNotes, "unsaved">,
     moves: Pick<DiskMoves, "status">,
   ) {
@@ -84,6 +84,7 @@ export class NodeStatuses {
           ...(pendingCompactions > 0 && { compactions: pendingCompactions }),
           ...(stateDigests.length > 0 && { stateDigests }),
           ...(this.#suspects.gaveUncompared(group) && { gaveUncompared: true }),
+          ...(this.#suspects.since(group) !== undefined && { isSuspect: true }),
           ...(incoming !== undefined && { incoming }),
           ...(fitness.differs(group) && { differs: files.aside.isOut(group) ? "out" : "mending" }),
         };

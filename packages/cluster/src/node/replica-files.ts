@@ -7,7 +7,7 @@ import { RangeLinks } from "../hard-links/range-links.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
 import type { Fitness } from "../health/fitness.ts";
 import { DataFileSource } from "../repair/data-file-source.ts";
-import { FileRepair } from "../repair/file-repair.ts";
+import { FileRepair, type FileRepairOptions } from "../repair/file-repair.ts";
 import { askOfLosses } from "../repair/losses.ts";
 import { LostFiles } from "../repair/lost-files.ts";
 import { RepairRate } from "../repair/repair-rate.ts";
@@ -21,6 +21,9 @@ export interface StateGuard {
   readonly confirmState: (group: GroupNumber, timeoutMs: number) => Promise<boolean>;
   /** Called before another node gets a snapshot; see `StateWatch.beforeSnapshot`. */
   readonly beforeGiving: (group: GroupNumber) => Promise<void>;
+  readonly withoutDiffering: FileRepairOptions["withoutDiffering"];
+  /** See `Jobs.allowsDamaged`. */
+  readonly allowsDamaged: (group: GroupNumber) => Promise<boolean>;
 }
 
 interface ReplicaFilesParts {
@@ -49,7 +52,7 @@ export class ReplicaFiles {
   readonly #closed = new AbortController();
   #nextMaintenanceMs = 0;
 
-  constructor(parts: ReplicaFilesParts, { confirmState, beforeGiving }: StateGuard) {
+  constructor(parts: ReplicaFilesParts, { confirmState, beforeGiving, allowsDamaged, withoutDiffering }: StateGuard) {
     this.#parts = parts;
     const { options, self, replicas, fitness, transport, disks, diskWatch } = parts;
     const { dataDirectory, catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond, diskReserveBytes } = options;
@@ -67,12 +70,20 @@ export class ReplicaFiles {
     this.repairRate = new RepairRate(clock);
     const transfer = { disk, disks, clock, logger, replicas, connectionTo, roomBytes, passed };
     const limits = { catchUpTimeoutMs, readTimeoutMs, snapshotBytesPerSecond };
-    const snapshots = new Snapshots({ ...transfer, ...limits, beforeGiving, onRotten });
+    const snapshots = new Snapshots({
+      ...transfer,
+      ...limits,
+      beforeGiving,
+      allowsDamaged,
+      aside: this.aside,
+      onRotten,
+    });
     this.snapshots = snapshots;
     const repair = { ...transfer, self, compute, partTimeoutMs: readTimeoutMs };
     this.fileRepair = new FileRepair({
       ...repair,
       metrics,
+      withoutDiffering,
       // The damaged data is no longer in any log.
       onMerged: (group, by) => snapshots.replaceDamaged(group, by),
       snapshotTrouble: (group) => (snapshots.incoming(group) === undefined ? snapshots.pullTrouble(group) : undefined),

@@ -239,10 +239,12 @@ export class RunningCluster implements ClusterFront {
 
   /** Opens this node's replicas from disk and connects to the other members. Call `start` to run the periodic timer. */
   static async open(start: ClusterStart): Promise<RunningCluster> {
-    // Only requests call these two, and the node serves none before `cluster` exists.
+    // Only requests and ticks call these, and there are none before `cluster` exists.
     const services = createServices(start, {
       confirmState: (group, timeoutMs) => cluster.confirmState(group, timeoutMs),
       beforeGiving: (group) => cluster.#beforeGiving(group),
+      withoutDiffering: (group, nodes) => cluster.#states.withoutDiffering(group, nodes),
+      allowsDamaged: (group) => cluster.jobs.allowsDamaged(group),
     });
     await start.diskWatch.start();
     await services.files.start();

@@ -37,6 +37,8 @@ export interface FileRepairOptions {
   readonly roomBytes: (group: GroupNumber) => number;
   /** Called when other replicas have compacted the damaged file, so that only a snapshot from `by` can replace it. */
   readonly onMerged: (group: GroupNumber, by: NodeId) => void;
+  /** See `StateWatch.withoutDiffering`. */
+  readonly withoutDiffering: (group: GroupNumber, nodes: readonly NodeId[]) => Promise<readonly NodeId[]>;
   /** Returns why the group's last snapshot transfer failed, or undefined while another one is in progress. */
   readonly snapshotTrouble: (group: GroupNumber) => RingtideError | undefined;
 }
@@ -139,12 +141,13 @@ export class FileRepair {
     const what = { group: groupName(group), file: name };
     const peers = replica.members.filter((member) => member !== self);
     const { repaired, mergedBy = [], trouble } = await this.#attempt(group, replica, identity, peers);
+    const sources = repaired === undefined ? await this.#options.withoutDiffering(group, mergedBy) : [];
     if (repaired !== undefined) {
       this.#hopeless.delete(name);
       this.#troubles.delete(name);
       this.#receivedBytes.add(repaired.receivedBytes);
       logger.info("data file repaired", { ...what, ...repaired });
-    } else if (mergedBy.length > 0) this.#takeSnapshot(group, name, mergedBy);
+    } else if (sources.length > 0) this.#takeSnapshot(group, name, sources);
     else if (trouble !== undefined) this.#troubles.set(name, trouble);
     else {
       const pauseMs = Math.min(LONGEST_PAUSE_MS, before === undefined ? FIRST_PAUSE_MS : 2 * before.pauseMs);

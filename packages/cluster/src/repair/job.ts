@@ -19,6 +19,8 @@ export interface Job {
   readonly groups?: readonly GroupNumber[];
   /** The node whose replicas an operator has declared good. */
   readonly from?: NodeId;
+  /** The replicas of `from` are copied even if they have damaged files. */
+  readonly allowsDamaged?: boolean;
   /** The rate limit for what each node reads or receives. Unlimited if absent. */
   readonly bytesPerSecond?: number;
   /** The start time, by the wall clock. */

@@ -75,6 +75,11 @@ export class Jobs {
     );
   }
 
+  /** True while such a job copies the replica even if it has damaged files. */
+  async allowsDamaged(group: GroupNumber): Promise<boolean> {
+    return this.#own.now?.job.allowsDamaged === true && (await this.isCalledGood(group));
+  }
+
   /** Requests every member's report on its part. */
   async parts(timeoutMs = TIMEOUT_MS): Promise<JobParts> {
     return new Map(
@@ -187,7 +192,8 @@ export class Jobs {
       const { job } = newest;
       const isStopped = known.some((part) => part.job.id === job.id && part.isEnded);
       if (own !== undefined && (isStopped || job.id !== own.id)) await this.#own.stop(own.id);
-      const isMeant = job.nodes.includes(self) && JOB_KINDS.includes(job.kind);
+      // The source must know the job too, or it refuses the snapshots of a suspect replica.
+      const isMeant = (job.nodes.includes(self) || job.from === self) && JOB_KINDS.includes(job.kind);
       if (!isStopped && isMeant) await this.#own.begin(job);
     }
     if (this.#hasMet) return;

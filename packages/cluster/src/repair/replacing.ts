@@ -8,6 +8,7 @@ import {
   stateDifference,
 } from "../base/state-difference.ts";
 import { UnfitReason } from "../base/unfit-reason.ts";
+import type { Coordinator } from "../coordinator/coordinator.ts";
 import type { GroupReplica } from "../group/group-replica.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
@@ -20,6 +21,7 @@ export interface ReplacingParts {
   readonly self: NodeId;
   readonly replicas: Replicas;
   readonly snapshots: Pick<Snapshots, "replaceState" | "incoming" | "pullTrouble">;
+  readonly coordinator: Pick<Coordinator, "flush">;
   readonly aside: SetAside;
   readonly fitness: Fitness;
   readonly peers: Pick<Peers, "isAlive">;
@@ -107,6 +109,9 @@ async function replace(
       const tooFew = `${groupName(group)} would not have an intact majority of its ${voters.length} replicas without this one`;
       const trouble = replica.raft.stopped ?? snapshots.pullTrouble(group);
       work.waitsFor(source === undefined ? tooFew : trouble?.message);
+      // Only a checkpoint can be copied, and a group with few writes may never flush on its own.
+      if (trouble?.code === "NO_CHECKPOINT" && replica.storage?.checkpointIndex === 0)
+        await parts.coordinator.flush(group);
       onProgress(snapshots.incoming(group)?.missingBytes ?? bytes);
     }
   } finally {

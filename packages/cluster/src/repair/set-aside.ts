@@ -131,7 +131,7 @@ export class SetAside {
   async #export(path: string, exporter: SnapshotExporter): Promise<void> {
     const { disk } = this.#parts;
     try {
-      const manifest = await exporter.exportSnapshot(path);
+      const manifest = await exporter.exportSnapshot(path, { allowsDamaged: true });
       await disk.replaceFile(`${path}/manifest.json`, utf8Bytes(JSON.stringify(manifest)));
       this.#count++;
     } catch (error) {

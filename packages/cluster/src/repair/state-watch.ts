@@ -8,6 +8,7 @@ import {
   RingtideError,
   sleep,
 } from "@ringtide/common";
+import type { ReplicaStorage } from "@ringtide/engine";
 import {
   differenceText,
   firstContradiction,
@@ -19,7 +20,6 @@ import {
   stateDifference,
 } from "../base/state-difference.ts";
 import { UnfitReason } from "../base/unfit-reason.ts";
-import type { ReplicaStorage } from "@ringtide/engine";
 import type { Replicas } from "../group/replicas.ts";
 import type { Fitness } from "../health/fitness.ts";
 import type { Peers } from "../health/peers.ts";
@@ -185,11 +185,7 @@ export class StateWatch {
   }
 
   /** Takes this node's replica out of service while it differs from the majority, and fetches the correct state. */
-  async #judge(
-    states: States,
-    storage: ReplicaStorage,
-    voters: readonly NodeId[],
-  ): Promise<void> {
+  async #judge(states: States, storage: ReplicaStorage, voters: readonly NodeId[]): Promise<void> {
     const { fitness, snapshots, aside, clock } = this.#parts;
     const { group } = storage;
     const telling = this.#weigh(states, group, voters);
@@ -250,7 +246,10 @@ export class StateWatch {
     if (!aside.hasOldMark(group)) {
       const content = await comparison.last(group, voters);
       if (content?.is !== "differs" || content.from.length === 0) return standing;
-      logger.error("replica content differs from the majority", { group: groupName(group), differs: content.in.join() });
+      logger.error("replica content differs from the majority", {
+        group: groupName(group),
+        differs: content.in.join(),
+      });
     }
     fitness.note(group, UnfitReason.DIFFERS, true);
     await storage.invalidateStateDigest(self);
@@ -284,6 +283,20 @@ export class StateWatch {
     if (peerCount < 2) return;
     this.#suspects.noteGiven(group, replicas.get(group)?.storage?.checkpointIndex ?? 0);
     await this.#suspects.save();
+  }
+
+  /**
+   * Returns those of `nodes` whose snapshot may repair this replica's files: they respond, and do not contradict it.
+   * Otherwise the repair would replace a differing state without reporting it or keeping it aside.
+   */
+  async withoutDiffering(group: GroupNumber, nodes: readonly NodeId[]): Promise<readonly NodeId[]> {
+    const { self, replicas, reports } = this.#parts;
+    if (replicas.get(group)?.storage?.stateDigests.length === 0) return nodes;
+    const others = await reports.ask(new Map(nodes.map((node) => [node, [group]])));
+    const states: States = new Map([...others, [self, reports.own([group])]]);
+    return nodes.filter(
+      (node) => others.get(node) !== undefined && firstContradiction([self, node], states, group) === undefined,
+    );
   }
 
   /** Waits for a majority to reach the newest checkpoint of this node's replica. */

@@ -226,8 +226,12 @@ export class SnapshotPuller {
     const sizeBytes = manifest.files.reduce((sum, file) => sum + file.sizeBytes, 0);
     progress.begin(sizeBytes, missingBytes);
     let receivedBytes = 0;
-    for (const file of manifest.files)
-      if (!present.has(file.name)) receivedBytes += await this.#receive(pull, directory, manifest.index, file);
+    for (const file of manifest.files) {
+      if (present.has(file.name)) continue;
+      // The replica finds an empty file damaged whenever it opens, and then tries to repair it from all members.
+      if (manifest.damaged?.includes(file.name)) await disk.replaceFile(`${directory}/${file.name}`, new Uint8Array(0));
+      else receivedBytes += await this.#receive(pull, directory, manifest.index, file);
+    }
     await disk.syncDir(directory);
     const checked = await this.#check(directory, manifest, check);
     limit.signal.throwIfAborted();

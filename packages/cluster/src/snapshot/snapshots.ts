@@ -13,6 +13,7 @@ import type { FileIdentity, ReplicaStorage, SnapshotManifest } from "@ringtide/e
 import type { FilePartRequest, HoldSnapshotRequest, OpenSnapshotRequest } from "@ringtide/proto";
 import type { GroupDisks } from "../base/group-disks.ts";
 import type { IncomingSnapshot } from "../base/status.ts";
+import type { SnapshotExporter } from "../group/group-replica.ts";
 import { decodeGroupState } from "../group/group-state.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { FileRange } from "./file-stream.ts";
@@ -35,6 +36,9 @@ export interface SnapshotsOptions {
   readonly passed: (bytes: number, signal: AbortSignal) => Promise<void>;
   /** Called before another node gets a snapshot; see `StateWatch.beforeSnapshot`. */
   readonly beforeGiving: (group: GroupNumber) => Promise<void>;
+  /** Whether an operator has ordered this node's replica to be copied even if it has damaged files. */
+  readonly allowsDamaged: (group: GroupNumber) => Promise<boolean>;
+  readonly aside: { keep(group: GroupNumber, exporter: SnapshotExporter): Promise<void> };
   /** Called when a sent file does not match the manifest. */
   readonly onRotten: (group: GroupNumber, name: string) => void;
 }
@@ -142,10 +146,12 @@ export class Snapshots {
 
   /** Serves OpenSnapshot. A snapshot from before the group's last split is not served: it has the data of all parts. */
   async open({ group, fromIndex }: OpenSnapshotRequest): Promise<SnapshotManifest> {
+    const allowsDamaged = await this.#options.allowsDamaged(group);
     const { raft, snapshot, storage } = this.#options.replicas.requireRunning(group);
     const manifest = await this.#source.open(group, snapshot.exporter, {
       fromIndex: Math.max(fromIndex, storage?.epoch ?? 0),
       firstIndex: raft.status().firstIndex,
+      allowsDamaged,
     });
     // Compare only after opening, because the snapshot may have a newer checkpoint.
     await this.#options.beforeGiving(group);
@@ -247,6 +253,8 @@ export class Snapshots {
     const { group } = manifest;
     const state = decodeGroupState(hexBytes(manifest.groupState), `snapshot of ${groupName(group)}`);
     const found = this.#options.replicas.requireRunning(group);
+    // The replica's own files may have rows that the snapshot has lost.
+    if (manifest.damaged !== undefined) await this.#options.aside.keep(group, found.snapshot.exporter);
     // The replica may have caught up from the log meanwhile. The snapshot would then discard acknowledged entries.
     const { index } = manifest;
     if (state === undefined) return;

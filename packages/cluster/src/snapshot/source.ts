@@ -28,6 +28,12 @@ export interface SnapshotSourceOptions {
   readonly onRotten: (group: GroupNumber, name: string) => void;
 }
 
+interface WantedSnapshot {
+  readonly fromIndex: number;
+  readonly firstIndex: number;
+  readonly allowsDamaged?: boolean;
+}
+
 interface Held extends LinkDirectory {
   readonly group: GroupNumber;
   readonly manifest: SnapshotManifest;
@@ -87,13 +93,16 @@ export class SnapshotSource {
   async open(
     group: GroupNumber,
     exporter: SnapshotExporter,
-    { fromIndex, firstIndex }: { readonly fromIndex: number; readonly firstIndex: number },
+    { fromIndex, firstIndex, allowsDamaged = false }: WantedSnapshot,
   ): Promise<SnapshotManifest> {
     let opening = this.#opening.get(group);
     if (opening === undefined) {
       const held = this.#heldOf(group);
       const nowMs = this.#options.clock.monotonicMs();
-      const isOfUse = held !== undefined && held.manifest.index + 1 >= firstIndex;
+      const isOfUse =
+        held !== undefined &&
+        held.manifest.index + 1 >= firstIndex &&
+        (allowsDamaged || held.manifest.damaged === undefined);
       if (isOfUse && held.manifest.index >= fromIndex) {
         this.#held.touch(held);
         return held.manifest;
@@ -105,21 +114,21 @@ export class SnapshotSource {
         );
       this.letGo(group);
       const { checkpointIndex } = exporter;
-      const exported = this.#export(group, exporter).finally(() => this.#opening.delete(group));
+      const exported = this.#export(group, exporter, allowsDamaged).finally(() => this.#opening.delete(group));
       opening = { held: exported, fromIndex: checkpointIndex };
       this.#opening.set(group, opening);
     }
     return (await opening.held).manifest;
   }
 
-  async #export(group: GroupNumber, exporter: SnapshotExporter): Promise<Held> {
+  async #export(group: GroupNumber, exporter: SnapshotExporter, allowsDamaged: boolean): Promise<Held> {
     const { disk, clock, logger } = this.#options;
     const directory = `${this.#options.disks.directoryOf(group)}/${FOLDER}/${group}`;
     // A new snapshot of the same group uses the same directory.
     await this.#held.idle();
     await disk.removeDir(directory);
     await disk.mkdir(directory);
-    const manifest = await exporter.exportSnapshot(directory);
+    const manifest = await exporter.exportSnapshot(directory, { allowsDamaged });
     const held = { group, manifest, directory, touchedMs: clock.monotonicMs(), readers: 0 };
     this.#held.add(held);
     logger.info("snapshot created", { group: groupName(group), index: manifest.index, files: manifest.files.length });

@@ -140,24 +140,26 @@ it("keeps it out of service without a majority to compare with, and compares it 
   );
 });
 
-it("keeps a replaced replica out of service while its content differs from that of the only other running one", async () => {
+it("keeps a replaced replica out of service when its content differs again", async () => {
   const { nodes, node, compare, seriesAt } = await startThree();
+  for (const outcome of [undefined, "out"]) {
+    nodes.kill(2);
+    await nodes.during(renameSeries(nodes, 2));
+    await nodes.during(nodes.start(2));
+    await compare();
+    await nodes.pass(20_000);
+    expect([seriesAt(2), differenceAt(node(2))]).toEqual([outcome === "out" ? "steed" : "speed", outcome]);
+  }
+});
+
+it("replaces a replica that 0.4.0 has marked for wrong content, although its state digest agrees", async () => {
+  const { nodes, node, seriesAt } = await startThree();
   nodes.kill(2);
   await nodes.during(renameSeries(nodes, 2));
+  nodes.files(2).write("aside/marks.json", JSON.stringify([[GROUP, { is: "begun", sinceMs: 0 }]]));
   await nodes.during(nodes.start(2));
-  await compare();
-  await nodes.until("it is replaced", () => seriesAt(2) === "speed");
-  await nodes.pass(200);
-  nodes.kill(2);
-  nodes.kill(3);
-  await nodes.during(renameSeries(nodes, 2));
-  await nodes.during(nodes.start(2));
-  expect(differenceAt(node(2))).toBe("mending");
-  await nodes.pass(150_000);
-  expect([seriesAt(2), differenceAt(node(2))]).toEqual(["steed", "mending"]);
-  await nodes.during(nodes.start(3));
-  const isBack = () => seriesAt(2) === "speed" && differenceAt(node(2)) === undefined;
-  await nodes.until("it is in service again", isBack, 300_000);
+  await nodes.until("it is in service again", () => differenceAt(node(2)) === undefined);
+  expect(seriesAt(2)).toBe("speed");
 });
 
 it("ends a repair only when the replica that differs is in service again", async () => {

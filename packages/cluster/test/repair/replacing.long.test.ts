@@ -61,6 +61,14 @@ it("replaces a replica from scratch, including files with undetected damage, and
   expect(storage(2).stateDigests.at(-1)).toEqual(storage(1).stateDigests.at(-1));
 });
 
+it("also replaces the replicas of groups that have never flushed", async () => {
+  const { nodes, node, ended } = await withFiles();
+  await nodes.during(node(1).cluster.jobs.begin({ kind: "full", nodes: [2] }));
+  await ended(1, [2]);
+  for (const { group } of node(2).cluster.metaState.table.groups)
+    expect(nodes.hasInstalledSnapshot(2, group)).toBe(true);
+});
+
 it("resumes after kill -9 of the receiving node, and fetches no file twice", async () => {
   const { nodes, node, contents, bytes, part, ended } = await withFiles();
   await nodes.during(node(1).cluster.jobs.begin({ ...full, bytesPerSecond: bytes() / 20 }));

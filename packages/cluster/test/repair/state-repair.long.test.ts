@@ -1,5 +1,5 @@
 import { type ClusterNode, type ClusterOptions, stateDifference } from "@ringtide/cluster";
-import { type Disk, dataGroup, RingtideError, utf8Text } from "@ringtide/common";
+import { dataGroup } from "@ringtide/common";
 import { encodeCommand } from "@ringtide/engine";
 import { amount } from "@ringtide/testkit/testing";
 import { describe, expect, it } from "vitest";
@@ -117,25 +117,15 @@ it("keeps a replica out of service that differs again within a day, across resta
   expect(told()).toMatchObject({ differs: undefined });
 });
 
-function refusingReplacedMark(disk: Disk): Disk {
-  const replaceFile = disk.replaceFile.bind(disk);
-  disk.replaceFile = async (path, bytes) => {
-    if (path.endsWith("/marks.json") && utf8Text(bytes).includes("isReplaced"))
-      throw new RingtideError("DISK_FULL", path);
-    await replaceFile(path, bytes);
-  };
-  return disk;
-}
-
-it.each(["keeps running", "restarts", "failed to record its snapshot"])(
+it.each(["keeps running", "restarts", "crashes during the installation"])(
   "returns a replaced replica to service that %s, although the others are too damaged to be compared",
   async (what) => {
     const { nodes, node, spoil, restart, states, isOut, isMended } = await startThree();
-    if (what.startsWith("failed")) {
-      nodes.kill(3);
-      await nodes.during(nodes.start(3, { disk: refusingReplacedMark }));
-    }
     await spoil();
+    if (what === "crashes during the installation") {
+      await nodes.until("the new state is stored", () => nodes.logged("installed a snapshot").length > 0, 120_000);
+      await restart();
+    }
     await nodes.until("node 3 has the state of the others", () => states() === 1, 120_000);
     await nodes.pass(200);
     expect(isOut()).toBe(true);

@@ -22,7 +22,7 @@ import { Table, type TableColumn } from "../ui/table.tsx";
 
 /** The problems that affect reads, writes or stored data now. They come first, in red. */
 const URGENT =
-  /^(node-(down|stale)|no-leader|link-broken|disk-(full|hangs)|replica-(stopped|out)|files-damaged|state-differs)$/;
+  /^(node-(down|stale)|no-leader|link-broken|disk-(full|hangs)|replica-(stopped|out)|repair-blocked|files-damaged|state-differs)$/;
 
 const NAMED_GROUPS = 8;
 const GIB = 2 ** 30;

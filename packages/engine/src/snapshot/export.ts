@@ -23,6 +23,8 @@ export interface ExportSource {
   readonly exclusive: Exclusive;
   /** Aborts when the engine stops. */
   readonly signal: AbortSignal;
+  /** Lists damaged files in the manifest, instead of failing. */
+  readonly allowsDamaged?: boolean;
   /** The last checkpoint, and the files of its manifest. */
   readonly checkpoint: () => {
     readonly index: number;
@@ -36,6 +38,7 @@ interface LinkedCheckpoint {
   readonly index: number;
   readonly groupState: string;
   readonly files: readonly FileIdentity[];
+  readonly damaged: readonly string[];
   readonly entries: AsyncIterable<StoreEntry>;
 }
 
@@ -69,12 +72,19 @@ export async function exportSnapshot(
   const links: string[] = [];
   const writer = await StateWriter.create(disk, `${directory}/${STATE_FILE}`);
   try {
-    const { index, groupState, files, entries } = await exclusive.run(() =>
+    const { index, groupState, files, damaged, entries } = await exclusive.run(() =>
       linkCheckpoint(source, select, directory, links),
     );
     const state = await writer.write({ group, index }, entries, pause);
     await disk.syncDir(directory);
-    return { format: MANIFEST_FORMAT, group, index, groupState, files: [...files, { name: STATE_FILE, ...state }] };
+    return {
+      format: MANIFEST_FORMAT,
+      group,
+      index,
+      groupState,
+      files: [...files, { name: STATE_FILE, ...state }],
+      ...(damaged.length > 0 && { damaged }),
+    };
   } catch (error) {
     await writer.abort();
     await Promise.allSettled(links.map((path) => disk.unlink(path)));
@@ -99,7 +109,7 @@ async function linkCheckpoint(
     throw new RingtideError("NO_CHECKPOINT", `group ${group} has no checkpoint yet; a snapshot requires a flush first`);
   const { files, takesEntry } = select(all);
   for (const file of files) {
-    if (file.isDamaged)
+    if (file.isDamaged && source.allowsDamaged !== true)
       throw new RingtideError(
         "DISK_CORRUPT",
         `${file.path} is damaged: no snapshot can be taken before it is repaired`,
@@ -107,12 +117,20 @@ async function linkCheckpoint(
           details: { file: file.name, path: file.path },
         },
       );
+    if (file.isDamaged && (await disk.stat(file.path)) === undefined) continue;
     const link = `${directory}/${file.name}`;
     await linkFile(disk, file, link);
     links.push(link);
   }
+  const damaged = source.allowsDamaged === true ? files.filter((file) => file.isDamaged).map(({ name }) => name) : [];
   const identities = files.map(({ identity }) => identity);
-  return { index, groupState: hexText(groupState), files: identities, entries: chosen(store.entries(), takesEntry) };
+  return {
+    index,
+    groupState: hexText(groupState),
+    files: identities,
+    damaged,
+    entries: chosen(store.entries(), takesEntry),
+  };
 }
 
 async function linkFile(disk: Disk, file: DataFile, link: string): Promise<void> {

@@ -27,7 +27,7 @@ export interface FileCheck {
    * a file changes or is damaged.
    */
   readonly known?: Set<string>;
-  /** Ignores the replica's own files, even intact ones. */
+  /** Ignores the replica's own files, even intact ones, unless they are damaged at the source. */
   readonly takesAll?: boolean;
 }
 
@@ -91,6 +91,7 @@ export async function checkSnapshot(
   const needed = manifest.files.filter(({ name }) => !present.has(name));
   const digester = pacedDigester(options.disk, pauseOf(options, check));
   for (const file of needed) {
+    if (manifest.damaged?.includes(file.name)) continue;
     const fault = await findFault(options.disk, `${directory}/${file.name}`, file, digester);
     if (fault !== undefined) throw fault;
   }
@@ -105,10 +106,11 @@ export async function presentFiles(
 ): Promise<readonly FileIdentity[]> {
   const { group, directory, disk } = options;
   const { known = new Set(), takesAll } = check;
-  if (takesAll === true) return [];
   const digester = pacedDigester(disk, pauseOf(options, check));
   const present: FileIdentity[] = [];
-  for (const file of dataFilesOf(checkManifest(unchecked, group))) {
+  const manifest = checkManifest(unchecked, group);
+  for (const file of dataFilesOf(manifest)) {
+    if (takesAll === true && !manifest.damaged?.includes(file.name)) continue;
     const identity = textOf(file);
     if (!known.has(identity)) {
       if ((await findFault(disk, `${directory}/${file.name}`, file, digester)) !== undefined) continue;

@@ -40,7 +40,11 @@ export function checkManifest(value: unknown, group: GroupNumber): SnapshotManif
   const files = manifest["files"].map((file) => checkFile(file, index));
   if (new Set(files.map(({ name }) => name)).size !== files.length) fail("it names a file twice");
   if (files.every(({ name }) => name !== STATE_FILE)) fail(`it has no file '${STATE_FILE}'`);
-  return { format: MANIFEST_FORMAT, group, index, groupState, files };
+  const listed = manifest["damaged"] ?? [];
+  if (!Array.isArray(listed)) fail("the damaged files are not a list");
+  const damaged = files.map(({ name }) => name).filter((name) => name !== STATE_FILE && listed.includes(name));
+  if (damaged.length !== listed.length) fail("a damaged file is not one of its data files");
+  return { format: MANIFEST_FORMAT, group, index, groupState, files, ...(damaged.length > 0 && { damaged }) };
 }
 
 function checkFile(value: unknown, index: number): FileIdentity {

@@ -288,7 +288,8 @@ export class Flusher {
     const replacer = this.#replacer;
     const replaced = await replacer.begin(flushing.captured.replacements);
     let stateDigest = replaced.lacksFile && logDigest !== undefined ? await digestWithout(logDigest) : logDigest;
-    if (stateDigest !== undefined && this.#salt !== undefined) stateDigest = await invalidDigest(stateDigest, this.#salt);
+    if (stateDigest !== undefined && this.#salt !== undefined)
+      stateDigest = await invalidDigest(stateDigest, this.#salt);
     let needless: Iterable<Deletion>;
     try {
       needless = await this.#write(flushing, record, replaced, stateDigest);

@@ -17,6 +17,7 @@ import { mqttProblems, mqttRemarks } from "./mqtt-problems.ts";
 import { nodeProblems, nodeRemarks } from "./node-problems.ts";
 import { protocolProblems, protocolRemarks } from "./protocol-problems.ts";
 import { protocolsReport } from "./protocols.ts";
+import { repairProblems } from "./repair-problems.ts";
 import { replicationProblems } from "./replication-problems.ts";
 import { settingProblems, settingRemarks } from "./setting-problems.ts";
 import { siteRemarks } from "./site-problems.ts";
@@ -74,6 +75,7 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
     damageProblems,
     majorityProblems,
     groupProblems,
+    repairProblems,
     replicationProblems,
     moveProblems,
     syncProblems,

@@ -1,7 +1,7 @@
 import { type DataGroupPlan, type RunningCluster, standingOf, stateDifference } from "@ringtide/cluster";
-import { type GroupNumber, groupName, type NodeId, RingtideError } from "@ringtide/common";
+import { type GroupNumber, groupName, knows, type NodeId, RingtideError } from "@ringtide/common";
 import type { JobKind } from "@ringtide/proto";
-import { type Fields, numberOf, optionalText, textOf } from "../fields.ts";
+import { type Fields, flagOf, numberOf, optionalText, textOf } from "../fields.ts";
 import { type ClusterFacts, groupNamed, leaderOf, replicaOf } from "./facts.ts";
 import { verifyReport } from "./verify.ts";
 
@@ -12,6 +12,7 @@ export interface OrderedJob {
   readonly groups?: readonly GroupNumber[];
   readonly nodes: readonly NodeId[];
   readonly from?: NodeId;
+  readonly allowsDamaged?: boolean;
   readonly bytesPerSecond?: number;
 }
 
@@ -35,13 +36,20 @@ export async function orderOf(cluster: RunningCluster, facts: ClusterFacts, fiel
   const nodes = [...new Set(holders)].sort((a, b) => a - b).filter((id) => node === undefined || id === node);
   if (nodes.length === 0)
     throw new RingtideError("NODE_UNKNOWN", `node ${String(node)} has no replica of these groups`);
-  if (from !== undefined) requireGood(facts, groups, from);
+  const allowsDamaged = fields["allowsDamaged"] !== undefined && flagOf(fields, "allowsDamaged");
+  if (allowsDamaged && !knows(cluster.metaState, "damagedSnapshots"))
+    throw new RingtideError(
+      "UNSUPPORTED",
+      "--allow-damaged needs cluster version 5: finish the upgrade of all nodes first",
+    );
+  if (from !== undefined) requireGood(facts, groups, from, allowsDamaged);
   if (kind === "full" && node !== undefined) requireSources(facts, groups, node, from);
   return {
     kind,
     nodes,
     ...(groups !== undefined && { groups }),
     ...(from !== undefined && { from }),
+    ...(allowsDamaged && { allowsDamaged }),
     ...(fields["bytesPerSecond"] !== undefined && { bytesPerSecond: numberOf(fields, "bytesPerSecond") }),
   };
 }
@@ -84,14 +92,19 @@ export function contestedIn(
 }
 
 /** Throws REPLICA_UNFIT unless other replicas may be rebuilt from the node `from`. */
-function requireGood(facts: ClusterFacts, meant: readonly GroupNumber[] | undefined, from: NodeId): void {
+function requireGood(
+  facts: ClusterFacts,
+  meant: readonly GroupNumber[] | undefined,
+  from: NodeId,
+  allowsDamaged: boolean,
+): void {
   if (facts.statuses.get(from) === undefined)
     throw new RingtideError("REPLICA_UNFIT", `node ${from} does not respond: choose a running node`);
   const contested = contestedIn(facts, meant).map(({ group }) => group);
   for (const { group, members } of facts.groups) {
     if (meant?.includes(group) === false) continue;
     if (members.includes(from)) {
-      requireWhole(facts, group, from);
+      requireWhole(facts, group, from, allowsDamaged);
       if (!contested.includes(group)) requireAgreeing(facts, { group, members }, from);
     } else if (meant !== undefined || contested.includes(group))
       throw new RingtideError(
@@ -101,15 +114,19 @@ function requireGood(facts: ClusterFacts, meant: readonly GroupNumber[] | undefi
   }
 }
 
-function requireWhole(facts: ClusterFacts, group: GroupNumber, node: NodeId): void {
+function requireWhole(facts: ClusterFacts, group: GroupNumber, node: NodeId, allowsDamaged: boolean): void {
   const { damagedFiles = 0, serves = false, lastIndex = 0 } = replicaOf(facts, group, node) ?? {};
   const unfit = (state: string) =>
     new RingtideError("REPLICA_UNFIT", `the replica of ${groupName(group)} on node ${node} ${state}`);
-  if (damagedFiles > 0) throw unfit("is itself damaged");
-  if (!serves) throw unfit("is not serving");
+  if (damagedFiles > 0 && !allowsDamaged)
+    throw unfit(
+      "is itself damaged: wait for its repair, or add --allow-damaged if no correct replica has the files intact",
+    );
   const leader = replicaOf(facts, group, leaderOf(facts, group));
   if (lastIndex + 1 < (leader?.firstIndex ?? 0))
     throw unfit("is so far behind that it needs a snapshot itself: choose another node");
+  // A new leader serves only once it has a majority, which may be waiting for this repair.
+  if (!serves && leaderOf(facts, group) !== node) throw unfit("is not serving");
 }
 
 /** Rejects a source in the minority. One more copy of its state could make it the majority and overwrite the rest. */

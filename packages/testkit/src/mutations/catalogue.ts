@@ -17,6 +17,7 @@ import { QUERY_MUTATIONS } from "./catalogue/queries.ts";
 import { ELECTION_MUTATIONS, REPLICATION_MUTATIONS } from "./catalogue/raft.ts";
 import { RAFTLOG_MUTATIONS } from "./catalogue/raftlog.ts";
 import { FALLBACK_MUTATIONS, LEASE_MUTATIONS, READ_MUTATIONS } from "./catalogue/reads.ts";
+import { REPAIR_MUTATIONS } from "./catalogue/repair.ts";
 import { ROW_MUTATIONS } from "./catalogue/rows.ts";
 import { SCAN_MUTATIONS } from "./catalogue/scans.ts";
 import { SERIES_MUTATIONS } from "./catalogue/series.ts";
@@ -28,6 +29,7 @@ import type { Mutation } from "./mutation.ts";
 export const MUTATIONS: readonly Mutation[] = [
   ...ELECTION_MUTATIONS,
   ...REPLICATION_MUTATIONS,
+  ...REPAIR_MUTATIONS,
   ...READ_MUTATIONS,
   ...LEASE_MUTATIONS,
   ...MEMBERSHIP_MUTATIONS,

@@ -27,8 +27,8 @@ export function stateOf(node: SimNode): string | undefined {
   return series?.find(({ measurement }) => measurement !== FILLER)?.measurement;
 }
 
-function insert(measurement: string, time: number): Uint8Array {
-  const values = [{ kind: "integer", value: BigInt(time) } as const];
+function insert(measurement: string, time: number, value = 0): Uint8Array {
+  const values = [{ kind: "integer", value: BigInt(value) } as const];
   const rows = [{ device: DEVICE, time: BigInt(time), measurements: [measurement], values }];
   return encodeCommand(undefined, { kind: "insertRows", rows });
 }
@@ -111,7 +111,9 @@ export class FaultyGroup {
       const storage = storageOf(node);
       assert(storage !== undefined, `${node.name} has a replica`);
       const apply = storage.apply.bind(storage);
-      const payload = insert(wrongness === "alike" ? "wrong" : `wrong_${node.name}`, this.points);
+      const value = 1 + this.#cluster.nodes.indexOf(node);
+      const payload =
+        wrongness === "alike" ? insert("wrong", this.points, 1) : insert(`wrong${value}`, this.points, value);
       storage.apply = (index) => {
         storage.apply = apply;
         return apply(index, payload);

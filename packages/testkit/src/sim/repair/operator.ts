@@ -6,6 +6,12 @@ import { clientAddress } from "../sim-config.ts";
 import type { SimNode } from "../sim-node.ts";
 import { CORRECT, GROUP, STEP_LIMIT_MS, stateOf } from "./faulty-group.ts";
 
+/** A replica that needs a snapshot cannot be a source, even if it is the correct one. */
+function isCurrent(node: SimNode): boolean {
+  const raft = node.node?.cluster.replica(GROUP)?.raft;
+  return stateOf(node) !== undefined && (raft?.serves === true || raft?.status().role === "leader");
+}
+
 /** Runs only the commands that `doctor` names. Where it has to choose a node, it knows which ones are correct. */
 export class Operator {
   /** What the commands printed, for the report of a failure. */
@@ -36,7 +42,7 @@ export class Operator {
     const [command, node, from] = /repair(?= --f)(?: --full --node (\d+))?(?: --from (\w+))?/.exec(advice) ?? [];
     if (command === undefined) return;
     const order: JobOrder = node === undefined ? { kind: "partial" } : { kind: "full", node: Number(node) };
-    await this.attempt(this.#repair(order, from));
+    await this.attempt(this.#repair(advice.includes("--group") ? { ...order, group: groupName(GROUP) } : order, from));
   }
 
   /** Records the error of a command in the transcript. */
@@ -52,15 +58,23 @@ export class Operator {
 
   async #repair(order: JobOrder, from: string | undefined): Promise<void> {
     this.hasDecided = true;
-    const source = from === undefined ? undefined : this.#choose(order.node);
+    const source = from === undefined ? undefined : this.#choose(from);
     const command = { ...order, ...(source !== undefined && { from: source }) };
     this.transcript.push(JSON.stringify(command));
-    await this.#run({ do: "beginJob", ...command });
+    try {
+      await this.#run({ do: "beginJob", ...command });
+    } catch (error) {
+      if (!hasCode(error, "REPLICA_UNFIT") || !error.message.includes("--allow-damaged")) throw error;
+      await this.#run({ do: "beginJob", ...command, allowsDamaged: true });
+    }
   }
 
-  #choose(target: number | undefined): number | undefined {
-    const others = this.#cluster.nodes.filter((one) => stateOf(one) !== undefined && one.node?.cluster.self !== target);
-    const chosen = others.find((one) => stateOf(one) === CORRECT) ?? others[0];
+  /** `from` is a node id, or the placeholder NODE. */
+  #choose(from: string): number | undefined {
+    const candidates = this.#cluster.nodes.filter((one) =>
+      from === "NODE" ? isCurrent(one) : one.node?.cluster.self === Number(from),
+    );
+    const chosen = candidates.find((one) => stateOf(one) === CORRECT) ?? candidates[0];
     if (chosen !== undefined) this.#onChosen(chosen);
     return chosen?.node?.cluster.self;
   }

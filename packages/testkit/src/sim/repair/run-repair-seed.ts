@@ -16,6 +16,7 @@ import { StepCrashes } from "./step-crashes.ts";
 
 const SETTINGS: Partial<Config> = {
   ...SMALL_SIZES,
+  slotCount: 48,
   compactionFiles: 1000,
   maxRaftLogPersistDataSizePerFile: 2048,
   maxNumberOfPersistRaftLogFiles: 1000,
@@ -23,16 +24,16 @@ const SETTINGS: Partial<Config> = {
   minNumOfLogsInMem: 4,
   maxNumOfLogsInMem: 8,
   // Fewer idle ticks make a case cheaper.
-  tickMs: 250,
-  heartbeatIntervalMs: 750,
-  electionTimeoutMinMs: 2500,
-  electionTimeoutMaxMs: 4000,
+  tickMs: 500,
+  heartbeatIntervalMs: 1000,
+  electionTimeoutMinMs: 3000,
+  electionTimeoutMaxMs: 5000,
 };
 /** Nodes compare their replicas once per minute. Simulating those waits would be most of a case's cost. */
 const COMPARE_EVERY_MS = 6000;
 /** How long the operator waits before running `doctor`: longer during a job, or if no command should be needed. */
 const PATIENCE_MS = { short: 15_000, long: 120_000 };
-const POLL_MS = 500;
+const POLL_MS = 1000;
 /** A case may need several commands, and a crash may interrupt each. */
 const DOCTOR_RUNS = 5;
 
@@ -198,6 +199,7 @@ class RepairRun {
       if (status?.serves !== true || storage === undefined) return `${node.name} does not serve`;
       if (!this.#scrubbed.has(storage) || storage.damagedFiles().length > 0) return `${node.name} is damaged`;
       if (status.differs !== undefined) return `${node.name} is ${status.differs}`;
+      if (status.isSuspect) return `${node.name} is suspect`;
       if (node.node?.cluster.jobs.isRunningHere) return `${node.name} has not finished its job`;
       if (!status.voters?.includes(node.node?.cluster.self ?? 0)) return `${node.name} is not a voter`;
       digests.add(storage.stateDigests.at(-1)?.digest);
@@ -213,7 +215,10 @@ class RepairRun {
     if (hasAcceptedLoss && !mayLoseRows(this.#faults))
       throw new Violation("rows with an intact copy are not lost", transcript.join("; "));
     await group.writeFile();
-    const verified = (await this.#operator.verify(true)).groups.flatMap(({ replicas }) => replicas);
+    const verify = async () => (await this.#operator.verify(true)).groups.flatMap(({ replicas }) => replicas);
+    let verified = await verify();
+    // The first call on a connection from before a power loss fails.
+    if (verified.some(({ state }) => state === "unknown")) verified = await verify();
     if (verified.some(({ state }) => state !== "agrees"))
       throw new Violation("repaired replicas have equal content", JSON.stringify(verified));
     for (const node of cluster.nodes) {

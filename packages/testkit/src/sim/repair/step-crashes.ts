@@ -44,7 +44,8 @@ export class StepCrashes {
     node.portsOf = ({ clock, random, disk, openKv, net, compute, logger, metrics }) => {
       const replaceFile = async (path: string, bytes: Uint8Array): Promise<void> => {
         await disk.replaceFile(path, bytes);
-        if (RECORDS.test(path)) this.#after(node, path.replace(/\/[\d-]+\//, "/"), path.endsWith("manifest.json") ? 1 : CRASHES_PER_RECORD);
+        if (RECORDS.test(path))
+          this.#after(node, path.replace(/\/[\d-]+\//, "/"), path.endsWith("manifest.json") ? 1 : CRASHES_PER_RECORD);
       };
       return { clock, random, disk: wrapDisk(disk, { replaceFile }), openKv, net, compute, logger, metrics };
     };
