@@ -54,6 +54,16 @@ groups:
             Do not stop a node now. nodetool doctor names the groups and the cause, and says how many nodes may fail. If
             replicas are being copied, nodetool wait shows the progress.
 
+      - alert: RingtideNodeDead
+        expr: max by (job, member) (ringtide_member_dead) == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Node {{ $labels.member }} is marked as dead"
+          description: >-
+            It has been silent for dead_node_after_ms. nodetool doctor says whether its replicas have been replaced, or
+            why not. Start the node, or remove it if it will not return.
+
       - alert: RingtideLinkBroken
         expr: ringtide_link_broken == 1
         for: 2m

@@ -6,6 +6,7 @@ import {
   callJson,
   encodeMessage,
   jsonRequest,
+  type NodeNotice,
   NodeStatusRequest,
   type OperatorCommand,
   RingRequest,
@@ -84,6 +85,8 @@ export interface StatusReport {
   readonly sites?: readonly SiteReport[];
   /** Warnings for the operator. Older nodes omit this field. */
   readonly warnings?: readonly string[];
+  /** The nodes that are silent, dead, in maintenance or on probation. Absent if there are none. */
+  readonly notices?: readonly NodeNotice[];
   readonly nodes: readonly NodeReport[];
   readonly groups: readonly {
     readonly group: string;

@@ -6,6 +6,7 @@ export {
   type DataGroupPlan,
   type FormationRecord,
   isInLeaderSite,
+  isOnProbation,
   type MemberRecord,
   type NodeAddresses,
   type NodeRecord,
@@ -73,9 +74,11 @@ export type { ExaminedReplica } from "./repair/examination.ts";
 export type { JobPart } from "./repair/job.ts";
 export type { JobParts } from "./repair/jobs.ts";
 export type { GroupLoss } from "./repair/losses.ts";
+export { replacementObstacle } from "./tasks/dead-node-task.ts";
 export { balancedPlacements, duePlacements } from "./tasks/due-placements.ts";
 export { CAUGHT_UP_ENTRIES } from "./tasks/members-task.ts";
 export { type PlannedCluster, plannedCluster } from "./tasks/placement-input.ts";
-export { MAX_MOVES, partsNeeded } from "./tasks/placement-task.ts";
+export { partsNeeded } from "./tasks/placement-task.ts";
+export { hasMajority, MOVES_PER_NODE } from "./tasks/schedule-moves.ts";
 export { Forwarder, serveForward } from "./transport/forwarder.ts";
 export { Transport } from "./transport/transport.ts";

@@ -116,6 +116,8 @@ export const FEATURES = {
   wildcardTypes: 4,
   /** The plan marks fenced nodes as lost, and a move can cancel the split of a group without a survivor. */
   lostNodes: 5,
+  /** The plan marks nodes as dead or in maintenance, and several nodes can be removed at the same time. */
+  deadNodes: 5,
   /** Heartbeats report broken links and slow nodes, and leadership moves away from them. */
   linkReports: 5,
   /** Nodes that share no group exchange fewer heartbeats. */

@@ -10,6 +10,7 @@ import { keep } from "./keep.ts";
 import { leaderSites } from "./leader-sites.ts";
 import { log } from "./log.ts";
 import { logview } from "./logview.ts";
+import { maintenance } from "./maintenance.ts";
 import { moveDisk } from "./move-disk.ts";
 import { moves } from "./moves.ts";
 import { mqttRule, mqttTest } from "./mqtt.ts";
@@ -59,6 +60,7 @@ runTool({
     remove,
     keep,
     replicas,
+    maintenance,
     drain,
     transferLeader,
     leaderSites,

@@ -2,7 +2,7 @@ import { type CancelReport, type Changed, type MovesReport, type NewReplica, ope
 import { bytesText, durationText } from "@ringtide/common";
 import type { Command } from "./command.ts";
 import { table } from "./table.ts";
-import { nodesText } from "./text.ts";
+import { nodesText, noticeLines } from "./text.ts";
 
 export const moves: Command = {
   usage: "moves",
@@ -59,6 +59,7 @@ export function movesText(report: MovesReport): string {
   }
   if (splitting.length > 0) lines.push(`to split first: ${splitting.join(", ")}`);
   for (const node of leaving) lines.push(`node ${node} is being removed`);
+  lines.push(...noticeLines(report.notices));
   if (isPaused) lines.push(`moves are paused: ${RESUME}`);
   return lines.join("\n");
 }

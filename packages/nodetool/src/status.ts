@@ -2,7 +2,7 @@ import { addressText, fetchStatus, type NodeReport, type ReplicaReport, type Sta
 import { asRingtideError, bytesText, msText, printable, printableLines } from "@ringtide/common";
 import type { Command } from "./command.ts";
 import { table } from "./table.ts";
-import { countText, siteLines, toleranceLines } from "./text.ts";
+import { countText, noticeLines, siteLines, toleranceLines } from "./text.ts";
 
 export const status: Command = {
   usage: "status",
@@ -53,6 +53,7 @@ export function shortStatus(report: StatusReport): string {
     ...locationTable(report),
     groups.toString(),
     ...problemsOf(report),
+    ...noticeLines(report.notices),
     ...siteLines(report.sites),
     ...toleranceLines(report.tolerableFailures),
   ].join("\n");
@@ -144,6 +145,7 @@ export function fullStatus(report: StatusReport): string {
     head,
     nodes.toString(),
     groups.toString(),
+    ...noticeLines(report.notices),
     ...siteLines(report.sites),
     ...toleranceLines(report.tolerableFailures),
   ].join("\n");

@@ -1,4 +1,4 @@
-import type { SiteReport } from "@ringtide/client";
+import type { NodeNotice, SiteReport } from "@ringtide/client";
 import { listed, printable } from "@ringtide/common";
 
 /** Formats a count with its noun: `1 group`, `2 groups`. */
@@ -51,4 +51,8 @@ export function wrapped(text: string, indent: string): string {
     line = `${indent}  ${word}`;
   }
   return [...lines, line].join("\n");
+}
+
+export function noticeLines(notices: readonly NodeNotice[] = []): string[] {
+  return notices.map(({ text }) => wrapped(text, ""));
 }

@@ -4,7 +4,7 @@ import { type Address, asRingtideError, Deadline, durationText, hasCode, Ringtid
 import { systemClock } from "@ringtide/common/node";
 import { isSilence } from "./any-node.ts";
 import type { Answer, Call, Command } from "./command.ts";
-import { toleranceLines, wrapped } from "./text.ts";
+import { noticeLines, toleranceLines, wrapped } from "./text.ts";
 import { durationMsIn } from "./values.ts";
 
 export const wait: Command = {
@@ -34,7 +34,8 @@ async function waitForRest(call: Call): Promise<Answer> {
   for (;;) {
     const progress = await poller.poll();
     if (progress.pending.length === 0 || deadline.isOver) return answerOf(progress, timeoutMs);
-    const text = progress.pending.map((reason) => wrapped(`waiting: ${reason}`, "")).join("\n");
+    const reasons = progress.pending.map((reason) => wrapped(`waiting: ${reason}`, ""));
+    const text = [...reasons, ...noticeLines(progress.notices)].join("\n");
     if (performance.now() - printed.atMs >= (text === printed.text ? MAX_PROGRESS_MS : MIN_PROGRESS_MS)) {
       call.note(text);
       printed = { text, atMs: performance.now() };
@@ -49,6 +50,7 @@ function answerOf(progress: Progress, timeoutMs: number): Answer {
   const lines = [
     isDone ? "the cluster is fully replicated and at rest" : `timed out after ${durationText(timeoutMs)}:`,
     ...pending.map((reason) => wrapped(reason, "  ")),
+    ...noticeLines(progress.notices),
     ...toleranceLines(tolerableFailures),
   ];
   return { json: { isDone, ...progress }, text: lines.join("\n"), isBad: !isDone };

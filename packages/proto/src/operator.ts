@@ -28,6 +28,8 @@ export type OperatorCommand =
   | ({ readonly do: "remove"; readonly isTrial?: boolean } & NamedNode)
   /** Cancels a removal in progress. Returns `Changed`. */
   | { readonly do: "keep"; readonly node: number }
+  /** Keeps a node from being marked as dead. Without `forMs`, ends that and any probation. Returns `MaintenanceReport`. */
+  | { readonly do: "maintenance"; readonly node: number; readonly forMs?: number }
   /** Changes the number of replicas of each slot. Returns `ReplicasReport`. */
   | { readonly do: "replicas"; readonly replicas: number }
   /** Returns `LeaderSitesReport`. */
@@ -156,9 +158,26 @@ export interface MovesReport {
   /** Groups that must split first, so that their replicas can be spread evenly. */
   readonly splitting: readonly string[];
   readonly leaving: readonly number[];
+  /** Absent if there are none. */
+  readonly notices?: readonly NodeNotice[];
   readonly missingBytes: number;
   /** An estimate for all moves together. */
   readonly msLeft: number;
+}
+
+/** What happens to the replicas of a node that is, was or will be down. */
+export interface NodeNotice {
+  readonly node: number;
+  readonly state: "silent" | "dead" | "maintenance" | "probation";
+  /** For people: when the replicas are replaced, or why they are not. */
+  readonly text: string;
+}
+
+export interface MaintenanceReport extends Changed {
+  readonly node: number;
+  /** The end of the maintenance, in milliseconds since 1970. Absent, like `wasDead`, if the command ended it. */
+  readonly untilMs?: number;
+  readonly wasDead?: boolean;
 }
 
 export interface CancelReport {
@@ -347,6 +366,8 @@ export interface ForgottenSync {
 export interface PendingReport {
   /** Descriptions for people. Empty if the cluster is fully replicated and at rest. */
   readonly pending: readonly string[];
+  /** Absent if there are none. */
+  readonly notices?: readonly NodeNotice[];
   /** As in `DoctorReport`. */
   readonly tolerableFailures: number;
 }

@@ -52,6 +52,7 @@ export function clusterOptions(
     replicas: config.defaultReplicaNum,
     groupsPerHeader: config.multiRaftFactor,
     minGroupsPerNode: config.minGroupsPerNode,
+    deadNodeAfterMs: config.deadNodeAfterMs,
     groupSplitBytes: config.groupSplitBytes,
     slotStrategy: { name: config.slotStrategy, slotCount: config.slotCount, salt: config.slotSalt },
     precision: config.timestampPrecision,

@@ -82,7 +82,11 @@ export class Readiness {
   problem(): string | undefined {
     if (this.#isStopping) return "this node is stopping";
     if (this.#serving === undefined) return this.#notFormed().message;
-    const { replicas } = this.#serving.cluster.localStatus();
+    const { cluster } = this.#serving;
+    // Replicas that are moving in or out serve no client. After a node has died, all others receive some at once.
+    const replicas = cluster
+      .localStatus()
+      .replicas.filter(({ group }) => cluster.metaState.table.plan(group)?.members.includes(cluster.self) !== false);
     const behind = replicas.filter(({ serves, stopped }) => !serves && stopped === "").map(({ name }) => name);
     return behind.length === 0
       ? undefined

@@ -6,6 +6,7 @@ import { expect, it } from "vitest";
 import { backingUp } from "../../../test/support/backing-up.ts";
 import { WriteCheck } from "../src/health/write-check.ts";
 import { HealthMetrics } from "../src/monitoring/health-metrics.ts";
+import { Readiness, type Serving } from "../src/readiness.ts";
 
 async function started(options: Partial<SimClusterOptions>) {
   const site = await backingUp(options);
@@ -208,4 +209,31 @@ it("a new cluster with five replicas in sites of 3 + 2 + 1 nodes moves them unti
   const { sites } = await status();
   expect(sites?.map(({ wouldStop }) => wouldStop)).toEqual([[], [], []]);
   expect(await nodes[0]?.scrape()).toContain('ringtide_site_dependent_groups{site="b"} 0');
+});
+
+it("a dead node is reported until it is replaced and removed, and the node that takes over stays ready", async () => {
+  const { cluster, process, nodes, ask, doctor, wait, addNode } = await started({
+    flags: { dead_node_after_ms: "1000" },
+  });
+  cluster.node(2).losePower();
+  await cluster.run(6000);
+  expect((await doctor()).texts["node-dead"]).toContain("node 3 is dead: there is no spare node");
+  expect(await nodes[0]?.scrape()).toContain('ringtide_member_dead{member="3"} 1');
+  await expect(ask({ do: "maintenance", node: 9, forMs: 1000 })).rejects.toMatchObject({ code: "NODE_UNKNOWN" });
+  await expect(ask({ do: "maintenance", node: 3, forMs: 1e10 })).rejects.toThrow("at most 30 days");
+
+  await addNode();
+  const added = cluster.node(3).node?.cluster;
+  const readiness = new Readiness(process.clock);
+  readiness.serves({ cluster: added } as Serving);
+  const isReceiving = (): boolean => added?.replica(dataGroup(1, 0))?.status().serves === false;
+  await cluster.runUntil(isReceiving, 30_000, "a replica is moving");
+  expect(readiness.problem()).toBeUndefined();
+  expect(await wait()).toBe(1);
+  const { texts } = await doctor();
+  expect(texts["node-dead"]).toBe("node 3 is dead: all its replicas have been replaced");
+  expect(texts).not.toHaveProperty("under-replicated");
+  await ask({ do: "remove", node: 3 });
+  await wait();
+  expect((await doctor()).texts).not.toHaveProperty("node-dead");
 });

@@ -130,6 +130,7 @@ const ORDERS: readonly OperatorCommand[] = [
   { do: "cancel" },
   { do: "remove", node: 99 },
   { do: "keep", node: 99 },
+  { do: "maintenance", node: 99 },
   { do: "replicas", replicas: 1 },
   { do: "undrain" },
   { do: "setLeaderSites", sites: [] },

@@ -162,6 +162,8 @@ it("shows the leader sites, and refuses a site without a node", async () => {
   expect(await ask(1, "leader-sites")).toMatchObject({ code: 0, out: "no leader sites are set: all nodes may lead\n" });
   expect((await ask(1, "leader-sites", "1.10,", "west")).err).toContain("no node is in the site '1.10': set location");
   expect(await json(1, "leader-sites", "--all")).toEqual({ sites: [], nodes: [1, 2, 3, 4], groupsElsewhere: [] });
+  expect((await ask(1, "maintenance", "2", "--for", "2h")).out).toContain("node 2 is in maintenance for 2.0 h");
+  expect(await json(1, "maintenance", "2", "--end")).toEqual({ node: 2, changed: true });
 });
 
 it("transfers leadership, and the new leader stays", async () => {

@@ -27,6 +27,19 @@ export interface NodeRecord extends MemberRecord {
   readonly isLost?: true;
   /** The node has been silent for so long that its replicas move to other nodes. It stays a member, and may return. */
   readonly isDead?: true;
+  /** The node is not marked as dead before this cluster time, at which the meta leader removes the field. */
+  readonly maintenanceUntilMs?: number;
+  readonly probation?: Probation;
+}
+
+/** How often a node has recently returned after being dead, and the cluster time until which rebalancing avoids it. */
+export interface Probation {
+  readonly returns: number;
+  readonly untilMs: number;
+}
+
+export function isOnProbation({ probation }: NodeRecord, nowMs: number): boolean {
+  return probation !== undefined && probation.returns > 1 && nowMs < probation.untilMs;
 }
 
 /** The settings that the nodes agree on when the cluster forms. Every member stores them in its data directory. */

@@ -65,6 +65,8 @@ export interface ClusterOptions {
   readonly minGroupsPerNode: number;
   /** All groups split when most of them have data files of more than this size. 0 disables that. */
   readonly groupSplitBytes: number;
+  /** The replicas of a node that is silent for this long move to other nodes. 0 disables that. */
+  readonly deadNodeAfterMs: number;
   readonly slotStrategy: SlotStrategy;
   readonly precision: Precision;
   readonly autoCreateSchema: boolean;

@@ -6,7 +6,7 @@ import type { Peers } from "../health/peers.ts";
 import type { MetaState } from "../meta/state.ts";
 
 interface LeadersParts {
-  readonly metaState: Pick<MetaState, "membersOf">;
+  readonly metaState: Pick<MetaState, "members" | "membersOf">;
   readonly replicas: Replicas;
   readonly peers: Peers;
   readonly fitness: Fitness;
@@ -78,9 +78,11 @@ export class Leaders {
     return asked === "weak" && this.membersOf(group).length === 1 ? "mid" : asked;
   }
 
-  /** False for a peer that has stopped sending heartbeats. A peer that never sent one counts as alive. */
+  /** False for a peer that has stopped sending heartbeats. A peer that never sent one counts as alive, unless it is dead. */
   isAlive(node: NodeId): boolean {
-    return this.#parts.peers.isAlive(node);
+    const { peers, metaState } = this.#parts;
+    const isNeverHeard = peers.proofOf(node) === undefined && peers.silentMs(node) > 0;
+    return peers.isAlive(node) && !(isNeverHeard && metaState.members.some(({ id, isDead }) => id === node && isDead));
   }
 
   /** See `Peers.silentMs`. */

@@ -77,6 +77,11 @@ export class ClusterTime {
     return this.#shownOffsetMs === undefined ? clock.wallMs() : clock.monotonicMs() + this.#shownOffsetMs;
   }
 
+  /** Like `nowMs` in whole milliseconds, but undefined while only this node's own clock is known. */
+  get majorityMs(): number | undefined {
+    return this.#shownOffsetMs === undefined ? undefined : Math.floor(this.nowMs);
+  }
+
   /** The current time plus `aheadMs`, in ticks of the cluster's precision. */
   nowTicks(aheadMs = 0): bigint {
     return ticksOf(this.nowMs + aheadMs, this.#parts.precision);

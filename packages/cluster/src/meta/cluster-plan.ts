@@ -139,11 +139,28 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
       case "addNode":
         return this.#add(command);
       case "removeNode":
-        return this.#remove(command.node);
+        return this.#remove(command);
       case "keepNode":
         return this.#change(command.node, ({ isLeaving, ...node }) => (isLeaving && !node.isLost ? node : undefined));
       case "markLost":
         return this.#change(command.node, (node) => (node.isLost ? undefined : { ...node, isLost: true }));
+      case "markDead":
+        return this.#change(command.node, (node) =>
+          node.isDead || node.maintenanceUntilMs !== undefined || this.#isPaused
+            ? undefined
+            : { ...node, isDead: true },
+        );
+      case "markAlive":
+        return this.#change(command.node, ({ isDead, ...node }) =>
+          isDead ? { ...node, probation: { returns: command.returns, untilMs: command.untilMs } } : undefined,
+        );
+      case "beginMaintenance":
+        return this.#change(command.node, ({ isDead: _, ...node }) => ({
+          ...node,
+          maintenanceUntilMs: command.untilMs,
+        }));
+      case "endMaintenance":
+        return this.#endMaintenance(command.node, command.ifUntilMs);
       case "forgetNode":
         return this.#forget(command.node);
       case "setAddresses":
@@ -216,18 +233,26 @@ export class ClusterPlan implements MetaPart<PlanCommand, StoredPlan> {
     return DONE;
   }
 
-  #remove(id: NodeId): ApplyOutcome {
+  #endMaintenance(id: NodeId, ifUntilMs: number | undefined): ApplyOutcome {
+    return this.#change(id, ({ maintenanceUntilMs, ...node }) => {
+      if (ifUntilMs !== undefined) return maintenanceUntilMs === ifUntilMs ? node : undefined;
+      const { probation, ...cleared } = node;
+      return maintenanceUntilMs === undefined && probation === undefined ? undefined : cleared;
+    });
+  }
+
+  #remove({ node: id, isConcurrent }: Extract<PlanCommand, { kind: "removeNode" }>): ApplyOutcome {
     const node = this.#nodes.get(id);
     if (node === undefined) return unknownNode(id);
     if (node.isLeaving) return NOTHING;
     const leaving = this.nodes.find((other) => other.isLeaving);
-    if (leaving !== undefined)
+    if (leaving !== undefined && !isConcurrent)
       return {
         ok: false,
         code: "MOVE_PENDING",
         message: `node ${leaving.id} is being removed: wait until that is done`,
       };
-    const left = this.#nodes.size - 1;
+    const left = this.nodes.filter(({ isLeaving }) => !isLeaving).length - 1;
     if (left < this.#replicas)
       return {
         ok: false,

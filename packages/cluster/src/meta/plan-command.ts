@@ -1,6 +1,6 @@
 import type { GroupNumber, NodeId } from "@ringtide/common";
 import type { SlotRun } from "@ringtide/engine";
-import type { NodeAddresses, NodeRecord } from "../base/members.ts";
+import type { NodeAddresses, NodeRecord, Probation } from "../base/members.ts";
 import type { CommandFields } from "./part.ts";
 
 /** A node's addresses and location, as the node itself reports them. */
@@ -10,12 +10,19 @@ export type NodePlace = Pick<NodeRecord, "addresses" | "location">;
 export type PlanCommand =
   /** Idempotent. The outcome's `affected` is the node's id. `replaces` names a node whose data directory is lost. */
   | (NodePlace & { readonly kind: "addNode"; readonly uuid: string; readonly replaces?: NodeId })
-  /** Starts removing a node. Its replicas move away first. */
-  | { readonly kind: "removeNode"; readonly node: NodeId }
+  /** Starts removing a node. Its replicas move away first. Without `isConcurrent`, no other node may be leaving. */
+  | { readonly kind: "removeNode"; readonly node: NodeId; readonly isConcurrent?: true }
   /** Cancels a removal. Replicas that have already moved stay where they are. */
   | { readonly kind: "keepNode"; readonly node: NodeId }
   /** Records that a node is fenced. Its replicas move away, but it stays a member until it is removed or replaced. */
   | { readonly kind: "markLost"; readonly node: NodeId }
+  /** Does nothing in maintenance or while moves are paused, which may have begun after the leader's decision. */
+  | { readonly kind: "markDead"; readonly node: NodeId }
+  | (Probation & { readonly kind: "markAlive"; readonly node: NodeId })
+  /** Also clears the mark of a dead node. */
+  | { readonly kind: "beginMaintenance"; readonly node: NodeId; readonly untilMs: number }
+  /** With `ifUntilMs`, it ends only that maintenance, and not an extension. Without, it also ends a probation. */
+  | { readonly kind: "endMaintenance"; readonly node: NodeId; readonly ifUntilMs?: number }
   /** Completes a removal, once no group has a replica on the node. */
   | { readonly kind: "forgetNode"; readonly node: NodeId }
   | (NodePlace & { readonly kind: "setAddresses"; readonly node: NodeId })
@@ -53,6 +60,7 @@ export const MAX_PARTS = 64;
 
 export function readPlanCommand(fields: CommandFields): PlanCommand | undefined {
   const { kind, node, group, uuid, replaces, home, replicas, isPaused, parts, ifGroups, index } = fields;
+  const { returns, untilMs, ifUntilMs } = fields;
   const where = nodePlaceOf(fields);
   switch (kind) {
     case "addNode":
@@ -60,6 +68,14 @@ export function readPlanCommand(fields: CommandFields): PlanCommand | undefined 
       if (replaces === undefined) return { kind, uuid, ...where };
       return isId(replaces) ? { kind, uuid, ...where, replaces } : undefined;
     case "removeNode":
+      return isId(node) ? { kind, node, ...(fields["isConcurrent"] === true && { isConcurrent: true }) } : undefined;
+    case "markAlive":
+      return isId(node) && isId(returns) && isId(untilMs) ? { kind, node, returns, untilMs } : undefined;
+    case "beginMaintenance":
+      return isId(node) && isId(untilMs) ? { kind, node, untilMs } : undefined;
+    case "endMaintenance":
+      return isId(node) ? { kind, node, ...(isId(ifUntilMs) && { ifUntilMs }) } : undefined;
+    case "markDead":
     case "keepNode":
     case "markLost":
     case "forgetNode":

@@ -81,10 +81,6 @@ export class Membership {
     return this.#state?.isInLeaderSite(node) ?? true;
   }
 
-  get ids(): readonly NodeId[] {
-    return this.list.map(({ id }) => id);
-  }
-
   get others(): readonly NodeId[] {
     return this.list.flatMap(({ id, isLost }) => (id === this.self || isLost ? [] : [id]));
   }

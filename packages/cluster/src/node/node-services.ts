@@ -9,6 +9,7 @@ import type { IdentityFile } from "../formation/identity.ts";
 import { ownFenceError, recordOwnFence } from "../formation/own-fence.ts";
 import { Replicas } from "../group/replicas.ts";
 import { TurnQueue } from "../group/turn-queue.ts";
+import { Absences } from "../health/absences.ts";
 import { ClusterTime } from "../health/cluster-time.ts";
 import type { DiskWatch, SyncWatch } from "../health/disk-watch.ts";
 import { ExportPrograms } from "../health/export-programs.ts";
@@ -53,10 +54,14 @@ export function createServices(
     heldVersion: () => options.heldVersion,
   });
   const peers = new Peers({ ...options, ...ports, self });
+  // If dead nodes with unknown clocks counted, the slowest of the remaining clocks could decide the time alone.
+  const clocks = (): readonly NodeId[] =>
+    membership.list.flatMap(({ id, isDead }) => (isDead && id !== self && peers.proofOf(id) === undefined ? [] : [id]));
+  const absences = new Absences({ self, options, peers, clock: ports.clock, members: () => membership.list });
   const fitness = new Fitness(self, peers);
   const replicas = new Replicas(self, peers);
   const metaVoters = (): readonly NodeId[] => replicas.metaVoters;
-  const time = new ClusterTime({ ...options, ...ports, self, members: () => membership.ids, metaVoters });
+  const time = new ClusterTime({ ...options, ...ports, self, members: clocks, metaVoters });
   const series = new NodeSeries({ ...ports, self, options, peers, replicas });
   const onRemoved = removal(options, identity, replicas);
   const transport = new Transport({
@@ -93,6 +98,7 @@ export function createServices(
   const senderTroubles = new SenderTroubles();
   return {
     onRemoved,
+    absences,
     ...{ membership, health, time, peers, fitness, replicas, series, transport, files, turns },
     ...{ sourceContacts, senderTroubles, exportPrograms: new ExportPrograms(ports.clock) },
   };

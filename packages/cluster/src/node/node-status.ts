@@ -95,9 +95,11 @@ export class NodeStatuses {
   /** The status is undefined for a member that does not respond within 1 s. */
   async all(only?: readonly NodeId[]): Promise<ReadonlyMap<NodeId, NodeStatus | undefined>> {
     const { self, options } = this.#start;
-    const { membership, transport } = this.#services;
+    const { membership, transport, absences } = this.#services;
     const asked = membership.list.filter(({ id }) => only?.includes(id) !== false);
-    const answers = asked.map(async ({ id }): Promise<[NodeId, NodeStatus | undefined]> => {
+    const answers = asked.map(async ({ id, isDead }): Promise<[NodeId, NodeStatus | undefined]> => {
+      // A node may stay dead for weeks, and would delay every caller by the timeout.
+      if (isDead && absences.isSilent(id)) return [id, undefined];
       return [id, id === self ? this.own() : await askStatus(transport, id, options.ports.logger)];
     });
     return new Map(await Promise.all(answers));
@@ -109,7 +111,7 @@ export class NodeStatuses {
 
   /** The history is undefined for a member that does not respond within 1 s, or runs 0.3 or earlier. */
   async histories(): Promise<ReadonlyMap<NodeId, ReceivedHistory | undefined>> {
-    const members = this.#services.membership.list.filter(({ isLost }) => isLost !== true);
+    const members = this.#services.membership.list.filter(({ isLost, isDead }) => !(isLost || isDead));
     return new Map(await Promise.all(members.map(async ({ id }) => [id, await this.#historyOf(id)] as const)));
   }
 

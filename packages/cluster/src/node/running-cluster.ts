@@ -19,6 +19,7 @@ import { committedMembers } from "../group/read-barrier.ts";
 import type { Replicas } from "../group/replicas.ts";
 import type { BackupLinks } from "../hard-links/backup-links.ts";
 import type { RangeLinks } from "../hard-links/range-links.ts";
+import type { Absences } from "../health/absences.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { ExportPrograms } from "../health/export-programs.ts";
 import { isIsolated } from "../health/isolation.ts";
@@ -105,7 +106,7 @@ export class RunningCluster implements ClusterFront {
     const { options, self, identity, kv, log } = start;
     const { state } = meta;
     const { disk, clock, logger, metrics, compute, random } = options.ports;
-    const { time, peers, transport, files, replicas, membership, fitness, health } = services;
+    const { time, peers, transport, files, replicas, membership, fitness, health, absences } = services;
     this.#start = start;
     this.#services = services;
     this.#replicas = replicas;
@@ -162,7 +163,9 @@ export class RunningCluster implements ClusterFront {
     const jobs = { kv, log, compute, random, dataDirectory, fileRepair, repairRate, reports };
     this.jobs = new Jobs({ ...repair, ...jobs, compareSoon: () => this.compareSoon() });
     this.#states = new StateWatch({ ...repair, reports, comparison: this.comparison });
-    this.#tasks.push(...leaderTasks({ ...common, peers, time, proofOf: (id) => this.#versionsOf(id), statuses }));
+    this.#tasks.push(
+      ...leaderTasks({ ...common, peers, absences, time, proofOf: (id) => this.#versionsOf(id), statuses }),
+    );
     this.#ticker = this.#createTicker();
   }
 
@@ -260,6 +263,10 @@ export class RunningCluster implements ClusterFront {
     return cluster;
   }
 
+  get absences(): Absences {
+    return this.#services.absences;
+  }
+
   get sourceContacts(): SourceContacts {
     return this.#services.sourceContacts;
   }
@@ -330,6 +337,7 @@ export class RunningCluster implements ClusterFront {
     if (nowMs < this.#nextQuietMs && this.#replicas.areQuiet) return;
     this.#nextQuietMs = nowMs + QUIET_INTERVAL_MS;
     this.time.tick();
+    this.absences.tick();
     this.metaFreshness.tick();
     this.expiry.tick();
     this.#services.series.tick((device) => this.metaState.storageGroupOf(device));

@@ -4,9 +4,9 @@ import { type NodeStatus, replicaIn } from "../base/status.ts";
 import { type Placement, placeReplicas } from "./place-replicas.ts";
 import { type PlannedCluster, placementInput } from "./placement-input.ts";
 
-/** Whether the group is moving to a leaving or lost node. Such a move may never finish, and must be redirected. */
-export function isStuck({ wanted = [] }: DataGroupPlan, nodes: readonly NodeRecord[]): boolean {
-  return nodes.some(({ id, isLeaving, isLost }) => (isLeaving === true || isLost === true) && wanted.includes(id));
+/** Whether the group is moving to a leaving, lost or dead node. Such a move may never finish, and must be redirected. */
+function isStuck({ wanted = [] }: DataGroupPlan, nodes: readonly NodeRecord[]): boolean {
+  return nodes.some(({ id, isLeaving, isLost, isDead }) => (isLeaving || isLost || isDead) && wanted.includes(id));
 }
 
 /** Returns the members and the preferred leader that each group has in a balanced cluster. */

@@ -3,10 +3,12 @@ import type { ClusterOptions } from "../base/options.ts";
 import type { ProofOfLife } from "../base/proof-of-life.ts";
 import type { NodeStatus } from "../base/status.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
+import type { Absences } from "../health/absences.ts";
 import type { ClusterTime } from "../health/cluster-time.ts";
 import type { Peers } from "../health/peers.ts";
 import type { MetaState } from "../meta/state.ts";
 import { AssignQueriesTask } from "./assign-queries-task.ts";
+import { DeadNodeTask } from "./dead-node-task.ts";
 import { DropTask } from "./drop-task.ts";
 import { ForgetExportsTask } from "./forget-exports-task.ts";
 import { PlacementTask } from "./placement-task.ts";
@@ -23,6 +25,7 @@ interface LeaderTasksParts {
   readonly self: NodeId;
   readonly options: ClusterOptions;
   readonly peers: Peers;
+  readonly absences: Absences;
   readonly state: MetaState;
   readonly coordinator: Coordinator;
   readonly proofOf: (member: NodeId) => ProofOfLife | undefined;
@@ -36,9 +39,14 @@ export function leaderTasks(parts: LeaderTasksParts): readonly LeaderTask[] {
   const { options, proofOf } = parts;
   return [
     new AssignQueriesTask(parts),
+    new DeadNodeTask(parts),
     new DropTask(parts),
     new ForgetExportsTask(parts),
-    new PlacementTask({ ...parts, minGroupsPerNode: options.minGroupsPerNode }),
+    new PlacementTask({
+      ...parts,
+      minGroupsPerNode: options.minGroupsPerNode,
+      diskLevelOf: (node) => proofOf(node)?.diskLevel,
+    }),
     new SizeSplitTask({ ...parts, groupSplitBytes: options.minGroupsPerNode === 0 ? 0 : options.groupSplitBytes }),
     new VersionTask({
       ...parts,

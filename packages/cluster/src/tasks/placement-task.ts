@@ -1,36 +1,41 @@
-import { asRingtideError, type Clock, knows, type Logger, type NodeId } from "@ringtide/common";
-import { areSame, type DataGroupPlan, holdersOf } from "../base/members.ts";
+import { asRingtideError, type Clock, groupName, knows, type Logger, type NodeId } from "@ringtide/common";
+import { areSame, type DataGroupPlan, holdersOf, isOnProbation, type NodeRecord } from "../base/members.ts";
 import { type NodeStatus, replicaIn } from "../base/status.ts";
 import { Unchanged } from "../base/unchanged.ts";
 import type { Coordinator } from "../coordinator/coordinator.ts";
+import type { Absences } from "../health/absences.ts";
+import type { ClusterTime } from "../health/cluster-time.ts";
 import { MAX_PARTS } from "../meta/plan-command.ts";
 import type { MetaState } from "../meta/state.ts";
-import { duePlacements, isStuck } from "./due-placements.ts";
-import type { Placement } from "./place-replicas.ts";
+import { duePlacements } from "./due-placements.ts";
 import { plannedCluster } from "./placement-input.ts";
+import { type DueMove, hasMajority, scheduleMoves } from "./schedule-moves.ts";
 
 interface PlacementTaskParts {
   readonly state: MetaState;
   readonly coordinator: Pick<Coordinator, "writeMeta">;
   /** Returns each member's status, or undefined for one that does not respond. */
   readonly statuses: () => Promise<ReadonlyMap<NodeId, NodeStatus | undefined>>;
+  readonly absences: Pick<Absences, "isSilent" | "areTooManySilent">;
+  readonly diskLevelOf: (node: NodeId) => number | undefined;
+  readonly time: Pick<ClusterTime, "nowMs">;
   readonly minGroupsPerNode: number;
   readonly clock: Clock;
   readonly logger: Logger;
 }
 
 const INTERVAL_MS = 1000;
+/** Planning asks every node and takes CPU time, so it is rare while only the sizes of the groups change. */
+const IDLE_INTERVAL_MS = 60_000;
 /** Nodes that join within this time are planned together. */
 const SETTLE_MS = 2000;
 /** Replicas move when all groups have split, or when none has split for this long. */
 const LONGEST_SPLIT_MS = 60_000;
 /** A split creates enough groups for this many times the nodes, because a split on every join would stall writes. */
 const GROWTH = 1.5;
-/** The most groups that move concurrently. */
-export const MAX_MOVES = 2;
 
 /**
- * Plans where the replicas of the data groups should be, and starts a few moves at a time. Runs on the meta leader. A
+ * Plans where the replicas of the data groups should be, and starts the moves. Runs on the meta leader. A
  * new leader continues from the current plan.
  */
 export class PlacementTask {
@@ -38,6 +43,8 @@ export class PlacementTask {
   #nextMs = 0;
   #running = false;
   #nodes = "";
+  /** The inputs of the last round, if only a change of them can make another round useful. */
+  #idle: { readonly inputs: string; readonly untilMs: number } | undefined;
   #changedMs = Number.NEGATIVE_INFINITY;
   /** Tracks how long the number of pending splits has been unchanged. */
   readonly #splits: Unchanged;
@@ -52,8 +59,14 @@ export class PlacementTask {
     const nowMs = clock.monotonicMs();
     if (this.#running || nowMs < this.#nextMs || !this.#isSettled(nowMs)) return;
     this.#nextMs = nowMs + INTERVAL_MS;
+    const inputs = this.#inputs();
+    if (inputs === this.#idle?.inputs && nowMs < this.#idle.untilMs) return;
+    this.#idle = undefined;
     this.#running = true;
     this.#round()
+      .then((next) => {
+        if (next === "idle") this.#idle = { inputs, untilMs: nowMs + IDLE_INTERVAL_MS };
+      })
       .catch((error: unknown) => {
         const { code, message } = asRingtideError(error);
         logger.warn("replica placement failed; retrying", { code, reason: message });
@@ -74,25 +87,72 @@ export class PlacementTask {
     return nowMs - this.#changedMs >= SETTLE_MS;
   }
 
-  async #round(): Promise<void> {
-    const { state } = this.#parts;
-    if (!knows(state, "plan") || this.#waitsForSplits() || state.plan.isPaused) return;
-    const parts = partsNeeded(state, this.#parts.minGroupsPerNode);
-    if (parts > 1) {
-      await this.#parts.coordinator.writeMeta(undefined, { kind: "splitGroups", parts });
-      return;
-    }
-    if (this.#moving() >= MAX_MOVES || isEverywhere(state)) return;
+  /** The plan, and what the heartbeats say about the nodes. */
+  #inputs(): string {
+    const { state, absences, diskLevelOf, time } = this.#parts;
+    const { plan, table, clusterVersion } = state;
+    const nodes = plan.nodes.map((node) => [
+      node,
+      absences.isSilent(node.id),
+      diskLevelOf(node.id),
+      isOnProbation(node, time.nowMs),
+    ]);
+    return JSON.stringify([clusterVersion, plan.replicas, plan.isPaused, plan.leaderSites, nodes, table.groups]);
+  }
+
+  /** Returns "poll" while it waits for something that only the statuses show, such as the cleaning after a split. */
+  async #round(): Promise<"idle" | "poll"> {
+    const { state, coordinator, absences } = this.#parts;
+    const { plan } = state;
+    const waitsForSplits = this.#waitsForSplits();
+    if (!knows(state, "plan") || plan.isPaused) return "idle";
+    if (await this.#revertAbandonedMove()) return "poll";
+    const hasDeadReplicas = plan.nodes.some(({ id, isDead }) => isDead && plan.isUsed(id));
+    if (!hasDeadReplicas && (waitsForSplits || (await this.#splitIfNeeded()))) return "poll";
+    if (isEverywhere(state)) return "idle";
     const statuses = await this.#parts.statuses();
     // The plan may have changed during the status requests.
-    const { plan, table } = state;
-    if (plan.isPaused) return;
-    let free = MAX_MOVES - this.#moving();
-    for (const { group, home, members: wanted } of this.#due(statuses)) {
-      const isMove = !areSame(wanted, table.plan(group)?.members ?? []);
-      if (isMove && free-- <= 0) continue;
-      await this.#parts.coordinator.writeMeta(undefined, { kind: "moveGroup", group, home, wanted });
+    if (state.plan.isPaused) return "poll";
+    const due = this.#due(statuses);
+    // Recovery goes before splits, but a dead node that cannot be replaced must not prevent them.
+    const recovery = due.filter((move) => this.#dropped(move).some(({ isDead }) => isDead));
+    if (recovery.length === 0 && (await this.#splitIfNeeded())) return "poll";
+    const ready = (waitsForSplits ? recovery : due).filter(({ plan: group }) => isReadyToMove(group, statuses));
+    const starting = scheduleMoves(ready, state.table.groups, statuses);
+    for (const { group, home, members: wanted } of starting)
+      await coordinator.writeMeta(undefined, { kind: "moveGroup", group, home, wanted });
+    const isIncomplete = Array.from(statuses).some(([id, status]) =>
+      status === undefined
+        ? !absences.isSilent(id) && plan.nodes.some((node) => node.id === id && !node.isLost)
+        : status.replicas.some(({ filesToClean }) => filesToClean !== undefined),
+    );
+    return isIncomplete || starting.length > 0 || ready.length < due.length ? "poll" : "idle";
+  }
+
+  async #splitIfNeeded(): Promise<boolean> {
+    const { state, coordinator, minGroupsPerNode } = this.#parts;
+    const parts = partsNeeded(state, minGroupsPerNode);
+    if (parts > 1) await coordinator.writeMeta(undefined, { kind: "splitGroups", parts });
+    return parts > 1;
+  }
+
+  /**
+   * Reverts a move whose targets are all dead, so that the group is planned again from the replicas that it has. A target
+   * that is only silent keeps its move, because it resumes the transfer after a restart.
+   */
+  async #revertAbandonedMove(): Promise<boolean> {
+    const { state, coordinator, logger } = this.#parts;
+    const dead = new Set(state.members.filter(({ isDead }) => isDead).map(({ id }) => id));
+    for (const { group, home: planned, members, wanted = [] } of state.table.groups) {
+      const targets = wanted.filter((id) => !members.includes(id));
+      if (targets.length === 0 || !targets.every((id) => dead.has(id))) continue;
+      const home = [planned, ...members].find((id) => members.includes(id) && !dead.has(id));
+      if (home === undefined) continue;
+      await coordinator.writeMeta(undefined, { kind: "moveGroup", group, home, wanted: members });
+      logger.warn("move reverted, because its target is dead", { group: groupName(group), targets });
+      return true;
     }
+    return false;
   }
 
   #waitsForSplits(): boolean {
@@ -101,17 +161,39 @@ export class PlacementTask {
     return this.#splits.forMs(splits) < LONGEST_SPLIT_MS && splits > 0;
   }
 
-  /** The number of moving groups, except those whose move is stuck. */
-  #moving(): number {
-    const { plan, table } = this.#parts.state;
-    return table.groups.filter((group) => group.wanted !== undefined && !isStuck(group, plan.nodes)).length;
+  #due(statuses: ReadonlyMap<NodeId, NodeStatus | undefined>): readonly DueMove[] {
+    const { state } = this.#parts;
+    return duePlacements(plannedCluster(state), statuses)
+      .map((placement) => ({ placement, plan: state.table.plan(placement.group) as DataGroupPlan }))
+      .filter((move) => !this.#isPostponed(move));
   }
 
-  #due(statuses: ReadonlyMap<NodeId, NodeStatus | undefined>): readonly Placement[] {
-    const { table } = this.#parts.state;
-    const due = duePlacements(plannedCluster(this.#parts.state), statuses);
-    return due.filter(({ group }) => table.plan(group)?.parts === undefined && mayMove(table.plan(group), statuses));
+  /** The nodes that the move takes out of the group. */
+  #dropped({ plan, placement }: DueMove): readonly NodeRecord[] {
+    const dropped = holdersOf(plan).filter((id) => !placement.members.includes(id));
+    return this.#parts.state.members.filter(({ id }) => dropped.includes(id));
   }
+
+  /** Only automatic moves are postponed, and not those for a removal or a new replication factor. */
+  #isPostponed(move: DueMove): boolean {
+    const { state, absences, time } = this.#parts;
+    const before = move.plan.members;
+    const after = move.placement.members;
+    const dropped = this.#dropped(move);
+    const isOrdered = before.length !== after.length || dropped.some(({ isLeaving, isLost }) => isLeaving || isLost);
+    if (isOrdered || areSame(before, after)) return false;
+    if (absences.areTooManySilent) return true;
+    // A replica on an unreliable node is better than one on a dead node.
+    if (dropped.some(({ isDead }) => isDead)) return false;
+    const added = state.members.filter(({ id }) => after.includes(id) && !before.includes(id));
+    return added.some((node) => isOnProbation(node, time.nowMs));
+  }
+}
+
+/** A running move is redirected even without a majority, so that its target can be removed. */
+function isReadyToMove(plan: DataGroupPlan, statuses: ReadonlyMap<NodeId, NodeStatus | undefined>): boolean {
+  if (plan.parts !== undefined || !mayMove(plan, statuses)) return false;
+  return plan.wanted !== undefined || hasMajority(plan, statuses);
 }
 
 /**
@@ -120,7 +202,7 @@ export class PlacementTask {
  */
 export function partsNeeded({ plan, table, formation }: MetaState, minGroupsPerNode: number): number {
   if (table.groups.some(({ wanted, parts }) => (wanted ?? parts) !== undefined)) return 1;
-  const nodes = plan.nodes.filter(({ isLeaving }) => isLeaving !== true).length;
+  const nodes = plan.nodes.filter(({ isLeaving, isDead }) => !(isLeaving || isDead)).length;
   // A restored cluster may begin with fewer groups than nodes.
   if (nodes <= Math.min(formation.members.length, table.groups.length)) return 1;
   // Groups with a single slot cannot split.

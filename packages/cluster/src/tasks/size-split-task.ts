@@ -92,7 +92,8 @@ function hasSharedFiles({ table }: MetaState, statuses: Statuses): boolean {
 function obstacleOf({ plan, table }: MetaState, statuses: Statuses): string | undefined {
   if (plan.isPaused) return "moves are paused";
   if (table.slots.length < 2 * table.groups.length) return "the groups have too few slots";
-  for (const { id } of plan.nodes) {
+  for (const { id, isDead } of plan.nodes) {
+    if (isDead && !plan.isUsed(id)) continue;
     const status = statuses.get(id);
     if (status === undefined) return `node ${id} does not respond`;
     if (status.diskLevel > 0) return `disk space is low on node ${id}`;

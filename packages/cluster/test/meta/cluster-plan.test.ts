@@ -27,11 +27,27 @@ it("admits a node once, however often it asks, and no other node at its address"
   expect(cluster.nodes.map(({ id }) => id)).toEqual([1, 2, 3, 4]);
 });
 
-it("removes one node at a time, and keeps enough for all replicas", () => {
+it("marks no node as dead in maintenance or during a pause, and a late expiry does not end an extension", () => {
+  const cluster = plan(5, 3);
+  const mark = { kind: "markDead", node: 2 } as const;
+  for (const untilMs of [100, 200]) cluster.execute({ kind: "beginMaintenance", node: 2, untilMs });
+  cluster.execute({ kind: "endMaintenance", node: 2, ifUntilMs: 100 });
+  expect(cluster.execute(mark)).toMatchObject({ affected: 0 });
+  cluster.execute({ kind: "endMaintenance", node: 2, ifUntilMs: 200 });
+  expect(cluster.execute(mark)).toMatchObject({ affected: 1 });
+  cluster.execute({ kind: "pauseMoves", isPaused: true });
+  expect(cluster.execute({ ...mark, node: 3 })).toMatchObject({ affected: 0 });
+});
+
+it("removes several nodes only with the newer command, and keeps enough for all replicas", () => {
   const cluster = plan(5, 3);
   expect(cluster.execute({ kind: "removeNode", node: 2 })).toEqual({ ok: true, affected: 1 });
   expect(cluster.execute({ kind: "removeNode", node: 2 })).toEqual({ ok: true, affected: 0 });
   expect(cluster.execute({ kind: "removeNode", node: 3 })).toMatchObject({ code: "MOVE_PENDING" });
+  expect(cluster.execute({ kind: "removeNode", node: 3, isConcurrent: true })).toEqual({ ok: true, affected: 1 });
+  expect(cluster.execute({ kind: "removeNode", node: 4, isConcurrent: true })).toMatchObject({
+    code: "CLUSTER_TOO_SMALL",
+  });
   expect(plan(3, 3).execute({ kind: "removeNode", node: 1 })).toMatchObject({ code: "CLUSTER_TOO_SMALL" });
 });
 

@@ -27,6 +27,7 @@ export function nodeOptions(
     replicas: Math.min(3, seeds.length),
     groupsPerHeader: 1,
     minGroupsPerNode: 4,
+    deadNodeAfterMs: 600_000,
     groupSplitBytes: 64 * 1024 ** 3,
     slotStrategy: { name: "device-hash", slotCount: 10_000, salt: 2333 },
     precision: "ms",

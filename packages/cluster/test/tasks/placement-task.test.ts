@@ -59,22 +59,20 @@ function taskOf(
         nodes.map((id) => [id, { diskLevel: diskLevel(id), replicas: replicas(id) } as unknown as NodeStatus]),
       );
     },
+    absences: { isSilent: (node) => !nodes.includes(node), areTooManySilent: false },
+    diskLevelOf: diskLevel,
+    time: { nowMs: 0 },
     minGroupsPerNode,
     clock,
     logger: nullLogger,
   });
 }
 
-it("the status of nodes is requested only while a replica could move", () => {
+it("the status of nodes is requested only while a replica could move", async () => {
   const plan = planOf(3);
-  let asked = 0;
-  const tick = (nodes: readonly number[]) =>
-    taskOf(plan, nodes, undefined, 1, undefined, undefined, () => void asked++).tick();
-  tick([1, 2, 3]);
-  expect(asked).toBe(0);
+  expect(await runnerOf(plan, [1, 2, 3], 1)(1)).toBe(0);
   plan.execute({ kind: "addNode", uuid: "uuid 4", addresses: addresses(4) });
-  tick([1, 2, 3, 4]);
-  expect(asked).toBe(1);
+  expect(await runnerOf(plan, [1, 2, 3, 4], 1)(1)).toBe(1);
 });
 
 it("a group that moves to a node which is lost meanwhile moves to another node", async () => {
@@ -227,4 +225,59 @@ it("a group that has split moves off full disks although its files are not clean
     }
     expect(plan.table.groups.some(({ wanted }) => wanted?.includes(4))).toBe(diskLevel > 0);
   }
+});
+
+/** Returns a function that runs a task for some seconds, and returns how often it has planned in that time. */
+function runnerOf(
+  plan: ClusterPlan,
+  nodes: readonly number[],
+  minGroupsPerNode: number,
+  replicas?: () => readonly unknown[],
+) {
+  const seen = { ms: 0, rounds: 0 };
+  const clock = { ...systemClock, monotonicMs: () => seen.ms };
+  const task = taskOf(plan, nodes, replicas, minGroupsPerNode, clock, undefined, () => void seen.rounds++);
+  return async (seconds: number): Promise<number> => {
+    seen.rounds = 0;
+    for (let i = 0; i < seconds; i++, seen.ms += 1000) {
+      task.tick();
+      await new Promise((done) => setImmediate(done));
+    }
+    return seen.rounds;
+  };
+}
+
+it("plans once a minute, and at once when a node returns or the files of a split are clean", async () => {
+  const plan = planOf();
+  plan.execute({ kind: "splitGroups", parts: 2 });
+  for (const { group } of plan.table.groups) plan.execute({ kind: "groupSplit", group, index: 10 });
+  plan.execute({ kind: "addNode", uuid: "uuid 4", addresses: addresses(4) });
+  const up = [1, 2, 3];
+  let filesToClean: number | undefined;
+  const run = runnerOf(plan, up, 0, () =>
+    plan.table.groups.map(({ group }) => ({ group, stopped: "", epoch: 10, filesToClean })),
+  );
+  expect(await run(125)).toBe(3);
+  up.push(4);
+  filesToClean = 1;
+  expect(await run(3)).toBe(3);
+  expect(plan.isUsed(4)).toBe(false);
+  filesToClean = undefined;
+  await run(1);
+  expect(plan.isUsed(4)).toBe(true);
+});
+
+it("the replicas of a dead node are replaced before groups split for new nodes", async () => {
+  const plan = planOf();
+  plan.execute({ kind: "markDead", node: 3 });
+  for (const id of [4, 5]) plan.execute({ kind: "addNode", uuid: `uuid ${id}`, addresses: addresses(id) });
+  const run = runnerOf(plan, [1, 2, 4, 5], 4);
+  for (let round = 0; round < 3 && plan.isUsed(3); round++) {
+    await run(1);
+    expect(plan.table.splitting).toEqual([]);
+    for (const { group, wanted } of plan.table.groups)
+      if (wanted) plan.execute({ kind: "groupMoved", group, members: wanted });
+  }
+  await run(1);
+  expect(plan.table.splitting).toHaveLength(3);
 });

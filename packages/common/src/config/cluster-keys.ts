@@ -203,6 +203,14 @@ export const CLUSTER_KEYS = {
     unit: "bytes",
     help: "When the data files of most groups are larger than this, all groups split in two, up to 64 replicas per node. A split rewrites all data files, and groups never merge. Use the same value on all nodes. 0: groups do not split by size.",
   }),
+  dead_node_after_ms: integer(
+    600_000,
+    { min: 0, max: ANY_DELAY.max },
+    {
+      unit: "ms",
+      help: "A node that a majority has not heard for this long is marked as dead, and its replicas move to other nodes. Choose more than a reboot takes, and use the same value on all nodes. 0: never.",
+    },
+  ),
   wait_for_slow_node: boolean(true, {
     reserved: "followers are never skipped",
     help: "A slow follower receives every entry, at its own rate. Commits do not wait for it.",

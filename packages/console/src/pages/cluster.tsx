@@ -77,9 +77,16 @@ function Nodes({ cluster, atMs }: { readonly cluster: ConsoleCluster; readonly a
     },
     {
       title: "State",
-      cell: ({ state, silentMs, isSilentLonger }) => (
+      cell: ({ node, state, silentMs, isSilentLonger }) => (
         <>
           <Badge tone={TONES[state]}>{state}</Badge>
+          {cluster.moves.notices
+            ?.filter((notice) => notice.node === node && notice.state !== "silent")
+            .map((notice) => (
+              <small key={notice.state}>
+                <Badge tone={notice.state === "dead" ? "bad" : "warning"}>{notice.state}</Badge>
+              </small>
+            ))}
           {silentMs !== undefined && (
             <small>
               since {isSilentLonger && "before "}

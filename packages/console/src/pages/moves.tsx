@@ -51,9 +51,9 @@ const COLUMNS: readonly TableColumn<Move>[] = [
 /** Shows nothing while there is nothing to say. */
 export function Moves({ report }: { readonly report: MovesReport }): JSX.Element | null {
   const login = useConsole();
-  const { isPaused, moves, waiting, splitting, leaving, missingBytes, msLeft } = report;
+  const { isPaused, moves, waiting, splitting, leaving, notices = [], missingBytes, msLeft } = report;
   const rows = [...moves, ...waiting];
-  if (!isPaused && rows.length + splitting.length + leaving.length === 0) return null;
+  if (!isPaused && rows.length + splitting.length + leaving.length + notices.length === 0) return null;
   const left = `${bytesText(missingBytes)} to copy${isPaused ? "" : `, about ${ageText(msLeft)}`}`;
   return (
     <Card title="Moves" aside={missingBytes > 0 && left}>
@@ -63,6 +63,9 @@ export function Moves({ report }: { readonly report: MovesReport }): JSX.Element
           <Code text={nodetool(login, "moves --resume")} />
         </Notice>
       )}
+      {notices.map(({ node, text }) => (
+        <p key={node}>{text.replace(/^node/, "Node")}.</p>
+      ))}
       {leaving.length > 0 && <p>Leaving the cluster: {nodesText(leaving)}.</p>}
       {splitting.length > 0 && (
         <p>These groups split first, so that their replicas spread evenly: {splitting.join(", ")}.</p>

@@ -77,7 +77,8 @@ function nodeOf({ peers }: RunningCluster, { statuses, groups }: ClusterFacts, r
     const silentMs = Math.min(peers.sinceHeartbeatMs(id, "meta"), peers.sinceHeartbeatMs(id, "data"));
     if (Number.isFinite(silentMs)) return { ...named, state: "down", silentMs: Math.round(silentMs) };
     // A node that has just been admitted is still starting, and was no member for most of this node's uptime.
-    if (!groups.some(({ members }) => members.includes(id))) return { ...named, state: "joining" };
+    const isNew = !record.isDead && record.maintenanceUntilMs === undefined && record.probation === undefined;
+    if (isNew && !groups.some(({ members }) => members.includes(id))) return { ...named, state: "joining" };
     return { ...named, state: "down", silentMs: peers.silentMs(id), isSilentLonger: true };
   }
   const { version, diskFreeBytes, diskLevel } = status;

@@ -19,6 +19,8 @@ export class HealthMetrics {
   readonly #missingReplicas: Gauge;
   readonly #linkBroken: Gauge;
   readonly #slow: Gauge;
+  readonly #dead: Gauge;
+  readonly #maintenance: Gauge;
 
   constructor(metrics: Metrics, clock: Clock, cluster: RunningCluster) {
     const gauge = (name: string, help: string, labels: readonly string[] = []): Gauge =>
@@ -48,6 +50,8 @@ export class HealthMetrics {
       "1 if this node and the node with the id `peer` are both running, but cannot reach each other",
       ["peer"],
     );
+    this.#dead = gauge("member_dead", "1 if the node with the id `member` is marked as dead", ["member"]);
+    this.#maintenance = gauge("member_maintenance", "1 if the node with the id `member` is in maintenance", ["member"]);
     this.#slow = gauge(
       "node_slow",
       "1 if this node hands over its leaderships because its disk or network is much slower than those of the others",
@@ -72,6 +76,12 @@ export class HealthMetrics {
     this.#linkBroken.clear();
     for (const { id } of cluster.members)
       if (id !== cluster.self) this.#linkBroken.set(Number(ends.includes(id)), { peer: String(id) });
+    this.#dead.clear();
+    this.#maintenance.clear();
+    for (const { id, isDead, maintenanceUntilMs } of cluster.members) {
+      this.#dead.set(Number(isDead === true), { member: String(id) });
+      this.#maintenance.set(Number(maintenanceUntilMs !== undefined), { member: String(id) });
+    }
     const slow = statuses.get(cluster.self)?.slow;
     for (const cause of ["disk", "network"]) this.#slow.set(Number(slow?.cause === cause), { cause });
   }

@@ -14,7 +14,7 @@ import { groupProblems, majorityProblems } from "./group-problems.ts";
 import { linkProblems } from "./link-problems.ts";
 import { moveProblems } from "./move-problems.ts";
 import { mqttProblems, mqttRemarks } from "./mqtt-problems.ts";
-import { nodeProblems, nodeRemarks } from "./node-problems.ts";
+import { deadNodeProblems, nodeProblems, nodeRemarks, noticeRemarks } from "./node-problems.ts";
 import { protocolProblems, protocolRemarks } from "./protocol-problems.ts";
 import { protocolsReport } from "./protocols.ts";
 import { repairProblems } from "./repair-problems.ts";
@@ -70,6 +70,7 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
   return [
     forceProblems,
     nodeProblems,
+    deadNodeProblems,
     linkProblems,
     diskProblems,
     damageProblems,
@@ -92,6 +93,7 @@ export function problemsOf(evidence: Evidence): readonly Problem[] {
 export function remarksOf(evidence: Evidence): readonly Remark[] {
   return [
     nodeRemarks,
+    noticeRemarks,
     siteRemarks,
     diskRemarks,
     continuousRemarks,

@@ -8,8 +8,9 @@ import {
   type SourcePlan,
 } from "@ringtide/cluster";
 import { type GroupNumber, groupName, META_GROUP, type NodeId, type Precision, RingtideError } from "@ringtide/common";
-import type { CopyFeed, ExportTask, LastBackup, MqttRule } from "@ringtide/proto";
+import type { CopyFeed, ExportTask, LastBackup, MqttRule, NodeNotice } from "@ringtide/proto";
 import type { ContinuousState } from "@ringtide/session";
+import { nodeNotices } from "../health/node-notices.ts";
 import { wantedMetaVoters } from "../health/replication.ts";
 import type { Statuses } from "../readiness.ts";
 import type { Installation } from "./commands.ts";
@@ -22,6 +23,7 @@ export interface ClusterFacts extends PlannedCluster {
   readonly statuses: Statuses;
   /** Undefined while all nodes vote in the meta group. */
   readonly wantedMetaVoters?: readonly NodeId[] | undefined;
+  readonly notices: readonly NodeNotice[];
   /** The change feeds of sync targets. */
   readonly copies: readonly CopyFeed[];
   /** The source clusters that sync their rows to this one. */
@@ -64,6 +66,7 @@ export async function collectFacts(cluster: RunningCluster): Promise<ClusterFact
     isOpen: access.isOpen,
     statuses,
     wantedMetaVoters: wantedMetaVoters(cluster, statuses),
+    notices: nodeNotices(cluster, statuses),
     // An "ahead" feed, which sends the newest rows first, belongs to another feed and is not listed.
     copies: feeds.filter(({ settings }) => settings.kind !== "ahead" && settings.kind !== "table"),
     exports: exports.tasks,

@@ -15,7 +15,7 @@ function pausedMoves(evidence: Evidence): readonly Problem[] {
   return [
     {
       problem: "moves-paused",
-      text: "moves are paused: no new move starts, and no node can be removed",
+      text: "moves are paused: no new move starts, and no node can be removed or replaced",
       advice: "to resume them, run: nodetool moves --resume",
       commands: [nodetool(evidence, "moves --resume")],
     },
@@ -33,7 +33,7 @@ function stuckMoves(evidence: Evidence): readonly Problem[] {
           {
             problem: "move-stuck",
             text: `the move of ${groupName(group)} to node ${id} is stuck: ${reason}`,
-            advice: "fix the cause, or cancel the move: nodetool moves --cancel",
+            advice: `fix the cause, or cancel the move: nodetool moves --cancel. The group is planned again if node ${id} is removed or marked as dead`,
             commands: [nodetool(evidence, "moves"), nodetool(evidence, "moves --cancel")],
           },
         ];

@@ -2,7 +2,7 @@ import {
   CAUGHT_UP_ENTRIES,
   type DataGroupPlan,
   duePlacements,
-  MAX_MOVES,
+  MOVES_PER_NODE,
   type RunningCluster,
 } from "@ringtide/cluster";
 import { type GroupNumber, groupName, type NodeId } from "@ringtide/common";
@@ -17,7 +17,6 @@ export function movesReport(facts: ClusterFacts): MovesReport {
   const waiting = duePlacements(facts, facts.statuses).flatMap(({ group, members }) =>
     plannedMove(facts, group, members),
   );
-  const movingMs = sum(moves.map(({ msLeft }) => msLeft)) / Math.min(MAX_MOVES, moves.length || 1);
   const missing = moves.flatMap(({ replicas }) => replicas.map(({ missingBytes }) => missingBytes));
   return {
     isPaused: facts.isPaused,
@@ -25,8 +24,9 @@ export function movesReport(facts: ClusterFacts): MovesReport {
     waiting,
     splitting: facts.groups.flatMap(({ group, parts }) => (parts === undefined ? [] : [groupName(group)])),
     leaving: facts.nodes.filter(({ isLeaving }) => isLeaving).map(({ id }) => id),
+    ...(facts.notices.length > 0 && { notices: facts.notices }),
     missingBytes: sum([...missing, ...waiting.map(({ bytes, to }) => bytes * to.length)]),
-    msLeft: Math.ceil(movingMs) + msOf(facts, waiting),
+    msLeft: msOf(facts, [...moves, ...waiting]),
   };
 }
 
@@ -36,10 +36,20 @@ const DEFAULT_BYTES_PER_SECOND = 64 * 1024 * 1024;
 /** A shorter transfer is no reliable measurement of the rate. */
 const MEASURED_MS = 1000;
 
-/** Estimates the total duration of the moves. */
-export function msOf({ statuses }: Pick<ClusterFacts, "statuses">, moves: readonly PlannedMove[]): number {
-  const copied = sum(moves.map(({ bytes, to }) => bytes * to.length));
-  return Math.ceil((copied / bytesPerMs(statuses) + moves.length * MOVE_MS) / Math.min(MAX_MOVES, moves.length || 1));
+/** Estimates the total duration of the moves. They run in parallel, so the busiest sender or receiver decides. */
+export function msOf(facts: ClusterFacts, moves: readonly (PlannedMove & { readonly msLeft?: number })[]): number {
+  const rate = bytesPerMs(facts.statuses);
+  const numbers = new Map(facts.groups.map(({ group }) => [groupName(group), group]));
+  const shares = moves.flatMap(({ group, to, bytes, msLeft }) => {
+    const ms = msLeft === undefined ? bytes / rate : msLeft - MOVE_MS;
+    const sent = { queue: `from ${leaderOf(facts, numbers.get(group) as GroupNumber)}`, ms: ms * to.length };
+    return [sent, ...to.map((node) => ({ queue: `to ${node}`, ms }))];
+  });
+  const totals = Array.from(
+    Map.groupBy(shares, ({ queue }) => queue).values(),
+    (queued) => sum(queued.map(({ ms }) => ms)) + Math.ceil(queued.length / MOVES_PER_NODE) * MOVE_MS,
+  );
+  return Math.ceil(Math.max(0, ...totals));
 }
 
 function bytesPerMs(statuses: Statuses): number {

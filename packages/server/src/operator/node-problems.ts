@@ -23,6 +23,30 @@ export function nodeProblems(evidence: Evidence): readonly Problem[] {
     });
 }
 
+/** Reported in addition to `node-down`, on which scripts rely for as long as a node does not respond. */
+export function deadNodeProblems(evidence: Evidence): readonly Problem[] {
+  return evidence.notices
+    .filter(({ state }) => state === "dead")
+    .map(({ node, text }) => ({
+      problem: "node-dead",
+      text,
+      advice: `start the node, and it receives replicas again. If it will not return, add a node where one is needed, and run: nodetool remove ${node}`,
+      commands: [nodetool(evidence, "moves"), nodetool(evidence, `remove ${node}`)],
+    }));
+}
+
+export function noticeRemarks({ notices }: Evidence): readonly Remark[] {
+  return notices.flatMap(({ node, state, text }) => {
+    if (state === "dead") return [];
+    const advice = {
+      silent: `if it is down for planned work, run: nodetool maintenance ${node} --for 2h`,
+      maintenance: `when the work is done, run: nodetool maintenance ${node} --end`,
+      probation: `find out why it keeps failing. Once that is fixed, run: nodetool maintenance ${node} --end`,
+    };
+    return [{ remark: `node-${state}`, text, advice: advice[state] }];
+  });
+}
+
 /** A slow network is only a note, because a node in a distant site looks the same. */
 export function nodeRemarks({ statuses }: Evidence): readonly Remark[] {
   return Array.from(statuses).flatMap(([id, status]) => {

@@ -16,6 +16,7 @@ import { leaderSitesReport, setLeaderSites } from "./leader-sites.ts";
 import { drain, lead } from "./leading.ts";
 import { logsReport } from "./logs.ts";
 import { acceptLoss } from "./losses.ts";
+import { setMaintenance } from "./maintenance.ts";
 import { cancelMoves, movesReport, msOf, plannedMove } from "./moves.ts";
 import { deleteMqttRule, mqttRulesReport, setMqttRule, testMqtt } from "./mqtt-rules.ts";
 import { partitionsReport } from "./partitions.ts";
@@ -71,6 +72,7 @@ const ORDERS: ReadonlyMap<unknown, Answer> = new Map<string, Answer>([
   ["cancel", ({ cluster }) => cancelMoves(cluster)],
   ["remove", ({ cluster }, fields) => removeNode(cluster, nodeOf(cluster, fields), fields["isTrial"] === true)],
   ["keep", ({ cluster }, fields) => order(cluster, { kind: "keepNode", node: nodeOf(cluster, fields) })],
+  ["maintenance", ({ cluster }, fields) => setMaintenance(cluster, fields)],
   ["replicas", ({ cluster }, fields) => setReplicas(cluster, numberOf(fields, "replicas"))],
   ["drain", ({ cluster }) => drain(cluster, true)],
   ["undrain", ({ cluster }) => drain(cluster, false)],

@@ -31,7 +31,8 @@ export async function pendingReport(serving: Serving): Promise<PendingReport> {
     ...(facts.isPaused && placement.length > 0 ? ["moves are paused: run nodetool moves --resume"] : []),
     ...diskMoves(facts),
   ];
-  return { pending, tolerableFailures: tolerableFailures(groups) };
+  const { notices } = facts;
+  return { pending, tolerableFailures: tolerableFailures(groups), ...(notices.length > 0 && { notices }) };
 }
 
 /** Returns what keeps new writes from reaching replicas that are up to date so far. */

@@ -1,5 +1,5 @@
 import { type DataGroupPlan, duePlacements, type RunningCluster } from "@ringtide/cluster";
-import { groupName, type NodeId, RingtideError } from "@ringtide/common";
+import { groupName, knows, type NodeId, RingtideError } from "@ringtide/common";
 import type { PlannedMove, RemovalReport } from "@ringtide/proto";
 import { votingMembers } from "../health/replication.ts";
 import { allGroups, type ClusterFacts, collectFacts, leaderOf, replicaOf } from "./facts.ts";
@@ -7,10 +7,23 @@ import { movesReport, msOf, plannedMove } from "./moves.ts";
 
 /** Removes a node, provided that no data is lost. With `isTrial`, only reports what would move. */
 export async function removeNode(cluster: RunningCluster, node: NodeId, isTrial: boolean): Promise<RemovalReport> {
-  const report = removalReport(await collectFacts(cluster), node);
+  const facts = await collectFacts(cluster);
+  const isConcurrent = knows(cluster.metaState, "deadNodes");
+  if (!isConcurrent) requireNoOtherRemoval(facts, node);
+  const report = removalReport(facts, node);
   if (isTrial) return { ...report, changed: false };
-  const { affected } = await cluster.coordinator.writeMeta(undefined, { kind: "removeNode", node });
+  const { affected } = await cluster.coordinator.writeMeta(undefined, {
+    kind: "removeNode",
+    node,
+    ...(isConcurrent && { isConcurrent }),
+  });
   return { ...report, changed: affected > 0 };
+}
+
+function requireNoOtherRemoval({ nodes }: ClusterFacts, node: NodeId): void {
+  const leaving = nodes.find(({ isLeaving }) => isLeaving);
+  if (leaving !== undefined && nodes.some(({ id, isLeaving }) => id === node && !isLeaving))
+    throw new RingtideError("MOVE_PENDING", `node ${leaving.id} is being removed: wait until that is done`);
 }
 
 /** Reports what moves if the node is removed. Throws if it cannot be removed now. */
@@ -41,13 +54,11 @@ export function removalReport(facts: ClusterFacts, node: NodeId): Omit<RemovalRe
 function requireRemovable(facts: ClusterFacts, node: NodeId): void {
   const { nodes, replicas } = facts;
   if (!nodes.some(({ id }) => id === node)) throw new RingtideError("NODE_UNKNOWN", `the cluster has no node ${node}`);
-  const leaving = nodes.find(({ isLeaving }) => isLeaving);
-  if (leaving !== undefined)
-    throw new RingtideError("MOVE_PENDING", `node ${leaving.id} is being removed: wait until that is done`);
-  if (nodes.length - 1 < replicas)
+  const left = nodes.filter(({ isLeaving }) => !isLeaving).length - 1;
+  if (left < replicas)
     throw new RingtideError(
       "CLUSTER_TOO_SMALL",
-      `without node ${node} there would be ${nodes.length - 1} nodes, but each slot has ${replicas} replicas: add a node first, or lower the replication factor with nodetool replicas`,
+      `without node ${node} there would be ${left} nodes, but each slot has ${replicas} replicas: add a node first, or lower the replication factor with nodetool replicas`,
     );
   for (const plan of allGroups(facts)) if (plan.members.includes(node)) requireSound(facts, plan, node);
 }
@@ -75,7 +86,7 @@ function requireSound(facts: ClusterFacts, plan: Pick<DataGroupPlan, "group" | "
 
 /** Builds the error that explains why no other node can take the group's replica. */
 function noPlace(facts: ClusterFacts, plan: DataGroupPlan, node: NodeId): RingtideError {
-  const others = facts.nodes.filter(({ id }) => id !== node && !plan.members.includes(id));
+  const others = facts.nodes.filter(({ id, isLeaving }) => id !== node && !isLeaving && !plan.members.includes(id));
   const reasons = others.map(
     ({ id }) => `node ${id} ${facts.statuses.get(id) === undefined ? "is down" : "is low on disk space"}`,
   );

@@ -1,5 +1,6 @@
 import type { DataGroupPlan, NodeRecord, NodeStatus, ReplicaStatus, RunningCluster } from "@ringtide/cluster";
 import { groupName, isLoopback, META_GROUP, type NodeId } from "@ringtide/common";
+import { nodeNotices } from "../health/node-notices.ts";
 import { replicationFacts, votingMembers } from "../health/replication.ts";
 import { toleranceOf } from "../health/sites.ts";
 import type { Serving } from "../readiness.ts";
@@ -25,6 +26,7 @@ export async function statusReport({ cluster, sessions }: Serving) {
   const statuses = await cluster.clusterStatus();
   const { record, self, metaState, members } = cluster;
   const groups = [META_GROUP, ...metaState.table.groups.map(({ group }) => group)];
+  const notices = nodeNotices(cluster, statuses);
   return {
     cluster: { uuid: record.clusterUuid, name: record.clusterName, replicas: metaState.plan.replicas },
     answeredBy: self,
@@ -34,6 +36,7 @@ export async function statusReport({ cluster, sessions }: Serving) {
       ...(metaState.access.isOpen && isReachable(statuses) ? [OPEN_TO_ALL] : []),
       ...damageRemarks({ nodes: members, statuses }),
     ],
+    ...(notices.length > 0 && { notices }),
     nodes: members.map((member) => {
       const status = statuses.get(member.id);
       return {

@@ -79,6 +79,6 @@ export function soundCluster(
     addresses: { host: "127.0.0.1", metaPort: 9000 + id, dataPort: 40000 + id, clientPort: 55560 + id },
   }));
   const sync = { copies: [], sources: [], exports: [], exportFeeds: [], ttls: [], nowMs: 0, precision: "ms" } as const;
-  const facts = { nodes, groups: placed, replicas: 3, isPaused: false, isOpen: false, statuses, ...sync };
+  const facts = { nodes, groups: placed, replicas: 3, isPaused: false, isOpen: false, statuses, notices: [], ...sync };
   return { ...facts, earlier: statuses, ...plan };
 }

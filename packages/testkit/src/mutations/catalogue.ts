@@ -10,6 +10,7 @@ import { EXPIRY_MUTATIONS } from "./catalogue/expiry.ts";
 import { EXPORT_MUTATIONS } from "./catalogue/export.ts";
 import { FENCE_MUTATIONS } from "./catalogue/fence.ts";
 import { GROWTH_MUTATIONS } from "./catalogue/growth.ts";
+import { HEAL_MUTATIONS } from "./catalogue/heal.ts";
 import { MEMBERSHIP_MUTATIONS, SNAPSHOT_MUTATIONS } from "./catalogue/membership.ts";
 import { ONE_NODE_MUTATIONS } from "./catalogue/one-node.ts";
 import { PACK_MUTATIONS } from "./catalogue/packs.ts";
@@ -50,6 +51,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...EXPIRY_MUTATIONS,
   ...PACK_MUTATIONS,
   ...FENCE_MUTATIONS,
+  ...HEAL_MUTATIONS,
   ...GROWTH_MUTATIONS,
   ...AVAILABILITY_MUTATIONS,
   ...DISK_MUTATIONS,

@@ -185,6 +185,13 @@ export const FENCE_FLOORS: Floors = {
   "group recreated": 5,
 };
 
+/** The minimums for `--heal`. */
+export const HEAL_FLOORS: Floors = {
+  "two nodes die": 10,
+  "the target of a move dies": 10,
+  "a node keeps failing": 10,
+};
+
 /** The minimums for `--growth`. */
 export const GROWTH_FLOORS: Floors = {
   "split by size": 100,

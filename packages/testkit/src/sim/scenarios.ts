@@ -12,6 +12,7 @@ export const MODES = {
   series: "simulate series that expire, and max_series",
   disks: "simulate nodes with several disks",
   fence: "simulate lost nodes that return after force-quorum",
+  heal: "simulate dead nodes, maintenance, and nodes that come and go",
   growth: "simulate groups that split by size",
   scans: "simulate aggregates on worker threads",
 } as const;

@@ -70,6 +70,8 @@ const OLD_PROGRAMS_CHANCE = 0.3;
 
 /** Of every three seeds, the first has nodes that join and leave, and the second has replicas that differ. */
 const ELASTIC_EVERY = 3;
+/** In every fourth elastic seed, ordinary faults last long enough for nodes to be marked as dead. */
+const DEAD_NODES_EVERY = 4 * ELASTIC_EVERY;
 
 const IDENTITY = "/data/identity.json";
 
@@ -174,7 +176,7 @@ export class Simulation {
     this.cluster = new SimCluster({
       seed,
       nodes,
-      flags: drawFlags(random),
+      flags: { ...drawFlags(random), ...(seed % DEAD_NODES_EVERY === 10 && { dead_node_after_ms: "2000" }) },
       changes: drawSizes(random),
       blockRows: drawBlockRows(seed),
       machine: (position) => ({

@@ -9,6 +9,7 @@ import { runExpirySeed } from "./expiry/run-expiry-seed.ts";
 import { runExportSeed } from "./export/run-export-seed.ts";
 import { runFenceSeed } from "./fence/run-fence-seed.ts";
 import { runGrowthSeed } from "./growth/run-growth-seed.ts";
+import { runHealSeed } from "./heal/run-heal-seed.ts";
 import { dropLeftListeners, rememberListeners } from "./left-listeners.ts";
 import { runReadsSeed } from "./reads/run-reads-seed.ts";
 import { runRepairSeed } from "./repair/run-repair-seed.ts";
@@ -32,6 +33,7 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) 
   series: runSeriesSeed,
   disks: runDisksSeed,
   fence: runFenceSeed,
+  heal: runHealSeed,
   growth: runGrowthSeed,
   scans: runScansSeed,
 };

@@ -48,6 +48,18 @@ tests:
         exp_samples:
           - { labels: '{alertname="RingtideUnderReplicated"}', value: 1 }
 
+  - name: a dead node raises one alert, however many nodes report it
+    interval: 1m
+    input_series:
+      - { series: 'ringtide_member_dead{job="ringtide", instance="a", member="3"}', values: "1x10" }
+      - { series: 'ringtide_member_dead{job="ringtide", instance="b", member="3"}', values: "1x10" }
+      - { series: 'ringtide_member_dead{job="ringtide", instance="b", member="1"}', values: "0x10" }
+    promql_expr_test:
+      - expr: 'count by (alertname, member) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="RingtideNodeDead", member="3"}', value: 1 }
+
   - name: a broken link, a slow node, and a node that cannot write although it has started
     interval: 1m
     input_series:

@@ -65,7 +65,7 @@ class FenceRun {
     const random = new SeededRandom(seed);
     const { nodes, replicas, lost } = random.pick(SHAPES);
     this.cluster = new SimCluster({ seed, nodes, flags: { default_replica_num: String(replicas) } });
-    this.writers = new Writers(this.cluster);
+    this.writers = new Writers(this.cluster, "no write acknowledged after the force is missing");
     this.#random = random;
     this.#trace = trace;
     const chosen = new Set<SimNode>();

@@ -23,11 +23,14 @@ export interface AcknowledgedRow {
 export class Writers {
   readonly acknowledged: AcknowledgedRow[] = [];
   readonly #cluster: SimCluster;
+  readonly #invariant: string;
   readonly #running: Promise<void>[] = [];
   #lastTime = 0;
   #isStopped = false;
 
-  constructor(cluster: SimCluster) {
+  /** `invariant` is the one that a missing row violates. */
+  constructor(cluster: SimCluster, invariant: string) {
+    this.#invariant = invariant;
     this.#cluster = cluster;
   }
 
@@ -87,7 +90,7 @@ export class Writers {
       if (missing.length === 0) return;
       const names = [...new Set(missing.map((row) => row.node.name))].join(", ");
       throw new Violation(
-        "no write acknowledged after the force is missing",
+        this.#invariant,
         `a strong read at ${node.name} lacks ${missing.length} of ${rows.length} rows, acknowledged by ${names}`,
       );
     });

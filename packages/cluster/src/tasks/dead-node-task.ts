@@ -1,0 +1,115 @@
+import { asRingtideError, type Clock, knows, type Logger, type NodeId } from "@ringtide/common";
+import type { NodeRecord, Probation } from "../base/members.ts";
+import type { Coordinator } from "../coordinator/coordinator.ts";
+import type { Absences } from "../health/absences.ts";
+import type { ClusterTime } from "../health/cluster-time.ts";
+import type { PlanCommand } from "../meta/plan-command.ts";
+import type { MetaState } from "../meta/state.ts";
+
+interface DeadNodeTaskParts {
+  readonly state: MetaState;
+  readonly coordinator: Pick<Coordinator, "writeMeta">;
+  readonly absences: Absences;
+  readonly time: Pick<ClusterTime, "majorityMs">;
+  readonly options: { readonly deadNodeAfterMs: number };
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+const INTERVAL_MS = 500;
+const MAX_PROBATION_MS = 24 * 3_600_000;
+/** Earlier returns no longer count once the last probation has been over for this long. */
+const FORGET_RETURNS_MS = 7 * 24 * 3_600_000;
+
+/**
+ * Marks absent nodes as dead, clears the mark when they return, and ends maintenance that has expired. `PlacementTask`
+ * moves the replicas. Runs on the meta leader.
+ */
+export class DeadNodeTask {
+  readonly #parts: DeadNodeTaskParts;
+  #nextMs = 0;
+  #running = false;
+  /** The last logged reason why each silent node is not replaced. */
+  readonly #obstacles = new Map<NodeId, string>();
+
+  constructor(parts: DeadNodeTaskParts) {
+    this.#parts = parts;
+  }
+
+  tick(): void {
+    const { state, clock, logger } = this.#parts;
+    if (this.#running || clock.monotonicMs() < this.#nextMs || !knows(state, "deadNodes")) return;
+    this.#nextMs = clock.monotonicMs() + INTERVAL_MS;
+    this.#running = true;
+    this.#round()
+      .catch((error: unknown) => {
+        const { code, message } = asRingtideError(error);
+        logger.warn("failed to record the state of a node; retrying", { code, reason: message });
+      })
+      .finally(() => {
+        this.#running = false;
+      });
+  }
+
+  async #round(): Promise<void> {
+    const { state, absences, time } = this.#parts;
+    for (const node of state.members) {
+      if (node.isLost) continue;
+      const nowMs = time.majorityMs;
+      const { id, isDead, maintenanceUntilMs } = node;
+      if (nowMs !== undefined && maintenanceUntilMs !== undefined && nowMs >= maintenanceUntilMs)
+        await this.#endMaintenance(id, maintenanceUntilMs);
+      else if (nowMs !== undefined && isDead && absences.isPresent(id)) await this.#markAlive(node, nowMs);
+      else if (!isDead && absences.isSilent(id)) await this.#markDeadIfDue(node);
+      else this.#obstacles.delete(id);
+    }
+  }
+
+  async #endMaintenance(node: NodeId, ifUntilMs: number): Promise<void> {
+    if (await this.#write({ kind: "endMaintenance", node, ifUntilMs }))
+      this.#parts.logger.info("the maintenance of a node has expired", { node });
+  }
+
+  async #markAlive({ id: node, probation: previous }: NodeRecord, nowMs: number): Promise<void> {
+    const { options, logger } = this.#parts;
+    const probation = nextProbation(previous, nowMs, options.deadNodeAfterMs);
+    if (await this.#write({ kind: "markAlive", node, ...probation }))
+      logger.info("a dead node has returned", { node, probationMs: probation.untilMs - nowMs });
+  }
+
+  async #markDeadIfDue(record: NodeRecord): Promise<void> {
+    const { state, absences, options, logger } = this.#parts;
+    const node = record.id;
+    const reason = replacementObstacle(record, state, absences);
+    if (reason !== undefined) {
+      if (reason !== this.#obstacles.get(node)) logger.info("a silent node will not be replaced", { node, reason });
+      this.#obstacles.set(node, reason);
+    } else if (absences.remainingMs(node) === 0 && (await this.#write({ kind: "markDead", node })))
+      logger.warn("node marked as dead; its replicas move to other nodes where possible", {
+        node,
+        afterMs: options.deadNodeAfterMs,
+      });
+  }
+
+  /** Returns whether the command changed the plan. */
+  async #write(command: PlanCommand): Promise<boolean> {
+    return (await this.#parts.coordinator.writeMeta(undefined, command)).affected > 0;
+  }
+}
+
+/** Returns why the replicas of a silent node are not replaced for now, however long it stays silent. */
+export function replacementObstacle(node: NodeRecord, state: MetaState, absences: Absences): string | undefined {
+  if (!knows(state, "deadNodes")) return "the upgrade to 0.5.0 is not finished";
+  if (node.maintenanceUntilMs !== undefined) return "it is in maintenance";
+  if (!node.isDead && !Number.isFinite(absences.remainingMs(node.id))) return "dead_node_after_ms is 0";
+  if (state.plan.isPaused) return "moves are paused";
+  if (absences.areTooManySilent) return "more than a third of the nodes are silent";
+  return node.isDead || absences.isAbsent(node.id) ? undefined : "no majority of the nodes reports it as silent";
+}
+
+/** The probation doubles with each return, so it soon outlasts the uptime of a node that keeps failing. */
+function nextProbation(previous: Probation | undefined, nowMs: number, deadNodeAfterMs: number): Probation {
+  if (previous === undefined || nowMs - previous.untilMs > FORGET_RETURNS_MS) return { returns: 1, untilMs: nowMs };
+  const factor = Math.min(2 ** previous.returns, MAX_PROBATION_MS);
+  return { returns: previous.returns + 1, untilMs: nowMs + Math.min(deadNodeAfterMs * factor, MAX_PROBATION_MS) };
+}

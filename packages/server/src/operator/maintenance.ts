@@ -1,0 +1,40 @@
+import type { RunningCluster } from "@ringtide/cluster";
+import { knows, RingtideError } from "@ringtide/common";
+import type { MaintenanceReport } from "@ringtide/proto";
+import { type Fields, numberOf } from "../fields.ts";
+
+/** A mistyped duration must not disable the replacement of a node for good. */
+const MAX_DAYS = 30;
+
+/** Keeps a node from being marked as dead for `forMs`. Without that field, ends its maintenance and its probation. */
+export async function setMaintenance(cluster: RunningCluster, fields: Fields): Promise<MaintenanceReport> {
+  const { coordinator, metaState, time } = cluster;
+  const node = numberOf(fields, "node");
+  const forMs = fields["forMs"] === undefined ? undefined : numberOf(fields, "forMs");
+  if (forMs !== undefined && forMs > MAX_DAYS * 86_400_000)
+    throw new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      `maintenance can last at most ${MAX_DAYS} days: repeat the command later to extend it`,
+    );
+  await coordinator.confirmMeta();
+  if (!knows(metaState, "deadNodes"))
+    throw new RingtideError(
+      "UNSUPPORTED",
+      "maintenance needs a finished upgrade to 0.5.0 or later. Until then, no node is replaced automatically",
+    );
+  if (forMs === undefined) {
+    const { affected } = await coordinator.writeMeta(undefined, { kind: "endMaintenance", node });
+    return { node, changed: affected > 0 };
+  }
+  const record = metaState.members.find(({ id }) => id === node);
+  if (record?.isLost || record?.isLeaving)
+    throw new RingtideError(
+      "CONFIG_INVALID_VALUE",
+      `node ${node} is ${record.isLost ? "lost" : "being removed"}, so maintenance would not keep its replicas in place`,
+    );
+  if (time.majorityMs === undefined)
+    throw new RingtideError("NO_LEADER", "this node has not heard the clocks of a majority of the nodes yet: retry");
+  const untilMs = time.majorityMs + forMs;
+  await coordinator.writeMeta(undefined, { kind: "beginMaintenance", node, untilMs });
+  return { node, changed: true, untilMs, wasDead: record?.isDead === true };
+}
