@@ -255,7 +255,9 @@ function runningOn({ node, name }: SimNode): RunningCluster {
   return node.cluster;
 }
 
-function deviceOfEachGroup({ metaState: { table, formation } }: RunningCluster): ReadonlyMap<GroupNumber, string> {
+export function deviceOfEachGroup({
+  metaState: { table, formation },
+}: RunningCluster): ReadonlyMap<GroupNumber, string> {
   const devices = new Map<GroupNumber, string>();
   for (let number = 0; devices.size < table.groups.length; number++) {
     const device = `root.plant.d${number}`;
