@@ -129,18 +129,21 @@ export class AddressBook {
    * unable to pass it on to this node.
    */
   #missesSome(): boolean {
-    const { membership, peers } = this.#parts;
-    const { others } = membership;
-    const isSilent = (id: NodeId) =>
-      Math.min(peers.sinceHeartbeatMs(id, "meta"), peers.sinceHeartbeatMs(id, "data")) > INTERVAL_MS;
-    return others.some(isSilent);
+    return this.#parts.membership.others.some((id) => this.#isSilent(id));
+  }
+
+  #isSilent(node: NodeId): boolean {
+    const { peers } = this.#parts;
+    return Math.min(peers.sinceHeartbeatMs(node, "meta"), peers.sinceHeartbeatMs(node, "data")) > INTERVAL_MS;
   }
 
   async #askSeeds(): Promise<void> {
     const { options, membership, nodeUuid, state } = this.#parts;
     const { clusterUuid } = state.formation;
-    const own = addressText(options.addresses);
-    const seeds = options.seeds.filter((seed) => addressText(seed) !== own);
+    // A silent member cannot be at the address of one that is heard, and each question costs a new connection.
+    const heard = membership.list.filter(({ id }) => !this.#isSilent(id));
+    const taken = new Set([options, ...heard].map(({ addresses }) => addressText(addresses)));
+    const seeds = options.seeds.filter((seed) => !taken.has(addressText(seed)));
     const answers = await Promise.all(seeds.map((seed) => meet(seed, options, nodeUuid, clusterUuid)));
     for (const [i, hello] of answers.entries()) {
       const member = memberOf(membership.list, hello?.nodeUuid ?? "");
