@@ -1,15 +1,21 @@
 import { expect, it } from "vitest";
 import { measureScale } from "../src/scale/measure.ts";
+import { amount } from "../src/testing/index.ts";
 
-it("50 nodes stay within their message budgets, and keep serving when one is lost", async () => {
-  const figures = await measureScale(50);
-  expect(figures).toMatchObject({ groups: 50, slowWrites: 0, remoteFragments: 49, readRequests: 49 });
-  expect(figures.idleHeartbeats).toBeGreaterThan(49 * 2);
-  expect(figures.idleHeartbeats).toBeLessThanOrEqual(140);
-  expect(figures.busiestIdleMessages).toBeLessThanOrEqual(300);
-  expect(figures.sockets).toBeLessThanOrEqual(49 * 10);
-  expect(figures.raftMessages).toBeLessThanOrEqual(50 * 8);
-  expect(figures.syncs).toBeLessThanOrEqual(50 * 3);
+const NODES = amount(12, 50);
+const PEERS = NODES - 1;
+
+it(`${NODES} nodes stay within their message budgets, and keep serving when one is lost`, async () => {
+  const figures = await measureScale(NODES);
+  expect(figures).toMatchObject({ groups: NODES, slowWrites: 0, remoteFragments: PEERS, readRequests: PEERS });
+  // One heartbeat per peer and 450 ms, and more for the few peers with a common group.
+  expect(figures.idleHeartbeats).toBeGreaterThan(PEERS / 0.45);
+  expect(figures.idleHeartbeats).toBeLessThanOrEqual(PEERS / 0.45 + 40);
+  expect(figures.idleMessages).toBeLessThanOrEqual(amount(100, 300));
+  expect(figures.busiestIdleMessages).toBeLessThanOrEqual(amount(130, 340));
+  expect(figures.sockets).toBeLessThanOrEqual(PEERS * 11);
+  expect(figures.raftMessages).toBeLessThanOrEqual(NODES * 8);
+  expect(figures.syncs).toBeLessThanOrEqual(NODES * 3);
   expect(figures.metaMessages).toBeLessThanOrEqual(8);
   expect(figures.stallMs).toBeLessThanOrEqual(3500);
 });

@@ -93,6 +93,15 @@ it("all nodes notice a silent node, and none considers its link broken", async (
   }
 });
 
+it("while a node is down, the others open no new connections to each other", async () => {
+  const cluster = sevenNodes();
+  const traffic = new Traffic(cluster);
+  await form(cluster);
+  cluster.node(6).losePower();
+  await cluster.run(5000);
+  expect((await traffic.during(() => cluster.run(4000))).connections).toBe(0);
+});
+
 it("the rate follows the cluster version and the shared groups, and no change makes a node unheard", async () => {
   const cluster = sevenNodes();
   const traffic = new Traffic(cluster);

@@ -115,8 +115,10 @@ async function measureLoss(
   await cluster.runFor(fleet.readHost(), LIMIT_MS);
   const stallMs = cluster.world.nowMs - startMs;
   await cluster.runFor(fleet.checkRows(), LIMIT_MS);
-  const { received } = await traffic.during(() => cluster.run(1000));
-  return { stallMs, busiestAfterLoss: Math.max(...received.values()) };
+  // Nodes send more heartbeats for a moment when they notice the loss.
+  await cluster.run(1000);
+  const { received } = await traffic.during(() => cluster.run(IDLE_SECONDS * 1000));
+  return { stallMs, busiestAfterLoss: Math.max(...received.values()) / IDLE_SECONDS };
 }
 
 /** Writes one row per host and batch. Its reads throw if a row is missing. */

@@ -12,6 +12,7 @@ const MESSAGE_EVENTS: ReadonlySet<string> = new Set(["message", "call", "answer"
 export class Counts {
   /** All messages that each process has received, including those of the keepalive. */
   readonly received = new Map<string, number>();
+  connections = 0;
   heartbeats = 0;
   /** Batches of appends and of their responses. */
   raftMessages = 0;
@@ -50,7 +51,9 @@ export class Traffic {
     for (const node of cluster.nodes) this.watch(node);
     cluster.world.scheduler.onStep = ({ owner, label }) => {
       const counts = this.#counts;
-      if (counts === undefined) return;
+      // The network owns the messages to a machine without power.
+      if (counts === undefined || owner === cluster.world.network.owner) return;
+      if (label === "accept") counts.connections++;
       if (label === "datasync") counts.syncs++;
       if (MESSAGE_EVENTS.has(label)) counts.received.set(owner.name, (counts.received.get(owner.name) ?? 0) + 1);
     };
