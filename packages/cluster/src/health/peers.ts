@@ -8,7 +8,6 @@ import { RoundTrips } from "./round-trips.ts";
 
 interface PeersOptions extends LinksOptions {
   readonly clock: Clock;
-  readonly electionMaxMs: number;
   readonly diskStallLimitMs: number;
   readonly loopStallLimitMs: number;
 }

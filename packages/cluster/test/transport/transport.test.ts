@@ -40,7 +40,6 @@ it("ignores acknowledgments from a process that was replaced by a newer one", as
       logger: nullLogger,
       heartbeatMs: 100,
       electionMinMs: 1000,
-      electionMaxMs: 2000,
       diskStallLimitMs: 1000,
       loopStallLimitMs: 1000,
     }),

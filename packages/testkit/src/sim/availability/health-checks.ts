@@ -82,7 +82,7 @@ export class HealthChecks {
     }
   }
 
-  /** In a healthy cluster at rest, no data group may depend on one site, unless every choice of nodes does. */
+  /** In a healthy cluster at rest, no group may depend on one site, unless every choice of nodes does. */
   checkPlacement(at: SimNode, replicas: number): void {
     const sites = Map.groupBy(this.#cluster.nodes, siteOf);
     const minority = Math.floor((replicas - 1) / 2);
@@ -90,7 +90,7 @@ export class HealthChecks {
     if (placeable < replicas) return;
     this.#coverage.add("a placement survives any site");
     for (const [site, lost] of sites) {
-      const stopped = this.#stoppedWithout(at, lost).find((group) => group !== META_GROUP);
+      const [stopped] = this.#stoppedWithout(at, lost);
       if (stopped !== undefined)
         throw new Violation("groups survive the loss of a site", `${groupName(stopped)} needs ${site}`);
     }
