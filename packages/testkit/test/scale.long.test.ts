@@ -12,7 +12,7 @@ it(`${NODES} nodes stay within their message budgets, and keep serving when one 
   expect(figures.idleHeartbeats).toBeGreaterThan(PEERS / 0.45);
   expect(figures.idleHeartbeats).toBeLessThanOrEqual(PEERS / 0.45 + 40);
   expect(figures.idleMessages).toBeLessThanOrEqual(amount(100, 300));
-  expect(figures.busiestIdleMessages).toBeLessThanOrEqual(amount(130, 340));
+  expect(figures.busiestIdleMessages).toBeLessThanOrEqual(amount(130, 300));
   expect(figures.sockets).toBeLessThanOrEqual(PEERS * 11);
   expect(figures.raftMessages).toBeLessThanOrEqual(NODES * 8);
   expect(figures.syncs).toBeLessThanOrEqual(NODES * 3);
