@@ -16,6 +16,7 @@ import type { Peers } from "../health/peers.ts";
 import type { Snapshots } from "../snapshot/snapshots.ts";
 import type { Work } from "./job.ts";
 import type { SetAside } from "./set-aside.ts";
+import type { SuspectReplicas } from "./suspect-replicas.ts";
 
 export interface ReplacingParts {
   readonly self: NodeId;
@@ -28,7 +29,7 @@ export interface ReplacingParts {
   readonly clock: Clock;
   /** Makes this node compare its replicas with the others within seconds. */
   readonly compareSoon: () => void;
-  readonly suspects: { readonly calledGood: (group: GroupNumber) => Promise<void> };
+  readonly suspects: Pick<SuspectReplicas, "calledGood">;
   /** The state digests of replicas. */
   readonly reports: {
     readonly own: (groups: Iterable<GroupNumber>) => ReportedStates;
@@ -140,10 +141,21 @@ export async function untilAgreed(work: Work, parts: ReplacingParts): Promise<vo
     if (group === META_GROUP || work.job.groups?.includes(group) === false) continue;
     const waitDeadline = new Deadline(parts.clock, COMPARABLE_WITHIN_MS);
     while (!(await isSettled(work, parts, replica, waitDeadline))) await sleep(parts.clock, COMPARE_MS, work.signal);
-    if (work.job.from !== undefined) await parts.suspects.calledGood(group);
+    if (work.job.from !== undefined) await acceptCopies(parts, group, work.job.from);
     if (!parts.aside.isOut(group)) await untilBack(work, parts, replica);
     work.waitsFor(undefined);
   }
+}
+
+/** Lets the copies of this node's replica count again, as far as it has the state of the good node. */
+async function acceptCopies(
+  { self, reports, suspects }: ReplacingParts,
+  group: GroupNumber,
+  good: NodeId,
+): Promise<void> {
+  const others = await reports.ask(new Map(good === self ? [] : [[good, [group]]]));
+  const reported: States = new Map([...others, [self, reports.own([group])]]);
+  await suspects.calledGood(group, lastAgreement(Array.from(reported.keys()), reported, group) ?? 0);
 }
 
 /**
@@ -176,6 +188,11 @@ async function isSettled(
   const { voters } = replica.raft.status().configuration;
   const others = await reports.ask(new Map(voters.filter((id) => id !== self).map((id) => [id, [group]])));
   const reported: States = new Map([...others, [self, reports.own([group])]]);
+  // Without the good node, wrong replicas that agree with each other would seem to need no repair.
+  if (from !== undefined && voters.includes(from) && (reported.get(from)?.replicas.length ?? 0) === 0) {
+    work.waitsFor(`the replica of ${groupName(group)} on node ${from} does not respond`);
+    return false;
+  }
   const difference = stateDifference(reported, group, voters);
   if (difference === undefined) return true;
   if (difference.hasMajority) {

@@ -113,12 +113,12 @@ export class SuspectReplicas {
   }
 
   /**
-   * Called when an operator declares the replica's current state good, so that its copies count as a majority again.
+   * Called when an operator declares the replica's state at `index` good, so that its copies count as a majority again.
    * Waiting for all voters to agree could take forever: one that lags far behind needs a snapshot, and suspect replicas
    * send none.
    */
-  calledGood(group: GroupNumber): Promise<void> {
-    this.#given.delete(group);
+  calledGood(group: GroupNumber, index: number): Promise<void> {
+    this.allAgreed(group, index);
     return this.save();
   }
 

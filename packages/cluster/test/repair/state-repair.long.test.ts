@@ -325,6 +325,16 @@ describe("a wrong replica, and one that received its state unverified", () => {
     for (const id of [1, 2, 3]) expect(await nodes.during(node(id).cluster.confirmState(GROUP, 5000))).toBe(true);
   });
 
+  it("do not outvote the node that is declared good when it restarts during the repair", async () => {
+    const { nodes, node, states, right } = await copied();
+    nodes.kill(1);
+    await nodes.during(node(2).cluster.jobs.begin({ kind: "partial", nodes: [1, 2, 3], from: 1 }));
+    await nodes.pass(10_000);
+    await nodes.during(nodes.start(1));
+    await nodes.until("all have one state", () => states() === 1, 120_000);
+    expect(replicaOf(node(1), GROUP).storage.stateDigests).toContainEqual(right);
+  });
+
   it("do not clear each other while the third one is down", async () => {
     const { nodes, node } = await copied();
     nodes.kill(1);
