@@ -1,9 +1,9 @@
-import { type ReplicaStatus, replicaIn } from "@ringtide/cluster";
+import { NEWEST_CLUSTER_VERSION, type ReplicaStatus, replicaIn } from "@ringtide/cluster";
 import { assert, type Config } from "@ringtide/common";
 import { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
 import { Coverage } from "../coverage.ts";
-import { supervise, traceWorld, untilNewestVersion } from "../plain-cluster.ts";
+import { supervise, traceWorld } from "../plain-cluster.ts";
 import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { SMALL_SIZES } from "../sim-config.ts";
@@ -62,6 +62,7 @@ class RepairRun {
   readonly coverage = new Coverage();
   readonly group: FaultyGroup;
   readonly #faults: RepairCase;
+  readonly #isHeld: boolean;
   readonly #trace: SeedOptions["trace"];
   readonly #crashes: StepCrashes;
   readonly #spread: SpreadCheck;
@@ -71,7 +72,13 @@ class RepairRun {
   #down: readonly SimNode[] = [];
 
   constructor(seed: number, faults: RepairCase, { trace }: SeedOptions) {
-    const cluster = new SimCluster({ seed, changes: SETTINGS });
+    // Only the cases that lose rows may need --allow-damaged, which a held cluster refuses.
+    this.#isHeld = seed % 4 === 3 && !mayLoseRows(faults);
+    const cluster = new SimCluster({
+      seed,
+      changes: SETTINGS,
+      flags: this.#isHeld ? { hold_upgrade_at: "0.4.0" } : {},
+    });
     traceWorld(cluster, trace);
     this.cluster = cluster;
     this.group = new FaultyGroup(cluster, faults);
@@ -86,7 +93,10 @@ class RepairRun {
   async run(crashPlan: CrashPlan): Promise<void> {
     const { cluster, group } = this;
     await cluster.form();
-    await untilNewestVersion(cluster, STEP_LIMIT_MS);
+    const version = this.#isHeld ? 4 : NEWEST_CLUSTER_VERSION;
+    const hasVersion = ({ node }: SimNode): boolean => node?.cluster.metaState.clusterVersion === version;
+    await cluster.runUntil(() => cluster.nodes.every(hasVersion), STEP_LIMIT_MS, `version ${version} is used`);
+    this.#note(`cluster version ${version}`);
     await group.injectFaults();
     this.#down = group.nodesThatAre("down");
     for (const node of cluster.nodes) this.#spread.assume(node, this.#down.includes(node) ? CORRECT : stateOf(node));
