@@ -31,7 +31,7 @@ export class HealingCluster {
   readonly others: readonly SimNode[];
   /** How often a node has been marked as dead. */
   marks = 0;
-  /** How often a node has created replicas since the cluster formed. */
+  /** The learners that data groups have added, each of which receives a copy of its group. */
   copies = 0;
   readonly #ids = new Map<SimNode, NodeId>();
 
@@ -51,9 +51,10 @@ export class HealingCluster {
     this.contact = contact as SimNode;
     this.others = others;
     traceWorld(this.cluster, trace);
-    watchLogs(this.cluster, ({ message }) => {
+    watchLogs(this.cluster, ({ message, fields }) => {
       if (message.startsWith("node marked as dead")) this.marks++;
-      if (message === "replicas added to this node") this.copies++;
+      if (message === "changing the members of a group" && fields["group"] !== groupName(META_GROUP))
+        this.copies += (fields["learners"] as readonly NodeId[]).length;
     });
   }
 

@@ -150,7 +150,7 @@ async function keepsFailing(healing: HealingCluster): Promise<void> {
   healing.requireNoChange("for outages shorter than the timeout");
   await comeAndGo(4, OVERDUE_MS, 8000);
   // The replicas leave, come back once, and leave again. Without probation, they would move eight times.
-  if (healing.marks < 4 || healing.copies > 3 * replicas)
+  if (healing.marks < 4 || healing.copies < replicas || healing.copies > 3 * replicas)
     throw new Violation(
       "a node that keeps failing causes a bounded amount of copying",
       `${healing.copies} copies of its ${replicas} replicas after ${healing.marks} deaths`,
