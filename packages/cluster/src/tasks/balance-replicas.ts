@@ -54,6 +54,8 @@ function bestGroup(layout: ReplicaLayout, from: LayoutNode, to: LayoutNode): Lay
   let best: LayoutGroup | undefined;
   for (const group of from.groups) {
     if (!isWorthwhile(layout, group, from, to) || crowding(group, to, from) > crowding(group, from)) continue;
+    // The group's other changes would have to wait for this node.
+    if (to.given.isUnreliable === true && group.members.some((node) => needsCopy(group, node))) continue;
     if (layout.mayMove(group, from, to) && (best === undefined || compare(group, best) < 0)) best = group;
   }
   return best;

@@ -57,8 +57,13 @@ function minimum<T>(items: readonly T[], compare: (a: T, b: T) => number): T | u
   return items.length === 0 ? undefined : items.reduce((best, item) => (compare(item, best) < 0 ? item : best));
 }
 
-function emptierFirst({ loadBytes }: LayoutGroup, a: LayoutNode, b: LayoutNode): number {
-  return loadOf(a, loadBytes) - loadOf(b, loadBytes) || a.id - b.id;
+/** Orders targets that spread the group equally well: reliable, emptiest. */
+function bestTargetFirst({ loadBytes }: LayoutGroup, a: LayoutNode, b: LayoutNode): number {
+  return (
+    Number(a.given.isUnreliable === true) - Number(b.given.isUnreliable === true) ||
+    loadOf(a, loadBytes) - loadOf(b, loadBytes) ||
+    a.id - b.id
+  );
 }
 
 /** Orders members by how little the group needs them: dead, down or out of space, close to other members, fullest. */
@@ -77,13 +82,16 @@ function leastUsefulFirst(group: LayoutGroup, a: LayoutNode, b: LayoutNode): num
  * An operator has requested these moves, so room is only a preference.
  */
 function resize(layout: ReplicaLayout, group: LayoutGroup, replicas: number): void {
-  const leaving = group.members.filter(({ given }) => given.isLeaving);
+  // If only some can leave, the running ones stay.
+  const leaving = group.members
+    .filter(({ given }) => given.isLeaving)
+    .sort((a, b) => Number(a.given.isDown === true) - Number(b.given.isDown === true));
   for (const node of leaving) layout.remove(group, node);
   const lacksRoom = (node: LayoutNode): number => Number(!fits(group, node, node.given.room));
   while (group.members.length < replicas) {
     const best = minimum(
       layout.nodes.filter((node) => node.given.isOpen && !node.groups.has(group)),
-      (a, b) => crowding(group, a) - crowding(group, b) || lacksRoom(a) - lacksRoom(b) || emptierFirst(group, a, b),
+      (a, b) => crowding(group, a) - crowding(group, b) || lacksRoom(a) - lacksRoom(b) || bestTargetFirst(group, a, b),
     );
     const next = best ?? leaving.shift();
     if (next === undefined) break;
@@ -131,7 +139,7 @@ function bestExchange(
     (a, b) =>
       b.gain - a.gain ||
       copies(a) - copies(b) ||
-      emptierFirst(group, a.to, b.to) ||
+      bestTargetFirst(group, a.to, b.to) ||
       leastUsefulFirst(group, a.from, b.from),
   );
 }

@@ -1,7 +1,7 @@
 /* Derives the planner's input from the cluster plan and the nodes' statuses: the size of each group, and each node's room. */
 
 import { knows, type NodeId } from "@ringtide/common";
-import { type DataGroupPlan, isInLeaderSite, type NodeRecord } from "../base/members.ts";
+import { type DataGroupPlan, isInLeaderSite, isOnProbation, type NodeRecord } from "../base/members.ts";
 import { placeOf } from "../base/spread.ts";
 import { type NodeStatus, type ReplicaStatus, replicaIn } from "../base/status.ts";
 import { roomiest } from "../disks/balance.ts";
@@ -18,6 +18,8 @@ export interface PlannedCluster {
   readonly replicas: number;
   readonly leaderSites?: readonly string[];
   readonly clusterVersion?: number;
+  /** The cluster time. Without it, every probation counts as over. */
+  readonly nowMs?: number;
   readonly groups: readonly PlannedGroup[];
 }
 
@@ -76,6 +78,7 @@ export function placementInput(
   const isAnyOffline = groups.some(({ isOffline }) => isOffline);
   const unknown = new Set(isAnyLarge ? nodesOfUnknownLoad(measured) : []);
   const incoming = incomingOf(measured, statuses);
+  const { nowMs = Number.POSITIVE_INFINITY } = cluster;
   const nodes = cluster.nodes.map((node): PlaceableNode => {
     const status = statuses.get(node.id);
     const isLeaving = node.isLeaving === true || node.isLost === true;
@@ -84,6 +87,8 @@ export function placementInput(
       isLeaving,
       isDead: node.isDead === true && !isLeaving,
       isOpen: !isLeaving && node.isDead !== true && status?.diskLevel === 0,
+      isDown: status === undefined,
+      isUnreliable: node.maintenanceUntilMs !== undefined || isOnProbation(node, nowMs),
       place: placeOf(node),
       isInLeaderSite: isInLeaderSite(node, cluster.leaderSites),
       weight: node.weight ?? 1,

@@ -137,15 +137,19 @@ export class PlacementTask {
   }
 
   /**
-   * Reverts a move whose targets are all dead, so that the group is planned again from the replicas that it has. A target
-   * that is only silent keeps its move, because it resumes the transfer after a restart.
+   * Reverts a move that waits for a dead target, so that the group is planned again from the replicas that it has. A
+   * target that is only silent keeps its move, because it resumes the transfer after a restart.
    */
   async #revertAbandonedMove(): Promise<boolean> {
     const { state, coordinator, logger } = this.#parts;
     const dead = new Set(state.members.filter(({ isDead }) => isDead).map(({ id }) => id));
+    const lost = new Set(state.members.filter(({ isLost }) => isLost).map(({ id }) => id));
     for (const { group, home: planned, members, wanted = [] } of state.table.groups) {
       const targets = wanted.filter((id) => !members.includes(id));
-      if (targets.length === 0 || !targets.every((id) => dead.has(id))) continue;
+      if (!targets.some((id) => dead.has(id))) continue;
+      // A group that only grows promotes its live targets without waiting, also after `force-quorum`.
+      const grows = members.every((id) => wanted.includes(id) || lost.has(id));
+      if (grows && !targets.every((id) => dead.has(id))) continue;
       const home = [planned, ...members].find((id) => members.includes(id) && !dead.has(id));
       if (home === undefined) continue;
       await coordinator.writeMeta(undefined, { kind: "moveGroup", group, home, wanted: members });
@@ -162,8 +166,8 @@ export class PlacementTask {
   }
 
   #due(statuses: ReadonlyMap<NodeId, NodeStatus | undefined>): readonly DueMove[] {
-    const { state } = this.#parts;
-    return duePlacements(plannedCluster(state), statuses)
+    const { state, time } = this.#parts;
+    return duePlacements({ ...plannedCluster(state), nowMs: time.nowMs }, statuses)
       .map((placement) => ({ placement, plan: state.table.plan(placement.group) as DataGroupPlan }))
       .filter((move) => !this.#isPostponed(move));
   }

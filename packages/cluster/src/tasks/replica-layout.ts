@@ -17,6 +17,9 @@ export interface PlaceableNode {
   readonly isLeaving: boolean;
   /** Whether its replicas should move away where that is safe. */
   readonly isDead?: boolean;
+  readonly isDown?: boolean;
+  /** The node may go down soon, because it is in maintenance or on probation. Necessary moves prefer other nodes. */
+  readonly isUnreliable?: boolean;
   /** The node's location: `site/rack/machine`, or a prefix of that. Nodes in one location may fail together. */
   readonly place: string;
   /** If false, the node is the preferred leader only of groups that have no member in a leader site. */

@@ -281,3 +281,42 @@ it("the replicas of a dead node are replaced before groups split for new nodes",
   await run(1);
   expect(plan.table.splitting).toHaveLength(3);
 });
+
+it.each([2, 3])("one of two targets dies, and the other replaces node %d, which is down", async (down) => {
+  const plan = planOf();
+  for (const id of [4, 5]) plan.execute({ kind: "addNode", uuid: `uuid ${id}`, addresses: addresses(id) });
+  for (const node of [2, 3]) plan.execute({ kind: "removeNode", node, isConcurrent: true });
+  plan.execute({ kind: "moveGroup", group: GROUP, home: 1, wanted: [1, 4, 5] });
+  plan.execute({ kind: "markDead", node: 5 });
+  const up = [1, 2, 3, 4].filter((id) => id !== down);
+  await runnerOf(plan, up, 0)(3);
+  expect(plan.table.plan(GROUP)?.wanted?.toSorted((a, b) => a - b)).toEqual(up);
+});
+
+it.each([
+  ["a higher replication factor", [], [1, 2, 3, 4, 5]],
+  ["force-quorum", [2, 3], [1, 4, 5]],
+])("a group that grows after %s keeps its live target when the other dies", async (_, lost: number[], wanted) => {
+  const plan = planOf();
+  for (const id of [4, 5]) plan.execute({ kind: "addNode", uuid: `uuid ${id}`, addresses: addresses(id) });
+  for (const node of lost) plan.execute({ kind: "markLost", node });
+  plan.execute({ kind: "setReplicas", replicas: wanted.length });
+  plan.execute({ kind: "moveGroup", group: GROUP, home: 1, wanted });
+  plan.execute({ kind: "markDead", node: 5 });
+  await runnerOf(plan, wanted.slice(0, -1), 0)(1);
+  expect(plan.table.plan(GROUP)?.wanted).toContain(4);
+});
+
+it.each<PlanCommand>([
+  { kind: "markAlive", node: 4, returns: 2, untilMs: 1000 },
+  { kind: "beginMaintenance", node: 4, untilMs: 1000 },
+])("after $kind, a node takes a dead node's replicas only if no other can", async (command) => {
+  for (const target of [5, 4]) {
+    const plan = planOf();
+    for (const id of [4, 5]) plan.execute({ kind: "addNode", uuid: `uuid ${id}`, addresses: addresses(id) });
+    for (const node of [3, 4]) plan.execute({ kind: "markDead", node });
+    plan.execute(command);
+    await runnerOf(plan, [1, 2, 4, target], 0)(1);
+    expect(new Set(plan.table.groups.flatMap(({ wanted = [] }) => wanted))).toEqual(new Set([1, 2, target]));
+  }
+});
