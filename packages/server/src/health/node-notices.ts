@@ -57,7 +57,7 @@ function countdownText({ metaState, absences }: RunningCluster, node: NodeRecord
   const { nodes, replicas } = metaState.plan;
   const staying = nodes.filter(({ isDead, isLeaving, isLost }) => !(isDead || isLeaving || isLost));
   const outcome =
-    staying.length > replicas ? "and its replicas then move to other nodes" : "but no other node can take its replicas";
+    staying.length > replicas ? "and its replicas then move where possible" : "but no other node can take its replicas";
   return `will be marked as dead in about ${durationText(absences.remainingMs(node.id))}, ${outcome}`;
 }
 
