@@ -110,7 +110,8 @@ export class AnswerCheck {
   }
 
   #watchInserts(stream: ServedStream): ServedStream {
-    const waiting = new Map<number, () => void>();
+    // A client that left this node may return and retry an insert while its first attempt is still running here.
+    const waiting = new Map<number, (() => void)[]>();
     return {
       get queuedBytes() {
         return stream.queuedBytes;
@@ -121,18 +122,18 @@ export class AnswerCheck {
       close: (error) => stream.close(error),
       onClose: (handler) =>
         stream.onClose((error) => {
-          for (const answered of waiting.values()) answered();
+          for (const answered of [...waiting.values()].flat()) answered();
           handler(error);
         }),
       onMessage: (handler) =>
         stream.onMessage((message) => {
           for (const { sequence } of decodeMessage(InsertRequests, message, "inserts").requests)
-            waiting.set(sequence, this.#begin(`insert ${sequence}`));
+            waiting.set(sequence, [...(waiting.get(sequence) ?? []), this.#begin(`insert ${sequence}`)]);
           handler(message);
         }),
       write: (message) => {
         const { responses } = decodeMessage(InsertResponses, message, "answers to inserts");
-        for (const { sequence } of responses) waiting.get(sequence)?.();
+        for (const { sequence } of responses) waiting.get(sequence)?.shift()?.();
         return stream.write(message);
       },
     };
