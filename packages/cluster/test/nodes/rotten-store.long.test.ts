@@ -62,6 +62,29 @@ it("rebuilds a damaged store from the other replicas, and then votes again", () 
     expect(await timesAt(nodes.node(3))).toEqual(range(72));
   }));
 
+it("rebuilds the store of a learner of the meta group, which remains a learner", () =>
+  simulate(async (nodes) => {
+    await formSmall(nodes, 4);
+    const meta = () => nodes.node(4).cluster.replica(META_GROUP)?.raft.status();
+    const create = (id: number, path: string) =>
+      nodes.node(id).cluster.coordinator.writeMeta(newRequest(), { kind: "createStorageGroup", path });
+    await nodes.until("node 4 is a learner", () => meta()?.configuration.learners.includes(4) === true);
+    for (let i = 0; i < 300; i++) await create(1, `root.sg${i}`);
+    // Only a snapshot can then tell the node that it no longer votes.
+    const { configurationIndex = 0 } = meta() ?? {};
+    await nodes.until("the change of voters is truncated", () => (meta()?.firstIndex ?? 0) > configurationIndex);
+    await nodes.stop(4);
+    nodes.machine(4).disk.kvIn(nodes.files(4).path("kv")).damage(utf8Bytes("meta/"));
+    await create(1, "root.meanwhile");
+
+    await nodes.start(4);
+    expect(nodes.files(4).exists("kv.damaged")).toBe(true);
+    expect(meta()?.configuration).toMatchObject({ voters: [1, 2, 3], learners: [4] });
+    await create(4, "root.after");
+    expect(nodes.node(4).cluster.metaState.storageGroups).toHaveLength(302);
+    await nodes.until("the damaged store is removed", () => !nodes.files(4).exists("kv.damaged"));
+  }));
+
 it("rebuilds two damaged stores of three from the third, without a leader", () =>
   simulate(async (nodes) => {
     await formSmall(nodes, 3);
