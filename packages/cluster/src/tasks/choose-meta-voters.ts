@@ -12,6 +12,8 @@ export interface VoterFacts {
   readonly voters: readonly NodeId[];
   /** The nodes that do not respond at the moment. That alone costs no voter its vote. */
   readonly silent: readonly NodeId[];
+  /** The node that leads or is asked to. It gets a vote, which costs nothing: every node is part of some best spread. */
+  readonly leader?: NodeId | undefined;
 }
 
 const MIN_VOTERS = 3;
@@ -29,9 +31,9 @@ export function chooseMetaVoters(facts: VoterFacts): readonly NodeId[] {
 
 function improveVoters(facts: VoterFacts): readonly NodeId[] {
   const { nodes, replicas, voters, silent } = facts;
-  const candidates = nodes.filter((node) => voters.includes(node.id) || !isDeparting(node));
+  const candidates = nodes.filter((node) => voters.includes(node.id) || !isDeparting(node, facts));
   const healthy = candidates.filter(
-    (node) => !isDeparting(node) && (voters.includes(node.id) || !silent.includes(node.id)),
+    (node) => !isDeparting(node, facts) && (voters.includes(node.id) || !silent.includes(node.id)),
   );
   const ofAll = chooseAmong(candidates, facts);
   if (ofAll.every((node) => healthy.includes(node))) return idsOf(ofAll);
@@ -46,8 +48,8 @@ function improveVoters(facts: VoterFacts): readonly NodeId[] {
   return idsOf(isSafe ? ofHealthy : ofAll);
 }
 
-function isDeparting({ isDead, isLeaving }: NodeRecord): boolean {
-  return isDead === true || isLeaving === true;
+function isDeparting({ id, isDead, isLeaving }: NodeRecord, { leader }: VoterFacts): boolean {
+  return id !== leader && (isDead === true || isLeaving === true);
 }
 
 function idsOf(nodes: readonly NodeRecord[]): readonly NodeId[] {
@@ -71,10 +73,12 @@ function survivesAnySite(voters: readonly NodeRecord[]): boolean {
 }
 
 /** Decides between nodes that spread the voters equally well. Negative if `a` is preferred. */
-function comparePreference(a: NodeRecord, b: NodeRecord, { leaderSites, voters, silent }: VoterFacts): number {
+function comparePreference(a: NodeRecord, b: NodeRecord, facts: VoterFacts): number {
+  const { leader, leaderSites, voters, silent } = facts;
   const prefer = (has: (node: NodeRecord) => boolean): number => Number(has(b)) - Number(has(a));
   return (
-    prefer((node) => !isDeparting(node)) ||
+    prefer(({ id }) => id === leader) ||
+    prefer((node) => !isDeparting(node, facts)) ||
     prefer((node) => isInLeaderSite(node, leaderSites)) ||
     prefer(({ id }) => voters.includes(id)) ||
     prefer(({ id }) => !silent.includes(id))

@@ -8,7 +8,6 @@ import {
   type Logger,
   META_GROUP,
   type NodeId,
-  RingtideError,
 } from "@ringtide/common";
 import type { ReplicaStorage } from "@ringtide/engine";
 import type { RaftStatus } from "@ringtide/raft";
@@ -34,6 +33,8 @@ interface MembersTaskParts {
 const INTERVAL_MS = 200;
 /** A report is retried several times a second, and may fail for hours, for example while disks are full. */
 const WARNING_INTERVAL_MS = 60_000;
+/** How long a learner that is asked to lead the meta group has to catch up. `nodetool transfer-leader` waits longer. */
+const PROMOTION_TIMEOUT_MS = 10_000;
 /** A learner that is at most this many entries behind has caught up. */
 export const CAUGHT_UP_ENTRIES = 256;
 
@@ -92,6 +93,8 @@ export class MembersTask {
   readonly #handedOver = new Set<GroupNumber>();
   /** The last choice of meta voters, which takes milliseconds in a large cluster. */
   #choice: { readonly key: string; readonly voters: readonly NodeId[] } | undefined;
+  /** An operator's request for another meta leader, until that node is a voter. It is valid in one term. */
+  #transfer: { readonly to: NodeId; readonly term: number; readonly untilMs: number } | undefined;
 
   constructor(parts: MembersTaskParts) {
     this.#parts = parts;
@@ -136,6 +139,7 @@ export class MembersTask {
     if (group === META_GROUP) this.#forgetGone(status);
     if (step === "done") this.#moved(group, wanted);
     else if (step !== "wait" && !this.#handsOver(raft, status, step.voters)) this.#change(raft, step);
+    if (group === META_GROUP) this.#transferIfVoter(raft);
   }
 
   /**
@@ -144,6 +148,7 @@ export class MembersTask {
    */
   #handsOver(raft: RaftGroup, status: RaftStatus, voters: readonly NodeId[]): boolean {
     if (voters.includes(status.self) || this.#handedOver.delete(raft.group)) return false;
+    if (voters.includes(this.#requestedLeader(status) ?? 0)) return false;
     const next = successorIn(status, (id) => voters.includes(id));
     if (next === undefined) return false;
     this.#handedOver.add(raft.group);
@@ -156,32 +161,39 @@ export class MembersTask {
     const { state } = this.#parts;
     const { metaMembers, replicas, leaderSites } = state.plan;
     if (!knows(state, "metaVoters")) return metaMembers;
-    const key = [state.appliedIndex, voters.join(), silent.join()].join("/");
+    const meta = Array.from(this.#parts.replicas)
+      .find(({ raft }) => raft.group === META_GROUP)
+      ?.raft.status();
+    const leader =
+      meta && [this.#requestedLeader(meta), meta.leader].find((id) => id !== undefined && !silent.includes(id));
+    const key = [state.appliedIndex, leader, voters.join(), silent.join()].join("/");
     if (this.#choice?.key !== key) {
       const nodes = state.plan.nodes.filter(({ id }) => metaMembers.includes(id));
-      this.#choice = { key, voters: chooseMetaVoters({ nodes, replicas, leaderSites, voters, silent }) };
+      this.#choice = { key, voters: chooseMetaVoters({ nodes, replicas, leaderSites, voters, silent, leader }) };
     }
     return this.#choice.voters;
   }
 
-  /** On the meta leader: begins to give a learner the vote of another node, unless the next choice would undo that. */
-  promoteMetaLearner(raft: RaftGroup, node: NodeId): void {
+  /** On the meta leader: begins a leadership transfer. A learner first takes a vote, as soon as it has caught up. */
+  transferMetaLeadership(raft: RaftGroup, to: NodeId): void {
+    const untilMs = this.#parts.clock.monotonicMs() + PROMOTION_TIMEOUT_MS;
+    this.#transfer = { to, term: raft.status().term, untilMs };
+    this.#transferIfVoter(raft);
+  }
+
+  #requestedLeader({ group, term }: RaftStatus): NodeId | undefined {
+    const transfer = this.#transfer;
+    if (transfer === undefined || group !== META_GROUP || term !== transfer.term) return undefined;
+    return this.#parts.clock.monotonicMs() < transfer.untilMs ? transfer.to : undefined;
+  }
+
+  /** A joint configuration is enough, because the new leader completes the change. */
+  #transferIfVoter(raft: RaftGroup): void {
     const status = raft.status();
-    const { voters } = status.configuration;
-    const silent = this.#silentMetaPeers(status);
-    const wanted = voters
-      .toSorted((a, b) => Number(silent.includes(b)) - Number(silent.includes(a)))
-      .map((replaced) => [...voters.filter((id) => id !== replaced), node].sort((a, b) => a - b))
-      .find((next) => areSame(this.wantedMetaVoters(next, silent), next));
-    const step = wanted === undefined || silent.includes(node) ? "wait" : this.#metaStep(status, wanted);
-    if (typeof step === "string" || !step.voters.includes(node)) {
-      const reason = wanted === undefined ? "its location or state suits a voter less well" : "it is not up to date";
-      throw new RingtideError(
-        "NOT_A_VOTER",
-        `node ${node} is a learner of the meta group, and cannot replace a voter because ${reason}: choose one of ${voters.join(", ")}`,
-      );
-    }
-    this.#change(raft, step);
+    const to = this.#requestedLeader(status);
+    if (to === undefined || status.role !== "leader" || !status.configuration.voters.includes(to)) return;
+    this.#transfer = undefined;
+    raft.transferLeadership(to);
   }
 
   #silentMetaPeers(status: RaftStatus): readonly NodeId[] {

@@ -2,6 +2,7 @@ import type { NodeRecord } from "@ringtide/cluster";
 import { amount } from "@ringtide/testkit/testing";
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import { compareSpread } from "../../src/base/spread.ts";
 import { chooseMetaVoters, type VoterFacts } from "../../src/tasks/choose-meta-voters.ts";
 
 const RUNS = { numRuns: amount(200, 10_000) };
@@ -53,7 +54,7 @@ const clusters = fc.array(location, { minLength: 1, maxLength: 9 }).chain((locat
       voters: fc.subarray(ids, { minLength: 1 }),
       leaderSites: fc.subarray([..."abcd"]),
     }),
-    faults: fc.record({ silent: few, dead: few, leaving: few }),
+    faults: fc.record({ silent: few, dead: few, leaving: few, leader: fc.constantFrom(undefined, ...ids) }),
   });
 });
 
@@ -71,9 +72,35 @@ it("the voters survive the loss of any one site if any choice of at least as man
   );
 });
 
+it("any node can lead without making the spread worse", () => {
+  fc.assert(
+    fc.property(clusters, fc.nat(), ({ locations, plan }, pick) => {
+      const leader = 1 + (pick % locations.length);
+      const placesOf = (ids: readonly number[]) => ids.map((id) => locations[id - 1] as string);
+      const best = choose(locations, plan);
+      const voters = choose(locations, { ...plan, leader });
+      expect(voters).toContain(leader);
+      expect(voters).toHaveLength(best.length);
+      expect(compareSpread(placesOf(voters), placesOf(best))).toBe(0);
+    }),
+    RUNS,
+  );
+});
+
+it("an election changes no voter", () => {
+  fc.assert(
+    fc.property(clusters, ({ locations, plan }) => {
+      const voters = choose(locations, plan);
+      for (const leader of voters) expect(choose(locations, { ...plan, voters, leader })).toEqual(voters);
+    }),
+    RUNS,
+  );
+});
+
 it("choosing again changes nothing", () => {
   fc.assert(
     fc.property(clusters, ({ locations, plan, faults }) => {
+      fc.pre(!faults.silent.includes(faults.leader ?? 0));
       const voters = choose(locations, { ...plan, ...faults });
       // A choice that needs a silent learner does not take effect until that node responds.
       fc.pre(voters.every((id) => plan.voters.includes(id) || !faults.silent.includes(id)));

@@ -48,9 +48,7 @@ function leadMeta(cluster: RunningCluster, node: NodeId): Changed {
       "NOT_LEADER",
       `only the leader of the meta group can transfer its leadership: send the command to node ${leader}`,
     );
-  // The transfer waits until the node has the joint configuration. As the leader, it then completes the change.
-  if (!configuration.voters.includes(node)) cluster.membersTask.promoteMetaLearner(raft, node);
-  raft.transferLeadership(node);
+  cluster.membersTask.transferMetaLeadership(raft, node);
   return { changed: true };
 }
 
