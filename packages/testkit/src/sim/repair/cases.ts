@@ -29,7 +29,7 @@ export interface RepairCase {
   readonly outage: (typeof OUTAGES)[number] | undefined;
 }
 
-export function countOf({ conditions }: Pick<RepairCase, "conditions">, condition: Condition): number {
+function countOf({ conditions }: Pick<RepairCase, "conditions">, condition: Condition): number {
   return conditions.filter((one) => one === condition).length;
 }
 
@@ -50,7 +50,7 @@ function variantsOf(conditions: readonly Condition[]): readonly RepairCase[] {
 }
 
 /** All cases. The two followers are interchangeable. */
-export const CASES: readonly RepairCase[] = CONDITIONS.flatMap((leader) =>
+const CASES: readonly RepairCase[] = CONDITIONS.flatMap((leader) =>
   CONDITIONS.flatMap((second, i) => CONDITIONS.slice(i).flatMap((third) => variantsOf([leader, second, third]))),
 );
 
