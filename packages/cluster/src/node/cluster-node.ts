@@ -112,7 +112,9 @@ export class ClusterNode {
         throw new RingtideError("DATA_DIR_FOREIGN", "the identity file does not list its own node as a member");
       log = await openLog(options, diskWatch.disk, identity.now);
       const start = { options, record, self: member.id, disks, log };
-      await ensureWholeStore({ ...start, identity: identity.now, signal }, store, doors);
+      await ensureWholeStore({ ...start, identity: identity.now, signal }, store, doors).catch((error: unknown) =>
+        rethrowRecordingFence(options, identity, error),
+      );
       if (!found.storesMade) await finishFirstStart({ ...start, identity, kv: store.kv });
       const cluster = await RunningCluster.open({ ...start, identity, ages, kv: store.kv, diskWatch, syncs });
       doors.run(cluster);
@@ -148,10 +150,15 @@ async function checkWithMembers(options: ClusterOptions, identity: IdentityFile)
     await checkPlace(options, identity.now);
     return await currentAges(options, identity.now);
   } catch (error) {
-    if (!isFencedError(error)) throw error;
-    await recordOwnFence(options, identity);
-    throw ownFenceError(options);
+    return rethrowRecordingFence(options, identity, error);
   }
+}
+
+/** A node that a member has refused as fenced must not start again, even while it reaches no member. */
+async function rethrowRecordingFence(options: ClusterOptions, identity: IdentityFile, error: unknown): Promise<never> {
+  if (!isFencedError(error)) throw error;
+  await recordOwnFence(options, identity);
+  throw ownFenceError(options);
 }
 
 /** Prepares a new node's log and disks, and records that it has its stores. */

@@ -123,7 +123,7 @@ class StoreRebuild {
 
   /**
    * Fetches all missing groups, waiting as long as any other node may have them. Throws DISK_CORRUPT if all other nodes
-   * have lost a group too.
+   * have lost a group too, and NODE_REMOVED if the cluster has removed or fenced this node.
    */
   async run(): Promise<void> {
     const { options, signal } = this.#parts;
@@ -172,6 +172,7 @@ class StoreRebuild {
     } catch (error) {
       this.#parts.signal.throwIfAborted();
       const known = asRingtideError(error);
+      if (known.code === "NODE_REMOVED") throw known;
       // NOT_LEADER means that the node is running without a replica, so it cannot help either.
       if (isLostReplica(known, group) || known.code === "NOT_LEADER") lostBy.add(peer);
       return `${known.code}: ${known.message}`;

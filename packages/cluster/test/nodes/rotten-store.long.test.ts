@@ -121,6 +121,32 @@ it("logs that it waits for the other nodes while they are down, and can be stopp
     expect(nodes.hasInstalledSnapshot(3)).toBe(true);
   }));
 
+it.each(["removeNode", "markLost"] as const)("stops waiting for the other nodes if they refuse it after %s", (kind) =>
+  simulate(async (nodes) => {
+    await formSmall(nodes, 4);
+    const { coordinator, metaState } = nodes.node(1).cluster;
+    for (let i = 0; i < 300; i++)
+      await coordinator.writeMeta(newRequest(), { kind: "createStorageGroup", path: `root.sg${i}` });
+    const firstIndex = () => nodes.node(3).cluster.replica(META_GROUP)?.raft.status().firstIndex ?? 0;
+    await nodes.until("the meta group's log is truncated", () => firstIndex() > 1);
+    await nodes.stop(3);
+    nodes.machine(3).disk.kvIn(nodes.files(3).path("kv")).damage(utf8Bytes("meta/"));
+    await coordinator.writeMeta(undefined, { kind, node: 3 });
+    const isGone = () => metaState.members.every(({ id, isLost }) => id !== 3 || isLost);
+    await nodes.until("the node is no longer a member", isGone, 120_000);
+    await nodes.stop(1, 2, 4);
+
+    let failure: unknown;
+    nodes.start(3).catch((error: unknown) => {
+      failure = error;
+    });
+    await nodes.until("it waits", () => nodes.logged("waiting for other replicas").length > 0);
+    await nodes.start(1);
+    await nodes.until("it stops", () => failure !== undefined);
+    expect(failure).toMatchObject({ code: "NODE_REMOVED" });
+  }),
+);
+
 it("treats a store that ends before the log begins as a damaged one", () =>
   simulate(async (nodes) => {
     await formSmall(nodes, 3);
