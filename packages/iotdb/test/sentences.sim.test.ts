@@ -49,6 +49,7 @@ beforeAll(async () => {
     defaultZone: "UTC",
     defaultConsistency: "strong",
     allQueriesMemoryBytes: 4 * config.queryMemoryBytes,
+    writesInFlightBytes: 2 ** 28,
     maxSessions: 1000,
     perUser: { sessions: 0, statements: 0, bytes: 0 },
     passwords: { credentialOf: async (password: string) => password },

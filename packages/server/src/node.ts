@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { ClusterNode, type ClusterOptions, type RunningCluster } from "@ringtide/cluster";
-import { bindHostOf, RingtideError } from "@ringtide/common";
+import { bindHostOf, memoryShares, RingtideError } from "@ringtide/common";
 import { zstdCompression } from "@ringtide/common/node";
 import { FragmentMemory } from "@ringtide/query";
 import { SessionService, type SessionServiceOptions } from "@ringtide/session";
@@ -121,6 +121,7 @@ function openSessions(
     defaultConsistency: config.consistencyLevel,
     queryMemoryBytes: config.queryMemoryBytes,
     allQueriesMemoryBytes: queryShareBytes(config),
+    writesInFlightBytes: memoryShares(config).writesInFlightBytes,
     ...sessionLimits(config),
     maxSessions: config.maxConcurrentClientNum,
     passwords,

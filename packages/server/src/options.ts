@@ -7,7 +7,7 @@ import {
   type NodeAddresses,
 } from "@ringtide/cluster";
 import type { Config } from "@ringtide/common";
-import { agreementKeys, bindHostOf, foundingConfig } from "@ringtide/common";
+import { agreementKeys, bindHostOf, foundingConfig, memoryShares } from "@ringtide/common";
 import { type FragmentMemory, runFragment } from "@ringtide/query";
 import type { SessionServiceOptions } from "@ringtide/session";
 import { NEWEST_ENCODER_VERSION } from "@ringtide/tsfile";
@@ -66,13 +66,12 @@ export function clusterOptions(
     diskStallLimitMs: config.diskStallLimitMs,
     loopStallLimitMs: config.loopStallLimitMs,
     ...clusterLimits(config, others.heapLimitBytes),
+    commitDelayMs: config.commitDelayMs,
+    writesInFlightBytes: memoryShares(config).writesInFlightBytes,
     diskLowWaterBytes: config.diskLowWaterBytes,
     maxConnections: config.maxConcurrentClientNum,
-    segmentBytes: config.maxRaftLogPersistDataSizePerFile,
-    memoryEntriesMin: config.minNumOfLogsInMem,
-    memoryEntriesMax: config.maxNumOfLogsInMem,
+    ...logOptions(config),
     ...groupBudgets(config),
-    logCloseBytes: config.logCloseBytes,
     compactionFiles: config.compactionFiles,
     compactionMaxBytes: config.compactionMaxBytes,
     compactionQuietMs: Math.min(COMPACTION_QUIET_MS, config.expiryIntervalMs),
@@ -80,8 +79,6 @@ export function clusterOptions(
     compactionBytesPerSecond: config.compactionBytesPerSecond,
     expiryIntervalMs: config.expiryIntervalMs,
     scrubRoundMs: config.scrubDays * DAY_MS,
-    logRetainBytes: config.maxNumberOfPersistRaftLogFiles * config.maxRaftLogPersistDataSizePerFile,
-    logRetainEntries: config.maxPersistRaftLogNumberOnDisk,
     catchUpTimeoutMs: config.catchUpTimeoutMs,
     snapshotBytesPerSecond: config.snapshotBytesPerSecond,
     quiesceAfterMs: config.quiesceAfterMs,
@@ -93,6 +90,17 @@ export function clusterOptions(
     runFragment: (fragment, reader, signal, progress) => runFragment(fragment, reader, signal, host, progress),
     onFatal,
     ...membershipOptions(others),
+  };
+}
+
+function logOptions(config: Config) {
+  return {
+    segmentBytes: config.maxRaftLogPersistDataSizePerFile,
+    memoryEntriesMin: config.minNumOfLogsInMem,
+    memoryEntriesMax: config.maxNumOfLogsInMem,
+    logCloseBytes: config.logCloseBytes,
+    logRetainBytes: config.maxNumberOfPersistRaftLogFiles * config.maxRaftLogPersistDataSizePerFile,
+    logRetainEntries: config.maxPersistRaftLogNumberOnDisk,
   };
 }
 

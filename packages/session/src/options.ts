@@ -30,6 +30,8 @@ export interface SessionServiceOptions {
   readonly queryMemoryBytes: number;
   /** The memory for all queries on this node. Concurrency is reduced if they could need more together. */
   readonly allQueriesMemoryBytes: number;
+  /** The memory for the writes in flight of clients without sessions; see SharedSessions. */
+  readonly writesInFlightBytes: number;
   /** The maximum number of queries that execute concurrently on this node. Others wait. */
   readonly maxQueryConcurrency: number;
   /** A session that is idle for longer is closed. */

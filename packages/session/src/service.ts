@@ -65,7 +65,8 @@ export class SessionService {
     const open = (request: OpenRequest) => this.open(request);
     const existing = (paths: readonly string[]) => existingSeries(options, paths);
     const retryCause = (withinMs: number) => options.cluster.coordinator.retryCause(withinMs);
-    this.shared = new SharedSessions({ clock, random, guard: this.#guard, open, existing, retryCause });
+    const maxBytes = options.writesInFlightBytes;
+    this.shared = new SharedSessions({ clock, random, maxBytes, guard: this.#guard, open, existing, retryCause });
     const gate = new QueryGate({
       clock: options.clock,
       queryMemoryBytes: options.queryMemoryBytes,

@@ -8,8 +8,6 @@ import type { OpenRequest, Session } from "./session.ts";
 
 /** Leaves a busy node time to respond within 4 s. Telegraf gives up after 5 s. */
 const ANSWER_MS = 3500;
-/** The limit on the memory of all writes in flight, including those whose clients no longer wait. */
-const MAX_BYTES = 256 * 1024 * 1024;
 /** The memory of a write apart from its rows. */
 const WRITE_BYTES = 8 * 1024;
 /** The limit on number sequences. Each one takes an entry in the request table of every group. */
@@ -20,6 +18,8 @@ const MAX_IDS = 10_000;
 interface SharedSessionsParts {
   readonly clock: Clock;
   readonly random: Random;
+  /** The limit on the memory of all writes in flight, including those whose clients no longer wait. */
+  readonly maxBytes: number;
   readonly guard: { requireCurrent(principal: Principal): void };
   readonly open: (request: OpenRequest) => Session;
   readonly existing: (paths: readonly string[]) => Promise<ReadonlyMap<string, Typed>>;
@@ -73,7 +73,7 @@ export class SharedSessions {
   ): Promise<T> {
     const session = this.sessionOf(principal, dialect);
     const sizeBytes = bytes + WRITE_BYTES;
-    if (this.#bytes > 0 && this.#bytes + sizeBytes > MAX_BYTES)
+    if (this.#bytes > 0 && this.#bytes + sizeBytes > this.#parts.maxBytes)
       throw new RingtideError("OVERLOADED", `${this.#bytes} bytes of writes are in progress on this node: retry later`);
     const taken: (readonly [WriteNumbers, RequestId])[] = [];
     const nextRequest = (): RequestId => {

@@ -24,6 +24,7 @@ function start(): { readonly sessions: OpenSessions; readonly shared: SharedSess
   const shared = new SharedSessions({
     clock: systemClock,
     random: new SeededRandom(SEED),
+    maxBytes: 2 ** 28,
     guard: { requireCurrent: () => undefined },
     open: (request) => sessions.open(request),
     existing: async () => new Map(),

@@ -67,6 +67,8 @@ export function nodeOptions(
     snapshotBytesPerSecond: 64 * 1024 * 1024,
     quiesceAfterMs: 1000,
     leaseReads: false,
+    commitDelayMs: 0,
+    writesInFlightBytes: 64 * 1024 * 1024,
     encoderVersion: 2,
     clusterVersion: NEWEST_CLUSTER_VERSION,
     shutdownGraceMs: 200,

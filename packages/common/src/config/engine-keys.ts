@@ -41,6 +41,14 @@ const FILES = {
   schema_export_dir: text("", "a directory, or empty", () => true, {
     help: "`EXPORT SCHEMA` writes only in or below this directory. Empty: `schema-exports` in the data directory.",
   }),
+  commit_delay_ms: integer(
+    0,
+    { min: 0, max: 2000 },
+    {
+      unit: "ms",
+      help: "Minimum interval between the commits of small inserts, so that they share one write to disk. Inserts are still acknowledged only after that write, so a sender that waits for each response gets one write per interval. 1000 is recommended for flash cards, which wear with every commit. 0: no delay.",
+    },
+  ),
   timestamp_precision: choice("ms", ["ms", "us", "ns"], {
     agree: "always",
     help: "Unit of all timestamps. Cannot be changed after the cluster forms.",

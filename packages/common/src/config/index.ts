@@ -14,6 +14,7 @@ export { CLUSTER_KEYS } from "./cluster-keys.ts";
 export { bindHostOf, type DoorSettings, doorSettings } from "./door-settings.ts";
 export { DOOR_NAMES, DOORS, type DoorName } from "./doors.ts";
 export * from "./load.ts";
+export { memoryShares } from "./memory.ts";
 export type { Network } from "./networks.ts";
 export * from "./render.ts";
 export { type Config, type ConfigFile, LIVE_KEYS, SECRET_KEYS } from "./schema.ts";

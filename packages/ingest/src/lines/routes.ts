@@ -1,4 +1,4 @@
-import { RingtideError } from "@ringtide/common";
+import { memoryShares, RingtideError } from "@ringtide/common";
 import {
   checksWrites,
   type HttpRequest,
@@ -66,7 +66,7 @@ const UNITS = new Map<string, TimeUnit>([
 
 /** Returns the routes that write line protocol. */
 export function lineRoutes(host: DoorHost): readonly Route<Caller>[] {
-  const cache = new NameCache();
+  const cache = new NameCache(memoryShares(host.config).nameCacheBytes);
   let recent: RecentLines | undefined;
   const recentLines = (): RecentLines => {
     recent ??= new RecentLines(cache);

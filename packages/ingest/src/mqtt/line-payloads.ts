@@ -21,7 +21,7 @@ export function isLineProtocol(text: string): boolean {
 
 /** Reads payloads in line protocol. Most have one line, so they share a parser and a buffer. */
 export class LinePayloads {
-  readonly #names = new NameCache();
+  readonly #names: NameCache;
   readonly #parsers = new Map<TimeUnit, LineParser>();
   readonly #precision: Precision;
   readonly #ticksPerMs: number;
@@ -31,7 +31,8 @@ export class LinePayloads {
   #buffer = new Uint8Array(0);
   #reading: Reading | undefined;
 
-  constructor(precision: Precision, arrivals: Arrivals) {
+  constructor(precision: Precision, arrivals: Arrivals, nameCacheBytes: number) {
+    this.#names = new NameCache(nameCacheBytes);
     this.#precision = precision;
     this.#ticksPerMs = Number(TICKS_PER_MS[precision]);
     this.#arrivals = arrivals;

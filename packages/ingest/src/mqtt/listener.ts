@@ -1,4 +1,13 @@
-import { ByteCache, DOORS, hasCode, hexText, isTransient, RingtideError, type Timer } from "@ringtide/common";
+import {
+  ByteCache,
+  DOORS,
+  hasCode,
+  hexText,
+  isTransient,
+  memoryShares,
+  RingtideError,
+  type Timer,
+} from "@ringtide/common";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { IConnectPacket } from "mqtt-packet";
 import { BatchWriter } from "../rows/batch-writer.ts";
@@ -107,7 +116,7 @@ export class MqttListener {
       reports: this.#reports,
       payloads: new Payloads(caller.node, host.config),
       writer: new BatchWriter(host, "mqtt"),
-      total: { bytes: 0 },
+      total: { bytes: 0, maxBytes: memoryShares(host.config).mqttQueueBytes },
       stopping: this.#stopping.signal,
       unused: (queue) => {
         if (this.#queues.get(queueKey(queue.caller)) === queue) this.#queues.delete(queueKey(queue.caller));

@@ -1,4 +1,4 @@
-import { asRingtideError, type Config, RingtideError, TICKS_PER_MS } from "@ringtide/common";
+import { asRingtideError, type Config, memoryShares, RingtideError, TICKS_PER_MS } from "@ringtide/common";
 import type { MqttRule } from "@ringtide/proto";
 import type { ServingNode } from "@ringtide/session";
 import { Arrivals } from "./arrivals.ts";
@@ -59,7 +59,7 @@ export class Payloads {
     this.#nowMs = () => Number(now() / TICKS_PER_MS[precision]);
     this.#times = new PayloadTimes(precision, config.timeZone);
     this.#collisions = new Collisions(precision);
-    this.#lines = new LinePayloads(precision, arrivals);
+    this.#lines = new LinePayloads(precision, arrivals, memoryShares(config).nameCacheBytes);
     this.#iotdb = new IotdbJson(node.sessions, arrivals);
     this.#values = new TopicValues(this.#times, arrivals, this.#collisions);
   }

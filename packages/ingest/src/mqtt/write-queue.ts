@@ -13,8 +13,6 @@ const GATHER_MS = 10;
 /** The limits of one write. They also bound the time for which reading messages blocks the event loop. */
 const MAX_MESSAGES = 2000;
 const MAX_BYTES = 1024 * 1024;
-/** While all queues together hold more, each one takes only a message at a time. */
-const MAX_NODE_BYTES = 64 * 1024 * 1024;
 const FIRST_PAUSE_MS = 50;
 const LONGEST_PAUSE_MS = 1000;
 
@@ -26,7 +24,8 @@ export interface QueueParts {
   readonly reports: Reports;
   readonly payloads: Payloads;
   readonly writer: BatchWriter;
-  readonly total: { bytes: number };
+  /** While all queues together hold more than `maxBytes`, each one takes only a message at a time. */
+  readonly total: { bytes: number; readonly maxBytes: number };
   /** Aborts when the node stops, which ends the retries. */
   readonly stopping: AbortSignal;
   /** Called when a queue has neither connections nor messages. */
@@ -86,7 +85,8 @@ export class WriteQueue {
 
   get #hasRoom(): boolean {
     if (this.#state === "idle") return true;
-    return this.obstacle === undefined && !this.#isFull && this.#parts.total.bytes < MAX_NODE_BYTES;
+    const { total } = this.#parts;
+    return this.obstacle === undefined && !this.#isFull && total.bytes < total.maxBytes;
   }
 
   get #isFull(): boolean {

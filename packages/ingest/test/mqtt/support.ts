@@ -56,6 +56,7 @@ export class TestNode {
       precision: config.timestampPrecision,
       defaultZone: "UTC",
       allQueriesMemoryBytes: config.queryMemoryBytes,
+      writesInFlightBytes: 2 ** 28,
       maxSessions: 1000,
       perUser: { sessions: 0, statements: 0, bytes: 0 },
       passwords: {
