@@ -62,8 +62,8 @@ const TERM = 1;
 const OF_FILE_SYSTEM = "lost+found";
 
 /**
- * Assigns the groups to the seeds as a running cluster would. Each seed must reach the same result on its own, and knows
- * only the hosts of the others, so locations, weights and sizes take effect after startup.
+ * Assigns the groups to the seeds. Each seed must reach the same result on its own, whichever release restores it, so
+ * the result must stay that of release 0.4.0. Locations, weights, sizes and an even spread take effect after startup.
  */
 export function placeRestored(
   groups: readonly GroupToPlace[],
@@ -77,6 +77,7 @@ export function placeRestored(
     members: [],
     sizeBytes: 0,
     assumedBytes: YOUNG_GROUP_BYTES,
+    countsOnlySites: true,
   }));
   return placeReplicas(nowhere, nodes, replicas).map((placed, i) => {
     const { epoch, slots } = groups[i] as GroupToPlace;

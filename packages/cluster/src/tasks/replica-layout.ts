@@ -45,6 +45,8 @@ export interface PlaceableGroup {
   readonly assumedBytes?: number;
   /** No member responds, so there is no replica to copy. */
   readonly isOffline?: boolean;
+  /** The group's spread is only the number of its sites, however unevenly they share its members. */
+  readonly countsOnlySites?: boolean;
 }
 
 export interface LayoutNode {
@@ -176,7 +178,7 @@ export function loadOf({ loadBytes, weight }: LayoutNode, moreBytes = 0): number
  * Scores how many members, other than `without`, share the node's site, then its rack, then its machine. Exchanging a
  * member for a node with a lower score is exactly what `compareSpread` calls better. This form allocates nothing.
  */
-export function crowding({ members }: LayoutGroup, node: LayoutNode, without: LayoutNode = node): number {
+export function crowding({ given, members }: LayoutGroup, node: LayoutNode, without: LayoutNode = node): number {
   let inSite = 0;
   let inRack = 0;
   let onMachine = 0;
@@ -186,5 +188,6 @@ export function crowding({ members }: LayoutGroup, node: LayoutNode, without: La
     if (member.rack === node.rack) inRack++;
     if (member.machine === node.machine) onMachine++;
   }
+  if (given.countsOnlySites === true) return Math.min(inSite, 1);
   return (inSite * MORE_THAN_MEMBERS + inRack) * MORE_THAN_MEMBERS + onMachine;
 }
