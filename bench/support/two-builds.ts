@@ -11,10 +11,19 @@ export const THIS_BUILD = join(import.meta.dirname, "../..");
 /** The cluster of one build. */
 export type Build = Pick<Target, "nodes" | "addresses">;
 
-/** Starts the cluster in `directory` with the nodes of `checkout`. `flags` are those of local-cluster.sh. */
-export async function startBuild(checkout: string, directory: string, flags: readonly string[] = []): Promise<Build> {
+/**
+ * Starts the cluster in `directory` with the nodes of `checkout`. `flags` are those of local-cluster.sh, and `wrapper`
+ * is a command that runs that script.
+ */
+export async function startBuild(
+  checkout: string,
+  directory: string,
+  flags: readonly string[] = [],
+  wrapper: readonly string[] = [],
+): Promise<Build> {
   const script = join(checkout, "sbin/local-cluster.sh");
-  const { stdout } = await promisify(execFile)(script, ["start", "--dir", directory, "--json", ...flags]);
+  const [command = script, ...args] = [...wrapper, script, "start", "--dir", directory, "--json", ...flags];
+  const { stdout } = await promisify(execFile)(command, args);
   const { nodes } = JSON.parse(stdout.trimEnd().split("\n").at(-1) ?? "") as { readonly nodes: readonly LocalNode[] };
   return { nodes, addresses: nodes.map(({ rpc }) => rpc) };
 }

@@ -1,10 +1,15 @@
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, lstatSync, readdirSync, readFileSync, statSync } from "node:fs";
 
 const TICKS_PER_SECOND = 100; // USER_HZ, fixed by the kernel's interface
 
 /** CPU seconds that a process has used, in user and system mode. */
-export function cpuSeconds(pid: number): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+export const cpuSeconds = (pid: number): number => cpuSecondsIn(`/proc/${pid}/stat`);
+
+/** CPU seconds of a process's main thread, which runs the event loop in Node.js. */
+export const mainThreadCpuSeconds = (pid: number): number => cpuSecondsIn(`/proc/${pid}/task/${pid}/stat`);
+
+function cpuSecondsIn(statFile: string): number {
+  const stat = readFileSync(statFile, "utf8");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
 }
@@ -32,6 +37,9 @@ export const rssMb = (pid: number): number => statusMb(pid, "VmRSS");
 /** The most resident memory that a process has had, in MB. */
 export const peakRssMb = (pid: number): number => statusMb(pid, "VmHWM");
 
+/** Resident memory without mapped files, which the kernel can reclaim. It is 0 for a process that has exited. */
+export const anonymousMb = (pid: number): number => (existsSync(`/proc/${pid}`) ? statusMb(pid, "RssAnon") : 0);
+
 function statusMb(pid: number, key: string): number {
   const line = new RegExp(`${key}:\\s+(\\d+) kB`).exec(readFileSync(`/proc/${pid}/status`, "utf8"));
   return line === null ? 0 : Math.round(Number(line[1]) / 1024);
@@ -46,6 +54,31 @@ export function diskBytes(directory: string, accepts: (path: string) => boolean 
     else if (accepts(path)) bytes += statSync(path).size;
   }
   return bytes;
+}
+
+/** The disk space of the files under `directory`, as `du` counts it: without holes, and hard links only once. */
+export function allocatedBytes(directory: string): number {
+  const bytesByInode = new Map<number, number>();
+  const walk = (folder: string): void => {
+    for (const name of namesIn(folder)) {
+      const stat = lstatSync(`${folder}/${name}`, { throwIfNoEntry: false });
+      if (stat?.isDirectory()) walk(`${folder}/${name}`);
+      else if (stat !== undefined) bytesByInode.set(stat.ino, 512 * stat.blocks);
+    }
+  };
+  walk(directory);
+  if (bytesByInode.size === 0) throw new Error(`found no files in ${directory}`);
+  return bytesByInode.values().reduce((sum, bytes) => sum + bytes, 0);
+}
+
+/** Lists a directory that a running server may remove at any moment. */
+export function namesIn(directory: string): readonly string[] {
+  try {
+    return readdirSync(directory);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
+    throw error;
+  }
 }
 
 /** Returns the file system type of an absolute path, which must not contain symbolic links. */

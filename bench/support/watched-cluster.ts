@@ -18,6 +18,10 @@ export interface ClusterOptions {
   readonly nodes: number;
   /** The checkout whose nodes run. Defaults to this one. */
   readonly project: string | undefined;
+  /** Configuration keys of every node, as `KEY=VALUE`. */
+  readonly settings?: readonly string[];
+  /** A command that runs the launcher of the nodes. */
+  readonly wrapper?: readonly string[] | undefined;
 }
 
 /** A cluster of any checkout, with watch-probe.ts in its nodes, and a session. It can be stopped and started again. */
@@ -31,10 +35,11 @@ export class WatchedCluster {
 
   /** Creates the cluster, unless its directory has one. */
   async start(): Promise<void> {
-    const { directory, scratch, nodes, project = THIS_BUILD } = this.#options;
+    const { directory, scratch, nodes, project = THIS_BUILD, settings = [], wrapper } = this.#options;
     process.env["NODE_OPTIONS"] = `--import=${import.meta.resolve("./watch-probe.ts")}`;
     process.env["RINGTIDE_WATCH"] = scratch;
-    const build = await startBuild(resolve(project), directory, ["--nodes", String(nodes)]);
+    const flags = ["--nodes", String(nodes), ...settings.flatMap((pair) => ["--set", pair])];
+    const build = await startBuild(resolve(project), directory, flags, wrapper);
     const patience = { requestTimeoutMs: PATIENCE_MS, retryTimeoutMs: PATIENCE_MS };
     this.#running = { ...build, session: await connect({ addresses: build.addresses, ...patience }) };
   }

@@ -1,4 +1,5 @@
 import { gaussian, seeded } from "../data-kinds.ts";
+import { tagSetOf } from "./tags.ts";
 
 export const FIELDS: readonly string[] = [
   "usage_user",
@@ -17,10 +18,8 @@ export const STEP_MS = 10_000;
 export const MINUTE_MS = 60_000;
 const HOSTS_PER_INSERT = 1000;
 
-export const hostName = (host: number): string => `host_${host}`;
-
-/** Returns the number at the end of a host's name or path. */
-export const hostOf = (name: string): number => Number(name.slice(name.lastIndexOf("_") + 1));
+/** TSBS sends nanoseconds, which are too many for a number. */
+export const nanosecondsOf = (timeMs: number): string => `${timeMs}000000`;
 
 /** One request: a row for each of these hosts. */
 export interface Insert {
@@ -30,7 +29,7 @@ export interface Insert {
 
 /**
  * The data of TSBS cpu-only. Each host has a row every 10 s. Each field is a random walk with standard normal steps,
- * clamped to [0, 100] and reported as a whole number.
+ * clamped to [0, 100] and reported as an integer.
  */
 export class Fleet {
   readonly hosts: number;
@@ -38,6 +37,7 @@ export class Fleet {
   readonly points: number;
   /** By time, host and field. */
   readonly #values: Uint8Array;
+  readonly #tagSets: readonly string[];
 
   constructor(hosts: number, minutes: number) {
     const series = hosts * FIELDS.length;
@@ -45,6 +45,7 @@ export class Fleet {
     this.endMs = START_MS + minutes * MINUTE_MS;
     this.points = (series * minutes * MINUTE_MS) / STEP_MS;
     this.#values = new Uint8Array(this.points);
+    this.#tagSets = Array.from({ length: hosts }, (_, host) => tagSetOf(host));
     const random = seeded(1);
     const levels = Float64Array.from({ length: series }, () => 100 * random());
     for (let point = 0; point < this.points; point++) {
@@ -56,6 +57,14 @@ export class Fleet {
 
   valueAt(timeMs: number, host: number, field: number): number {
     return this.#values[(((timeMs - START_MS) / STEP_MS) * this.hosts + host) * FIELDS.length + field] as number;
+  }
+
+  linesOf({ timeMs, hosts }: Insert): Buffer {
+    const lines = hosts.map((host) => {
+      const values = FIELDS.map((name, field) => `${name}=${this.valueAt(timeMs, host, field)}i`);
+      return `cpu,${this.#tagSets[host]} ${values} ${nanosecondsOf(timeMs)}\n`;
+    });
+    return Buffer.from(lines.join(""));
   }
 
   /** All requests, in time order. */

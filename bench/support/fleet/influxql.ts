@@ -4,14 +4,14 @@ import { influxdb, startInfluxdb } from "../peers/influxdb.ts";
 import type { Database } from "../peers/peer.ts";
 import { cpuSecondsOfAll } from "../usage.ts";
 import type { WatchedCluster } from "../watched-cluster.ts";
-import { FIELDS, type Fleet, hostName, hostOf } from "./data.ts";
+import { FIELDS, type Fleet } from "./data.ts";
 import { Digest, NO_HOST } from "./digest.ts";
-import { sqlOf } from "./own-system.ts";
-import { type FleetPeer, linesOf } from "./peer-systems.ts";
+import type { FleetPeer } from "./peer-systems.ts";
 import { HIGH, type Question } from "./queries.ts";
-import type { System } from "./system.ts";
+import { pairTotals, type System } from "./system.ts";
+import { hostName, hostOf, tagsOf } from "./tags.ts";
 
-/* The systems of `fleet --influxql`. All get the same lines, and answer in JSON over HTTP. */
+/* Ringtide's query languages in the fleet benchmark, and InfluxDB. All get the same lines, and answer in JSON over HTTP. */
 
 const MEASUREMENT = "root.bench.cpu";
 
@@ -59,6 +59,33 @@ function sqlByTagsOf({ kind, fields, hosts, fromMs, toMs, windowMs, limit }: Que
       return `SELECT TAGS(hostname), ${fields} ${from} WHERE ${fields[0]} > ${HIGH} AND ${where} ALIGN BY TAGS()`;
     case "last":
       return `SELECT ${fields} ${from} ORDER BY TIME DESC LIMIT 1 ALIGN BY TAGS(hostname)`;
+  }
+}
+
+function deviceOf(host: number): string {
+  const sorted = tagsOf(host).sort(([a], [b]) => (a < b ? -1 : 1));
+  const nodes = sorted.map(([key, value]) => (value.includes(".") ? `"${key}:${value}"` : `${key}:${value}`));
+  return [MEASUREMENT, ...nodes].join(".");
+}
+
+/** The same statements with the full path of each device, which needs no lookup in the tag index. */
+function sqlByPathOf({ kind, fields, hosts, fromMs, toMs, windowMs, limit }: Question): string {
+  const from = `FROM ${hosts?.map(deviceOf).join(", ") ?? `${MEASUREMENT}.**`}`;
+  const select = (call: string) => `SELECT ${fields.map((field) => `${call}(${field})`).join(", ")} ${from}`;
+  const windows = `GROUP BY ([${fromMs}, ${toMs}), ${windowMs}ms)`;
+  switch (kind) {
+    case "max": {
+      const order = limit === undefined ? "" : ` ORDER BY TIME DESC LIMIT ${limit}`;
+      return `${select("max_value")} ${windows}${hosts?.length === 1 ? "" : ", LEVEL = 1"}${order}`;
+    }
+    case "avg":
+      return `${select("avg")} ${windows} ALIGN BY DEVICE`;
+    case "high": {
+      const where = `WHERE ${fields[0]} > ${HIGH} AND time >= ${fromMs} AND time < ${toMs}`;
+      return `SELECT ${fields.join(", ")} ${from} ${where} ALIGN BY DEVICE`;
+    }
+    case "last":
+      return `SELECT LAST * ${from}`;
   }
 }
 
@@ -139,22 +166,37 @@ const LARGE_CACHE = 'cache-snapshot-memory-size = "1g"\ncache-max-memory-size = 
 
 export const influxPeer: FleetPeer = {
   ...influxdb,
-  start: (directory, processes) => startInfluxdb(directory, processes, LARGE_CACHE),
   dialect: influxDialect,
+  async totalsOf(database, measurement, fields) {
+    const q = `SELECT ${fields.map((field) => `count("${field}"), sum("${field}")`)} FROM "${measurement}"`;
+    const [series] = seriesIn(await database.get(pathOf("/query", { db: "bench", q })));
+    return pairTotals(series?.values[0]?.slice(1) ?? []);
+  },
 };
 
-/** One cluster, asked in InfluxQL, with ALIGN BY TAGS, and in the SQL of the other fleet benchmarks. */
-export function ownInfluxSystems(cluster: WatchedCluster, http: HttpClient, fleet: Fleet): [System, System, System] {
-  const shared: Pick<System, "pids" | "write" | "untilInFiles"> = {
+export const influxPeerForQueries: FleetPeer = {
+  ...influxPeer,
+  start: (directory, processes) => startInfluxdb(directory, processes, LARGE_CACHE),
+};
+
+/** One cluster that is queried in SQL by tags or, with `isInfluxQl`, in InfluxQL, by tags and by path. */
+export function ownSystems(
+  cluster: WatchedCluster,
+  http: HttpClient,
+  fleet: Fleet,
+  isInfluxQl: boolean,
+): [System, ...System[]] {
+  const shared: Pick<System, "pids" | "dataDirectories" | "write" | "untilInFiles"> = {
     pids: cluster.pids,
-    write: (insert) => http.call("POST", "/write?db=bench&precision=ms", linesOf(fleet, insert)),
+    dataDirectories: cluster.nodes.map(({ dataDirectory }) => dataDirectory),
+    write: (insert) => http.call("POST", "/write?db=bench", fleet.linesOf(insert)),
     untilInFiles: () => cluster.untilInFiles(),
   };
-  const byPath = (question: Question) => sqlOf(question, MEASUREMENT, "hostname:");
+  if (!isInfluxQl) return [{ title: "Ringtide", ...shared, ...sqlDialect(http, sqlByTagsOf) }];
   return [
     { title: "Ringtide, InfluxQL", ...shared, ...influxDialect({ get: (path) => http.call("GET", path) }) },
     { title: "ALIGN BY TAGS", ...shared, ...sqlDialect(http, sqlByTagsOf) },
-    { title: "SQL by path", ...shared, ...sqlDialect(http, byPath) },
+    { title: "SQL by path", ...shared, ...sqlDialect(http, sqlByPathOf) },
   ];
 }
 

@@ -1,152 +1,171 @@
+/** `fleet --load-only`: sends the same bodies of line protocol to each system, and compares what the load costs. */
 import { execFileSync } from "node:child_process";
-import { join } from "node:path";
-import { mediansOf, percentile, printColumns, short } from "../figures.ts";
-import type { Database, DatabasePeer } from "../peers/peer.ts";
+import { setTimeout } from "node:timers/promises";
+import { short } from "../figures.ts";
+import { HttpError } from "../peers/http.ts";
 import { settle } from "../peers/side.ts";
-import { countPointsIn, startWithHttp } from "../ready-node.ts";
+import { printRounds, type Round } from "../rounds.ts";
 import { inRunDirectory } from "../run-directory.ts";
-import { ServerProcesses } from "../server-processes.ts";
-import { cpuSecondsOfAll, peakRssMb } from "../usage.ts";
-import { type ClusterOptions, WatchedCluster } from "../watched-cluster.ts";
-import { FIELDS, type Fleet, START_MS } from "./data.ts";
-import { linesOf } from "./peer-systems.ts";
+import { allocatedBytes, anonymousMb, cpuSecondsOfAll, mainThreadCpuSeconds, peakRssMb } from "../usage.ts";
+import { START_MS } from "./data.ts";
+import type { Running, Server } from "./load-servers.ts";
+import type { Workload } from "./variants.ts";
 
-const LINES_PER_BODY = 1000;
+const LABELS = {
+  millionsPerSecond: "M points/s, acknowledged",
+  readableMillionsPerSecond: "M points/s, readable",
+  cpuNsPerPoint: "CPU ns per point",
+  eventLoopNsPerPoint: "event loop CPU ns per point",
+  peakMb: "peak resident memory, MiB",
+  peakAnonymousMb: "the same without mapped files, MiB",
+  directoryMb: "data directory, MB",
+  logBytesPerPoint: "log bytes written per point",
+  logKeptMb: "log kept after FLUSH, MB",
+  memtableBytesPerPoint: "memtable bytes per point",
+  retries: "requests retried",
+  senderNsPerPoint: "sender's CPU ns per point",
+} as const;
 
-interface Running extends Pick<Database, "write" | "untilReadable" | "untilInFiles" | "close"> {
-  readonly pids: readonly number[];
-  countPoints(): Promise<number>;
+type Figures = Round<keyof typeof LABELS>;
+
+const MEMORY_SAMPLE_MS = 100;
+const RETRY_MS = 100;
+const MAX_RETRIES_PER_BODY = 600;
+/** The sum of floats depends on their order, and VictoriaMetrics keeps only about 12 digits of each. */
+const FLOAT_TOLERANCE = 1e-9;
+
+export interface Contender {
+  readonly title: string;
+  create(scratch: string): Server;
+  /** The directory for CPU profiles of this system's rounds. */
+  readonly profileDirectory?: string | undefined;
 }
 
-/** A database that accepts line protocol. `stop` is also called after a start that failed. */
-interface Server {
-  start(): Promise<Running>;
-  stop(): Promise<void>;
-}
-
-interface Figures {
-  readonly millionsPerSecond: number;
-  readonly cpuNsPerPoint: number;
-  readonly peakMb: number;
-}
-
-export interface LineLoadOptions extends Pick<ClusterOptions, "nodes" | "project"> {
+export interface LineLoadOptions {
+  /** Names the profiles. */
+  readonly name: string;
   readonly dir: string;
   readonly turns: number;
+  readonly senders: number;
+  /** The system that the ratios refer to. */
+  readonly baseline: Contender;
 }
 
-function ownServer(scratch: string, { nodes, project }: LineLoadOptions): Server {
-  const cluster = new WatchedCluster({ directory: join(scratch, "ringtide"), scratch, nodes, project });
-  return {
-    async start() {
-      const http = await startWithHttp(cluster);
-      return {
-        pids: cluster.pids,
-        write: async (lines) => void (await http.call("POST", "/write?db=bench&precision=ms", lines)),
-        untilReadable: () => Promise.resolve(),
-        untilInFiles: () => cluster.untilInFiles(),
-        countPoints: () => countPointsIn(cluster, "bench"),
-        close: () => http.close(),
-      };
-    },
-    stop: () => cluster.stop(),
-  };
-}
-
-function peerServer(scratch: string, peer: DatabasePeer, fleet: Fleet): Server {
-  const processes = new ServerProcesses();
-  return {
-    async start() {
-      const database = await peer.start(join(scratch, peer.name), processes);
-      const countPoints = () => database.countPoints("cpu", { fromMs: START_MS, toMs: fleet.endMs }, FIELDS);
-      return { ...database, pids: processes.pids, countPoints };
-    },
-    stop: () => processes.end(),
-  };
-}
-
-/** The lines in time order. In a small fleet, a body therefore has many rows of each host. */
-function bodiesOf(fleet: Fleet): Buffer[] {
-  const bodies: Buffer[][] = [];
-  let lines = LINES_PER_BODY;
-  for (const insert of fleet.inserts()) {
-    if (lines >= LINES_PER_BODY) {
-      bodies.push([]);
-      lines = 0;
+/** Each sender has one request in flight. Returns how many requests an overloaded server made them repeat. */
+async function send(running: Running, bodies: readonly Buffer[], senders: number): Promise<number> {
+  let retries = 0;
+  const queue = bodies.values();
+  const sendOne = async (body: Buffer, sender: number): Promise<unknown> => {
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return await running.write(body, sender);
+      } catch (error) {
+        const isOverloaded = error instanceof HttpError && (error.status === 429 || error.status === 503);
+        if (!isOverloaded || attempt === MAX_RETRIES_PER_BODY) throw error;
+      }
+      retries++;
+      await setTimeout(RETRY_MS);
     }
-    bodies.at(-1)?.push(linesOf(fleet, insert));
-    lines += insert.hosts.length;
-  }
-  return bodies.map((parts) => Buffer.concat(parts));
+  };
+  await Promise.all(
+    Array.from({ length: senders }, async (_, sender) => {
+      for (const body of queue) await sendOne(body, sender);
+    }),
+  );
+  return retries;
 }
 
-async function measure(server: Server, bodies: readonly Buffer[], points: number): Promise<Figures> {
-  const running = await server.start();
-  try {
-    await settle({ pids: running.pids, untilInFiles: () => Promise.resolve() }); // waits for the end of its start-up work
-    execFileSync("sync"); // otherwise the OS would still be writing back the previous system's dirty pages
-    const cpuBefore = cpuSecondsOfAll(running.pids);
-    const startedMs = performance.now();
-    for (const body of bodies) await running.write(body);
-    const millionsPerSecond = points / (performance.now() - startedMs) / 1000;
-    await running.untilReadable();
-    await settle(running);
-    const cpuNsPerPoint = ((cpuSecondsOfAll(running.pids) - cpuBefore) * 1e9) / points;
-    const peakMb = Math.max(...running.pids.map(peakRssMb));
-    const found = await running.countPoints();
-    if (found !== points) throw new Error(`${points} points were acknowledged, but ${found} are stored`);
-    return { millionsPerSecond, cpuNsPerPoint, peakMb };
-  } finally {
-    running.close();
-  }
-}
-
-/**
- * Sends the same bodies to Ringtide and to each peer. Every round starts each system alone, on an empty directory.
- * Returns the medians of each system, by its title.
- */
-export async function compareLineLoad(
-  fleet: Fleet,
-  peers: readonly DatabasePeer[],
-  options: LineLoadOptions,
-): Promise<Record<string, Figures>> {
-  const bodies = bodiesOf(fleet);
-  const ours: Figures[] = [];
-  const systems = [
-    { title: "Ringtide", rounds: ours, create: (scratch: string) => ownServer(scratch, options) },
-    ...peers.map((peer) => ({
-      title: peer.title,
-      rounds: [] as Figures[],
-      create: (scratch: string) => peerServer(scratch, peer, fleet),
-    })),
-  ];
-  for (let turn = 0; turn < options.turns; turn++)
-    for (const { title, rounds, create } of turn % 2 === 0 ? systems : systems.toReversed()) {
-      let server: Server | undefined;
-      const run = (scratch: string) => {
-        server = create(scratch);
-        return measure(server, bodies, fleet.points);
-      };
-      const figures = await inRunDirectory(options.dir, run, () => server?.stop());
-      rounds.push(figures);
-      const { millionsPerSecond, cpuNsPerPoint, peakMb } = figures;
-      console.log(
-        `${title}: ${short(millionsPerSecond)} M points/s, ${short(cpuNsPerPoint)} ns of CPU per point, ${peakMb} MB`,
+async function checkStored(running: Running, { sums, pointsPerField, endMs }: Workload): Promise<void> {
+  for (const [{ name, fields }, expectedSums] of sums) {
+    const names = fields.map((field) => field.name);
+    const totals = await running.totalsOf(name, names, { fromMs: START_MS, toMs: endMs });
+    for (const [i, field] of fields.entries()) {
+      const { count = 0, sum = 0 } = totals[i] ?? {};
+      const expected = expectedSums[i] as number;
+      const isExact = field.kind !== "float" && Number.isSafeInteger(expected);
+      if (count === pointsPerField && Math.abs(sum - expected) <= (isExact ? 0 : FLOAT_TOLERANCE * expected)) continue;
+      throw new Error(
+        `${name}.${field.name} has ${count} points with the sum ${sum}, but ${pointsPerField} with the sum ${expected} were sent`,
       );
     }
-  const rowOf = (name: string, key: keyof Figures) => [
-    name,
-    ...systems.map(({ rounds }) => {
-      const values = rounds.map((round) => round[key]);
-      const ratios = values.map((value, turn) => (ours[turn] as Figures)[key] / value);
-      return `${short(percentile(values, 0.5))}${rounds === ours ? "" : ` (${short(percentile(ratios, 0.5))}x)`}`;
-    }),
-  ];
-  printColumns([
-    ["line protocol", ...systems.map(({ title }) => title)],
-    rowOf("M points/s", "millionsPerSecond"),
-    rowOf("CPU ns per point", "cpuNsPerPoint"),
-    rowOf("peak memory, MB", "peakMb"),
-  ]);
-  return Object.fromEntries(systems.map(({ title, rounds }) => [title, mediansOf(rounds)]));
+  }
+}
+
+/** Loads and flushes. CPU time includes the background work that follows, such as compaction. */
+async function measure(running: Running, { bodies, points }: Workload, senders: number): Promise<Figures> {
+  const { pids } = running;
+  const eventLoopSeconds = (): number => pids.reduce((sum, pid) => sum + mainThreadCpuSeconds(pid), 0);
+  const nsPerPoint = (seconds: number): number => (seconds * 1e9) / points;
+  const before = { cpu: cpuSecondsOfAll(pids), eventLoop: eventLoopSeconds(), internals: await running.internals?.() };
+  let peakAnonymousMb = 0;
+  const timer = setInterval(() => {
+    peakAnonymousMb = Math.max(peakAnonymousMb, ...pids.map(anonymousMb));
+  }, MEMORY_SAMPLE_MS);
+  try {
+    const senderBefore = cpuSecondsOfAll([process.pid]);
+    const startedMs = performance.now();
+    const retries = await send(running, bodies, senders);
+    const acknowledgedMs = performance.now() - startedMs;
+    const senderSeconds = cpuSecondsOfAll([process.pid]) - senderBefore;
+    await running.untilReadable();
+    const readableMs = performance.now() - startedMs;
+    const memtableBytes = (await running.internals?.())?.memtableBytes;
+    await settle(running);
+    const internals = await running.internals?.();
+    const logBytes = internals && before.internals && internals.logWrittenBytes - before.internals.logWrittenBytes;
+    return {
+      millionsPerSecond: points / acknowledgedMs / 1000,
+      readableMillionsPerSecond: points / readableMs / 1000,
+      cpuNsPerPoint: nsPerPoint(cpuSecondsOfAll(pids) - before.cpu),
+      eventLoopNsPerPoint: internals && nsPerPoint(eventLoopSeconds() - before.eventLoop),
+      peakMb: Math.max(...pids.map(peakRssMb)),
+      peakAnonymousMb,
+      directoryMb: Math.max(...running.dataDirectories.map(allocatedBytes)) / 1e6,
+      logBytesPerPoint: logBytes && logBytes / points / pids.length,
+      logKeptMb: internals && internals.logKeptBytes / 1e6,
+      memtableBytesPerPoint: memtableBytes && memtableBytes / points / pids.length,
+      retries,
+      senderNsPerPoint: nsPerPoint(senderSeconds),
+    };
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+async function runRound(contender: Contender, workload: Workload, options: LineLoadOptions): Promise<Figures> {
+  let server: Server | undefined;
+  const run = async (scratch: string): Promise<Figures> => {
+    server = contender.create(scratch);
+    const running = await server.start();
+    await settle({ pids: running.pids, untilInFiles: () => Promise.resolve() }); // waits for the end of its start-up work
+    execFileSync("sync"); // otherwise the OS would still be writing back the previous system's dirty pages
+    let figures: Figures | undefined;
+    const load = async (): Promise<void> => {
+      figures = await measure(running, workload, options.senders);
+    };
+    if (contender.profileDirectory === undefined || running.profile === undefined) await load();
+    else await running.profile(contender.profileDirectory, `${options.name}-${running.pids.length}`, load);
+    await checkStored(running, workload);
+    return figures as Figures;
+  };
+  return inRunDirectory(options.dir, run, () => server?.stop());
+}
+
+/** Every round starts each system alone, on an empty directory. Returns the medians of each system, by its title. */
+export async function compareLineLoad(
+  workload: Workload,
+  contenders: readonly Contender[],
+  options: LineLoadOptions,
+): Promise<Record<string, Partial<Figures>>> {
+  const columns = contenders.map((contender) => ({ contender, title: contender.title, rounds: [] as Figures[] }));
+  for (let turn = 0; turn < options.turns; turn++)
+    for (const { contender, title, rounds } of turn % 2 === 0 ? columns : columns.toReversed()) {
+      const figures = await runRound(contender, workload, options);
+      rounds.push(figures);
+      const { millionsPerSecond = 0, cpuNsPerPoint = 0, peakMb } = figures;
+      console.log(
+        `${title}: ${short(millionsPerSecond)} M points/s, ${short(cpuNsPerPoint)} ns of CPU per point, ${peakMb} MiB; counts and sums are correct`,
+      );
+    }
+  return printRounds(options.name, LABELS, columns, contenders.indexOf(options.baseline));
 }

@@ -1,10 +1,11 @@
-import { readdirSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { printColumns, short } from "../figures.ts";
 import { settle } from "../peers/side.ts";
-import { cpuSecondsOfAll, peakRssMb, rssMb } from "../usage.ts";
+import { allocatedBytes, cpuSecondsOfAll, namesIn, peakRssMb, rssMb } from "../usage.ts";
 import type { Fleet } from "./data.ts";
+import { METRICS_DISK_DELAY_MS } from "./peer-systems.ts";
 import type { System } from "./system.ts";
 
 export interface Load {
@@ -12,6 +13,8 @@ export interface Load {
   readonly cpuNsPerPoint: number;
   /** Of the data files after the load, on one node. Nothing forces a compaction. */
   readonly bytesPerPoint?: number;
+  /** Of the whole data directory with its logs and indexes, on the node where it is largest. */
+  readonly directoryBytesPerPoint: number;
   /** The bytes of all data files that were written, divided by those of the remaining ones. Only Ringtide has it. */
   readonly writtenToKept?: number;
   /** Of the largest process. */
@@ -31,8 +34,6 @@ const DATA_FILES: Readonly<Record<string, RegExp>> = {
 };
 /** A file lives at least until the compaction that reads it has ended, which takes longer than this. */
 const POLL_MS = 100;
-/** VictoriaMetrics keeps flushed rows in memory for five seconds, and looks for older ones every five. */
-const METRICS_DISK_DELAY_MS = 11_000;
 
 /** Returns the sizes of the matching files by name. The replicas of a file, and its hard links, have the same name. */
 function sizesIn(
@@ -57,16 +58,6 @@ function sizesIn(
   return sizes;
 }
 
-/** A running server may remove a directory at any moment. */
-function namesIn(directory: string): readonly string[] {
-  try {
-    return readdirSync(directory);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
-    throw error;
-  }
-}
-
 const sumOf = (sizes: ReadonlyMap<string, number>): number => sizes.values().reduce((sum, size) => sum + size, 0);
 
 /** Writes all rows, with one request in flight. `directory` has the system's data. */
@@ -79,7 +70,6 @@ export async function measureLoad(system: System, fleet: Fleet, directory: strin
     for (const [file, size] of sizes ?? []) written.set(file, Math.max(size, written.get(file) ?? 0));
     return sizes;
   };
-  await system.prepare?.();
   const before = cpuSecondsOfAll(system.pids);
   const timer = isOwn ? setInterval(look, POLL_MS) : undefined;
   try {
@@ -94,6 +84,7 @@ export async function measureLoad(system: System, fleet: Fleet, directory: strin
   if (kept?.size === 0) throw new Error(`found no data files of ${system.title} in ${directory}`);
   return {
     cpuNsPerPoint,
+    directoryBytesPerPoint: Math.max(...system.dataDirectories.map(allocatedBytes)) / fleet.points,
     ...(kept && { bytesPerPoint: sumOf(kept) / fleet.points }),
     ...(kept && isOwn && { writtenToKept: sumOf(written) / sumOf(kept) }),
     rssMb: Math.max(...system.pids.map(rssMb)),
@@ -104,6 +95,7 @@ export async function measureLoad(system: System, fleet: Fleet, directory: strin
 const FIGURES: readonly (readonly [string, keyof Load])[] = [
   ["CPU ns per point", "cpuNsPerPoint"],
   ["bytes per point in data files", "bytesPerPoint"],
+  ["bytes per point in the data directory", "directoryBytesPerPoint"],
   ["bytes written to data files / kept", "writtenToKept"],
   ["resident memory, MB", "rssMb"],
   ["peak resident memory, MB", "peakMb"],

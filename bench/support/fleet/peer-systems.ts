@@ -1,16 +1,24 @@
 import { pathOf } from "../peers/http.ts";
-import type { Database, DatabasePeer } from "../peers/peer.ts";
-import { questdb } from "../peers/questdb.ts";
+import type { Database, DatabasePeer, TimeRange } from "../peers/peer.ts";
+import { type CommitMode, questdb } from "../peers/questdb.ts";
 import { type Series, victoriaMetrics } from "../peers/victoria-metrics.ts";
-import { FIELDS, type Fleet, hostName, hostOf, type Insert, STEP_MS } from "./data.ts";
+import { FIELDS, type Fleet, STEP_MS } from "./data.ts";
 import { Digest, NO_HOST } from "./digest.ts";
 import { HIGH, type Question } from "./queries.ts";
-import type { System } from "./system.ts";
+import { pairTotals, type System, type Totals } from "./system.ts";
+import { hostName, hostOf } from "./tags.ts";
 
 /** A peer, with the queries in its language. */
 export interface FleetPeer extends DatabasePeer {
-  dialect(database: Database, fleet: Fleet): Pick<System, "prepare" | "knows" | "ask">;
+  dialect(database: Database, fleet: Fleet): Pick<System, "knows" | "ask">;
+  /** Returns the totals of each field over all hosts. */
+  totalsOf(database: Database, measurement: string, fields: readonly string[], range: TimeRange): Promise<Totals[]>;
+  /** How long after `untilInFiles` the points may still be only in memory. */
+  readonly diskDelayMs?: number;
 }
+
+/** VictoriaMetrics keeps flushed rows in memory for five seconds, and looks for older ones every five. */
+export const METRICS_DISK_DELAY_MS = 11_000;
 
 function metricsPathOf({ kind, fields, hosts, fromMs, toMs, windowMs }: Question): string {
   const ofHosts = hosts === undefined ? "" : `, hostname=~"${hosts.map(hostName).join("|")}"`;
@@ -43,6 +51,17 @@ const metricsDialect: FleetPeer["dialect"] = (database, fleet) => ({
   },
 });
 
+const metricsTotals: FleetPeer["totalsOf"] = async (database, measurement, fields, { fromMs, toMs }) => {
+  const totalOf = async (call: string, field: string): Promise<number> => {
+    const query = `sum(${call}_over_time(${measurement}_${field}[${toMs - fromMs}ms]))`;
+    const text = await database.get(pathOf("/api/v1/query", { query, time: (toMs - 1) / 1000 }));
+    return Number((JSON.parse(text).data.result as readonly Series[])[0]?.value?.[1] ?? 0);
+  };
+  const totals: Totals[] = [];
+  for (const field of fields) totals.push({ count: await totalOf("count", field), sum: await totalOf("sum", field) });
+  return totals;
+};
+
 function questSqlOf({ kind, fields, hosts, fromMs, toMs, windowMs, limit }: Question): string {
   const ofHosts = hosts === undefined ? "" : ` AND hostname IN (${hosts.map((host) => `'${hostName(host)}'`)})`;
   const from = `FROM cpu WHERE timestamp >= ${fromMs}000 AND timestamp < ${toMs}000${ofHosts}`;
@@ -59,49 +78,44 @@ function questSqlOf({ kind, fields, hosts, fromMs, toMs, windowMs, limit }: Ques
   }
 }
 
-const questDialect: FleetPeer["dialect"] = (database, fleet) => {
-  const execute = (query: string) => database.get(pathOf("/exec", { query }));
-  // The default capacity suits a few hundred hosts.
-  const columns = `hostname SYMBOL CAPACITY ${Math.max(256, fleet.hosts)}, ${FIELDS.map((field) => `${field} DOUBLE`)}`;
-  return {
-    prepare: () =>
-      execute(`CREATE TABLE cpu (${columns}, timestamp TIMESTAMP) TIMESTAMP(timestamp) PARTITION BY DAY WAL`),
-    knows: () => true,
-    async ask(question) {
-      const text = await execute(questSqlOf(question));
-      return () => {
-        const digest = new Digest();
-        for (const [time, ...cells] of JSON.parse(text).dataset as readonly [string, ...(string | number)[]][]) {
-          const timeMs = Date.parse(time);
-          const host = question.kind === "max" ? NO_HOST : hostOf(String(cells.shift()));
-          for (const [field, value] of cells.entries()) digest.add(host, timeMs, field, Number(value));
-        }
-        return digest;
-      };
-    },
-  };
+const questDialect: FleetPeer["dialect"] = (database) => ({
+  knows: () => true,
+  async ask(question) {
+    const text = await database.get(pathOf("/exec", { query: questSqlOf(question) }));
+    return () => {
+      const digest = new Digest();
+      for (const [time, ...cells] of JSON.parse(text).dataset as readonly [string, ...(string | number)[]][]) {
+        const timeMs = Date.parse(time);
+        const host = question.kind === "max" ? NO_HOST : hostOf(String(cells.shift()));
+        for (const [field, value] of cells.entries()) digest.add(host, timeMs, field, Number(value));
+      }
+      return digest;
+    };
+  },
+});
+
+const questTotals: FleetPeer["totalsOf"] = async (database, measurement, fields) => {
+  const query = `SELECT ${fields.map((field) => `count("${field}"), sum("${field}")`)} FROM "${measurement}"`;
+  return pairTotals(JSON.parse(await database.get(pathOf("/exec", { query }))).dataset[0]);
 };
 
-export function fleetPeers(questdbJar: string | undefined): FleetPeer[] {
-  return [
-    { ...victoriaMetrics, dialect: metricsDialect },
-    { ...questdb(questdbJar), dialect: questDialect },
-  ];
-}
+export const metricsPeer: FleetPeer = {
+  ...victoriaMetrics,
+  dialect: metricsDialect,
+  totalsOf: metricsTotals,
+  diskDelayMs: METRICS_DISK_DELAY_MS,
+};
 
-export function linesOf(fleet: Fleet, { timeMs, hosts }: Insert): Buffer {
-  const lines = hosts.map((host) => {
-    const values = FIELDS.map((name, field) => `${name}=${fleet.valueAt(timeMs, host, field)}`);
-    return `cpu,hostname=${hostName(host)} ${values} ${timeMs}\n`;
-  });
-  return Buffer.from(lines.join(""));
+export function questPeer(jar: string | undefined, commitMode: CommitMode): FleetPeer {
+  return { ...questdb(jar, commitMode), dialect: questDialect, totalsOf: questTotals };
 }
 
 export function peerSystem(peer: FleetPeer, database: Database, pids: readonly number[], fleet: Fleet): System {
   return {
     title: peer.title,
     pids,
-    write: (insert) => database.write(linesOf(fleet, insert)),
+    dataDirectories: [database.dataDirectory],
+    write: (insert) => database.write(fleet.linesOf(insert)),
     untilInFiles: () => database.untilInFiles(),
     ...peer.dialect(database, fleet),
   };

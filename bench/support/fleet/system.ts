@@ -2,12 +2,25 @@ import type { Insert } from "./data.ts";
 import type { Digest } from "./digest.ts";
 import type { FleetQuery, Question } from "./queries.ts";
 
+/** The number and the sum of a field's points. */
+export interface Totals {
+  readonly count: number;
+  readonly sum: number;
+}
+
+/** Converts a row that has a count and a sum for each field. */
+export function pairTotals(cells: readonly unknown[]): Totals[] {
+  return Array.from({ length: cells.length / 2 }, (_, i) => ({
+    count: Number(cells[2 * i]),
+    sum: Number(cells[2 * i + 1]),
+  }));
+}
+
 /** A running database in the fleet benchmark. */
 export interface System {
   readonly title: string;
   readonly pids: readonly number[];
-  /** Called before the first insert. */
-  prepare?(): Promise<unknown>;
+  readonly dataDirectories: readonly string[];
   write(insert: Insert): Promise<unknown>;
   untilInFiles(): Promise<void>;
   knows(query: FleetQuery): boolean;

@@ -1,5 +1,15 @@
 import { Agent, request } from "node:http";
 
+/** A response whose status is not 2xx. */
+export class HttpError extends Error {
+  readonly status: number;
+
+  constructor(request: string, status: number, body: string) {
+    super(`${request.slice(0, 200)}: status ${status}, ${body.slice(0, 500)}`);
+    this.status = status;
+  }
+}
+
 /** An HTTP client for one local server, with keep-alive connections. */
 export class HttpClient {
   readonly #host: string;
@@ -24,7 +34,7 @@ export class HttpClient {
           const text = Buffer.concat(parts).toString();
           const { statusCode = 0 } = response;
           if (statusCode >= 200 && statusCode < 300) resolve(text);
-          else reject(new Error(`${method} ${path.slice(0, 200)}: status ${statusCode}, ${text.slice(0, 500)}`));
+          else reject(new HttpError(`${method} ${path}`, statusCode, text));
         });
       });
       sent.on("error", reject);

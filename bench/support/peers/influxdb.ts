@@ -36,10 +36,10 @@ function settings(directory: string, http: number, backup: number, ofData: strin
 reporting-disabled = true
 bind-address = "127.0.0.1:${backup}"
 [meta]
-  dir = "${directory}/meta"
+  dir = "${directory}/db/meta"
 [data]
-  dir = "${directory}/data"
-  wal-dir = "${directory}/wal"
+  dir = "${directory}/db/data"
+  wal-dir = "${directory}/db/wal"
   query-log-enabled = false
   # InfluxDB has no flush command, so make it flush after this much idle time.
   cache-snapshot-write-cold-duration = "1s"
@@ -78,9 +78,11 @@ export async function startInfluxdb(directory: string, processes: ServerProcesse
   await rowsOf(`CREATE DATABASE ${DATABASE}`);
   const withoutTimes = (rows: readonly (readonly number[])[]) => rows.map((row) => row.slice(1));
   return {
-    write: async (lines) => void (await http.call("POST", `/write?db=${DATABASE}&precision=ms`, lines)),
+    dataDirectory: `${directory}/db`,
+    write: async (lines, precision) =>
+      void (await http.call("POST", `/write?db=${DATABASE}&precision=${precision ?? "n"}`, lines)),
     untilReadable: () => Promise.resolve(),
-    untilInFiles: () => processes.until(() => Promise.resolve(diskBytes(`${directory}/wal`) === 0), FILES_MS),
+    untilInFiles: () => processes.until(() => Promise.resolve(diskBytes(`${directory}/db/wal`) === 0), FILES_MS),
     async countPoints(measurement, range) {
       const rows = await rowsOf(`SELECT count(*) FROM "${measurement}" WHERE ${within(range)}`);
       return withoutTimes(rows)

@@ -78,7 +78,7 @@ export class PeerSide implements Side {
 async function write(database: Database, { requests }: LinePass): Promise<void> {
   await Promise.all(
     requests.map(async (ofConnection) => {
-      for (const request of ofConnection) await database.write(request);
+      for (const request of ofConnection) await database.write(request, "ms");
     }),
   );
 }

@@ -31,15 +31,17 @@ export interface TimeRange {
 
 /** A running database that accepts line protocol and queries over HTTP. */
 export interface Database {
-  write(lines: Buffer): Promise<void>;
+  /** Has everything that the database stores, but not its configuration or its text log. */
+  readonly dataDirectory: string;
+  /** Timestamps are nanoseconds, unless `precision` is given. */
+  write(lines: Buffer, precision?: "ms"): Promise<void>;
   /** Returns the response to a GET request. */
   get(path: string): Promise<string>;
   /** Waits until all acknowledged points are visible to queries. */
   untilReadable(): Promise<void>;
   /** Waits until all points are in the data files from which later queries read. */
   untilInFiles(): Promise<void>;
-  /** `fields` are all fields of the measurement. They default to those of the ingest workload. */
-  countPoints(measurement: string, range: TimeRange, fields?: readonly string[]): Promise<number>;
+  countPoints(measurement: string, range: TimeRange): Promise<number>;
   /** Whether the database supports this query. */
   knows(name: CaseName): boolean;
   /**

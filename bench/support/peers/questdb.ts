@@ -32,8 +32,11 @@ const QUERIES: Readonly<Record<CaseName, (question: Question) => string>> = {
   filter: ({ above }) => `SELECT ${TIME}, ${TEN} ${OF_D} AND s1 > ${above}`,
 };
 
+/** With `sync`, QuestDB syncs a write to disk before it responds. Its default is `nosync`. */
+export type CommitMode = "sync" | "nosync";
+
 /** Returns the non-default settings. Telemetry is off, and only the HTTP port is open. */
-function settings(port: number): string {
+function settings(port: number, commitMode: CommitMode): string {
   return `
 http.net.bind.to=127.0.0.1:${port}
 http.min.enabled=false
@@ -41,6 +44,7 @@ pg.enabled=false
 line.tcp.enabled=false
 line.udp.enabled=false
 telemetry.enabled=false
+cairo.commit.mode=${commitMode}
 `;
 }
 
@@ -54,10 +58,15 @@ function withoutNames({ columns, dataset }: Answer): number[][] {
   return dataset.map((row) => row.filter((_, column) => isValue[column]));
 }
 
-async function start(jar: string, directory: string, processes: ServerProcesses): Promise<Database> {
+async function start(
+  jar: string,
+  commitMode: CommitMode,
+  directory: string,
+  processes: ServerProcesses,
+): Promise<Database> {
   const [ports = { meta: 0 }] = await choosePorts(1, undefined);
   mkdirSync(`${directory}/conf`, { recursive: true });
-  writeFileSync(`${directory}/conf/server.conf`, settings(ports.meta));
+  writeFileSync(`${directory}/conf/server.conf`, settings(ports.meta, commitMode));
   const collector = "-XX:+UseParallelGC"; // as in QuestDB's own start script
   const args = [collector, "-p", jar, "-m", "io.questdb/io.questdb.ServerMain", "-d", directory];
   processes.start("java", args, `${directory}/questdb.log`);
@@ -69,11 +78,12 @@ async function start(jar: string, directory: string, processes: ServerProcesses)
     (await query("SELECT count() FROM wal_tables() WHERE writerTxn <> sequencerTxn")).dataset[0]?.[0] === 0;
   const untilApplied = () => processes.until(isApplied, APPLIED_MS);
   return {
-    write: async (lines) => void (await http.call("POST", "/write?precision=ms", lines)),
+    dataDirectory: `${directory}/db`,
+    write: async (lines, precision) => void (await http.call("POST", `/write?precision=${precision ?? "n"}`, lines)),
     untilReadable: untilApplied,
     untilInFiles: untilApplied,
-    async countPoints(measurement, range, fields = SERIES_NAMES) {
-      const counts = fields.map((name) => `count(${name})`).join();
+    async countPoints(measurement, range) {
+      const counts = SERIES_NAMES.map((name) => `count(${name})`).join();
       const { dataset } = await query(`SELECT ${counts} FROM ${measurement} WHERE ${within(range)}`);
       return dataset.flat().reduce((sum, count) => sum + count, 0);
     },
@@ -95,18 +105,18 @@ function findJar(): string | undefined {
 }
 
 /** `named` is a jar to use instead of the one in the local Maven repository. */
-export function questdb(named: string | undefined): DatabasePeer {
+export function questdb(named: string | undefined, commitMode: CommitMode = "nosync"): DatabasePeer {
   const jar = named ?? findJar();
   return {
-    name: "questdb",
-    title: "QuestDB",
-    install: "mvn dependency:get -Dartifact=org.questdb:questdb:9.1.0, with Java 17 or newer",
-    acknowledged: "in the file cache of one machine, and readable a moment later",
+    name: commitMode === "sync" ? "questdb-sync" : "questdb",
+    title: commitMode === "sync" ? "QuestDB, sync" : "QuestDB",
+    install: "mvn dependency:get -Dartifact=org.questdb:questdb:9.3.4, with Java 17 or newer",
+    acknowledged: `${commitMode === "sync" ? "on the disk" : "in the file cache"} of one machine, and readable a moment later`,
     tabletsPerRequest: 64,
     version() {
       if (jar === undefined || !existsSync(jar) || outputOf("java", "-version") === undefined) return undefined;
       return /(\d[\d.]*)\.jar$/.exec(basename(jar))?.[1] ?? "of unknown version";
     },
-    start: (directory, processes) => start(jar ?? "", directory, processes),
+    start: (directory, processes) => start(jar ?? "", commitMode, directory, processes),
   };
 }

@@ -125,11 +125,12 @@ async function start(directory: string, processes: ServerProcesses): Promise<Dat
   await processes.until(() => http.answers("/health"), READY_MS);
   const flush = async () => void (await http.call("GET", "/internal/force_flush"));
   return {
-    write: async (lines) => void (await http.call("POST", "/write?precision=ms", lines)),
+    dataDirectory: flags.storageDataPath,
+    write: async (lines, precision) => void (await http.call("POST", `/write?precision=${precision ?? "ns"}`, lines)),
     untilReadable: flush,
     untilInFiles: flush,
-    async countPoints(measurement, range, fields = SERIES_NAMES) {
-      const query = `sum(count_over_time({__name__=~"${measurement}_(${fields.join("|")})"}${window(range)}))`;
+    async countPoints(measurement, range) {
+      const query = `sum(count_over_time({__name__=~"${measurement}_(${SERIES_NAMES.join("|")})"}${window(range)}))`;
       const answer = await http.call("GET", pathOf("/api/v1/query", { query, time: lastSecond(range) }));
       return seriesOf(answer)[0]?.values[0] ?? 0;
     },
