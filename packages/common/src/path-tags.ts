@@ -39,7 +39,8 @@ function nodeOf(name: string): string {
 }
 
 function escaped(name: string): string {
-  return name === "" ? EMPTY : name.replaceAll("%", "%25").replaceAll(":", "%3A");
+  if (name === "") return EMPTY;
+  return /[%:]/.test(name) ? name.replaceAll("%", "%25").replaceAll(":", "%3A") : name;
 }
 
 function unescaped(text: string): string {

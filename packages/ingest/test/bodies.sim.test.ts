@@ -37,7 +37,7 @@ function write(
   const cache = new NameCache();
   return node.run(
     new BodyWrite(
-      { host: node.host, cache, recentLines: () => new RecentLines(cache), writer },
+      { host: node.host, cache, recentLines: () => new RecentLines(), writer },
       { ...caller, logInMs },
       new ExportFile("db", ""),
       "ms",

@@ -1,7 +1,7 @@
 import { databasePath } from "@ringtide/common";
 import { amount, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import { SeriesType } from "@ringtide/tsfile";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { ExportFile } from "../src/lines/export-file.ts";
 import { NameCache } from "../src/lines/name-cache.ts";
 import { converted } from "../src/rows/conversion.ts";
@@ -95,6 +95,61 @@ it("keeps the cache of names within its size, and databases apart", () => {
   expect(cache.usedBytes).toBeLessThan(11_000);
   parsed("m v=1\nm v=1", { cache });
   expect(parsed("m v=1", { cache, database: "root.other" }).points[0]?.[0]).toBe("root.other.m.v");
+});
+
+describe("a name cache that is smaller than the fleet", () => {
+  const DEVICES = 4000;
+  const fleet = (name: string): string[] => Array.from({ length: DEVICES }, (_, i) => `${name},device=${i} v=${i} 1`);
+
+  function cacheFor(share: number): NameCache {
+    const whole = new NameCache(4_000_000);
+    parsed(fleet("m").join("\n"), { cache: whole });
+    return new NameCache(share * whole.usedBytes);
+  }
+
+  /** Sends the lines several times, and returns the hit rate of the last time. */
+  function hitRate(cache: NameCache, rounds: number, lines: () => readonly string[]): number {
+    const misses = vi.spyOn(cache, "add");
+    for (let round = 0; round < rounds; round++) {
+      misses.mockClear();
+      const { points } = parsed(lines().join("\n"), { cache });
+      expect(points.filter(([path, , value]) => !path.endsWith(`.device:${value}.v`))).toEqual([]);
+      expect(points.length).toBe(DEVICES);
+    }
+    return 1 - misses.mock.calls.length / DEVICES;
+  }
+
+  it.each([0.25, 0.5, 0.9])("hits in proportion to its size of %d, in order and shuffled", (share) => {
+    const random = new SeededRandom(SEED);
+    const shuffled = (lines: string[]): string[] =>
+      lines
+        .map((line) => ({ line, rank: random.unit() }))
+        .sort((a, b) => a.rank - b.rank)
+        .map(({ line }) => line);
+    expect(hitRate(cacheFor(share), 4, () => fleet("m"))).toBeGreaterThan(0.75 * share);
+    expect(hitRate(cacheFor(share), 4, () => shuffled(fleet("m")))).toBeGreaterThan(0.75 * share);
+  });
+
+  it("replaces devices that no longer report", () => {
+    const cache = cacheFor(1.2);
+    hitRate(cache, 2, () => fleet("old"));
+    expect(hitRate(cache, 20, () => fleet("m"))).toBeGreaterThan(0.85);
+  });
+});
+
+it("tells apart names that differ in one byte, at any position", () => {
+  for (let length = 1; length < 30; length++) {
+    const names = Array.from({ length }, (_, i) => `${"a".repeat(i)}b${"a".repeat(length - i - 1)}`);
+    const lines = names.flatMap((name) => ["a".repeat(length), "a".repeat(length), name]);
+    const { points } = parsed(lines.map((name) => `${name} v=1\nm ${name}=1`).join("\n"));
+    expect(points.map(([path]) => path)).toEqual(lines.flatMap((name) => [`root.db.${name}.v`, `root.db.m.${name}`]));
+  }
+});
+
+it("does not take the bytes of -0 for a name of NUL bytes", () => {
+  const line = (last: string): string => `measure:${"\0".repeat(7)}${last}suffix v=1\n`;
+  const { points, refusals } = parsed(Buffer.from(line("\0") + line("\0") + line("\x80"), "latin1"));
+  expect([points.length, refusals]).toMatchObject([2, [{ origin: 3, message: "a name is not valid UTF-8" }]]);
 });
 
 it("gives a database with its retention policy the path of the bucket", () => {

@@ -2,7 +2,7 @@ import { utf8Bytes } from "@ringtide/common";
 import type { Value } from "@ringtide/tsfile";
 import { NameCache } from "../src/lines/name-cache.ts";
 import { LineParser, type LineRefusal, type ParserOptions } from "../src/lines/parser.ts";
-import { LineStream } from "../src/lines/stream.ts";
+import { PieceBuffer } from "../src/lines/piece.ts";
 import { RowBatch } from "../src/rows/row-batch.ts";
 
 type Point = readonly [path: string, time: bigint, value: Value, line: number];
@@ -26,16 +26,20 @@ export function parsed(body: string | Uint8Array, options: Options = {}): Parsed
   const refuse = (refusal: LineRefusal): number => refusals.push(refusal);
   const parser = new LineParser(cache, {
     database: "root.db",
+    salt: 0,
     unit: "ns",
     precision: "ns",
     now: 7n,
     refuse,
     ...options,
   });
-  const stream = new LineStream(parser);
+  const buffer = new PieceBuffer(chunkBytes);
   const batch = new RowBatch();
-  for (let at = 0; at < bytes.length; at += chunkBytes) stream.take(batch, bytes.subarray(at, at + chunkBytes));
-  stream.end(batch);
+  for (let at = 0; at < bytes.length; ) {
+    at += buffer.fill(bytes.subarray(at));
+    if (buffer.isFull) buffer.restart(parser.parse(batch, buffer.bytes));
+  }
+  parser.parseAll(batch, buffer.bytes);
   const points = batch.layouts.flatMap(({ measurements }, row) =>
     measurements.map((name, i): Point => {
       const value = batch.valueAt((batch.starts[row] as number) + i);

@@ -4,14 +4,16 @@ import type { BatchWriter } from "../rows/batch-writer.ts";
 import { RowBatch } from "../rows/row-batch.ts";
 import type { ExportFile } from "./export-file.ts";
 import type { NameCache } from "./name-cache.ts";
-import { LineParser, type LineRefusal } from "./parser.ts";
+import { type LineRefusal, MAX_LINE_BYTES } from "./parser.ts";
+import { type BodySettings, type Piece, PieceBuffer, parsePiece } from "./piece.ts";
 import type { Collision, RecentLines } from "./recent-lines.ts";
 import { collisionLoss, describe, expiredLines, type Loss, Report } from "./report.ts";
-import { LineStream } from "./stream.ts";
-import { isFinerThan, type TimeUnit } from "./times.ts";
+import type { TimeUnit } from "./times.ts";
 
 /** The input that is parsed without yielding to the event loop. */
-const STRETCH_BYTES = 256 * 1024;
+const PIECE_BYTES = 256 * 1024;
+/** A line that is too long is skipped, but only if its end comes within this many bytes. */
+const MAX_OPEN_BYTES = 4 * MAX_LINE_BYTES;
 
 /** What the requests of one port share. */
 export interface LineParts {
@@ -29,11 +31,13 @@ const REFUSAL_BYTES = 256;
 export class BodyWrite {
   readonly #parts: LineParts;
   readonly #caller: Caller;
-  readonly #parser: LineParser;
+  readonly #settings: BodySettings;
+  #progress: Pick<Piece, "line" | "file">;
   readonly #report = new Report();
   #batch = new RowBatch();
   #refusals: LineRefusal[] = [];
   #collisions: Collision[] = [];
+  #request: number | undefined;
   #writing: Promise<void> = Promise.resolve();
   /**
    * The latest wait, for the login or a batch. The rest of the body may have arrived before it, so it counts against the
@@ -45,46 +49,58 @@ export class BodyWrite {
     this.#parts = parts;
     this.#caller = caller;
     this.#waitedMs = caller.logInMs ?? 0;
-    const precision = parts.host.config.timestampPrecision;
-    const recentLines = isFinerThan(unit, precision) ? parts.recentLines() : undefined;
-    this.#parser = new LineParser(parts.cache, {
-      database: file.path,
-      file,
-      unit,
-      precision,
-      now: caller.node.cluster.time.nowTicks(),
-      refuse: (refusal) => this.#refusals.push(refusal),
-      observe: recentLines?.observer((collision) => this.#collisions.push(collision)),
-    });
+    const { metaState, time } = caller.node.cluster;
+    const { salt } = metaState.formation.slotStrategy;
+    this.#settings = { unit, precision: parts.host.config.timestampPrecision, salt, now: time.nowTicks() };
+    this.#progress = { line: 1, file };
   }
 
   /** Resolves when every line is committed or refused. If it rejects, earlier lines may have been written. */
   async run(chunks: AsyncIterable<Uint8Array>): Promise<Report> {
     const { shared } = this.#caller.node.sessions;
-    const stream = new LineStream(this.#parser);
-    const { clock } = this.#parts.host;
-    let stretchBytes = 0;
+    const { host, writer } = this.#parts;
+    const { clock } = host;
+    // Pieces end at fixed positions, so the batches do not depend on how the network has divided the body.
+    const buffer = new PieceBuffer(Math.ceil(Math.min(PIECE_BYTES, writer.maxBatchBytes)));
     for await (const chunk of this.#timed(chunks))
-      for (let at = 0; at < chunk.length; at += STRETCH_BYTES) {
-        const piece = chunk.subarray(at, at + STRETCH_BYTES);
-        stream.take(this.#batch, piece);
-        if (stream.isStuck) await this.#giveUp();
+      for (let at = 0; at < chunk.length; ) {
+        at += buffer.fill(chunk.subarray(at));
+        if (!buffer.isFull) continue;
+        this.#parse(buffer, false);
+        if (buffer.bytes.length > MAX_OPEN_BYTES) await this.#giveUp();
         const refusalBytes = REFUSAL_BYTES * (this.#refusals.length + this.#collisions.length);
-        if (this.#batch.sizeBytes + refusalBytes >= this.#parts.writer.maxBatchBytes) {
+        if (this.#batch.sizeBytes + refusalBytes >= writer.maxBatchBytes) {
           const sinceMs = clock.monotonicMs();
           await shared.inTime(this.#writing);
           this.#waitedMs = clock.monotonicMs() - sinceMs;
           this.#send();
         }
-        stretchBytes += piece.length;
-        if (stretchBytes < STRETCH_BYTES) continue;
-        stretchBytes = 0;
         await yieldTurn(clock);
       }
-    stream.end(this.#batch);
+    this.#parse(buffer, true);
     this.#send();
     await shared.inTime(this.#writing, this.#waitedMs);
     return this.#report;
+  }
+
+  #parse(buffer: PieceBuffer, isLast: boolean): void {
+    const { host, cache, recentLines } = this.#parts;
+    const { line, file } = this.#progress;
+    const parsed = parsePiece(cache, this.#batch, {
+      settings: this.#settings,
+      line,
+      file,
+      bytes: buffer.bytes,
+      isLast,
+    });
+    this.#progress = parsed;
+    buffer.restart(parsed.parsedBytes);
+    for (const refusal of parsed.refusals) this.#refusals.push(refusal);
+    for (const [how, count, example] of parsed.adjustments) host.protocols.adjusted("line", how, count, example);
+    if (parsed.timed.length === 0) return;
+    this.#request ??= recentLines().nextRequest();
+    for (const collision of recentLines().add(this.#request, this.#batch, parsed.timed))
+      this.#collisions.push(collision);
   }
 
   /** Deducts the time spent waiting for the sender, which was then not waiting for the response. */
@@ -106,7 +122,7 @@ export class BodyWrite {
   async #giveUp(): Promise<never> {
     this.#send();
     await this.#caller.node.sessions.shared.inTime(this.#writing, this.#waitedMs);
-    const { line } = this.#parser;
+    const { line } = this.#progress;
     const { badLines } = this.#report;
     const written = `The lines before it were written${badLines === 0 ? "" : `, except for ${badLines} bad ones`}`;
     throw new RingtideError(
@@ -124,7 +140,6 @@ export class BodyWrite {
     this.#batch = new RowBatch();
     this.#collisions = [];
     this.#refusals = [];
-    this.#parser.countAdjustments(host.protocols, "line");
     for (const [code, all] of Map.groupBy(unparsed, (refusal) => refusal.code))
       host.protocols.refused("line", code, all.length, describe(all[0] as LineRefusal));
     this.#writing = this.#writing.then(() => this.#write(batch, unparsed, collisions));

@@ -1,4 +1,23 @@
 import type { Layout } from "../rows/row-batch.ts";
+import { LF } from "./bytes.ts";
+
+/** Names that were added one after the other, and are evicted together. */
+class Page {
+  readonly bytes: Uint8Array;
+  readonly view: DataView;
+  readonly names: Name[] = [];
+  filledBytes = 0;
+  /** The memory of the page and its names. */
+  sizeBytes = 0;
+
+  constructor(capacityBytes: number) {
+    this.bytes = new Uint8Array(capacityBytes);
+    this.view = new DataView(this.bytes.buffer);
+  }
+}
+
+const NO_PAGE = new Page(0);
+const NOT_CACHED = 2 ** 30 - 1;
 
 /** What the fields of a line become, given their names and types. */
 export interface Shape {
@@ -16,29 +35,46 @@ export interface Shape {
  * remembers what followed it last time. One comparison then replaces scanning, unescaping and sorting.
  */
 export class Name {
-  readonly scope: string | Name | undefined;
+  scope: string | Name | undefined;
   readonly hash: number;
-  /** Where the cache keeps its bytes, including the delimiter after them. */
-  readonly offset: number;
-  readonly length: number;
+  /** The page that has its bytes, including the delimiter after them. */
+  page = NO_PAGE;
+  offset = 0;
+  /** A name that is not in the cache is longer than any input, so it never matches. */
+  length = NOT_CACHED;
   /** A device's path, or a field's node. */
-  readonly text: string;
-  readonly hasLineBreak: boolean;
+  text: string;
   next: Name | undefined = undefined;
   /** For a series key: the first field of its last line. */
   firstField: Name | undefined = undefined;
   /** For a field: the shape of the last line that ended with it. */
   shape: Shape | undefined = undefined;
-  /** For a series key: a hash that does not depend on the order of its tags. Computed when it is needed. */
-  textHash: number | undefined = undefined;
+  /** For a series key: the hash that decides the slot of its device, as a signed integer. */
+  slotHash = 0;
+  /** For a series key: a second, independent hash of the path. */
+  checkHash = 0;
 
-  constructor(scope: Name["scope"], hash: number, offset: number, bytes: Uint8Array, text: string) {
+  constructor(scope: Name["scope"], hash: number, text: string) {
     this.scope = scope;
     this.hash = hash;
-    this.offset = offset;
-    this.length = bytes.length;
     this.text = text;
-    this.hasLineBreak = bytes.includes(0x0a);
+  }
+
+  /** True if the input has this name at `at`. The name must end before `end`. */
+  isAt(input: DataView, at: number, end: number): boolean {
+    const { offset, length } = this;
+    if (length >= end - at) return false;
+    const { view } = this.page;
+    if (length < 8) {
+      for (let i = 0; i < length; i++) if (input.getUint8(at + i) !== view.getUint8(offset + i)) return false;
+      return true;
+    }
+    // Doubles compare eight bytes at a time. The exceptions do not occur in a cached name: NaN is not valid UTF-8, and
+    // zero needs NUL bytes.
+    const last = length - 8;
+    for (let i = 0; i < last; i += 8)
+      if (input.getFloat64(at + i, true) !== view.getFloat64(offset + i, true)) return false;
+    return input.getFloat64(at + last, true) === view.getFloat64(offset + last, true);
   }
 
   /** Returns the fields of a line that ends with this one. */
@@ -49,24 +85,29 @@ export class Name {
   }
 }
 
-/** Holds about 100,000 devices with a few tags each. */
 const MAX_BYTES = 48 * 1024 * 1024;
 /** The memory of a name apart from its text and bytes. */
-const NAME_BYTES = 160;
-const FIRST_ARENA_BYTES = 4096;
+const NAME_BYTES = 184;
+const MAX_PAGE_BYTES = 16 * 1024;
+/** A small cache has smaller pages, so that an eviction takes only a small part of it. */
+const MIN_PAGES = 256;
+/** A full cache keeps one of this many new pages. */
+const ADMISSION_INTERVAL = 8;
 
-/** Maps the bytes of series keys and field keys to their paths. It is emptied when it reaches its size limit. */
+/**
+ * Maps the bytes of series keys and field keys to their paths. A fleet reports in cycles, so evicting the oldest names
+ * would miss every time once the fleet outgrows the cache. A full cache therefore evicts mostly its newest full page, and
+ * only sometimes its oldest one, which lets new devices in.
+ */
 export class NameCache {
   /** The series key of the last line. */
   lastKey: Name | undefined;
-  /** Changes when the cache is emptied. */
-  generation = 0;
   readonly #maxBytes: number;
   /** A name replaces another with the same hash, so that collisions cannot slow down a lookup. */
   readonly #byHash = new Map<number, Name>();
-  #arena = new Uint8Array(FIRST_ARENA_BYTES);
-  #view = new DataView(this.#arena.buffer);
-  #arenaBytes = 0;
+  /** The oldest page is first. Names are added to the last one. */
+  readonly #pages: Page[] = [];
+  #evictions = 0;
   #usedBytes = 0;
 
   constructor(maxBytes = MAX_BYTES) {
@@ -77,59 +118,67 @@ export class NameCache {
     return this.#usedBytes;
   }
 
-  /** True if the input has this name at `at`. The name must end before `end`. */
-  isAt({ offset, length }: Name, input: DataView, at: number, end: number): boolean {
-    if (at + length >= end) return false;
-    const own = this.#view;
-    if (length < 4)
-      return (
-        input.getUint16(at, true) === own.getUint16(offset, true) &&
-        input.getUint8(at + length - 1) === own.getUint8(offset + length - 1)
-      );
-    const last = length - 4;
-    for (let i = 0; i < last; i += 4) if (input.getInt32(at + i, true) !== own.getInt32(offset + i, true)) return false;
-    return input.getInt32(at + last, true) === own.getInt32(offset + last, true);
-  }
-
-  /** Like `isAt`, for input that has not been scanned. A line break in a name needs a scan, which counts it. */
-  isExpectedAt(name: Name, input: DataView, at: number, end: number): boolean {
-    return !name.hasLineBreak && this.isAt(name, input, at, end);
-  }
-
   /** Returns the name that probably has this hash. Check it with `isAt`. */
   candidate(scope: Name["scope"], hash: number): Name | undefined {
     const name = this.#byHash.get(hash);
     return name?.scope === scope ? name : undefined;
   }
 
-  /** `bytes` has the name and its delimiter, so at least two. */
+  /** `bytes` has the name and its delimiter. */
   add(scope: Name["scope"], hash: number, bytes: Uint8Array, text: string): Name {
-    const name = new Name(scope, hash, this.#arenaBytes, bytes, text);
-    this.#arenaBytes += bytes.length;
-    if (this.#arenaBytes > this.#arena.length) {
-      const arena = new Uint8Array(2 * this.#arenaBytes);
-      arena.set(this.#arena);
-      this.#arena = arena;
-      this.#view = new DataView(arena.buffer);
-    }
-    this.#arena.set(bytes, name.offset);
+    const name = new Name(scope, hash, text);
+    const page = this.#pageFor(bytes.length);
+    name.page = page;
+    page.names.push(name);
+    // A text takes one byte for each character if it is ASCII.
+    this.count(page, NAME_BYTES + (bytes.some((byte) => byte > 0x7f) ? 2 : 1) * text.length);
+    // A line break needs a scan, which counts it. For NUL, see `isAt`.
+    if (bytes.includes(LF) || bytes.includes(0)) return name;
+    name.offset = page.filledBytes;
+    name.length = bytes.length;
+    page.bytes.set(bytes, page.filledBytes);
+    page.filledBytes += bytes.length;
     this.#byHash.set(hash, name);
-    this.#usedBytes += NAME_BYTES + 2 * bytes.length + 2 * text.length;
     return name;
   }
 
-  /** Counts memory that a name refers to. */
-  count(bytes: number): void {
+  /** Counts memory that a name of this page refers to. */
+  count(page: Page, bytes: number): void {
+    page.sizeBytes += bytes;
     this.#usedBytes += bytes;
   }
 
-  /** Enforces the size limit. Call it only between lines, because all names become invalid. */
+  /** Enforces the size limit. Call it only between lines, because evicted names lose their texts. */
   trim(): void {
-    if (this.#usedBytes <= this.#maxBytes) return;
-    this.#byHash.clear();
-    this.generation++;
-    this.lastKey = undefined;
-    this.#arenaBytes = 0;
-    this.#usedBytes = 0;
+    while (this.#usedBytes > this.#maxBytes) {
+      const isOldest = ++this.#evictions % ADMISSION_INTERVAL === 0;
+      // The last page is still being filled.
+      const [page] = this.#pages.splice(isOldest ? 0 : -2, 1);
+      this.#evict(page as Page);
+    }
+  }
+
+  #pageFor(length: number): Page {
+    const last = this.#pages.at(-1);
+    if (last !== undefined && last.filledBytes + length <= last.bytes.length) return last;
+    const page = new Page(Math.max(length, Math.min(MAX_PAGE_BYTES, Math.floor(this.#maxBytes / MIN_PAGES))));
+    this.#pages.push(page);
+    this.count(page, page.bytes.length);
+    return page;
+  }
+
+  /** Other names may still refer to an evicted one, so it releases what it holds. */
+  #evict(page: Page): void {
+    this.#usedBytes -= page.sizeBytes;
+    for (const name of page.names) {
+      if (this.#byHash.get(name.hash) === name) this.#byHash.delete(name.hash);
+      name.page = NO_PAGE;
+      name.length = NOT_CACHED;
+      name.text = "";
+      name.scope = undefined;
+      name.next = undefined;
+      name.firstField = undefined;
+      name.shape = undefined;
+    }
   }
 }

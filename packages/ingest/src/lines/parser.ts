@@ -7,11 +7,10 @@ import * as syntax from "./bytes.ts";
 import type { ExportFile } from "./export-file.ts";
 import type { Name, NameCache, Shape } from "./name-cache.ts";
 import { deviceOf, malformed, measurementOf } from "./paths.ts";
-import type { LineObserver } from "./recent-lines.ts";
 import { TimeReader, type TimeUnit } from "./times.ts";
 import { BAD, INCOMPLETE, TOO_LARGE, ValueReader } from "./values.ts";
 
-const { BACKSLASH, COMMA, EQUALS, HASH, LF, MINUS, QUOTE, SPACE, ZERO } = syntax;
+const { BACKSLASH, COMMA, EQUALS, HASH, LF, MINUS, QUOTE, SPACE } = syntax;
 const { closingQuote, endsValue, skipBlanks, strictText, textOf } = syntax;
 
 export const MAX_LINE_BYTES = 1024 * 1024;
@@ -20,7 +19,6 @@ const MAX_FIELDS = MAX_BLOCK_COLUMNS;
 const SHOWN_BYTES = 120;
 /** Longer than any line that names a valid database. */
 const MAX_HEADER_BYTES = 8192;
-const HASH_MASK = 0x3fffffff;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const NO_VIEW: DataView = new DataView(NO_BYTES.buffer);
 
@@ -37,6 +35,8 @@ export interface ParserOptions {
   readonly database: string;
   /** If set, the comments of an exported file can change the database. */
   readonly file?: ExportFile;
+  /** The salt of the cluster's slot strategy. All parsers of one cache must have the same. */
+  readonly salt: number;
   readonly unit: TimeUnit;
   readonly precision: Precision;
   /** The cluster's time, for lines without a timestamp. A function may return undefined to skip a line. */
@@ -46,8 +46,8 @@ export interface ParserOptions {
     | ((device: string, time: number | bigint, isSeconds: boolean) => number | bigint | undefined)
     | undefined;
   readonly refuse: (refusal: LineRefusal) => void;
-  /** Gets each line that has a timestamp. */
-  readonly observe?: LineObserver | undefined;
+  /** Gets a record for each row whose line has a timestamp, in the form that `RecentLines` takes. */
+  readonly timed?: number[] | undefined;
 }
 
 /** Parses the lines of one body or message into batches. A bad line is refused, and has no effect on the others. */
@@ -85,7 +85,7 @@ export class LineParser {
   constructor(cache: NameCache, options: ParserOptions) {
     this.#cache = cache;
     this.#options = options;
-    this.#database = options.database;
+    this.#database = internalized(options.database);
     this.#seed = murmur3(options.database, 0) | 0;
     this.#times = new TimeReader(options.unit, options.precision);
     const now = typeof options.now === "bigint" ? this.#times.rounded(options.now) : options.now;
@@ -154,8 +154,7 @@ export class LineParser {
     if (afterFields < 0) return afterFields;
     const timeStart = skipBlanks(bytes, afterFields);
     const digits = bytes[timeStart] === MINUS ? timeStart + 1 : timeStart;
-    let timeEnd = digits;
-    while (((bytes[timeEnd] as number) - ZERO) >>> 0 < 10) timeEnd++;
+    const timeEnd = this.#times.scan(bytes, digits);
     const lineEnd = skipBlanks(bytes, timeEnd);
     if (bytes[lineEnd] !== LF || (timeEnd === digits && digits > timeStart))
       return this.#fail(malformed("bad timestamp: expected an integer after the fields, and nothing after it"));
@@ -170,7 +169,9 @@ export class LineParser {
         : time;
     if (stored === undefined) batch.dropRow();
     else {
-      this.#endRow(batch, key.text, stored);
+      const isKept = this.#endRow(batch, key, stored);
+      if (hasTime && isKept)
+        this.#options.timed?.push(batch.rows - 1, key.slotHash, key.checkHash, Number(stored), this.#times.restNanos);
       if (hasTime) this.#checkTime(key, stored, timeStart, timeEnd);
     }
     return lineEnd + 1;
@@ -178,9 +179,8 @@ export class LineParser {
 
   /** Counts a timestamp that was truncated, or that probably has another unit than the request says. */
   #checkTime(key: Name, time: number | bigint, from: number, to: number): void {
-    const { observe, now, unit, precision } = this.#options;
+    const { now, unit, precision } = this.#options;
     const { restNanos } = this.#times;
-    observe?.(key, this.#found as Name, Number(time), restNanos, this.line);
     if (restNanos !== 0 && this.#truncated.count++ === 0)
       this.#truncated.example = `${key.text}: time ${textOf(this.#bytes, from, to)} is stored as ${time} ${precision}`;
     const likely = typeof now === "bigint" ? this.#times.likelyUnit(now) : undefined;
@@ -194,7 +194,7 @@ export class LineParser {
     if (file === undefined || to - from > MAX_HEADER_BYTES) return this.#bytes[from] === HASH;
     const isTaken = file.takes(textOf(this.#bytes, from, to).trimEnd(), this.line);
     if (file.path !== this.#database) {
-      this.#database = file.path;
+      this.#database = internalized(file.path);
       this.#seed = murmur3(file.path, 0) | 0;
     }
     return isTaken;
@@ -207,7 +207,7 @@ export class LineParser {
     const database = this.#database;
     const last = cache.lastKey;
     const expected = last?.next;
-    if (expected?.scope === database && cache.isExpectedAt(expected, this.#view, at, this.#end)) {
+    if (expected?.scope === database && expected.isAt(this.#view, at, this.#end)) {
       cache.lastKey = expected;
       return at + expected.length;
     }
@@ -223,13 +223,12 @@ export class LineParser {
     const bytes = this.#bytes;
     const view = this.#view;
     const end = this.#end;
-    const cache = this.#cache;
     const values = this.#values;
     let field: Name | undefined;
     let at = from;
     for (let count = 0; count < MAX_FIELDS; at++) {
       const expected: Name | undefined = field === undefined ? key.firstField : field.next;
-      if (expected !== undefined && cache.isExpectedAt(expected, view, at, end)) {
+      if (expected?.isAt(view, at, end) === true) {
         at += expected.length;
         field = expected;
       } else {
@@ -256,6 +255,17 @@ export class LineParser {
     const isKey = typeof scope === "string";
     let hash = isKey ? this.#seed : (scope?.hash ?? 0);
     let to = from;
+    if (isKey) {
+      // Takes four bytes at a time, until a word has a byte up to a space, as all delimiters of a series key are.
+      const view = this.#view;
+      for (const last = this.#end - 4; to <= last; to += 4) {
+        const word = view.getInt32(to, true);
+        if (((word - 0x21212121) & ~word & 0x80808080) !== 0) break;
+        hash = Math.imul(((hash << 13) | (hash >>> 19)) ^ word, 0x9e3779b1);
+      }
+      // The loop below must see the backslashes before a delimiter.
+      while (to > from && bytes[to - 1] === BACKSLASH) to--;
+    }
     for (let before = 0, isEscaped = false; ; to++) {
       const byte = bytes[to] as number;
       if (byte === LF) {
@@ -269,28 +279,40 @@ export class LineParser {
     }
     if (bytes[to] !== (isKey ? SPACE : EQUALS)) return this.#fail(isKey || scope === undefined ? NO_FIELDS : NO_FIELD);
     if (to === from) return this.#fail(malformed("missing field key"));
-    hash = (hash ^ (hash >>> 15)) & HASH_MASK;
     const known = this.#cache.candidate(scope, hash);
-    if (known !== undefined && this.#cache.isAt(known, this.#view, from, this.#end)) {
+    if (known?.isAt(this.#view, from, this.#end) === true) {
       this.#found = known;
       return from + known.length;
     }
+    return this.#addName(scope, hash, from, to);
+  }
+
+  /** Converts a name that is not in the cache. `to` is the position of its delimiter. */
+  #addName(scope: Name["scope"], hash: number, from: number, to: number): number {
+    const bytes = this.#bytes;
+    const isKey = typeof scope === "string";
     if (to - from > MAX_LINE_BYTES) return this.#fail(LINE_TOO_LONG);
     const text = strictText(bytes, from, to);
     if (text === undefined) return this.#fail(malformed("a name is not valid UTF-8"));
     const path = isKey ? deviceOf(scope, text) : measurementOf(text);
     if (typeof path !== "string") return this.#fail(path);
-    this.#found = this.#cache.add(scope, hash, bytes.subarray(from, to + 1), path);
+    const name = this.#cache.add(scope, hash, bytes.subarray(from, to + 1), path);
+    if (isKey) {
+      name.slotHash = murmur3(path, this.#options.salt) | 0;
+      name.checkHash = murmur3(path, ~this.#options.salt) | 0;
+    }
+    this.#found = name;
     return to + 1;
   }
 
-  #endRow(batch: RowBatch, device: string, time: number | bigint): void {
+  /** Returns false if no value of the line is left. */
+  #endRow(batch: RowBatch, key: Name, time: number | bigint): boolean {
+    const device = key.text;
     const last = this.#found as Name;
     const count = this.#fieldCount;
     let shape = last.shape;
-    for (let i = 0; i < count && shape !== undefined; i++) if (shape.types[i] !== types[i]) shape = undefined;
-    if (shape === undefined) {
-      if (last.shape === undefined) this.#cache.count(256 + 24 * count);
+    if (shape === undefined || !hasCurrentTypes(shape)) {
+      if (last.shape === undefined) this.#cache.count(last.page, 256 + 24 * count);
       shape = shapeOf(last.fieldsOfLine(), types.slice(0, count));
       last.shape = shape;
     }
@@ -299,6 +321,7 @@ export class LineParser {
       this.#renamed.example = `the field time is stored as ${device}.${shape.timeName}`;
     if (shape.layout === undefined) batch.dropRow();
     else batch.endRow(device, shape.layout, time, this.#origin ?? this.line);
+    return shape.layout !== undefined;
   }
 
   /** Removes the values that are not kept, and reports each. */
@@ -365,6 +388,16 @@ const NO_FIELDS = malformed("missing fields: expected measurement,tag=value fiel
 const NO_FIELD = malformed("invalid field format: expected key=value after a comma");
 const UNFINISHED = malformed("unbalanced quotes, or a backslash at the end");
 const LINE_TOO_LONG: Reason = { code: "TABLET_TOO_LARGE", message: "the line is longer than 1 MiB" };
+
+/** Returns the one copy of a text that V8 uses for property names. Two such strings are compared by address. */
+function internalized(text: string): string {
+  return Object.keys({ [text]: true })[0] as string;
+}
+
+function hasCurrentTypes({ types: own }: Shape): boolean {
+  for (let i = own.length - 1; i >= 0; i--) if (own[i] !== types[i]) return false;
+  return true;
+}
 
 function timeOutOfRange(unit: TimeUnit): Reason {
   const message = `time outside range: with precision ${unit}, it is not within the years 1677 to 2262`;

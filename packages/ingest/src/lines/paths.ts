@@ -1,5 +1,4 @@
-import { MAX_PATH_LENGTH, plainNode, tagNode } from "@ringtide/common";
-import { pathTooLong } from "../rows/batch-write.ts";
+import { MAX_PATH_LENGTH, pathTooLongError, plainNode, tagNode } from "@ringtide/common";
 import type { Reason } from "../rows/device-values.ts";
 
 /* The mapping from InfluxDB's names to paths. Paths are stored, so it must never change. */
@@ -10,23 +9,31 @@ export function malformed(message: string): Reason {
 
 /** Returns the device for a series key such as `cpu,host=web1`. A backslash escapes only the delimiters. */
 export function deviceOf(database: string, key: string): string | Reason {
-  const [measurement = "", ...pairs] = key.split(/(?<!\\),/);
+  // Most keys have no backslash, and need no regular expression.
+  const hasEscapes = key.includes("\\");
+  const pairs = key.split(hasEscapes ? /(?<!\\),/ : ",");
+  const measurement = pairs.shift() as string;
   if (measurement === "") return malformed("missing measurement");
-  const tags: (readonly [string, string])[] = [];
+  const tags: { readonly name: string; readonly value: string }[] = [];
   for (const pair of pairs) {
-    const equals = pair.search(/(?<!\\)=/);
+    const equals = hasEscapes ? pair.search(/(?<!\\)=/) : pair.indexOf("=");
     if (pair === "" || equals === 0) return malformed("missing tag key");
     const value = pair.slice(equals + 1);
     if (equals < 0 || value === "") return malformed("missing tag value");
-    if (/[^\\]=/.test(value)) return malformed("invalid tag format: write = in a tag value as \\=");
-    tags.push([unescapedTag(pair.slice(0, equals)), unescapedTag(value)]);
+    if (value.includes("=") && /[^\\]=/.test(value))
+      return malformed("invalid tag format: write = in a tag value as \\=");
+    tags.push({ name: unescapedTag(pair.slice(0, equals)), value: unescapedTag(value) });
   }
-  tags.sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
-  if (tags.some(([name], i) => name === tags[i - 1]?.[0])) return malformed("duplicate tags");
-  if (tags.some(([name]) => name === "time")) return malformed('invalid tag key: a tag cannot be called "time"');
-  const nodes = tags.map(([name, value]) => tagNode(name, value));
-  const device = [database, plainNode(measurement.replaceAll(/\\([, ])/g, "$1")), ...nodes].join(".");
-  return device.length + 2 > MAX_PATH_LENGTH ? pathTooLong(device) : device;
+  tags.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
+  if (tags.some(({ name }, i) => i > 0 && name === tags[i - 1]?.name)) return malformed("duplicate tags");
+  if (tags.some(({ name }) => name === "time")) return malformed('invalid tag key: a tag cannot be called "time"');
+  const nodes = [database, plainNode(hasEscapes ? measurement.replaceAll(/\\([, ])/g, "$1") : measurement)];
+  for (const { name, value } of tags) nodes.push(tagNode(name, value));
+  // Unlike concatenation, `join` makes a flat string.
+  const device = nodes.join(".");
+  if (device.length + 2 <= MAX_PATH_LENGTH) return device;
+  const { code, message } = pathTooLongError(device);
+  return { code, message };
 }
 
 function unescapedTag(text: string): string {

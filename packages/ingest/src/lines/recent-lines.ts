@@ -1,10 +1,13 @@
-import { murmur3 } from "@ringtide/common";
-import type { Name, NameCache } from "./name-cache.ts";
+import type { Layout, RowBatch } from "../rows/row-batch.ts";
 
-/** The number of lines that are remembered, which take 8 MiB. A power of two. */
+/** The number of lines that are remembered, which take 7 MiB. A power of two. */
 const CAPACITY = 2 ** 17;
 /** The most lines and fields that one line is compared with, so that parsing takes linear time. */
 const MAX_STEPS = 1024;
+/** The history restarts when the layouts of its lines take this much memory. */
+const MAX_LAYOUT_BYTES = 4 * 1024 * 1024;
+/** The record of a line: its row, two hashes of its device, its time, and the nanoseconds that were truncated. */
+const RECORD_LENGTH = 5;
 
 /** A line that overwrites values of an earlier one, only because their timestamps were truncated. */
 export interface Collision {
@@ -18,19 +21,19 @@ export interface Collision {
   readonly distanceNanos: number;
 }
 
-/** Takes a parsed line. `time` is in the cluster's precision, and `restNanos` is what was truncated. */
-export type LineObserver = (key: Name, lastField: Name, time: number, restNanos: number, line: number) => void;
-
 /**
  * Finds collisions among the latest lines of a port, in any order and across batches and requests. The lines are
  * numbered from 1, and kept in a ring buffer with hash chains by device and time. The chains are built only when a line
  * may collide: some timestamps are truncated, and its time is not the latest of its device.
+ *
+ * Two hashes of 32 bits stand for a device, so that the memory does not depend on the length of paths.
  */
 export class RecentLines {
-  readonly #cache: NameCache;
-  #generation: number;
-  readonly #keys = new Array<Name | undefined>(CAPACITY).fill(undefined);
-  readonly #lastFields = new Array<Name | undefined>(CAPACITY).fill(undefined);
+  readonly #slotHashes = new Int32Array(CAPACITY);
+  readonly #checkHashes = new Int32Array(CAPACITY);
+  readonly #layouts = new Array<Layout | undefined>(CAPACITY).fill(undefined);
+  readonly #distinctLayouts = new Set<Layout>();
+  #layoutBytes = 0;
   readonly #times = new Float64Array(CAPACITY);
   readonly #restNanos = new Int32Array(CAPACITY);
   readonly #requests = new Int32Array(CAPACITY);
@@ -42,60 +45,78 @@ export class RecentLines {
   readonly #previous = new Float64Array(CAPACITY);
   /** The latest time of the devices with each hash. */
   readonly #latestTimes = new Float64Array(CAPACITY);
+  /** The latest time of the lines that skipped that table, because no timestamp was truncated when they arrived. */
+  #latestUntracked = 0;
   #oldest = 1;
   #newest = 0;
   #lastChained = 0;
   #lastTruncated = 0;
   #lastRequest = 0;
 
-  constructor(cache: NameCache) {
-    this.#cache = cache;
-    this.#generation = cache.generation;
+  /** Returns the number of a new request. */
+  nextRequest(): number {
+    return ++this.#lastRequest | 0;
   }
 
-  /** Returns the function that takes the lines of one request. */
-  observer(report: (collision: Collision) => void): LineObserver {
-    const request = ++this.#lastRequest | 0;
-    return (key, lastField, time, restNanos, line) => {
-      const slot = this.#nextSlot();
-      this.#keys[slot] = key;
-      this.#lastFields[slot] = lastField;
+  /** Takes the records of rows in a batch, and returns their collisions. */
+  add(request: number, batch: RowBatch, records: readonly number[]): Collision[] {
+    const collisions: Collision[] = [];
+    for (let at = 0; at < records.length; at += RECORD_LENGTH) {
+      const row = records[at] as number;
+      const slotHash = (records[at + 1] as number) | 0;
+      const time = records[at + 3] as number;
+      const restNanos = records[at + 4] as number;
+      const slot = this.#nextSlot(batch.layouts[row] as Layout);
+      this.#slotHashes[slot] = slotHash;
+      this.#checkHashes[slot] = records[at + 2] as number;
       this.#times[slot] = time;
       this.#restNanos[slot] = restNanos;
       this.#requests[slot] = request;
-      this.#lines[slot] = line;
+      this.#lines[slot] = batch.origins[row] as number;
       if (restNanos !== 0) this.#lastTruncated = this.#newest;
-      if (this.#advances(key, time) || this.#lastTruncated < this.#oldest) return;
+      if (this.#lastTruncated < this.#oldest) {
+        this.#latestUntracked = Math.max(this.#latestUntracked, time);
+        continue;
+      }
+      if (this.#advances(slotHash, time)) continue;
       this.#extendChains();
-      const collision = this.#collisionOf(slot);
-      if (collision !== undefined) report(collision);
-    };
+      const collision = this.#collisionOf(slot, batch.devices[row] as string);
+      if (collision !== undefined) collisions.push(collision);
+    }
+    return collisions;
   }
 
-  #advances(key: Name, time: number): boolean {
-    const device = slotOf(hashOf(key));
+  #advances(slotHash: number, time: number): boolean {
+    const device = slotOf(slotHash);
     if (time <= (this.#latestTimes[device] as number)) return false;
     this.#latestTimes[device] = time;
-    return true;
+    return time > this.#latestUntracked;
   }
 
-  #nextSlot(): number {
-    if (this.#generation !== this.#cache.generation) {
-      // Keeping the names that the cache has dropped would defeat its size limit.
-      this.#generation = this.#cache.generation;
-      this.#keys.fill(undefined);
-      this.#lastFields.fill(undefined);
+  #nextSlot(layout: Layout): number {
+    if (layout !== this.#layouts[slotOf(this.#newest)] && !this.#distinctLayouts.has(layout)) this.#addLayout(layout);
+    if (++this.#newest - this.#oldest === CAPACITY) this.#oldest++;
+    const slot = slotOf(this.#newest);
+    this.#layouts[slot] = layout;
+    return slot;
+  }
+
+  #addLayout(layout: Layout): void {
+    if (this.#layoutBytes > MAX_LAYOUT_BYTES) {
+      this.#layouts.fill(undefined);
+      this.#distinctLayouts.clear();
+      this.#layoutBytes = 0;
       this.#oldest = this.#newest + 1;
     }
-    if (++this.#newest - this.#oldest === CAPACITY) this.#oldest++;
-    return slotOf(this.#newest);
+    this.#distinctLayouts.add(layout);
+    for (const name of layout.measurements) this.#layoutBytes += 48 + name.length;
   }
 
   #extendChains(): void {
     for (let number = Math.max(this.#oldest, this.#lastChained + 1); number <= this.#newest; number++) {
       const slot = slotOf(number);
-      const key = this.#keys[slot] as Name;
-      const hash = slotOf(Math.imul(hashOf(key) ^ (this.#times[slot] as number), 0x9e3779b1) >>> 15);
+      const device = this.#slotHashes[slot] as number;
+      const hash = slotOf(Math.imul(device ^ (this.#times[slot] as number), 0x9e3779b1) >>> 15);
       this.#previous[slot] = this.#heads[hash] as number;
       this.#heads[hash] = number;
       this.#isMixed[slot] = 0;
@@ -103,21 +124,21 @@ export class RecentLines {
     this.#lastChained = this.#newest;
   }
 
-  #collisionOf(slot: number): Collision | undefined {
-    const device = (this.#keys[slot] as Name).text;
+  #collisionOf(slot: number, device: string): Collision | undefined {
     const time = this.#times[slot] as number;
     let ownFields: ReadonlySet<string> | undefined;
     for (let other = slot, steps = 0; steps < MAX_STEPS; steps++) {
       const number = this.#previous[other] as number;
       if (number < this.#oldest) break;
       other = slotOf(number);
-      if (this.#times[other] !== time || this.#keys[other]?.text !== device) continue;
+      if (this.#times[other] !== time || this.#slotHashes[other] !== this.#slotHashes[slot]) continue;
+      if (this.#checkHashes[other] !== this.#checkHashes[slot]) continue;
       const distanceNanos = Math.abs((this.#restNanos[slot] as number) - (this.#restNanos[other] as number));
       // The usual case of one field per line.
       if (distanceNanos === 0 && this.#isMixed[other] === 0) break;
       this.#isMixed[slot] = 1;
-      ownFields ??= new Set((this.#lastFields[slot] as Name).fieldsOfLine());
-      const fields = (this.#lastFields[other] as Name).fieldsOfLine();
+      ownFields ??= new Set((this.#layouts[slot] as Layout).measurements);
+      const fields = (this.#layouts[other] as Layout).measurements;
       const shared = ownFields.intersection(new Set(fields));
       steps += fields.length;
       if (shared.size === 0) continue;
@@ -139,11 +160,6 @@ export class RecentLines {
     }
     return undefined;
   }
-}
-
-function hashOf(key: Name): number {
-  key.textHash ??= murmur3(key.text, 0) | 0;
-  return key.textHash;
 }
 
 function slotOf(number: number): number {

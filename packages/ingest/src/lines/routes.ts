@@ -69,7 +69,7 @@ export function lineRoutes(host: DoorHost): readonly Route<Caller>[] {
   const cache = new NameCache(memoryShares(host.config).nameCacheBytes);
   let recent: RecentLines | undefined;
   const recentLines = (): RecentLines => {
-    recent ??= new RecentLines(cache);
+    recent ??= new RecentLines();
     return recent;
   };
   const parts: LineParts = { host, cache, recentLines, writer: new BatchWriter(host, "line") };

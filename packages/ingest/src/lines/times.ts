@@ -14,6 +14,8 @@ const MAX_NANOS = 2n ** 63n - 2n;
 /** Up to here, a time in microseconds is a safe integer. */
 const FAST_SECONDS = 9e9;
 const MAX_DIGITS = 64;
+/** A time between the years 2001 and 2286 has this many digits of seconds. */
+const SECONDS_DIGITS = 10;
 /** Today's time falls into January 1970 if it is read in a unit that is at least 1,000 times too fine. */
 const JANUARY_SECONDS = 31 * 86_400;
 const YEAR_SECONDS = 365 * 86_400;
@@ -35,6 +37,9 @@ export class TimeReader {
   wasSeconds = false;
   /** The last timestamp as it was sent if it is in January 1970, and otherwise 0. */
   #early = 0;
+  /** The value of the first `SECONDS_DIGITS` digits that `scan` has read, and of the next nine or fewer. */
+  #head = 0;
+  #tail = 0;
   readonly #unit: TimeUnit;
   readonly #tickNanos: number;
 
@@ -49,7 +54,21 @@ export class TimeReader {
     return ticks <= 1 ? now : now - (now % BigInt(ticks));
   }
 
-  /** Takes digits with an optional minus sign. Returns undefined if the time is out of range. */
+  /** Returns the end of the digits at `from`, and keeps their value, so that the usual timestamp is read only once. */
+  scan(bytes: Uint8Array, from: number): number {
+    let at = from;
+    let head = 0;
+    let tail = 0;
+    let digit = (bytes[at] as number) - ZERO;
+    for (; digit >>> 0 < 10 && at - from < SECONDS_DIGITS; digit = (bytes[++at] as number) - ZERO)
+      head = head * 10 + digit;
+    for (; digit >>> 0 < 10; digit = (bytes[++at] as number) - ZERO) tail = (Math.imul(tail, 10) + digit) | 0;
+    this.#head = head;
+    this.#tail = tail;
+    return at;
+  }
+
+  /** Takes the digits of the last `scan`, with their optional minus sign. Returns undefined if the time is out of range. */
   read(bytes: Uint8Array, from: number, to: number): number | bigint | undefined {
     if (to - from > MAX_DIGITS) return undefined;
     const isNegative = bytes[from] === MINUS;
@@ -57,10 +76,11 @@ export class TimeReader {
     this.wasSeconds = unit === "s";
     const unitNanos = NANOS[unit];
     const point = Math.max(from, to - FRACTION_DIGITS[unit]);
-    const seconds = digitsOf(bytes, from, point) * Math.max(1, unitNanos / 1e9);
+    const isScanned = point - from === SECONDS_DIGITS;
+    const seconds = (isScanned ? this.#head : digitsOf(bytes, from, point)) * Math.max(1, unitNanos / 1e9);
     this.#early = !isNegative && seconds < JANUARY_SECONDS ? digitsOf(bytes, from, to) : 0;
     if (isNegative || seconds >= FAST_SECONDS) return this.#exact(BigInt(textOf(bytes, from, to)) * BigInt(unitNanos));
-    const nanos = digitsOf(bytes, point, to) * unitNanos;
+    const nanos = (isScanned ? this.#tail : digitsOf(bytes, point, to)) * unitNanos;
     const tickNanos = this.#tickNanos;
     const ticks = Math.floor(nanos / tickNanos);
     this.restNanos = nanos - ticks * tickNanos;

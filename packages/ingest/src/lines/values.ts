@@ -35,7 +35,7 @@ export class ValueReader {
 
   /** Adds one value. Returns the position after it, BAD, or INCOMPLETE for a string that is still open at `end`. */
   read(batch: RowBatch, bytes: Uint8Array, from: number, end: number): number {
-    // Most values are short unsigned decimals. This part is small enough to be inlined, and stays in 32-bit integers.
+    // Most values are short and unsigned. This part is small enough to be inlined, and stays in 32-bit integers.
     let at = from;
     let point = -1;
     let digits = 0;
@@ -45,8 +45,15 @@ export class ValueReader {
       else if (byte === 0x2e && point < 0 && at > from) point = at + 1;
       else break;
     }
+    const isInteger = byte === 0x69 && point < 0;
+    if (isInteger) byte = bytes[at + 1] as number;
     if ((byte !== 0x2c && byte !== 0x20) || at === from || at - from > INT32_DIGITS)
       return this.#number(batch, bytes, from, end);
+    if (isInteger) {
+      this.type = DataType.INT64;
+      batch.addInteger(digits);
+      return at + 1;
+    }
     this.type = DataType.DOUBLE;
     batch.addDouble(point < 0 ? digits : digits / (POWERS_OF_TEN[at - point] as number));
     return at;

@@ -23,6 +23,7 @@ export function isLineProtocol(text: string): boolean {
 export class LinePayloads {
   readonly #names: NameCache;
   readonly #parsers = new Map<TimeUnit, LineParser>();
+  readonly #salt: number;
   readonly #precision: Precision;
   readonly #ticksPerMs: number;
   readonly #arrivals: Arrivals;
@@ -31,8 +32,9 @@ export class LinePayloads {
   #buffer = new Uint8Array(0);
   #reading: Reading | undefined;
 
-  constructor(precision: Precision, arrivals: Arrivals, nameCacheBytes: number) {
+  constructor(precision: Precision, arrivals: Arrivals, nameCacheBytes: number, salt: number) {
     this.#names = new NameCache(nameCacheBytes);
+    this.#salt = salt;
     this.#precision = precision;
     this.#ticksPerMs = Number(TICKS_PER_MS[precision]);
     this.#arrivals = arrivals;
@@ -52,6 +54,7 @@ export class LinePayloads {
   #createParser(unit: TimeUnit): LineParser {
     const parser = new LineParser(this.#names, {
       database: DATABASE,
+      salt: this.#salt,
       unit,
       precision: this.#precision,
       now: (device) => this.#arrivalOf(device, device),

@@ -59,7 +59,8 @@ export class Payloads {
     this.#nowMs = () => Number(now() / TICKS_PER_MS[precision]);
     this.#times = new PayloadTimes(precision, config.timeZone);
     this.#collisions = new Collisions(precision);
-    this.#lines = new LinePayloads(precision, arrivals, memoryShares(config).nameCacheBytes);
+    const { salt } = node.cluster.metaState.formation.slotStrategy;
+    this.#lines = new LinePayloads(precision, arrivals, memoryShares(config).nameCacheBytes, salt);
     this.#iotdb = new IotdbJson(node.sessions, arrivals);
     this.#values = new TopicValues(this.#times, arrivals, this.#collisions);
   }
