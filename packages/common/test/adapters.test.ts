@@ -87,17 +87,25 @@ describe("the worker pool", () => {
   });
 
   it("derives the numbers of threads from the cores and the memory, unless they are set", () => {
-    const unset = { queryThreads: 0, compactionThreads: 0, memoryBudgetBytes: 2 ** 36 };
-    expect([1, 2, 8, 128].map((cores) => threadCounts(unset, cores))).toEqual([
-      { query: 1, compaction: 1 },
-      { query: 2, compaction: 1 },
-      { query: 7, compaction: 2 },
-      { query: 32, compaction: 8 },
+    const unset = { queryThreads: 0, compactionThreads: 0, writeThreads: 0, memoryBudgetBytes: 2 ** 36 };
+    expect([1, 2, 4, 8, 128].map((cores) => threadCounts(unset, cores))).toEqual([
+      { query: 1, compaction: 1, write: 0 },
+      { query: 2, compaction: 1, write: 0 },
+      { query: 3, compaction: 1, write: 2 },
+      { query: 7, compaction: 2, write: 4 },
+      { query: 32, compaction: 8, write: 4 },
     ]);
     expect([2 ** 26, 2 ** 30].map((bytes) => threadCounts({ ...unset, memoryBudgetBytes: bytes }, 64).query)).toEqual([
       1, 2,
     ]);
-    expect(threadCounts({ ...unset, queryThreads: 3, compactionThreads: 5 }, 2)).toEqual({ query: 3, compaction: 5 });
+    expect([2 ** 28, 2 ** 30].map((bytes) => threadCounts({ ...unset, memoryBudgetBytes: bytes }, 64).write)).toEqual([
+      0, 2,
+    ]);
+    expect(threadCounts({ ...unset, queryThreads: 3, compactionThreads: 5, writeThreads: 2 }, 2)).toEqual({
+      query: 3,
+      compaction: 5,
+      write: 2,
+    });
   });
 
   it("refuses more tasks than it may queue", async () => {

@@ -108,7 +108,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     config,
     reload,
     home: args.home,
-    ports: wrap({ ...MACHINE, net, compute, logger, metrics }),
+    ports: wrap({ ...MACHINE, net, compute, writeThreads: writeThreads(config), logger, metrics }),
     parsing: createCompute({ threads: 1, isUrgent: true }),
     scans: scanThreads(config),
     heapLimitBytes: getHeapStatistics().heap_size_limit,
@@ -171,6 +171,13 @@ function formationTimer(timeoutMs: number, stop: AbortController): Timer | undef
       new RingtideError("NOT_FORMED", `not all seeds responded within formation_timeout_ms (${msText(timeoutMs)})`),
     );
   });
+}
+
+function writeThreads(config: Config): Ports["writeThreads"] {
+  const count = threadCounts(config).write;
+  // Each request and each flush has at most one task, so they limit the queue.
+  const options = { threads: count, isUrgent: true, maxQueued: Number.POSITIVE_INFINITY };
+  return count === 0 ? undefined : { count, compute: createCompute(options) };
 }
 
 /** The heap of a scan thread without the results of its task. */

@@ -1,5 +1,5 @@
 import type { ClusterFront } from "@ringtide/cluster";
-import type { Address, Clock, Config, ErrorCode, Logger, NodeId, Random } from "@ringtide/common";
+import type { Address, Clock, Config, ErrorCode, Logger, NodeId, Random, ThreadPool } from "@ringtide/common";
 import type { Guests, OpenDoorPort } from "@ringtide/rpc";
 import type { Principal } from "./access/principal.ts";
 import type { SessionService } from "./service.ts";
@@ -26,6 +26,7 @@ export interface DoorHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly writeThreads?: ThreadPool | undefined;
   readonly calls: CallCounts;
   readonly protocols: ProtocolCounts;
   /** Opens the listener's configured port, with its allowlist and TLS settings. */

@@ -9,6 +9,7 @@ import type {
   Precision,
   Random,
   SlotStrategy,
+  ThreadPool,
 } from "@ringtide/common";
 import type { EngineReader } from "@ringtide/engine";
 import type { EncoderVersion } from "@ringtide/tsfile";
@@ -24,6 +25,8 @@ export interface Ports {
   readonly openKv: OpenKv;
   readonly net: Net;
   readonly compute: Compute;
+  /** The pool of `write_threads`. Without one, that work runs on the event loop. */
+  readonly writeThreads?: ThreadPool | undefined;
   readonly logger: Logger;
   readonly metrics: Metrics;
 }

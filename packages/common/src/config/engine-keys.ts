@@ -160,6 +160,10 @@ const MEMORY = {
     unit: "threads",
     help: "Threads that scan data files for aggregates. Results do not depend on this number. 0: chosen from the number of cores, at most one per 512 MiB of memory_budget_bytes.",
   }),
+  write_threads: integer(0, THREADS, {
+    unit: "threads",
+    help: "Threads that take work of the write path off the event loop. Results do not depend on this number. 0: none below four cores; otherwise up to four, and at most one per 512 MiB of memory_budget_bytes.",
+  }),
   query_memory_bytes: integer(64 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes",
     help: "Memory limit per query. A query that exceeds it fails with QUERY_TOO_LARGE.",

@@ -1,5 +1,6 @@
 import { availableParallelism } from "node:os";
 import { Worker, type WorkerOptions } from "node:worker_threads";
+import type { Config } from "../config/schema.ts";
 import { asRingtideError, assert, RingtideError } from "../errors.ts";
 import type { Compute, ComputeTask, SharedFile, TaskOptions } from "../ports/index.ts";
 import { type Deferred, deferred } from "../time.ts";
@@ -44,24 +45,24 @@ export function createCompute(options: ComputeOptions): Compute {
 /** One event loop cannot supply many more threads with tasks. */
 const MAX_QUERY_THREADS = 32;
 const MAX_COMPACTION_THREADS = 8;
-/** A scan thread takes memory outside the budget, and a container with little memory may still see many cores. */
-const BUDGET_BYTES_PER_QUERY_THREAD = 512 * 1024 * 1024;
+const MAX_WRITE_THREADS = 4;
+/** A thread takes memory outside the budget, and a container with little memory may still see many cores. */
+const BUDGET_BYTES_PER_THREAD = 512 * 1024 * 1024;
 
 /**
  * Resolves the settings, in which 0 means "from the machine". Scans leave one core to the event loop if there are more
  * than two. Under a CPU quota, their low priority alone would not protect it.
  */
 export function threadCounts(
-  {
-    queryThreads,
-    compactionThreads,
-    memoryBudgetBytes,
-  }: Readonly<Record<"queryThreads" | "compactionThreads" | "memoryBudgetBytes", number>>,
+  config: Pick<Config, "queryThreads" | "compactionThreads" | "writeThreads" | "memoryBudgetBytes">,
   cores = availableParallelism(),
-): { readonly query: number; readonly compaction: number } {
-  const affordable = Math.max(1, Math.floor(memoryBudgetBytes / BUDGET_BYTES_PER_QUERY_THREAD));
+): { readonly query: number; readonly compaction: number; readonly write: number } {
+  const { queryThreads, compactionThreads, writeThreads, memoryBudgetBytes } = config;
+  const affordable = Math.floor(memoryBudgetBytes / BUDGET_BYTES_PER_THREAD);
   return {
-    query: queryThreads || Math.min(MAX_QUERY_THREADS, affordable, cores > 2 ? cores - 1 : cores),
+    query: queryThreads || Math.min(MAX_QUERY_THREADS, Math.max(1, affordable), cores > 2 ? cores - 1 : cores),
+    // Threads add CPU time, which pays only if cores are idle.
+    write: writeThreads || (cores < 4 ? 0 : Math.min(MAX_WRITE_THREADS, affordable, cores - 2)),
     compaction: compactionThreads || Math.min(MAX_COMPACTION_THREADS, Math.ceil(cores / 4)),
   };
 }

@@ -38,3 +38,9 @@ export interface Compute {
   run<In, Out>(task: ComputeTask<In, Out>, input: In, options?: TaskOptions): Promise<Out>;
   close(): Promise<void>;
 }
+
+/** A `Compute` and the number of its threads. */
+export interface ThreadPool {
+  readonly count: number;
+  readonly compute: Compute;
+}

@@ -80,6 +80,7 @@ export class Doors {
         calls ??= new CallMetrics(ports.metrics, clock, activity, port);
         return calls;
       },
+      writeThreads: ports.writeThreads,
       protocols: this.#protocols,
       openPort: this.#portOf(door),
       serveGuests: (guests) => sockets?.serveGuests(guests),
