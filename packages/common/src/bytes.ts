@@ -216,6 +216,12 @@ export class ByteWriter {
     this.#view.setUint32(at + 4, Math.floor(value / 4294967296), true);
     return this;
   }
+  /** A safe integer ≥ 0, in groups of seven bits, lowest first (LEB128). */
+  varint(value: number): this {
+    let rest = value;
+    for (; rest > 0x7f; rest = Math.floor(rest / 128)) this.u8(rest | 0x80);
+    return this.u8(rest);
+  }
   i64(value: bigint): this {
     const at = this.#reserve(8);
     this.#view.setBigInt64(at, value, true);
@@ -328,6 +334,15 @@ export class ByteReader {
     const high = this.#view.getUint32(at + 4, true);
     if (high > 0x1fffff) this.fail("integer above 2^53");
     return high * 4294967296 + this.#view.getUint32(at, true);
+  }
+  /** Reads at most 49 bits. */
+  varint(): number {
+    for (let value = 0, factor = 1; factor < 2 ** 49; factor *= 128) {
+      const byte = this.u8();
+      value += (byte & 0x7f) * factor;
+      if (byte <= 0x7f) return value;
+    }
+    return this.fail("integer above 2^49");
   }
   i64(): bigint {
     return this.#view.getBigInt64(this.#take(8), true);

@@ -140,6 +140,8 @@ export const FEATURES = {
   mqttRules: 5,
   /** Replicas count series by type and skip those of given types. A continuous query's progress says what it skipped. */
   skippedSeries: 5,
+  /** Row batches, between nodes and in the log, where they name devices by id. */
+  rowBatches: 5,
 } as const;
 
 /** True once all members support the feature. Without a cluster version, every feature counts as supported. */

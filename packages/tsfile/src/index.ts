@@ -74,7 +74,11 @@ export { type LargeText, longestText, writeTooLarge } from "./large-writes.ts";
 export * from "./last-points.ts";
 export { mergeBatches } from "./merging.ts";
 export * from "./plain-rows.ts";
-export { layoutOf, type RowLayout } from "./row-layout.ts";
+export { RowBatch } from "./row-batch/batch.ts";
+export { RowBuilder } from "./row-batch/builder.ts";
+export { type ColumnFormat, RowFormat } from "./row-batch/format.ts";
+export { RowBatchReader, RowBatchWriter } from "./row-batch/wire.ts";
+export { anyLayoutOf, isSendable, layoutOf, type RowLayout } from "./row-layout.ts";
 export { concatBatches, filterRows, reverseBatch, rowNumbers, sliceBatch, takeColumn, takeRows } from "./rows.ts";
 export * from "./series-types.ts";
 export {

@@ -120,7 +120,8 @@ export function packedRow(device: string, time: bigint, layout: RowLayout, value
   return isReadBack(device) && rowBytes(row) <= MAX_ROW_BYTES ? row : undefined;
 }
 
-function isPlain(value: Value | null, type: SeriesType): boolean {
+/** False for a value that must be sent in a block. */
+export function isPlain(value: Value | null, type: SeriesType): boolean {
   if (typeof value === "string") return value.length <= MAX_ROW_BYTES && isReadBack(value);
   // A JavaScript number need not keep the bits of a NaN.
   if (typeof value === "number") return type === SeriesType.DATE ? isDate(value) : !Number.isNaN(value);

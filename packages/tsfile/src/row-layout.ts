@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, equalBytes } from "@ringtide/common";
 import { isSeriesType, SeriesType } from "./series-types.ts";
 
-/** The distinct measurement names of a plain row, and their types. Devices of the same model share one layout. */
+/** The distinct measurement names of a row, and their types. Devices of the same model share one layout. */
 export interface RowLayout {
   readonly measurements: readonly string[];
   readonly types: readonly SeriesType[];
@@ -65,6 +65,18 @@ export function layoutOf(measurements: readonly string[], types: readonly Series
   if (writer.length > MAX_LAYOUT_BYTES) return undefined;
   last = readLayout(writer.view());
   return last;
+}
+
+const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+/** Like `layoutOf`, but also for measurements that only a block can carry; see `isSendable`. */
+export function anyLayoutOf(measurements: readonly string[], types: readonly SeriesType[]): RowLayout {
+  return layoutOf(measurements, types) ?? { measurements: [...measurements], types: [...types], bytes: NO_BYTES };
+}
+
+/** False if rows with this layout can be held in memory, but not sent or logged unencoded. */
+export function isSendable({ bytes }: RowLayout): boolean {
+  return bytes.length > 0;
 }
 
 function isSame(a: readonly unknown[], b: readonly unknown[]): boolean {

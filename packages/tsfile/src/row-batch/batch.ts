@@ -1,0 +1,138 @@
+import { isPrefixPath, murmur3 } from "@ringtide/common";
+import { MAX_PLAIN_BYTES, MAX_PLAIN_ROWS, type PlainRow, plainBytes, plainRow } from "../plain-rows.ts";
+import type { RowLayout } from "../row-layout.ts";
+import type { Value } from "../types.ts";
+import type { RowFormat } from "./format.ts";
+
+/** Upper bounds for what the wire format adds to a row, and to each column of a format. */
+const ROW_HEAD_BYTES = 32;
+const COLUMN_BYTES = 24;
+const UTF8_BYTES_PER_UNIT = 3;
+
+/**
+ * Rows of any devices, in order of arrival. If a device has several rows with one time, the later one wins, column by
+ * column. A batch and its memory never change. Devices are paths; in a group's log they can also be ids.
+ */
+export class RowBatch<Device extends string | number = string> {
+  /* These three have an item for each row. */
+  readonly devices: readonly Device[];
+  readonly formats: readonly RowFormat[];
+  /** The position of the row in `memory`. */
+  readonly starts: readonly number[];
+  readonly memory: DataView;
+  /** The slot hashes of the rows' devices, as far as the sender of the batch knew them. They stay on this node. */
+  readonly #hashes: readonly number[];
+  #prefix: string | undefined;
+  #timeRange: { readonly from: bigint; readonly to: bigint } | undefined;
+
+  constructor(
+    devices: readonly Device[],
+    formats: readonly RowFormat[],
+    starts: readonly number[],
+    memory: DataView,
+    hashes: readonly number[] = [],
+  ) {
+    this.devices = devices;
+    this.formats = formats;
+    this.starts = starts;
+    this.memory = memory;
+    this.#hashes = hashes;
+  }
+
+  get rows(): number {
+    return this.starts.length;
+  }
+
+  layoutAt(row: number): RowLayout {
+    return (this.formats[row] as RowFormat).layout;
+  }
+
+  timeAt(row: number): bigint {
+    return (this.formats[row] as RowFormat).timeAt(this.memory, this.starts[row] as number);
+  }
+
+  valuesAt(row: number): readonly Value[] {
+    return (this.formats[row] as RowFormat).valuesAt(this.memory, this.starts[row] as number);
+  }
+
+  /** Returns the murmur3 hash of a row's device. */
+  hashAt(this: RowBatch, row: number, salt: number): number {
+    return (this.#hashes[row] ?? murmur3(this.devices[row] as string, salt)) >>> 0;
+  }
+
+  /** Returns the names of each row. Code that runs for every write should avoid these objects. */
+  names(): readonly { readonly device: Device; readonly measurements: readonly string[] }[] {
+    return this.devices.map((device, row) => ({ device, measurements: this.layoutAt(row).measurements }));
+  }
+
+  /** Returns the rows in the format of clients, or undefined if one list of those cannot carry them. */
+  toPlainRows(this: RowBatch): readonly PlainRow[] | undefined {
+    if (this.rows > MAX_PLAIN_ROWS) return undefined;
+    const rows = this.devices.flatMap(
+      (device, row) => plainRow({ device, ...this.layoutAt(row) }, this.timeAt(row), this.valuesAt(row)) ?? [],
+    );
+    return rows.length === this.rows && plainBytes(rows) <= MAX_PLAIN_BYTES ? rows : undefined;
+  }
+
+  /** Returns these rows as a batch that shares the memory. */
+  select(rows: readonly number[]): RowBatch<Device> {
+    const pick = <T>(all: readonly T[]): T[] => rows.map((row) => all[row] as T);
+    return new RowBatch(pick(this.devices), pick(this.formats), pick(this.starts), this.memory);
+  }
+
+  /** An upper bound for the size of the batch in a message. */
+  maxBytes(this: RowBatch): number {
+    const { devices, formats, starts, memory } = this;
+    const seen = this.rows > 1 ? new Set<RowFormat>() : undefined;
+    let bytes = 0;
+    for (let row = 0; row < starts.length; row++) {
+      const format = formats[row] as RowFormat;
+      bytes += ROW_HEAD_BYTES + UTF8_BYTES_PER_UNIT * (devices[row] as string).length;
+      bytes += format.sizeAt(memory, starts[row] as number);
+      if (seen?.has(format) === true) continue;
+      seen?.add(format);
+      bytes += format.layout.bytes.length + COLUMN_BYTES * (format.columns.length + 1);
+    }
+    return bytes;
+  }
+
+  /** Returns the longest path that is at or above all devices, or "" if there is none. */
+  commonPrefix(this: RowBatch): string {
+    if (this.#prefix !== undefined) return this.#prefix;
+    let prefix = this.devices[0] ?? "";
+    for (const device of this.devices)
+      while (prefix !== "" && !isPrefixPath(prefix, device))
+        prefix = prefix.slice(0, Math.max(0, prefix.lastIndexOf(".")));
+    this.#prefix = prefix;
+    return prefix;
+  }
+
+  /** True if all devices pass a test that, if a path passes it, holds for everything below that path. */
+  coversDevices(this: RowBatch, covers: (path: string) => boolean): boolean {
+    return covers(this.commonPrefix()) || this.devices.every((device) => covers(device));
+  }
+
+  /** The earliest and the latest time. The batch must have rows. */
+  get timeRange(): { readonly from: bigint; readonly to: bigint } {
+    this.#timeRange ??= { from: this.timeAt(this.#extremeRow(-1)), to: this.timeAt(this.#extremeRow(1)) };
+    return this.#timeRange;
+  }
+
+  /** Returns the row with the latest time, or with `sign` -1 the earliest. */
+  #extremeRow(sign: 1 | -1): number {
+    const { formats, starts, memory } = this;
+    let found = 0;
+    let foundEra = Number.NEGATIVE_INFINITY;
+    let foundOffset = 0;
+    for (let row = 0; row < starts.length; row++) {
+      const format = formats[row] as RowFormat;
+      const era = sign * format.eraAt(memory, starts[row] as number);
+      const offset = sign * format.offsetAt(memory, starts[row] as number);
+      if (era < foundEra || (era === foundEra && offset <= foundOffset)) continue;
+      found = row;
+      foundEra = era;
+      foundOffset = offset;
+    }
+    return found;
+  }
+}
