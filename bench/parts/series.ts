@@ -8,16 +8,8 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { nullLogger, utf8Bytes } from "@ringtide/common";
 import { createCompute, createDisk, createMetrics, openLevelKv, systemClock } from "@ringtide/common/node";
-import {
-  type Command,
-  Engine,
-  encodeCommand,
-  encodeCompaction,
-  IndexCache,
-  markPathsNest,
-  unencodedBlockOf,
-} from "@ringtide/engine";
-import { DataType, NEWEST_ENCODER_VERSION, plainRow } from "@ringtide/tsfile";
+import { type Command, Engine, encodeCommand, encodeCompaction, IndexCache, markPathsNest } from "@ringtide/engine";
+import { DataType, NEWEST_ENCODER_VERSION, plainRow, RowBuilder } from "@ringtide/tsfile";
 
 const { values: flags } = parseArgs({
   options: {
@@ -87,10 +79,13 @@ function inserts(devices: number): Uint8Array[] {
   const all = Array.from({ length: devices }, (_, i) => {
     const row = plainRow({ device: `root.fleet.cpu.host_${i}`, measurements, types }, 1n, values);
     if (row === undefined) throw new Error("too many series for an unencoded row");
-    return unencodedBlockOf(row);
+    return row;
   });
   return Array.from({ length: Math.ceil(devices / DEVICES_PER_INSERT) }, (_, i) =>
-    payloadOf({ kind: "insertBlocks", blocks: all.slice(i * DEVICES_PER_INSERT, (i + 1) * DEVICES_PER_INSERT) }),
+    payloadOf({
+      kind: "insertBatch",
+      batch: RowBuilder.batchOf(all.slice(i * DEVICES_PER_INSERT, (i + 1) * DEVICES_PER_INSERT)),
+    }),
   );
 }
 

@@ -19,6 +19,8 @@ import type { ProgressNotes } from "./tasks/progress-notes.ts";
 export interface ClusterData {
   /** Missing storage groups are created first, if that is allowed. */
   write(what: DeviceWrite, request: RequestId | undefined): Promise<Written>;
+  /** How long `commit_delay_ms` would hold a small insert that begins now. */
+  readonly commitDelayMs: number;
   delete(what: PatternDeletion, request: RequestId | undefined): Promise<Written>;
   /** Calls `ask` again if a group split before the query started on it. */
   read<T>(how: ReadOptions, ask: (view: ReadView) => Promise<T>): Promise<T>;

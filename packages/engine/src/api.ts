@@ -54,7 +54,7 @@ export interface CheckedWrite {
 
 /**
  * The outcome of applying a command, identical on every replica. `affected` counts the inserted rows, or the series
- * that were created, dropped or had points deleted. `declined` lists the positions of the skipped plain inserts.
+ * that were created, dropped or had points deleted. `declined` lists the skipped inserts of a shared entry.
  */
 export type ApplyOutcome =
   | { readonly ok: true; readonly affected: number; readonly declined?: readonly number[] }

@@ -3,14 +3,14 @@ export { withAliases, withoutAliases } from "./commands/aliases.ts";
 export { checkPayload, LAST_TICKS, recoded } from "./commands/check.ts";
 export {
   addsRows,
+  batchInsertBytes,
   decodeCommand,
   decodeWrite,
   encodeCommand,
   encodeWrittenRows,
   isImport,
-  isPlain,
+  isShared,
   markPathsNest,
-  plainInsertBytes,
   withVisibleRows,
 } from "./commands/commands.ts";
 export { isExtended } from "./commands/definitions.ts";
@@ -26,9 +26,9 @@ export {
   MAX_GUARDED_SERIES,
 } from "./commands/import.ts";
 export { conflictsOf } from "./commands/merge-series.ts";
-export { asPlainRow, hasSeriesOf } from "./commands/plain-inserts.ts";
-export { blockOfRow, unencodedBlockOf } from "./commands/row-blocks.ts";
+export { blockOfRow, insertedNames } from "./commands/row-blocks.ts";
 export { type Selection, selectionOf } from "./commands/selection.ts";
+export { batchOfRows } from "./commands/statement-rows.ts";
 export { fitRows, newType } from "./commands/values.ts";
 export { Engine } from "./engine.ts";
 export { decodeFeedUpdate, encodeFeedUpdate, isSameBorder } from "./feeds/feed.ts";

@@ -93,8 +93,8 @@ export interface OwnSchema extends SchemaView {
   readonly nameWeight: number;
   /** The paths of all devices, unsorted. An iteration may go on while devices are added and removed. */
   devicePaths(): Iterable<string>;
-  /** `find` returns undefined unless all series of the layout exist with matching types. */
-  readonly rowTargets: { find(device: string, layout: RowLayout): object | undefined };
+  /** `deviceIdOf` returns undefined unless all series of the layout exist with matching types. */
+  readonly rowTargets: { deviceIdOf(device: string, layout: RowLayout): number | undefined };
 }
 
 /** Says which devices may expire; see `ReplicaStorage.findEmptyDevices`. */

@@ -1,5 +1,5 @@
 import type { RequestId } from "@ringtide/common";
-import type { DataType, Meaning, PlainRow } from "@ringtide/tsfile";
+import type { DataType, Meaning, PlainRow, RowBatch } from "@ringtide/tsfile";
 import type { Border } from "./feeds/feed.ts";
 import type { KnownSplit, Origin, RangePlace } from "./feeds/origins.ts";
 import type { VisibleRows } from "./feeds/visible-rows.ts";
@@ -12,8 +12,6 @@ export interface DeviceBlock {
   readonly block: Uint8Array;
   /** The logical type of each column, for series that the block creates. Existing series keep theirs. */
   readonly meanings?: readonly (Meaning | undefined)[] | undefined;
-  /** The block's only row, if that is still unencoded. Reading `block` then encodes it; see row-blocks.ts. */
-  readonly row?: PlainRow | undefined;
 }
 
 /**
@@ -208,15 +206,38 @@ export interface ReplaceFileCommand {
   readonly by: FileContentIdentity | undefined;
 }
 
-/** The unencoded single rows of one request. They are applied or declined together. */
-export interface PlainInsert {
+/** The rows of one request in an entry that several requests share. They are applied or declined together. */
+export interface BatchInsert<Device extends string | number = string> extends Insert {
   readonly request: RequestId;
-  readonly rows: readonly PlainRow[];
+  readonly batch: RowBatch<Device>;
 }
 
-/** A command in a data group's log. It is atomic, except in `insertPlain`, where each insert is atomic on its own. */
+/** The inserts of one shared entry, as the leader receives them. */
+export interface SharedInserts {
+  /** See `DecodedCommand.epoch`. */
+  readonly epoch: number;
+  readonly inserts: readonly BatchInsert[];
+}
+
+/** The rows of one request in an entry of its own, so that a refusal can be reported. */
+export interface InsertBatchCommand extends Insert {
+  readonly kind: "insertBatch";
+  readonly batch: RowBatch;
+  /** The same rows, if the entry has the format of cluster version 4. */
+  readonly plainRows?: readonly PlainRow[] | undefined;
+}
+
+/** The shared entry of cluster versions 3 and 4, which creates no series. This release only applies it. */
+export interface InsertPlainCommand {
+  readonly kind: "insertPlain";
+  readonly inserts: readonly { readonly request: RequestId; readonly rows: readonly PlainRow[] }[];
+}
+
+/** A command in a data group's log. It is atomic, except in a shared entry, where each insert is atomic on its own. */
 export type Command =
-  | { readonly kind: "insertPlain"; readonly inserts: readonly PlainInsert[] }
+  | { readonly kind: "insertBatches"; readonly inserts: readonly BatchInsert<string | number>[] }
+  | InsertPlainCommand
+  | InsertBatchCommand
   | (Insert & { readonly kind: "insertBlocks"; readonly blocks: readonly DeviceBlock[] })
   | (Insert & { readonly kind: "insertRows"; readonly rows: readonly LooseRow[] })
   | { readonly kind: "createSeries"; readonly series: readonly SeriesDefinition[] }
@@ -260,5 +281,6 @@ export type WriteRules = "first release" | "newest";
 
 /** A write as a leader receives it: a command whose single rows still have to be prepared for the log. */
 export type Write =
-  | Exclude<Command, { readonly kind: "insertRows" }>
+  | Exclude<Command, { readonly kind: "insertRows" | "insertBatches" }>
+  | { readonly kind: "insertBatches"; readonly inserts: readonly BatchInsert[] }
   | (Insert & { readonly kind: "insertRows"; readonly rows: readonly WrittenRow[] });

@@ -1,11 +1,11 @@
 import { asRingtideError } from "@ringtide/common";
 import { seeds } from "@ringtide/testkit/testing";
-import { DataType, type PlainRow, plainRow, SeriesType, type Value } from "@ringtide/tsfile";
+import { DataType, type PlainRow, plainRow, RowBuilder, SeriesType, type Value } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
-import type { DeviceBlock } from "../src/api.ts";
+import type { Command } from "../src/api.ts";
 import { withoutAliases } from "../src/commands/aliases.ts";
 import { decodeCommand, encodeCommand } from "../src/commands/commands.ts";
-import { blockOfRow, unencodedBlockOf } from "../src/commands/row-blocks.ts";
+import { blockOfRow } from "../src/commands/row-blocks.ts";
 import { useHosts } from "./support/fixtures.ts";
 import type { Host } from "./support/host.ts";
 import { SeededRandom } from "./support/random.ts";
@@ -39,11 +39,9 @@ function randomRow(random: SeededRandom, newest: number): PlainRow {
   return rowOf(device, BigInt(random.below(50)), new Map(cells));
 }
 
-const payloadOf = (blocks: readonly DeviceBlock[]) => encodeCommand(undefined, { kind: "insertBlocks", blocks });
-
 /** Validates and applies an insert, as a leader does. */
-function write(host: Host, blocks: readonly DeviceBlock[]) {
-  const payload = payloadOf(blocks);
+function write(host: Host, command: Command) {
+  const payload = encodeCommand(undefined, command);
   try {
     for (const _ of host.engine.check(payload));
   } catch (thrown) {
@@ -53,36 +51,43 @@ function write(host: Host, blocks: readonly DeviceBlock[]) {
   return host.append(payload);
 }
 
-it.each(seeds(2))("unencoded rows have the outcomes, series and files of their blocks, seed %i", async (seed) => {
-  const random = new SeededRandom(seed);
-  const [unencoded, encoded] = [await start(), await start()];
-  const accepted = new Set<boolean | undefined>();
-  for (let i = 0; i < 120; i++) {
-    const rows = Array.from({ length: 1 + random.below(4) }, () => randomRow(random, i >> 2));
-    const blocks = rows.map((row) => blockOfRow(row, 2));
-    const outcome = write(unencoded, rows.map(unencodedBlockOf));
-    expect(outcome).toEqual(write(encoded, blocks));
-    accepted.add(outcome?.ok);
-  }
-  expect(accepted).toEqual(new Set([true, false]));
-  await unencoded.flushMemtable();
-  await encoded.flushMemtable();
-  expect(unencoded.engine.files().map(({ digest }) => digest)).toEqual([encoded.engine.files()[0]?.digest]);
-  expect(unencoded.engine.stateDigests).toEqual(encoded.engine.stateDigests);
-});
+it.each(seeds(2))(
+  "a batch in either format has the outcomes, series and files of its blocks, seed %i",
+  async (seed) => {
+    const random = new SeededRandom(seed);
+    const [unencoded, encoded] = [await start(), await start()];
+    const accepted = new Set<boolean | undefined>();
+    for (let i = 0; i < 120; i++) {
+      const rows = Array.from({ length: 1 + random.below(4) }, () => randomRow(random, i >> 2));
+      const batch = RowBuilder.batchOf(rows);
+      const blocks = rows.map((_, row) => blockOfRow(batch, row, 2));
+      const outcome = write(unencoded, { kind: "insertBatch", batch, plainRows: i % 2 === 0 ? rows : undefined });
+      expect(outcome).toEqual(write(encoded, { kind: "insertBlocks", blocks }));
+      accepted.add(outcome?.ok);
+    }
+    expect(accepted).toEqual(new Set([true, false]));
+    await unencoded.flushMemtable();
+    await encoded.flushMemtable();
+    expect(unencoded.engine.files().map(({ digest }) => digest)).toEqual([encoded.engine.files()[0]?.digest]);
+    expect(unencoded.engine.stateDigests).toEqual(encoded.engine.stateDigests);
+  },
+);
 
 const ROW = rowOf("root.sg.d", 1n, new Map([["alias", [DataType.DOUBLE, 1.5]]]));
 
-it("an insert of unencoded rows has a kind of its own, unless it also has a real block", () => {
-  const blocks = [unencodedBlockOf(ROW), blockOfRow(ROW, 2)];
-  expect(payloadOf(blocks.slice(0, 1))[2]).toBe(23);
-  expect(payloadOf(blocks)).toEqual(payloadOf([blockOfRow(ROW, 2), blockOfRow(ROW, 2)]));
+const BATCH = RowBuilder.batchOf([ROW]);
+
+it("a batch has the command kind of release 0.4.0 if it carries plain rows", () => {
+  expect(encodeCommand(undefined, { kind: "insertBatch", batch: BATCH, plainRows: BATCH.toPlainRows() })[2]).toBe(23);
+  expect(encodeCommand(undefined, { kind: "insertBatch", batch: BATCH })[2]).toBe(24);
 });
 
 it("aliases in unencoded rows are resolved", async () => {
   const host = await start();
   const series = { path: "root.sg.d.s", type: DataType.DOUBLE, encoding: "", compression: "", alias: "alias" };
   host.apply({ kind: "createSeries", series: [series] });
-  const { command } = decodeCommand(withoutAliases(payloadOf([unencodedBlockOf(ROW)]), host.engine.schema));
-  expect(command).toMatchObject({ blocks: [{ measurements: ["s"], block: blockOfRow(ROW, 2).block }] });
+  const { command } = decodeCommand(
+    withoutAliases(encodeCommand(undefined, { kind: "insertBatch", batch: BATCH }), host.engine.schema),
+  );
+  expect(command).toMatchObject({ blocks: [{ measurements: ["s"], block: blockOfRow(BATCH, 0, 2).block }] });
 });

@@ -1,27 +1,17 @@
 import { crc32c } from "@ringtide/common";
 import { seeds } from "@ringtide/testkit/testing";
-import {
-  DataType,
-  decodePlainRows,
-  ERA_SPAN,
-  encodePlainRows,
-  MIN_TIME,
-  type PlainRow,
-  plainRow,
-  type Value,
-  valueAt,
-  valuesIn,
-} from "@ringtide/tsfile";
+import { anyLayoutOf, DataType, ERA_SPAN, MIN_TIME, RowBuilder, type Value, valueAt, valuesIn } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
 import { Memtable } from "../src/memory/memtable.ts";
-import type { Row } from "../src/memory/row-buffer.ts";
 import { rowIdsOf } from "../src/memory/row-pages.ts";
 import { decodeInMemory, type Source, type Wanted } from "../src/sources/source.ts";
 import { SeededRandom } from "./support/random.ts";
-import { type CutBlock, ReleasedBuffer } from "./support/released-buffer.ts";
+import { type CutBlock, ReleasedBuffer, type Row } from "./support/released-buffer.ts";
 
 /** The encoder version of release 0.3.0. */
 const VERSION = 2;
+/** Enough for narrow columns. */
+const BATCH_ROWS = 70;
 const { BOOLEAN, INT32, INT64, FLOAT, DOUBLE, TEXT, BLOB } = DataType;
 const TYPES = [DOUBLE, TEXT, BOOLEAN, INT64, BLOB, FLOAT, INT32] as const;
 
@@ -34,20 +24,22 @@ const counting = (time: number, series: readonly Wanted[]): Row => ({
   values: series.map(({ id }) => time + id),
 });
 
-/** Adds the row as a node gets it from the log: as a plain row if it can be one. */
-function addPlain(memtable: Memtable, device: ReturnType<typeof deviceOf>, index: number, row: Row): void {
-  const { time, series, values } = row;
-  const names = {
-    device: "root.d",
-    measurements: series.map((_, i) => `s${i}`),
-    types: series.map(({ type }) => type),
-  };
-  const sent = plainRow(names, time, values);
-  if (sent === undefined) memtable.addRow(device, index, row);
-  else {
-    const received = decodePlainRows(encodePlainRows([sent]))[0] as PlainRow;
-    memtable.addPlainRow(device, index, received, rowIdsOf(series.map(({ id }) => id)));
+type TestDevice = ReturnType<typeof deviceOf>;
+
+/** Adds rows as one batch. Its columns are narrow if it has enough rows of one layout. */
+function addRows(memtable: Memtable, index: number, rows: readonly (readonly [TestDevice, Row])[]): void {
+  const builder = RowBuilder.shared();
+  for (const [, { time, series, values }] of rows) {
+    const names = series.map((_, i) => `s${i}`);
+    const types = series.map(({ type }) => type);
+    builder.addRow("root.d", anyLayoutOf(names, types), time, values);
   }
+  const ids = rows.map(([, { series }]) => rowIdsOf(series.map(({ id }) => id)));
+  memtable.addRows(index, builder.finish(), { devices: rows.map(([device]) => device), ids });
+}
+
+function addRow(memtable: Memtable, device: TestDevice, index: number, row: Row): void {
+  addRows(memtable, index, [[device, row]]);
 }
 
 function randomValue(random: SeededRandom, type: DataType): Value {
@@ -60,9 +52,26 @@ function randomValue(random: SeededRandom, type: DataType): Value {
   return type === INT32 ? n : random.pick([n / 4, -0, Number.POSITIVE_INFINITY, n > 900 ? Number.NaN : n]);
 }
 
-function randomRow(random: SeededRandom, deviceId: number): Row {
+/** With `shift`, the time and the numbers are close to it, so that a batch can narrow them. */
+function randomRow(random: SeededRandom, deviceId: number, shift = 0): Row {
   const columns = random.pick([range(7), range(7), range(3, 2), [6, 0, 3], [random.below(7)], range(40).reverse()]);
   const series = columns.map((column) => ({ id: 100 * deviceId + column, type: TYPES[column % 7] as DataType }));
+  if (shift !== 0) {
+    const near = (type: DataType): Value => {
+      const n = shift * 100 - random.below(300);
+      return type === DOUBLE
+        ? n / 10
+        : type === FLOAT
+          ? n / 4
+          : type === INT32
+            ? n
+            : type === INT64
+              ? BigInt(-n)
+              : n > 0;
+    };
+    const values = series.map(({ type }) => (type === TEXT ? "ä" : type === BLOB ? "0xfe" : near(type)));
+    return { time: BigInt(shift + random.below(40)), series, values };
+  }
   const base = random.below(50) === 0 ? random.pick([MIN_TIME, -ERA_SPAN, ERA_SPAN - 20n, 2n ** 40n]) : 0n;
   return { time: base + BigInt(random.below(40)), series, values: series.map(({ type }) => randomValue(random, type)) };
 }
@@ -90,11 +99,11 @@ describe("single rows are cut into the same blocks as in release 0.3.0", () => {
     ["around a row that is too large by itself", 3, (i) => text(i, "a".repeat(i === 1 ? 1_100_000 : 1))],
   ])("%s", (_, count, rowAt) => {
     const [memtable, released] = [new Memtable(VERSION), new ReleasedBuffer(VERSION)];
-    for (const i of range(count)) {
-      const row = rowAt(i);
-      if (i % 8 === 0) addPlain(memtable, deviceOf(1), i + 1, row);
-      else memtable.addRow(deviceOf(1), i + 1, row);
-      released.add(i + 1, row, 0);
+    // Each batch has other bases, which must not start a new run.
+    for (let i = 0; i < count; i += BATCH_ROWS) {
+      const rows = range(Math.min(BATCH_ROWS, count - i), i).map((at) => [deviceOf(1), rowAt(at)] as const);
+      addRows(memtable, i + 1, rows);
+      for (const [, row] of rows) released.add(i + 1, row, 0);
     }
     released.seal();
     expect(released.blocks.length).toBeGreaterThan(1);
@@ -110,10 +119,12 @@ describe("single rows are cut into the same blocks as in release 0.3.0", () => {
       const device = random.pick(devices);
       if (random.below(40) === 0) device.deletedAt = index;
       else {
-        const row = randomRow(random, device.id);
-        if (random.below(2) === 0) addPlain(memtable, device, index, row);
-        else memtable.addRow(device, index, row);
-        device.released.add(index, row, device.deletedAt);
+        const owners = random.below(20) === 0 ? range(200).map(() => random.pick(devices)) : [device];
+        const rows = owners.map(
+          (owner) => [owner, randomRow(random, owner.id, owners.length > 1 ? index : 0)] as const,
+        );
+        addRows(memtable, index, rows);
+        for (const [owner, row] of rows) owner.released.add(index, row, owner.deletedAt);
       }
     }
     for (const { released } of devices) released.seal();
@@ -128,7 +139,7 @@ it.each(seeds(2))("a copy has the same rows, and a last value is the one in the 
   const memtable = new Memtable(VERSION);
   for (const index of range(60, 1)) {
     const id = 1 + random.below(6);
-    memtable.addRow(deviceOf(id), index, randomRow(random, id));
+    addRow(memtable, deviceOf(id), index, randomRow(random, id));
     const [rows, copy] = [memtable.sourcesOf(id).at(-1), memtable.copiedSourcesOf(id).at(-1)] as [Source, Source];
     expect(contentOf(copy)).toEqual(contentOf(rows));
     const batch = decodeInMemory(rows, range(rows.seriesIds.length));
@@ -144,10 +155,10 @@ it.each(seeds(2))("a copy has the same rows, and a last value is the one in the 
 it("a read keeps its rows after they were encoded and their pages were dropped", () => {
   const memtable = new Memtable(VERSION);
   const series = doubles(range(10));
-  for (const time of range(1000)) memtable.addRow(deviceOf(1), 1, counting(time, series));
+  for (const time of range(1000)) addRow(memtable, deviceOf(1), 1, counting(time, series));
   const [held] = memtable.sourcesOf(1) as [Source];
   const before = contentOf(held);
-  for (const time of range(3000, 1000)) memtable.addRow(deviceOf(1), 2, counting(time, series));
+  for (const time of range(3000, 1000)) addRow(memtable, deviceOf(1), 2, counting(time, series));
   expect(contentOf(held)).toEqual(before);
   expect(before.columns[3]).toEqual(range(1000, 3));
 });
@@ -155,21 +166,31 @@ it("a read keeps its rows after they were encoded and their pages were dropped",
 it("the memory of rows is freed when they are encoded", () => {
   const memtable = new Memtable(VERSION);
   const series = doubles(range(10));
-  for (const time of range(10 * 1024)) memtable.addRow(deviceOf(1), 1, counting(time, series));
+  for (const time of range(10 * 1024)) addRow(memtable, deviceOf(1), 1, counting(time, series));
   expect(memtable.sizeBytes).toBeLessThan(10 * 1024 * 12);
 });
 
-it("a fleet takes under 100 bytes for a row of ten doubles, and under 170 for a device", () => {
+it.each([
+  ["small integers", 20, 24, (time: number, id: number) => (time + id) % 100],
+  ["arbitrary doubles", 88, 100, (time: number, id: number) => Math.sqrt(time + id)],
+])("a fleet's row of ten %s takes %i to %i bytes, and a device under 190", (_, least, most, valueFor) => {
   const memtable = new Memtable(VERSION);
   expect(memtable.sizeBytes).toBe(0);
   const devices = 4000;
   const sizes = range(5).map((time) => {
-    for (const id of range(devices)) memtable.addRow(deviceOf(id), 1, counting(time, doubles(range(10, 10 * id))));
+    const rows = range(devices).map((id) => {
+      const series = doubles(range(10, 10 * id));
+      return [
+        deviceOf(id),
+        { time: BigInt(time), series, values: series.map((one) => valueFor(time, one.id)) },
+      ] as const;
+    });
+    addRows(memtable, 1, rows);
     return memtable.sizeBytes / devices;
   });
   const rowBytes = ((sizes[4] as number) - (sizes[0] as number)) / 4;
-  expect(rowBytes).toBeGreaterThan(88);
-  expect(rowBytes).toBeLessThan(100);
+  expect(rowBytes).toBeGreaterThan(least);
+  expect(rowBytes).toBeLessThan(most);
   expect((sizes[0] as number) - rowBytes).toBeGreaterThan(120);
-  expect((sizes[0] as number) - rowBytes).toBeLessThan(170);
+  expect((sizes[0] as number) - rowBytes).toBeLessThan(190);
 });

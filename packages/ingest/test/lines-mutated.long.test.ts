@@ -1,12 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
-import { splitSeries, utf8Bytes } from "@ringtide/common";
+import { ByteReader, ByteWriter, splitSeries, utf8Bytes } from "@ringtide/common";
 import { amount, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import {
   checkBlock,
-  decodePlainRows,
   encodeBlock,
-  encodePlainRows,
   NEWEST_ENCODER_VERSION,
+  RowBatchReader,
+  RowBatchWriter,
+  RowBuilder,
   tabletBatches,
 } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
@@ -41,8 +42,15 @@ function encode(batch: RowBatch): void {
     for (const row of rows) values.add(row);
     for (const name of values.measurements) expect(splitSeries(`${device}.${name}`).device).toBe(device);
     values.settle({ typeOf: () => undefined, isTrusted: false });
-    const plain = values.asPlainRows();
-    if (plain !== undefined) expect(decodePlainRows(encodePlainRows(plain)).length).toBe(plain.length);
+    if (!values.needsTablets) {
+      const builder = new RowBuilder();
+      values.addTo(builder);
+      for (const sent of [batch.finish(rows), builder.finish()].filter((one) => one.rows > 0)) {
+        const writer = new ByteWriter();
+        new RowBatchWriter(writer).write(sent);
+        expect(new RowBatchReader(new ByteReader(writer.view(), "rows")).readReceived().devices).toEqual(sent.devices);
+      }
+    }
     for (const { times, columns } of values.asTablets())
       for (const tablet of tabletBatches(times, columns)) checkBlock(encodeBlock(tablet, NEWEST_ENCODER_VERSION));
   }

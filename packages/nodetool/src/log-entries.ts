@@ -1,10 +1,10 @@
 import { decodeMetaCommand, type MetaCommand } from "@ringtide/cluster";
 import { groupName, META_GROUP, printable } from "@ringtide/common";
 import { createDisk } from "@ringtide/common/node";
-import { type Command, type DeviceBlock, decodeCommand } from "@ringtide/engine";
+import { blockOfRow, type Command, type DeviceBlock, decodeCommand } from "@ringtide/engine";
 import { type Entry, EntryKind } from "@ringtide/raft";
 import { type DecodedEntry, readLogDirectory } from "@ringtide/raftlog";
-import { openBlock, type RowLayout, typeName } from "@ringtide/tsfile";
+import { NEWEST_ENCODER_VERSION, openBlock, RowBatch, type RowLayout, typeName } from "@ringtide/tsfile";
 import { countText } from "./text.ts";
 
 export interface LogEntriesOptions {
@@ -40,7 +40,12 @@ function lineOf({ group, entry }: DecodedEntry, { isDetailed, isJson }: LogEntri
 /** Decodes the command of an entry. Returns undefined for Raft's own entries and for file operations. */
 function commandOf(group: number, { kind, payload }: Entry): Command | MetaCommand | undefined {
   if (kind !== EntryKind.PHYSICAL_PLAN) return undefined;
-  return group === META_GROUP ? decodeMetaCommand(payload).command : decodeCommand(payload).command;
+  if (group === META_GROUP) return decodeMetaCommand(payload).command;
+  const { command } = decodeCommand(payload);
+  if (command.kind !== "insertBatch" || command.plainRows === undefined) return command;
+  // Release 0.4.0 wrote this entry, and shows it as blocks.
+  const blocks = command.plainRows.map((_, row) => blockOfRow(command.batch, row, NEWEST_ENCODER_VERSION));
+  return { kind: "insertBlocks", blocks, ...(command.isAligned === true && { isAligned: true }) };
 }
 
 function summaryOf(command: Command | MetaCommand): string {
@@ -54,6 +59,13 @@ function summaryOf(command: Command | MetaCommand): string {
     case "insertPlain": {
       const rows = command.inserts.flatMap((insert) => insert.rows);
       return `${command.kind} ${countText(rows.length, "row")} of ${listText(rows.map(({ device }) => device))}`;
+    }
+    case "insertBatch":
+    case "insertBatches": {
+      const inserts: readonly { batch: RowBatch<string | number> }[] = "batch" in command ? [command] : command.inserts;
+      const devices = inserts.flatMap(({ batch }) => batch.devices);
+      const names = devices.map((device) => (typeof device === "number" ? `device ${device}` : device));
+      return `${command.kind} ${countText(devices.length, "row")} of ${listText(names)}`;
     }
     case "createSeries":
     case "ensureSeries":
@@ -89,8 +101,16 @@ function jsonOf(value: object): string {
     if (key === "credential") return "not shown";
     if (typeof part === "bigint") return String(part);
     if (key === "layout") return layoutFacts(part as RowLayout);
+    if (part instanceof RowBatch) return rowsOf(part);
     if (part instanceof Map) return Object.fromEntries(part);
     return part instanceof Object && "block" in part ? blockFacts(part as DeviceBlock) : part;
+  });
+}
+
+/** A device is a path, or the id that it has in its group. */
+function rowsOf(batch: RowBatch<string | number>): readonly object[] {
+  return batch.devices.map((device, row) => {
+    return { device, time: batch.timeAt(row), layout: batch.layoutAt(row), values: batch.valuesAt(row) };
   });
 }
 

@@ -7,9 +7,9 @@ import {
   DataType,
   type EncoderVersion,
   encodeBlock,
-  MAX_PLAIN_ROWS,
-  type PlainRow,
-  plainRow,
+  layoutOf,
+  type RowBatch,
+  RowBuilder,
   seriesTypeOf,
   tabletBatches,
   typeName,
@@ -20,7 +20,7 @@ import { type RefusedSeries, writePartially } from "./partial-writes.ts";
 /** Rows whose values already have their types. */
 export type Encoded =
   | { readonly kind: "blocks"; readonly blocks: readonly DeviceBlock[] }
-  | { readonly kind: "plain"; readonly rows: readonly PlainRow[] };
+  | { readonly kind: "batch"; readonly batch: RowBatch; readonly hasWaited?: boolean };
 
 interface ColumnWriteOptions {
   readonly clock: Clock;
@@ -57,7 +57,7 @@ export interface ColumnsWritten {
 }
 
 /**
- * Writes rows as blocks or as single rows. Columns that their series reject are omitted and listed in the result. With
+ * Writes rows as blocks or as a row batch. Columns that their series reject are omitted and listed in the result. With
  * `castsNumbers`, numbers are widened to the type of their series.
  */
 export async function writeColumns(
@@ -76,7 +76,7 @@ export async function writeColumns(
   const { result } = await writePartially(
     rows,
     without,
-    async (part, request) => write(asPlain(part) ?? (await encode(part, clock, encoderVersion)), request),
+    async (part, request) => write(asBatch(part) ?? (await encode(part, clock, encoderVersion)), request),
     nextRequest,
   );
   return { result, refused };
@@ -132,19 +132,17 @@ class RejectedColumns {
   }
 }
 
-/** Returns the parts as single rows, or undefined if any of them needs a block. */
-function asPlain(parts: readonly DeviceRows[]): Encoded | undefined {
-  if (parts.length > MAX_PLAIN_ROWS) return undefined;
-  const rows: PlainRow[] = [];
+/** Returns the parts as a row batch, or undefined unless each is a single row that needs no block. */
+export function asBatch(parts: readonly DeviceRows[]): Encoded | undefined {
+  if (parts.length === 0 || parts.some(({ times }) => times.length !== 1)) return undefined;
+  const builder = RowBuilder.shared();
   for (const { device, measurements, times, columns, meanings } of parts) {
-    if (times.length !== 1) return undefined;
     const types = columns.map(({ type }, i) => seriesTypeOf({ type, meaning: meanings?.[i] }));
+    const layout = layoutOf(measurements, types);
     const values = columns.map((column) => valueAt(column, 0));
-    const row = plainRow({ device, measurements, types }, times[0] as bigint, values);
-    if (row === undefined) return undefined;
-    rows.push(row);
+    if (layout === undefined || !builder.tryRow(device, layout, times[0] as bigint, values)) return undefined;
   }
-  return { kind: "plain", rows };
+  return { kind: "batch", batch: builder.finish() };
 }
 
 /** Yields to the event loop after each block. */

@@ -3,7 +3,7 @@ export { callerOf } from "./access/caller.ts";
 export type { LogInRequest } from "./access/log-ins.ts";
 export { NEEDS } from "./access/needs.ts";
 export type { Principal } from "./access/principal.ts";
-export type { ColumnsWritten, DeviceRows, Encoded, SentRows } from "./column-writes.ts";
+export { asBatch, type ColumnsWritten, type DeviceRows, type Encoded, type SentRows } from "./column-writes.ts";
 export type { ContinuousState } from "./continuous/states.ts";
 export type { Dialect, DialectName } from "./dialects/dialect.ts";
 export { DIALECTS } from "./dialects/index.ts";

@@ -2,7 +2,6 @@ import { type ExpiredRows, ROOT_USER, type Written } from "@ringtide/cluster";
 import { Pacer, type RequestId, type Timer } from "@ringtide/common";
 import type { WrittenRow } from "@ringtide/engine";
 import { type ParsedStatement, parseInTurns, type Statement } from "@ringtide/sql";
-import { type PlainRow, plainBytes } from "@ringtide/tsfile";
 import { Guard } from "./access/guard.ts";
 import { type LogInRequest, LogIns } from "./access/log-ins.ts";
 import type { Need } from "./access/needs.ts";
@@ -30,10 +29,6 @@ import { existingSeries } from "./templates/search.ts";
 import { Writes } from "./writes.ts";
 
 const SWEEP_MS = 10_000;
-
-function namesOf({ device, layout }: PlainRow) {
-  return { device, measurements: layout.measurements };
-}
 
 /** A node's sessions, statements and inserts. Every listener translates its protocol to these calls. */
 export class SessionService {
@@ -246,16 +241,20 @@ export class SessionService {
   #insert(session: Session, request: RequestId | undefined, what: Encoded, isAligned: boolean): Promise<Written> {
     const { principal } = session;
     const { rights, limits } = this.#guard;
-    const named = what.kind === "blocks" ? what.blocks : what.rows.map(namesOf);
-    const missing = () => rights.missingForSeries(principal.name, named);
+    // A privilege on the common prefix of a batch decides for all its devices.
+    const named = () => {
+      if (what.kind === "blocks") return what.blocks;
+      return this.mayInsert(principal, what.batch.commonPrefix()) ? [] : what.batch.names();
+    };
+    const missing = () => rights.missingForSeries(principal.name, named());
     const write = () => {
-      const aliasesCount = rights.aliasesCount(principal.name, "INSERT_TIMESERIES", named);
+      const aliasesCount = rights.aliasesCount(principal.name, "INSERT_TIMESERIES", named());
       return this.#options.cluster.data.write({ ...what, isAligned, aliasesCount }, request);
     };
     // The fast path, which most inserts take.
     if (!limits.limitsCalls && missing() === undefined) return write();
     const bytes =
-      what.kind === "plain" ? plainBytes(what.rows) : what.blocks.reduce((sum, { block }) => sum + block.length, 0);
+      what.kind === "batch" ? what.batch.maxBytes() : what.blocks.reduce((sum, { block }) => sum + block.length, 0);
     const limited = () => this.#guard.limited(session, bytes, write, request?.waitsForRoom);
     return rights.require(principal, missing, "an insert").then(limited);
   }

@@ -1,5 +1,6 @@
 import type { GroupNumber } from "@ringtide/common";
 import { RingtideError } from "@ringtide/common";
+import type { SharedInserts } from "@ringtide/engine";
 
 /** The types of requests to a group's leader. The numbers are sent between nodes and must never change. */
 export const RequestKind = {
@@ -36,6 +37,8 @@ export interface GroupRequest {
   readonly session: number;
   readonly sequence: number;
   readonly payload: Uint8Array;
+  /** Replaces the payload if the coordinator is on the leader's node, which saves encoding and decoding the paths. */
+  readonly shared?: SharedInserts;
   /** True when the writer may name series by their aliases. */
   readonly aliasesCount?: boolean | undefined;
 }
@@ -44,7 +47,7 @@ export interface GroupRequest {
 export interface Applied {
   readonly index: number;
   readonly affected: number;
-  /** The positions, within the entry, of the plain inserts that were declined. */
+  /** The positions, within a shared entry, of the inserts that were declined. */
   readonly declined?: readonly number[] | undefined;
 }
 

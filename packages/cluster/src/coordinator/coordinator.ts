@@ -14,7 +14,7 @@ import {
   requireKnownNames,
   sleep,
 } from "@ringtide/common";
-import type { FeedNews } from "@ringtide/engine";
+import { encodeCommand, type FeedNews, type SharedInserts } from "@ringtide/engine";
 import { decodeMessage, encodeMessage, JsonText, MembersRequest } from "@ringtide/proto";
 import type { GroupPort } from "../base/group-port.ts";
 import type { ClusterOptions } from "../base/options.ts";
@@ -68,6 +68,7 @@ export interface NextRange extends FeedNews {
   readonly everyMs: number;
 }
 
+const NO_PAYLOAD = new Uint8Array(0);
 const RETRY_PAUSE_MS = 40;
 /** After OVERLOADED, the retry delay doubles up to this limit. */
 const LONGEST_PAUSE_MS = 640;
@@ -193,16 +194,14 @@ export class Coordinator {
     return hasLeader ? `a write to ${groupName(group)} failed with ${code}` : `${groupName(group)} has no leader`;
   }
 
-  /** Makes a single attempt at the known leader. The payload carries its own request ids. */
-  writeOnce(group: GroupNumber, payload: Uint8Array, deadline: Deadline): Promise<Applied> {
+  /** Makes a single attempt at the known leader. */
+  async writeShared(group: GroupNumber, shared: SharedInserts, deadline: Deadline): Promise<Applied> {
     const leader = this.#leaders.liveLeaderOf(group);
-    if (leader === 0) return Promise.reject(new RingtideError("NO_LEADER", `${groupName(group)} has no known leader`));
-    return this.#requestAt(
-      leader,
-      { group, kind: RequestKind.WRITE, session: 0, sequence: 0, payload },
-      deadline.leftMs,
-      true,
-    );
+    if (leader === 0) throw new RingtideError("NO_LEADER", `${groupName(group)} has no known leader`);
+    const request = { group, kind: RequestKind.WRITE, session: 0, sequence: 0 };
+    if (leader === this.#parts.self) return this.serve({ ...request, payload: NO_PAYLOAD, shared }, deadline.leftMs);
+    const payload = encodeCommand(undefined, { kind: "insertBatches", inserts: shared.inserts }, shared.epoch);
+    return this.#requestAt(leader, { ...request, payload }, deadline.leftMs, true);
   }
 
   /** If a peer is unreachable, ends the attempts that wait for it, so that they are retried at other members. */

@@ -14,6 +14,7 @@ import {
   utf8Bytes,
 } from "@ringtide/common";
 import {
+  blockOfRow,
   type Command,
   checkPayload,
   type DeviceBlock,
@@ -25,7 +26,7 @@ import {
   isExtended,
   type OwnSchema,
 } from "@ringtide/engine";
-import { type LargeText, longestText, MIN_TIME, writeTooLarge } from "@ringtide/tsfile";
+import { type LargeText, longestText, MIN_TIME, type RowBatch, writeTooLarge } from "@ringtide/tsfile";
 import { requireFeature } from "../base/older-nodes.ts";
 import type { ClusterOptions } from "../base/options.ts";
 import { requireWritable } from "../base/writable.ts";
@@ -33,30 +34,29 @@ import type { ClusterTime } from "../health/cluster-time.ts";
 import type { PartitionTable } from "../meta/partition-table.ts";
 import type { MetaState } from "../meta/state.ts";
 import type { StorageGroupChange } from "../meta/storage-groups.ts";
-import { blocksOfRows } from "./blocks-of-rows.ts";
+import { BatchWrites } from "./batch-writes.ts";
 import type { Coordinator } from "./coordinator.ts";
 import type { ByAlias, DeviceWrite, InsertOptions, PatternDeletion, Written } from "./device-write.ts";
 import { blockHasBlobs, hasLaterType, rowHasBlobs, withoutMeanings, withoutTicks } from "./earlier-types.ts";
 import { ExpiredRowCounter, type ExpiredRowCounterParts } from "./expired-rows.ts";
 import type { GroupReader } from "./group-reader.ts";
 import { NewStorageGroups } from "./new-storage-groups.ts";
-import { PlainBatches } from "./plain-batches.ts";
-import { PlainWrites } from "./plain-writes.ts";
 import { type ReadOptions, ReadView } from "./read-view.ts";
+import { SharedEntries } from "./shared-entries.ts";
 import { sumOf } from "./sum-of-writes.ts";
 
 export interface DataRouterParts extends ExpiredRowCounterParts {
   readonly self: NodeId;
   readonly options: Pick<
     ClusterOptions,
-    "maxEntryBytes" | "allowLateTimes" | "autoCreateSchema" | "defaultTtlMs" | "precision"
+    "maxEntryBytes" | "commitDelayMs" | "allowLateTimes" | "autoCreateSchema" | "defaultTtlMs" | "precision"
   >;
   readonly metaState: MetaState;
   readonly time: Pick<ClusterTime, "nowTicks">;
   readonly coordinator: Pick<
     Coordinator,
     | "write"
-    | "writeOnce"
+    | "writeShared"
     | "writeDeadline"
     | "otherTable"
     | "leaderOf"
@@ -88,9 +88,9 @@ type Encode = (request: RequestId | undefined, epoch: number) => Uint8Array;
 interface OfDevice {
   readonly device: string;
   readonly measurements: readonly string[];
+  /** The slot hash of the device, if it is known. */
+  readonly hash?: number;
 }
-
-type CommandWrite = Exclude<DeviceWrite, { readonly kind: "plain" }>;
 
 interface PerGroupOptions<T> extends ByAlias {
   readonly isOnce?: boolean;
@@ -118,7 +118,8 @@ interface GroupWrite extends ByAlias {
 export class DataRouter {
   readonly #parts: DataRouterParts;
   readonly #storageGroups: NewStorageGroups;
-  readonly #plain: PlainWrites;
+  readonly #entries: SharedEntries;
+  readonly #batches: BatchWrites;
   readonly #expiredRows: ExpiredRowCounter;
   /** The last timestamp that this node assigned to a row. */
   #lastTime = MIN_TIME;
@@ -127,25 +128,27 @@ export class DataRouter {
     this.#parts = parts;
     this.#storageGroups = new NewStorageGroups(parts);
     this.#expiredRows = new ExpiredRowCounter(parts);
-    this.#plain = new PlainWrites({
-      ...parts,
-      batches: new PlainBatches(parts),
+    this.#entries = new SharedEntries(parts);
+    this.#batches = new BatchWrites({
+      metaState: parts.metaState,
+      entries: this.#entries,
+      localSchemaOf: (device) => this.localSchemaOf(device),
       redirectFor: (group) => this.#redirectFor(group),
-      longWay: (what, request, deadline) => this.#writeCommands(what, request, deadline),
+      writeAlone: (what, request, deadline) => this.#writeCommands(what, request, deadline),
     });
   }
 
-  write(what: DeviceWrite, request: RequestId | undefined): Promise<Written> {
-    return this.#expiredRows.count(what, this.#plain.write(what, request) ?? this.#writeCommands(what, request));
+  get commitDelayMs(): number {
+    return this.#entries.delayMs;
   }
 
-  async #writeCommands(sent: DeviceWrite, request: RequestId | undefined, deadline?: Deadline): Promise<Written> {
-    const { metaState, clock } = this.#parts;
+  write(what: DeviceWrite, request: RequestId | undefined): Promise<Written> {
+    return this.#expiredRows.count(what, this.#batches.write(what, request) ?? this.#writeCommands(what, request));
+  }
+
+  async #writeCommands(given: DeviceWrite, request: RequestId | undefined, deadline?: Deadline): Promise<Written> {
+    const { metaState } = this.#parts;
     requireWritable(metaState);
-    const given: CommandWrite =
-      sent.kind === "plain"
-        ? { ...sent, kind: "blocks", blocks: await inTurns(clock, blocksOfRows(sent.rows, metaState)) }
-        : sent;
     const what = knows(metaState, "laterTypes") ? given : await this.#withEarlierTypes(given);
     switch (what.kind) {
       case "blocks": {
@@ -155,6 +158,8 @@ export class DataRouter {
           commandEncoder({ kind: "insertBlocks", blocks, isAligned });
         return this.#perGroup(request, what.blocks, encoderOf, { deadline, aliasesCount: what.aliasesCount });
       }
+      case "batch":
+        return this.#writeBatch(request, what, deadline);
       case "rows":
         return this.#writeRows(request, what, deadline);
       case "series":
@@ -189,7 +194,7 @@ export class DataRouter {
   /**
    * Downgrades a write for nodes without the later types. Throws UNSUPPORTED if it cannot be expressed without them.
    */
-  async #withEarlierTypes(what: CommandWrite): Promise<CommandWrite> {
+  async #withEarlierTypes(what: DeviceWrite): Promise<DeviceWrite> {
     const isLater =
       what.kind === "blocks"
         ? what.blocks.some(blockHasBlobs)
@@ -210,6 +215,30 @@ export class DataRouter {
 
   #requireProperties(): Promise<void> {
     return requireFeature(this.#parts, "seriesProperties", "series can have properties and templates");
+  }
+
+  async #writeBatch(
+    request: RequestId | undefined,
+    what: Extract<DeviceWrite, { kind: "batch" }>,
+    deadline: Deadline | undefined,
+  ): Promise<Written> {
+    const { metaState, clock } = this.#parts;
+    const { batch, aliasesCount } = what;
+    const isKnown = knows(metaState, "rowBatches");
+    const plain = !isKnown && knows(metaState, "rowsAsBlocks") ? batch.toPlainRows() : undefined;
+    if (batch.rows === 0 || (!isKnown && plain === undefined)) {
+      const blocks = await inTurns(clock, blocksOfRows(batch, metaState));
+      return this.#writeCommands({ ...what, kind: "blocks", blocks }, request, deadline);
+    }
+    const isAligned = this.#isAligned(what);
+    const { salt } = metaState.formation.slotStrategy;
+    const items = batch.names().map((names, row) => ({ ...names, row, hash: batch.hashAt(row, salt) }));
+    const encoderOf = (some: Readonly<typeof items>): Encode => {
+      const rows = some.map(({ row }) => row);
+      const plainRows = plain && rows.flatMap((row) => plain[row] ?? []);
+      return commandEncoder({ kind: "insertBatch", batch: batch.select(rows), plainRows, isAligned });
+    };
+    return this.#perGroup(request, items, encoderOf, { deadline, aliasesCount });
   }
 
   #writeRows(
@@ -358,7 +387,10 @@ export class DataRouter {
     const { table, formation } = this.#parts.metaState;
     const parts = new Map<GroupNumber, T[]>();
     for (const item of items) {
-      const group = table.groupOfSlot(slotOf(item.device, formation.slotStrategy));
+      const { device, hash } = item;
+      const slot =
+        hash === undefined ? slotOf(device, formation.slotStrategy) : hash % formation.slotStrategy.slotCount;
+      const group = table.groupOfSlot(slot);
       const part = parts.get(group);
       if (part === undefined) parts.set(group, [item]);
       else part.push(item);
@@ -411,6 +443,16 @@ export class DataRouter {
     if (payload.length > maxEntryBytes) throw writeTooLarge(payload.length, maxEntryBytes, longestTextOf(payload));
     return payload;
   }
+}
+
+/** Encodes each row as a block, for a cluster with nodes of earlier releases. */
+function* blocksOfRows(batch: RowBatch, { encoderVersion }: MetaState): Generator<void, readonly DeviceBlock[]> {
+  const blocks: DeviceBlock[] = [];
+  for (let row = 0; row < batch.rows; row++) {
+    blocks.push(blockOfRow(batch, row, encoderVersion));
+    yield;
+  }
+  return blocks;
 }
 
 function withNames<T extends { readonly path: string }>(series: T): T & OfDevice {

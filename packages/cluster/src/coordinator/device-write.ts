@@ -8,7 +8,7 @@ import type {
   SeriesDefinition,
   WrittenRow,
 } from "@ringtide/engine";
-import type { PlainRow } from "@ringtide/tsfile";
+import type { RowBatch } from "@ringtide/tsfile";
 
 export interface ByAlias {
   /** True if the writer has privileges on the whole of each device. Only then are aliases resolved. */
@@ -23,7 +23,8 @@ export interface InsertOptions extends ByAlias {
 /** A write to devices. Each group applies its part atomically, and independently of the other groups. */
 export type DeviceWrite =
   | (InsertOptions & { readonly kind: "blocks"; readonly blocks: readonly DeviceBlock[] })
-  | (InsertOptions & { readonly kind: "plain"; readonly rows: readonly PlainRow[] })
+  /** `hasWaited` is true if the sender has held the rows for `ClusterData.commitDelayMs` itself. */
+  | (InsertOptions & { readonly kind: "batch"; readonly batch: RowBatch; readonly hasWaited?: boolean })
   | (InsertOptions & { readonly kind: "rows"; readonly rows: readonly WrittenRow[]; readonly numbers?: NumberRules })
   | { readonly kind: "series"; readonly series: readonly SeriesDefinition[] }
   | EnsureSeriesCommand

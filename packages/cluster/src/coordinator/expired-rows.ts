@@ -85,7 +85,7 @@ export class ExpiredRowCounter {
     const latestCutoff = cutoffOf(shortestMs);
     let first: Omit<ExpiredRows, "rows"> | undefined;
     let rows = 0;
-    for (const part of partsOf(what)) {
+    for (const part of partsOf(what, latestCutoff)) {
       const block = "block" in part ? openBlock(part.block) : undefined;
       const oldest = "block" in part ? block && block.base + BigInt(block.firstTime) : part.time;
       const ttlMs = oldest !== undefined && oldest < latestCutoff ? ttlMsOf(part.device) : undefined;
@@ -120,9 +120,12 @@ export class ExpiredRowCounter {
   }
 }
 
-function partsOf(what: DeviceWrite): readonly (DeviceBlock | TimedRow)[] {
+/** May leave out parts that have no row before `time`. */
+function partsOf(what: DeviceWrite, time: bigint): readonly (DeviceBlock | TimedRow)[] {
   if (what.kind === "blocks") return what.blocks;
-  if (what.kind === "plain" || what.kind === "rows") return what.rows;
+  if (what.kind === "rows") return what.rows;
+  if (what.kind === "batch" && what.batch.timeRange.from < time)
+    return what.batch.devices.map((device, row) => ({ device, time: what.batch.timeAt(row) }));
   return what.kind === "import" ? what.items.filter((item) => item.kind === "rows") : [];
 }
 

@@ -14,7 +14,7 @@ import {
   addsRows,
   type CheckedWrite,
   isImport,
-  isPlain,
+  isShared,
   type ReplicaStorage,
   recoded,
   type SplitPart,
@@ -51,8 +51,8 @@ import { FeedRanges } from "./feed-ranges.ts";
 import { type FilePolicy, FileUpkeep, type FileUpkeepParts } from "./file-upkeep.ts";
 import type { KnownTemplates } from "./first-use.ts";
 import { LeaderWrites, type LeaderWritesParts } from "./leader-writes.ts";
-import { siftPlain } from "./plain-inserts.ts";
 import { SeriesExpiry, type SeriesExpiryParts } from "./series-expiry.ts";
+import { readShared } from "./shared-inserts.ts";
 import { SplitProposer } from "./split-proposer.ts";
 import { type OpenedStorage, type SplitHost, Splitting } from "./splitting.ts";
 import type { SyncedWritesParts } from "./synced-writes.ts";
@@ -250,14 +250,15 @@ export class DataGroup implements GroupReplica {
     if (aliasesCount && !this.#requireLeader().leaderReady) await this.#untilReady(timeoutMs);
     // A new leader first has to apply what earlier leaders acknowledged.
     const { leaderReady } = this.#requireLeader();
-    // A leader that is not ready cannot name the rejected columns of a retried import, or filter plain inserts.
-    if (!leaderReady && (isImport(request.payload) || isPlain(request.payload)))
+    // A leader that is not ready cannot name the rejected columns of a retried import, or look up device ids.
+    const sharesEntry = request.shared !== undefined || isShared(request.payload);
+    if (!leaderReady && (isImport(request.payload) || sharesEntry))
       throw new RingtideError("NO_LEADER", `${groupName(this.group)} has a new leader, which is not ready yet`);
     // The coordinator may have been offline when the cluster became read-only. The cluster's own writes are exempt,
     // because they finish a deletion that was decided earlier.
     if (request.session !== CLUSTER_SESSION) requireWritable(agreed);
-    this.#requireRoom(request.payload);
-    if (isPlain(request.payload)) return this.#writePlain(request.payload, timeoutMs);
+    this.#requireRoom(sharesEntry || addsRows(request.payload));
+    if (sharesEntry) return this.#writeShared(request, timeoutMs);
     const { schema } = this.storage;
     const named = aliasesCount && schema.hasAliases ? withoutAliases(request.payload, schema) : request.payload;
     if (named === request.payload) return this.#checkAndPropose(request, leaderReady, timeoutMs);
@@ -266,13 +267,13 @@ export class DataGroup implements GroupReplica {
     });
   }
 
-  async #writePlain(sent: Uint8Array, timeoutMs: number): Promise<Applied> {
-    const { schema, appliedIndex } = this.storage;
-    const { agreed, createsSeries } = this.#parts;
-    const sifted = siftPlain(sent, schema, createsSeries ? agreed.templates : undefined);
-    this.#requireSlots(sifted);
-    if (sifted.taken.length === 0) return sifted.answer({ index: appliedIndex, affected: 0 });
-    return sifted.answer(await this.#writes.proposePlain(sifted, timeoutMs));
+  async #writeShared(request: GroupRequest, timeoutMs: number): Promise<Applied> {
+    const shared = request.shared ?? readShared(request.payload);
+    // The coordinator has an earlier release, and sends each declined insert again alone.
+    if (typeof shared === "number")
+      return { index: this.storage.appliedIndex, affected: 0, declined: Array.from({ length: shared }, (_, i) => i) };
+    this.#requireSlots(shared);
+    return this.#writes.proposeShared(shared, timeoutMs);
   }
 
   async #checkAndPropose(request: GroupRequest, leaderReady: boolean, timeoutMs: number): Promise<Applied> {
@@ -308,9 +309,9 @@ export class DataGroup implements GroupReplica {
    * Writes that add rows need more free space than disk_low_water_bytes; deletions and schema changes more than
    * disk_reserve_bytes. A leader without that space tries to hand over its leadership.
    */
-  #requireRoom(payload: Uint8Array): void {
+  #requireRoom(hasRows: boolean): void {
     try {
-      this.#room.require(addsRows(payload) ? 1 : 2);
+      this.#room.require(hasRows ? 1 : 2);
     } catch (error) {
       if (!this.#parts.leadership.handOver()) throw error;
       throw new RingtideError("NOT_LEADER", `${groupName(this.group)} is being handed to a node with more free disk`, {

@@ -19,6 +19,10 @@ export class FreeTimes {
   /** By device, least recently used first. */
   readonly #ranges = new Map<string, FreeRange>();
 
+  get isEmpty(): boolean {
+    return this.#ranges.size === 0;
+  }
+
   /** True if `count` timestamps are free at or after `now`. */
   has(device: string, count: number, now: bigint): boolean {
     const range = this.#ranges.get(device);

@@ -12,6 +12,7 @@ import {
 } from "@ringtide/common";
 import {
   addsRows,
+  batchOfRows,
   type CheckedWrite,
   encodeCommand,
   fitRows,
@@ -22,6 +23,7 @@ import {
   type NumberRules,
   newType,
   type SeriesDefinition,
+  type SharedInserts,
   type WriteRules,
   type WrittenRow,
 } from "@ringtide/engine";
@@ -33,9 +35,9 @@ import type { ClusterTime } from "../health/cluster-time.ts";
 import type { NodeSeries } from "../health/node-series.ts";
 import { growingDevices, type KnownTemplates, missingSeries, seriesElsewhere, templatesOf } from "./first-use.ts";
 import { FreeTimes } from "./free-times.ts";
-import type { Sifted } from "./plain-inserts.ts";
 import { type Effects, type LogPlace, SchemaChanges } from "./schema-changes.ts";
 import { fullNodeReason, MAX_SERIES_ID, newSeriesOf, seriesLimitError, usedUpIdsReason } from "./series-limit.ts";
+import { siftInserts } from "./shared-inserts.ts";
 import { SyncedWrites, type SyncedWritesParts } from "./synced-writes.ts";
 
 export interface LeaderWritesParts extends SyncedWritesParts {
@@ -156,11 +158,28 @@ export class LeaderWrites {
     throw seriesLimitError(newSeries, reason, full);
   }
 
-  /** Plain inserts never wait: if an earlier entry changes their series, they are declined. */
-  proposePlain({ taken, payload }: Sifted, timeoutMs: number): Promise<Applied> {
-    this.#requireLeader();
-    const spans = taken.flatMap(({ rows }) => rows.map(({ device, time }) => ({ device, from: time, to: time })));
-    return this.#append({ session: 0, sequence: 0, payload }, { spans, creates: new Set(), deletes: [] }, timeoutMs);
+  /**
+   * The inserts of a shared entry never wait: one that would have to is declined. The leader must be ready, because it
+   * does not know which entries of earlier leaders delete devices. Ids are looked up and appended without yielding.
+   */
+  async proposeShared({ epoch, inserts }: SharedInserts, timeoutMs: number): Promise<Applied> {
+    const { agreed, createsSeries } = this.#parts;
+    const status = this.#requireLeader();
+    const { schema, appliedIndex } = this.#parts.storage();
+    const mayCreate = createsSeries && agreed.templates.isEmpty && !schema.hasAliases && !this.#isFull(status);
+    const { taken, places, ...effects } = siftInserts(inserts, {
+      schema,
+      templates: createsSeries && !agreed.templates.isEmpty ? agreed.templates : undefined,
+      usesIds: !this.#changes.hasDeletion(appliedIndex),
+      check: mayCreate ? (payload) => this.#checkNow(payload) : undefined,
+    });
+    if (taken.length === 0) return { index: appliedIndex, affected: 0, declined: Array.from(inserts.keys()) };
+    const payload = encodeCommand(undefined, { kind: "insertBatches", inserts: taken }, epoch);
+    const applied = await this.#append({ session: 0, sequence: 0, payload }, effects, timeoutMs);
+    if (taken.length === inserts.length) return applied;
+    const written = new Set(places);
+    for (const i of applied.declined ?? []) written.delete(places[i] as number);
+    return { ...applied, declined: Array.from(inserts.keys()).filter((place) => !written.has(place)) };
   }
 
   /** Proposes `expireDevices`. Later rows wait for it, because it may change the types of their series. */
@@ -199,11 +218,16 @@ export class LeaderWrites {
    */
   #ensure(series: readonly SeriesDefinition[], epoch: number, deadline: Deadline): Promise<Applied> {
     const payload = encodeCommand(undefined, { kind: "ensureSeries", series, existing: "keep" }, epoch);
+    return this.#append({ session: 0, sequence: 0, payload }, this.#checkNow(payload), deadline.leftMs);
+  }
+
+  /** Validates a payload without yielding. The leader must be ready. */
+  #checkNow(payload: Uint8Array): CheckedWrite {
     const { storage, agreed } = this.#parts;
     const check = storage().check(payload, true, agreed.writeRules, maxPathLengthOf(agreed))[Symbol.iterator]();
     let step = check.next();
     while (step.done !== true) step = check.next();
-    return this.#append({ session: 0, sequence: 0, payload }, step.value, deadline.leftMs);
+    return step.value;
   }
 
   #requireLeader(): RaftStatus {
@@ -272,7 +296,12 @@ export class LeaderWrites {
     const rows = this.#isRepeat(write) ? [] : this.#settle(write.rows ?? [], now, numbers);
     const made = numbers === "float" ? this.#createFloats(rows, write, timeoutMs) : undefined;
     const creates = new Set(Array.from(this.#missing(rows), ({ device, measurement }) => `${device}.${measurement}`));
-    const payload = encodeCommand(write.request, { kind: "insertRows", rows, isAligned }, write.epoch);
+    const { agreed, storage } = this.#parts;
+    const batch = knows(agreed, "rowBatches") ? batchOfRows(rows, () => storage().schema, numbers) : undefined;
+    // For a new series, the kind of value decides the type when the entry is applied.
+    const command =
+      batch === undefined ? ({ kind: "insertRows", rows } as const) : ({ kind: "insertBatch", batch } as const);
+    const payload = encodeCommand(write.request, { ...command, isAligned }, write.epoch);
     const written = this.#append({ ...request, payload }, { ...write, creates }, timeoutMs);
     return made === undefined ? written : Promise.all([written, made]).then(([applied]) => applied);
   }
@@ -325,8 +354,11 @@ export class LeaderWrites {
     const applied = raft.propose({ kind, session, sequence, payload, placed }, timeoutMs);
     this.#last = place;
     this.#changes.add(write, place, storage().appliedIndex);
-    const [present, soon] = [time.nowTicks(), time.nowTicks(SOON_MS)];
-    for (const span of write.spans) this.#times.wrote(span, present, soon);
+    if (!this.#times.isEmpty) {
+      const present = time.nowTicks();
+      const soon = time.nowTicks(SOON_MS);
+      for (const span of write.spans) this.#times.wrote(span, present, soon);
+    }
     this.#synced.wrote(write.spans);
     return applied;
   }

@@ -1,8 +1,11 @@
 import { isPrefixPath, type PathPattern, splitPath } from "@ringtide/common";
-import type { CheckedWrite, WrittenRow } from "@ringtide/engine";
+import type { CheckedWrite, DeviceSpan, WrittenRow } from "@ringtide/engine";
 
 /** The effects of a pending write that later writes must take into account. */
-export type Effects = Pick<CheckedWrite, "spans" | "creates" | "deletes">;
+export interface Effects extends Pick<CheckedWrite, "creates" | "deletes"> {
+  /** May be computed while it is read, so read it only if necessary. */
+  readonly spans: Iterable<DeviceSpan>;
+}
 
 /** A proposal's log index: Infinity until it is appended, and that of the previous proposal if it is rejected. */
 export interface LogPlace {
@@ -33,6 +36,10 @@ export class SchemaChanges {
     this.#creations.set(path, place);
   }
 
+  hasDeletion(applied: number): boolean {
+    return this.#deletions.some(({ place }) => place.index > applied);
+  }
+
   /** Returns the last pending deletion that may affect any series of these devices. */
   deletionNear(devices: readonly string[], applied: number): LogPlace | undefined {
     const isNear = ({ exactPrefix }: PathPattern) => {
@@ -44,7 +51,7 @@ export class SchemaChanges {
 
   /** Returns the last pending deletion that affects a series of these rows, if there is one. */
   deletion(rows: readonly Pick<WrittenRow, "device" | "measurements">[], applied: number): LogPlace | undefined {
-    if (!this.#deletions.some(({ place }) => place.index > applied)) return undefined;
+    if (!this.hasDeletion(applied)) return undefined;
     const series = new Set(
       rows.flatMap(({ device, measurements }) => measurements.map((measurement) => `${device}.${measurement}`)),
     );

@@ -1,5 +1,5 @@
 import { type GroupNumber, groupName, RingtideError, splitSeries } from "@ringtide/common";
-import { decodeWrite, type ReplicaStorage } from "@ringtide/engine";
+import { decodeWrite, insertedNames, type ReplicaStorage } from "@ringtide/engine";
 import type { MostValues } from "../base/status.ts";
 import type { FullNode } from "../health/node-series.ts";
 
@@ -37,7 +37,8 @@ function* namedSeries(payload: Uint8Array, storage: Storage): Generator<NewSerie
   const { write } = decodeWrite(payload);
   switch (write.kind) {
     case "insertBlocks":
-      for (const { device, measurements } of write.blocks) yield [device, measurements];
+    case "insertBatch":
+      for (const { device, measurements } of insertedNames(write)) yield [device, measurements];
       break;
     case "insertRows":
       for (const { device, measurements, values } of write.rows)

@@ -77,7 +77,7 @@ export class SyncedWrites {
   }
 
   /** Call this for each write that is appended to the log. */
-  wrote(spans: readonly DeviceSpan[]): void {
+  wrote(spans: Iterable<DeviceSpan>): void {
     if (this.#watchers.size > 0) for (const watch of this.#watchers) for (const span of spans) watch(span);
   }
 

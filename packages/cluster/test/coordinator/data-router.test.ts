@@ -55,7 +55,7 @@ async function sentToPart(attempts: readonly boolean[]): Promise<RequestId | und
       for (const retry of attempts) payload(retry);
       throw new RingtideError("SLOT_NOT_OWNED", "the group has split");
     },
-    writeOnce: unexpected,
+    writeShared: unexpected,
     writeMeta: unexpected,
     catchUpMetaForWrite: unexpected,
     flush: unexpected,
@@ -69,7 +69,13 @@ async function sentToPart(attempts: readonly boolean[]): Promise<RequestId | und
     clusterStatus: unexpected,
     schemaOf: () => undefined,
     reader: { read: unexpected, readsHere: unexpected },
-    options: { maxEntryBytes: 1 << 20, allowLateTimes: false, autoCreateSchema: true, precision: "ms" },
+    options: {
+      maxEntryBytes: 1 << 20,
+      commitDelayMs: 0,
+      allowLateTimes: false,
+      autoCreateSchema: true,
+      precision: "ms",
+    },
   });
   const row = {
     device: "root.a.d",

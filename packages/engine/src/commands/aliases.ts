@@ -1,7 +1,12 @@
 import { hasCode, PathPattern, RingtideError, splitSeries } from "@ringtide/common";
+import type { EncoderVersion } from "@ringtide/tsfile";
 import type { SchemaView } from "../api.ts";
 import { matchAliases } from "../schema/match-aliases.ts";
 import { decodeWrite, encodeCommand, encodeWrittenRows } from "./commands.ts";
+import { blockOfRow, insertedNames } from "./row-blocks.ts";
+
+/** Every node that knows row batches, in any format, can read the blocks of this encoder. */
+const ENCODER_VERSION: EncoderVersion = 2;
 
 type Aliases = Pick<SchemaView, "findByAlias" | "matchDevices">;
 
@@ -19,6 +24,14 @@ export function withoutAliases(payload: Uint8Array, schema: Aliases): Uint8Array
   if (write.kind === "insertBlocks") {
     const blocks = renamed(write.blocks, schema);
     return blocks === undefined ? payload : encodeCommand(request, { ...write, blocks }, epoch);
+  }
+  if (write.kind === "insertBatch") {
+    const { batch, isAligned = false } = write;
+    // Devices that share a layout may have different aliases, so each row becomes a block.
+    const blocks = renamed(batch.names(), schema)?.map((names, row) => {
+      return { ...blockOfRow(batch, row, ENCODER_VERSION), ...names };
+    });
+    return blocks === undefined ? payload : encodeCommand(request, { kind: "insertBlocks", blocks, isAligned }, epoch);
   }
   if (write.kind === "insertRows" && numbers !== undefined) {
     const rows = renamed(write.rows, schema);
@@ -54,9 +67,7 @@ function renamed<T extends Named>(items: readonly T[], schema: Aliases): readonl
  */
 export function withAliases(error: unknown, payload: Uint8Array, schema: Aliases): unknown {
   if (!hasCode(error, "TYPE_MISMATCH", "VALUE_OUT_OF_RANGE")) return error;
-  const { write } = decodeWrite(payload);
-  const items: readonly Named[] =
-    write.kind === "insertBlocks" ? write.blocks : write.kind === "insertRows" ? write.rows : [];
+  const items = insertedNames(decodeWrite(payload).write);
   /** The names that the client used for each series, by series path. */
   const written = new Map<unknown, Set<string>>();
   for (const { device, measurements } of items)

@@ -1,64 +1,25 @@
-import { asRingtideError, assert, concatBytes, type ErrorCode, PathPattern, RingtideError } from "@ringtide/common";
-import {
-  type BlockView,
-  type Column,
-  type ColumnBatch,
-  DataType,
-  MAX_TIME,
-  MIN_TIME,
-  openBlock,
-  typeName,
-  type Value,
-  valueAt,
-} from "@ringtide/tsfile";
+import { asRingtideError, concatBytes, type ErrorCode, PathPattern } from "@ringtide/common";
+import { MAX_TIME, MIN_TIME, RowBuilder } from "@ringtide/tsfile";
 import type {
   ApplyOutcome,
+  BatchInsert,
   Command,
   DeactivateTemplateCommand,
-  DeviceBlock,
   ExpireDevicesCommand,
   ImportCommand,
   ImportItem,
-  LooseRow,
-  LooseValue,
   TimeRange,
 } from "../api.ts";
 import { keptRecords } from "../feeds/kept-deletions.ts";
 import type { VisibleRows } from "../feeds/visible-rows.ts";
-import type { Memtable } from "../memory/memtable.ts";
-import type { Row } from "../memory/row-buffer.ts";
-import { rowIdsOf } from "../memory/row-pages.ts";
 import type { ReplicaState } from "../memory/state.ts";
-import { Creations, type NamingRules } from "../schema/creations.ts";
 import { type Match, matchByDevice } from "../schema/matched-series.ts";
-import type { Device, Schema } from "../schema/schema.ts";
+import type { Schema } from "../schema/schema.ts";
 import { seriesIdsOf } from "../sources/series-ids.ts";
-import type { Wanted } from "../sources/source.ts";
 import { alterSeries, createSeries, ensureSeries } from "./apply-schema.ts";
 import { missingOf } from "./import.ts";
+import { type CreationRules, insertBlocks, insertRows, planBatch } from "./inserts.ts";
 import { mergeSeries } from "./merge-series.ts";
-import { insertPlain } from "./plain-inserts.ts";
-import { type BlockFacts, RowFacts } from "./row-blocks.ts";
-import { castLoose, inferredType, typeMismatch } from "./values.ts";
-
-/**
- * Blocks up to this size are split into rows and buffered with other single rows. Kept as a block, each would cost
- * kilobytes of memory and one step in every read and flush.
- */
-const MAX_GATHERED_ROWS = 16;
-const MAX_GATHERED_BYTES = 16 * 1024;
-/** A block is copied if its buffer is more than this many times as large. */
-const MAX_BUFFER_SHARE = 8;
-
-/* An insert is validated in full before anything changes, so a rejected command leaves no trace. */
-
-/** Which series inserts may create. */
-interface CreationRules extends NamingRules {
-  /** True when missing series are created. Otherwise the insert is refused. */
-  readonly autoCreate: boolean;
-  /** True when new devices are aligned. */
-  readonly isAligned?: boolean;
-}
 
 interface EntryRules extends CreationRules {
   /** See DecodedCommand. */
@@ -68,185 +29,6 @@ interface EntryRules extends CreationRules {
 /** The log entry that contains a deletion. */
 interface Deleter extends Pick<EntryRules, "visible"> {
   readonly index: number;
-}
-
-/** Returns the number of inserted rows. Throws TYPE_MISMATCH, PATH_NOT_FOUND or SERIES_EXISTS without any effect. */
-function insertBlocks(
-  state: ReplicaState,
-  index: number,
-  blocks: readonly DeviceBlock[],
-  rules: CreationRules,
-): number {
-  const creations = new Creations(state.schema, rules);
-  const views = blocks.map((block) => judgeBlock(creations, block, rules));
-  state.create(creations);
-  let rows = 0;
-  blocks.forEach((given, i) => {
-    const { device: path, measurements, row } = given;
-    const device = state.schema.device(path);
-    assert(device !== undefined, `device ${path} of an insert exists`);
-    if (row !== undefined) {
-      // The lookup fails only if a series has another logical type. It also prepares the device for its next row.
-      const ids =
-        state.schema.rowTargets.find(path, row.layout)?.rowIds ??
-        rowIdsOf(measurements.map((measurement, column) => existing(device, measurement, column).id));
-      state.memtable.addPlainRow(device, index, row, ids);
-      rows++;
-      return;
-    }
-    const series = measurements.map((measurement, column) => existing(device, measurement, column));
-    const { block } = given;
-    const view = views[i] as BlockView;
-    const isSmall = view.rows <= MAX_GATHERED_ROWS && view.decodedBytes <= MAX_GATHERED_BYTES;
-    if (!isSmall || !gather(state.memtable, device, index, series, view)) {
-      const seriesIds = series.map(({ id }) => id);
-      const bytes = owned(block);
-      state.memtable.addBlock(device, index, seriesIds, bytes === block ? view : openBlock(bytes), bytes);
-    }
-    rows += view.rows;
-  });
-  return rows;
-}
-
-function existing(device: Device, measurement: string, guess: number): Wanted {
-  const position = device.positionOf(measurement, guess);
-  if (position < 0) throw new RingtideError("INTERNAL", `series ${device.path}.${measurement} of an insert is missing`);
-  return { id: device.idAt(position), type: device.formatAt(position).type };
-}
-
-/** A row with a cell for every column. */
-interface Cells {
-  readonly time: bigint;
-  readonly values: readonly (Value | null)[];
-}
-
-/**
- * Adds the rows of a small block one by one. Returns false, changing nothing, if a value is a non-canonical NaN: a
- * JavaScript number may not preserve its bits.
- */
-function gather(
-  memtable: Memtable,
-  device: Device,
-  index: number,
-  series: readonly Wanted[],
-  view: BlockView,
-): boolean {
-  const rows = view.rows === 1 ? [onlyRow(view)] : rowsOf(view.batch());
-  if (rows.some(({ values }) => values.some(Number.isNaN)) && !view.batch().columns.every(hasUsualNaNs)) return false;
-  for (const { time, values } of rows) {
-    const row = rowOf(time, series, values);
-    if (row.values.length > 0) memtable.addRow(device, index, row);
-  }
-  return true;
-}
-
-/** Builds a row from the series that have a value. */
-function rowOf(time: bigint, series: readonly Wanted[], values: readonly (Value | null)[]): Row {
-  if (!values.includes(null)) return { time, series, values: values as readonly Value[] };
-  const isThere = (_: unknown, i: number) => values[i] !== null;
-  return { time, series: series.filter(isThere), values: values.filter((value) => value !== null) };
-}
-
-/** Reads a single-row block from its directory, which contains all values, so nothing is decoded. */
-function onlyRow(view: BlockView): Cells {
-  const values: (Value | null)[] = [];
-  for (let i = 0; i < view.columnCount; i++) values.push(view.first(i) ?? null);
-  return { time: view.base + BigInt(view.firstTime), values };
-}
-
-function hasUsualNaNs({ type, values }: Column): boolean {
-  if (type !== DataType.DOUBLE && type !== DataType.FLOAT) return true;
-  const bits = new DataView(values.buffer, values.byteOffset, values.byteLength);
-  return values.every((value, i) => {
-    if (!Number.isNaN(value)) return true;
-    return type === DataType.FLOAT
-      ? bits.getUint32(4 * i, true) === 0x7fc00000
-      : bits.getBigUint64(8 * i, true) === 0x7ff8000000000000n;
-  });
-}
-
-function rowsOf({ rows, times, columns }: ColumnBatch): Cells[] {
-  assert(times !== undefined, "a block in the log has times");
-  return Array.from({ length: rows }, (_, row) => ({
-    time: times.base + BigInt(times.offsets[row] as number),
-    values: columns.map((column) => valueAt(column, row)),
-  }));
-}
-
-function judgeBlock(creations: Creations, given: DeviceBlock, { autoCreate, isAligned }: CreationRules): BlockFacts {
-  const { device, measurements, meanings, row } = given;
-  const view = row === undefined ? openBlock(given.block) : new RowFacts(row);
-  assert(
-    view.columnCount === measurements.length && view.rows > 0 && view.hasTimes && measurements.length > 0,
-    "blocks in the log were checked",
-  );
-  if (autoCreate && creations.planDevice(given, view, isAligned)) return view;
-  for (let i = 0; i < measurements.length; i++) {
-    const measurement = measurements[i] as string;
-    const have = view.type(i);
-    const want = creations.typeOf(device, measurement);
-    if (want === have) continue;
-    if (want !== undefined) throw typeMismatch(`${device}.${measurement}`, typeName(have), want);
-    if (!autoCreate) throw notFound(`${device}.${measurement}`);
-    creations.plan(device, measurement, { type: have, meaning: meanings?.[i], isAligned });
-  }
-  return view;
-}
-
-/** Copies a block that is a small part of its buffer, so that it does not keep the whole message in memory. */
-function owned(block: Uint8Array): Uint8Array {
-  return block.length * MAX_BUFFER_SHARE < block.buffer.byteLength ? block.slice() : block;
-}
-
-/** Like `insertBlocks`, for single rows. Casts values to their series' type, or throws VALUE_OUT_OF_RANGE. */
-function insertRows(state: ReplicaState, index: number, rows: readonly LooseRow[], rules: CreationRules): number {
-  const creations = new Creations(state.schema, rules);
-  for (const row of rows) judgeRow(creations, row, rules);
-  state.create(creations);
-  for (const { device: path, time, measurements, values } of rows) {
-    const device = state.schema.device(path);
-    if (device === undefined) continue; // the row has only nulls, which create no series
-    const row = { time, series: [] as Wanted[], values: [] as Value[] };
-    values.forEach((loose, i) => {
-      const series = device.find(measurements[i] as string, i);
-      if (series === undefined) return;
-      const value = castLoose(loose, series.type, `${path}.${series.measurement}`);
-      if (value === undefined) return;
-      row.series.push(series);
-      row.values.push(value);
-    });
-    if (row.values.length > 0) state.memtable.addRow(device, index, row);
-  }
-  return rows.length;
-}
-
-function judgeRow(creations: Creations, { device, measurements, values }: LooseRow, rules: CreationRules): void {
-  values.forEach((value, i) => {
-    const measurement = measurements[i] as string;
-    const path = `${device}.${measurement}`;
-    const type = creations.typeOf(device, measurement) ?? plannedType(creations, device, measurement, value, rules);
-    if (type !== undefined) castLoose(value, type, path);
-  });
-}
-
-/** Plans a new series for a value and returns its type. Returns undefined for null, which creates no series. */
-function plannedType(
-  creations: Creations,
-  device: string,
-  measurement: string,
-  value: LooseValue,
-  { autoCreate, isAligned }: CreationRules,
-) {
-  if (!autoCreate) throw notFound(`${device}.${measurement}`);
-  const type = inferredType(value);
-  if (type !== undefined) creations.plan(device, measurement, { type, isAligned });
-  return type;
-}
-
-function notFound(path: string): RingtideError {
-  return new RingtideError("PATH_NOT_FOUND", `series ${path} does not exist, and automatic creation is off`, {
-    details: { path },
-  });
 }
 
 /** The errors with which `apply` may refuse a command. Any other error stops the group. */
@@ -264,7 +46,11 @@ const REFUSALS: ReadonlySet<ErrorCode> = new Set([
 
 /** Applies one command atomically. A rejection is returned as an outcome, which is the same on every replica. */
 export function applyCommand(state: ReplicaState, index: number, command: Command, rules: EntryRules): ApplyOutcome {
-  if (command.kind === "insertPlain") return insertPlain(state, index, command.inserts);
+  if (command.kind === "insertBatches") return insertShared(state, index, command.inserts, rules);
+  if (command.kind === "insertPlain") {
+    const inserts = command.inserts.map(({ request, rows }) => ({ request, batch: RowBuilder.batchOf(rows) }));
+    return insertShared(state, index, inserts, undefined);
+  }
   try {
     return { ok: true, affected: perform(state, index, command, rules) };
   } catch (thrown) {
@@ -274,13 +60,44 @@ export function applyCommand(state: ReplicaState, index: number, command: Comman
   }
 }
 
-type WholeCommand = Exclude<Command, { readonly kind: "insertPlain" }>;
+/**
+ * Applies each insert of a shared entry on its own. An insert that would be refused is declined: nothing is written or
+ * remembered, and its coordinator sends it again alone. A duplicate counts as accepted if its first attempt was.
+ */
+function insertShared(
+  state: ReplicaState,
+  index: number,
+  inserts: readonly BatchInsert<string | number>[],
+  rules: CreationRules | undefined,
+): ApplyOutcome {
+  const declined: number[] = [];
+  let affected = 0;
+  for (const [i, { request, batch, isAligned = false }] of inserts.entries()) {
+    let insert: (() => number) | undefined;
+    try {
+      insert = planBatch(state, index, batch, rules && isAligned ? { ...rules, isAligned } : rules);
+    } catch (thrown) {
+      if (!REFUSALS.has(asRingtideError(thrown).code)) throw thrown;
+    }
+    const take = (write: () => number): ApplyOutcome => {
+      affected += write();
+      return { ok: true, affected: batch.rows };
+    };
+    const isTaken = insert !== undefined && state.requests.once(request, () => take(insert)).ok;
+    if (!isTaken) declined.push(i);
+  }
+  return { ok: true, affected, declined };
+}
+
+type WholeCommand = Exclude<Command, { readonly kind: "insertBatches" | "insertPlain" }>;
 
 function perform(state: ReplicaState, index: number, command: WholeCommand, rules: EntryRules): number {
   const { visible } = rules;
   switch (command.kind) {
     case "insertBlocks":
       return insertBlocks(state, index, command.blocks, command.isAligned ? { ...rules, isAligned: true } : rules);
+    case "insertBatch":
+      return planBatch(state, index, command.batch, command.isAligned ? { ...rules, isAligned: true } : rules)();
     case "insertRows":
       return insertRows(state, index, command.rows, command.isAligned ? { ...rules, isAligned: true } : rules);
     case "createSeries":

@@ -42,7 +42,7 @@ import { checkDefinition } from "./definitions.ts";
 import { checkMeaning, noDate } from "./meanings.ts";
 import { checkPathLengths } from "./path-lengths.ts";
 import { checkAlias } from "./properties.ts";
-import { type BlockFacts, RowFacts } from "./row-blocks.ts";
+import { type BlockFacts, type BlockNames, RowFacts } from "./row-blocks.ts";
 import { castLoose, fitLoose, refusalOf, typeMismatch } from "./values.ts";
 
 /** The largest timestamp: the end of the year 9999, or for ns the 64-bit maximum. */
@@ -212,6 +212,14 @@ function* checkWrite(
     case "insertBlocks":
       yield* checkBlocks(command.blocks, schema, checkType, found);
       break;
+    case "insertBatch":
+      for (const [row, device] of command.batch.devices.entries()) {
+        const facts = new RowFacts(command.batch, row, device);
+        checkDeviceBlock(facts, () => facts, schema, checkType, found);
+        yield;
+      }
+      refuseMismatches(found.mismatches);
+      break;
     case "insertRows":
       for (const row of command.rows) checkRow(row, schema, checkType, found);
       break;
@@ -240,10 +248,11 @@ function* checkWrite(
       if (command.from > command.to)
         throw new RingtideError("TIME_OUT_OF_RANGE", `the time range from ${command.from} to ${command.to} is empty`);
       break;
+    case "insertBatches":
     case "insertPlain":
       throw new RingtideError(
         "FRAME_MALFORMED",
-        "plain inserts are accepted or declined individually and cannot be checked as one write",
+        "the inserts of a shared entry are accepted or declined individually and cannot be checked as one write",
       );
     case "expireData":
     case "expireDevices":
@@ -265,17 +274,23 @@ function* checkBlocks(
 ): Generator<void> {
   let decodedBytes = 0;
   for (const block of blocks) {
-    decodedBytes += checkDeviceBlock(block, schema, checkType, found).decodedBytes;
+    decodedBytes += checkDeviceBlock(block, () => checkBlock(block.block), schema, checkType, found).decodedBytes;
     if (decodedBytes > MAX_DECODED_BYTES) throw takesTooMuch();
     yield;
   }
   refuseMismatches(found.mismatches);
 }
 
-function checkDeviceBlock(given: DeviceBlock, schema: KnownSeries, checkType: TypeCheck, found: Found): BlockFacts {
-  const { device, measurements, meanings, row } = given;
+/** `open` validates the values. It is called after the names are checked, so that their errors come first. */
+function checkDeviceBlock(
+  { device, measurements, meanings }: BlockNames,
+  open: () => BlockFacts,
+  schema: KnownSeries,
+  checkType: TypeCheck,
+  found: Found,
+): BlockFacts {
   const known = checkNames(device, measurements, schema, found);
-  const view = row === undefined ? checkBlock(given.block) : new RowFacts(row);
+  const view = open();
   const isCreating = known.includes(undefined);
   if (isCreating) found.creates.add(device);
   found.spans.push({ device, from: view.base + BigInt(view.firstTime), to: view.base + BigInt(view.lastTime) });
@@ -394,7 +409,7 @@ export async function recoded(payload: Uint8Array, encoderVersion: EncoderVersio
   const changed = new Map<Uint8Array, Uint8Array>();
   let decodedBytes = 0;
   for (const item of given) {
-    if (!("block" in item) || item.row !== undefined) continue;
+    if (!("block" in item)) continue;
     const view = openBlock(item.block);
     decodedBytes += view.decodedBytes;
     if (decodedBytes > MAX_DECODED_BYTES) throw takesTooMuch();

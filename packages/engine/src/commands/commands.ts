@@ -1,11 +1,20 @@
 import { ByteReader, ByteWriter, concatBytes, type RequestId, RingtideError } from "@ringtide/common";
-import { decodePlainRows, plainBytes, plainListBytes, readPlainRows, writePlainRows } from "@ringtide/tsfile";
+import {
+  decodePlainRows,
+  encodePlainRows,
+  type RowBatch,
+  RowBatchReader,
+  RowBatchWriter,
+  RowBuilder,
+  readPlainRows,
+} from "@ringtide/tsfile";
 import type {
+  BatchInsert,
   Command,
   DecodedCommand,
   DeviceBlock,
+  InsertPlainCommand,
   NumberRules,
-  PlainInsert,
   SeriesDefinition,
   Write,
   WrittenRow,
@@ -14,7 +23,6 @@ import { readVisibleRows, type VisibleRows, writeVisibleRows } from "../feeds/vi
 import { readExtras, writeExtras } from "../store/extras.ts";
 import { isExtended, readAlteration, readDefinition, writeAlteration, writeDefinition } from "./definitions.ts";
 import { readImport, writeImport } from "./import.ts";
-import { plainRowsOf, unencodedBlockOf } from "./row-blocks.ts";
 import { readRow, readWrittenRow, writeRow, writeTime, writeWrittenRow } from "./row-bytes.ts";
 
 /*
@@ -22,7 +30,7 @@ import { readRow, readWrittenRow, writeRow, writeTime, writeWrittenRow } from ".
  *   u8 format version, u8 flags (1 = has a request, 2 = it may be a retry, 4 = a series may have others below it, 8 = has
  *   an epoch, 16 = new devices are aligned, 32 = has visible rows), [u53 session, u53 sequence, u53 acknowledged] if it
  *   has a request, [u53 epoch] if it has one, u8 command kind, body, [visible rows] if it has them.
- * Each plain insert carries its own request: u8 flags, the three u53, and a list of unencoded rows.
+ * Each insert of a shared entry carries its own request: u8 flags, the three u53, and its rows.
  * A list is a u32 count and the items. A text or block is a u32 length and the bytes.
  */
 const PAYLOAD_VERSION = 1;
@@ -54,13 +62,15 @@ const KIND_CODES = {
   deactivateTemplate: 16,
   insertPlain: 21,
   expireDevices: 22,
+  insertBatch: 24,
+  insertBatches: 25,
 } as const satisfies Record<Command["kind"], number>;
 /** `createSeries` with a definition that earlier releases cannot decode. */
 const CREATE_EXTENDED = 13;
 /** `insertBlocks` with each block followed by the logical types (`Meaning`) of its columns. */
 const BLOCKS_WITH_MEANINGS = 20;
-/** `insertBlocks` as a list of plain rows, one for each block. Requires cluster version 4. */
-const ROWS_AS_BLOCKS = 23;
+/** `insertBatch` as a list of plain rows, for cluster version 4. */
+const BATCH_AS_PLAIN_ROWS = 23;
 /** The kinds of rows that are sent to a leader, by number rules. These kinds never appear in the log. */
 const WRITTEN_ROWS = { exact: 7, float: 8, double: 9 } as const satisfies Record<NumberRules, number>;
 
@@ -72,10 +82,10 @@ const ITEM_OVERHEAD_BYTES = 32;
  * TIME_OUT_OF_RANGE or VALUE_OUT_OF_RANGE if a time or an integer does not fit in signed 64 bits.
  */
 export function encodeCommand(request: RequestId | undefined, command: Command, epoch = 0): Uint8Array {
-  const rows = command.kind === "insertBlocks" ? plainRowsOf(command.blocks) : undefined;
-  const writer = new ByteWriter(rows === undefined ? estimateBytes(command) : HEAD_BYTES + plainListBytes(rows));
+  const writer = new ByteWriter(estimateBytes(command));
   writeHead(writer, request, epoch, "isAligned" in command && command.isAligned === true);
-  if (rows !== undefined) writePlainRows(writer.u8(ROWS_AS_BLOCKS), rows, undefined);
+  if (command.kind === "insertBatch" && command.plainRows !== undefined)
+    writer.u8(BATCH_AS_PLAIN_ROWS).raw(encodePlainRows(command.plainRows));
   else if (command.kind === "createSeries" && command.series.some(isExtended))
     writeDefinitions(writer.u8(CREATE_EXTENDED), command.series, true);
   else if (command.kind === "insertBlocks" && command.blocks.some(hasMeanings))
@@ -116,8 +126,9 @@ function writeRequest(writer: ByteWriter, { session, sequence, acknowledged }: R
 function estimateBytes(command: Command): number {
   if (command.kind === "insertRows") return estimateRowBytes(command.rows);
   let bytes = HEAD_BYTES;
-  if (command.kind === "insertPlain")
-    return command.inserts.reduce((sum, { rows }) => sum + 1 + REQUEST_BYTES + plainListBytes(rows), bytes);
+  if (command.kind === "insertBatch") return bytes + estimateBatchBytes(command.batch);
+  if (command.kind === "insertBatches")
+    return command.inserts.reduce((sum, { batch }) => sum + 1 + REQUEST_BYTES + estimateBatchBytes(batch), bytes);
   const items = command.kind === "insertBlocks" ? command.blocks : command.kind === "import" ? command.items : [];
   for (const item of items) {
     bytes += ("block" in item ? item.block.length : 0) + item.device.length + 2 * ITEM_OVERHEAD_BYTES;
@@ -126,9 +137,21 @@ function estimateBytes(command: Command): number {
   return bytes;
 }
 
-/** An upper bound for the bytes that an insert adds to its entry: flags, request and rows. */
-export function plainInsertBytes({ rows }: Pick<PlainInsert, "rows">): number {
-  return 1 + REQUEST_BYTES + 4 + plainBytes(rows);
+/** Counts only the first format. The writer grows for others. */
+function estimateBatchBytes({ devices, formats, starts, memory }: RowBatch<string | number>): number {
+  const [first] = formats;
+  let bytes = first === undefined ? 0 : first.layout.bytes.length + 10 * first.columns.length + ITEM_OVERHEAD_BYTES;
+  for (let row = 0; row < devices.length; row++) {
+    const device = devices[row] as string | number;
+    bytes +=
+      (typeof device === "number" ? 4 : 8 + device.length) + (formats[row]?.sizeAt(memory, starts[row] ?? 0) ?? 0);
+  }
+  return bytes;
+}
+
+/** An upper bound for the bytes that an insert adds to a shared entry. */
+export function batchInsertBytes({ batch }: BatchInsert): number {
+  return 1 + REQUEST_BYTES + batch.maxBytes();
 }
 
 function estimateRowBytes(rows: readonly WrittenRow[]): number {
@@ -146,9 +169,14 @@ function writeBody(writer: ByteWriter, command: Command): void {
       writer.u32(command.rows.length);
       for (const row of command.rows) writeRow(writer, row);
       break;
-    case "insertPlain":
-      writePlainInserts(writer, command.inserts);
+    case "insertBatch":
+      new RowBatchWriter(writer).write(command.batch);
       break;
+    case "insertBatches":
+      writeBatchInserts(writer, command.inserts);
+      break;
+    case "insertPlain":
+      throw new RingtideError("INTERNAL", "only earlier releases write plain inserts");
     case "createSeries":
       writeDefinitions(writer, command.series, false);
       break;
@@ -190,11 +218,11 @@ function writeBody(writer: ByteWriter, command: Command): void {
   }
 }
 
-function writePlainInserts(writer: ByteWriter, inserts: readonly PlainInsert[]): void {
-  writer.u32(inserts.length);
-  for (const [i, { request, rows }] of inserts.entries()) {
-    writeRequest(writer.u8(flagsOf(request)), request);
-    writePlainRows(writer, rows, inserts[i - 1]?.rows.at(-1));
+function writeBatchInserts(writer: ByteWriter, inserts: readonly BatchInsert<string | number>[]): void {
+  const batches = new RowBatchWriter(writer.u32(inserts.length));
+  for (const { request, batch, isAligned } of inserts) {
+    writeRequest(writer.u8(flagsOf(request) | (isAligned === true ? IS_ALIGNED : 0)), request);
+    batches.write(batch);
   }
 }
 
@@ -227,9 +255,10 @@ export function addsRows(payload: Uint8Array): boolean {
   return (
     kind === KIND_CODES.insertBlocks ||
     kind === BLOCKS_WITH_MEANINGS ||
-    kind === ROWS_AS_BLOCKS ||
+    kind === BATCH_AS_PLAIN_ROWS ||
+    kind === KIND_CODES.insertBatch ||
     kind === KIND_CODES.insertRows ||
-    kind === KIND_CODES.insertPlain ||
+    isShared(payload) ||
     kind === KIND_CODES.import ||
     numbersOf(kind) !== undefined
   );
@@ -240,9 +269,10 @@ export function isImport(payload: Uint8Array): boolean {
   return kindCodeOf(payload) === KIND_CODES.import;
 }
 
-/** True when the payload contains plain inserts. Does not validate the payload. */
-export function isPlain(payload: Uint8Array): boolean {
-  return kindCodeOf(payload) === KIND_CODES.insertPlain;
+/** True when the payload is for an entry that several requests share. Does not validate the payload. */
+export function isShared(payload: Uint8Array): boolean {
+  const kind = kindCodeOf(payload);
+  return kind === KIND_CODES.insertBatches || kind === KIND_CODES.insertPlain;
 }
 
 function kindCodeOf(payload: Uint8Array): number | undefined {
@@ -269,9 +299,6 @@ export function withVisibleRows(payload: Uint8Array, visible: VisibleRows): Uint
   return whole;
 }
 
-/** The plain inserts that a leader has decoded to check them. It applies the same buffer, and then needs them again. */
-const checkedInserts = new WeakMap<Uint8Array, Command>();
-
 /**
  * Decodes the output of `encodeCommand`. The blocks are views of `payload`. Throws FRAME_MALFORMED if the bytes are not
  * a command, and FORMAT_UNKNOWN if a later version wrote them.
@@ -279,13 +306,11 @@ const checkedInserts = new WeakMap<Uint8Array, Command>();
 export function decodeCommand(payload: Uint8Array): DecodedCommand {
   const reader = new ByteReader(payload, "command");
   const { request, pathsNest, epoch, isAligned } = readHead(reader, HAS_VISIBLE_ROWS);
-  const checked = checkedInserts.get(payload);
-  if (checked !== undefined) {
-    // The log's cache keeps the buffer much longer.
-    checkedInserts.delete(payload);
-    return { request, pathsNest, epoch, command: checked };
-  }
-  const command = readBody(reader, reader.u8());
+  const kind = reader.u8();
+  const command: Command =
+    kind === KIND_CODES.insertBatches
+      ? { kind: "insertBatches", inserts: readBatchInserts(reader, (batches) => batches.readLogged()) }
+      : readBody(reader, kind);
   const visible = ((payload[1] ?? 0) & HAS_VISIBLE_ROWS) === 0 ? undefined : readVisibleRows(reader);
   reader.end();
   const decoded = { request, pathsNest, epoch, command: isAligned ? aligned(command, reader) : command };
@@ -307,12 +332,11 @@ export function decodeWrite(payload: Uint8Array): {
   const write: Write =
     numbers === undefined ? readBody(reader, kind) : { kind: "insertRows", rows: readList(reader, 9, readWrittenRow) };
   reader.end();
-  if (write.kind === "insertPlain" && !isAligned) checkedInserts.set(payload, write);
   return { request, epoch, write: isAligned ? aligned(write, reader) : write, numbers };
 }
 
-function aligned<T extends Write>(write: T, reader: ByteReader): T {
-  if (write.kind !== "insertBlocks" && write.kind !== "insertRows")
+function aligned<T extends Write | Command>(write: T, reader: ByteReader): T {
+  if (write.kind !== "insertBlocks" && write.kind !== "insertRows" && write.kind !== "insertBatch")
     reader.fail("only inserts can have the aligned flag");
   return { ...write, isAligned: true };
 }
@@ -342,14 +366,20 @@ function readRequest(reader: ByteReader, flags: number): RequestId | undefined {
   return { session, sequence, acknowledged, retry: (flags & IS_RETRY) !== 0 };
 }
 
-function readBody(reader: ByteReader, kind: number): Command {
+function readBody(reader: ByteReader, kind: number): Command & Write {
   switch (kind) {
     case KIND_CODES.insertBlocks:
       return { kind: "insertBlocks", blocks: readList(reader, 12, readDeviceBlock) };
     case BLOCKS_WITH_MEANINGS:
       return { kind: "insertBlocks", blocks: readList(reader, 12, readBlockWithMeanings) };
-    case ROWS_AS_BLOCKS:
-      return { kind: "insertBlocks", blocks: decodePlainRows(reader.raw(reader.remaining)).map(unencodedBlockOf) };
+    case BATCH_AS_PLAIN_ROWS: {
+      const plainRows = decodePlainRows(reader.raw(reader.remaining));
+      return { kind: "insertBatch", batch: RowBuilder.batchOf(plainRows), plainRows };
+    }
+    case KIND_CODES.insertBatch:
+      return { kind: "insertBatch", batch: new RowBatchReader(reader).readReceived() };
+    case KIND_CODES.insertBatches:
+      return { kind: "insertBatches", inserts: readBatchInserts(reader, (batches) => batches.readReceived()) };
     case KIND_CODES.insertRows:
       return { kind: "insertRows", rows: readList(reader, 16, readRow) };
     case KIND_CODES.insertPlain:
@@ -400,8 +430,20 @@ function readList<T>(reader: ByteReader, minBytesEach: number, readItem: (reader
   return items;
 }
 
-function readPlainInserts(reader: ByteReader): PlainInsert[] {
-  const inserts: PlainInsert[] = [];
+function readBatchInserts<Device extends string | number>(
+  reader: ByteReader,
+  readBatch: (batches: RowBatchReader) => RowBatch<Device>,
+): BatchInsert<Device>[] {
+  const batches = new RowBatchReader(reader);
+  return readList(reader, REQUEST_BYTES, () => {
+    const flags = reader.u8();
+    const request = readRequest(reader, flags & ~IS_ALIGNED) ?? reader.fail("a shared insert without a request");
+    return { request, batch: readBatch(batches), isAligned: (flags & IS_ALIGNED) !== 0 };
+  });
+}
+
+function readPlainInserts(reader: ByteReader): InsertPlainCommand["inserts"] {
+  const inserts: InsertPlainCommand["inserts"][number][] = [];
   for (let left = reader.count(REQUEST_BYTES); left > 0; left--) {
     const request = readRequest(reader, reader.u8()) ?? reader.fail("a plain insert without a request");
     inserts.push({ request, rows: readPlainRows(reader, inserts.at(-1)?.rows.at(-1)) });

@@ -1,5 +1,6 @@
 import { pathTooLongError, splitSeries } from "@ringtide/common";
 import type { Write } from "../api.ts";
+import { insertedNames } from "./row-blocks.ts";
 
 /** Throws PATH_INVALID if a write names a longer path. A replica of an earlier release could not apply it. */
 export function checkPathLengths(write: Write, maxLength: number): void {
@@ -15,8 +16,9 @@ export function checkPathLengths(write: Write, maxLength: number): void {
   };
   switch (write.kind) {
     case "insertBlocks":
+    case "insertBatch":
     case "insertRows":
-      for (const { device, measurements } of write.kind === "insertRows" ? write.rows : write.blocks)
+      for (const { device, measurements } of insertedNames(write))
         for (const name of measurements) checkName(device, name);
       break;
     case "import":

@@ -1,110 +1,83 @@
 import {
   type BlockView,
-  batchOfRow,
   type Column,
+  columnFromValues,
   type DataType,
   type EncoderVersion,
   encodeBlock,
-  MAX_PLAIN_BYTES,
-  MAX_PLAIN_ROWS,
-  type PlainRow,
-  plainBytes,
-  type SeriesType,
+  type RowBatch,
+  type RowFormat,
   storedType,
+  timesFromBigints,
   typedAs,
 } from "@ringtide/tsfile";
-import type { DeviceBlock } from "../api.ts";
+import type { DeviceBlock, Write } from "../api.ts";
 
-/*
- * A single row with new series takes the normal write path, as a block. Encoding and validating that block would cost
- * much more than creating the series. So from cluster version 4 on, an insert of such blocks carries their rows instead.
- */
+/* The rules for inserts are written for blocks. A row of a batch follows them as if it were a block of one row. */
 
-/** Every node that knows these inserts can read the blocks of this encoder. */
-const ENCODER_VERSION: EncoderVersion = 2;
+export type BlockNames = Omit<DeviceBlock, "block">;
 
-export function blockOfRow(row: PlainRow, encoderVersion: EncoderVersion): DeviceBlock {
-  const block = encodeBlock(batchOfRow(row), encoderVersion);
-  return { device: row.device, measurements: row.layout.measurements, meanings: meaningsOf(row), block };
-}
-
-/** Like `blockOfRow`, but encodes the row only if something reads `block`. Requires the feature `rowsAsBlocks`. */
-export function unencodedBlockOf(row: PlainRow): DeviceBlock {
-  return new UnencodedBlock(row);
-}
-
-/** A class, because an object literal with a getter of its own is several times as slow to create. */
-class UnencodedBlock implements DeviceBlock {
-  /** A getter of the prototype would be lost when the block is copied with other names. */
-  static readonly #BLOCK: PropertyDescriptor = {
-    enumerable: true,
-    get(this: UnencodedBlock): Uint8Array {
-      this.#encoded ??= encodeBlock(batchOfRow(this.row), ENCODER_VERSION);
-      return this.#encoded;
-    },
-  };
-  declare readonly block: Uint8Array;
-  readonly device: string;
-  readonly measurements: readonly string[];
-  readonly meanings: DeviceBlock["meanings"];
-  readonly row: PlainRow;
-  #encoded: Uint8Array | undefined;
-
-  constructor(row: PlainRow) {
-    this.device = row.device;
-    this.measurements = row.layout.measurements;
-    this.meanings = meaningsOf(row);
-    this.row = row;
-    Object.defineProperty(this, "block", UnencodedBlock.#BLOCK);
-  }
-}
-
-function meaningsOf({ layout: { types } }: PlainRow): DeviceBlock["meanings"] {
-  return types.every((type) => storedType(type) === type) ? undefined : types.map((type) => typedAs(type).meaning);
-}
-
-/** Returns the rows of the blocks, if one list of plain rows can replace them all. */
-export function plainRowsOf(blocks: readonly DeviceBlock[]): readonly PlainRow[] | undefined {
-  const rows: PlainRow[] = [];
-  for (const { row, measurements } of blocks) {
-    // A block has other names than its row after aliases were resolved.
-    if (row === undefined || measurements !== row.layout.measurements) return undefined;
-    rows.push(row);
-  }
-  return rows.length > 0 && rows.length <= MAX_PLAIN_ROWS && plainBytes(rows) <= MAX_PLAIN_BYTES ? rows : undefined;
+/** Returns the device and measurements of each block or row of an insert, and nothing for other writes. */
+export function insertedNames(write: Write): readonly BlockNames[] {
+  if (write.kind === "insertBlocks") return write.blocks;
+  if (write.kind === "insertBatch") return write.batch.names();
+  return write.kind === "insertRows" ? write.rows : [];
 }
 
 /** What the rules for an insert need to know of a block. */
 export type BlockFacts = Pick<
   BlockView,
-  "rows" | "hasTimes" | "base" | "firstTime" | "lastTime" | "columnCount" | "decodedBytes" | "type" | "column"
+  "base" | "firstTime" | "lastTime" | "columnCount" | "decodedBytes" | "type" | "column"
 >;
 
 /** Describes the block of a row without encoding it. */
-export class RowFacts implements BlockFacts {
-  readonly rows = 1;
-  readonly hasTimes = true;
-  readonly base: bigint;
+export class RowFacts implements BlockNames, BlockFacts {
+  readonly device: string;
+  readonly measurements: readonly string[];
+  readonly meanings: DeviceBlock["meanings"];
   readonly firstTime = 0;
   readonly lastTime = 0;
   readonly columnCount: number;
   readonly decodedBytes: number;
-  readonly #row: PlainRow;
+  readonly #batch: RowBatch<string | number>;
+  readonly #row: number;
+  readonly #format: RowFormat;
   #columns: readonly Column[] | undefined;
 
-  constructor(row: PlainRow) {
+  constructor(batch: RowBatch<string | number>, row: number, device: string) {
+    this.#batch = batch;
     this.#row = row;
-    this.base = row.time;
-    this.columnCount = row.layout.types.length;
-    this.decodedBytes = row.end - row.start;
+    this.#format = batch.formats[row] as RowFormat;
+    const { measurements, types } = this.#format.layout;
+    this.device = device;
+    this.measurements = measurements;
+    const hasMeanings = types.some((type) => storedType(type) !== type);
+    this.meanings = hasMeanings ? types.map((type) => typedAs(type).meaning) : undefined;
+    this.columnCount = types.length;
+    this.decodedBytes = this.#format.sizeAt(batch.memory, batch.starts[row] as number);
+  }
+
+  get base(): bigint {
+    return this.#batch.timeAt(this.#row);
   }
 
   type(column: number): DataType {
-    return storedType(this.#row.layout.types[column] as SeriesType);
+    return this.#format.types[column] as DataType;
+  }
+
+  get columns(): readonly Column[] {
+    this.#columns ??= this.#batch.valuesAt(this.#row).map((value, i) => columnFromValues(this.type(i), [value]));
+    return this.#columns;
   }
 
   column(column: number): Column {
-    this.#columns ??= batchOfRow(this.#row).columns;
-    return this.#columns[column] as Column;
+    return this.columns[column] as Column;
   }
+}
+
+/** Encodes a row as a block, for nodes of earlier releases and for rows that use aliases. */
+export function blockOfRow(batch: RowBatch, row: number, encoderVersion: EncoderVersion): DeviceBlock {
+  const { device, measurements, meanings, base, columns } = new RowFacts(batch, row, batch.devices[row] as string);
+  const block = encodeBlock({ rows: 1, times: timesFromBigints([base]), columns }, encoderVersion);
+  return { device, measurements, meanings, block };
 }

@@ -4,19 +4,22 @@ import {
   type EncoderVersion,
   encodeBlock,
   openBlock,
-  type PackedValues,
-  type PlainRow,
-  packValues,
-  type SeriesType,
+  type RowBatch,
 } from "@ringtide/tsfile";
 import type { Device } from "../schema/schema.ts";
 import { type BlockSource, blockSource, type Source } from "../sources/source.ts";
 import { BufferedRows } from "./buffered-rows.ts";
-import { type Row, RowBuffers } from "./row-buffer.ts";
-import { type RowIds, rowIdsOf } from "./row-pages.ts";
+import { RowBuffers } from "./row-buffer.ts";
+import type { RowIds } from "./row-pages.ts";
 
 /** What a memtable needs to know of a device. */
 type WrittenDevice = Pick<Device, "id" | "slot" | "deletedAt">;
+
+/** The device and the series of each row of a batch. */
+export interface RowTargetList {
+  readonly devices: readonly WrittenDevice[];
+  readonly ids: readonly RowIds[];
+}
 
 /** The data of one device when its memtable is written to a file. */
 export interface SealedDevice {
@@ -78,39 +81,26 @@ export class Memtable {
     this.#push(buffer, blockSource(index, seriesIds, view, bytes));
   }
 
-  addRow(device: WrittenDevice, index: number, { time, series, values }: Row): void {
-    const types = series.map(({ type }) => type);
-    this.#add(device, index, time, types, rowIdsOf(series.map(({ id }) => id)), packValues(types, values));
-  }
-
-  /** Like `addRow`, but copies the values as bytes. */
-  addPlainRow(device: WrittenDevice, index: number, row: PlainRow, ids: RowIds): void {
-    this.#add(device, index, row.time, row.layout.types, ids, row);
-  }
-
-  #add(
-    device: WrittenDevice,
-    index: number,
-    time: bigint,
-    types: readonly SeriesType[],
-    ids: RowIds,
-    values: PackedValues,
-  ): void {
+  /** Copies the rows of a batch as they are, narrow or not. */
+  addRows(index: number, batch: RowBatch<string | number>, { devices, ids }: RowTargetList): void {
     const buffers = this.#buffers;
-    const buffer = buffers.open(device);
-    const row = buffers.prepare(time, types, ids, values);
-    this.#noteTime(time);
-    // A deletion applies to the buffered rows, but not to this one. It leaves them alone, as it may cover all devices.
-    if (device.deletedAt > buffers.indexOf(buffer) || !buffers.accepts(buffer, row)) this.#sealRows(buffer);
-    buffers.add(buffer, index, row);
-    if (buffers.isFull(buffer)) this.#sealRows(buffer);
+    for (let i = 0; i < devices.length; i++) {
+      const device = devices[i] as WrittenDevice;
+      const buffer = buffers.open(device);
+      const row = buffers.prepare(batch, i, ids[i] as RowIds);
+      // A deletion applies to the buffered rows, but not to this one. It leaves them alone, as it may cover all devices.
+      if (device.deletedAt > buffers.indexOf(buffer) || !buffers.accepts(buffer, row)) this.#sealRows(buffer);
+      buffers.add(buffer, index, row);
+      if (buffers.isFull(buffer)) this.#sealRows(buffer);
+    }
+    if (batch.rows > 0) this.#noteTime(batch.timeRange.from);
   }
 
   /** Yields all devices by slot and id. The memtable must be frozen. */
   *sealedDevices(): Generator<SealedDevice> {
     for (const some of this.#buffers.inFileOrder()) {
       const only = some.map(({ buffer, rows }) => (this.#blocks.has(buffer) ? undefined : rows));
-      const decoded = BufferedRows.decodeTogether(only);
+      const decoded = BufferedRows.decodeSmall(only);
       for (let i = 0; i < some.length; i++) {
         const { id, slot, buffer, rows } = some[i] as (typeof some)[number];
         const stored = this.#blocks.get(buffer) ?? NO_BLOCKS;

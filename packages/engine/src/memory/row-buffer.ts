@@ -1,32 +1,18 @@
 import {
-  type DataType,
+  type ColumnFormat,
+  DataType,
   ERA_SPAN,
   MAX_BLOCK_COLUMNS,
   MAX_INSERT_DECODED_BYTES,
-  type PackedValues,
-  type SeriesType,
-  type Value,
+  type RowBatch,
+  type RowFormat,
 } from "@ringtide/tsfile";
-import type { Wanted } from "../sources/source.ts";
 import { BufferedRows, MAX_BUFFERED_ROWS } from "./buffered-rows.ts";
-import { type RowFormat, RowFormats } from "./row-format.ts";
-import {
-  continuesRun,
-  formatNumberOf,
-  idAt,
-  type NewRow,
-  pageOf,
-  type RowIds,
-  RowPages,
-  seriesIdOf,
-  startOf,
-} from "./row-pages.ts";
+import { RowFormats } from "./row-formats.ts";
+import { formatOf, idAt, type NewRow, pageOf, type RowIds, RowPages, seriesIdOf, startOf } from "./row-pages.ts";
 
-/** One row: its series, each once, and a value for each. */
-export interface Row {
-  readonly time: bigint;
-  readonly series: readonly Wanted[];
-  readonly values: readonly Value[];
+interface WeighedRow extends NewRow {
+  readonly weight: number;
 }
 
 /** A device's buffer, and its rows if it has any. */
@@ -65,7 +51,10 @@ const LAST = 7;
 const NEWEST = 8;
 const LATEST = 9;
 const RUN = 10;
-const FIELDS = 11;
+/** The number of series in that run, and the id of the first one if they are consecutive, or else 0. */
+const RUN_WIDTH = 11;
+const RUN_ID = 12;
+const FIELDS = 13;
 
 /** Data files store a device id in 32 bits. */
 const ID_SPAN = 2 ** 32;
@@ -74,9 +63,6 @@ const TABLE_GROWTH = 1.25;
 /** Approximate memory of a map, and of an entry with its share of the unused capacity. */
 const MAP_BYTES = 192;
 const ENTRY_BYTES = 40;
-
-const timeCell = new BigInt64Array(1);
-const timeHalves = new Int32Array(timeCell.buffer);
 
 /**
  * Collects single rows until they are encoded as blocks. Each device has a buffer, with rows of one era in the order of
@@ -141,12 +127,19 @@ export class RowBuffers {
     this.#table[buffer + POINTS] = this.#get(buffer, POINTS) + points;
   }
 
-  prepare(time: bigint, types: readonly SeriesType[], ids: RowIds, values: PackedValues): NewRow {
-    // Arithmetic on the halves of the time creates no bigint.
-    timeCell[0] = time;
-    const upper = timeHalves[1] as number;
-    const offset = (upper & 0xfffff) * 2 ** 32 + ((timeHalves[0] as number) >>> 0);
-    return { era: upper >> 20, offset, format: this.#formats.of(types), ids, values };
+  prepare({ formats, starts, memory }: RowBatch<string | number>, row: number, ids: RowIds): WeighedRow {
+    const format = formats[row] as RowFormat;
+    const start = starts[row] as number;
+    return {
+      era: format.eraAt(memory, start),
+      offset: format.offsetAt(memory, start),
+      format,
+      formatNumber: this.#formats.numberOf(format),
+      ids,
+      memory,
+      start,
+      weight: ROW_WEIGHT + format.types.length * VALUE_WEIGHT + textUnitsOf(format, memory, start) * TEXT_UNIT_WEIGHT,
+    };
   }
 
   isFull(buffer: number): boolean {
@@ -157,13 +150,13 @@ export class RowBuffers {
    * False when the row needs an empty buffer: it is in another era, is too large, or would add too many columns or cells
    * (even empty ones) for a block.
    */
-  accepts(buffer: number, row: NewRow): boolean {
+  accepts(buffer: number, row: WeighedRow): boolean {
     const rows = this.#get(buffer, ROWS);
     if (rows === 0) return true;
-    if (row.era !== this.#get(buffer, ERA) || this.#get(buffer, WEIGHT) + weightOf(row) > MAX_WEIGHT) return false;
+    if (row.era !== this.#get(buffer, ERA) || this.#get(buffer, WEIGHT) + row.weight > MAX_WEIGHT) return false;
     const width = row.format.types.length;
-    const mixed = this.#mixed.get(buffer);
-    const known = mixed?.size ?? this.#runFormat(buffer).types.length;
+    const mixed = this.#mixed.size === 0 ? undefined : this.#mixed.get(buffer);
+    const known = mixed?.size ?? this.#get(buffer, RUN_WIDTH);
     if (fits(known + width, rows)) return true;
     if (mixed === undefined && this.#continuesRun(buffer, row)) return fits(known, rows);
     const ids = mixed ?? new Set(this.#runIds(buffer));
@@ -172,7 +165,7 @@ export class RowBuffers {
     return fits(columns, rows);
   }
 
-  add(buffer: number, index: number, row: NewRow): void {
+  add(buffer: number, index: number, row: WeighedRow): void {
     const table = this.#table;
     const rows = this.#get(buffer, ROWS);
     const isRunStart = rows === 0 || !this.#continuesRun(buffer, row);
@@ -184,12 +177,16 @@ export class RowBuffers {
       table[buffer + LAST] = row.offset;
       table[buffer + LATEST] = address;
     }
-    if (isRunStart) table[buffer + RUN] = address;
+    if (isRunStart) {
+      table[buffer + RUN] = address;
+      table[buffer + RUN_WIDTH] = row.format.types.length;
+      table[buffer + RUN_ID] = typeof row.ids === "number" ? row.ids : 0;
+    }
     table[buffer + NEWEST] = address;
     table[buffer + ERA] = row.era;
     table[buffer + INDEX] = index;
     table[buffer + ROWS] = rows + 1;
-    table[buffer + WEIGHT] = this.#get(buffer, WEIGHT) + weightOf(row) + (isMixing ? RUN_WEIGHT : 0);
+    table[buffer + WEIGHT] = this.#get(buffer, WEIGHT) + row.weight + (isMixing ? RUN_WEIGHT : 0);
     this.countPoints(buffer, row.format.types.length);
   }
 
@@ -206,15 +203,21 @@ export class RowBuffers {
     this.#mixedSeries += mixed.size - before;
   }
 
-  #continuesRun(buffer: number, row: NewRow): boolean {
+  /** A series never changes its type, so the ids decide. How narrow the values are does not matter. */
+  #continuesRun(buffer: number, { format, ids }: NewRow): boolean {
+    const width = format.types.length;
+    if (width !== this.#get(buffer, RUN_WIDTH)) return false;
+    if (ids !== 0 && ids === this.#get(buffer, RUN_ID)) return true;
     const run = this.#get(buffer, RUN);
-    return continuesRun(pageOf(this.#pages.list, run), startOf(run), row);
+    const page = pageOf(this.#pages.list, run);
+    for (let i = 0; i < width; i++) if (seriesIdOf(page, startOf(run), i) !== idAt(ids, i)) return false;
+    return true;
   }
 
-  /** The format of the newest run. */
+  /** The format of the first row of the newest run. */
   #runFormat(buffer: number): RowFormat {
     const run = this.#get(buffer, RUN);
-    return this.#formats.list[formatNumberOf(pageOf(this.#pages.list, run), startOf(run))] as RowFormat;
+    return formatOf(this.#formats.list, pageOf(this.#pages.list, run), startOf(run));
   }
 
   /** The series of the newest run. */
@@ -246,7 +249,7 @@ export class RowBuffers {
       formats: this.#formats.list,
       newest: this.#get(buffer, NEWEST),
       latest: this.#get(buffer, LATEST),
-      onlyFormat: mixed === undefined ? format : undefined,
+      typesKey: mixed === undefined ? format.typesKey : undefined,
       columnBytes: Math.max(rows * VALUE_WEIGHT, this.#get(buffer, WEIGHT) / types.length),
     });
   }
@@ -294,6 +297,21 @@ function fits(columns: number, rows: number): boolean {
   return columns <= MAX_BLOCK_COLUMNS && columns * (rows + 1) <= MAX_CELLS;
 }
 
-function weightOf({ format, values }: NewRow): number {
-  return ROW_WEIGHT + format.types.length * VALUE_WEIGHT + values.textUnits * TEXT_UNIT_WEIGHT;
+/** The length that the texts of a row have as JavaScript strings. A BLOB is "0x" and two digits for each byte. */
+function textUnitsOf({ texts }: RowFormat, memory: DataView, row: number): number {
+  let units = 0;
+  for (let i = 0, textBytes = 0; i < texts.length; i++) {
+    const { type, position, width } = texts[i] as ColumnFormat;
+    const from = row + position + textBytes + width;
+    const length = memory.getUint32(from - width, true);
+    textBytes += length;
+    if (type === DataType.BLOB) units += 2 + 2 * length;
+    else
+      for (let at = from; at < from + length; at++) {
+        const byte = memory.getUint8(at);
+        // Each byte that begins a character counts, and a character of four bytes is a surrogate pair.
+        if ((byte & 0xc0) !== 0x80) units += byte < 0xf0 ? 1 : 2;
+      }
+  }
+  return units;
 }

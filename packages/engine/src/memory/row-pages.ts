@@ -1,20 +1,20 @@
 import { copyRange } from "@ringtide/common";
-import type { PackedValues } from "@ringtide/tsfile";
-import type { RowFormat } from "./row-format.ts";
+import type { ColumnFormat, RowFormat } from "@ringtide/tsfile";
 
 /*
  * The buffered rows of all devices lie in shared pages, in the order of arrival. A row is:
- *   u32 page and u16 position of the device's previous row, u64 time offset (52 bits) and flags, [series], body.
- * A run is a sequence of a device's rows with the same series. Only its first row names them: u32 format, then the u32
- * id of the first column if the ids are consecutive, or else of every column. row-format.ts describes the body.
- * So a row of ten doubles takes 94 bytes.
+ *   [series], u32 page and u16 position of the device's previous row, u32 format number and flags, [text table], body.
+ * Its address is that of the link. The body has the time and the values, copied from the row's batch.
+ * A run is a sequence of a device's rows with the same series. Only its first row names them, last column first: the u32
+ * id of the first column if the ids are consecutive, or else of every column.
+ * The text table has a u32 for each TEXT or BLOB: the total length of the texts up to and including that one.
+ * So a row of ten doubles takes 98 bytes at full width, and about 22 if it has small decimals.
  */
-const TIME_AT = 6;
-const FLAGS_AT = 10;
-const HEAD_BYTES = 14;
-const TIME_MASK = 0xfffff;
-const STARTS_RUN = 1 << 20;
-const LISTS_IDS = 1 << 21;
+const FORMAT_AT = 6;
+const HEAD_BYTES = 10;
+const STARTS_RUN = 1;
+const LISTS_IDS = 2;
+const FLAG_BITS = 2;
 
 /** A row's address is the number of its page times this, plus its position. A larger row has its own page. */
 const PAGE_BYTES = 64 * 1024;
@@ -23,7 +23,6 @@ const MIN_PAGE_BYTES = 512;
 const GROWTH = 1 / 4;
 /** Approximate memory of a page's objects. */
 const PAGE_OVERHEAD_BYTES = 256;
-const TWO_32 = 2 ** 32;
 
 /** The series of a row: the id of the first column if the ids are consecutive, or else the id of each. */
 export type RowIds = number | readonly number[];
@@ -40,11 +39,14 @@ export function idAt(ids: RowIds, column: number): number {
 /** A row that is about to be stored. */
 export interface NewRow {
   /** The start of its era, divided by the length of an era. */
-  readonly era: number;
-  readonly offset: number;
-  readonly format: RowFormat;
-  readonly ids: RowIds;
-  readonly values: PackedValues;
+  era: number;
+  offset: number;
+  format: RowFormat;
+  formatNumber: number;
+  ids: RowIds;
+  /** Its body is at `start` in `memory`. */
+  memory: DataView;
+  start: number;
 }
 
 /** The pages by number. */
@@ -69,41 +71,32 @@ export function previousOf(page: DataView, at: number): number {
   return page.getUint32(at, true) * PAGE_BYTES + page.getUint16(at + 4, true);
 }
 
-export function offsetOf(page: DataView, at: number): number {
-  return (page.getInt32(at + FLAGS_AT, true) & TIME_MASK) * TWO_32 + page.getUint32(at + TIME_AT, true);
-}
-
 export function startsRun(page: DataView, at: number): boolean {
-  return (page.getInt32(at + FLAGS_AT, true) & STARTS_RUN) !== 0;
+  return (page.getUint8(at + FORMAT_AT) & STARTS_RUN) !== 0;
 }
 
-/** The position of the body. `columns` is the number of the row's values. */
-export function bodyOf(page: DataView, at: number, columns: number): number {
-  const flags = page.getInt32(at + FLAGS_AT, true);
-  return at + HEAD_BYTES + ((flags & STARTS_RUN) === 0 ? 0 : 4 + 4 * ((flags & LISTS_IDS) === 0 ? 1 : columns));
+export function formatOf(formats: readonly RowFormat[], page: DataView, at: number): RowFormat {
+  return formats[page.getUint32(at + FORMAT_AT, true) >>> FLAG_BITS] as RowFormat;
 }
 
-/** The row must start a run. */
-export function formatNumberOf(page: DataView, at: number): number {
-  return page.getUint32(at + HEAD_BYTES, true);
+export function bodyOf(at: number, format: RowFormat): number {
+  return at + HEAD_BYTES + 4 * format.texts.length;
+}
+
+/** The position of a value in the page. */
+export function positionOf(page: DataView, at: number, format: RowFormat, column: ColumnFormat): number {
+  const { position, textsBefore } = column;
+  const textBytes = textsBefore === 0 ? 0 : page.getUint32(at + HEAD_BYTES + 4 * textsBefore - 4, true);
+  return bodyOf(at, format) + position + textBytes;
 }
 
 /** The row must start a run. */
 export function seriesIdOf(page: DataView, at: number, column: number): number {
-  const idsAt = at + HEAD_BYTES + 4;
-  return listsIds(page, at) ? page.getUint32(idsAt + 4 * column, true) : page.getUint32(idsAt, true) + column;
+  return listsIds(page, at) ? page.getUint32(at - 4 - 4 * column, true) : page.getUint32(at - 4, true) + column;
 }
 
 export function listsIds(page: DataView, at: number): boolean {
-  return (page.getInt32(at + FLAGS_AT, true) & LISTS_IDS) !== 0;
-}
-
-/** True if `row` has the series of the run that starts at `at`. */
-export function continuesRun(page: DataView, at: number, { format, ids }: NewRow): boolean {
-  if (formatNumberOf(page, at) !== format.number) return false;
-  if (typeof ids === "number" && !listsIds(page, at)) return seriesIdOf(page, at, 0) === ids;
-  for (let i = 0; i < format.types.length; i++) if (seriesIdOf(page, at, i) !== idAt(ids, i)) return false;
-  return true;
+  return (page.getUint8(at + FORMAT_AT) & LISTS_IDS) !== 0;
 }
 
 /**
@@ -132,30 +125,33 @@ export class RowPages {
   }
 
   /** Stores a row after the one at `previous`, and returns its address. */
-  append(previous: number, { offset, format, ids, values }: NewRow, isRunStart: boolean): number {
-    const idCount = typeof ids === "number" ? 1 : ids.length;
-    const headBytes = isRunStart ? HEAD_BYTES + 4 + 4 * idCount : HEAD_BYTES;
-    const address = this.#allocate(headBytes + format.tableBytes + values.end - values.start);
+  append(previous: number, { format, formatNumber, ids, memory, start }: NewRow, isRunStart: boolean): number {
+    const isListed = typeof ids !== "number";
+    const idBytes = isRunStart ? 4 * (isListed ? ids.length : 1) : 0;
+    const bodyBytes = format.sizeAt(memory, start);
+    const address = this.#allocate(idBytes + bodyOf(0, format) + bodyBytes) + idBytes;
     const page = pageOf(this.#pages, address);
     const at = startOf(address);
-    const flags = isRunStart ? STARTS_RUN | (typeof ids === "number" ? 0 : LISTS_IDS) : 0;
+    const flags = isRunStart ? STARTS_RUN | (isListed ? LISTS_IDS : 0) : 0;
+    for (let i = 0; 4 * i < idBytes; i++) page.setUint32(at - 4 - 4 * i, idAt(ids, i), true);
     link(page, at, previous);
-    page.setUint32(at + TIME_AT, offset >>> 0, true);
-    page.setInt32(at + FLAGS_AT, (offset / TWO_32) | flags, true);
-    if (isRunStart) {
-      page.setUint32(at + HEAD_BYTES, format.number, true);
-      for (let i = 0; i < idCount; i++) page.setUint32(at + HEAD_BYTES + 4 + 4 * i, idAt(ids, i), true);
+    page.setUint32(at + FORMAT_AT, (formatNumber << FLAG_BITS) | flags, true);
+    for (let i = 0, textBytes = 0; i < format.texts.length; i++) {
+      textBytes += memory.getUint32(start + (format.texts[i] as ColumnFormat).position + textBytes, true);
+      page.setUint32(at + HEAD_BYTES + 4 * i, textBytes, true);
     }
-    copyRange(values.memory, values.start, values.end, page, at + headBytes + format.tableBytes);
-    if (format.tableBytes > 0) format.writeTable(page, at + headBytes);
+    copyRange(memory, start, start + bodyBytes, page, bodyOf(at, format));
     return address;
   }
 
-  /** Like `append`, for the row in the bytes [start, end) of another page. */
-  appendCopy(previous: number, source: DataView, start: number, end: number): number {
-    const address = this.#allocate(end - start);
+  /** Like `append`, for the row at `at` of another page. */
+  appendCopy(previous: number, source: DataView, at: number, format: RowFormat): number {
+    const idBytes = startsRun(source, at) ? 4 * (listsIds(source, at) ? format.columns.length : 1) : 0;
+    const body = bodyOf(at, format);
+    const end = body + format.sizeAt(source, body);
+    const address = this.#allocate(idBytes + end - at) + idBytes;
     const page = pageOf(this.#pages, address);
-    copyRange(source, start, end, page, startOf(address));
+    copyRange(source, at - idBytes, end, page, startOf(address) - idBytes);
     link(page, startOf(address), previous);
     return address;
   }

@@ -10,7 +10,7 @@ import { nameBytes } from "./name-sizes.ts";
 const NO_ROW_LAYOUT = 0;
 
 /** Approximate memory of a device without its path's characters, of a listed id, and of properties. */
-const DEVICE_BYTES = 250;
+const DEVICE_BYTES = 280;
 const ID_BYTES = 12;
 const PROPERTIES_BYTES = 32;
 const ALIAS_BYTES = 120;
@@ -49,8 +49,6 @@ export class Device implements DeviceFacts {
   rowIds: number | readonly number[] = 0;
   /** The number of that row's layout; see `RowTargets`. */
   rowLayout = NO_ROW_LAYOUT;
-  /** The device whose unencoded row last followed one of this device. It is only a guess for `RowTargets`. */
-  nextWritten: Device | undefined = undefined;
   /** The log position of its last deletion since the replica was opened, or 0. */
   deletedAt = 0;
   /** True if its record has changed since the last FLUSH. */
@@ -211,7 +209,6 @@ export class Device implements DeviceFacts {
     this.#properties = undefined;
     this.rowIds = 0;
     this.rowLayout = NO_ROW_LAYOUT;
-    this.nextWritten = undefined;
   }
 }
 

@@ -4,46 +4,38 @@ import type { Device } from "./device.ts";
 /** Caches the series of each device's last unencoded row. The next row usually has the same: one lookup suffices. */
 export class RowTargets {
   readonly #devices: ReadonlyMap<string, Device>;
+  readonly #devicesById: ReadonlyMap<number, Device>;
   /** Devices refer to layouts by number, from 1 up, so that they do not keep them in memory. */
   readonly #numbers = new WeakMap<RowLayout, number>();
   #count = 0;
   #lastLayout: RowLayout | undefined;
   #lastNumber = 0;
-  #previous: Device | undefined;
 
-  constructor(devices: ReadonlyMap<string, Device>) {
+  constructor(devices: ReadonlyMap<string, Device>, devicesById: ReadonlyMap<number, Device>) {
     this.#devices = devices;
+    this.#devicesById = devicesById;
   }
 
-  /**
-   * Returns the device, with the ids of the layout's series in `rowIds` until the next call. Returns undefined unless
-   * all series of the layout exist with matching types.
-   */
-  find(path: string, layout: RowLayout): Device | undefined {
-    const device = this.#deviceAt(path);
-    if (device === undefined) return undefined;
+  /** Finds a device by its path or id. */
+  device(name: string | number): Device | undefined {
+    return typeof name === "number" ? this.#devicesById.get(name) : this.#devices.get(name);
+  }
+
+  /** Returns the ids of the layout's series, or undefined unless all of them exist with matching types. */
+  idsOf(device: Device, layout: RowLayout): Device["rowIds"] | undefined {
     const number = layout === this.#lastLayout ? this.#lastNumber : this.#numberOf(layout);
-    if (device.rowLayout === number) return device;
+    if (device.rowLayout === number) return device.rowIds;
     const ids = idsOf(device, layout);
     if (ids === undefined) return undefined;
     device.rowIds = ids;
     device.rowLayout = number;
-    return device;
+    return ids;
   }
 
-  /**
-   * A fleet sends its rows in much the same order each time. Following that order reads memory sequentially, whereas a
-   * lookup in a large map misses the CPU's caches several times.
-   */
-  #deviceAt(path: string): Device | undefined {
-    const previous = this.#previous;
-    let device = previous?.nextWritten;
-    if (device === undefined || device.isGone || device.path !== path) {
-      device = this.#devices.get(path);
-      if (previous?.isGone === false && device !== previous) previous.nextWritten = device;
-    }
-    this.#previous = device;
-    return device;
+  /** Returns the id of the device if all series of the layout exist with matching types. */
+  deviceIdOf(path: string, layout: RowLayout): number | undefined {
+    const device = this.#devices.get(path);
+    return device !== undefined && this.idsOf(device, layout) !== undefined ? device.id : undefined;
   }
 
   #numberOf(layout: RowLayout): number {

@@ -23,7 +23,8 @@ const MAX_SORTED = 50_000;
 export class Schema implements OwnSchema {
   readonly #strategy: SlotStrategy;
   readonly #devices = new Map<string, Device>();
-  readonly rowTargets = new RowTargets(this.#devices);
+  readonly #devicesById = new Map<number, Device>();
+  readonly rowTargets = new RowTargets(this.#devices, this.#devicesById);
   readonly #order = new DeviceOrder();
   readonly #layouts = new Layouts();
   readonly #pairs = new SharedPairs();
@@ -163,6 +164,7 @@ export class Schema implements OwnSchema {
   #newDevice(id: number, path: string, isAligned: boolean): Device {
     const device = new Device(id, path, slotOf(path, this.#strategy), isAligned);
     this.#devices.set(path, device);
+    this.#devicesById.set(id, device);
     this.#order.add(device);
     return device;
   }
@@ -216,6 +218,7 @@ export class Schema implements OwnSchema {
     this.#versions.changed();
     if (!device.isGone) return;
     this.#devices.delete(device.path);
+    this.#devicesById.delete(device.id);
     this.#order.removed();
   }
 

@@ -66,7 +66,9 @@ export class Model {
         this.apply({ kind: "deleteSeries", patterns: [command.storageGroup] });
         break;
       case "insertPlain":
-        throw new Error("plain rows are compared with blocks, in plain-inserts.long.test.ts");
+      case "insertBatch":
+      case "insertBatches":
+        throw new Error("row batches are compared with blocks, in shared-entries.long.test.ts");
       case "import":
         throw new Error("imports are compared with the group that they come from");
       case "replaceFile":

@@ -5,8 +5,16 @@ import {
   eraOf,
   sortBatchByTime,
   timesFromBigints,
+  type Value,
 } from "@ringtide/tsfile";
-import type { Row } from "../../src/memory/row-buffer.ts";
+import type { Wanted } from "../../src/sources/source.ts";
+
+/** One row: its series, each once, and a value for each. */
+export interface Row {
+  readonly time: bigint;
+  readonly series: readonly Wanted[];
+  readonly values: readonly Value[];
+}
 
 export interface CutBlock {
   readonly index: number;

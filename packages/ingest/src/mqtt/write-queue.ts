@@ -137,9 +137,12 @@ export class WriteQueue {
       if (this.#senders.size === 0) unused(this);
       return;
     }
-    const isReady = this.#awaited.size === 0 || this.#isFull;
+    const { cluster } = this.caller.node;
+    const isDelayed = host.config.commitDelayMs > 0;
+    const isReady = this.#isFull || (this.#awaited.size === 0 && !isDelayed);
     if (this.#state === "gathering" && !isReady) return;
-    const waitMs = isReady ? 0 : this.#startedMs + GATHER_MS - host.clock.monotonicMs();
+    const gatherMs = isDelayed ? cluster.data.commitDelayMs : this.#startedMs + GATHER_MS - host.clock.monotonicMs();
+    const waitMs = isReady ? 0 : gatherMs;
     this.#timer?.cancel();
     this.#state = waitMs > 0 ? "gathering" : "starting";
     if (waitMs > 0) this.#timer = host.clock.setTimer(waitMs, () => void this.#writeNext());

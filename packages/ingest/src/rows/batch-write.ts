@@ -6,6 +6,7 @@ import {
   type Config,
   hasCode,
   isTransient,
+  knows,
   maxPathLengthOf,
   Pacer,
   pathTooLongError,
@@ -27,19 +28,21 @@ import {
   encodeBlock,
   MAX_PLAIN_BYTES,
   MAX_PLAIN_ROWS,
-  type PlainRow,
-  plainBytes,
+  RowBuilder,
   type SeriesType,
   seriesTypeNamed,
   seriesTypeOf,
   storedType,
   tabletBatches,
 } from "@ringtide/tsfile";
-import { DeviceValues, halvesOf, type Reason, type Refusal } from "./device-values.ts";
+import { DeviceValues, halvesOf, MAX_BATCH_ROWS, needsBlock, type Reason, type Refusal } from "./device-values.ts";
 import type { EventCounts } from "./event-counts.ts";
-import type { RowBatch } from "./row-batch.ts";
+import type { Layout, RowBatch } from "./row-batch.ts";
 
-/** The types of a device's series that leaders have reported, for groups without a replica on this node. */
+/**
+ * Marks a device whose values were converted or refused, so that its next rows are not sent as they are. `types` has
+ * what leaders have reported of its series, for groups without a replica on this node.
+ */
 export interface LearnedTypes {
   readonly types: Map<string, SeriesType>;
   readonly untilMs: number;
@@ -60,8 +63,6 @@ interface BatchWriteParts extends SharedWrite {
   readonly adjustments: EventCounts<Adjustment>;
 }
 
-/** A device with up to this many rows is sent unencoded. Blocks this small would be split into rows anyway. */
-const FEW_ROWS = 8;
 /** A learned type is dropped after this time, because the series may have been deleted. */
 const LEARNED_MS = 60_000;
 /** An attempt learns the type conflicts of one group. This bounds the attempts if types keep changing. */
@@ -71,11 +72,6 @@ const MAX_TYPE_ROUNDS = 256;
 interface Part {
   readonly devices: DeviceValues[];
   readonly what: Encoded;
-}
-
-interface PlainPart extends Part {
-  readonly what: { readonly kind: "plain"; readonly rows: PlainRow[] };
-  bytes: number;
 }
 
 /**
@@ -100,29 +96,85 @@ export class BatchWrite {
   }
 
   async run(): Promise<BatchOutcome> {
-    const devices = this.#byDevice();
-    this.#checkPaths(devices);
-    await this.#checkPrivileges(devices);
-    await this.#createStorageGroups(devices);
-    await this.#write(devices, 0);
+    const special = this.#specialDevices();
+    const { devices } = this.#batch;
+    if (special.size === 0) await this.#writeUnchanged(undefined);
+    else {
+      const { usual = [], other = [] } = Object.groupBy(devices.keys(), (row) =>
+        special.has(devices[row] as string) ? "other" : "usual",
+      );
+      await allEnded([this.#writeUnchanged(usual), this.#writeByDevice(other)]);
+    }
     const refusals = this.#refusals.sort((a, b) => a.origin - b.origin);
     return { rows: this.#rows, points: this.#points, refusals, expired: this.#expired };
   }
 
-  #byDevice(): readonly DeviceValues[] {
+  /** Returns the devices that become tablets, or whose values probably do not have the types of their series. */
+  #specialDevices(): ReadonlySet<string> {
+    const batch = this.#batch;
+    const hasLearned = this.#parts.learned.usedBytes > 0;
+    const counts = new Map<string, number>();
+    const special = new Set<string>();
+    batch.devices.forEach((device, row) => {
+      const count = (counts.get(device) ?? 0) + 1;
+      counts.set(device, count);
+      if (count > MAX_BATCH_ROWS || needsBlock(batch, row) || (hasLearned && this.#learnedOf(device) !== undefined))
+        special.add(device);
+    });
+    return special;
+  }
+
+  #learnedOf(device: string): LearnedTypes | undefined {
+    const { host, learned } = this.#parts;
+    const entry = learned.get(device);
+    if (entry === undefined || entry.untilMs > host.clock.monotonicMs()) return entry;
+    learned.delete(device);
+    return undefined;
+  }
+
+  /**
+   * The usual case: sends these rows, or all, as they were parsed, without an object for each device. If anything is
+   * wrong with them, writes them by device instead.
+   */
+  async #writeUnchanged(rows: readonly number[] | undefined): Promise<void> {
+    if (rows?.length === 0) return;
+    const { host, caller } = this.#parts;
+    const { sessions, cluster } = caller.node;
+    const batch = this.#batch.finish(rows);
+    const isUsual =
+      knows(cluster.metaState, "rowBatches") &&
+      batch.timeRange.to <= LAST_TICKS[host.config.timestampPrecision] &&
+      batch.coversDevices((path) => sessions.mayInsert(caller.principal, path)) &&
+      batch.coversDevices((path) => cluster.metaState.storageGroupOf(path) !== undefined);
+    // `#writeByDevice` finds the values that caused a lasting error, and reports them.
+    const error = isUsual ? await this.#insert({ kind: "batch", batch }).catch(lasting) : undefined;
+    if (!isUsual || error !== undefined) return this.#writeByDevice(rows ?? this.#batch.devices.keys());
+    for (const { columns } of batch.formats) this.#points += columns.length;
+  }
+
+  async #writeByDevice(rows: Iterable<number>): Promise<void> {
+    const devices = this.#byDevice(rows);
+    this.#checkPaths(devices);
+    await this.#checkPrivileges(devices);
+    await this.#createStorageGroups(devices);
+    await this.#write(devices, 0);
+  }
+
+  #byDevice(rows: Iterable<number>): readonly DeviceValues[] {
     const batch = this.#batch;
     const { config } = this.#parts.host;
     const devices = new Map<string, DeviceValues>();
-    batch.devices.forEach((device, row) => {
+    for (const row of rows) {
+      const device = batch.devices[row] as string;
       const problem = timeProblem(batch, row, config);
       if (problem !== undefined) {
         this.#refusals.push({ origin: batch.origins[row] as number, ...problem });
-        return;
+        continue;
       }
       const values = devices.get(device) ?? new DeviceValues(batch, device);
       if (values.rows.length === 0) devices.set(device, values);
       values.add(row);
-    });
+    }
     return Array.from(devices.values());
   }
 
@@ -169,79 +221,84 @@ export class BatchWrite {
     await allEnded(parts.map((part) => this.#send(part, round)));
   }
 
-  /** Sorts the devices into inserts. One new series or one block would take a whole insert off the fast path. */
+  /** Sorts the devices into one insert of tablets and several row batches. */
   async #encode(devices: readonly DeviceValues[]): Promise<readonly Part[]> {
     const { host, caller } = this.#parts;
-    const maxBytes = Math.min(MAX_PLAIN_BYTES / 2, host.config.raftLogBufferSize / 8);
     const blocks: DeviceBlock[] = [];
-    const encoded: Part = { devices: [], what: { kind: "blocks", blocks } };
-    const parts = [encoded];
-    /** The last plain insert of devices with all their series, and that of devices with new ones. */
-    const open = new Map<boolean, PlainPart>();
+    const tablets: Part = { devices: [], what: { kind: "blocks", blocks } };
+    const parts = [tablets];
+    // Nodes of release 0.4.0 take no more than this without blocks.
+    const maxBytes = Math.min(MAX_PLAIN_BYTES / 2, host.config.raftLogBufferSize / 8);
+    const builder = new RowBuilder();
+    let open: DeviceValues[] = [];
+    let openBytes = 0;
+    const close = (): void => {
+      parts.push({ devices: open, what: { kind: "batch", batch: builder.finish() } });
+      builder.clear();
+      open = [];
+      openBytes = 0;
+    };
     for (const [i, values] of devices.entries()) {
-      const isKnown = this.#settle(values);
-      const plain = values.rows.length <= FEW_ROWS ? values.asPlainRows() : undefined;
-      if (plain === undefined) {
+      this.#settle(values);
+      if (values.needsTablets) {
         for (const { device, measurements, times, columns } of values.asTablets())
           for (const tablet of tabletBatches(times, columns)) {
-            blocks.push({
-              device,
-              measurements,
-              block: encodeBlock(tablet, caller.node.cluster.metaState.encoderVersion),
-            });
+            const block = encodeBlock(tablet, caller.node.cluster.metaState.encoderVersion);
+            blocks.push({ device, measurements, block });
             if (this.#pacer.isDue) await this.#pacer.pace();
           }
-        encoded.devices.push(values);
+        tablets.devices.push(values);
         continue;
       }
-      const ownBytes = plainBytes(plain);
-      let part = open.get(isKnown);
-      if (
-        part === undefined ||
-        part.bytes + ownBytes > maxBytes ||
-        part.what.rows.length + plain.length > MAX_PLAIN_ROWS
-      ) {
-        part = { devices: [], what: { kind: "plain", rows: [] }, bytes: 0 };
-        open.set(isKnown, part);
-        parts.push(part);
-      }
-      part.devices.push(values);
-      for (const row of plain) part.what.rows.push(row);
-      part.bytes += ownBytes;
+      const ownBytes = values.rows.reduce((bytes, row) => bytes + plainBytesOf(this.#batch, row), 0);
+      if (open.length > 0 && (openBytes + ownBytes > maxBytes || builder.rows + values.rows.length > MAX_PLAIN_ROWS))
+        close();
+      values.addTo(builder);
+      open.push(values);
+      openBytes += ownBytes;
       if (i % 64 === 63 && this.#pacer.isDue) await this.#pacer.pace();
     }
+    close();
     return parts;
   }
 
-  /** Chooses a device's types. Returns false if it is known to need new series. */
-  #settle(values: DeviceValues): boolean {
-    const { host, caller, learned } = this.#parts;
+  /** Chooses a device's types. */
+  #settle(values: DeviceValues): void {
     const { device } = values;
-    const schema = caller.node.cluster.data.localSchemaOf(device);
-    if (schema !== undefined && values.settleIfExact(schema.rowTargets)) return true;
-    const entry = learned.get(device);
-    const types = entry !== undefined && entry.untilMs > host.clock.monotonicMs() ? entry.types : undefined;
+    const schema = this.#parts.caller.node.cluster.data.localSchemaOf(device);
+    const types = this.#learnedOf(device)?.types;
     const typeOf = (name: string): SeriesType | undefined => {
       const series = schema?.find(device, name);
       return series === undefined ? types?.get(name) : seriesTypeOf(series);
     };
-    const isTrusted = this.#trustsReplicas && types === undefined;
-    return values.settle({ typeOf, isTrusted }) || schema === undefined;
+    values.settle({ typeOf, isTrusted: this.#trustsReplicas && (types?.size ?? 0) === 0 });
+  }
+
+  async #insert(what: Encoded): Promise<undefined> {
+    const { caller, session, nextRequest } = this.#parts;
+    if ((what.kind === "batch" ? what.batch.rows : what.blocks.length) === 0) return;
+    // MQTT holds its messages for `commit_delay_ms` itself.
+    const sent = what.kind === "batch" && this.#batch.messages !== undefined ? { ...what, hasWaited: true } : what;
+    const { affected, expired } = await caller.node.sessions.insertNumbered(session, nextRequest(), sent);
+    this.#rows += affected;
+    this.#expired = addExpired(this.#expired, expired);
   }
 
   async #send({ devices, what }: Part, round: number): Promise<void> {
-    const { caller, session, nextRequest } = this.#parts;
-    try {
-      if ((what.kind === "plain" ? what.rows : what.blocks).length > 0) {
-        const { affected, expired } = await caller.node.sessions.insertNumbered(session, nextRequest(), what);
-        this.#rows += affected;
-        this.#expired = addExpired(this.#expired, expired);
-      }
-    } catch (error) {
-      return this.#recover(devices, lasting(error), round);
-    }
-    for (const values of devices)
+    const error = await this.#insert(what).catch(lasting);
+    if (error !== undefined) return this.#recover(devices, error, round);
+    for (const values of devices) {
       this.#points += values.tally((refusal) => this.#refusals.push(refusal), this.#parts.adjustments);
+      if (values.hasVerdicts && this.#learnedOf(values.device) === undefined) this.#remember(values.device);
+    }
+  }
+
+  /** Marks a device, and records the type of one of its series. */
+  #remember(device: string, series?: { readonly measurement: string; readonly type: SeriesType }): void {
+    const { host, learned } = this.#parts;
+    const entry = this.#learnedOf(device) ?? { types: new Map(), untilMs: host.clock.monotonicMs() + LEARNED_MS };
+    if (series !== undefined) entry.types.set(series.measurement, series.type);
+    learned.put(device, entry, 256 + entry.types.size * (64 + 2 * (series?.measurement.length ?? 0)));
   }
 
   /** Finds the values that caused an error, and writes the others. */
@@ -269,9 +326,8 @@ export class BatchWrite {
 
   /** Records the types that an error reports. Returns true if one was new. */
   #learn(devices: readonly DeviceValues[], error: RingtideError): boolean {
-    const { host, caller, learned } = this.#parts;
+    const { caller } = this.#parts;
     const byDevice = new Map(devices.map((values) => [values.device, values]));
-    const nowMs = host.clock.monotonicMs();
     let isNew = false;
     for (const { path, want } of refusedSeries(error)) {
       if (want === undefined) continue;
@@ -281,11 +337,7 @@ export class BatchWrite {
       if (caller.node.cluster.data.localSchemaOf(device)?.find(device, measurement) !== undefined) continue;
       // Any MQTT value fits a text series, so the learned type would recreate a series that was deleted for that type.
       if (this.#batch.messages !== undefined && storedType(type) === DataType.TEXT) continue;
-      const known = learned.get(device);
-      const entry =
-        known !== undefined && known.untilMs > nowMs ? known : { types: new Map(), untilMs: nowMs + LEARNED_MS };
-      entry.types.set(measurement, type);
-      learned.put(device, entry, 256 + entry.types.size * (64 + 2 * measurement.length));
+      this.#remember(device, { measurement, type });
     }
     return isNew;
   }
@@ -339,6 +391,12 @@ export class BatchWrite {
     }
     return isNew ? [devices] : undefined;
   }
+}
+
+/** An upper bound for the size of a row in the format of clients, which takes three bytes for a character. */
+function plainBytesOf(batch: RowBatch, row: number): number {
+  const { bytes, types } = batch.layouts[row] as Layout;
+  return 16 + 3 * ((batch.devices[row] as string).length + batch.textBytesOf(row)) + bytes.length + 8 * types.length;
 }
 
 export function timeProblem(batch: RowBatch, row: number, config: Config): Reason | undefined {

@@ -1,16 +1,13 @@
 import type { ErrorCode } from "@ringtide/common";
-import type { OwnSchema } from "@ringtide/engine";
 import type { Adjustment, DeviceRows } from "@ringtide/session";
 import {
+  anyLayoutOf,
   type Column,
   columnFromValues,
   DataType,
-  layoutOf,
+  isSendable,
   MAX_BLOCK_COLUMNS,
-  type PlainRow,
-  packedRow,
-  plainRow,
-  type RowLayout,
+  type RowBuilder,
   type SeriesType,
   storedType,
   typeName,
@@ -49,6 +46,11 @@ export interface Hints {
   /** True if a value that does not fit may be refused without asking the leader. */
   readonly isTrusted: boolean;
 }
+
+/** A device with more rows is sent as a tablet. The memtable would split a smaller block into rows anyway. */
+export const MAX_BATCH_ROWS = 16;
+/** A row with more text is sent as a block, which the memtable need not copy. */
+const MAX_ROW_TEXT_BYTES = 20 * 1024;
 
 /** If a block would have more than this many cells per value, each field gets its own block. */
 const MAX_SPARSENESS = 16;
@@ -132,30 +134,22 @@ export class DeviceValues {
     return this.measurements.every((name) => typeof this.#judged?.get(name) === "object");
   }
 
-  /** The usual case of `settle`, with one lookup: all series exist and have the types of their values. */
-  settleIfExact(targets: OwnSchema["rowTargets"]): boolean {
-    if (this.#judged !== undefined || this.#layouts.length !== 1) return false;
-    const layout = rowLayoutOf(this.#layouts[0] as Layout);
-    if (layout === undefined || targets.find(this.device, layout) === undefined) return false;
-    this.#verdicts = undefined;
-    return true;
+  /** True if the last attempt converted or left out values. */
+  get hasVerdicts(): boolean {
+    return this.#verdicts !== undefined;
   }
 
-  /** Chooses the types for the next attempt. Returns true if the hints know all series that it sends. */
-  settle(hints: Hints): boolean {
-    let knowsAll = true;
+  /** Chooses the types for the next attempt. */
+  settle(hints: Hints): void {
     let isUsual = this.#judged === undefined;
     for (const { measurements, types } of this.#layouts)
       for (let i = 0; i < types.length; i++) {
         const hint = hints.typeOf(measurements[i] as string);
-        if (hint === types[i]) continue;
-        knowsAll &&= hint !== undefined || typeof this.#judged?.get(measurements[i] as string) === "object";
-        isUsual &&= hint === undefined && this.#layouts.length === 1;
+        isUsual &&= hint === types[i] || (hint === undefined && this.#layouts.length === 1);
       }
     this.#verdicts = isUsual
       ? undefined
       : new Map(this.#allFields().map((field) => [field.name, this.#verdictOn(field, hints)]));
-    return knowsAll;
   }
 
   #verdictOn({ name, cells }: Field, hints: Hints): Verdict {
@@ -189,29 +183,19 @@ export class DeviceValues {
     return Array.from(fields.values());
   }
 
-  /** Returns the rows unencoded, or undefined if one of them needs a block. */
-  asPlainRows(): readonly PlainRow[] | undefined {
+  /** True if the rows are sent as blocks, rather than in a row batch. */
+  get needsTablets(): boolean {
+    return this.rows.length > MAX_BATCH_ROWS || this.rows.some((row) => needsBlock(this.#batch, row));
+  }
+
+  /** Adds the converted rows, without the values that are refused. */
+  addTo(builder: RowBuilder): void {
     const batch = this.#batch;
-    const plain: PlainRow[] = [];
     for (const row of this.rows) {
-      const layout = batch.layouts[row] as Layout;
-      const packed = this.#verdicts === undefined ? batch.packedValuesOf(row) : undefined;
-      const rowLayout = packed && rowLayoutOf(layout);
-      const direct = packed && rowLayout && packedRow(this.device, batch.timeOf(row), rowLayout, packed);
-      if (direct !== undefined) {
-        plain.push(direct);
-        continue;
-      }
-      const start = batch.starts[row] as number;
-      const values = layout.types.map((_, i) => batch.valueAt(start + i));
-      const sent = this.#verdicts === undefined ? undefined : fitting(batch, row, this.#verdicts);
-      if (sent?.values.length === 0) continue;
-      const { measurements, types } = sent ?? layout;
-      const one = plainRow({ device: this.device, measurements, types }, batch.timeOf(row), sent?.values ?? values);
-      if (one === undefined) return undefined;
-      plain.push(one);
+      const { measurements, types, values } = fitting(batch, row, this.#verdicts);
+      // Only some of the measurements of a sendable layout are left, and no value fits a BLOB.
+      if (values.length > 0) builder.addRow(this.device, anyLayoutOf(measurements, types), batch.timeOf(row), values);
     }
-    return plain;
   }
 
   /** Returns the values as tablets. A series is in only one of them, so their order does not matter. */
@@ -323,24 +307,20 @@ export function noteReinterpreted(
   adjustments.add(how, 1, `${path} is ${typeName(type)}, so ${shown} was converted`, batch.messages?.topicOf(origin));
 }
 
-const rowLayouts = new WeakMap<Layout, RowLayout | undefined>();
-
-/** Returns the layout of a plain row with these fields, or undefined if they need a block. */
-function rowLayoutOf(layout: Layout): RowLayout | undefined {
-  const known = rowLayouts.get(layout);
-  if (known !== undefined) return known;
-  const made = layoutOf(layout.measurements, layout.types);
-  rowLayouts.set(layout, made);
-  return made;
+/** True if a row has too many names or too much text for a row batch. */
+export function needsBlock(batch: RowBatch, row: number): boolean {
+  return !isSendable(batch.layouts[row] as Layout) || batch.textBytesOf(row) > MAX_ROW_TEXT_BYTES;
 }
 
 /** Converts the values of a row, and leaves out those that are refused. */
-function fitting(batch: RowBatch, row: number, verdicts: ReadonlyMap<string, Verdict>) {
+function fitting(batch: RowBatch, row: number, verdicts: ReadonlyMap<string, Verdict> | undefined) {
   const kept = { measurements: [] as string[], types: [] as SeriesType[], values: [] as Value[] };
   (batch.layouts[row] as Layout).measurements.forEach((name, i) => {
-    const type = verdicts.get(name);
-    const value = typeof type === "number" ? batch.valueAs((batch.starts[row] as number) + i, type) : undefined;
-    if (typeof type !== "number" || value === undefined) return;
+    const cell = (batch.starts[row] as number) + i;
+    const type = verdicts === undefined ? batch.typeAt(cell) : verdicts.get(name);
+    if (typeof type !== "number") return;
+    const value = type === batch.typeAt(cell) ? batch.valueAt(cell) : batch.valueAs(cell, type);
+    if (value === undefined) return;
     kept.measurements.push(name);
     kept.types.push(type);
     kept.values.push(value);

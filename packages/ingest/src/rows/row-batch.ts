@@ -1,10 +1,12 @@
-import { assert, ByteCache, utf8Bytes } from "@ringtide/common";
+import { assert, ByteCache } from "@ringtide/common";
 import {
+  anyLayoutOf,
   type Column,
   DataType,
-  type PackedValues,
   pooledValues,
   presenceBytes,
+  RowBuilder,
+  type RowLayout,
   type SeriesType,
   setBit,
   type Value,
@@ -15,8 +17,7 @@ import { converted } from "./conversion.ts";
 export type FieldType = (typeof DataType)["BOOLEAN" | "INT64" | "DOUBLE" | "TEXT"];
 
 /** The distinct measurements of a row, as path nodes, and the types of its values. Rows share their layouts. */
-export interface Layout {
-  readonly measurements: readonly string[];
+export interface Layout extends RowLayout {
   readonly types: readonly FieldType[];
 }
 
@@ -29,7 +30,7 @@ export function layoutFor(measurements: readonly string[], types: readonly Field
   if (known !== undefined) return known;
   assert(measurements.length > 0 && measurements.length === types.length, "a layout has a type for each measurement");
   assert(new Set(measurements).size === measurements.length, "the measurements of a layout are distinct");
-  const layout = { measurements: [...measurements], types: [...types] };
+  const layout = anyLayoutOf(measurements, types) as Layout;
   layouts.put(key, layout, 2 * key.length + 48 * types.length);
   return layout;
 }
@@ -37,7 +38,6 @@ export function layoutFor(measurements: readonly string[], types: readonly Field
 /** Estimates of the memory that a row and a value take until they are written. */
 const ROW_BYTES = 96;
 const CELL_BYTES = 16;
-const TWO_32 = 2 ** 32;
 
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 
@@ -49,154 +49,71 @@ export interface Messages {
 }
 
 /**
- * Rows of any devices, in arrival order. Add the values of a row, then call `endRow`. A value takes one 8-byte cell of
- * a typed array. Writing does not change the batch, so it can be written again.
+ * Parsed rows of any devices, in arrival order. Add the values of a row, then call `endRow`. Writing does not change
+ * the rows, so they can be written again.
  */
-export class RowBatch {
+export class RowBatch extends RowBuilder {
   readonly messages: Messages | undefined;
-  readonly devices: string[] = [];
-  readonly layouts: Layout[] = [];
+  declare readonly layouts: Layout[];
   /** For each row, the number of its line or message. */
   readonly origins: number[] = [];
-  /** For each row, its first cell. The row's time is in the cell after its values. */
-  readonly starts: number[] = [];
-  #types = new Uint8Array(256);
-  #doubles = new Float64Array(256);
-  #integers = new BigInt64Array(this.#doubles.buffer);
-  /** Two per cell, low half first. For a text, they are its start and end in `#texts`. */
-  #words = new Int32Array(this.#doubles.buffer);
-  #memory = new DataView(this.#doubles.buffer);
-  #texts = new Uint8Array(0);
-  #textBytes = 0;
-  #cells = 0;
-  #rowStart = 0;
-  #rowTextStart = 0;
 
   constructor(messages?: Messages) {
+    super();
     this.messages = messages;
-  }
-
-  get rows(): number {
-    return this.starts.length;
   }
 
   /** An estimate of the memory that the batch takes while it is written. */
   get sizeBytes(): number {
-    return ROW_BYTES * this.starts.length + CELL_BYTES * this.#cells + this.#textBytes;
+    return ROW_BYTES * this.starts.length + CELL_BYTES * this.cells + this.textBytes;
   }
 
-  addDouble(value: number): void {
-    const cell = this.#newCell(DataType.DOUBLE);
-    this.#doubles[cell] = value;
-  }
-
-  /** Takes a safe integer, or a bigint that fits in 64 bits. */
-  addInteger(value: number | bigint): void {
-    const cell = this.#newCell(DataType.INT64);
-    if (typeof value === "bigint") this.#integers[cell] = value;
-    else {
-      this.#words[2 * cell] = value;
-      this.#words[2 * cell + 1] = Math.floor(value / TWO_32);
-    }
-  }
-
-  addBoolean(value: boolean): void {
-    const cell = this.#newCell(DataType.BOOLEAN);
-    this.#words[2 * cell] = value ? 1 : 0;
-  }
-
-  /** The text must be well formed. */
-  addText(text: string): void {
-    const bytes = utf8Bytes(text);
-    this.addUtf8(bytes, 0, bytes.length);
-  }
-
-  /** Adds a text from bytes, which must be valid UTF-8. */
-  addUtf8(bytes: Uint8Array, from: number, to: number): void {
-    const cell = this.#newCell(DataType.TEXT);
-    const start = this.#textBytes;
-    this.#textBytes += to - from;
-    if (this.#textBytes > this.#texts.length) {
-      const texts = new Uint8Array(2 * this.#textBytes + 256);
-      texts.set(this.#texts);
-      this.#texts = texts;
-    }
-    copyBytes(bytes, from, to, this.#texts, start);
-    this.#words[2 * cell] = start;
-    this.#words[2 * cell + 1] = this.#textBytes;
+  override clear(): void {
+    super.clear();
+    this.origins.length = 0;
   }
 
   /** Reduces the unfinished row to the values at these ascending positions. */
   keepValues(positions: readonly number[]): void {
-    const start = this.#rowStart;
+    const start = this.rowStart;
     for (const [to, from] of positions.entries()) {
-      this.#integers.copyWithin(start + to, start + from, start + from + 1);
-      this.#types[start + to] = this.#types[start + from] as number;
+      this.integers.copyWithin(start + to, start + from, start + from + 1);
+      this.types[start + to] = this.types[start + from] as number;
     }
-    this.#cells = start + positions.length;
+    this.cells = start + positions.length;
   }
 
   /**
    * Makes a row of the values added since the last one. `time` is in the cluster's precision. If a device has several
-   * rows with one time, the later one wins, field by field.
+   * rows with one time, the later one wins, field by field. `hash` is the slot hash of the device, if it is known.
    */
-  endRow(device: string, layout: Layout, time: number | bigint, origin: number): void {
-    assert(this.#cells - this.#rowStart === layout.types.length, "a row has a value for each measurement");
-    this.addInteger(time);
-    this.devices.push(device);
-    this.layouts.push(layout);
+  endRow(device: string, layout: Layout, time: number | bigint, origin: number, hash?: number): void {
+    this.closeRow(device, layout, time, hash);
     this.origins.push(origin);
-    this.starts.push(this.#rowStart);
-    this.#rowStart = this.#cells;
-    this.#rowTextStart = this.#textBytes;
-  }
-
-  /** Discards the values added since the last row. */
-  dropRow(): void {
-    this.#cells = this.#rowStart;
-    this.#textBytes = this.#rowTextStart;
-  }
-
-  #newCell(type: FieldType): number {
-    if (this.#cells === this.#types.length) this.#grow();
-    this.#types[this.#cells] = type;
-    return this.#cells++;
-  }
-
-  #grow(): void {
-    const types = new Uint8Array(4 * this.#cells);
-    const words = new Int32Array(2 * types.length);
-    types.set(this.#types);
-    words.set(this.#words);
-    this.#types = types;
-    this.#words = words;
-    this.#doubles = new Float64Array(words.buffer);
-    this.#integers = new BigInt64Array(words.buffer);
-    this.#memory = new DataView(words.buffer);
   }
 
   timeCellOf(row: number): number {
-    return (this.starts[row + 1] ?? this.#rowStart) - 1;
+    return (this.starts[row + 1] ?? this.rowStart) - 1;
   }
 
   timeOf(row: number): bigint {
-    return this.#integers[this.timeCellOf(row)] as bigint;
+    return this.integers[this.timeCellOf(row)] as bigint;
   }
 
   setTime(row: number, time: bigint): void {
-    this.#integers[this.timeCellOf(row)] = time;
+    this.integers[this.timeCellOf(row)] = time;
   }
 
   typeAt(cell: number): FieldType {
-    return this.#types[cell] as FieldType;
+    return this.types[cell] as FieldType;
   }
 
   valueAt(cell: number): Value {
-    const type = this.#types[cell];
-    if (type === DataType.DOUBLE) return this.#doubles[cell] as number;
-    if (type === DataType.INT64) return this.#integers[cell] as bigint;
-    if (type === DataType.BOOLEAN) return this.#words[2 * cell] === 1;
-    return utf8.decode(this.#texts.subarray(this.#words[2 * cell], this.#words[2 * cell + 1]));
+    const type = this.types[cell];
+    if (type === DataType.DOUBLE) return this.doubles[cell] as number;
+    if (type === DataType.INT64) return this.integers[cell] as bigint;
+    if (type === DataType.BOOLEAN) return this.words[2 * cell] === 1;
+    return utf8.decode(this.texts.subarray(this.words[2 * cell], this.words[2 * cell + 1]));
   }
 
   /** Returns a value as a series of this type stores it, or undefined if it does not fit. */
@@ -206,30 +123,28 @@ export class RowBatch {
 
   /** Returns 32 bits that are equal for equal values. */
   hashAt(cell: number): number {
-    const type = this.#types[cell];
-    const low = this.#words[2 * cell] as number;
-    const high = this.#words[2 * cell + 1] as number;
+    const type = this.types[cell];
+    const low = this.words[2 * cell] as number;
+    const high = this.words[2 * cell + 1] as number;
     if (type === DataType.BOOLEAN) return low + 1;
     if (type !== DataType.TEXT) return Math.imul(low ^ (low >>> 15), 0x9e3779b1) ^ high;
     let hash = 0x811c9dc5;
-    for (let at = low; at < high; at++) hash = Math.imul(hash ^ (this.#texts[at] as number), 0x01000193);
+    for (let at = low; at < high; at++) hash = Math.imul(hash ^ (this.texts[at] as number), 0x01000193);
     return hash;
   }
 
-  /** Returns the cells of a row without copying them, if a plain row would have the same bytes: all are numbers. */
-  packedValuesOf(row: number): PackedValues | undefined {
-    const start = this.starts[row] as number;
-    const end = this.timeCellOf(row);
-    for (let cell = start; cell < end; cell++) {
-      const type = this.#types[cell];
-      if (type === DataType.DOUBLE ? Number.isNaN(this.#doubles[cell]) : type !== DataType.INT64) return undefined;
-    }
-    return { memory: this.#memory, start: 8 * start, end: 8 * end, textUnits: 0 };
+  /** The size of the texts of a row. */
+  textBytesOf(row: number): number {
+    let bytes = 0;
+    for (let cell = this.starts[row] as number; this.textBytes > 0 && cell < this.timeCellOf(row); cell++)
+      if (this.types[cell] === DataType.TEXT)
+        bytes += (this.words[2 * cell + 1] as number) - (this.words[2 * cell] as number);
+    return bytes;
   }
 
   /** Gathers the values at `offset` from each cell, which are of one type. -1 stands for a row without a value. */
   column(type: FieldType, cells: readonly number[], offset = 0): Column {
-    const words = this.#words.subarray(2 * offset);
+    const words = this.words.subarray(2 * offset);
     const present = presenceOf(cells);
     if (type === DataType.TEXT) return { type, values: this.#textColumn(words, cells), present };
     if (type === DataType.BOOLEAN)
@@ -261,7 +176,7 @@ export class RowBatch {
     });
     const bytes = new Uint8Array(offsets[cells.length] as number);
     cells.forEach((cell, i) => {
-      copyBytes(this.#texts, startOf(cell), endOf(cell), bytes, offsets[i] as number);
+      copyBytes(this.texts, startOf(cell), endOf(cell), bytes, offsets[i] as number);
     });
     return { offsets, bytes };
   }

@@ -42,7 +42,7 @@ export async function insert(
     const fields = await inTurns(clock, Fields.of(body));
     const { lots, isAligned, rejected } = await inTurns(clock, read(fields, sessions.quotesKeywords));
     for (const lot of lots) {
-      let written = isAligned ? undefined : await writePlain(sessions, numbered, lot);
+      let written = isAligned ? undefined : await writeBatch(sessions, numbered, lot);
       if (written === undefined) {
         const rows = lot.columns();
         const { session, nextRequest } = numbered;
@@ -60,15 +60,15 @@ export async function insert(
 }
 
 /** Returns undefined if the lot must be written as columns, which can be widened or left out one by one. */
-async function writePlain(
+async function writeBatch(
   sessions: SessionService,
   { session, nextRequest }: SharedWrite,
-  { plain: rows }: Lot,
+  { batch }: Lot,
 ): Promise<{ readonly result: Written | undefined; readonly points: number } | undefined> {
-  if (rows === undefined) return undefined;
+  if (batch === undefined) return undefined;
   try {
-    const result = await sessions.insertNumbered(session, nextRequest(), { kind: "plain", rows });
-    return { result, points: rows.reduce((sum, { values }) => sum + values.length, 0) };
+    const result = await sessions.insertNumbered(session, nextRequest(), { kind: "batch", batch });
+    return { result, points: batch.formats.reduce((sum, { columns }) => sum + columns.length, 0) };
   } catch (error) {
     // Other groups may have written their rows. Writing those again changes nothing.
     if (hasCode(error, "TYPE_MISMATCH", "VALUE_OUT_OF_RANGE", "SERIES_LIMIT")) return undefined;

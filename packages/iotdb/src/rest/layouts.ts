@@ -1,13 +1,13 @@
 import { type ErrorCode, isNode, MAX_PATH_LENGTH, RingtideError, splitPath } from "@ringtide/common";
 import type { SentRows } from "@ringtide/session";
 import { ownPath } from "@ringtide/sql";
-import { type PlainRow, SeriesType } from "@ringtide/tsfile";
+import { type RowBatch, SeriesType } from "@ringtide/tsfile";
 import { type RejectedValues, shown } from "./rejected-values.ts";
 
 /** The rows of one write. */
 export interface Lot {
-  /** Set if they can be sent as single rows, which costs far less than a column for each value. */
-  readonly plain?: readonly PlainRow[] | undefined;
+  /** Set if they can be sent as a row batch, which costs far less than a column for each value. */
+  readonly batch?: RowBatch | undefined;
   readonly columns: () => readonly SentRows[];
 }
 

@@ -5,9 +5,9 @@ import {
   columnFromValues,
   MAX_PLAIN_ROWS,
   type Meaning,
-  type PlainRow,
-  plainRow,
-  type SeriesType,
+  type RowBatch,
+  RowBuilder,
+  layoutOf as rowLayoutOf,
   typedAs,
   typeName,
   type Value,
@@ -58,27 +58,26 @@ export function* readRecordsRequest(fields: Fields, quotesKeywords: boolean): Ge
   const lots: Lot[] = blocks.length > 0 ? [{ columns: () => blocks }] : [];
   for (let from = 0; from < singles.length; from += MAX_PLAIN_ROWS) {
     const rows = singles.slice(from, from + MAX_PLAIN_ROWS);
-    const plain = rows.map(plainRowOf);
     const columns = () => rows.map((row) => columnsOf([row]));
-    lots.push({ plain: plain.every((row) => row !== undefined) ? plain : undefined, columns });
+    lots.push({ batch: batchOf(rows), columns });
     yield;
   }
   return { lots, isAligned: fields.flag("is_aligned"), rejected: reader.rejected };
 }
 
-/** Returns undefined if the row needs a block. */
-function plainRowOf({ device, time, layout, values }: Row): PlainRow | undefined {
-  const names = { device, measurements: [] as string[], types: [] as SeriesType[] };
-  const present: Value[] = [];
-  for (let i = 0; i < layout.length; i++) {
-    const field = layout[i] as Field;
-    const value = values[i];
-    if (value === undefined) continue;
-    names.measurements.push(field.name);
-    names.types.push(field.type);
-    present.push(value);
+/** Returns undefined if a row needs a block. */
+function batchOf(rows: readonly Row[]): RowBatch | undefined {
+  const builder = RowBuilder.shared();
+  for (const { device, time, layout, values } of rows) {
+    const fields = layout.filter((_, i) => values[i] !== undefined) as Field[];
+    const own = rowLayoutOf(
+      fields.map(({ name }) => name),
+      fields.map(({ type }) => type),
+    );
+    const present = values.filter((value) => value !== undefined);
+    if (own === undefined || !builder.tryRow(device, own, time, present)) return undefined;
   }
-  return plainRow(names, time, present);
+  return builder.finish();
 }
 
 const PARTS = [0];

@@ -62,7 +62,7 @@ export class Engines {
 
   apply(engine: Engine, command: Command): void {
     const payload = encodeCommand(undefined, command);
-    if (command.kind !== "insertPlain") for (const _ of engine.check(payload));
+    if (command.kind !== "insertBatches") for (const _ of engine.check(payload));
     const outcome = engine.apply(this.#next(engine), payload);
     if (!outcome.ok) throw new Error(`${outcome.code}: ${outcome.message}`);
   }

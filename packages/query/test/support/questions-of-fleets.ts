@@ -13,7 +13,7 @@ import {
 import { type FleetWrite, randomFleet } from "@ringtide/testkit/sql-model/random-fleets";
 import { askFixed } from "@ringtide/testkit/sql-model/random-last";
 import { type Piece, type RandomData, STORAGE_GROUPS } from "@ringtide/testkit/sql-model/random-series";
-import { columnFromValues, plainRow, SeriesType, storedType, timesFromBigints } from "@ringtide/tsfile";
+import { columnFromValues, plainRow, RowBuilder, SeriesType, storedType, timesFromBigints } from "@ringtide/tsfile";
 import { PassingReader } from "../../src/replica/passing-reader.ts";
 import { Engines } from "./engines.ts";
 import { pathOf } from "./naive-reader.ts";
@@ -178,7 +178,7 @@ function insert(engines: Engines, { device, columns, rows }: Piece): void {
     const engine = engines.engineOf(device);
     const sequence = engine.appliedIndex + 1;
     const request = { session: 1, sequence, acknowledged: sequence - 1, retry: false };
-    engines.apply(engine, { kind: "insertPlain", inserts: [{ request, rows: [row] }] });
+    engines.apply(engine, { kind: "insertBatches", inserts: [{ request, batch: RowBuilder.batchOf([row]) }] });
     return;
   }
   const cellsAt = (at: number) => rows.map(({ cells }) => cells[at] ?? null);

@@ -1,3 +1,4 @@
+import { isUtf8 } from "node:buffer";
 import { asClientError, type MemberRecord, type RunningCluster, type Written } from "@ringtide/cluster";
 import {
   asRingtideError,
@@ -23,7 +24,7 @@ import {
   type RawColumn,
   type RawTablet,
 } from "@ringtide/proto";
-import type { CallCounts } from "@ringtide/session";
+import { asBatch, type CallCounts, type DeviceRows } from "@ringtide/session";
 import {
   type Column,
   DataType,
@@ -32,6 +33,7 @@ import {
   encodeBlock,
   isBytesType,
   isMeaning,
+  RowBuilder,
   tabletBatches,
   typeOf,
   valuesOver,
@@ -137,7 +139,8 @@ export class InsertStream {
     if (plainRows.length > 0) {
       if (raw.length + request.blocks.length > 0)
         throw new RingtideError("FRAME_MALFORMED", "an insert cannot contain both single rows and tablets");
-      return sessions.insert(session, request, { kind: "plain", rows: decodePlainRows(plainRows) }, aligned);
+      const batch = RowBuilder.batchOf(decodePlainRows(plainRows));
+      return sessions.insert(session, request, { kind: "batch", batch }, aligned);
     }
     // A spread would lose the fields that were not sent, because a message inherits their defaults from its prototype.
     const given = request.blocks.map(({ device, measurements, block, meanings }) => {
@@ -146,6 +149,8 @@ export class InsertStream {
     const insert = (blocks: readonly DeviceBlock[]) =>
       sessions.insert(session, request, { kind: "blocks", blocks }, aligned);
     if (raw.length === 0) return insert(given);
+    const single = given.length === 0 && raw.every(isSingleRow) ? asBatch(raw.map(rowsOf)) : undefined;
+    if (single !== undefined) return sessions.insert(session, request, single, aligned);
     return encodeRaw(raw, clock, cluster.metaState.encoderVersion).then((made) => insert([...given, ...made]));
   }
 
@@ -194,6 +199,11 @@ export function clientAddressOf({ id, addresses }: MemberRecord): {
 
 const TIME_BYTES = 8;
 
+/** A block reports a malformed text or a malformed logical type with the better error. */
+function isSingleRow({ times, columns }: RawTablet): boolean {
+  return times.length === TIME_BYTES && columns.every(({ texts, meaning }) => meaning === "" && texts.every(isUtf8));
+}
+
 /**
  * Encodes rows that the client sent unencoded, and yields to the event loop after each block.
  *
@@ -205,26 +215,31 @@ export async function encodeRaw(
   encoderVersion: EncoderVersion,
 ): Promise<DeviceBlock[]> {
   const blocks: DeviceBlock[] = [];
-  for (const { device, times, columns } of tablets) {
-    splitPath(device);
-    const rows = times.length / TIME_BYTES;
-    if (!Number.isInteger(rows) || rows === 0 || columns.length === 0)
-      throw shape(
-        device,
-        `invalid shape: ${times.length} bytes of timestamps (8 per row) and ${columns.length} columns`,
-      );
-    const measurements = columns.map(({ name }) => name);
-    const meanings = meaningsOf(
-      device,
-      columns.map(({ meaning }) => meaning),
-    );
-    const values = columns.map((column) => columnOf(device, column, rows));
-    for (const batch of tabletBatches(new BigInt64Array(memoryOf(times)), values)) {
+  for (const tablet of tablets) {
+    const { device, measurements, meanings, times, columns } = rowsOf(tablet);
+    for (const batch of tabletBatches(times, columns)) {
       if (blocks.length > 0) await yieldTurn(clock);
       blocks.push({ device, measurements, meanings, block: encodeBlock(batch, encoderVersion) });
     }
   }
   return blocks;
+}
+
+function rowsOf({ device, times, columns }: RawTablet): DeviceRows {
+  splitPath(device);
+  const rows = times.length / TIME_BYTES;
+  if (!Number.isInteger(rows) || rows === 0 || columns.length === 0)
+    throw shape(device, `invalid shape: ${times.length} bytes of timestamps (8 per row) and ${columns.length} columns`);
+  return {
+    device,
+    measurements: columns.map(({ name }) => name),
+    meanings: meaningsOf(
+      device,
+      columns.map(({ meaning }) => meaning),
+    ),
+    columns: columns.map((column) => columnOf(device, column, rows)),
+    times: new BigInt64Array(memoryOf(times)),
+  };
 }
 
 function meaningsOf(device: string, names: readonly string[]): DeviceBlock["meanings"] {

@@ -33,7 +33,7 @@ export class Counts {
       if (decodeMessage(BeatBatch, bytes, method).messages[0]?.group === META_GROUP) this.metaMessages++;
     } else if (method === "Forward") {
       const { group, payload } = decodeMessage(ForwardRequest, bytes, method);
-      if (group !== META_GROUP && decodeCommand(payload).command.kind !== "insertPlain") this.slowWrites++;
+      if (group !== META_GROUP && decodeCommand(payload).command.kind !== "insertBatches") this.slowWrites++;
     }
   }
 

@@ -20,9 +20,9 @@ export const APPLY_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "plain-row-not-remembered",
-    file: `${SRC}/commands/plain-inserts.ts`,
-    pattern: "requests.once(request, () => add(targets))",
-    replacement: "requests.once(undefined, () => add(targets))",
+    file: `${SRC}/commands/apply.ts`,
+    pattern: "requests.once(request, () => take(insert))",
+    replacement: "requests.once(undefined, () => take(insert))",
     what: "batched single rows bypass the request table, so a retry is applied again",
   },
   {

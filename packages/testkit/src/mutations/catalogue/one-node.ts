@@ -7,7 +7,7 @@ export const ONE_NODE_MUTATIONS: readonly Mutation[] = [
     file: "packages/engine/src/engine.ts",
     pattern: "() => applyCommand(this.#state, index, command, rules)",
     replacement:
-      '() => command.kind === "insertRows" || command.kind === "insertPlain" ? { ok: true, affected: 1 } : applyCommand(this.#state, index, command, rules)',
+      '() => command.kind === "insertRows" || command.kind.startsWith("insertBatch") ? { ok: true, affected: 1 } : applyCommand(this.#state, index, command, rules)',
     what: "a replica silently drops the rows of INSERT statements",
   },
   {

@@ -10,8 +10,8 @@ export const ROW_MUTATIONS: readonly Mutation[] = [
   {
     name: "blocks-cut-by-true-memory",
     file: `${MEMORY}/row-buffer.ts`,
-    pattern: "ROW_WEIGHT + format.types.length * VALUE_WEIGHT + values.textUnits * TEXT_UNIT_WEIGHT",
-    replacement: "14 + format.tableBytes + values.end - values.start",
+    pattern: "ROW_WEIGHT + format.types.length * VALUE_WEIGHT + textUnitsOf(format, memory, start) * TEXT_UNIT_WEIGHT",
+    replacement: "10 + format.sizeAt(memory, start)",
     what: "single rows become a block when their true memory reaches the limit, so an earlier release writes other files",
   },
   {

@@ -1,5 +1,5 @@
 import { type GroupNumber, groupName } from "@ringtide/common";
-import { decodeWrite, type ReplicaStorage } from "@ringtide/engine";
+import { decodeCommand, type ReplicaStorage } from "@ringtide/engine";
 import { Violation } from "./violation.ts";
 
 /** A log entry by which a request took effect. */
@@ -25,8 +25,8 @@ export class RequestCheck {
     this.#watched.add(storage);
     const apply = storage.apply.bind(storage);
     storage.apply = (index, payload) => {
-      const { request, write } = decodeWrite(payload);
-      const requests = write.kind === "insertPlain" ? write.inserts.map((insert) => insert.request) : [request];
+      const { request, command } = decodeCommand(payload);
+      const requests = "inserts" in command ? command.inserts.map((insert) => insert.request) : [request];
       const fresh = requests.map((one) => (one !== undefined && storage.isNew(one) ? one : undefined));
       const outcome = apply(index, payload);
       if (!outcome.ok && outcome.code === "SLOT_NOT_OWNED") return outcome;

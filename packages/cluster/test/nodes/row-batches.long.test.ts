@@ -1,7 +1,17 @@
 import type { ClusterNode } from "@ringtide/cluster";
 import { asRingtideError, type RequestId } from "@ringtide/common";
 import { encodeCommand, type WrittenRow } from "@ringtide/engine";
-import { DataType, MAX_TIME, MIN_TIME, type PlainRow, plainRow, timeAt, type Value, valueAt } from "@ringtide/tsfile";
+import {
+  DataType,
+  MAX_TIME,
+  MIN_TIME,
+  type PlainRow,
+  plainRow,
+  RowBuilder,
+  timeAt,
+  type Value,
+  valueAt,
+} from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { GROUP, replicaOf } from "../support/nodes.ts";
 import { VirtualNodes } from "../support/virtual-nodes.ts";
@@ -16,7 +26,7 @@ function rowOf(device: string, time: number | bigint, value: Value, type: DataTy
 
 /** The rows that were written, or the code of the error. */
 function write({ cluster }: ClusterNode, ...rows: readonly PlainRow[]): Promise<number | string> {
-  return cluster.data.write({ kind: "plain", rows }, nextRequest()).then(
+  return cluster.data.write({ kind: "batch", batch: RowBuilder.batchOf(rows) }, nextRequest()).then(
     ({ affected }) => affected,
     (error: unknown) => asRingtideError(error).code,
   );

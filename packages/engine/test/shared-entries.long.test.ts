@@ -1,19 +1,22 @@
-import { hasCode, type RequestId } from "@ringtide/common";
+import { ByteWriter, hasCode, type RequestId } from "@ringtide/common";
 import { amount, seeds } from "@ringtide/testkit/testing";
 import {
   DataType,
   NEWEST_ENCODER_VERSION,
   type PlainRow,
   plainRow,
+  RowBatch,
+  RowBuilder,
   SeriesType,
   typedAs,
   type Value,
+  writePlainRows,
 } from "@ringtide/tsfile";
 import { describe, expect, it } from "vitest";
-import type { Command, LooseValue, PlainInsert } from "../src/api.ts";
-import { encodeCommand } from "../src/commands/commands.ts";
-import { asPlainRow } from "../src/commands/plain-inserts.ts";
+import type { Command, InsertPlainCommand, LooseValue } from "../src/api.ts";
+import { decodeWrite, encodeCommand } from "../src/commands/commands.ts";
 import { blockOfRow } from "../src/commands/row-blocks.ts";
+import { batchOfRows } from "../src/commands/statement-rows.ts";
 import { castLoose, fitRows } from "../src/commands/values.ts";
 import { collect, rowsOf } from "./support/blocks.ts";
 import { ALWAYS, useHosts } from "./support/fixtures.ts";
@@ -38,12 +41,41 @@ function create(path: string, type: SeriesType): Command {
   return { kind: "createSeries", series: [{ path, ...typedAs(type), encoding: "", compression: "" }] };
 }
 
-function insertPlain(host: Host, ...inserts: readonly PlainInsert[]) {
-  return host.append(encodeCommand(undefined, { kind: "insertPlain", inserts }));
+type Insert = InsertPlainCommand["inserts"][number];
+
+/** Appends the entry that releases 0.3.0 and 0.4.0 wrote. */
+function insertPlain(host: Host, ...inserts: readonly Insert[]) {
+  const writer = new ByteWriter().u8(1).u8(0).u8(21).u32(inserts.length);
+  for (const [i, { request: id, rows }] of inserts.entries()) {
+    writer.u8(1).u53(id.session).u53(id.sequence).u53(id.acknowledged);
+    writePlainRows(writer, rows, inserts[i - 1]?.rows.at(-1));
+  }
+  return host.append(writer.finish());
 }
 
-function insertBlocks(host: Host, { request: id, rows }: PlainInsert) {
-  return host.apply({ kind: "insertBlocks", blocks: rows.map((row) => blockOfRow(row, NEWEST_ENCODER_VERSION)) }, id);
+/** Names devices by id where a leader would. */
+function payloadOf({ engine }: Host, ...inserts: readonly Insert[]): Uint8Array {
+  const withIds = inserts.map(({ request: id, rows }) => {
+    const { formats, starts, memory } = RowBuilder.batchOf(rows);
+    const devices = rows.map(({ device, layout }) => engine.schema.rowTargets.deviceIdOf(device, layout) ?? device);
+    return { request: id, batch: new RowBatch(devices, formats, starts, memory) };
+  });
+  return encodeCommand(undefined, { kind: "insertBatches", inserts: withIds });
+}
+
+function insertBatches(host: Host, ...inserts: readonly Insert[]) {
+  return host.append(payloadOf(host, ...inserts));
+}
+
+const ENTRIES = [
+  ["row batches", insertBatches],
+  ["plain rows", insertPlain],
+] as const;
+
+function insertBlocks(host: Host, { request: id, rows }: Insert) {
+  const batch = RowBuilder.batchOf(rows);
+  const blocks = rows.map((_, row) => blockOfRow(batch, row, NEWEST_ENCODER_VERSION));
+  return host.apply({ kind: "insertBlocks", blocks }, id);
 }
 
 async function pointsOf({ engine }: Host, device: string) {
@@ -53,7 +85,45 @@ async function pointsOf({ engine }: Host, device: string) {
   return rowsOf(await collect(engine.scan({ device, measurements, range: ALWAYS, descending: false, signal })));
 }
 
-it("each insert of an entry is accepted or declined independently, with all its rows", async () => {
+it("an insert that would be refused creates no series, and does not fail its neighbors", async () => {
+  const host = await start();
+  host.apply(create("root.sg.b.s", DataType.FLOAT));
+  const refused = { request: request(2), rows: [double("root.sg.other", 2, 2), double("root.sg.b", 2, 2)] };
+  const first = { request: request(1), rows: [double("root.sg.a", 1, 1)] };
+  const last = { request: request(3), rows: [double("root.sg.a", 3, 3)] };
+  expect(insertBatches(host, first, refused, last)).toEqual({ ok: true, affected: 2, declined: [1] });
+  expect(Array.from(host.engine.schema.devicePaths())).toEqual(["root.sg.b", "root.sg.a"]);
+  expect(await pointsOf(host, "root.sg.a")).toHaveLength(2);
+  expect(insertBlocks(host, refused), "what was declined is not remembered").toMatchObject({ code: "TYPE_MISMATCH" });
+});
+
+it("an insert with the id of a deleted device is declined, even if the path exists again", async () => {
+  const host = await start();
+  host.apply(create("root.sg.a.s", DataType.DOUBLE));
+  const payload = payloadOf(host, { request: request(1), rows: [double("root.sg.a", 1, 1)] });
+  host.apply({ kind: "deleteSeries", patterns: ["root.sg.a"] });
+  host.apply(create("root.sg.a.s", DataType.DOUBLE));
+  expect(host.append(payload)).toEqual({ ok: true, affected: 0, declined: [0] });
+  expect(await pointsOf(host, "root.sg.a")).toEqual([]);
+});
+
+it("a duplicate does not recreate a deleted device", async () => {
+  const host = await start();
+  const insert = { request: request(1), rows: [double("root.sg.a", 1, 1)] };
+  insertBatches(host, insert);
+  host.apply({ kind: "deleteSeries", patterns: ["root.sg.a"] });
+  expect(insertBatches(host, insert)).toEqual({ ok: true, affected: 0, declined: [] });
+  expect(host.engine.schema.deviceCount).toBe(0);
+});
+
+it("a leader rejects a batch that names a device by id", async () => {
+  const host = await start();
+  host.apply(create("root.sg.a.s", DataType.DOUBLE));
+  const payload = payloadOf(host, { request: request(1), rows: [double("root.sg.a", 1, 1)] });
+  expect(() => decodeWrite(payload)).toThrow("only the leader can use device ids");
+});
+
+it("each plain insert of an earlier release is accepted or declined independently, and creates no series", async () => {
   const host = await start();
   host.apply(create("root.sg.a.s", DataType.DOUBLE));
   host.apply(create("root.sg.b.s", DataType.FLOAT));
@@ -74,16 +144,16 @@ it("each insert of an entry is accepted or declined independently, with all its 
   expect(await pointsOf(host, "root.sg.new")).toEqual([[2n, 2]]);
 });
 
-it("a request takes effect once, in whichever form it is retried, also after a restart", async () => {
+it.each(ENTRIES)("%s take effect once, in whichever form they are retried, also after a restart", async (_, share) => {
   const host = await start();
   const nth = (n: number) => ({ request: request(n), rows: [double("root.sg.a", 1, n)] });
   const [first, second, third] = [nth(1), nth(2), nth(3)];
   insertBlocks(host, first);
-  expect(insertPlain(host, second, third, second, first)).toEqual({ ok: true, affected: 2, declined: [] });
+  expect(share(host, second, third, second, first)).toEqual({ ok: true, affected: 2, declined: [] });
   host.append("close");
   await host.engine.settled();
   await host.restart();
-  expect(insertPlain(host, second)).toEqual({ ok: true, affected: 0, declined: [] });
+  expect(share(host, second)).toEqual({ ok: true, affected: 0, declined: [] });
   expect(insertBlocks(host, second)).toEqual({ ok: true, affected: 1 });
   expect(await pointsOf(host, "root.sg.a")).toEqual([[1n, 3]]);
 });
@@ -108,9 +178,9 @@ function randomChange(random: SeededRandom, step: number): Command {
   ]);
 }
 
-it.each(seeds(amount(1, 3)))(
-  "plain rows give what blocks give, while series come, change and go: seed %i",
-  async (seed) => {
+it.each(seeds(amount(1, 3)).flatMap((seed) => ENTRIES.map(([name, share]) => [name, seed, share] as const)))(
+  "%s give what blocks give, while series come, change and go: seed %i",
+  async (_, seed, share) => {
     const random = new SeededRandom(seed);
     const [plain, blocks] = [await start(), await start()];
     const counts = { taken: 0, declined: 0 };
@@ -118,7 +188,7 @@ it.each(seeds(amount(1, 3)))(
       const names = random.pick([["s"], ["s"], NAMES]);
       const cells = Object.fromEntries(names.map((name) => [name, random.pick(CELLS)(step)]));
       const insert = { request: request(step), rows: [rowOf(random.pick(DEVICES), random.below(50), cells)] };
-      const outcome = insertPlain(plain, insert);
+      const outcome = share(plain, insert);
       const isTaken = outcome?.ok === true && outcome.affected === 1;
       counts[isTaken ? "taken" : "declined"]++;
       expect(isTaken ? { ok: true, affected: 1 } : insertBlocks(plain, insert)).toEqual(insertBlocks(blocks, insert));
@@ -162,7 +232,7 @@ describe.each(["exact", "float"] as const)("values of statements, with %s number
             throw error;
           }
         };
-        expect([row, asPlainRow(row, schema, numbers)?.values]).toEqual([row, byLeader()]);
+        expect([row, batchOfRows([row], () => schema, numbers)?.valuesAt(0)]).toEqual([row, byLeader()]);
       }
     }
   });

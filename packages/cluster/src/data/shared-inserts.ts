@@ -1,0 +1,89 @@
+import { asRingtideError, RingtideError } from "@ringtide/common";
+import {
+  type BatchInsert,
+  type CheckedWrite,
+  type DeviceSpan,
+  decodeWrite,
+  encodeCommand,
+  type OwnSchema,
+  type SharedInserts,
+} from "@ringtide/engine";
+import { RowBatch } from "@ringtide/tsfile";
+import type { KnownTemplates } from "./first-use.ts";
+import type { Effects } from "./schema-changes.ts";
+
+/** New series are validated without yielding. An insert with more such rows is declined, and validated in steps. */
+const MAX_NEW_ROWS = 2000;
+
+interface SiftRules {
+  readonly schema: OwnSchema;
+  /** The templates that an insert would activate, if it can. */
+  readonly templates: KnownTemplates | undefined;
+  /** False while an entry that is not applied yet may delete a device. */
+  readonly usesIds: boolean;
+  /** Validates an insert with new series. Undefined if such an insert needs a template, an alias or the series limit. */
+  readonly check: ((payload: Uint8Array) => CheckedWrite) | undefined;
+}
+
+/** The inserts that a leader accepts for a shared entry, out of those that it received. */
+interface Sifted extends Effects {
+  readonly taken: readonly BatchInsert<string | number>[];
+  /** The position of each of them among the received inserts. */
+  readonly places: readonly number[];
+}
+
+/** Validates the payload for a shared entry. For that of an earlier release, returns only the number of its inserts. */
+export function readShared(payload: Uint8Array): SharedInserts | number {
+  const { request, epoch, write } = decodeWrite(payload);
+  if (write.kind === "insertPlain") return write.inserts.length;
+  if (write.kind === "insertBatches" && request === undefined) return { epoch, inserts: write.inserts };
+  throw new RingtideError("FRAME_MALFORMED", "the inserts of a shared entry must have their own request ids");
+}
+
+/** Leaves out the inserts that would have to wait or be refused, and replaces the paths of known devices by their ids. */
+export function siftInserts(inserts: readonly BatchInsert[], rules: SiftRules): Sifted {
+  const taken: BatchInsert<string | number>[] = [];
+  const places: number[] = [];
+  const creates = new Set<string>();
+  for (const [place, insert] of inserts.entries()) {
+    const { batch } = insert;
+    if (batch.devices.some((device) => activatesTemplate(device, rules))) continue;
+    const newRows: number[] = [];
+    const devices = batch.devices.map((path, row) => {
+      const id = rules.schema.rowTargets.deviceIdOf(path, batch.layoutAt(row));
+      if (id === undefined) newRows.push(row);
+      return id !== undefined && rules.usesIds ? id : path;
+    });
+    const created = newRows.length === 0 ? [] : createdBy(batch.select(newRows), rules);
+    if (created === undefined) continue;
+    for (const path of created) creates.add(path);
+    taken.push({ ...insert, batch: new RowBatch(devices, batch.formats, batch.starts, batch.memory) });
+    places.push(place);
+  }
+  const spans = { [Symbol.iterator]: () => spansOf(places.map((place) => inserts[place] as BatchInsert)) };
+  return { taken, places, spans, creates, deletes: [] };
+}
+
+function activatesTemplate(device: string, { templates, schema }: SiftRules): boolean {
+  if (templates === undefined || (templates.setOn(device)?.template.series.length ?? 0) === 0) return false;
+  return schema.factsOf(device)?.template === undefined;
+}
+
+/** Returns the devices that get new series, or undefined if the insert must be sent alone, which reports its error. */
+function createdBy(batch: RowBatch, { check }: SiftRules): Iterable<string> | undefined {
+  if (check === undefined || batch.rows > MAX_NEW_ROWS) return undefined;
+  try {
+    return check(encodeCommand(undefined, { kind: "insertBatch", batch })).creates;
+  } catch (error) {
+    if (asRingtideError(error).code === "INTERNAL") throw error;
+    return undefined;
+  }
+}
+
+function* spansOf(inserts: readonly BatchInsert[]): Generator<DeviceSpan> {
+  for (const { batch } of inserts)
+    for (const [row, device] of batch.devices.entries()) {
+      const time = batch.timeAt(row);
+      yield { device, from: time, to: time };
+    }
+}
