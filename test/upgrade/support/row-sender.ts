@@ -1,0 +1,50 @@
+import type { Session } from "@ringtide/client";
+import { expect } from "vitest";
+import { NO_TIMEOUTS } from "../../support/cluster.ts";
+import type { Client } from "./released-programs.ts";
+import type { Request } from "./row-inputs.ts";
+import type { UpgradableNode } from "./upgradable-node.ts";
+
+/** The flags for a node that is a cluster of its own. */
+export const SINGLE_NODE = ["--default_replica_num", "1"];
+
+/** Sends requests to one node, each after the response to the previous one. */
+export class RowSender {
+  readonly session: Session;
+  readonly #node: UpgradableNode;
+  readonly #client: Client;
+
+  private constructor(node: UpgradableNode, client: Client, session: Session) {
+    this.#node = node;
+    this.#client = client;
+    this.session = session;
+  }
+
+  static async connect(node: UpgradableNode, client: Client): Promise<RowSender> {
+    return new RowSender(node, client, await client.connect({ addresses: [node.address], ...NO_TIMEOUTS }));
+  }
+
+  async send(database: string, requests: readonly Request[]): Promise<void> {
+    for (const request of requests) {
+      const sent = this.#send(database, request);
+      if (request.isRefused) await expect(sent).rejects.toMatchObject(refusalOf(request));
+      else await sent;
+    }
+  }
+
+  async #send(database: string, request: Request): Promise<unknown> {
+    const { tabletFromArrays, rawTabletFromArrays } = this.#client;
+    if ("sql" in request) return this.session.execute(request.sql);
+    if ("rows" in request) return this.session.insert(request.rows.map((row) => tabletFromArrays(row)));
+    if ("rawRows" in request) return this.session.insert(request.rawRows.map((row) => rawTabletFromArrays(row)));
+    const url = `http://${this.#node.http}/write?db=${database}&precision=ms`;
+    const response = await fetch(url, { method: "POST", body: request.lines.join("\n") });
+    const text = await response.text();
+    if (response.status !== 204) throw new Error(`${response.status} ${text}`);
+    return undefined;
+  }
+}
+
+function refusalOf(request: Request): object {
+  return "lines" in request ? { message: expect.stringMatching(/^400 .*partial write/) } : { code: "TYPE_MISMATCH" };
+}
