@@ -58,7 +58,7 @@ it("a held upgrade returns to version 24583581 under load, with equal answers", 
   // One node suffices to hold the upgrade, also if it does not lead.
   for (const node of cluster.nodes) await cluster.replace(node, "today", node === second ? HOLD : []);
   await work(first);
-  await linesAreWritten(first, cluster.nodes);
+  await linesAreWritten(first, cluster);
   await createUntagged(first.address);
   await tagsWork(cluster.addresses);
   await setTemplate(third.address);

@@ -5,7 +5,7 @@ import { addNode, type LaterSteps, type MixedStep, replaceFirstNode } from "./sc
 describe("a cluster of version 24583581", () => {
   let cluster: MixedCluster;
   beforeAll(() => {
-    cluster = new MixedCluster("24583581");
+    cluster = new MixedCluster("24583581", { hasSensors: true });
   });
   afterAll(() => cluster.end());
 
@@ -26,6 +26,8 @@ describe("a cluster of version 24583581", () => {
 
   it("is upgraded node by node under load, with no rejected request, lost or duplicate row, or wrong result", () =>
     later.replaceOtherNodes());
+
+  it("has lost and doubled nothing that line protocol and MQTT sent during the upgrade", () => cluster.checkSensors());
 
   it("then has the new features, and its sync and export have every row once", () => later.useNewFeatures());
 

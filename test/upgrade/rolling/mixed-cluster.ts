@@ -16,11 +16,14 @@ import { compareNodes } from "../support/mixed-state.ts";
 import { Pace } from "../support/pace.ts";
 import { ReleasedPrograms } from "../support/released-programs.ts";
 import type { Release } from "../support/releases.ts";
+import { Sensors } from "../support/sensors.ts";
 import { SEEDS, UpgradableNode, type Version } from "../support/upgradable-node.ts";
 
 /** Three nodes of a release, under load from both its client library and the current one. */
 export class MixedCluster {
   readonly release: Release;
+  /** The nodes also receive line protocol and MQTT, which needs release 0.4.0 or later. */
+  readonly hasSensors: boolean;
   readonly home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
   readonly nodes: UpgradableNode[] = [];
   readonly loads: Load[] = [];
@@ -32,9 +35,11 @@ export class MixedCluster {
   readonly #report: string[] = [];
   readonly #beginMs = performance.now();
   #fleet: Fleet | undefined;
+  #sensors: readonly Sensors[] = [];
   #joining: UpgradableNode | undefined;
 
-  constructor(version: string) {
+  constructor(version: string, { hasSensors = false } = {}) {
+    this.hasSensors = hasSensors;
     this.#programs = new ReleasedPrograms(version);
     this.release = this.#programs.release;
   }
@@ -43,6 +48,7 @@ export class MixedCluster {
     for (const load of this.loads) load.abandon();
     this.#fleet?.abandon();
     this.hosts.abandon();
+    for (const sensors of this.#sensors) sensors.abandon();
     for (const stop of this.beforeEnd.toReversed()) await stop();
     await Promise.all(this.nodes.map((node) => node.stop("SIGKILL")));
     rmSync(this.home, { recursive: true, force: true });
@@ -53,7 +59,8 @@ export class MixedCluster {
   /** The rejected requests and wrong results of all loads so far. */
   get failures(): string[] {
     const ofLoads = this.loads.flatMap(({ refused, wrong }) => [...refused, ...wrong]);
-    return [...ofLoads, ...(this.#fleet?.failures ?? []), ...this.hosts.refused];
+    const ofSensors = this.#sensors.flatMap(({ failures }) => failures);
+    return [...ofLoads, ...(this.#fleet?.failures ?? []), ...this.hosts.refused, ...ofSensors];
   }
 
   get addresses(): string[] {
@@ -64,7 +71,7 @@ export class MixedCluster {
     const ports = await portsFor(SEEDS + 1);
     this.nodes.push(...ports.map((_, i) => new UpgradableNode(i + 1, this.home, ports, this.#programs)));
     this.#joining = this.nodes.pop();
-    await Promise.all(this.nodes.map((node) => node.start("released")));
+    await Promise.all(this.nodes.map((node) => this.#startNode(node, "released")));
     const released = await this.#programs.client();
     this.#fleet = new Fleet({ old_client: released, new_client: today }, this.#pace);
     await this.#fleet.start(released, this.addresses);
@@ -74,7 +81,26 @@ export class MixedCluster {
       await Load.start("new_client", today, this.addresses.toReversed(), this.#pace),
     );
     await this.hosts.start([released, today], this.addresses, this.#pace);
+    if (this.hasSensors) this.#sensors = Sensors.start(this.nodes, this.#pace);
+    await this.#sensorsProgress();
     return [...this.nodes] as [UpgradableNode, UpgradableNode, UpgradableNode];
+  }
+
+  #startNode(node: UpgradableNode, version: Version, flags: readonly string[] = []): Promise<void> {
+    return node.start(version, [...(this.hasSensors ? node.mqttFlags : []), ...flags]);
+  }
+
+  /** Ensures that the sensors write to the cluster in its current state, however fast the test's steps are. */
+  async #sensorsProgress(): Promise<void> {
+    await Promise.all(this.#sensors.map((sensors) => sensors.progress()));
+  }
+
+  /** Checks at every node what line protocol and MQTT have written so far. */
+  async checkSensors(): Promise<void> {
+    for (const sensors of this.#sensors) {
+      for (const address of this.addresses) await sensors.expectAllAt(address);
+      this.say(sensors.summary);
+    }
   }
 
   /** Adds a step to the report that the test prints. */
@@ -88,11 +114,22 @@ export class MixedCluster {
     this.#pace.isClusterChanging = true;
     await caughtUp(this.addresses);
     expect(await node.stop()).toBe(0);
-    await node.start(by, flags);
+    await this.#startNode(node, by, flags);
     await caughtUp(this.addresses);
+    await this.#sensorsProgress();
     this.#pace.isClusterChanging = false;
     const program = by === "today" ? "today" : this.release.number;
     this.say(`node ${this.nodes.indexOf(node) + 1} runs again, with the program of ${program}`);
+  }
+
+  /** Waits, with the loads at full rate, until the cluster has switched to the newest cluster version. */
+  async finishesUpgrade(): Promise<void> {
+    this.#pace.isClusterChanging = true;
+    await eventually("the cluster uses what is new", () =>
+      this.nodes.some((node) => node.log.includes("newer version of the cluster")),
+    );
+    await this.#sensorsProgress();
+    this.#pace.isClusterChanging = false;
   }
 
   /** Runs the mixed cases and the fleet queries at every member. */
@@ -131,7 +168,7 @@ export class MixedCluster {
     const joining = this.#joining as UpgradableNode;
     this.#pace.isClusterChanging = true;
     this.nodes.push(joining);
-    await joining.start("today");
+    await this.#startNode(joining, "today");
     await eventually("the groups have split, and replicas have moved to the node that joined", async () => {
       const { groups } = await statusOf([joining.address]);
       const [, ...own] = groups.filter(({ replicas }) => replicas.some(({ node, serves }) => node === 4 && serves));
@@ -147,6 +184,8 @@ export class MixedCluster {
     await this.#fleet?.stop();
     for (const load of this.loads) await load.stop();
     await this.hosts.stop();
+    for (const sensors of this.#sensors) await sensors.stop();
+    await this.checkSensors();
     for (const address of this.addresses) this.hosts.expectAll(await rowsOfHosts(address), this.hosts.rounds);
     this.#report.push(`hosts: ${this.hosts.rounds} rounds, ${this.hosts.refused.length} refused`);
     for (const { name, rows, rounds, reads, refused, wrong, longestPauseMs } of this.loads)

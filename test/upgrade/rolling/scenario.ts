@@ -133,7 +133,7 @@ export interface LaterSteps {
 
 /** Starts the cluster, and upgrades its first node. */
 export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileMixed): Promise<MixedStep> {
-  const { release, nodes } = cluster;
+  const { release } = cluster;
   const [first, second, third] = await cluster.start();
 
   await cluster.replace(first, "today");
@@ -143,7 +143,7 @@ export async function replaceFirstNode(cluster: MixedCluster, whileMixed: WhileM
   await cluster.compare("one");
   expect(await askAsIotdb(first, "early")).toBe(whileMixed.wildcard);
   expect(await readAsUser("early", first, second)).toBe(whileMixed.user);
-  await linesAreWritten(first, nodes);
+  await linesAreWritten(first, cluster);
   cluster.say("line protocol is written through the upgraded node");
   await createUntagged(first.address);
   if (!isBefore(release, "0.2.0")) await childSeriesAreListed(first.address);
@@ -179,7 +179,7 @@ async function operateMixed(
 
 async function replaceOtherNodes(site: Site, third: UpgradableNode, running: CountingQuery | undefined): Promise<void> {
   const { cluster, second } = site;
-  const { release, nodes } = cluster;
+  const { release } = cluster;
   await cluster.replace(third, "released");
   await cluster.replace(second, "today");
   await cluster.compare("two");
@@ -192,10 +192,7 @@ async function replaceOtherNodes(site: Site, third: UpgradableNode, running: Cou
     });
   }
   await cluster.replace(third, "today");
-  if (release.clusterVersion < NEWEST_CLUSTER_VERSION)
-    await eventually("the cluster uses what is new", () =>
-      nodes.some((node) => node.log.includes("newer version of the cluster")),
-    );
+  if (release.clusterVersion < NEWEST_CLUSTER_VERSION) await cluster.finishesUpgrade();
   await caughtUp(cluster.addresses);
   await cluster.compare("all");
   expect(cluster.failures).toEqual([]);

@@ -21,7 +21,10 @@ async function write(node: UpgradableNode, lines: readonly string[]): Promise<vo
 }
 
 /** Writes through the only upgraded node, and reads the rows at every node. */
-export async function linesAreWritten(upgraded: UpgradableNode, nodes: readonly UpgradableNode[]): Promise<void> {
+export async function linesAreWritten(
+  upgraded: UpgradableNode,
+  { nodes, hasSensors }: { readonly nodes: readonly UpgradableNode[]; readonly hasSensors: boolean },
+): Promise<void> {
   await write(upgraded, [
     ...HOSTS.map((host) => `cpu,host=${host} idle=0.5 1`),
     ...Array.from({ length: BUSY_ROWS }, (_, i) => `disk,path=/var/lib used=${i}i ${i}`),
@@ -44,5 +47,5 @@ export async function linesAreWritten(upgraded: UpgradableNode, nodes: readonly 
   }
   // Released nodes send no counters.
   const { protocols } = await operate<ProtocolsReport>(parseAddress(upgraded.address), { do: "protocols" });
-  expect(protocols.map(({ protocol }) => protocol)).toEqual(["line"]);
+  expect(protocols.map(({ protocol }) => protocol)).toEqual(hasSensors ? ["line", "mqtt"] : ["line"]);
 }

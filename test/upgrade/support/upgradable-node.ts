@@ -21,6 +21,9 @@ export class UpgradableNode {
   readonly http: string;
   /** The address for sync clients, since 0.3.0. */
   readonly sync: string;
+  /** The address that is reserved for MQTT. The node listens on it only if it is started with `mqttFlags`. */
+  readonly mqtt: string;
+  readonly mqttFlags: readonly string[];
   readonly dataDirectory: string;
   version: Version = "released";
   readonly #programs: ReleasedPrograms;
@@ -42,6 +45,8 @@ export class UpgradableNode {
     this.iotdb = `127.0.0.1:${own.iotdb}`;
     this.http = `127.0.0.1:${own.rpc + 1}`;
     this.sync = `127.0.0.1:${own.sync}`;
+    this.mqtt = `127.0.0.1:${own.mqtt}`;
+    this.mqttFlags = ["--mqtt_port", `${own.mqtt}`];
     this.dataDirectory = `${home}/node-${number}/data`;
     this.#programs = programs;
     this.#ports = own;
