@@ -80,6 +80,13 @@ it.each<[string, SeriesType, readonly Value[], number]>([
   expect(batch.formats[0]?.columns[0]?.width).toBe(width);
 });
 
+it("a device number beyond the paths of its batch is rejected", () => {
+  const bytes = bytesOf(batchOf(column(BOOLEAN, [true])));
+  // The last row ends with its device and its value.
+  bytes[bytes.length - 2] = 4;
+  expect(() => received(bytes)).toThrow("unknown device number 2");
+});
+
 it("fewer than 32 rows of a layout keep their full width", () => {
   expect(batchOf(column(INT64, [1n]).slice(1)).formats[0]?.isNarrow).toBe(false);
 });
@@ -92,6 +99,7 @@ it("a batch is unchanged when its builder is used again", () => {
 });
 
 it.each([
+  [["root.a", "root.ab"], "root"],
   [["root.a.x", "root.ab.x"], "root"],
   [["root.a", "root.a.x", "root.a.xy"], "root.a"],
   [["root.a.x", "other"], ""],

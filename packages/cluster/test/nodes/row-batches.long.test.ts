@@ -1,6 +1,7 @@
-import type { ClusterNode } from "@ringtide/cluster";
-import { asRingtideError, type RequestId } from "@ringtide/common";
-import { encodeCommand, type WrittenRow } from "@ringtide/engine";
+import type { ClusterNode, ClusterOptions } from "@ringtide/cluster";
+import { asRingtideError, type RequestId, splitPath } from "@ringtide/common";
+import { decodeCommand, encodeCommand, type WrittenRow } from "@ringtide/engine";
+import { amount, SEED, SeededRandom } from "@ringtide/testkit/testing";
 import {
   DataType,
   MAX_TIME,
@@ -8,11 +9,13 @@ import {
   type PlainRow,
   plainRow,
   RowBuilder,
+  SeriesType,
   timeAt,
   type Value,
   valueAt,
 } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { RequestKind } from "../../src/base/request.ts";
 import { GROUP, replicaOf } from "../support/nodes.ts";
 import { VirtualNodes } from "../support/virtual-nodes.ts";
 import { insertRow, leaderOf, startNodes } from "../support/written-rows.ts";
@@ -55,8 +58,8 @@ async function pointsOf(nodes: VirtualNodes, device: string): Promise<readonly (
 }
 
 /** A cluster in which three devices of the group have a DOUBLE `s`, with a point at 0. */
-async function prepared() {
-  const nodes = await startNodes();
+async function prepared(changes: Partial<ClusterOptions> = {}) {
+  const nodes = await startNodes(changes);
   const leader = leaderOf(nodes);
   const follower = [...nodes.running.values()].find((node) => node !== leader) as ClusterNode;
   const [a = "", b = "", c = "", fresh = ""] = devicesOf(leader);
@@ -79,6 +82,83 @@ it.each(["leader", "follower"] as const)("rows that reach the %s together share 
     [0n, 0],
     [1n, 7],
   ]);
+});
+
+it("inserts wait for commit_delay_ms in one entry, and are acknowledged only when that is applied", async () => {
+  const { nodes, leader, a, b, lastIndex } = await prepared({ commitDelayMs: 1000 });
+  await nodes.pass(1000);
+  const startMs = nodes.world.nowMs;
+  await nodes.during(write(leader, rowOf(a, 1, 1)));
+  expect(nodes.world.nowMs - startMs, "an insert after a pause does not wait").toBeLessThan(100);
+  const before = lastIndex();
+  const appliedAtResponse: number[] = [];
+  const writes: Promise<unknown>[] = [];
+  for (let time = 1; time <= 8; time++) {
+    const { storage } = replicaOf(leader, GROUP);
+    writes.push(write(leader, rowOf(b, time, 1)).then(() => appliedAtResponse.push(storage.appliedIndex)));
+    await nodes.pass(100);
+  }
+  expect(lastIndex()).toBe(before);
+  await nodes.during(Promise.all(writes));
+  expect(appliedAtResponse).toEqual(writes.map(() => before + 1));
+  expect(nodes.world.nowMs - startMs).toBeLessThan(1100);
+});
+
+it("the log names a known device by its id, and rows with new series share entries too", async () => {
+  const { nodes, leader, follower, a, fresh } = await prepared();
+  const { storage } = replicaOf(leader, GROUP);
+  const apply = storage.apply.bind(storage);
+  const logged: unknown[] = [];
+  storage.apply = (index, payload) => {
+    const { command } = decodeCommand(payload);
+    logged.push(command.kind === "insertBatches" ? command.inserts.flatMap(({ batch }) => batch.devices) : command);
+    return apply(index, payload);
+  };
+  await nodes.during(Promise.all([a, fresh].map((device) => write(follower, rowOf(device, 1, 1)))));
+  expect(logged).toEqual([[1, fresh]]);
+});
+
+it(`mutated batches neither stop a replica nor reach the log malformed (seed ${SEED})`, async () => {
+  const nodes = new VirtualNodes();
+  await nodes.during(nodes.form(1, { replicas: 1 }));
+  const node = nodes.running.get(1) as ClusterNode;
+  const { raft, storage } = replicaOf(node, GROUP);
+  await nodes.until("the group has a leader", () => raft.status().leaderReady);
+  const random = new SeededRandom(SEED);
+  const types = [SeriesType.DOUBLE, SeriesType.INT64, SeriesType.TEXT, SeriesType.BOOLEAN, SeriesType.DATE];
+  const batches = [1, 3, 33].map((count) => {
+    const rows = Array.from({ length: count }, (_, i) => {
+      const names = { device: `root.sg.d${i % 2}`, measurements: ["a", "b", "c", "d", "e"], types };
+      return plainRow(names, BigInt(i), [i / 10, BigInt(i), i === 0 ? "ä" : "", true, 2026_01_01]) as PlainRow;
+    });
+    return RowBuilder.batchOf(rows);
+  });
+  const outcomes = new Map<string, number>();
+  const send = async (): Promise<void> => {
+    const batch = random.pick(batches);
+    const payload = random.chance(0.7)
+      ? encodeCommand(undefined, { kind: "insertBatches", inserts: [{ request: nextRequest(), batch }] })
+      : encodeCommand(undefined, { kind: "insertBatch", batch });
+    // The first three bytes would make it another command.
+    for (let edits = 1 + random.below(3); edits > 0; edits--) {
+      const at = 3 + random.below(Math.min(payload.length - 3, random.pick([60, 160, 10_000])));
+      payload[at] = random.pick([0, 1, 2, 0xff, random.below(256), (payload[at] as number) ^ (1 << random.below(8))]);
+    }
+    const sent = { group: GROUP, kind: RequestKind.WRITE, session: 0, sequence: 0, payload };
+    const outcome = await node.cluster.coordinator.serve(sent, 10_000).then(
+      ({ affected }) => (affected > 0 ? "written" : "declined"),
+      (error: unknown) => asRingtideError(error).code,
+    );
+    outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);
+  };
+  const count = amount(5000, 1_000_000);
+  for (let sent = 0; sent < count; sent += 250) await nodes.during(Promise.all(Array.from({ length: 250 }, send)));
+  await nodes.during(node.cluster.coordinator.flush(GROUP));
+  expect(raft.stopped).toBeUndefined();
+  const expected = ["FRAME_MALFORMED", "PATH_INVALID", "TIME_OUT_OF_RANGE", "TYPE_MISMATCH", "declined", "written"];
+  expect([...outcomes.keys()].filter((outcome) => !expected.includes(outcome))).toEqual([]);
+  for (const outcome of ["FRAME_MALFORMED", "written"]) expect(outcomes.get(outcome)).toBeGreaterThan(count / 20);
+  for (const device of storage.schema.devicePaths()) expect(splitPath(device).length).toBeGreaterThan(1);
 });
 
 it("each row has its own outcome", async () => {

@@ -1,6 +1,7 @@
 import { AGE_MUTATIONS } from "./catalogue/ages.ts";
 import { AVAILABILITY_MUTATIONS } from "./catalogue/availability.ts";
 import { BACKUP_MUTATIONS } from "./catalogue/backup.ts";
+import { BATCH_MUTATIONS } from "./catalogue/batches.ts";
 import { CLUSTER_MUTATIONS } from "./catalogue/cluster.ts";
 import { CONTINUOUS_MUTATIONS } from "./catalogue/continuous.ts";
 import { DISK_MUTATIONS } from "./catalogue/disks.ts";
@@ -53,6 +54,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...FENCE_MUTATIONS,
   ...HEAL_MUTATIONS,
   ...GROWTH_MUTATIONS,
+  ...BATCH_MUTATIONS,
   ...AVAILABILITY_MUTATIONS,
   ...DISK_MUTATIONS,
   ...SCAN_MUTATIONS,

@@ -198,6 +198,16 @@ export const GROWTH_FLOORS: Floors = {
   "split by size postponed": 30,
 };
 
+/** The minimums for `--batches`. */
+export const BATCHES_FLOORS: Floors = {
+  "batch with ids applied": 40_000,
+  "narrow batch applied": 40_000,
+  "device deleted": 700,
+  "series expired": 1800,
+  "group that has split": 150,
+  "leader transfer": 60,
+};
+
 export const DISKS_FLOORS: Floors = {
   "replica moved to another disk": 80,
   "crash in a move": 50,

@@ -5,6 +5,7 @@ import { runMain } from "../run-main.ts";
 import {
   AVAILABILITY_FLOORS,
   BACKUP_FLOORS,
+  BATCHES_FLOORS,
   CONTINUOUS_FLOORS,
   Coverage,
   DISKS_FLOORS,
@@ -45,6 +46,7 @@ const FLOORS_BY_FLAG = {
   disks: DISKS_FLOORS,
   fence: FENCE_FLOORS,
   heal: HEAL_FLOORS,
+  batches: BATCHES_FLOORS,
   growth: GROWTH_FLOORS,
   scans: SCANS_FLOORS,
   compare: undefined,

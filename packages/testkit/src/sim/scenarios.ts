@@ -14,6 +14,7 @@ export const MODES = {
   fence: "simulate lost nodes that return after force-quorum",
   heal: "simulate dead nodes, maintenance, and nodes that come and go",
   growth: "simulate groups that split by size",
+  batches: "simulate row batches among deletions, expiry, splits and elections",
   scans: "simulate aggregates on worker threads",
 } as const;
 

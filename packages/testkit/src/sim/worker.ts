@@ -3,6 +3,7 @@ import { createDigest } from "@ringtide/tsfile";
 import { exitUnlessApplied } from "../mutations/register.ts";
 import { runAvailabilitySeed } from "./availability/run-availability-seed.ts";
 import { runBackupSeed } from "./backup/run-backup-seed.ts";
+import { runBatchesSeed } from "./batches/run-batches-seed.ts";
 import { runContinuousSeed } from "./continuous/run-continuous-seed.ts";
 import { runDisksSeed } from "./disks/run-disks-seed.ts";
 import { runExpirySeed } from "./expiry/run-expiry-seed.ts";
@@ -34,6 +35,7 @@ const SCENARIOS: Readonly<Record<Scenario, (seed: number, options: SeedOptions) 
   disks: runDisksSeed,
   fence: runFenceSeed,
   heal: runHealSeed,
+  batches: runBatchesSeed,
   growth: runGrowthSeed,
   scans: runScansSeed,
 };

@@ -2,9 +2,12 @@ import type { Mutation } from "../mutation.ts";
 
 const MEMORY = "packages/engine/src/memory";
 
+const BATCH = "packages/tsfile/src/row-batch";
+const COMMANDS = "packages/engine/src/commands";
+
 /**
- * Bugs in the memtable's single rows. The engine's tests find them: the simulator's nodes all run one release, and their
- * memtables are far smaller than a full row buffer.
+ * Bugs in rows that the tests of tsfile, engine and cluster find. The simulator does not: its nodes all run one release
+ * and send valid batches, and their memtables are far smaller than a full row buffer.
  */
 export const ROW_MUTATIONS: readonly Mutation[] = [
   {
@@ -20,5 +23,76 @@ export const ROW_MUTATIONS: readonly Mutation[] = [
     pattern: "this.#pages = this.#pages.slice();",
     replacement: "",
     what: "a page's number goes to new rows while a read still refers to the old ones",
+  },
+  {
+    name: "new-base-starts-a-run",
+    file: `${MEMORY}/row-buffer.ts`,
+    pattern: "if (width !== this.#get(buffer, RUN_WIDTH)) return false;",
+    replacement: "if (format !== this.#runFormat(buffer)) return false;",
+    what: "rows with other bases start a new run, whose weight moves the end of the block",
+  },
+  {
+    name: "negative-zero-narrowed",
+    file: `${BATCH}/narrowing.ts`,
+    pattern: "if (Object.is(value, -0)) return undefined;",
+    replacement: "",
+    what: "−0 loses its sign in a narrow column",
+  },
+  {
+    name: "prefix-ends-within-a-name",
+    file: `${BATCH}/batch.ts`,
+    pattern: "!isPrefixPath(prefix, device)",
+    replacement: "!device.startsWith(prefix)",
+    what: "a privilege on root.a covers the rows of root.ab in the same batch",
+  },
+  {
+    name: "device-number-unchecked",
+    file: `${BATCH}/wire.ts`,
+    pattern: "this.#paths[code / 2] ?? reader.fail(",
+    replacement: "this.#paths[code / 2] ?? String(",
+    what: "a device number beyond the paths of its batch is accepted",
+  },
+  {
+    name: "received-ids-accepted",
+    file: `${BATCH}/wire.ts`,
+    pattern: 'reader.fail("only the leader can use device ids")',
+    replacement: "void 0",
+    what: "a coordinator can name a device by id, and so bypass the privileges on its path",
+  },
+  {
+    name: "refused-insert-fails-its-neighbors",
+    file: `${COMMANDS}/apply.ts`,
+    pattern: "if (!REFUSALS.has(asRingtideError(thrown).code)) throw thrown;",
+    replacement: "return { ok: false, code: thrown.code, message: thrown.message };",
+    what: "one refused insert fails all inserts of its entry",
+  },
+  {
+    name: "series-created-before-the-request-table",
+    file: `${COMMANDS}/inserts.ts`,
+    pattern: "  return () => {\n    if (creations !== undefined) state.create(creations);",
+    replacement: "  if (creations !== undefined) state.create(creations);\n  return () => {",
+    what: "a duplicate recreates a deleted device",
+  },
+  {
+    name: "refused-insert-creates-series",
+    file: `${COMMANDS}/inserts.ts`,
+    pattern: "    judgeBlock(creations, facts, facts, rules);\n",
+    replacement:
+      "    try { judgeBlock(creations, facts, facts, rules); } catch (error) { creations.commit(() => {}); throw error; }\n",
+    what: "a refused insert leaves the series of its earlier rows",
+  },
+  {
+    name: "unknown-id-acknowledged",
+    file: `${COMMANDS}/apply.ts`,
+    pattern: "if (!isTaken) declined.push(i);",
+    replacement: 'if (!isTaken && typeof batch.devices[0] === "string") declined.push(i);',
+    what: "rows with an unknown device id are dropped, but acknowledged",
+  },
+  {
+    name: "delayed-insert-acknowledged-early",
+    file: "packages/cluster/src/coordinator/shared-entries.ts",
+    pattern: "entry.answers.push(answer);",
+    replacement: "if (this.delayMs > 0) answer(undefined);\n    entry.answers.push(answer);",
+    what: "an insert that waits for commit_delay_ms is acknowledged before it is in the log",
   },
 ];

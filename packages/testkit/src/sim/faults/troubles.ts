@@ -61,6 +61,12 @@ export class Troubles {
     return this.#delays.begin(`${from}>${to}`, extraMs);
   }
 
+  /** Delays all links between nodes for the rest of the run. */
+  delayAll(extraMs: number): void {
+    const { nodes } = this.#cluster;
+    for (const from of nodes) for (const to of nodes) if (from !== to) this.delay(from.name, to.name, extraMs);
+  }
+
   /** Drops, duplicates or delays Raft messages. */
   loseMessages(faults: Partial<MessageFaults>): Undo {
     this.#losses.add(faults);

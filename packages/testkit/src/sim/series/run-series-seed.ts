@@ -68,13 +68,6 @@ function countRemovals(cluster: SimCluster, coverage: Coverage): void {
   });
 }
 
-/** Slow commits leave rows and flushes in the log that the leader has not seen when it proposes a removal. */
-function slowLinks(cluster: SimCluster, delayMs: number): void {
-  const troubles = new Troubles(cluster);
-  for (const from of cluster.nodes)
-    for (const to of cluster.nodes) if (from !== to) troubles.delay(from.name, to.name, delayMs);
-}
-
 async function story(clusters: TwoClusters, random: SeededRandom, options: PlainFaultsOptions): Promise<void> {
   const { edge, centre } = clusters;
   const { coverage } = options;
@@ -87,7 +80,8 @@ async function story(clusters: TwoClusters, random: SeededRandom, options: Plain
   clusters.startSenders();
   const hasFeed = ({ node }: SimNode) => node?.cluster.metaState.feeds.length === 1;
   await edge.runUntil(() => edge.nodes.every(hasFeed), RECOVERY_LIMIT_MS, "the sync target is registered");
-  slowLinks(edge, random.pick([20, 60, 100]));
+  // Slow commits leave rows and flushes in the log that the leader has not seen when it proposes a removal.
+  new Troubles(edge).delayAll(random.pick([20, 60, 100]));
   const stop = new AbortController();
   const work = client.run(stop.signal);
   work.catch(() => undefined); // its errors are handled below

@@ -1,0 +1,133 @@
+import { groupName } from "@ringtide/common";
+import { decodeCommand, type ReplicaStorage } from "@ringtide/engine";
+import { SeededRandom } from "../../random/seeded-random.ts";
+import { Violation } from "../checks/violation.ts";
+import { Coverage } from "../coverage.ts";
+import type { FaultKind } from "../faults/fault.ts";
+import { Troubles } from "../faults/troubles.ts";
+import {
+  type PlainFaultsOptions,
+  plainNemesis,
+  RECOVERY_LIMIT_MS,
+  settle,
+  splitGroups,
+  supervise,
+  traceWorld,
+  untilNewestVersion,
+  watchLogs,
+} from "../plain-cluster.ts";
+import { requireEqualReplicas } from "../quiet-point.ts";
+import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResult } from "../run-seed.ts";
+import { ChurningClient } from "../series/churning-client.ts";
+import { SimCluster } from "../sim-cluster.ts";
+import { SMALL_SIZES } from "../sim-config.ts";
+import { FleetClient } from "./fleet-client.ts";
+
+const KIB = 1024;
+const FAULTS_MS = 25_000;
+/** How often new replicas are looked for. */
+const STEP_MS = 100;
+const KINDS: readonly FaultKind[] = ["kill", "power loss", "partition", "leader transfer", "leader transfer"];
+
+/**
+ * Writes row batches under faults, while devices are deleted and expire, and groups split. Never rejects: any error is
+ * returned as the failure.
+ */
+export async function runBatchesSeed(seed: number, options: SeedOptions = {}): Promise<SeedResult> {
+  const random = new SeededRandom(seed);
+  const coverage = new Coverage();
+  const sizes = { ...SMALL_SIZES, memtableCloseBytes: 32 * KIB };
+  const cluster = new SimCluster({
+    seed,
+    changes: { ...sizes, expiryIntervalMs: 500, commitDelayMs: random.pick([0, 0, 100]) },
+  });
+  for (const node of cluster.nodes) supervise(cluster, node);
+  traceWorld(cluster, options.trace);
+  watchLogs(cluster, ({ message, fields }) => {
+    if (message === "expired series removed") coverage.add("series expired", Number(fields["series"]));
+  });
+  const say = (line: string) => options.trace?.(`--- ${line}`);
+  const plan = { kinds: KINDS, meanGapMs: random.between(3000, 8000) };
+  let failure: SeedFailure | undefined;
+  try {
+    await story(cluster, random, { coverage, say, plan, isElastic: false });
+  } catch (error) {
+    failure = failureOf(seed, error);
+  }
+  return resultOf(cluster, coverage, { seed, operations: coverage.get("batch written"), failure });
+}
+
+async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFaultsOptions): Promise<void> {
+  const { coverage } = faults;
+  await cluster.form();
+  await untilNewestVersion(cluster, RECOVERY_LIMIT_MS);
+  const { session, process } = await cluster.runFor(cluster.connect(), RECOVERY_LIMIT_MS);
+  const fleet = new FleetClient({ session, clock: process.clock, random: random.fork(), coverage });
+  const churn = new ChurningClient({ session, clock: process.clock, random: random.fork(), coverage });
+  await cluster.runFor(churn.prepare(), RECOVERY_LIMIT_MS);
+  // Slow commits leave deletions in the log that the leader has not applied when the next batch arrives.
+  new Troubles(cluster).delayAll(random.pick([10, 40, 100]));
+  const stop = new AbortController();
+  const work = Promise.all([fleet.run(stop.signal), churn.run(stop.signal)]);
+  work.catch(() => undefined); // its errors are handled below
+  const nemesis = plainNemesis(cluster, random.fork(), () => undefined, faults);
+  nemesis.start();
+  const ids = new IdCheck(coverage);
+  const splitMs = random.between(0, 1.5 * FAULTS_MS);
+  for (let ms = 0; ms < FAULTS_MS; ms += STEP_MS) {
+    ids.check(cluster);
+    const { coordinator } = random.pick(cluster.nodes).node?.cluster ?? {};
+    // A split may fail under faults, and the coverage counts those that took place.
+    if (ms <= splitMs && splitMs < ms + STEP_MS)
+      coordinator?.writeMeta(undefined, { kind: "splitGroups", parts: 2 }).catch(() => undefined);
+    await cluster.run(STEP_MS);
+  }
+  nemesis.stop();
+  stop.abort();
+  await settle(cluster);
+  await cluster.runFor(work, RECOVERY_LIMIT_MS);
+  ids.check(cluster);
+  for (const [kind, count] of nemesis.counts) coverage.add(kind, count);
+  coverage.add("group that has split", splitGroups(cluster));
+  await cluster.runFor(fleet.check(), RECOVERY_LIMIT_MS);
+  await requireEqualReplicas(cluster, session);
+}
+
+/** All rows here have the types of their series, so a replica could decline an insert only for a stale device id. */
+class IdCheck {
+  readonly #coverage: Coverage;
+  readonly #watched = new WeakSet<ReplicaStorage>();
+  #violation: Violation | undefined;
+
+  constructor(coverage: Coverage) {
+    this.#coverage = coverage;
+  }
+
+  /** Throws what it has found so far, and begins to watch new replicas. */
+  check({ nodes }: SimCluster): void {
+    if (this.#violation !== undefined) throw this.#violation;
+    for (const { node } of nodes)
+      for (const { group } of node?.cluster.metaState.table.groups ?? []) {
+        const storage = node?.cluster.replica(group)?.storage;
+        if (storage !== undefined && !this.#watched.has(storage)) this.#watch(storage);
+      }
+  }
+
+  #watch(storage: ReplicaStorage): void {
+    this.#watched.add(storage);
+    const apply = storage.apply.bind(storage);
+    storage.apply = (index, payload) => {
+      const { command } = decodeCommand(payload);
+      const inserts = command.kind === "insertBatches" ? command.inserts : [];
+      const areNew = inserts.map(({ request }) => storage.isNew(request));
+      const outcome = apply(index, payload);
+      if (outcome.ok && outcome.declined?.some((place) => areNew[place]))
+        this.#violation ??= new Violation("every device id is known", `entry ${index} of ${groupName(storage.group)}`);
+      for (const { batch } of inserts) {
+        if (batch.devices.some((device) => typeof device === "number")) this.#coverage.add("batch with ids applied");
+        if (batch.formats.some(({ isNarrow }) => isNarrow)) this.#coverage.add("narrow batch applied");
+      }
+      return outcome;
+    };
+  }
+}
