@@ -29,7 +29,7 @@ export function checkoutOf(commit: string): Checkout {
       execFileSync("git", ["archive", "--output", archive, hash], { cwd: root });
       execFileSync("tar", ["-xf", archive], { cwd: partial });
       rmSync(archive);
-      execFileSync("npm", ["ci", "--no-audit", "--no-fund"], { cwd: partial });
+      execFileSync("npm", ["ci", "--prefix", partial, "--no-audit", "--no-fund"], { cwd: partial });
       renameSync(partial, directory);
     } finally {
       rmSync(partial, { recursive: true, force: true });

@@ -19,6 +19,7 @@ const LABELS = {
   peakMb: "peak resident memory, MiB",
   peakAnonymousMb: "the same without mapped files, MiB",
   directoryMb: "data directory, MB",
+  stoppedDirectoryMb: "the same after a clean stop, MB",
   logBytesPerPoint: "log bytes written per point",
   logKeptMb: "log kept after FLUSH, MB",
   memtableBytesPerPoint: "memtable bytes per point",
@@ -27,6 +28,8 @@ const LABELS = {
 } as const;
 
 type Figures = Round<keyof typeof LABELS>;
+
+type FiguresWhileRunning = Omit<Figures, "stoppedDirectoryMb">;
 
 const MEMORY_SAMPLE_MS = 100;
 const RETRY_MS = 100;
@@ -91,8 +94,10 @@ async function checkStored(running: Running, { sums, pointsPerField, endMs }: Wo
   }
 }
 
+const directoryMbOf = ({ dataDirectories }: Running): number => Math.max(...dataDirectories.map(allocatedBytes)) / 1e6;
+
 /** Loads and flushes. CPU time includes the background work that follows, such as compaction. */
-async function measure(running: Running, { bodies, points }: Workload, senders: number): Promise<Figures> {
+async function measure(running: Running, { bodies, points }: Workload, senders: number): Promise<FiguresWhileRunning> {
   const { pids } = running;
   const eventLoopSeconds = (): number => pids.reduce((sum, pid) => sum + mainThreadCpuSeconds(pid), 0);
   const nsPerPoint = (seconds: number): number => (seconds * 1e9) / points;
@@ -120,7 +125,7 @@ async function measure(running: Running, { bodies, points }: Workload, senders: 
       eventLoopNsPerPoint: internals && nsPerPoint(eventLoopSeconds() - before.eventLoop),
       peakMb: Math.max(...pids.map(peakRssMb)),
       peakAnonymousMb,
-      directoryMb: Math.max(...running.dataDirectories.map(allocatedBytes)) / 1e6,
+      directoryMb: directoryMbOf(running),
       logBytesPerPoint: logBytes && logBytes / points / pids.length,
       logKeptMb: internals && internals.logKeptBytes / 1e6,
       memtableBytesPerPoint: memtableBytes && memtableBytes / points / pids.length,
@@ -139,14 +144,16 @@ async function runRound(contender: Contender, workload: Workload, options: LineL
     const running = await server.start();
     await settle({ pids: running.pids, untilInFiles: () => Promise.resolve() }); // waits for the end of its start-up work
     execFileSync("sync"); // otherwise the OS would still be writing back the previous system's dirty pages
-    let figures: Figures | undefined;
+    let figures: FiguresWhileRunning | undefined;
     const load = async (): Promise<void> => {
       figures = await measure(running, workload, options.senders);
     };
     if (contender.profileDirectory === undefined || running.profile === undefined) await load();
-    else await running.profile(contender.profileDirectory, `${options.name}-${running.pids.length}`, load);
+    else await running.profile(contender.profileDirectory, `${options.name}-${running.pids.length}-nodes`, load);
     await checkStored(running, workload);
-    return figures as Figures;
+    // A running QuestDB allocates many times the size of its data in advance, and releases that space when it stops.
+    await running.shutDown();
+    return { ...(figures as FiguresWhileRunning), stoppedDirectoryMb: directoryMbOf(running) };
   };
   return inRunDirectory(options.dir, run, () => server?.stop());
 }
@@ -156,7 +163,7 @@ export async function compareLineLoad(
   workload: Workload,
   contenders: readonly Contender[],
   options: LineLoadOptions,
-): Promise<Record<string, Partial<Figures>>> {
+): Promise<Record<string, Figures>> {
   const columns = contenders.map((contender) => ({ contender, title: contender.title, rounds: [] as Figures[] }));
   for (let turn = 0; turn < options.turns; turn++)
     for (const { contender, title, rounds } of turn % 2 === 0 ? columns : columns.toReversed()) {

@@ -30,6 +30,8 @@ export interface Running {
   untilReadable(): Promise<void>;
   untilInFiles(): Promise<void>;
   totalsOf(measurement: string, fields: readonly string[], range: TimeRange): Promise<Totals[]>;
+  /** Stops the servers cleanly, and keeps their data. */
+  shutDown(): Promise<void>;
   readonly internals?: () => Promise<Internals>;
   readonly profile?: WatchedCluster["profile"];
 }
@@ -88,6 +90,7 @@ export function ownServer(scratch: string, { memoryLimitBytes, ...options }: Own
         untilReadable: () => Promise.resolve(),
         untilInFiles: () => cluster.untilInFiles(),
         totalsOf: (measurement, fields) => ownTotals(cluster, measurement, fields),
+        shutDown: () => cluster.stop(),
         internals: () => internalsOf(cluster, clients),
         profile: (...args) => cluster.profile(...args),
       };
@@ -122,6 +125,10 @@ export function peerServer(scratch: string, peer: FleetPeer): Server {
           await setTimeout(peer.diskDelayMs ?? 0);
         },
         totalsOf: (measurement, fields, range) => peer.totalsOf(database, measurement, fields, range),
+        shutDown() {
+          database.close();
+          return processes.end("SIGTERM");
+        },
       };
     },
     stop() {
