@@ -1,4 +1,4 @@
-import { type Session, tabletFromArrays } from "@ringtide/client";
+import { rawTabletFromArrays, type Session, tabletFromArrays } from "@ringtide/client";
 import { SERIES_NAMES } from "./workload.ts";
 
 /** A client operation. `time` runs it once and returns its duration in ms. */
@@ -26,15 +26,37 @@ function tablets(name: string, rows: number): Timed {
   return { name, time };
 }
 
-function statement(session: Session, turn: number): Promise<number> {
-  const values = SERIES_NAMES.map((_, i) => i + 0.5);
-  const sql = `INSERT INTO root.statement.d${turn % DEVICES}(time, ${SERIES_NAMES}) VALUES (${turn}, ${values})`;
-  return msOf(() => session.execute(sql));
+function statements(name: string, rows: number): Timed {
+  const values = SERIES_NAMES.map((_, i) => i + 0.5).join();
+  const time = (session: Session, turn: number): Promise<number> => {
+    const tuples = Array.from({ length: rows }, (_, i) => `(${turn * rows + i}, ${values})`);
+    const sql = `INSERT INTO root.${name}.d${turn % DEVICES}(time, ${SERIES_NAMES}) VALUES ${tuples}`;
+    return msOf(() => session.execute(sql));
+  };
+  return { name, time };
 }
 
-/** Three kinds of inserts, all with ten values per row. */
+/** One request with a tablet of one row for each device. The nodes do the encoding. */
+function rawRows(name: string, devices: number): Timed {
+  const time = (session: Session, turn: number): Promise<number> => {
+    const columns = SERIES_NAMES.map((series, i) => ({
+      name: series,
+      type: "DOUBLE" as const,
+      values: [((turn + i) % 977) / 10],
+    }));
+    const batch = Array.from({ length: devices }, (_, device) =>
+      rawTabletFromArrays({ device: `root.${name}.d${device}`, times: [turn], columns }),
+    );
+    return msOf(() => session.insert(batch));
+  };
+  return { name, time };
+}
+
+/** All have ten values per row. */
 export const INSERTS: readonly Timed[] = [
   tablets("tablet", 1000),
   tablets("row", 1),
-  { name: "statement", time: statement },
+  statements("statement", 1),
+  statements("long_statement", 1000),
+  rawRows("raw_rows", 1000),
 ];

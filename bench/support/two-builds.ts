@@ -30,18 +30,19 @@ export async function startBuild(
 
 /** Calls `run` with one cluster of this build and one of the checkout `before`, in a new directory under `dir`. */
 export async function withTwoBuilds(
-  { before, dir }: { readonly before?: string | undefined; readonly dir: string },
+  { before, dir, nodes = 3 }: { readonly before?: string | undefined; readonly dir: string; readonly nodes?: number },
   run: (builds: Pair<Build>) => Promise<void>,
 ): Promise<void> {
   if (before === undefined) throw new Error("--before must name a checkout of the earlier build");
+  const flags = ["--nodes", String(nodes)];
   let directory = "";
   await inRunDirectory(
     dir,
     async (made) => {
       directory = made;
       await run({
-        ours: await startBuild(THIS_BUILD, join(made, "ours")),
-        theirs: await startBuild(before, join(made, "theirs")),
+        ours: await startBuild(THIS_BUILD, join(made, "ours"), flags),
+        theirs: await startBuild(before, join(made, "theirs"), flags),
       });
     },
     async () => {

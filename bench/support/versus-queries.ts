@@ -1,4 +1,4 @@
-/** Compares two builds on queries or on three kinds of inserts, in alternating order and on identical data. */
+/** Compares two builds on queries or on several kinds of inserts, in alternating order and on identical data. */
 import { connect, type Session } from "@ringtide/client";
 import { flush } from "./checkpoint.ts";
 import { percentile, printTable, short } from "./figures.ts";
@@ -45,12 +45,13 @@ async function load({ nodes, addresses }: Build, walks: Walks): Promise<Side> {
 }
 
 /** Queries both sides alternately, so that other load on the machine affects both equally. */
-async function askBoth(sides: Pair<Side>, query: Timed, forMs: number): Promise<Pair<Cost>> {
+async function askBoth(sides: Pair<Side>, query: Timed, forMs: number, nextTurn: () => number): Promise<Pair<Cost>> {
   const samplesMs: Pair<number>[] = [];
   const cpuSeconds = () => ({ ours: cpuSecondsOfAll(sides.ours.pids), theirs: cpuSecondsOfAll(sides.theirs.pids) });
   const before = cpuSeconds();
   const untilMs = performance.now() + forMs;
-  for (let turn = 0; performance.now() < untilMs; turn++) {
+  while (performance.now() < untilMs) {
+    const turn = nextTurn();
     const ask = ({ sessions }: Side) => query.time(sessions[turn % sessions.length] as Session, turn);
     samplesMs.push(await runBoth(turn, sides, ask));
   }
@@ -66,8 +67,11 @@ async function askBoth(sides: Pair<Side>, query: Timed, forMs: number): Promise<
 }
 
 async function compare(sides: Pair<Side>, query: Timed, measureMs: number): Promise<Cost> {
-  await askBoth(sides, query, WARM_UP_MS);
-  const { ours, theirs } = await askBoth(sides, query, measureMs);
+  // The turn decides the timestamps of an insert, which must not overwrite those of the warm-up.
+  let turn = 0;
+  const nextTurn = (): number => turn++;
+  await askBoth(sides, query, WARM_UP_MS, nextTurn);
+  const { ours, theirs } = await askBoth(sides, query, measureMs, nextTurn);
   return { medianMs: ours.medianMs / theirs.medianMs, cpuMs: ours.cpuMs / theirs.cpuMs };
 }
 

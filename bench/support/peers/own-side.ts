@@ -3,12 +3,12 @@ import { flushEveryReplica } from "../checkpoint.ts";
 import { checkCount } from "../count.ts";
 import { Loader, type Walks } from "../load.ts";
 import type { Case } from "../query-cases.ts";
-import type { Target } from "../target.ts";
 import { timeQuery } from "../timing.ts";
+import type { Build } from "../two-builds.ts";
 import { groupsOf, POINTS_PER_PASS } from "../workload.ts";
 import type { Side } from "./side.ts";
 
-/** Ringtide's side of the comparison: a cluster of three nodes. */
+/** Ringtide's side of the comparison: a running cluster. */
 export class OwnSide implements Side {
   readonly pids: readonly number[];
   readonly #addresses: readonly string[];
@@ -17,7 +17,7 @@ export class OwnSide implements Side {
   readonly #pointsAPass: number;
   #pass = 0;
 
-  private constructor({ nodes, addresses }: Target, loader: Loader, session: Session, share: number) {
+  private constructor({ nodes, addresses }: Build, loader: Loader, session: Session, share: number) {
     this.pids = nodes.map(({ pid }) => pid);
     this.#addresses = addresses;
     this.#loader = loader;
@@ -26,7 +26,7 @@ export class OwnSide implements Side {
   }
 
   /** Writes the query data and connects. */
-  static async open(target: Target, walks: Walks, share: number): Promise<OwnSide> {
+  static async open(target: Build, walks: Walks, share: number): Promise<OwnSide> {
     const { addresses } = target;
     const loader = await Loader.open("query", walks, addresses);
     await loader.pass(0);
