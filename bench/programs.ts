@@ -63,6 +63,10 @@ export const BENCH: Script = {
       file: "bench/cluster/protocols.ts",
       description: "cost of writes by line protocol, MQTT, REST and /sql, relative to our client library",
     },
+    sensors: {
+      file: "bench/cluster/sensors.ts",
+      description: "memory, CPU time and disk writes of an idle node, and with 200 MQTT sensors; needs root",
+    },
     "console-plot": {
       file: "bench/cluster/console-plot.ts",
       description: "longest pause of the web console while it draws a year of one-second points (--days N)",
@@ -106,7 +110,8 @@ export const BENCH: Script = {
     },
     versus: {
       file: "bench/peers/versus.ts",
-      description: "this build compared with an earlier one (--before DIR): queries, --inserts or --rows",
+      description:
+        "this build compared with an earlier one (--release COMMIT): queries, --inserts, --rows or --tablets",
     },
   },
 };

@@ -3,9 +3,13 @@ import { connect, type Socket } from "node:net";
 
 /** Below the node's Receive Maximum. */
 const IN_FLIGHT = 4000;
-const ACKNOWLEDGMENT_BYTES = 4;
-/** MQTT 3.1.1 with a clean session, no keep-alive, and the client ID "b". */
-const CONNECT = Buffer.from("\x10\x0d\x00\x04MQTT\x04\x02\x00\x00\x00\x01b", "latin1");
+export const ACKNOWLEDGMENT_BYTES = 4;
+
+/** MQTT 3.1.1 with a clean session and no keep-alive. The ID is ASCII, and shorter than 100 bytes. */
+export function connectPacketOf(clientId: string): Buffer {
+  const rest = `\x00\x04MQTT\x04\x02\x00\x00\x00${String.fromCharCode(clientId.length)}${clientId}`;
+  return Buffer.from(String.fromCharCode(0x10, rest.length) + rest, "latin1");
+}
 
 /** Both are ASCII, and together shorter than 16,000 bytes. */
 export interface Message {
@@ -13,7 +17,8 @@ export interface Message {
   readonly payload: string;
 }
 
-function packetOf({ topic, payload }: Message, index: number): string {
+/** A PUBLISH with QoS 1, in latin1. */
+export function packetOf({ topic, payload }: Message, index: number): string {
   const length = 4 + topic.length + payload.length;
   const lengthBytes = length < 128 ? [length] : [128 | (length & 127), length >> 7];
   const id = String.fromCharCode((index + 1) >> 8, (index + 1) & 255);
@@ -34,7 +39,7 @@ export class Publisher {
     const socket = connect({ host: "127.0.0.1", port, noDelay: true });
     await once(socket, "connect");
     const publisher = new Publisher(socket);
-    await publisher.#exchange(CONNECT, 1);
+    await publisher.#exchange(connectPacketOf("b"), 1);
     return publisher;
   }
 
