@@ -106,6 +106,9 @@ function runRound(build: Build): Promise<Figures> {
   const run = async (scratch: string): Promise<Figures> => {
     disk = await SmallDisk.mount("ext4", DISK_MIB);
     cluster = new WatchedCluster({ ...build, directory: join(disk.directory, "ringtide"), scratch, nodes: 1 });
+    // The first start after a change of the sources fills the compile cache, which would count as idle memory.
+    await cluster.start();
+    await cluster.stop();
     await cluster.start();
     const idle = await measureUsage(cluster.pids, disk);
     sensors = await Sensors.start(portOf(cluster, "mqtt"), connections);
