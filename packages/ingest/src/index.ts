@@ -1,3 +1,4 @@
+export { PARSE_PIECE, parseOnThread } from "./lines/parse-task.ts";
 export { influxProbes, lineRoutes } from "./lines/routes.ts";
 export { mqttDoor } from "./mqtt/door.ts";
 export { previewMessage } from "./mqtt/preview.ts";

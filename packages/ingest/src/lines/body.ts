@@ -1,17 +1,20 @@
-import { RingtideError, yieldTurn } from "@ringtide/common";
+import { type Compute, RingtideError, yieldTurn } from "@ringtide/common";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { BatchWriter } from "../rows/batch-writer.ts";
 import { RowBatch } from "../rows/row-batch.ts";
-import type { ExportFile } from "./export-file.ts";
+import { ExportFile } from "./export-file.ts";
 import type { NameCache } from "./name-cache.ts";
+import { PARSE_PIECE } from "./parse-task.ts";
 import { type LineRefusal, MAX_LINE_BYTES } from "./parser.ts";
-import { type BodySettings, type Piece, PieceBuffer, parsePiece } from "./piece.ts";
+import { type BodySettings, type ParsedPiece, type Piece, PieceBuffer, parsePiece } from "./piece.ts";
 import type { Collision, RecentLines } from "./recent-lines.ts";
 import { collisionLoss, describe, expiredLines, type Loss, Report } from "./report.ts";
 import type { TimeUnit } from "./times.ts";
 
 /** The input that is parsed without yielding to the event loop. */
 const PIECE_BYTES = 256 * 1024;
+/** A body up to this size is parsed on the event loop, even if there are threads. */
+const SMALL_BODY_BYTES = 64 * 1024;
 /** A line that is too long is skipped, but only if its end comes within this many bytes. */
 const MAX_OPEN_BYTES = 4 * MAX_LINE_BYTES;
 
@@ -66,7 +69,7 @@ export class BodyWrite {
       for (let at = 0; at < chunk.length; ) {
         at += buffer.fill(chunk.subarray(at));
         if (!buffer.isFull) continue;
-        this.#parse(buffer, false);
+        await this.#parse(buffer, false);
         if (buffer.bytes.length > MAX_OPEN_BYTES) await this.#giveUp();
         const refusalBytes = REFUSAL_BYTES * (this.#refusals.length + this.#collisions.length);
         if (this.#batch.sizeBytes + refusalBytes >= writer.maxBatchBytes) {
@@ -77,30 +80,42 @@ export class BodyWrite {
         }
         await yieldTurn(clock);
       }
-    this.#parse(buffer, true);
+    await this.#parse(buffer, true);
     this.#send();
     await shared.inTime(this.#writing, this.#waitedMs);
     return this.#report;
   }
 
-  #parse(buffer: PieceBuffer, isLast: boolean): void {
+  /** Only a parsed piece tells where the next one begins, so a body uses one thread at a time. */
+  async #parse(buffer: PieceBuffer, isLast: boolean): Promise<void> {
     const { host, cache, recentLines } = this.#parts;
     const { line, file } = this.#progress;
-    const parsed = parsePiece(cache, this.#batch, {
-      settings: this.#settings,
-      line,
-      file,
-      bytes: buffer.bytes,
-      isLast,
-    });
+    const piece = { settings: this.#settings, line, file, bytes: buffer.bytes, isLast };
+    const compute = line > 1 || piece.bytes.length > SMALL_BODY_BYTES ? host.writeThreads?.compute : undefined;
+    // A thread numbers its rows from 0.
+    const firstRow = compute === undefined ? 0 : this.#batch.rows;
+    const parsed = compute === undefined ? parsePiece(cache, this.#batch, piece) : await this.#parseOn(compute, piece);
     this.#progress = parsed;
     buffer.restart(parsed.parsedBytes);
     for (const refusal of parsed.refusals) this.#refusals.push(refusal);
     for (const [how, count, example] of parsed.adjustments) host.protocols.adjusted("line", how, count, example);
     if (parsed.timed.length === 0) return;
     this.#request ??= recentLines().nextRequest();
-    for (const collision of recentLines().add(this.#request, this.#batch, parsed.timed))
+    for (const collision of recentLines().add(this.#request, this.#batch, firstRow, parsed.timed))
       this.#collisions.push(collision);
+  }
+
+  async #parseOn(compute: Compute, piece: Piece): Promise<ParsedPiece> {
+    const { cache } = this.#parts;
+    const bytes = piece.bytes.slice();
+    const task = compute.run(
+      PARSE_PIECE,
+      { ...piece, bytes, cacheBytes: cache.maxBytes },
+      { transfer: [bytes.buffer] },
+    );
+    const { batch, ...parsed } = await this.#caller.node.sessions.shared.inTime(task);
+    this.#batch.append(batch, (device, hash) => cache.intern(device, hash));
+    return { ...parsed, file: ExportFile.fromClone(parsed.file) };
   }
 
   /** Deducts the time spent waiting for the sender, which was then not waiting for the response. */

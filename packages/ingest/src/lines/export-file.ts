@@ -16,16 +16,21 @@ export class ExportFile {
   path: string;
   /** True between `# DDL` and `# DML`, where lines are statements. */
   isInHeader = false;
-  readonly #database: string;
-  readonly #hasPolicy: boolean;
+  readonly database: string;
+  readonly hasPolicy: boolean;
   /** The first database and policy that the file has named. */
-  readonly #first = new Map<string, string>();
+  readonly first = new Map<string, string>();
 
   /** `policy` is empty if the request has none. */
   constructor(database: string, policy: string) {
-    this.#database = database;
-    this.#hasPolicy = policy !== "" || database.includes("/");
+    this.database = database;
+    this.hasPolicy = policy !== "" || database.includes("/");
     this.path = databasePath(database, policy);
+  }
+
+  /** Restores a file that was passed between threads. That is why its fields are public. */
+  static fromClone(clone: ExportFile): ExportFile {
+    return Object.assign(new ExportFile(clone.database, ""), clone);
   }
 
   /** Reads a comment or a line of the header. Returns false for a line that must be parsed as points. */
@@ -43,13 +48,13 @@ export class ExportFile {
   }
 
   #usePolicy(name: string, line: number): void {
-    if (this.#hasPolicy) this.#requireOne("retention policies", name, line);
-    else if (!this.isInHeader) this.path = databasePath(this.#database, name);
+    if (this.hasPolicy) this.#requireOne("retention policies", name, line);
+    else if (!this.isInHeader) this.path = databasePath(this.database, name);
   }
 
   #requireOne(what: "databases" | "retention policies", name: string, line: number): void {
-    const first = this.#first.get(what) ?? name;
-    this.#first.set(what, first);
+    const first = this.first.get(what) ?? name;
+    this.first.set(what, first);
     if (name === first) return;
     const names = [first, name].map((one) => JSON.stringify(one.slice(0, 100))).join(" and ");
     const advice =

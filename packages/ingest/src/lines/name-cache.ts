@@ -1,3 +1,4 @@
+import { utf8Bytes } from "@ringtide/common";
 import type { Layout } from "../rows/row-batch.ts";
 import { LF } from "./bytes.ts";
 
@@ -102,7 +103,7 @@ const ADMISSION_INTERVAL = 8;
 export class NameCache {
   /** The series key of the last line. */
   lastKey: Name | undefined;
-  readonly #maxBytes: number;
+  readonly maxBytes: number;
   /** A name replaces another with the same hash, so that collisions cannot slow down a lookup. */
   readonly #byHash = new Map<number, Name>();
   /** The oldest page is first. Names are added to the last one. */
@@ -111,7 +112,7 @@ export class NameCache {
   #usedBytes = 0;
 
   constructor(maxBytes = MAX_BYTES) {
-    this.#maxBytes = maxBytes;
+    this.maxBytes = maxBytes;
   }
 
   get usedBytes(): number {
@@ -142,6 +143,13 @@ export class NameCache {
     return name;
   }
 
+  /** Returns the same string for each copy of a path. Maps then need not hash it again. */
+  intern(path: string, hash: number): string {
+    this.trim();
+    const known = this.candidate("", hash)?.text;
+    return known === path ? known : this.add("", hash, utf8Bytes(path), path).text;
+  }
+
   /** Counts memory that a name of this page refers to. */
   count(page: Page, bytes: number): void {
     page.sizeBytes += bytes;
@@ -150,7 +158,7 @@ export class NameCache {
 
   /** Enforces the size limit. Call it only between lines, because evicted names lose their texts. */
   trim(): void {
-    while (this.#usedBytes > this.#maxBytes) {
+    while (this.#usedBytes > this.maxBytes) {
       const isOldest = ++this.#evictions % ADMISSION_INTERVAL === 0;
       // The last page is still being filled.
       const [page] = this.#pages.splice(isOldest ? 0 : -2, 1);
@@ -161,7 +169,7 @@ export class NameCache {
   #pageFor(length: number): Page {
     const last = this.#pages.at(-1);
     if (last !== undefined && last.filledBytes + length <= last.bytes.length) return last;
-    const page = new Page(Math.max(length, Math.min(MAX_PAGE_BYTES, Math.floor(this.#maxBytes / MIN_PAGES))));
+    const page = new Page(Math.max(length, Math.min(MAX_PAGE_BYTES, Math.floor(this.maxBytes / MIN_PAGES))));
     this.#pages.push(page);
     this.count(page, page.bytes.length);
     return page;

@@ -25,7 +25,7 @@ export interface ParsedPiece extends Pick<Piece, "line" | "file"> {
   readonly refusals: readonly LineRefusal[];
   readonly adjustments: readonly (readonly [how: Adjustment, count: number, example: string])[];
   /** The records for `RecentLines`. */
-  readonly timed: readonly number[];
+  readonly timed: ArrayLike<number>;
 }
 
 /** Adds the complete lines of a piece to a batch. */

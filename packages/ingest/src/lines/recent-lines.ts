@@ -58,11 +58,11 @@ export class RecentLines {
     return ++this.#lastRequest | 0;
   }
 
-  /** Takes the records of rows in a batch, and returns their collisions. */
-  add(request: number, batch: RowBatch, records: readonly number[]): Collision[] {
+  /** Returns the collisions of the recorded rows. The records count rows from `firstRow` of the batch. */
+  add(request: number, batch: RowBatch, firstRow: number, records: ArrayLike<number>): Collision[] {
     const collisions: Collision[] = [];
     for (let at = 0; at < records.length; at += RECORD_LENGTH) {
-      const row = records[at] as number;
+      const row = firstRow + (records[at] as number);
       const slotHash = (records[at + 1] as number) | 0;
       const time = records[at + 3] as number;
       const restNanos = records[at + 4] as number;

@@ -66,7 +66,8 @@ const UNITS = new Map<string, TimeUnit>([
 
 /** Returns the routes that write line protocol. */
 export function lineRoutes(host: DoorHost): readonly Route<Caller>[] {
-  const cache = new NameCache(memoryShares(host.config).nameCacheBytes);
+  // Each thread has a cache of the same size.
+  const cache = new NameCache(memoryShares(host.config).nameCacheBytes / (1 + (host.writeThreads?.count ?? 0)));
   let recent: RecentLines | undefined;
   const recentLines = (): RecentLines => {
     recent ??= new RecentLines();

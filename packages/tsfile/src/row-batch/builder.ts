@@ -179,13 +179,13 @@ export class RowBuilder {
   }
 
   #newCell(type: DataType): number {
-    if (this.cells === this.types.length) this.#grow();
+    if (this.cells === this.types.length) this.grow();
     this.types[this.cells] = type;
     return this.cells++;
   }
 
-  #grow(): void {
-    const types = new Uint8Array(4 * this.cells);
+  protected grow(): void {
+    const types = new Uint8Array(4 * this.types.length);
     const words = new Int32Array(2 * types.length);
     types.set(this.types);
     words.set(this.words);

@@ -1,0 +1,174 @@
+import { type Compute, createInlineCompute, RingtideError, sleep, type TaskPorts, utf8Bytes } from "@ringtide/common";
+import type { Caller } from "@ringtide/session";
+import { beforeAll, expect, it } from "vitest";
+import { BodyWrite } from "../src/lines/body.ts";
+import { ExportFile } from "../src/lines/export-file.ts";
+import { NameCache } from "../src/lines/name-cache.ts";
+import { PARSE_PIECE } from "../src/lines/parse-task.ts";
+import { RecentLines } from "../src/lines/recent-lines.ts";
+import type { Report } from "../src/lines/report.ts";
+import { BatchWriter } from "../src/rows/batch-writer.ts";
+import type { RowBatch } from "../src/rows/row-batch.ts";
+import { TestNode } from "./mqtt/support.ts";
+
+/** Bodies of several pieces, with and without threads. Input and output are cloned as for a real thread. */
+
+const PIECE_BYTES = 256 * 1024;
+/** A comment that is as long as a piece, so the lines before and after it are in different pieces. */
+const GAP = `#${"-".repeat(PIECE_BYTES)}`;
+
+let node: TestNode;
+let caller: Caller;
+let inline: Compute;
+beforeAll(async () => {
+  node = await TestNode.start();
+  const serving = node.host.serving();
+  const logIn = serving.sessions.logIn({ user: "root", password: "root", from: "client:1", door: "influx" });
+  caller = { node: serving, principal: await node.run(logIn) };
+  inline = createInlineCompute({} as TaskPorts);
+  // The first task loads its module, which takes real time.
+  const settings = { unit: "ns", precision: "ms", salt: 0, now: 0n } as const;
+  const file = new ExportFile("db", "");
+  await inline.run(PARSE_PIECE, {
+    settings,
+    line: 1,
+    file,
+    bytes: new Uint8Array(0),
+    isLast: true,
+    cacheBytes: 2 ** 20,
+  });
+});
+
+/** A port of the node, which writes requests to one database. */
+class Port {
+  tasks = 0;
+  /** The number of the task whose thread dies. */
+  fatalTask = 0;
+  writer = new BatchWriter(node.host, "line");
+  readonly #database: string;
+  readonly #hasThreads: boolean;
+  readonly #cache = new NameCache();
+  readonly #recent = new RecentLines();
+
+  constructor(database: string, hasThreads: boolean) {
+    this.#database = database;
+    this.#hasThreads = hasThreads;
+  }
+
+  write(lines: readonly string[]): Promise<Report> {
+    const compute: Compute = {
+      run: async (task, input, options) => {
+        await sleep(node.host.clock, 1);
+        if (++this.tasks === this.fatalTask) throw new RingtideError("INTERNAL", "the worker thread ended");
+        return inline.run(task, input, options);
+      },
+      close: () => inline.close(),
+    };
+    const host = { ...node.host, writeThreads: this.#hasThreads ? { count: 2, compute } : undefined };
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      yield utf8Bytes(lines.join("\n"));
+    }
+    const parts = { host, cache: this.#cache, recentLines: () => this.#recent, writer: this.writer };
+    return node.run(new BodyWrite(parts, caller, new ExportFile(this.#database, ""), "ns").run(chunks()));
+  }
+}
+
+const MODES = [
+  ["loop", false],
+  ["pool", true],
+] as const;
+
+it("gives the same responses, counters and points with and without threads", async () => {
+  const requests = [
+    ["early v=1 5000001"],
+    [
+      "# DDL",
+      GAP,
+      "CREATE DATABASE db WITH NAME autogen",
+      "# DML",
+      'm,t=a s="first",b=true,i=-7i,time=1 1000000',
+      "m,t=b v=1,v=2 2000001",
+      "bad line",
+      GAP,
+      'm,t=a s="second \\" é",b=f,i=9223372036854775807i 3000000',
+      "m,t=b v=3 2000002",
+      "early v=2 5000002",
+      "m,t=c u=18446744073709551615u,w=0.1 4000000",
+      "# CONTEXT-RETENTION-POLICY:year",
+      GAP,
+      "m v=4 6000000",
+      'm s="not closed',
+    ],
+  ];
+  const outcomes = [];
+  for (const [name, hasThreads] of MODES) {
+    const port = new Port(name, hasThreads);
+    node.counts.clear();
+    const reports = [];
+    for (const lines of requests) reports.push(await port.write(lines));
+    expect(port.tasks).toBe(hasThreads ? 4 : 0);
+    const points = [await node.points(`root.${name}`), await node.points(`root.${name}/year`)];
+    const texts = JSON.stringify([reports, [...node.examples]]).replaceAll(name, "db");
+    const lost = reports[1]?.first.map(({ origin, code }) => [origin, code]);
+    outcomes.push({ texts, lost, counts: Object.fromEntries(node.counts), points });
+  }
+  expect(outcomes[1]).toEqual(outcomes[0]);
+  expect(outcomes[0]).toMatchObject({
+    lost: [
+      [7, "REQUEST_INVALID"],
+      [10, "timeCollided"],
+      [12, "VALUE_OUT_OF_RANGE"],
+      [16, "REQUEST_INVALID"],
+    ],
+    counts: { timeCollided: 2, timeTruncated: 4, fieldRenamed: 1, valueSkipped: 1 },
+    points: [
+      {
+        "m.t:a.s": [
+          [1, "first"],
+          [3, 'second " é'],
+        ],
+      },
+      { "m.v": [[6, 4]] },
+    ],
+  });
+});
+
+it.each(MODES)("keeps a string whose line break ends a piece (%s)", async (name, hasThreads) => {
+  const start = 'cut s="before';
+  const lines = [`#${"-".repeat(PIECE_BYTES - start.length - 3)}`, start, "evil v=1 1000000", 'after" 1000000', "bad"];
+  expect(lines.join("\n").indexOf("evil")).toBe(PIECE_BYTES);
+  const report = await new Port(`${name}_cut`, hasThreads).write(lines);
+  expect(report).toMatchObject({ points: 1, badLines: 1, first: [{ origin: 5 }] });
+  expect(await node.values(`root.${name}_cut`)).toEqual({ "cut.s": ["before\nevil v=1 1000000\nafter"] });
+});
+
+it.each(MODES)("writes the batches of a body in order, although the first is slow (%s)", async (name, hasThreads) => {
+  const batches: number[] = [];
+  class SlowStart extends BatchWriter {
+    override get maxBatchBytes(): number {
+      return 100_000;
+    }
+
+    override async write(as: Caller, batch: RowBatch): ReturnType<BatchWriter["write"]> {
+      if (batches.push(batch.rows) === 1) await sleep(node.host.clock, 1000);
+      return super.write(as, batch);
+    }
+  }
+  const port = new Port(`${name}_order`, hasThreads);
+  port.writer = new SlowStart(node.host, "line");
+  await port.write([...Array<string>(1000).fill("m v=1 1000000"), GAP, "m v=2 1000000"]);
+  await node.run(sleep(node.host.clock, 2000));
+  expect(batches).toEqual([1000, 1]);
+  expect(await node.values(`root.${name}_order`)).toEqual({ "m.v": [2] });
+});
+
+it.each([1, 2])("fails a request if the thread of piece %d dies, and takes it again", async (fatalTask) => {
+  const port = new Port(`dead${fatalTask}`, true);
+  const lines = ["m v=1 1000000", GAP, "m v=2 2000000"];
+  port.fatalTask = fatalTask;
+  node.counts.clear();
+  await expect(port.write(lines)).rejects.toMatchObject({ code: "INTERNAL" });
+  expect(node.counts.get("written")).toBeUndefined();
+  expect(await port.write(lines)).toMatchObject({ points: 2, badLines: 0 });
+  expect(await node.values(`root.dead${fatalTask}`)).toEqual({ "m.v": [1, 2] });
+});
