@@ -281,13 +281,17 @@ function gather(
       const page = pageOf(pages, addresses[row] as number);
       const at = startOf(addresses[row] as number);
       const format = formatOf(formats, page, at);
-      all[row] = format.offsetAt(page, bodyOf(at, format));
+      const body = bodyOf(at, format);
+      const own = format.columns;
+      const hasTexts = format.texts.length > 0;
+      all[row] = format.offsetAt(page, body);
       for (let i = 0; i < columns.length; i++) {
-        const own = columns[i] as number;
+        const position = columns[i] as number;
         const width = widths[i] as number;
-        if (own < 0 || width === 0) continue;
-        const column = format.columns[own] as ColumnFormat;
-        column.widen(page, positionOf(page, at, format, column), target, (starts[i] as number) + row * width);
+        if (position < 0 || width === 0) continue;
+        const column = own[position] as ColumnFormat;
+        const from = hasTexts ? positionOf(page, at, format, column) : body + column.position;
+        column.widen(page, from, target, (starts[i] as number) + row * width);
       }
     }
   const columns = types.map((type, i) => {

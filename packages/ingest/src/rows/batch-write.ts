@@ -113,14 +113,11 @@ export class BatchWrite {
   #specialDevices(): ReadonlySet<string> {
     const batch = this.#batch;
     const hasLearned = this.#parts.learned.usedBytes > 0;
-    const counts = new Map<string, number>();
-    const special = new Set<string>();
-    batch.devices.forEach((device, row) => {
-      const count = (counts.get(device) ?? 0) + 1;
-      counts.set(device, count);
-      if (count > MAX_BATCH_ROWS || needsBlock(batch, row) || (hasLearned && this.#learnedOf(device) !== undefined))
-        special.add(device);
-    });
+    const special = new Set(batch.devicesWithMoreRows(MAX_BATCH_ROWS));
+    for (let row = 0; row < batch.rows; row++) {
+      const device = batch.devices[row] as string;
+      if (needsBlock(batch, row) || (hasLearned && this.#learnedOf(device) !== undefined)) special.add(device);
+    }
     return special;
   }
 

@@ -159,6 +159,21 @@ export class RowBatch extends RowBuilder {
     return hash;
   }
 
+  /** Returns the devices that have more than `limit` rows. */
+  devicesWithMoreRows(limit: number): readonly string[] {
+    const { devices, hashes } = this;
+    if (devices.length <= limit) return [];
+    // Counting by hash needs no map, and rules out nearly all devices of a fleet.
+    const byHash = new Uint32Array(hashes.length === devices.length ? hashes.length : 0);
+    const placeOf = (row: number): number => ((hashes[row] as number) & 0x7fffffff) % byHash.length;
+    for (let row = 0; row < byHash.length; row++) byHash[placeOf(row)] = (byHash[placeOf(row)] as number) + 1;
+    const counts = new Map<string, number>();
+    for (let row = 0; row < devices.length; row++)
+      if (byHash.length === 0 || (byHash[placeOf(row)] as number) > limit)
+        counts.set(devices[row] as string, (counts.get(devices[row] as string) ?? 0) + 1);
+    return Array.from(counts).flatMap(([device, count]) => (count > limit ? device : []));
+  }
+
   /** The size of the texts of a row. */
   textBytesOf(row: number): number {
     let bytes = 0;

@@ -1,6 +1,7 @@
-import { isPrefixPath, murmur3 } from "@ringtide/common";
+import { murmur3 } from "@ringtide/common";
 import { MAX_PLAIN_BYTES, MAX_PLAIN_ROWS, type PlainRow, plainBytes, plainRow } from "../plain-rows.ts";
 import type { RowLayout } from "../row-layout.ts";
+import { ERA_SPAN } from "../times.ts";
 import type { Value } from "../types.ts";
 import type { RowFormat } from "./format.ts";
 
@@ -89,7 +90,7 @@ export class RowBatch<Device extends string | number = string> {
       const format = formats[row] as RowFormat;
       bytes += ROW_HEAD_BYTES + UTF8_BYTES_PER_UNIT * (devices[row] as string).length;
       bytes += format.sizeAt(memory, starts[row] as number);
-      if (seen?.has(format) === true) continue;
+      if (row > 0 && (format === formats[row - 1] || seen?.has(format) === true)) continue;
       seen?.add(format);
       bytes += format.layout.bytes.length + COLUMN_BYTES * (format.columns.length + 1);
     }
@@ -100,9 +101,13 @@ export class RowBatch<Device extends string | number = string> {
   commonPrefix(this: RowBatch): string {
     if (this.#prefix !== undefined) return this.#prefix;
     let prefix = this.devices[0] ?? "";
+    let below = `${prefix}.`;
     for (const device of this.devices)
-      while (prefix !== "" && !isPrefixPath(prefix, device))
+      // `indexOf` is several times as fast as `startsWith`.
+      while (prefix !== "" && device.indexOf(below) !== 0 && device !== prefix) {
         prefix = prefix.slice(0, Math.max(0, prefix.lastIndexOf(".")));
+        below = `${prefix}.`;
+      }
     this.#prefix = prefix;
     return prefix;
   }
@@ -114,25 +119,26 @@ export class RowBatch<Device extends string | number = string> {
 
   /** The earliest and the latest time. The batch must have rows. */
   get timeRange(): { readonly from: bigint; readonly to: bigint } {
-    this.#timeRange ??= { from: this.timeAt(this.#extremeRow(-1)), to: this.timeAt(this.#extremeRow(1)) };
+    this.#timeRange ??= this.#findTimeRange();
     return this.#timeRange;
   }
 
-  /** Returns the row with the latest time, or with `sign` -1 the earliest. */
-  #extremeRow(sign: 1 | -1): number {
+  #findTimeRange(): { readonly from: bigint; readonly to: bigint } {
     const { formats, starts, memory } = this;
-    let found = 0;
-    let foundEra = Number.NEGATIVE_INFINITY;
-    let foundOffset = 0;
+    const era = (formats[0] as RowFormat).eraAt(memory, starts[0] as number);
+    let first = Number.POSITIVE_INFINITY;
+    let last = 0;
     for (let row = 0; row < starts.length; row++) {
       const format = formats[row] as RowFormat;
-      const era = sign * format.eraAt(memory, starts[row] as number);
-      const offset = sign * format.offsetAt(memory, starts[row] as number);
-      if (era < foundEra || (era === foundEra && offset <= foundOffset)) continue;
-      found = row;
-      foundEra = era;
-      foundOffset = offset;
+      if (format.eraAt(memory, starts[row] as number) !== era) {
+        const times = BigInt64Array.from(starts, (_, other) => this.timeAt(other)).sort();
+        return { from: times[0] as bigint, to: times.at(-1) as bigint };
+      }
+      const offset = format.offsetAt(memory, starts[row] as number);
+      if (offset < first) first = offset;
+      if (offset > last) last = offset;
     }
-    return found;
+    const base = BigInt(era) * ERA_SPAN;
+    return { from: base + BigInt(first), to: base + BigInt(last) };
   }
 }

@@ -74,17 +74,18 @@ export class ColumnFormat implements Narrowing {
 
   /** Copies a number or boolean to `target` at full width. Copying integers keeps all bits, also those of a NaN. */
   widen(memory: DataView, at: number, target: DataView, to: number): void {
-    const { type } = this;
-    if (this.isNarrow) {
-      const integer = this.integerAt(memory, at);
-      if (type === DataType.DOUBLE) target.setFloat64(to, integer / this.scale, true);
-      else if (type === DataType.FLOAT) target.setFloat32(to, integer / this.scale, true);
-      else target.setInt32(to, integer, true);
-      if (type === DataType.INT64) target.setInt32(to + 4, Math.floor(integer / TWO_32), true);
-    } else if (type === DataType.BOOLEAN) target.setUint8(to, memory.getUint8(at));
+    const { type, width } = this;
+    if (!this.isNarrow) {
+      if (width === 1) target.setUint8(to, memory.getUint8(at));
+      else target.setInt32(to, memory.getInt32(at, true), true);
+      if (width === 8) target.setInt32(to + 4, memory.getInt32(at + 4, true), true);
+    } else if (type === DataType.DOUBLE) target.setFloat64(to, this.integerAt(memory, at) / this.scale, true);
+    else if (type === DataType.FLOAT) target.setFloat32(to, this.integerAt(memory, at) / this.scale, true);
     else {
-      target.setInt32(to, memory.getInt32(at, true), true);
-      if (this.width === 8) target.setInt32(to + 4, memory.getInt32(at + 4, true), true);
+      const integer = this.integerAt(memory, at);
+      const low = integer | 0;
+      target.setInt32(to, low, true);
+      if (type === DataType.INT64) target.setInt32(to + 4, low === integer ? low >> 31 : Math.floor(integer / TWO_32), true);
     }
   }
 }

@@ -41,8 +41,8 @@ export const ROW_MUTATIONS: readonly Mutation[] = [
   {
     name: "prefix-ends-within-a-name",
     file: `${BATCH}/batch.ts`,
-    pattern: "!isPrefixPath(prefix, device)",
-    replacement: "!device.startsWith(prefix)",
+    pattern: "device.indexOf(below) !== 0",
+    replacement: "device.indexOf(prefix) !== 0",
     what: "a privilege on root.a covers the rows of root.ab in the same batch",
   },
   {
