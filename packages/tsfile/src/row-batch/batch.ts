@@ -102,8 +102,8 @@ export class RowBatch<Device extends string | number = string> {
     if (this.#prefix !== undefined) return this.#prefix;
     let prefix = this.devices[0] ?? "";
     let below = `${prefix}.`;
+    // `indexOf` is several times as fast as `startsWith`.
     for (const device of this.devices)
-      // `indexOf` is several times as fast as `startsWith`.
       while (prefix !== "" && device.indexOf(below) !== 0 && device !== prefix) {
         prefix = prefix.slice(0, Math.max(0, prefix.lastIndexOf(".")));
         below = `${prefix}.`;

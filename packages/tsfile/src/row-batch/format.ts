@@ -85,7 +85,8 @@ export class ColumnFormat implements Narrowing {
       const integer = this.integerAt(memory, at);
       const low = integer | 0;
       target.setInt32(to, low, true);
-      if (type === DataType.INT64) target.setInt32(to + 4, low === integer ? low >> 31 : Math.floor(integer / TWO_32), true);
+      if (type === DataType.INT64)
+        target.setInt32(to + 4, low === integer ? low >> 31 : Math.floor(integer / TWO_32), true);
     }
   }
 }

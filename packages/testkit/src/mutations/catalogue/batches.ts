@@ -14,7 +14,7 @@ const ALL: readonly Mutation[] = [
     what: "a batch groups its rows by layout, so two writes of one point change their order",
   },
   {
-    name: "range-of-256-in-one-byte",
+    name: "range-too-wide-for-one-byte",
     file: `${BATCH}/narrowing.ts`,
     pattern: "range < 0x100 ?",
     replacement: "range <= 0x100 ?",
