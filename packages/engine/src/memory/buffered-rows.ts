@@ -264,7 +264,6 @@ function gather(
   types: readonly DataType[],
   isPooled: boolean,
 ): { readonly offsets: Float64Array; readonly columns: Column[] } {
-  const { pages, formats } = stored;
   const rows = (runs.at(-1) as Run).to;
   const widths = types.map((type) => (isBytesType(type) ? 0 : widthOf(type)));
   let cells = rows;
@@ -275,25 +274,8 @@ function gather(
   });
   const all = isPooled ? (pooledValues(DataType.DOUBLE, cells).values as Float64Array) : new Float64Array(cells);
   const target = new DataView(all.buffer, all.byteOffset, all.byteLength);
-  let row = 0;
-  for (const { to, columns } of runs)
-    for (; row < to; row++) {
-      const page = pageOf(pages, addresses[row] as number);
-      const at = startOf(addresses[row] as number);
-      const format = formatOf(formats, page, at);
-      const body = bodyOf(at, format);
-      const own = format.columns;
-      const hasTexts = format.texts.length > 0;
-      all[row] = format.offsetAt(page, body);
-      for (let i = 0; i < columns.length; i++) {
-        const position = columns[i] as number;
-        const width = widths[i] as number;
-        if (position < 0 || width === 0) continue;
-        const column = own[position] as ColumnFormat;
-        const from = hasTexts ? positionOf(page, at, format, column) : body + column.position;
-        column.widen(page, from, target, (starts[i] as number) + row * width);
-      }
-    }
+  const numbers = { times: all, memory: target, starts, widths };
+  for (const [i, run] of runs.entries()) gatherNumbers(stored, runs[i - 1]?.to ?? 0, run, numbers);
   const columns = types.map((type, i) => {
     const values = isBytesType(type)
       ? gatherTexts(stored, runs, i)
@@ -301,6 +283,36 @@ function gather(
     return { type, values, present: presenceOf(runs, i) } as Column;
   });
   return { offsets: all.subarray(0, rows), columns };
+}
+
+/** Where `gatherNumbers` writes. A text has the width 0. */
+interface NumberColumns {
+  readonly times: Float64Array;
+  readonly memory: DataView;
+  readonly starts: readonly number[];
+  readonly widths: readonly number[];
+}
+
+/** Nothing may follow the loop: V8 compiles it during its first run, and would deoptimize at that code in every call. */
+function gatherNumbers({ pages, formats }: StoredRows, from: number, { to, columns }: Run, out: NumberColumns): void {
+  const { times, memory, starts, widths } = out;
+  for (let row = from; row < to; row++) {
+    const page = pageOf(pages, addresses[row] as number);
+    const at = startOf(addresses[row] as number);
+    const format = formatOf(formats, page, at);
+    const body = bodyOf(at, format);
+    const own = format.columns;
+    const hasTexts = format.texts.length > 0;
+    times[row] = format.offsetAt(page, body);
+    for (let i = 0; i < columns.length; i++) {
+      const place = columns[i] as number;
+      const width = widths[i] as number;
+      if (place < 0 || width === 0) continue;
+      const column = own[place] as ColumnFormat;
+      const position = hasTexts ? positionOf(page, at, format, column) : body + column.position;
+      column.widen(page, position, memory, (starts[i] as number) + row * width);
+    }
+  }
 }
 
 function presenceOf(runs: readonly Run[], wanted: number): Uint8Array | undefined {

@@ -58,29 +58,32 @@ function narrowing(min: number, max: number, exponent: number, maxBase = MAX_BAS
 
 function narrowTimes(words: Int32Array, starts: readonly number[], column: number): NarrowTime | undefined {
   const era = (words[2 * ((starts[0] as number) + column) + 1] as number) >> ERA_SHIFT;
-  let min = Number.POSITIVE_INFINITY;
-  let max = 0;
-  for (let i = 0; i < starts.length; i++) {
-    const cell = (starts[i] as number) + column;
-    if ((words[2 * cell + 1] as number) >> ERA_SHIFT !== era) return undefined;
-    const offset = offsetIn(words, cell);
-    if (offset < min) min = offset;
-    if (offset > max) max = offset;
-  }
-  const found = narrowing(min, max, 0, MAX_TIME_BASE);
+  const { min, max } = boundsOf(words, starts, column, era << ERA_SHIFT);
+  const found = min < 0 ? undefined : narrowing(min, max, 0, MAX_TIME_BASE);
   return found && { ...found, era };
 }
 
 /** An integer that a double would round is far beyond MAX_BASE, so its column keeps the full width. */
 function narrowIntegers(words: Int32Array, starts: readonly number[], column: number): Narrowing | undefined {
-  let min = Number.POSITIVE_INFINITY;
-  let max = Number.NEGATIVE_INFINITY;
-  for (let i = 0; i < starts.length; i++) {
-    const value = integerIn(words, (starts[i] as number) + column);
-    if (value < min) min = value;
-    if (value > max) max = value;
-  }
+  const { min, max } = boundsOf(words, starts, column, 0);
   return narrowing(min, max, 0);
+}
+
+/** Returns the least and the greatest integer of a column, after subtracting `highBase` from their upper halves. */
+function boundsOf(
+  words: Int32Array,
+  starts: readonly number[],
+  column: number,
+  highBase: number,
+): { readonly min: number; readonly max: number } {
+  const bounds = { min: Number.POSITIVE_INFINITY, max: Number.NEGATIVE_INFINITY };
+  for (let i = 0; i < starts.length; i++) {
+    const cell = (starts[i] as number) + column;
+    const value = ((words[2 * cell + 1] as number) - highBase) * TWO_32 + ((words[2 * cell] as number) >>> 0);
+    if (value < bounds.min) bounds.min = value;
+    if (value > bounds.max) bounds.max = value;
+  }
+  return bounds;
 }
 
 /** Tries one exponent after the other, because most values fail at once with one that is too small. */
