@@ -210,6 +210,8 @@ export interface ReplaceFileCommand {
 export interface BatchInsert<Device extends string | number = string> extends Insert {
   readonly request: RequestId;
   readonly batch: RowBatch<Device>;
+  /** True if the types are those of the coordinator's replica, which may lag. The insert must then create no series. */
+  readonly isConverted?: boolean;
 }
 
 /** The inserts of one shared entry, as the leader receives them. */

@@ -205,6 +205,19 @@ it.each(seeds(amount(1, 3)).flatMap((seed) => ENTRIES.map(([name, share]) => [na
   },
 );
 
+it("a statement with more rows than a replica reads in one batch is not converted", async () => {
+  const host = await start();
+  host.apply(create("root.sg.a.s", DataType.BOOLEAN));
+  const row = {
+    device: "root.sg.a",
+    time: 1n,
+    measurements: ["s"],
+    values: [{ kind: "boolean", value: true }],
+  } as const;
+  expect(batchOfRows([row], () => host.engine.schema)?.rows).toBe(1);
+  expect(batchOfRows(new Array(2 ** 20 + 1).fill(row), () => host.engine.schema)).toBeUndefined();
+});
+
 const VALUES: readonly LooseValue[] = [
   ...[0n, 1n, 7n, 20261231n, 16_777_217n, 2n ** 31n, 2n ** 53n + 1n].map(
     (value) => ({ kind: "integer", value }) as const,

@@ -166,14 +166,16 @@ export class LeaderWrites {
     const { agreed, createsSeries } = this.#parts;
     const status = this.#requireLeader();
     const { schema, appliedIndex } = this.#parts.storage();
+    const noneTaken = () => ({ index: appliedIndex, affected: 0, declined: Array.from(inserts.keys()) });
+    // After the deletion, an id may be unknown, and a series that exists now may need a template or the series limit.
+    if (this.#changes.hasDeletion(appliedIndex)) return noneTaken();
     const mayCreate = createsSeries && agreed.templates.isEmpty && !schema.hasAliases && !this.#isFull(status);
     const { taken, places, ...effects } = siftInserts(inserts, {
       schema,
       templates: createsSeries && !agreed.templates.isEmpty ? agreed.templates : undefined,
-      usesIds: !this.#changes.hasDeletion(appliedIndex),
       check: mayCreate ? (payload) => this.#checkNow(payload) : undefined,
     });
-    if (taken.length === 0) return { index: appliedIndex, affected: 0, declined: Array.from(inserts.keys()) };
+    if (taken.length === 0) return noneTaken();
     const payload = encodeCommand(undefined, { kind: "insertBatches", inserts: taken }, epoch);
     const applied = await this.#append({ session: 0, sequence: 0, payload }, effects, timeoutMs);
     if (taken.length === inserts.length) return applied;

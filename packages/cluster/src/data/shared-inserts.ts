@@ -19,8 +19,6 @@ interface SiftRules {
   readonly schema: OwnSchema;
   /** The templates that an insert would activate, if it can. */
   readonly templates: KnownTemplates | undefined;
-  /** False while an entry that is not applied yet may delete a device. */
-  readonly usesIds: boolean;
   /** Validates an insert with new series. Undefined if such an insert needs a template, an alias or the series limit. */
   readonly check: ((payload: Uint8Array) => CheckedWrite) | undefined;
 }
@@ -52,8 +50,9 @@ export function siftInserts(inserts: readonly BatchInsert[], rules: SiftRules): 
     const devices = batch.devices.map((path, row) => {
       const id = rules.schema.rowTargets.deviceIdOf(path, batch.layoutAt(row));
       if (id === undefined) newRows.push(row);
-      return id !== undefined && rules.usesIds ? id : path;
+      return id ?? path;
     });
+    if (newRows.length > 0 && insert.isConverted === true) continue;
     const created = newRows.length === 0 ? [] : createdBy(batch.select(newRows), rules);
     if (created === undefined) continue;
     for (const path of created) creates.add(path);

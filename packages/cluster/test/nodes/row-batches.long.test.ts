@@ -220,6 +220,33 @@ it("a row makes its device use a template that was set later", async () => {
   expect([await pointsOf(nodes, a), await pointsOf(nodes, c)].map(({ length }) => length)).toEqual([2, 2]);
 });
 
+it("a row behind a pending deletion makes its device use the template again", async () => {
+  const { nodes, leader, a, lastIndex } = await prepared();
+  await nodes.during(setTemplate(leader, a));
+  await nodes.during(write(leader, rowOf(a, 1, 1)));
+  const before = lastIndex();
+  const deletion = encodeCommand(undefined, { kind: "deleteSeries", patterns: [a] });
+  const deleted = leader.cluster.coordinator.write(GROUP, undefined, () => deletion);
+  await nodes.until("the deletion is in the log", () => lastIndex() > before);
+  await nodes.during(Promise.all([write(leader, rowOf(a, 2, 1)), deleted]));
+  expect(replicaOf(leader, GROUP).storage.schema.find(a, "t")).toMatchObject({ template: "n" });
+});
+
+it("a statement does not recreate a deleted series with the type that a lagging replica still has", async () => {
+  const { nodes, leader, follower, fresh } = await prepared();
+  await nodes.during(write(leader, rowOf(fresh, 1, "text", DataType.TEXT)));
+  await nodes.pass(500);
+  const deletion = encodeCommand(undefined, { kind: "deleteSeries", patterns: [fresh] });
+  const row: WrittenRow = { device: fresh, time: 2n, measurements: ["s"], values: [{ kind: "integer", value: 5n }] };
+  const deleteAndInsert = async () => {
+    await leader.cluster.coordinator.write(GROUP, undefined, () => deletion);
+    expect(replicaOf(follower, GROUP).storage.schema.find(fresh, "s"), "the follower lags").toBeDefined();
+    await follower.cluster.data.write({ kind: "rows", rows: [row] }, nextRequest());
+  };
+  await nodes.during(deleteAndInsert());
+  expect(await pointsOf(nodes, fresh)).toEqual([[2n, 5]]);
+});
+
 it("a declined row is not overtaken by more rows than its group remembers", async () => {
   const { nodes, leader, a, c, lastIndex } = await prepared();
   const before = lastIndex();

@@ -42,6 +42,8 @@ const HAS_EPOCH = 8;
 const IS_ALIGNED = 16;
 /** Only leaders set it, from cluster version 4 on. */
 const HAS_VISIBLE_ROWS = 32;
+/** Only for an insert of a shared entry; see `BatchInsert.isConverted`. */
+const IS_CONVERTED = 64;
 /** Three u53. */
 const REQUEST_BYTES = 24;
 /** One u53. */
@@ -220,8 +222,9 @@ function writeBody(writer: ByteWriter, command: Command): void {
 
 function writeBatchInserts(writer: ByteWriter, inserts: readonly BatchInsert<string | number>[]): void {
   const batches = new RowBatchWriter(writer.u32(inserts.length));
-  for (const { request, batch, isAligned } of inserts) {
-    writeRequest(writer.u8(flagsOf(request) | (isAligned === true ? IS_ALIGNED : 0)), request);
+  for (const { request, batch, isAligned, isConverted } of inserts) {
+    const flags = (isAligned === true ? IS_ALIGNED : 0) | (isConverted === true ? IS_CONVERTED : 0);
+    writeRequest(writer.u8(flagsOf(request) | flags), request);
     batches.write(batch);
   }
 }
@@ -437,8 +440,14 @@ function readBatchInserts<Device extends string | number>(
   const batches = new RowBatchReader(reader);
   return readList(reader, REQUEST_BYTES, () => {
     const flags = reader.u8();
-    const request = readRequest(reader, flags & ~IS_ALIGNED) ?? reader.fail("a shared insert without a request");
-    return { request, batch: readBatch(batches), isAligned: (flags & IS_ALIGNED) !== 0 };
+    const request =
+      readRequest(reader, flags & ~(IS_ALIGNED | IS_CONVERTED)) ?? reader.fail("a shared insert without a request");
+    return {
+      request,
+      batch: readBatch(batches),
+      isAligned: (flags & IS_ALIGNED) !== 0,
+      isConverted: (flags & IS_CONVERTED) !== 0,
+    };
   });
 }
 

@@ -12,11 +12,14 @@ import {
 import type { LooseValue, NumberRules, SchemaView, WrittenRow } from "../api.ts";
 import { castLoose, fitExactly, fitLoose } from "./values.ts";
 
+/** A larger batch could exceed the limits with which replicas read it. */
+const MAX_VALUES = 2 ** 20;
+
 type SchemaOf = (device: string) => Pick<SchemaView, "find"> | undefined;
 
 /**
  * Converts the rows of a statement to the values that their series would store. Returns undefined if a row has no time
- * or no value, or if a series is missing or rejects its value. The schema may be stale, because the group compares the
+ * or no value, if a series is missing or rejects its value, or if there are too many. The schema may be stale, because the group compares the
  * types again.
  */
 export function batchOfRows(
@@ -24,6 +27,7 @@ export function batchOfRows(
   schemaOf: SchemaOf,
   numbers: NumberRules = "exact",
 ): RowBatch | undefined {
+  if (rows.reduce((count, { values }) => count + values.length, 0) > MAX_VALUES) return undefined;
   const builder = RowBuilder.shared();
   const fit = numbers === "exact" ? fitExactly : fitLoose;
   let layout: RowLayout | undefined;

@@ -141,8 +141,9 @@ export class WriteQueue {
     const isDelayed = host.config.commitDelayMs > 0;
     const isReady = this.#isFull || (this.#awaited.size === 0 && !isDelayed);
     if (this.#state === "gathering" && !isReady) return;
-    const gatherMs = isDelayed ? cluster.data.commitDelayMs : this.#startedMs + GATHER_MS - host.clock.monotonicMs();
-    const waitMs = isReady ? 0 : gatherMs;
+    const ownMs = this.#startedMs + (isDelayed ? host.config.commitDelayMs : GATHER_MS) - host.clock.monotonicMs();
+    // Other inserts are held until the coordinator's next entry, so this write joins them. Tablets begin no interval there.
+    const waitMs = isReady ? 0 : cluster.data.commitDelayMs || ownMs;
     this.#timer?.cancel();
     this.#state = waitMs > 0 ? "gathering" : "starting";
     if (waitMs > 0) this.#timer = host.clock.setTimer(waitMs, () => void this.#writeNext());

@@ -88,10 +88,13 @@ export class BatchWrite {
   #expired: ExpiredRows | undefined;
   /** This node's replicas may lag, so their schema refuses values only after a leader has refused some. */
   #trustsReplicas = false;
+  /** Only the first attempt waits for `commit_delay_ms`. MQTT has held its messages for that long already. */
+  #hasWaited: boolean;
 
   constructor(parts: BatchWriteParts, batch: RowBatch) {
     this.#parts = parts;
     this.#batch = batch;
+    this.#hasWaited = batch.messages !== undefined;
     this.#pacer = new Pacer(parts.host.clock);
   }
 
@@ -274,9 +277,12 @@ export class BatchWrite {
   async #insert(what: Encoded): Promise<undefined> {
     const { caller, session, nextRequest } = this.#parts;
     if ((what.kind === "batch" ? what.batch.rows : what.blocks.length) === 0) return;
-    // MQTT holds its messages for `commit_delay_ms` itself.
-    const sent = what.kind === "batch" && this.#batch.messages !== undefined ? { ...what, hasWaited: true } : what;
-    const { affected, expired } = await caller.node.sessions.insertNumbered(session, nextRequest(), sent);
+    const sent = what.kind === "batch" ? { ...what, hasWaited: this.#hasWaited } : what;
+    const { affected, expired } = await caller.node.sessions
+      .insertNumbered(session, nextRequest(), sent)
+      .finally(() => {
+        this.#hasWaited = true;
+      });
     this.#rows += affected;
     this.#expired = addExpired(this.#expired, expired);
   }

@@ -37,15 +37,15 @@ const ALL: readonly Mutation[] = [
   {
     name: "leader-predicts-an-id",
     file: `${DATA}/shared-inserts.ts`,
-    pattern: "return id !== undefined && rules.usesIds ? id : path;",
-    replacement: "return rules.usesIds ? (id ?? rules.schema.nextIds.device) : path;",
+    pattern: "return id ?? path;",
+    replacement: "return id ?? rules.schema.nextIds.device;",
     what: "the leader gives a new device the id that it expects it to get",
   },
   {
     name: "ids-despite-a-pending-deletion",
     file: `${DATA}/leader-writes.ts`,
-    pattern: "usesIds: !this.#changes.hasDeletion(appliedIndex),",
-    replacement: "usesIds: true,",
+    pattern: "if (this.#changes.hasDeletion(appliedIndex)) return noneTaken();",
+    replacement: "",
     what: "the leader uses the id of a device that an entry in its log deletes",
   },
   {
