@@ -215,6 +215,12 @@ export class MemoryLog implements LogView {
     return removed;
   }
 
+  /** Drops the entries up to `index` from memory. They must be applied. */
+  evictThrough(index: number): void {
+    const end = Math.max(index + 1, this.#memoryFirstIndex);
+    this.#dropHead(end - this.#memoryFirstIndex, this.#bytes - this.bytesOf(this.#memoryFirstIndex, end));
+  }
+
   /**
    * Drops applied entries from memory when they exceed the count or byte limit. It trims to 75% of the byte limit, so
    * that trimming is rare.
@@ -238,8 +244,7 @@ export class MemoryLog implements LogView {
   truncatePrefix(index: number): void {
     if (index <= this.#firstIndex) return;
     assert(index <= this.lastIndex + 1, `log truncated before ${index}, beyond its end ${this.lastIndex}`);
-    const drop = Math.max(0, index - this.#memoryFirstIndex);
-    this.#dropHead(drop, this.#bytes - this.bytesOf(this.#memoryFirstIndex, this.#memoryFirstIndex + drop));
+    this.evictThrough(index - 1);
     this.#terms.truncatePrefix(index - 1);
     this.#firstIndex = index;
   }

@@ -75,13 +75,27 @@ function statusOf(state: RaftState): RaftStatus {
     configuration: state.configurations.current,
     configurationIndex: state.configurations.index,
     peers,
-    allMatch: leading === undefined ? state.following.allMatch : allMatchOf(state, leading),
+    allMatch: knownAllMatch(state),
     leaderReady: leading !== undefined && state.applied >= leading.emptyIndex,
     leaseUntilMs: leaseUntilMs(state),
     transferTo: leading?.transfer?.to ?? 0,
     quiet: state.quiet,
     ignored: { ...state.ignored },
   };
+}
+
+/** The index up to which all replicas have the log on disk. A follower learns it from heartbeats. */
+function knownAllMatch(state: RaftState): number {
+  return state.leading === undefined ? state.following.allMatch : allMatchOf(state, state.leading);
+}
+
+/**
+ * Frees the entries that no replica needs from memory, and limits those kept for lagging replicas. An applied entry is
+ * durable, so it can be read from disk for a replica that is added later or loses its log.
+ */
+function evictEntries(state: RaftState): void {
+  state.log.evictThrough(Math.min(state.applied, knownAllMatch(state)));
+  state.log.trim(state.applied, state.options);
 }
 
 const NO_ENTRIES: readonly Entry[] = [];
@@ -195,6 +209,7 @@ export class RaftCore {
    */
   tick(nowMs: number): void {
     tick(this.#changing, nowMs);
+    evictEntries(this.#state);
   }
 
   /**
@@ -278,7 +293,7 @@ export class RaftCore {
     if (index <= state.applied) return;
     state.unappliedBytes -= state.log.bytesOf(state.applied + 1, index + 1);
     state.applied = index;
-    state.log.trim(index, state.options);
+    evictEntries(state);
   }
 
   /** Answers Ready.diskReads with any prefix of the requested range. An empty list means that the read failed. */

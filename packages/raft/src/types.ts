@@ -249,8 +249,8 @@ export interface RaftOptions {
    */
   readonly maxUncommittedBytes: number;
   /**
-   * Applied entries stay in memory for followers that are a little behind. When there are more than `max`, they are
-   * trimmed to `min`. They are also trimmed by bytes.
+   * Applied entries stay in memory until all replicas have them. When there are more than `max`, they are trimmed to
+   * `min`. They are also trimmed by bytes.
    */
   readonly memoryEntriesMax: number;
   readonly memoryEntriesMin: number;
