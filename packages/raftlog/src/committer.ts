@@ -152,6 +152,18 @@ export class Committer {
     await batch.done;
   }
 
+  /**
+   * Begins a new segment if the current one is larger than `bytes`. Resolves to true once the new one is durable.
+   */
+  async rotateAbove(bytes: number): Promise<boolean> {
+    const { base, end } = this.#options.segments.last;
+    if (end - base <= bytes || this.#isClosing || this.isDiskFull) return false;
+    this.checkOpen();
+    this.#addSegment();
+    await this.mark();
+    return true;
+  }
+
   /** Throws while appends are waiting for disk space, because waiting for them could take a long time. */
   checkRoom(): void {
     if (!this.isDiskFull) return;
@@ -195,10 +207,14 @@ export class Committer {
     }
   }
 
+  #addSegment(): void {
+    const { segments, directory } = this.#options;
+    segments.add(new Segment(directory, segments.last.sequence + 1, segments.last.end));
+  }
+
   #begin(): Batch {
-    const { segments, segmentBytes, directory, clock } = this.#options;
-    const { sequence, base, end } = segments.last;
-    if (end - base >= segmentBytes) segments.add(new Segment(directory, sequence + 1, end));
+    const { segments, segmentBytes, clock } = this.#options;
+    if (segments.last.end - segments.last.base >= segmentBytes) this.#addSegment();
     const batch = new Batch(segments.last, this.#identity, clock.monotonicMs());
     this.#waiting.push(batch);
     if (!this.#isRunning) {
@@ -259,7 +275,13 @@ export class Committer {
   }
 
   async #openSegment(batch: Batch): Promise<void> {
-    const { disk, directory } = this.#options;
+    const { disk, directory, segments } = this.#options;
+    // Recovery accepts filler only in the last segment, and a segment that ends early may still have some.
+    if (this.#filler.end > batch.start) {
+      const { file, base } = segments.holding(batch.start - 1);
+      await this.#whenRoom(() => file.truncate(batch.start - base));
+      await file.datasync();
+    }
     await this.#whenRoom(() => batch.segment.create(disk));
     await this.#write(batch);
     await disk.syncDir(directory);

@@ -38,7 +38,7 @@ export class FillerPlan {
     const batchBytes = end - start;
     this.#smallBytes = batchBytes > SMALL_BATCH_BYTES ? 0 : this.#smallBytes + batchBytes;
     if (end <= this.#end) return undefined;
-    // Records overwrite all filler before the next segment begins, so only the last segment can end with it.
+    // Records overwrite all filler before a segment is full.
     const bytes = Math.min(this.#smallBytes, MAX_FILLER_BYTES, base + this.#segmentBytes - end);
     if (bytes < MIN_BATCHES * batchBytes) return undefined;
     this.#end = end + bytes;

@@ -1,10 +1,9 @@
 export type { TermRun } from "@ringtide/raft";
 export { CHECK_RECORDS, checkRecords } from "./check-segments.ts";
-export {
-  type AppendBatch,
-  MIN_SEGMENT_BYTES,
-  type RaftLogOptions,
-  type RecoveredGroup,
+export type {
+  AppendBatch,
+  RaftLogOptions,
+  RecoveredGroup,
 } from "./options.ts";
 export { RaftLog } from "./raft-log.ts";
 export { readLogDirectory } from "./read-directory.ts";

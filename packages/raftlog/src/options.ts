@@ -1,9 +1,6 @@
 import type { Clock, Disk, GroupNumber, Logger, Metrics, RingtideError } from "@ringtide/common";
 import type { Entry, HardState, TermRun } from "@ringtide/raft";
 
-/** The minimum segment size. Small segments make truncation slow. */
-export const MIN_SEGMENT_BYTES = 64 * 1024 * 1024;
-
 export interface RaftLogOptions {
   readonly disk: Disk;
   readonly clock: Clock;
@@ -11,8 +8,13 @@ export interface RaftLogOptions {
   readonly metrics: Metrics;
   /** A directory used only by the log, created if missing. The caller must hold the data directory's lock. */
   readonly directory: string;
-  /** A new segment begins when the current one reaches this size. At least MIN_SEGMENT_BYTES in production. */
+  /** A new segment begins when the current one reaches this size. */
   readonly segmentBytes: number;
+  /**
+   * A new segment also begins at a truncation that finds the current one larger than this, because only whole segments
+   * are unlinked. By default, it does not.
+   */
+  readonly rotateBytes?: number;
   /**
    * The node's UUID, which is stored in the log's files. Opening another node's log fails with DATA_DIR_FOREIGN. If
    * omitted, this is not checked.

@@ -133,10 +133,12 @@ export class RaftLog {
   readonly #truncator: Truncator;
   readonly #reader: EntryReader;
   readonly #reclaimer: Reclaimer;
+  readonly #rotateBytes: number;
   #closed: Promise<void> | undefined;
 
   private constructor(options: RaftLogOptions, recovered: Recovered) {
     this.#recovered = recovered;
+    this.#rotateBytes = options.rotateBytes ?? Number.POSITIVE_INFINITY;
     this.#groups = recovered.groups;
     this.#segments = recovered.segments;
     this.#committer = new Committer({
@@ -282,6 +284,9 @@ export class RaftLog {
    */
   async truncatePrefix(group: GroupNumber, belowIndex: number): Promise<void> {
     await this.#truncator.truncatePrefix(this.#known(group).group, belowIndex);
+    // A new segment may have to wait for disk space, so it must not hold up the truncations that free some.
+    const hasRotated = await this.#committer.rotateAbove(this.#rotateBytes);
+    if (hasRotated && this.#closed === undefined) await this.#truncator.unlinkUnneeded();
   }
 
   /**
@@ -348,6 +353,16 @@ export class RaftLog {
     const log = this.#groups.get(group);
     if (log === undefined || index > log.lastIndex) return 0;
     return this.#segments.last.end - log.position(Math.max(index, log.firstIndex));
+  }
+
+  /**
+   * The size of all segments before the current one, if the oldest of them has the group's entry `index`. Otherwise 0:
+   * truncating the group's log from that entry on would unlink nothing yet.
+   */
+  bytesPinnedBy(group: GroupNumber, index: number): number {
+    const { first, last } = this.#segments;
+    const position = last.end - this.bytesFrom(group, index);
+    return position < first.end ? last.base - first.base : 0;
   }
 
   /** True while appends are waiting for disk space. They resume automatically. */

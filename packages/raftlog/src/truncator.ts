@@ -93,6 +93,14 @@ export class Truncator {
     await this.#truncations.add({ group, belowIndex });
   }
 
+  /** Unlinks the segments that no group needs, although no group's log was truncated. */
+  unlinkUnneeded(): Promise<void> {
+    return this.#inTurn(() => {
+      this.#isUnfinished = true;
+      return this.#truncatePrefix([]);
+    });
+  }
+
   reset(group: GroupNumber, mark: LogStart, isDistrusted = false): Promise<void> {
     return this.#resets.add({ group, mark, isDistrusted });
   }

@@ -27,6 +27,7 @@ import type { RaftLog } from "@ringtide/raftlog";
 import type { EncoderVersion } from "@ringtide/tsfile";
 import { type Applied, COMPARE_INTERVAL_MS, MERGE_WAIT_MS } from "../base/request.ts";
 import type { GroupShares } from "../group/group-host.ts";
+import { rotateBytesOf } from "../group/log-retention.ts";
 import type { RaftGroup } from "../group/raft-group.ts";
 import { confirmHere } from "../group/read-barrier.ts";
 import type { DiskWatch } from "../health/disk-watch.ts";
@@ -38,6 +39,7 @@ import { agreedDigestVersion, encodeFlush } from "./flush-entry.ts";
 
 /** The settings that determine when the leader flushes, compacts and deletes expired points. */
 export interface FilePolicy extends PlannerPolicy {
+  readonly segmentBytes: number;
   readonly logCloseBytes: number;
   readonly expiryIntervalMs: number;
 }
@@ -79,6 +81,8 @@ const COMPARE_STEP_MS = 100;
  * rejected, because it rewrites files.
  */
 const PLENTY = 4;
+/** A group is idle after this long without a new entry. Groups with shorter pauses should not write small files. */
+const IDLE_MS = 60_000;
 
 /**
  * Maintains a group's data files on its leader: flushes memtables, compacts files and deletes expired points. All of
@@ -92,6 +96,8 @@ export class FileUpkeep {
   readonly #compactions: Counter;
   readonly #compactedBytes: Counter;
   #flushProposed = false;
+  /** The last entry of the log, and when it was first seen. */
+  #lastEntry = { index: 0, seenMs: 0 };
   /** The checkpoint at which a compaction was first found due, while it has not been proposed. */
   #dueSinceIndex: number | undefined;
   #nextComparisonMs = 0;
@@ -153,7 +159,8 @@ export class FileUpkeep {
     if (this.#flushProposed || storage.isFlushing) return;
     const logBytes = log.bytesFrom(raft.group, storage.checkpointIndex + 1);
     const limitBytes = this.#flushLimit.bytes(raft.status().peers);
-    const isFull = storage.memtableBytes >= shares.memtableCloseBytes || logBytes >= limitBytes;
+    const holdsLog = this.#pinsSegmentsWhileIdle() || logBytes >= limitBytes;
+    const isFull = storage.memtableBytes >= shares.memtableCloseBytes || holdsLog;
     // A compaction takes effect with the next flush. A full tier does not justify flushing a small memtable, but the
     // other reasons do. On a nearly full disk, only single-file compactions are started, because they free space.
     const due = this.#planner.due();
@@ -184,6 +191,16 @@ export class FileUpkeep {
       .finally(() => {
         this.#flushProposed = false;
       });
+  }
+
+  /** An idle group never fills its memtable, so its last entries would keep the oldest segment and all later ones. */
+  #pinsSegmentsWhileIdle(): boolean {
+    const { raft, log, storage, clock, policy } = this.#parts;
+    const { lastIndex } = raft.status();
+    const nowMs = clock.monotonicMs();
+    if (lastIndex !== this.#lastEntry.index) this.#lastEntry = { index: lastIndex, seenMs: nowMs };
+    if (nowMs - this.#lastEntry.seenMs < IDLE_MS) return false;
+    return log.bytesPinnedBy(raft.group, storage().checkpointIndex + 1) > rotateBytesOf(policy);
   }
 
   /**

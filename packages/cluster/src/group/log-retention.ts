@@ -1,6 +1,16 @@
 import type { RaftStatus } from "@ringtide/raft";
 import type { DiskWatch } from "../health/disk-watch.ts";
 
+const MAX_ROTATE_BYTES = 16 * 1024 * 1024;
+
+/**
+ * The size above which a truncation ends the current segment, and above which old segments justify an early
+ * checkpoint. Retention does not depend on it: `logRetainBytes` follows from the configured segment size.
+ */
+export function rotateBytesOf({ segmentBytes }: { readonly segmentBytes: number }): number {
+  return Math.min(MAX_ROTATE_BYTES, segmentBytes / 4);
+}
+
 /** Limits how much log is kept for lagging replicas. Replicas that need more get a snapshot. */
 export interface LogRetention {
   /** Limit for the node's log, all groups together. */

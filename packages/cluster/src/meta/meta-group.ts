@@ -6,7 +6,7 @@ import { makeOnlyVoter } from "../group/force.ts";
 import { type GroupHost, groupShares, offerOf, partsOf } from "../group/group-host.ts";
 import { type GroupReplica, type ReplicaSnapshot, replaceState, replicaStatus } from "../group/group-replica.ts";
 import { Leadership } from "../group/leadership.ts";
-import { firstIndexToKeep, type LogRetention, retentionByRoom } from "../group/log-retention.ts";
+import { firstIndexToKeep, type LogRetention, retentionByRoom, rotateBytesOf } from "../group/log-retention.ts";
 import { LATER_PRIORITY, openCore } from "../group/open-core.ts";
 import { RaftGroup } from "../group/raft-group.ts";
 import { DiskRoom } from "../health/disk-watch.ts";
@@ -157,7 +157,8 @@ export class MetaGroup implements GroupReplica {
     const nowMs = options.ports.clock.monotonicMs();
     if (nowMs < this.#nextUpkeepMs) return;
     this.#nextUpkeepMs = nowMs + UPKEEP_INTERVAL_MS;
-    if (nowMs >= this.#nextCheckpointMs) {
+    const pinsSegments = log.bytesPinnedBy(META_GROUP, this.#store.checkpointIndex + 1) > rotateBytesOf(options);
+    if (nowMs >= this.#nextCheckpointMs || pinsSegments) {
       this.#nextCheckpointMs = nowMs + CHECKPOINT_INTERVAL_MS;
       this.#store.checkpoint();
     }

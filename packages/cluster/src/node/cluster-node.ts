@@ -32,6 +32,7 @@ import { currentAges, reportMissingDisk } from "../formation/meet.ts";
 import { ownFenceError, recordOwnFence } from "../formation/own-fence.ts";
 import { RESTORE_FILE, type RestorePlan, restorePlanIn } from "../formation/restored.ts";
 import { formCluster, type SelfDescription } from "../formation/seed-formation.ts";
+import { rotateBytesOf } from "../group/log-retention.ts";
 import { DiskWatch, SyncWatch } from "../health/disk-watch.ts";
 import { MetaState } from "../meta/state.ts";
 import { checkPlace } from "./address-book.ts";
@@ -226,6 +227,7 @@ function openLog(options: ClusterOptions, disk: Disk, { nodeUuid, storesMade }: 
     identity: nodeUuid,
     mustExist: storesMade,
     segmentBytes: options.segmentBytes,
+    rotateBytes: rotateBytesOf(options),
     onFailure: options.onFatal,
   }).catch(throwWithWayBack);
 }
