@@ -37,6 +37,8 @@ export const GZIP_FREE_BYTES = 32 * MIB;
 
 /** A streamed body counts against the node's limit with at most this, because its route keeps only a part of it. */
 export const STREAM_WINDOW_BYTES = 4 * MIB;
+/** How long a streamed body may wait for memory before it is refused. */
+export const MEMORY_WAIT_MS = 30_000;
 
 export const MAX_JSON_DEPTH = 64;
 /** An empty array takes 3 bytes of JSON, but many times that in memory. */

@@ -1,9 +1,9 @@
 import type { IncomingMessage } from "node:http";
-import { assert, bytesText, type Clock, hasCode, RingtideError } from "@ringtide/common";
+import { assert, bytesText, type Clock, Deadline, hasCode, RingtideError, within } from "@ringtide/common";
 import type { BodyBudget } from "./body-budget.ts";
 import { gunzipped } from "./gzip.ts";
 import { JsonShape, parseJson } from "./json.ts";
-import { LINGER_MS, STALL_MS, STREAM_WINDOW_BYTES } from "./limits.ts";
+import { LINGER_MS, MEMORY_WAIT_MS, STALL_MS, STREAM_WINDOW_BYTES } from "./limits.ts";
 import type { HttpRequest, Method } from "./route.ts";
 import type { Target } from "./target.ts";
 import { ClientWait } from "./wait.ts";
@@ -72,7 +72,7 @@ export class IncomingRequest implements HttpRequest {
 
   async *chunks(): AsyncGenerator<Uint8Array> {
     for await (const chunk of this.#decoded()) {
-      this.#hold(Math.min(chunk.length, STREAM_WINDOW_BYTES - this.#heldBytes));
+      await this.#holdStreamed(Math.min(chunk.length, STREAM_WINDOW_BYTES - this.#heldBytes));
       yield chunk;
     }
   }
@@ -96,7 +96,7 @@ export class IncomingRequest implements HttpRequest {
   release(): void {
     this.#isReleased = true;
     if (this.#isRead) this.#wait.fail(answered());
-    this.#parts.budget.give(this.#heldBytes);
+    this.#parts.budget.give(this, this.#heldBytes);
     this.#heldBytes = 0;
   }
 
@@ -134,6 +134,19 @@ export class IncomingRequest implements HttpRequest {
     if (this.#isReleased) throw answered();
     if (bytes === 0) return;
     this.#parts.budget.take(bytes, this.#heldBytes);
+    this.#heldBytes += bytes;
+  }
+
+  /** The socket is not read while this waits for memory, so TCP slows the sender down. */
+  async #holdStreamed(bytes: number): Promise<void> {
+    const { budget, clock } = this.#parts;
+    const deadline = new Deadline(clock, MEMORY_WAIT_MS);
+    for (;;) {
+      if (this.#isReleased) throw answered();
+      if (bytes === 0 || budget.takeStreamed(this, bytes)) break;
+      await within(budget.released, clock, deadline.leftMs, () => budget.overloaded());
+      this.signal.throwIfAborted();
+    }
     this.#heldBytes += bytes;
   }
 

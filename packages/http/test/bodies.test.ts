@@ -1,5 +1,8 @@
 import { gzipSync } from "node:zlib";
+import { deferred } from "@ringtide/common";
+import { textResponse } from "@ringtide/http";
 import { expect, it } from "vitest";
+import { MEMORY_WAIT_MS } from "../src/limits.ts";
 import { ask, exchange, headOf, MIB, route, serve, until, Wire } from "./support.ts";
 
 const GZIP = { "content-encoding": "gzip" };
@@ -87,11 +90,47 @@ it("answers 503 above the limit of bytes in flight, but serves a larger request 
   const { port, held, gate } = await serve({ budgetBytes: 1000 });
   const first = ask(port, "POST /held", {}, "x".repeat(2000));
   await until("the first body is held", () => held.length === 1);
-  expect(await exchange(port, "POST /count", {}, "x")).toMatch(/^HTTP\/1.1 503 .*retry-after.*OVERLOADED/s);
+  expect(await exchange(port, "POST /text", {}, "x")).toMatch(/^HTTP\/1.1 503 .*retry-after.*OVERLOADED/s);
   // This client would take a number for milliseconds, and use up its retries at once.
   const influx = { "user-agent": "influxdb-client-js/1.35.0" };
-  expect(await exchange(port, "POST /count", influx, "x")).toMatch(/^retry-after: \w{3}, .* GMT\r$/m);
+  expect(await exchange(port, "POST /text", influx, "x")).toMatch(/^retry-after: \w{3}, .* GMT\r$/m);
   gate.resolve();
   expect(await first).toBe("200 released");
-  expect(await ask(port, "POST /count", {}, "x")).toBe("200 1 bytes");
+  expect(await ask(port, "POST /text", {}, "x")).toBe("200 x");
+});
+
+/** A server with room for one streamed body of 4,000 bytes, and six requests that hold theirs until `finish` resolves. */
+async function sixStreamedBodies() {
+  const finish = deferred<void>();
+  const counts = { started: 0, read: 0 };
+  const holding = route("/stream", async (request) => {
+    counts.started++;
+    await Array.fromAsync(request.chunks());
+    counts.read++;
+    await finish.promise;
+    return textResponse(200, "written");
+  });
+  const server = await serve({ budgetBytes: 10_000, routes: [holding] });
+  const responses = Array.from({ length: 6 }, () => ask(server.port, "POST /stream", {}, "x".repeat(4000)));
+  const waiting = () =>
+    server.time.delaysMs.filter((delayMs) => delayMs > MEMORY_WAIT_MS / 2 && delayMs <= MEMORY_WAIT_MS);
+  await until("three bodies wait for memory", () => counts.started === 6 && waiting().length === 3);
+  return { ...server, finish, counts, responses };
+}
+
+it("lets streamed bodies wait for memory instead of refusing them", async () => {
+  const { budget, finish, counts, responses } = await sixStreamedBodies();
+  expect([counts.read, budget.usedBytes]).toEqual([3, 12_000]);
+  finish.resolve();
+  expect(await Promise.all(responses)).toEqual(Array(6).fill("200 written"));
+  expect(budget.usedBytes).toBe(0);
+});
+
+it("answers 503 if a streamed body has waited too long for memory", async () => {
+  const { time, finish, responses } = await sixStreamedBodies();
+  time.fire();
+  expect(await Promise.race(responses)).toMatch(/^503 OVERLOADED/);
+  finish.resolve();
+  const statuses = (await Promise.all(responses)).map((response) => response.slice(0, 3));
+  expect(statuses.sort()).toEqual(["200", "200", "200", "503", "503", "503"]);
 });

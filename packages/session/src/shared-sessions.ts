@@ -1,4 +1,14 @@
-import { type Clock, msText, type Random, type RequestId, RingtideError, randomId, within } from "@ringtide/common";
+import {
+  type Clock,
+  Deadline,
+  deferred,
+  msText,
+  type Random,
+  type RequestId,
+  RingtideError,
+  randomId,
+  within,
+} from "@ringtide/common";
 import { MAX_OUTCOMES } from "@ringtide/engine";
 import type { Typed } from "@ringtide/tsfile";
 import type { Principal } from "./access/principal.ts";
@@ -8,6 +18,11 @@ import type { OpenRequest, Session } from "./session.ts";
 
 /** Leaves a busy node time to respond within 4 s. Telegraf gives up after 5 s. */
 const ANSWER_MS = 3500;
+/**
+ * How long a write waits for memory. It is less than `ANSWER_MS`, because nothing else limits the memory of waiting
+ * writes once their clients have a response.
+ */
+const MEMORY_WAIT_MS = 3000;
 /** The memory of a write apart from its rows. */
 const WRITE_BYTES = 8 * 1024;
 /** The limit on number sequences. Each one takes an entry in the request table of every group. */
@@ -41,6 +56,8 @@ export class SharedSessions {
   readonly #ids = new Map<string, number>();
   readonly #sequences: WriteNumbers[] = [];
   #bytes = 0;
+  /** Resolves when the next write ends. */
+  #released = deferred<void>();
 
   constructor(parts: SharedSessionsParts) {
     this.#parts = parts;
@@ -63,18 +80,22 @@ export class SharedSessions {
   }
 
   /**
-   * Runs a write concurrently with the user's other writes, and counts its `bytes` until it ends. Throws OVERLOADED if
-   * too much is in flight. Pass the result to `inTime` if a client waits for it.
+   * Runs a write concurrently with the user's other writes, and counts its `bytes` until it ends. While too much is in
+   * flight, it waits, and finally throws OVERLOADED. Pass the result to `inTime` if a client waits for it.
    */
   async write<T>(
     principal: Principal,
     { bytes, dialect }: { readonly bytes: number; readonly dialect?: DialectName },
     act: (write: SharedWrite) => Promise<T>,
   ): Promise<T> {
-    const session = this.sessionOf(principal, dialect);
+    const { clock, maxBytes } = this.#parts;
     const sizeBytes = bytes + WRITE_BYTES;
-    if (this.#bytes > 0 && this.#bytes + sizeBytes > this.#parts.maxBytes)
-      throw new RingtideError("OVERLOADED", `${this.#bytes} bytes of writes are in progress on this node: retry later`);
+    const deadline = new Deadline(clock, MEMORY_WAIT_MS);
+    const overloaded = () =>
+      new RingtideError("OVERLOADED", `${this.#bytes} bytes of writes are in progress on this node: retry later`);
+    while (this.#bytes > 0 && this.#bytes + sizeBytes > maxBytes)
+      await within(this.#released.promise, clock, deadline.leftMs, overloaded);
+    const session = this.sessionOf(principal, dialect);
     const taken: (readonly [WriteNumbers, RequestId])[] = [];
     const nextRequest = (): RequestId => {
       const numbers = this.#sequenceWithRoom();
@@ -87,6 +108,8 @@ export class SharedSessions {
       return await act({ session, nextRequest });
     } finally {
       this.#bytes -= sizeBytes;
+      this.#released.resolve();
+      this.#released = deferred();
       for (const [numbers, request] of taken) numbers.end(request);
     }
   }

@@ -1,4 +1,4 @@
-import { deferred, type RequestId } from "@ringtide/common";
+import { type Clock, deferred, type RequestId } from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import { RequestTable } from "@ringtide/engine";
 import { SEED, SeededRandom } from "@ringtide/testkit/testing";
@@ -12,7 +12,7 @@ import { SharedSessions } from "../src/shared-sessions.ts";
 const ANN: Principal = { name: "ann", credential: "c", from: "10.0.0.1:5000", door: "http" };
 
 /** Allows one session per user, and considers every session idle. */
-function start(): { readonly sessions: OpenSessions; readonly shared: SharedSessions } {
+function start(clock: Clock = systemClock): { readonly sessions: OpenSessions; readonly shared: SharedSessions } {
   const sessions = new OpenSessions({
     clock: systemClock,
     defaultZone: "UTC",
@@ -22,7 +22,7 @@ function start(): { readonly sessions: OpenSessions; readonly shared: SharedSess
     limits: new UserLimits({ sessions: 1, statements: 0, bytes: 0 }),
   });
   const shared = new SharedSessions({
-    clock: systemClock,
+    clock,
     random: new SeededRandom(SEED),
     maxBytes: 2 ** 28,
     guard: { requireCurrent: () => undefined },
@@ -51,13 +51,24 @@ it("a slow write takes effect once, however many writes overtake it and even if 
   expect([await slow, sessions.count, table.sessionCount]).toEqual([true, 1, 2]);
 });
 
-it("counts the bytes of a write until it ends", async () => {
-  const { shared } = start();
+it("lets a write wait until the bytes of an earlier one are released, and refuses it after a time limit", async () => {
+  const timers: (() => void)[] = [];
+  const { shared } = start({
+    ...systemClock,
+    setTimer: (_, callback) => {
+      timers.push(callback);
+      return { cancel: () => undefined };
+    },
+  });
   const held = deferred<void>();
   const large = shared.write(ANN, { bytes: 2 ** 30 }, () => held.promise);
   const small = (): Promise<string> => shared.write(ANN, { bytes: 1 }, async () => "written");
-  await expect(small()).rejects.toMatchObject({ code: "OVERLOADED" });
+  const refused = small();
+  const waiting = small();
+  expect(timers).toHaveLength(2);
+  timers[0]?.();
+  await expect(refused).rejects.toMatchObject({ code: "OVERLOADED" });
   held.resolve();
   await large;
-  expect(await small()).toBe("written");
+  expect(await waiting).toBe("written");
 });
