@@ -73,6 +73,13 @@ keep_compiled() {
   [ -z "$cache" ] || export NODE_COMPILE_CACHE="${NODE_COMPILE_CACHE:-$cache}"
 }
 
+# The memory settings that a node cannot change once it runs. The caller's own settings take precedence.
+# By default, glibc keeps freed memory in up to 8 arenas per core, and V8 lets its young generation grow larger.
+limit_memory() {
+  export MALLOC_ARENA_MAX="${MALLOC_ARENA_MAX:-2}"
+  export NODE_OPTIONS="--max-semi-space-size=16${NODE_OPTIONS:+ $NODE_OPTIONS}"
+}
+
 # start_of PID: prints the start time of a process, in the format of the run files.
 start_of() {
   if [ -e /proc/self/stat ]; then
@@ -182,6 +189,7 @@ run_program() {
   fi
   node="$(ringtide_node)"
   keep_compiled
+  [ "$name" != node ] || limit_memory
   case "$name" in node | local | quickstart) build_console "$node" "$@" ;; esac
   exec "$node" --disable-warning=ExperimentalWarning "$program" "$@"
 }

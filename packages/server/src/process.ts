@@ -3,38 +3,19 @@ import { type Clock, type Logger, msText, RingtideError } from "@ringtide/common
 
 /* Process-wide concerns of a node: garbage collection and signals. */
 
-/** The share of the memory budget up to which garbage collection is postponed. Live memory may exceed it. */
-const GARBAGE_SHARE = 0.75;
+/** V8's flags for garbage collection. It rereads them, so they can be set while the process runs. */
+export const GARBAGE_FLAGS = [
+  // By default, V8 runs a full collection after every 64 MB of new buffers. A node receives more than that per second,
+  // and would spend a third of its CPU time collecting. With this flag, V8 counts buffers as part of the heap.
+  "--external-memory-accounted-in-global-limit",
+  // The margin above live memory at which V8 collects. By default it is up to 300%, and malloc keeps that space.
+  "--heap-growing-percent=50",
+  // This affects only threads that start later. They would otherwise inherit the event loop's larger semi-space.
+  "--max-semi-space-size=4",
+] as const;
 
-/**
- * By default, V8 runs a full collection after every 64 MB of new buffers. A node receives more than that per second,
- * and would spend a third of its CPU time collecting. With this flag, V8 counts buffers as part of the heap, and
- * collects when that has grown by a factor of the live memory, which may be several times its size.
- */
-export const BUFFERS_COUNT_AS_HEAP = "external-memory-accounted-in-global-limit";
-
-/** The bounds on the interval between memory checks. */
-const LONGEST_CHECK_MS = 1000;
-const SHORTEST_CHECK_MS = 100;
-/** The assumed maximum rate at which memory fills (1 GB/s). */
-const FILLED_BYTES_PER_MS = 1_000_000;
-
-/** Lets V8 postpone collections while memory use is below `GARBAGE_SHARE`. V8 rereads the flag each time. */
-export function letGarbageWait(memoryBudgetBytes: number): void {
-  const limitBytes = memoryBudgetBytes * GARBAGE_SHARE;
-  let isWaiting = false;
-  const check = (): void => {
-    const { arrayBuffers, heapUsed } = process.memoryUsage();
-    const leftBytes = limitBytes - arrayBuffers - heapUsed;
-    // An idle node is far below the limit, and need not wake up ten times per second to check.
-    const fullInMs = leftBytes / FILLED_BYTES_PER_MS;
-    setTimeout(check, Math.min(Math.max(fullInMs, SHORTEST_CHECK_MS), LONGEST_CHECK_MS)).unref();
-    const mayWait = leftBytes > 0;
-    if (mayWait === isWaiting) return;
-    isWaiting = mayWait;
-    setFlagsFromString(mayWait ? `--${BUFFERS_COUNT_AS_HEAP}` : `--no-${BUFFERS_COUNT_AS_HEAP}`);
-  };
-  check();
+export function limitGarbage(): void {
+  for (const flag of GARBAGE_FLAGS) setFlagsFromString(flag);
 }
 
 interface StopOptions {

@@ -43,7 +43,7 @@ import { Node } from "./node.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { OPEN_TO_ALL } from "./operator/reports.ts";
 import { newOwnerKey, ownerDoor, writeOwnerFiles } from "./owner-files.ts";
-import { letGarbageWait, stayAliveUntil, stopBySignal } from "./process.ts";
+import { limitGarbage, stayAliveUntil, stopBySignal } from "./process.ts";
 import { ConfigReload } from "./reload.ts";
 
 /* The program that start-node.sh and add-node.sh run. */
@@ -82,7 +82,8 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   for (const warning of warnings) logger.warn(warning);
   const reload = new ConfigReload({ settings }, () => readConfigFiles(args), logger);
   reload.follow(({ logLevel }) => logger.setLevel(logLevel));
-  letGarbageWait(config.memoryBudgetBytes);
+  logger.info("memory budget", { bytes: config.memoryBudgetBytes });
+  limitGarbage();
   const dataDirectory = resolve(args.home, config.dataDirs[0] ?? "data");
   const firstFormation = !hasCluster(dataDirectory);
   const metrics = createMetrics();
@@ -182,13 +183,14 @@ function writeThreads(config: Config): Ports["writeThreads"] {
 
 /** The heap of a scan thread without the results of its task. */
 const SCAN_HEAP_BYTES = 256 * 1024 * 1024;
-/** A quarter of this did not reduce the time for garbage collection. */
+/** A quarter of this did not reduce the time for garbage collection. A small budget gets less, and so less garbage. */
 const SCAN_BALLAST_BYTES = 128 * 1024 * 1024;
 
 function scanThreads(config: Config): NodeOptions["scans"] {
   const count = threadCounts(config).query;
   const heapLimitBytes = SCAN_HEAP_BYTES + 2 * config.queryMemoryBytes;
+  const ballastBytes = Math.min(SCAN_BALLAST_BYTES, Math.floor(config.memoryBudgetBytes / 8));
   // The memory of queries limits the queue.
-  const limits = { maxQueued: Number.POSITIVE_INFINITY, heapLimitBytes, ballastBytes: SCAN_BALLAST_BYTES };
+  const limits = { maxQueued: Number.POSITIVE_INFINITY, heapLimitBytes, ballastBytes };
   return { count, compute: createCompute({ threads: count, ...limits }) };
 }

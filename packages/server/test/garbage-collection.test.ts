@@ -1,8 +1,8 @@
 import { execFileSync } from "node:child_process";
 import { expect, it } from "vitest";
-import { BUFFERS_COUNT_AS_HEAP } from "../src/process.ts";
+import { GARBAGE_FLAGS } from "../src/process.ts";
 
-it("the V8 flag for buffers exists in this version of Node", () => {
+it("the V8 flags for garbage collection exist in this version of Node", () => {
   const options = execFileSync(process.execPath, ["--v8-options"], { encoding: "utf8" });
-  expect(options).toContain(`--${BUFFERS_COUNT_AS_HEAP} (`);
+  for (const flag of GARBAGE_FLAGS) expect(options).toContain(`${flag.split("=")[0]} (`);
 });

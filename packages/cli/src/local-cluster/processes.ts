@@ -13,6 +13,8 @@ const KERNEL_THREAD = 0x0020_0000;
 /** The environment that the scripts in sbin give a node. The caller's own environment takes precedence. */
 export const NODE_ENVIRONMENT = {
   UV_THREADPOOL_SIZE: "16",
+  MALLOC_ARENA_MAX: "2",
+  NODE_OPTIONS: "--max-semi-space-size=16",
   NODE_COMPILE_CACHE: `${HOME}/node_modules/.cache/compiled`,
 };
 
@@ -30,11 +32,12 @@ export function spawnNode(logFile: string, flags: Readonly<Record<string, string
       ...(joins ? ["add"] : []),
       ...flagArguments(flags),
     ];
+    const nodeOptions = `${NODE_ENVIRONMENT.NODE_OPTIONS} ${process.env["NODE_OPTIONS"] ?? ""}`;
     const child = spawn(process.execPath, args, {
       cwd: HOME, // the directory with the configuration
       detached: true,
       stdio: ["ignore", out, out],
-      env: { ...NODE_ENVIRONMENT, ...process.env },
+      env: { ...NODE_ENVIRONMENT, ...process.env, NODE_OPTIONS: nodeOptions },
     });
     if (child.pid === undefined) throw new RingtideError("INTERNAL", "the node process could not be started");
     child.unref();
