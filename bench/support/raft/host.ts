@@ -23,7 +23,12 @@ import { MAX_MESSAGE_BYTES, openDoors } from "./doors.ts";
 import { groupNumbers, type NodeReport, type NodeStart, raftOptions } from "./settings.ts";
 
 /** The host stores only the log. */
-const NO_STORAGE = { memtableCloseBytes: 0, memtableBudgetBytes: 0, diskReserveBytes: 0 };
+const NO_STORAGE = {
+  memtableCloseBytes: 0,
+  memtableBudgetBytes: 0,
+  logCacheBytes: 32 * 1024 * 1024,
+  diskReserveBytes: 0,
+};
 
 /** A trivial state machine. Its digest shows whether the replicas applied the same entries. */
 class DigestMachine {

@@ -101,6 +101,7 @@ describe("the worker pool", () => {
     expect([2 ** 28, 2 ** 30].map((bytes) => threadCounts({ ...unset, memoryBudgetBytes: bytes }, 64).write)).toEqual([
       0, 2,
     ]);
+    expect(threadCounts({ ...unset, memoryBudgetBytes: 2 ** 27 }, 64).compaction).toBe(1);
     expect(threadCounts({ ...unset, queryThreads: 3, compactionThreads: 5, writeThreads: 2 }, 2)).toEqual({
       query: 3,
       compaction: 5,

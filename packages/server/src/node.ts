@@ -11,7 +11,7 @@ import { NodeMetrics } from "./monitoring/node-metrics.ts";
 import { measuredScans } from "./monitoring/scan-metrics.ts";
 import { NameWait } from "./name-wait.ts";
 import type { NodeOptions } from "./node-options.ts";
-import { clusterLimits, clusterOptions, queryShareBytes, sessionLimits } from "./options.ts";
+import { clusterLimits, clusterOptions, sessionLimits } from "./options.ts";
 import { Readiness } from "./readiness.ts";
 
 /** A complete node. This class wires together the cluster, the sessions and the listeners. */
@@ -37,7 +37,7 @@ export class Node {
   /** Starts a node. Resolves once it serves clients. */
   static async start(options: NodeOptions): Promise<Node> {
     const { config, ports, signal, reload, compression = zstdCompression } = options;
-    const queryMemory = new FragmentMemory(queryShareBytes(config));
+    const queryMemory = new FragmentMemory(memoryShares(config).queryBytes);
     const scans = measuredScans(options.scans, options.ports.metrics);
     const readiness = new Readiness(ports.clock);
     const metrics = new NodeMetrics({ ...ports, config, queryMemory, readiness });
@@ -120,7 +120,7 @@ function openSessions(
     defaultZone: config.timeZone,
     defaultConsistency: config.consistencyLevel,
     queryMemoryBytes: config.queryMemoryBytes,
-    allQueriesMemoryBytes: queryShareBytes(config),
+    allQueriesMemoryBytes: memoryShares(config).queryBytes,
     writesInFlightBytes: memoryShares(config).writesInFlightBytes,
     ...sessionLimits(config),
     maxSessions: config.maxConcurrentClientNum,

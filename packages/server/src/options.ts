@@ -75,7 +75,7 @@ export function clusterOptions(
     compactionFiles: config.compactionFiles,
     compactionMaxBytes: config.compactionMaxBytes,
     compactionQuietMs: Math.min(COMPACTION_QUIET_MS, config.expiryIntervalMs),
-    indexCacheBytes: Math.floor(config.memoryBudgetBytes * (config.cacheMemoryPercent / 100)),
+    indexCacheBytes: memoryShares(config).indexCacheBytes,
     compactionBytesPerSecond: config.compactionBytesPerSecond,
     expiryIntervalMs: config.expiryIntervalMs,
     scrubRoundMs: config.scrubDays * DAY_MS,
@@ -176,16 +176,13 @@ function membershipOptions({
   };
 }
 
-/** The part of the memory budget that all queries share. */
-export function queryShareBytes({ memoryBudgetBytes, queryMemoryPercent }: Config): number {
-  return memoryBudgetBytes * (queryMemoryPercent / 100);
-}
-
 export function groupBudgets(config: Config): GroupBudgets {
+  const { memtableBytes, logCacheBytes } = memoryShares(config);
   return {
     maxEntryBytes: config.raftLogBufferSize,
     memtableCloseBytes: config.memtableCloseBytes,
-    memtableBudgetBytes: config.memoryBudgetBytes * (config.memtableMemoryPercent / 100),
+    memtableBudgetBytes: memtableBytes,
+    logCacheBytes,
     diskReserveBytes: config.diskReserveBytes,
   };
 }

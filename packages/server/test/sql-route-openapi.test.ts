@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { loadConfig } from "@ringtide/common";
 import type { DoorHost } from "@ringtide/session";
 import { expect, it } from "vitest";
 import { httpPortRoutes } from "../src/doors/http/routes.ts";
@@ -15,7 +16,8 @@ const DESCRIBED_ELSEWHERE = /^\/(?:rest\/|grafana\/|ping$|api\/v2\/query$)/;
 
 it("describes exactly the mounted routes and their methods", () => {
   // The routes are only listed, so they need no node. The console's routes are mounted apart: they are no public API.
-  const routes = httpPortRoutes({} as DoorHost, monitoringPages({} as NodeMetrics, {} as Readiness));
+  const { config } = loadConfig({ clusterText: "", engineText: "", clusterFile: "", engineFile: "", flags: {} });
+  const routes = httpPortRoutes({ config } as DoorHost, monitoringPages({} as NodeMetrics, {} as Readiness));
   const mounted = routes
     .filter(({ path }) => !DESCRIBED_ELSEWHERE.test(path))
     .flatMap(({ path, methods }) => methods.map((method) => `${method.toLowerCase()} ${path}`));

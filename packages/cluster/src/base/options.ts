@@ -107,6 +107,8 @@ export interface ClusterOptions {
   readonly memtableCloseBytes: number;
   /** Memory for all memtables of the node together. */
   readonly memtableBudgetBytes: number;
+  /** Memory for the applied log entries that all groups together keep for lagging replicas. */
+  readonly logCacheBytes: number;
   /** New series are rejected while the node's replicas hold this many. */
   readonly maxSeries: number;
   readonly logCloseBytes: number;

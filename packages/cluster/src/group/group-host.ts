@@ -64,12 +64,6 @@ export interface GroupShares {
   readonly refusalGraceBytes: number;
 }
 
-/**
- * The in-memory log's size relative to the memtable budget. It costs little extra, because most of its entries share
- * their bytes with memtables.
- */
-const LOG_SHARE = 3 / 8;
-const MIN_LOG_BYTES = 1024 * 1024;
 /** The allowance for writes in flight is the disk reserve divided by this. */
 const REFUSAL_GRACE_SHARE = 5;
 /** Flushing smaller files would cost more than the freed memory is worth. */
@@ -78,7 +72,7 @@ const MIN_FLUSH_BYTES = 1024 * 1024;
 /** A node's budgets for all its data groups together. */
 export type GroupBudgets = Pick<
   ClusterOptions,
-  "maxEntryBytes" | "memtableCloseBytes" | "memtableBudgetBytes" | "diskReserveBytes"
+  "maxEntryBytes" | "memtableCloseBytes" | "memtableBudgetBytes" | "logCacheBytes" | "diskReserveBytes"
 >;
 
 /** Series take at most this part of the memtable budget. More would make flushes too small. */
@@ -125,7 +119,7 @@ export function groupShares(budgets: GroupBudgets, groups: number): GroupShares 
   const flushBytes = Math.min(budgets.memtableCloseBytes, Math.max(memtableBytes / 2, MIN_FLUSH_BYTES));
   return {
     inflightBytes: Math.ceil((budgets.maxEntryBytes * 2) / groups),
-    logMemoryBytes: Math.max(memtableBytes * LOG_SHARE, MIN_LOG_BYTES),
+    logMemoryBytes: budgets.logCacheBytes / groups,
     memtableCloseBytes: flushBytes,
     memtableLimitBytes: Math.max(flushBytes * 2, memtableBytes),
     refusalGraceBytes: budgets.diskReserveBytes / REFUSAL_GRACE_SHARE / groups,

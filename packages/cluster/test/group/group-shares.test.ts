@@ -6,6 +6,7 @@ const BUDGETS: GroupBudgets = {
   maxEntryBytes: 16 * MIB,
   memtableCloseBytes: 64 * MIB,
   memtableBudgetBytes: 512 * MIB,
+  logCacheBytes: 24 * MIB,
   diskReserveBytes: 256 * MIB,
 };
 
@@ -20,7 +21,7 @@ it("shrinks the shares of open groups after a split, so that all shares still fi
   // Before and after a split of 3 groups, on a node that has lost its neighbors, and with one group left.
   for (groups of [3, 12, 192, 1]) {
     expect(all("memtableLimitBytes"), `${groups} groups`).toBeLessThanOrEqual(BUDGETS.memtableBudgetBytes);
-    expect(all("logMemoryBytes"), `${groups} groups`).toBeLessThanOrEqual(BUDGETS.memtableBudgetBytes * (3 / 8));
+    expect(all("logMemoryBytes"), `${groups} groups`).toBeLessThanOrEqual(BUDGETS.logCacheBytes);
     expect(all("inflightBytes"), `${groups} groups`).toBeLessThanOrEqual(BUDGETS.maxEntryBytes * 2 + groups);
     expect(all("refusalGraceBytes"), `${groups} groups`).toBeLessThanOrEqual(BUDGETS.diskReserveBytes);
     expect(shares.memtableCloseBytes * 2).toBeLessThanOrEqual(shares.memtableLimitBytes);

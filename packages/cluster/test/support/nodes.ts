@@ -52,6 +52,7 @@ export function nodeOptions(
     memoryEntriesMax: 2000,
     memtableCloseBytes: 16 * 1024 * 1024,
     memtableBudgetBytes: 768 * 1024 * 1024,
+    logCacheBytes: 64 * 1024 * 1024,
     maxSeries: 1_000_000,
     logCloseBytes: 64 * 1024 * 1024,
     compactionFiles: 8,

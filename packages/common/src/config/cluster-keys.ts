@@ -127,7 +127,7 @@ export const CLUSTER_KEYS = {
     { min: 0, max: 10_000_000 },
     {
       unit: "entries",
-      help: "Committed entries per group that stay in memory for catch-up when older ones are evicted.",
+      help: "Committed entries per group that stay in memory for a lagging replica when older ones are evicted. Entries that all replicas have are always evicted.",
     },
   ),
   max_num_of_logs_in_mem: integer(

@@ -1,6 +1,7 @@
 import { RingtideError } from "../errors.ts";
 import { doorSettings } from "./door-settings.ts";
 import { DOOR_NAMES, DOORS } from "./doors.ts";
+import { memoryShares } from "./memory.ts";
 import type { Config } from "./schema.ts";
 
 /** Throws CONFIG_CONFLICT if individually valid values contradict each other. The error names the keys and values. */
@@ -33,7 +34,7 @@ export function checkConsistent(config: Config): void {
   );
   const percent = config.memtableMemoryPercent + config.cacheMemoryPercent + config.queryMemoryPercent;
   atMost("memtable_memory_percent + cache_memory_percent + query_memory_percent", percent, "all", 100);
-  const shareBytes = Math.floor((config.memoryBudgetBytes * config.queryMemoryPercent) / 100);
+  const shareBytes = memoryShares(config).queryBytes;
   atMost("query_memory_bytes", config.queryMemoryBytes, "query_memory_percent of memory_budget_bytes", shareBytes);
   checkPorts(config);
   checkTlsFiles(config);

@@ -1,7 +1,7 @@
 import { FOREVER_MS, parseTtl } from "../ttls.ts";
 import { isHost } from "./addresses.ts";
 import { ADVERTISED, ALLOW_KEYS, DOORS, PORT_KEYS, parseAdvertised } from "./doors.ts";
-import { ANY_DELAY, ANY_SIZE, boolean, choice, integer, list, special, text } from "./key.ts";
+import { ANY_DELAY, ANY_SIZE, boolean, choice, derivedSize, integer, list, special, text } from "./key.ts";
 import { parseOrigins } from "./origins.ts";
 
 const MIB = 1_048_576;
@@ -105,21 +105,17 @@ const FILES = {
 } as const;
 
 const MEMORY = {
-  memory_budget_bytes: integer(
-    GIB,
-    { min: 64 * MIB, max: Number.MAX_SAFE_INTEGER },
-    {
-      unit: "bytes",
-      help: "Memory shared by series, memtables, caches and queries. The process needs about 200 MiB more, and 100 MiB for each query thread.",
-    },
+  memory_budget_bytes: derivedSize(
+    64 * MIB,
+    "Memory shared by series, memtables, writes in flight, caches and queries. The other memory settings follow from it. The process needs about 200 MiB more, and up to 100 MiB for each query thread. 0: half of the memory that the machine or container has beyond 256 MiB, but at most 1 GiB and the Node.js heap limit.",
   ),
   memtable_memory_percent: integer(50, PERCENT, {
     unit: "%",
-    help: "Share of the budget for memtables (unflushed rows). The names and types of series take up to half of it.",
+    help: "Share of the budget for writes. Three quarters of it are for memtables (unflushed rows), of which the names and types of series take up to half. The rest is for writes in flight, MQTT queues and log entries that a replica still needs.",
   }),
   cache_memory_percent: integer(20, PERCENT, {
     unit: "%",
-    help: "Share of the budget for caching the indexes and columns of data files.",
+    help: "Share of the budget for caches: two thirds for the indexes and columns of data files, and one third for the series keys of line protocol.",
   }),
   query_memory_percent: integer(30, PERCENT, {
     unit: "%",
@@ -131,7 +127,7 @@ const MEMORY = {
   }),
   memtable_close_bytes: integer(64 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes",
-    help: "Size at which a memtable is flushed to a data file.",
+    help: "Size at which a memtable is flushed to a data file. It is flushed earlier if it reaches half of its group's share of the budget.",
   }),
   log_close_bytes: integer(512 * MIB, SIZE_FROM_1_MIB, {
     unit: "bytes",
@@ -154,7 +150,7 @@ const MEMORY = {
   }),
   compaction_threads: integer(0, THREADS, {
     unit: "threads",
-    help: "Threads that compact data files. Each group runs one compaction at a time. 0: chosen from the number of cores.",
+    help: "Threads that compact data files. Each group runs one compaction at a time. 0: chosen from the number of cores, at most one per 128 MiB of memory_budget_bytes.",
   }),
   query_threads: integer(0, THREADS, {
     unit: "threads",
@@ -164,10 +160,10 @@ const MEMORY = {
     unit: "threads",
     help: "Threads that take work of the write path off the event loop. Results do not depend on this number. 0: none below four cores; otherwise up to four, and at most one per 512 MiB of memory_budget_bytes.",
   }),
-  query_memory_bytes: integer(64 * MIB, SIZE_FROM_1_MIB, {
-    unit: "bytes",
-    help: "Memory limit per query. A query that exceeds it fails with QUERY_TOO_LARGE.",
-  }),
+  query_memory_bytes: derivedSize(
+    MIB,
+    "Memory limit per query. A query that exceeds it fails with QUERY_TOO_LARGE. 0: 64 MiB, or half of the share for all queries if that share is less than 64 MiB.",
+  ),
 } as const;
 
 const SERVING = {
@@ -216,10 +212,10 @@ const SERVING = {
       help: "Maximum in-flight inserts per session. Above 1024, single-row inserts are slower.",
     },
   ),
-  insert_window_bytes: integer(32 * MIB, SIZE_FROM_1_MIB, {
-    unit: "bytes",
-    help: "Maximum size of in-flight inserts per session.",
-  }),
+  insert_window_bytes: derivedSize(
+    MIB,
+    "Maximum size of in-flight inserts per session. 0: a sixteenth of memory_budget_bytes, but at most 32 MiB.",
+  ),
   session_timeout_ms: integer(600000, ANY_DELAY, {
     unit: "ms",
     help: "Sessions that are idle for this long are closed, and results that go unread for this long are dropped.",

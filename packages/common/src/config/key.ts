@@ -59,6 +59,12 @@ export function integer(
   };
 }
 
+/** A size of at least `minBytes`, or 0 for a default that is derived when the configuration is loaded. */
+export function derivedSize(minBytes: number, help: string): Key<number> {
+  const key = integer(0, { min: minBytes, max: ANY_SIZE.max }, { unit: "bytes", help });
+  return { ...key, allowed: `0, or ${key.allowed}`, parse: (given) => (given === "0" ? 0 : key.parse(given)) };
+}
+
 export function boolean(initial: boolean, common: Common): Key<boolean> {
   return {
     type: "boolean",

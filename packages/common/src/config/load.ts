@@ -3,6 +3,7 @@ import { CLUSTER_KEYS } from "./cluster-keys.ts";
 import { checkConsistent } from "./consistency.ts";
 import { completeSeeds, IDLE_KEYS, type IdleKey } from "./iotdb-keys.ts";
 import type { Key } from "./key.ts";
+import { type MachineMemory, withMemoryDefaults } from "./memory.ts";
 import { type Config, fieldName, KEYS } from "./schema.ts";
 import { invalidValue, readFlags, readProperties, type Setting } from "./settings.ts";
 
@@ -14,6 +15,8 @@ export interface ConfigSources {
   readonly engineFile: string;
   /** The flags of the command line, which override the files. */
   readonly flags: Readonly<Record<string, string>>;
+  /** Determines the default of memory_budget_bytes. */
+  readonly machine?: MachineMemory;
 }
 
 export interface LoadedConfig {
@@ -50,7 +53,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     effective.push(setting);
   }
   // The loop above has filled exactly the fields of Config, because its type comes from the same keys.
-  const config = fields as Config;
+  const config = withMemoryDefaults(fields as Config, sources.machine);
   checkConsistent(config);
   warnings.push(...reservedWarnings(settings));
   return { config, warnings, settings: effective };

@@ -1,5 +1,45 @@
 import type { Config } from "./schema.ts";
 
+const MIB = 1_048_576;
+const MIN_BUDGET_BYTES = 64 * MIB;
+const MAX_DEFAULT_BUDGET_BYTES = 1024 * MIB;
+/** The memory of the process apart from the budget: Node.js, compiled code, threads and garbage. */
+const PROCESS_BYTES = 256 * MIB;
+const DEFAULT_QUERY_BYTES = 64 * MIB;
+const MAX_DEFAULT_WINDOW_BYTES = 32 * MIB;
+
+/** The memory that a process may use. */
+export interface MachineMemory {
+  /** The physical memory, or the limit of the cgroup if that is lower. */
+  readonly totalBytes: number;
+  readonly heapLimitBytes: number;
+}
+
+/** Replaces the memory settings that are 0 with their defaults. Without `machine`, memory is assumed to be plentiful. */
+export function withMemoryDefaults(given: Config, machine: MachineMemory | undefined): Config {
+  const memoryBudgetBytes = given.memoryBudgetBytes || defaultBudgetBytes(given, machine);
+  const { queryBytes } = memoryShares({ ...given, memoryBudgetBytes });
+  // In a small share, half is left so that one slow query does not block all others.
+  const defaultQueryBytes = queryBytes >= DEFAULT_QUERY_BYTES ? DEFAULT_QUERY_BYTES : Math.floor(queryBytes / 2);
+  const defaultWindowBytes = Math.min(MAX_DEFAULT_WINDOW_BYTES, Math.floor(memoryBudgetBytes / 16));
+  return {
+    ...given,
+    memoryBudgetBytes,
+    queryMemoryBytes: given.queryMemoryBytes || defaultQueryBytes,
+    insertWindowBytes: given.insertWindowBytes || defaultWindowBytes,
+  };
+}
+
+/** Takes only half of the available memory. The rest is for the page cache, query threads and other programs. */
+function defaultBudgetBytes(given: Config, machine: MachineMemory | undefined): number {
+  if (machine === undefined) return MAX_DEFAULT_BUDGET_BYTES;
+  const availableBytes = Math.floor((machine.totalBytes - PROCESS_BYTES) / 2);
+  // An explicit query limit must not keep a node from starting on a small machine.
+  const neededBytes = Math.ceil((given.queryMemoryBytes * 100) / given.queryMemoryPercent);
+  const budgetBytes = Math.max(MIN_BUDGET_BYTES, neededBytes, Math.min(availableBytes, machine.heapLimitBytes));
+  return Math.min(budgetBytes, MAX_DEFAULT_BUDGET_BYTES);
+}
+
 /** The parts of `memory_budget_bytes`, in bytes. They add up to at most the budget. */
 export interface MemoryShares {
   /** The memtables and series of all replicas. */

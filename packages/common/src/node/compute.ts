@@ -48,6 +48,7 @@ const MAX_COMPACTION_THREADS = 8;
 const MAX_WRITE_THREADS = 4;
 /** A thread takes memory outside the budget, and a container with little memory may still see many cores. */
 const BUDGET_BYTES_PER_THREAD = 512 * 1024 * 1024;
+const BUDGET_BYTES_PER_COMPACTION_THREAD = 128 * 1024 * 1024;
 
 /**
  * Resolves the settings, in which 0 means "from the machine". Scans leave one core to the event loop if there are more
@@ -59,11 +60,12 @@ export function threadCounts(
 ): { readonly query: number; readonly compaction: number; readonly write: number } {
   const { queryThreads, compactionThreads, writeThreads, memoryBudgetBytes } = config;
   const affordable = Math.floor(memoryBudgetBytes / BUDGET_BYTES_PER_THREAD);
+  const affordableCompactions = Math.max(1, Math.floor(memoryBudgetBytes / BUDGET_BYTES_PER_COMPACTION_THREAD));
   return {
     query: queryThreads || Math.min(MAX_QUERY_THREADS, Math.max(1, affordable), cores > 2 ? cores - 1 : cores),
     // Threads add CPU time, which pays only if cores are idle.
     write: writeThreads || (cores < 4 ? 0 : Math.min(MAX_WRITE_THREADS, affordable, cores - 2)),
-    compaction: compactionThreads || Math.min(MAX_COMPACTION_THREADS, Math.ceil(cores / 4)),
+    compaction: compactionThreads || Math.min(MAX_COMPACTION_THREADS, affordableCompactions, Math.ceil(cores / 4)),
   };
 }
 

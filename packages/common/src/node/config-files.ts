@@ -1,4 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
+import { totalmem } from "node:os";
+import { getHeapStatistics } from "node:v8";
 import { type LoadedConfig, loadConfig } from "../config/load.ts";
 import {
   type CollectorConfig,
@@ -28,6 +30,11 @@ export function readConfigFiles({ directory, flags }: ConfigPlace): LoadedConfig
     clusterFile: cluster.path,
     engineFile: engine.path,
     flags,
+    machine: {
+      // Without a cgroup limit, constrainedMemory returns 0 or a huge number.
+      totalBytes: Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY),
+      heapLimitBytes: getHeapStatistics().heap_size_limit,
+    },
   });
   return { ...loaded, warnings: [...cluster.warnings, ...engine.warnings, ...warnings] };
 }

@@ -1,7 +1,6 @@
 import type { RunningCluster } from "@ringtide/cluster";
-import { type Clock, type Config, type Gauge, type Metrics, VERSION } from "@ringtide/common";
+import { type Clock, type Config, type Gauge, type Metrics, memoryShares, VERSION } from "@ringtide/common";
 import type { FragmentMemory } from "@ringtide/query";
-import { queryShareBytes } from "../options.ts";
 import type { Readiness, Serving } from "../readiness.ts";
 import { BackupMetrics } from "./backup-metrics.ts";
 import { CopyMetrics } from "./copy-metrics.ts";
@@ -203,8 +202,9 @@ export class NodeMetrics {
       help: "Memory limit, by part of memory_budget_bytes",
       labels: ["part"],
     });
-    limit.set(Math.floor((config.memoryBudgetBytes * config.memtableMemoryPercent) / 100), { part: "memtables" });
-    limit.set(Math.floor(queryShareBytes(config)), { part: "queries" });
+    const { memtableBytes, queryBytes } = memoryShares(config);
+    limit.set(memtableBytes, { part: "memtables" });
+    limit.set(queryBytes, { part: "queries" });
   }
 
   async render(): Promise<string> {
