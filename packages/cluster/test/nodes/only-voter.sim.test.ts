@@ -30,3 +30,18 @@ it.each([
     expect(nodes.replica(1).raft.status()).toMatchObject({ role: "leader", term });
   }),
 );
+
+it("a leader that has followers steps down after its process stalls", () =>
+  simulate(async (nodes) => {
+    // The followers wait longer than the stall, so only the leader itself can end its leadership.
+    await nodes.form(3, { loopStallLimitMs: 1000, electionMinMs: 5000, electionMaxMs: 6000 });
+    await nodes.untilNode1Leads();
+    await insertRow(nodes.node(1), "root.a.d", 1n, VALUES);
+    const { process } = nodes.machine(1);
+
+    process?.pause();
+    await nodes.pass(1500);
+    process?.resume();
+    await nodes.pass(100);
+    expect(nodes.replica(1).raft.status().role).toBe("follower");
+  }));

@@ -10,6 +10,7 @@ import { APPLY_MUTATIONS, FLUSH_MUTATIONS } from "./catalogue/engine.ts";
 import { EXPIRY_MUTATIONS } from "./catalogue/expiry.ts";
 import { EXPORT_MUTATIONS } from "./catalogue/export.ts";
 import { FENCE_MUTATIONS } from "./catalogue/fence.ts";
+import { FOOTPRINT_MUTATIONS, FOOTPRINT_TEST_MUTATIONS } from "./catalogue/footprint.ts";
 import { GROWTH_MUTATIONS } from "./catalogue/growth.ts";
 import { HEAL_MUTATIONS } from "./catalogue/heal.ts";
 import { MEMBERSHIP_MUTATIONS, SNAPSHOT_MUTATIONS } from "./catalogue/membership.ts";
@@ -58,6 +59,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...AVAILABILITY_MUTATIONS,
   ...DISK_MUTATIONS,
   ...SCAN_MUTATIONS,
+  ...FOOTPRINT_MUTATIONS,
 ];
 
 export const ALL_MUTATIONS: readonly Mutation[] = [
@@ -65,6 +67,7 @@ export const ALL_MUTATIONS: readonly Mutation[] = [
   ...QUERY_MUTATIONS,
   ...ONE_NODE_MUTATIONS,
   ...ROW_MUTATIONS,
+  ...FOOTPRINT_TEST_MUTATIONS,
 ];
 
 /** Throws an error with all names when the mutation does not exist. */
