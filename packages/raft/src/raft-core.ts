@@ -138,7 +138,9 @@ function takeHardState(state: RaftState): HardState | undefined {
 function takeEntries(state: RaftState): readonly Entry[] {
   const { log, durable } = state;
   if (durable.emittedIndex >= log.lastIndex) return NO_ENTRIES;
-  const entries = log.entries(durable.emittedIndex + 1, log.lastIndex + 1, Number.POSITIVE_INFINITY) ?? NO_ENTRIES;
+  const entries = log.entries(durable.emittedIndex + 1, log.lastIndex + 1, Number.POSITIVE_INFINITY);
+  if (entries === undefined)
+    throw failedAssertion(`entry ${durable.emittedIndex + 1} was evicted before it was written`);
   durable.emitEntries(entries);
   return entries;
 }
@@ -146,7 +148,8 @@ function takeEntries(state: RaftState): readonly Entry[] {
 function takeCommitted(state: RaftState): readonly Entry[] {
   const end = applicableIndex(state);
   if (state.handedOut >= end) return NO_ENTRIES;
-  const committed = state.log.entries(state.handedOut + 1, end + 1, state.options.maxAppendBytes) ?? NO_ENTRIES;
+  const committed = state.log.entries(state.handedOut + 1, end + 1, state.options.maxAppendBytes);
+  if (committed === undefined) throw failedAssertion(`entry ${state.handedOut + 1} was evicted before it was applied`);
   state.handedOut += committed.length;
   return committed;
 }
