@@ -220,9 +220,14 @@ export class RowBuilder {
     const [first] = layouts;
     if (first !== undefined && layouts.every((layout) => layout === first))
       return new Array<RowFormat>(starts.length).fill(formatFor(first, starts, cells));
-    const formats = new Map<RowLayout, RowFormat>();
-    for (const [layout, own] of Map.groupBy(starts, (_, row) => layouts[row] as RowLayout))
-      formats.set(layout, formatFor(layout, own, cells));
+    // The client library includes this package, and Node.js 20 has no Map.groupBy.
+    const byLayout = new Map<RowLayout, number[]>();
+    for (let row = 0; row < starts.length; row++) {
+      const own = byLayout.get(layouts[row] as RowLayout);
+      if (own === undefined) byLayout.set(layouts[row] as RowLayout, [starts[row] as number]);
+      else own.push(starts[row] as number);
+    }
+    const formats = new Map(Array.from(byLayout, ([layout, own]) => [layout, formatFor(layout, own, cells)]));
     return layouts.map((layout) => formats.get(layout) as RowFormat);
   }
 
