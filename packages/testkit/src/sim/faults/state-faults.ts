@@ -1,5 +1,5 @@
 import { type GroupNumber, groupName, knows, META_GROUP, slotOf } from "@ringtide/common";
-import { decodeWrite, encodeCommand } from "@ringtide/engine";
+import { decodeCommand, encodeCommand } from "@ringtide/engine";
 import type { SimNode } from "../sim-node.ts";
 import { canSpareCopies, type Scene, type StartFault, spareNode } from "./fault.ts";
 
@@ -19,8 +19,10 @@ function insert(device: string, value: bigint, epoch: number): Uint8Array {
 }
 
 function hasRowsOf(payload: Uint8Array, device: string): boolean {
-  const { write } = decodeWrite(payload);
-  return write.kind === "insertRows" && write.rows[0]?.device === device;
+  const { command } = decodeCommand(payload);
+  // The leader converts the rows to a batch if their series exists.
+  if (command.kind === "insertBatch") return command.batch.devices[0] === device;
+  return command.kind === "insertRows" && command.rows[0]?.device === device;
 }
 
 /** Makes one replica apply an entry differently from the others, as after a bug or a bit flip in memory. */
