@@ -9,7 +9,6 @@ import type {
   Precision,
   RingtideError,
   SlotStrategy,
-  ThreadPool,
 } from "@ringtide/common";
 
 import type { IndexCache } from "./files/index-cache.ts";
@@ -24,7 +23,6 @@ export interface EngineOptions {
   readonly kvPrefix: Uint8Array;
   readonly disk: Disk;
   readonly compute: Compute;
-  readonly writeThreads?: ThreadPool | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;

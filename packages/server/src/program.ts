@@ -176,7 +176,7 @@ function formationTimer(timeoutMs: number, stop: AbortController): Timer | undef
 
 function writeThreads(config: Config): Ports["writeThreads"] {
   const count = threadCounts(config).write;
-  // Each request and each flush has at most one task, so they limit the queue.
+  // Each request has at most one task, so the requests limit the queue.
   const options = { threads: count, isUrgent: true, maxQueued: Number.POSITIVE_INFINITY };
   return count === 0 ? undefined : { count, compute: createCompute(options) };
 }

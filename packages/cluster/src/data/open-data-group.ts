@@ -161,7 +161,6 @@ function engineOptions(
   return {
     ...placeOf({ options, kv, disks }, group),
     compute: ports.compute,
-    writeThreads: ports.writeThreads,
     metrics: ports.metrics,
     indexCache,
     cleaningTurns: cleaningTurns.get(disks.directoryOf(group)) as CleaningTurns,
