@@ -114,6 +114,12 @@ export function copyRange(source: DataView, start: number, end: number, target: 
   for (; i < length; i++) target.setUint8(at + i, source.getUint8(start + i));
 }
 
+/** Like `copyRange`, for byte arrays. For a few bytes, a loop is faster than creating a view. */
+export function copyBytes(source: Uint8Array, from: number, to: number, target: Uint8Array, at: number): void {
+  if (to - from > 48) target.set(source.subarray(from, to), at);
+  else for (let i = from; i < to; i++) target[at + i - from] = source[i] as number;
+}
+
 /** Returns `length` bytes of a view, without copying them. */
 export function bytesIn(view: DataView, at: number, length: number): Uint8Array {
   return new Uint8Array(view.buffer, view.byteOffset + at, length);

@@ -67,11 +67,16 @@ const UTF8_BYTES_PER_UNIT = 3;
 /** Returns an upper bound on the encoded size of the rows. */
 export function plainBytes(rows: readonly PlainRow[]): number {
   let bytes = 0;
-  for (const row of rows) bytes += rowBytes(row);
+  for (const row of rows) bytes += plainRowBytes(row);
   return bytes;
 }
 
-function rowBytes({ device, layout, textUnits }: PlainRow): number {
+/** An upper bound on the encoded size of one row. */
+export function plainRowBytes({
+  device,
+  layout,
+  textUnits,
+}: Pick<PlainRow, "device" | "layout" | "textUnits">): number {
   const units = device.length + textUnits;
   return FIXED_BYTES + UTF8_BYTES_PER_UNIT * units + layout.bytes.length + VALUE_BYTES * layout.types.length;
 }
@@ -117,7 +122,7 @@ export function plainRow(names: RowNames, time: bigint, values: readonly (Value 
 /** Like `plainRow`, for packed values that are known to be valid. */
 export function packedRow(device: string, time: bigint, layout: RowLayout, values: PackedValues): PlainRow | undefined {
   const row = new PlainRow(device, time, layout, values);
-  return isReadBack(device) && rowBytes(row) <= MAX_ROW_BYTES ? row : undefined;
+  return isReadBack(device) && plainRowBytes(row) <= MAX_ROW_BYTES ? row : undefined;
 }
 
 /** False for a value that must be sent in a block. */

@@ -1,5 +1,5 @@
-import { MAX_PATH_LENGTH, pathTooLongError, plainNode, tagNode } from "@ringtide/common";
-import type { Reason } from "../rows/device-values.ts";
+import { MAX_PATH_LENGTH, plainNode, tagNode } from "@ringtide/common";
+import { pathTooLong, type Reason } from "../rows/device-values.ts";
 
 /* The mapping from InfluxDB's names to paths. Paths are stored, so it must never change. */
 
@@ -31,9 +31,7 @@ export function deviceOf(database: string, key: string): string | Reason {
   for (const { name, value } of tags) nodes.push(tagNode(name, value));
   // Unlike concatenation, `join` makes a flat string.
   const device = nodes.join(".");
-  if (device.length + 2 <= MAX_PATH_LENGTH) return device;
-  const { code, message } = pathTooLongError(device);
-  return { code, message };
+  return device.length + 2 > MAX_PATH_LENGTH ? pathTooLong(device) : device;
 }
 
 function unescapedTag(text: string): string {

@@ -3,8 +3,8 @@ import type { MqttPreview, PreviewedEvents, PreviewedPoint } from "@ringtide/pro
 import type { Principal, TopicCount } from "@ringtide/session";
 import { formatTimestamp } from "@ringtide/sql";
 import { SeriesType, seriesTypeOf, type Typed, typeName } from "@ringtide/tsfile";
-import { pathTooLong, timeProblem } from "../rows/batch-write.ts";
-import { mismatch, noteReinterpreted, typeOfNewSeries } from "../rows/device-values.ts";
+import { timeProblem } from "../rows/batch-write.ts";
+import { mismatch, noteReinterpreted, pathTooLong, typeOfNewSeries } from "../rows/device-values.ts";
 import { expiredRows } from "../rows/expired-rows.ts";
 import type { Layout } from "../rows/row-batch.ts";
 import { Gathering } from "./gathering.ts";

@@ -9,7 +9,6 @@ import {
   knows,
   maxPathLengthOf,
   Pacer,
-  pathTooLongError,
   type RingtideError,
   splitSeries,
 } from "@ringtide/common";
@@ -28,6 +27,7 @@ import {
   encodeBlock,
   MAX_PLAIN_BYTES,
   MAX_PLAIN_ROWS,
+  plainRowBytes,
   RowBuilder,
   type SeriesType,
   seriesTypeNamed,
@@ -35,7 +35,15 @@ import {
   storedType,
   tabletBatches,
 } from "@ringtide/tsfile";
-import { DeviceValues, halvesOf, MAX_BATCH_ROWS, needsBlock, type Reason, type Refusal } from "./device-values.ts";
+import {
+  DeviceValues,
+  halvesOf,
+  MAX_BATCH_ROWS,
+  needsBlock,
+  pathTooLong,
+  type Reason,
+  type Refusal,
+} from "./device-values.ts";
 import type { EventCounts } from "./event-counts.ts";
 import type { Layout, RowBatch } from "./row-batch.ts";
 
@@ -140,15 +148,17 @@ export class BatchWrite {
     if (rows?.length === 0) return;
     const { host, caller } = this.#parts;
     const { sessions, cluster } = caller.node;
+    const byDevice = () => this.#writeByDevice(rows ?? this.#batch.devices.keys());
+    if (!knows(cluster.metaState, "rowBatches")) return byDevice();
     const batch = this.#batch.finish(rows);
     const isUsual =
-      knows(cluster.metaState, "rowBatches") &&
       batch.timeRange.to <= LAST_TICKS[host.config.timestampPrecision] &&
       batch.coversDevices((path) => sessions.mayInsert(caller.principal, path)) &&
       batch.coversDevices((path) => cluster.metaState.storageGroupOf(path) !== undefined);
-    // `#writeByDevice` finds the values that caused a lasting error, and reports them.
-    const error = isUsual ? await this.#insert({ kind: "batch", batch }).catch(lasting) : undefined;
-    if (!isUsual || error !== undefined) return this.#writeByDevice(rows ?? this.#batch.devices.keys());
+    if (!isUsual) return byDevice();
+    // Writing by device finds the values that caused a lasting error, and reports them.
+    const error = await this.#insert({ kind: "batch", batch }).catch(lasting);
+    if (error !== undefined) return byDevice();
     for (const { columns } of batch.formats) this.#points += columns.length;
   }
 
@@ -396,10 +406,10 @@ export class BatchWrite {
   }
 }
 
-/** An upper bound for the size of a row in the format of clients, which takes three bytes for a character. */
+/** A text has at least as many bytes as UTF-16 units, so this is still an upper bound. */
 function plainBytesOf(batch: RowBatch, row: number): number {
-  const { bytes, types } = batch.layouts[row] as Layout;
-  return 16 + 3 * ((batch.devices[row] as string).length + batch.textBytesOf(row)) + bytes.length + 8 * types.length;
+  const device = batch.devices[row] as string;
+  return plainRowBytes({ device, layout: batch.layouts[row] as Layout, textUnits: batch.textBytesOf(row) });
 }
 
 export function timeProblem(batch: RowBatch, row: number, config: Config): Reason | undefined {
@@ -414,9 +424,4 @@ function lasting(thrown: unknown): RingtideError {
   const error = asRingtideError(thrown);
   if (isTransient(error) || (error.spec.judges === undefined && error.code !== "NO_PERMISSION")) throw error;
   return error;
-}
-
-export function pathTooLong(path: string, maxLength?: number): Reason {
-  const { code, message } = pathTooLongError(path, maxLength);
-  return { code, message };
 }

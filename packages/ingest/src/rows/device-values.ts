@@ -1,4 +1,4 @@
-import type { ErrorCode } from "@ringtide/common";
+import { type ErrorCode, pathTooLongError } from "@ringtide/common";
 import type { Adjustment, DeviceRows } from "@ringtide/session";
 import {
   anyLayoutOf,
@@ -286,6 +286,11 @@ export function typeOfNewSeries(batch: RowBatch, cells: readonly number[]): Seri
   const first = batch.typeAt(cells[0] as number);
   const widens = first === DataType.INT64 && cells.some((cell) => batch.typeAt(cell) === DataType.DOUBLE);
   return widens ? DataType.DOUBLE : first;
+}
+
+export function pathTooLong(path: string, maxLength?: number): Reason {
+  const { code, message } = pathTooLongError(path, maxLength);
+  return { code, message };
 }
 
 export function mismatch(path: string, type: SeriesType, value: Value): Reason {

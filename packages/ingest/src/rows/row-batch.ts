@@ -1,4 +1,4 @@
-import { assert, ByteCache } from "@ringtide/common";
+import { assert, ByteCache, copyBytes } from "@ringtide/common";
 import {
   anyLayoutOf,
   type Column,
@@ -228,10 +228,4 @@ function presenceOf(cells: readonly number[]): Uint8Array | undefined {
   const present = new Uint8Array(presenceBytes(cells.length));
   for (let i = 0; i < cells.length; i++) if (cells[i] !== -1) setBit(present, i);
   return present;
-}
-
-/** For a few bytes, a loop is faster than creating a view. */
-function copyBytes(source: Uint8Array, from: number, to: number, target: Uint8Array, at: number): void {
-  if (to - from > 48) target.set(source.subarray(from, to), at);
-  else for (let i = from; i < to; i++) target[at + i - from] = source[i] as number;
 }

@@ -1,4 +1,4 @@
-import { assert, copyRange, utf8Bytes } from "@ringtide/common";
+import { assert, copyBytes, copyRange, utf8Bytes } from "@ringtide/common";
 import { blobBytes } from "../blobs.ts";
 import { pooledValues } from "../columns.ts";
 import { isPlain, type PlainRow } from "../plain-rows.ts";
@@ -107,9 +107,7 @@ export class RowBuilder {
       texts.set(this.texts);
       this.texts = texts;
     }
-    // For a few bytes, a loop is faster than creating a view.
-    if (to - from > 48) this.texts.set(bytes.subarray(from, to), start);
-    else for (let i = from; i < to; i++) this.texts[start + i - from] = bytes[i] as number;
+    copyBytes(bytes, from, to, this.texts, start);
     this.words[2 * cell] = start;
     this.words[2 * cell + 1] = this.textBytes;
   }
