@@ -7,7 +7,7 @@ import { NameCache } from "../src/lines/name-cache.ts";
 import { RecentLines } from "../src/lines/recent-lines.ts";
 import type { Report } from "../src/lines/report.ts";
 import { BatchWriter } from "../src/rows/batch-writer.ts";
-import type { RowBatch } from "../src/rows/row-batch.ts";
+import type { ParsedRows } from "../src/rows/parsed-rows.ts";
 import { TestNode } from "./mqtt/support.ts";
 
 /** Three nodes with one replica each, so that the first knows only some devices. */
@@ -66,7 +66,7 @@ class SlowWriter extends BatchWriter {
     return 1;
   }
 
-  override async write(as: Caller, batch: RowBatch): ReturnType<BatchWriter["write"]> {
+  override async write(as: Caller, batch: ParsedRows): ReturnType<BatchWriter["write"]> {
     await sleep(node.host.clock, 3000);
     return super.write(as, batch);
   }

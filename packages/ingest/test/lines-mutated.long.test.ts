@@ -13,7 +13,7 @@ import {
 import { expect, it } from "vitest";
 import { NameCache } from "../src/lines/name-cache.ts";
 import { DeviceValues } from "../src/rows/device-values.ts";
-import type { RowBatch } from "../src/rows/row-batch.ts";
+import type { ParsedRows } from "../src/rows/parsed-rows.ts";
 import { parsed } from "./parsed.ts";
 
 const BODIES = [
@@ -36,7 +36,7 @@ function mutated(random: SeededRandom): Uint8Array {
 }
 
 /** Throws unless a leader would accept the names and the encoded rows. */
-function encode(batch: RowBatch): void {
+function encode(batch: ParsedRows): void {
   for (const [device, rows] of Map.groupBy(batch.devices.keys(), (row) => batch.devices[row] as string)) {
     const values = new DeviceValues(batch, device);
     for (const row of rows) values.add(row);

@@ -3,12 +3,12 @@ import type { Value } from "@ringtide/tsfile";
 import { NameCache } from "../src/lines/name-cache.ts";
 import { LineParser, type LineRefusal, type ParserOptions } from "../src/lines/parser.ts";
 import { PieceBuffer } from "../src/lines/piece.ts";
-import { RowBatch } from "../src/rows/row-batch.ts";
+import { ParsedRows } from "../src/rows/parsed-rows.ts";
 
 type Point = readonly [path: string, time: bigint, value: Value, line: number];
 
 interface Parsed {
-  readonly batch: RowBatch;
+  readonly batch: ParsedRows;
   readonly points: readonly Point[];
   readonly refusals: readonly LineRefusal[];
 }
@@ -34,7 +34,7 @@ export function parsed(body: string | Uint8Array, options: Options = {}): Parsed
     ...options,
   });
   const buffer = new PieceBuffer(chunkBytes);
-  const batch = new RowBatch();
+  const batch = new ParsedRows();
   for (let at = 0; at < bytes.length; ) {
     at += buffer.fill(bytes.subarray(at));
     if (buffer.isFull) buffer.restart(parser.parse(batch, buffer.bytes));

@@ -8,7 +8,7 @@ import { PARSE_PIECE } from "../src/lines/parse-task.ts";
 import { RecentLines } from "../src/lines/recent-lines.ts";
 import type { Report } from "../src/lines/report.ts";
 import { BatchWriter } from "../src/rows/batch-writer.ts";
-import type { RowBatch } from "../src/rows/row-batch.ts";
+import type { ParsedRows } from "../src/rows/parsed-rows.ts";
 import { TestNode } from "./mqtt/support.ts";
 
 /** Bodies of several pieces, with and without threads. Input and output are cloned as for a real thread. */
@@ -149,7 +149,7 @@ it.each(MODES)("writes the batches of a body in order, although the first is slo
       return 100_000;
     }
 
-    override async write(as: Caller, batch: RowBatch): ReturnType<BatchWriter["write"]> {
+    override async write(as: Caller, batch: ParsedRows): ReturnType<BatchWriter["write"]> {
       if (batches.push(batch.rows) === 1) await sleep(node.host.clock, 1000);
       return super.write(as, batch);
     }

@@ -1,7 +1,7 @@
 import { type Compute, RingtideError, yieldTurn } from "@ringtide/common";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { BatchWriter } from "../rows/batch-writer.ts";
-import { RowBatch } from "../rows/row-batch.ts";
+import { ParsedRows } from "../rows/parsed-rows.ts";
 import { ExportFile } from "./export-file.ts";
 import type { NameCache } from "./name-cache.ts";
 import { PARSE_PIECE } from "./parse-task.ts";
@@ -37,7 +37,7 @@ export class BodyWrite {
   readonly #settings: BodySettings;
   #progress: Pick<Piece, "line" | "file">;
   readonly #report = new Report();
-  #batch = new RowBatch();
+  #batch = new ParsedRows();
   #refusals: LineRefusal[] = [];
   #collisions: Collision[] = [];
   #request: number | undefined;
@@ -152,7 +152,7 @@ export class BodyWrite {
     const batch = this.#batch;
     const unparsed = this.#refusals;
     const collisions = this.#collisions;
-    this.#batch = new RowBatch();
+    this.#batch = new ParsedRows();
     this.#collisions = [];
     this.#refusals = [];
     for (const [code, all] of Map.groupBy(unparsed, (refusal) => refusal.code))
@@ -162,7 +162,7 @@ export class BodyWrite {
     this.#writing.catch(() => undefined);
   }
 
-  async #write(batch: RowBatch, unparsed: readonly Loss[], collisions: readonly Collision[]): Promise<void> {
+  async #write(batch: ParsedRows, unparsed: readonly Loss[], collisions: readonly Collision[]): Promise<void> {
     if (batch.rows === 0) return this.#report.add(0, unparsed);
     const { host, writer } = this.#parts;
     const precision = host.config.timestampPrecision;

@@ -1,5 +1,5 @@
 import { utf8Bytes } from "@ringtide/common";
-import type { Layout } from "../rows/row-batch.ts";
+import type { Layout } from "../rows/parsed-rows.ts";
 import { LF } from "./bytes.ts";
 
 /** Names that were added one after the other, and are evicted together. */

@@ -1,12 +1,12 @@
 import type { ComputeTask } from "@ringtide/common";
-import { RowBatch } from "../rows/row-batch.ts";
+import { ParsedRows } from "../rows/parsed-rows.ts";
 import { ExportFile } from "./export-file.ts";
 import { NameCache } from "./name-cache.ts";
 import { type ParsedPiece, type Piece, parsePiece } from "./piece.ts";
 
 type Input = Piece & { readonly cacheBytes: number };
 /** `file` and `batch` arrive as structured clones, without their methods. */
-type Output = ParsedPiece & { readonly batch: RowBatch };
+type Output = ParsedPiece & { readonly batch: ParsedRows };
 
 export const PARSE_PIECE: ComputeTask<Input, Output> = { module: import.meta.url, name: "parseOnThread" };
 
@@ -15,7 +15,7 @@ let cache: NameCache | undefined;
 
 export function parseOnThread(piece: Input): Output {
   cache ??= new NameCache(piece.cacheBytes);
-  const batch = new RowBatch();
+  const batch = new ParsedRows();
   const parsed = parsePiece(cache, batch, { ...piece, file: ExportFile.fromClone(piece.file) });
   return { ...parsed, timed: Float64Array.from(parsed.timed), batch };
 }

@@ -2,7 +2,7 @@ import { concatBytes, murmur3, type Precision } from "@ringtide/common";
 import type { Protocol, ProtocolCounts } from "@ringtide/session";
 import { MAX_BLOCK_COLUMNS } from "@ringtide/tsfile";
 import type { Reason, Refusal } from "../rows/device-values.ts";
-import { type FieldType, layoutFor, type RowBatch } from "../rows/row-batch.ts";
+import { type FieldType, layoutFor, type ParsedRows } from "../rows/parsed-rows.ts";
 import * as syntax from "./bytes.ts";
 import type { ExportFile } from "./export-file.ts";
 import type { Name, NameCache, Shape } from "./name-cache.ts";
@@ -99,13 +99,13 @@ export class LineParser {
   }
 
   /** Parses a whole message, or the end of a body. */
-  parseAll(batch: RowBatch, bytes: Uint8Array): void {
+  parseAll(batch: ParsedRows, bytes: Uint8Array): void {
     this.#isLast = true;
     this.parse(batch, bytes.at(-1) === LF ? bytes : concatBytes([bytes, Uint8Array.of(LF)]));
   }
 
   /** Parses the complete lines, and returns the number of bytes that they take. Pass the rest again with more input. */
-  parse(batch: RowBatch, bytes: Uint8Array): number {
+  parse(batch: ParsedRows, bytes: Uint8Array): number {
     // Every scan stops at a line feed, so it needs no other check of its position.
     const end = bytes.lastIndexOf(LF) + 1;
     if (end === 0) return 0;
@@ -139,7 +139,7 @@ export class LineParser {
   }
 
   /** Returns the position of the next line, BAD or INCOMPLETE. */
-  #parseLine(batch: RowBatch, from: number): number {
+  #parseLine(batch: ParsedRows, from: number): number {
     const bytes = this.#bytes;
     const start = skipBlanks(bytes, from);
     if (bytes[start] === LF) return start + 1;
@@ -219,7 +219,7 @@ export class LineParser {
   }
 
   /** Adds the values of a line, and leaves its last field in `#found`. */
-  #fields(batch: RowBatch, key: Name, from: number): number {
+  #fields(batch: ParsedRows, key: Name, from: number): number {
     const bytes = this.#bytes;
     const view = this.#view;
     const end = this.#end;
@@ -306,7 +306,7 @@ export class LineParser {
   }
 
   /** Returns false if no value of the line is left. */
-  #endRow(batch: RowBatch, key: Name, time: number | bigint): boolean {
+  #endRow(batch: ParsedRows, key: Name, time: number | bigint): boolean {
     const device = key.text;
     const last = this.#found as Name;
     const count = this.#fieldCount;
@@ -325,7 +325,7 @@ export class LineParser {
   }
 
   /** Removes the values that are not kept, and reports each. */
-  #leaveOut(batch: RowBatch, device: string, kept: readonly number[]): void {
+  #leaveOut(batch: ParsedRows, device: string, kept: readonly number[]): void {
     const origin = this.#origin ?? this.line;
     const { refuse } = this.#options;
     const names = (this.#found as Name).fieldsOfLine();

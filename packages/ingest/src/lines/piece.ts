@@ -1,5 +1,5 @@
 import type { Adjustment } from "@ringtide/session";
-import type { RowBatch } from "../rows/row-batch.ts";
+import type { ParsedRows } from "../rows/parsed-rows.ts";
 import type { ExportFile } from "./export-file.ts";
 import type { NameCache } from "./name-cache.ts";
 import { LineParser, type LineRefusal, type ParserOptions } from "./parser.ts";
@@ -29,7 +29,7 @@ export interface ParsedPiece extends Pick<Piece, "line" | "file"> {
 }
 
 /** Adds the complete lines of a piece to a batch. */
-export function parsePiece(cache: NameCache, batch: RowBatch, piece: Piece): ParsedPiece {
+export function parsePiece(cache: NameCache, batch: ParsedRows, piece: Piece): ParsedPiece {
   const { settings, bytes, file } = piece;
   const refusals: LineRefusal[] = [];
   const adjustments: [Adjustment, number, string][] = [];

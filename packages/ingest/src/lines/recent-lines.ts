@@ -1,4 +1,4 @@
-import type { Layout, RowBatch } from "../rows/row-batch.ts";
+import type { Layout, ParsedRows } from "../rows/parsed-rows.ts";
 
 /** The number of lines that are remembered, which take 7 MiB. A power of two. */
 const CAPACITY = 2 ** 17;
@@ -59,7 +59,7 @@ export class RecentLines {
   }
 
   /** Returns the collisions of the recorded rows. The records count rows from `firstRow` of the batch. */
-  add(request: number, batch: RowBatch, firstRow: number, records: ArrayLike<number>): Collision[] {
+  add(request: number, batch: ParsedRows, firstRow: number, records: ArrayLike<number>): Collision[] {
     const collisions: Collision[] = [];
     for (let at = 0; at < records.length; at += RECORD_LENGTH) {
       const row = firstRow + (records[at] as number);

@@ -1,7 +1,7 @@
 import type { ExpiredRows } from "@ringtide/cluster";
 import { type ErrorCode, type Precision, TICKS_PER_MS, type Ttl, ttlFinder, ttlText } from "@ringtide/common";
 import type { Refusal } from "../rows/device-values.ts";
-import type { Layout, RowBatch } from "../rows/row-batch.ts";
+import type { Layout, ParsedRows } from "../rows/parsed-rows.ts";
 import type { LineRefusal } from "./parser.ts";
 import type { Collision } from "./recent-lines.ts";
 import { isInJanuary1970 } from "./times.ts";
@@ -64,7 +64,7 @@ interface Expiry {
 }
 
 /** Finds the lines that were older than their TTL. The write itself only counts rows, and may split a line into several. */
-export function expiredLines(batch: RowBatch, refusals: readonly Refusal[], expiry: Expiry): readonly Loss[] {
+export function expiredLines(batch: ParsedRows, refusals: readonly Refusal[], expiry: Expiry): readonly Loss[] {
   const { expired, ttls, precision } = expiry;
   const ttlMsOf = ttlFinder(ttls);
   const refused = Map.groupBy(refusals, ({ origin }) => origin);

@@ -1,5 +1,5 @@
 import { DataType } from "@ringtide/tsfile";
-import type { FieldType, RowBatch } from "../rows/row-batch.ts";
+import type { FieldType, ParsedRows } from "../rows/parsed-rows.ts";
 import { BACKSLASH, closingQuote, DOT, endsValue, LF, MINUS, QUOTE, strictText, textOf, ZERO } from "./bytes.ts";
 
 /** Results of parsing other than a position. */
@@ -34,7 +34,7 @@ export class ValueReader {
   sawLineBreak = false;
 
   /** Adds one value. Returns the position after it, BAD, or INCOMPLETE for a string that is still open at `end`. */
-  read(batch: RowBatch, bytes: Uint8Array, from: number, end: number): number {
+  read(batch: ParsedRows, bytes: Uint8Array, from: number, end: number): number {
     // Most values are short and unsigned. This part is small enough to be inlined, and stays in 32-bit integers.
     let at = from;
     let point = -1;
@@ -59,7 +59,7 @@ export class ValueReader {
     return at;
   }
 
-  #number(batch: RowBatch, bytes: Uint8Array, from: number, end: number): number {
+  #number(batch: ParsedRows, bytes: Uint8Array, from: number, end: number): number {
     const isNegative = bytes[from] === MINUS;
     const first = isNegative ? from + 1 : from;
     let at = first;
@@ -91,7 +91,7 @@ export class ValueReader {
   }
 
   /** Parses what is not a plain decimal number. */
-  #other(batch: RowBatch, bytes: Uint8Array, from: number, end: number): number {
+  #other(batch: ParsedRows, bytes: Uint8Array, from: number, end: number): number {
     if (bytes[from] === QUOTE) return this.#string(batch, bytes, from + 1, end);
     let to = from;
     while (!endsValue(bytes, to)) to++;
@@ -117,7 +117,7 @@ export class ValueReader {
     return to;
   }
 
-  #integer(batch: RowBatch, text: string, isUnsigned: boolean): boolean {
+  #integer(batch: ParsedRows, text: string, isUnsigned: boolean): boolean {
     if (text.length > MAX_INTEGER_BYTES) return false;
     const value = BigInt(text.slice(0, -1));
     const fits = BigInt.asIntN(64, value) === value;
@@ -127,7 +127,7 @@ export class ValueReader {
     return true;
   }
 
-  #string(batch: RowBatch, bytes: Uint8Array, from: number, end: number): number {
+  #string(batch: ParsedRows, bytes: Uint8Array, from: number, end: number): number {
     const to = closingQuote(bytes, from, end);
     if (to < 0) return INCOMPLETE;
     if (!endsValue(bytes, to + 1)) return this.#fail('unbalanced quotes: close the string, and write " in it as \\"');

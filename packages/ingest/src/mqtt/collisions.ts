@@ -1,5 +1,5 @@
 import { ByteCache, crc32c, type Precision, TICKS_PER_MS } from "@ringtide/common";
-import type { Layout, RowBatch } from "../rows/row-batch.ts";
+import type { Layout, ParsedRows } from "../rows/parsed-rows.ts";
 import type { Reading } from "./gathering.ts";
 import { RecentValues, type Rows } from "./recent-values.ts";
 import { separatingSettings } from "./suggestions.ts";
@@ -132,7 +132,7 @@ export class Collisions {
     into.adjusted("valueOverwritten", paths.length, example, settings ?? ["time=arrival"]);
   }
 
-  #differingSeries(batch: RowBatch, fromRow: number): readonly string[] {
+  #differingSeries(batch: ParsedRows, fromRow: number): readonly string[] {
     const namesOf = (row: number): readonly string[] => (batch.layouts[row] as Layout).measurements;
     let row = fromRow;
     let before = 0;

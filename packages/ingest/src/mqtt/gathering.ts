@@ -3,7 +3,7 @@ import type { Adjustment, ProtocolCounts } from "@ringtide/session";
 import { DataType, type SeriesType, type Value } from "@ringtide/tsfile";
 import type { Reason } from "../rows/device-values.ts";
 import { EventCounts } from "../rows/event-counts.ts";
-import { type FieldType, type Layout, layoutFor, type Messages, RowBatch } from "../rows/row-batch.ts";
+import { type FieldType, type Layout, layoutFor, type Messages, ParsedRows } from "../rows/parsed-rows.ts";
 import type { Message, Receipt } from "./message.ts";
 import type { TopicState } from "./topics.ts";
 import { type Scalar, valueOfType } from "./values.ts";
@@ -50,7 +50,7 @@ export function refuseElement(reading: Reading, thrown: unknown): void {
 
 /** Messages that are written together: their rows, and what was rejected or adjusted while they were read. */
 export class Gathering implements Messages {
-  readonly batch: RowBatch = new RowBatch(this);
+  readonly batch: ParsedRows = new ParsedRows(this);
   /** A row's origin is the position of its message here. */
   readonly receipts: Receipt[] = [];
   payloadBytes = 0;

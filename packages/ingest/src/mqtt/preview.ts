@@ -6,7 +6,7 @@ import { SeriesType, seriesTypeOf, type Typed, typeName } from "@ringtide/tsfile
 import { timeProblem } from "../rows/batch-write.ts";
 import { mismatch, noteReinterpreted, pathTooLong, typeOfNewSeries } from "../rows/device-values.ts";
 import { expiredRows } from "../rows/expired-rows.ts";
-import type { Layout } from "../rows/row-batch.ts";
+import type { Layout } from "../rows/parsed-rows.ts";
 import { Gathering } from "./gathering.ts";
 import type { Sender } from "./message.ts";
 import { Payloads, type ReadingNode } from "./payloads.ts";

@@ -1,5 +1,5 @@
 import { ByteCache, murmur3 } from "@ringtide/common";
-import type { Layout, RowBatch } from "../rows/row-batch.ts";
+import type { Layout, ParsedRows } from "../rows/parsed-rows.ts";
 
 /** An entry of the table has two words for the hash of its series and time, and one for the hash of its value. */
 const ENTRY_WORDS = 3;
@@ -29,7 +29,7 @@ type Comparison = "unknown" | "same" | "different";
 
 /** Consecutive rows of a batch. */
 export interface Rows {
-  readonly batch: RowBatch;
+  readonly batch: ParsedRows;
   readonly fromRow: number;
   readonly toRow: number;
 }
@@ -75,7 +75,7 @@ export class RecentValues {
     return this.#visit(rows, time, true);
   }
 
-  #deviceOf(batch: RowBatch, row: number): Device {
+  #deviceOf(batch: ParsedRows, row: number): Device {
     const path = batch.devices[row] as string;
     const known = this.#devices.get(path);
     if (known !== undefined) return known;
@@ -89,7 +89,7 @@ export class RecentValues {
     return device;
   }
 
-  #append(device: Device, batch: RowBatch, row: number): void {
+  #append(device: Device, batch: ParsedRows, row: number): void {
     const log = this.#log;
     const names = hashesOf(batch.layouts[row] as Layout);
     const start = batch.starts[row] as number;

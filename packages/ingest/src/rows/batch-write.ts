@@ -45,7 +45,7 @@ import {
   type Refusal,
 } from "./device-values.ts";
 import type { EventCounts } from "./event-counts.ts";
-import type { Layout, RowBatch } from "./row-batch.ts";
+import type { Layout, ParsedRows } from "./parsed-rows.ts";
 
 /**
  * Marks a device whose values were converted or refused, so that its next rows are not sent as they are. `types` has
@@ -88,7 +88,7 @@ interface Part {
  */
 export class BatchWrite {
   readonly #parts: BatchWriteParts;
-  readonly #batch: RowBatch;
+  readonly #batch: ParsedRows;
   readonly #pacer: Pacer;
   readonly #refusals: Refusal[] = [];
   #rows = 0;
@@ -99,7 +99,7 @@ export class BatchWrite {
   /** Only the first attempt waits for `commit_delay_ms`. MQTT has held its messages for that long already. */
   #hasWaited: boolean;
 
-  constructor(parts: BatchWriteParts, batch: RowBatch) {
+  constructor(parts: BatchWriteParts, batch: ParsedRows) {
     this.#parts = parts;
     this.#batch = batch;
     this.#hasWaited = batch.messages !== undefined;
@@ -407,12 +407,12 @@ export class BatchWrite {
 }
 
 /** A text has at least as many bytes as UTF-16 units, so this is still an upper bound. */
-function plainBytesOf(batch: RowBatch, row: number): number {
+function plainBytesOf(batch: ParsedRows, row: number): number {
   const device = batch.devices[row] as string;
   return plainRowBytes({ device, layout: batch.layouts[row] as Layout, textUnits: batch.textBytesOf(row) });
 }
 
-export function timeProblem(batch: RowBatch, row: number, config: Config): Reason | undefined {
+export function timeProblem(batch: ParsedRows, row: number, config: Config): Reason | undefined {
   const time = batch.timeOf(row);
   if (time <= LAST_TICKS[config.timestampPrecision] || config.allowTimesAfter9999) return undefined;
   const message = `${batch.devices[row]}: time ${time} is beyond the year 9999 at the precision ${config.timestampPrecision}`;

@@ -3,7 +3,7 @@ import type { Adjustment, Caller, DoorHost, Protocol } from "@ringtide/session";
 import { type BatchOutcome, BatchWrite, type LearnedTypes } from "./batch-write.ts";
 import { EventCounts } from "./event-counts.ts";
 import { expiredTopics } from "./expired-rows.ts";
-import type { RowBatch } from "./row-batch.ts";
+import type { ParsedRows } from "./parsed-rows.ts";
 
 const MAX_BATCH_BYTES = 4 * 1024 * 1024;
 const LEARNED_BYTES = 16 * 1024 * 1024;
@@ -29,7 +29,7 @@ export class BatchWriter {
    * that error, and may write the batch again. It can take as long as `write_operation_timeout_ms`, so see
    * `SharedSessions.inTime`. Concurrent batches take effect in any order.
    */
-  async write(caller: Caller, batch: RowBatch): Promise<BatchOutcome> {
+  async write(caller: Caller, batch: ParsedRows): Promise<BatchOutcome> {
     const host = this.#host;
     const { shared } = caller.node.sessions;
     const sinceMs = host.calls.nowMs;

@@ -15,7 +15,7 @@ import {
 } from "@ringtide/tsfile";
 import { converted } from "./conversion.ts";
 import type { EventCounts } from "./event-counts.ts";
-import type { Layout, RowBatch } from "./row-batch.ts";
+import type { Layout, ParsedRows } from "./parsed-rows.ts";
 
 /** Why values are not written. The message names the series. */
 export interface Reason {
@@ -62,7 +62,7 @@ const ELSEWHERE: Reason = { code: "INTERNAL", message: "" };
 export class DeviceValues {
   readonly device: string;
   readonly rows: number[] = [];
-  readonly #batch: RowBatch;
+  readonly #batch: ParsedRows;
   readonly #layouts: Layout[] = [];
   /** What is certain about some fields. */
   #judged: Map<string, Verdict> | undefined;
@@ -70,7 +70,7 @@ export class DeviceValues {
   #verdicts: Map<string, Verdict> | undefined;
   #fields: readonly Field[] | undefined;
 
-  constructor(batch: RowBatch, device: string) {
+  constructor(batch: ParsedRows, device: string) {
     this.#batch = batch;
     this.device = device;
   }
@@ -282,7 +282,7 @@ export class DeviceValues {
 }
 
 /** The first value decides, except that integers give way to floats. */
-export function typeOfNewSeries(batch: RowBatch, cells: readonly number[]): SeriesType {
+export function typeOfNewSeries(batch: ParsedRows, cells: readonly number[]): SeriesType {
   const first = batch.typeAt(cells[0] as number);
   const widens = first === DataType.INT64 && cells.some((cell) => batch.typeAt(cell) === DataType.DOUBLE);
   return widens ? DataType.DOUBLE : first;
@@ -301,7 +301,7 @@ export function mismatch(path: string, type: SeriesType, value: Value): Reason {
 /** Counts a stored value if it fits its series only as another kind of value. */
 export function noteReinterpreted(
   adjustments: EventCounts<Adjustment>,
-  { batch, cell, origin }: { readonly batch: RowBatch; readonly cell: number; readonly origin: number },
+  { batch, cell, origin }: { readonly batch: ParsedRows; readonly cell: number; readonly origin: number },
   path: string,
   type: SeriesType,
 ): void {
@@ -313,12 +313,12 @@ export function noteReinterpreted(
 }
 
 /** True if a row has too many names or too much text for a row batch. */
-export function needsBlock(batch: RowBatch, row: number): boolean {
+export function needsBlock(batch: ParsedRows, row: number): boolean {
   return !isSendable(batch.layouts[row] as Layout) || batch.textBytesOf(row) > MAX_ROW_TEXT_BYTES;
 }
 
 /** Converts the values of a row, and leaves out those that are refused. */
-function fitting(batch: RowBatch, row: number, verdicts: ReadonlyMap<string, Verdict> | undefined) {
+function fitting(batch: ParsedRows, row: number, verdicts: ReadonlyMap<string, Verdict> | undefined) {
   const kept = { measurements: [] as string[], types: [] as SeriesType[], values: [] as Value[] };
   (batch.layouts[row] as Layout).measurements.forEach((name, i) => {
     const cell = (batch.starts[row] as number) + i;

@@ -2,10 +2,10 @@ import type { ClusterFront } from "@ringtide/cluster";
 import { TICKS_PER_MS, ttlFinder } from "@ringtide/common";
 import type { TopicCount } from "@ringtide/session";
 import { EventCounts } from "./event-counts.ts";
-import type { RowBatch } from "./row-batch.ts";
+import type { ParsedRows } from "./parsed-rows.ts";
 
 /** Returns the rows of a batch that are older than the TTL of their device. */
-export function expiredRows(batch: RowBatch, { metaState, time, record }: ClusterFront): readonly number[] {
+export function expiredRows(batch: ParsedRows, { metaState, time, record }: ClusterFront): readonly number[] {
   const ttlMsOf = ttlFinder(metaState.ttls);
   const now = time.nowTicks();
   return batch.devices.flatMap((device, row) => {
@@ -15,7 +15,7 @@ export function expiredRows(batch: RowBatch, { metaState, time, record }: Cluste
 }
 
 /** An insert reports only how many rows have expired, so this finds their MQTT topics. */
-export function expiredTopics(batch: RowBatch, cluster: ClusterFront): readonly TopicCount[] {
+export function expiredTopics(batch: ParsedRows, cluster: ClusterFront): readonly TopicCount[] {
   const { messages, origins } = batch;
   if (messages === undefined) return [];
   const counts = new EventCounts<"expired">();

@@ -52,7 +52,7 @@ export interface Messages {
  * Parsed rows of any devices, in arrival order. Add the values of a row, then call `endRow`. Writing does not change
  * the rows, so they can be written again.
  */
-export class RowBatch extends RowBuilder {
+export class ParsedRows extends RowBuilder {
   readonly messages: Messages | undefined;
   declare readonly layouts: Layout[];
   /** For each row, the number of its line or message. */
@@ -93,7 +93,7 @@ export class RowBatch extends RowBuilder {
   }
 
   /** Adds the rows of a structured clone of a batch. `intern` returns the string to keep. */
-  append(clone: RowBatch, intern: (device: string, hash: number) => string): void {
+  append(clone: ParsedRows, intern: (device: string, hash: number) => string): void {
     assert(clone.hashes.length === clone.starts.length && this.hashes.length === this.rows, "all rows have hashes");
     const first = this.cells;
     while (this.types.length <= first + clone.cells) this.grow();
