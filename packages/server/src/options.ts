@@ -67,7 +67,6 @@ export function clusterOptions(
     loopStallLimitMs: config.loopStallLimitMs,
     ...clusterLimits(config, others.heapLimitBytes),
     commitDelayMs: config.commitDelayMs,
-    writesInFlightBytes: memoryShares(config).writesInFlightBytes,
     diskLowWaterBytes: config.diskLowWaterBytes,
     maxConnections: config.maxConcurrentClientNum,
     ...logOptions(config),

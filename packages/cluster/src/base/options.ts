@@ -91,8 +91,6 @@ export interface ClusterOptions {
   readonly writeTimeoutMs: number;
   /** The coordinator holds small inserts until this long after its previous entry. 0 disables the delay. */
   readonly commitDelayMs: number;
-  /** Limits the bytes of writes that wait in the coordinator after OVERLOADED. */
-  readonly writesInFlightBytes: number;
   /** The longest wait for the next message of a read's result. */
   readonly readTimeoutMs: number;
   /** Inserts are rejected when the data or log disk has less free space than this. */

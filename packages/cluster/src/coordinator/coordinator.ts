@@ -72,6 +72,11 @@ const NO_PAYLOAD = new Uint8Array(0);
 const RETRY_PAUSE_MS = 40;
 /** After OVERLOADED, the retry delay doubles up to this limit. */
 const LONGEST_PAUSE_MS = 640;
+/**
+ * Limits the bytes of writes that wait after OVERLOADED, so that this node does not run out of memory instead. It does
+ * not shrink with the memory budget: IoTDB clients do not retry, so a refusal loses their rows.
+ */
+const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 const TABLE_PAUSE_MS = 10;
 /** After this timeout, a backup continues with other groups and retries later. */
 const FLUSH_IF_CHANGED_MS = 10_000;
@@ -213,7 +218,7 @@ export class Coordinator {
 
   /** Throws `refusal` if too many bytes are already waiting. A single write may wait regardless of its size. */
   async #waitForRoom(bytes: number, pauseMs: number, refusal: RingtideError): Promise<void> {
-    if (this.#waitingBytes > 0 && this.#waitingBytes + bytes > this.#parts.options.writesInFlightBytes) throw refusal;
+    if (this.#waitingBytes > 0 && this.#waitingBytes + bytes > MAX_WAITING_BYTES) throw refusal;
     this.#waitingBytes += bytes;
     try {
       await sleep(this.#parts.options.ports.clock, pauseMs);

@@ -69,7 +69,6 @@ export function nodeOptions(
     quiesceAfterMs: 1000,
     leaseReads: false,
     commitDelayMs: 0,
-    writesInFlightBytes: 64 * 1024 * 1024,
     encoderVersion: 2,
     clusterVersion: NEWEST_CLUSTER_VERSION,
     shutdownGraceMs: 200,

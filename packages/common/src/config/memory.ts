@@ -46,7 +46,7 @@ export interface MemoryShares {
   readonly memtableBytes: number;
   /** Applied log entries that a follower has not received yet. */
   readonly logCacheBytes: number;
-  /** Writes that the node has accepted and that are not committed yet. */
+  /** Writes from HTTP and MQTT that the node has accepted and that are not committed yet. */
   readonly writesInFlightBytes: number;
   /** MQTT messages that wait for their write. */
   readonly mqttQueueBytes: number;
