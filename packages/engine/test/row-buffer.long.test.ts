@@ -10,8 +10,8 @@ import { type CutBlock, ReleasedBuffer, type Row } from "./support/released-buff
 
 /** The encoder version of release 0.3.0. */
 const VERSION = 2;
-/** Enough for narrow columns. */
-const BATCH_ROWS = 70;
+/** Enough for narrow columns, and few enough that a new run for each batch would move the end of a block. */
+const BATCH_ROWS = 32;
 const { BOOLEAN, INT32, INT64, FLOAT, DOUBLE, TEXT, BLOB } = DataType;
 const TYPES = [DOUBLE, TEXT, BOOLEAN, INT64, BLOB, FLOAT, INT32] as const;
 

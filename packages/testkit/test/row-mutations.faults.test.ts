@@ -5,14 +5,27 @@ import { expect, it } from "vitest";
 
 const ROOT = join(import.meta.dirname, "../../..");
 const HOOK = join(ROOT, "packages/testkit/src/mutations/load-hook.ts");
-const TESTS = "packages/engine/test/row-buffer.long.test.ts";
+const BUFFER = "packages/engine/test/row-buffer.long.test.ts";
+const BATCH = "packages/tsfile/test/row-batch.test.ts";
+const ENTRIES = "packages/engine/test/shared-entries.long.test.ts";
+const NODES = "packages/cluster/test/nodes/row-batches.long.test.ts";
 
 it.each([
-  ["blocks-cut-by-true-memory", "by the weight of values"],
-  ["page-reused-under-a-read", "a read keeps its rows"],
-])("the tests of the row buffer find the injected bug %s", async (name, test) => {
+  ["blocks-cut-by-true-memory", BUFFER, "by the weight of values"],
+  ["page-reused-under-a-read", BUFFER, "a read keeps its rows"],
+  ["new-base-starts-a-run", BUFFER, "are cut into the same blocks"],
+  ["negative-zero-narrowed", BATCH, "negative zero"],
+  ["prefix-ends-within-a-name", BATCH, "the common prefix"],
+  ["device-number-unchecked", BATCH, "a device number beyond"],
+  ["received-ids-accepted", ENTRIES, "names a device by id"],
+  ["refused-insert-fails-its-neighbors", ENTRIES, "does not fail its neighbors"],
+  ["refused-insert-creates-series", ENTRIES, "would be refused creates no series"],
+  ["series-created-before-the-request-table", ENTRIES, "does not recreate a deleted device"],
+  ["unknown-id-acknowledged", ENTRIES, "the id of a deleted device"],
+  ["delayed-insert-acknowledged-early", NODES, "inserts wait for commit_delay_ms"],
+])("the tests of rows find the injected bug %s", async (name, file, test) => {
   const env = { ...process.env, MUTATION: name, NODE_OPTIONS: `--import=${HOOK}`, NO_COLOR: "1" };
-  const args = ["node_modules/vitest/vitest.mjs", "run", TESTS, "-t", test];
+  const args = ["node_modules/vitest/vitest.mjs", "run", file, "-t", test];
   const run = promisify(execFile)(process.execPath, args, { cwd: ROOT, env });
   await expect(run).rejects.toMatchObject({ stderr: expect.stringMatching(new RegExp(`FAIL .*${test}`)) });
 });
