@@ -21,6 +21,7 @@ import { failureOf, resultOf, type SeedFailure, type SeedOptions, type SeedResul
 import { ChurningClient } from "../series/churning-client.ts";
 import { SimCluster } from "../sim-cluster.ts";
 import { SMALL_SIZES } from "../sim-config.ts";
+import { failOverInDeletion } from "./failover.ts";
 import { FleetClient } from "./fleet-client.ts";
 
 const KIB = 1024;
@@ -87,6 +88,8 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
   await settle(cluster);
   await cluster.runFor(work, RECOVERY_LIMIT_MS);
   ids.check(cluster);
+  await failOverInDeletion(cluster, session, coverage);
+  ids.check(cluster);
   for (const [kind, count] of nemesis.counts) coverage.add(kind, count);
   coverage.add("group that has split", splitGroups(cluster));
   await cluster.runFor(fleet.check(), RECOVERY_LIMIT_MS);
@@ -96,7 +99,7 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
 /** All rows here have the types of their series, so a replica could decline an insert only for a stale device id. */
 class IdCheck {
   readonly #coverage: Coverage;
-  readonly #watched = new WeakSet<ReplicaStorage>();
+  readonly #watched = new WeakSet<object>();
   #violation: Violation | undefined;
 
   constructor(coverage: Coverage) {
@@ -108,23 +111,35 @@ class IdCheck {
     if (this.#violation !== undefined) throw this.#violation;
     for (const { node } of nodes)
       for (const { group } of node?.cluster.metaState.table.groups ?? []) {
-        const storage = node?.cluster.replica(group)?.storage;
-        if (storage !== undefined && !this.#watched.has(storage)) this.#watch(storage);
+        const replica = node?.cluster.replica(group);
+        if (replica === undefined) continue;
+        this.#watch(replica.storage);
+        if (this.#watched.has(replica)) continue;
+        this.#watched.add(replica);
+        // A split replaces the storage and applies the waiting entries in one turn, long before the next check.
+        const proceed = replica.raft.proceed.bind(replica.raft);
+        replica.raft.proceed = () => {
+          this.#watch(replica.storage);
+          proceed();
+        };
       }
   }
 
   #watch(storage: ReplicaStorage): void {
+    if (this.#watched.has(storage)) return;
     this.#watched.add(storage);
     const apply = storage.apply.bind(storage);
     storage.apply = (index, payload) => {
-      const { command } = decodeCommand(payload);
+      const { command, epoch } = decodeCommand(payload);
       const inserts = command.kind === "insertBatches" ? command.inserts : [];
       const areNew = inserts.map(({ request }) => storage.isNew(request));
       const outcome = apply(index, payload);
       if (outcome.ok && outcome.declined?.some((place) => areNew[place]))
         this.#violation ??= new Violation("every device id is known", `entry ${index} of ${groupName(storage.group)}`);
       for (const { batch } of inserts) {
-        if (batch.devices.some((device) => typeof device === "number")) this.#coverage.add("batch with ids applied");
+        const hasIds = batch.devices.some((device) => typeof device === "number");
+        if (hasIds)
+          this.#coverage.add(epoch < storage.epoch ? "batch with ids behind a split" : "batch with ids applied");
         if (batch.formats.some(({ isNarrow }) => isNarrow)) this.#coverage.add("narrow batch applied");
       }
       return outcome;
