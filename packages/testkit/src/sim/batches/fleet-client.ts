@@ -39,6 +39,7 @@ export class FleetClient {
   /** By `DEVICE TIME`. */
   readonly #points = new Map<string, WrittenPoint>();
   readonly #deletions = new Map<string, Request[]>();
+  readonly #extraWrites: Promise<void>[] = [];
   #batches = 0;
 
   constructor(options: FleetClientOptions) {
@@ -55,6 +56,14 @@ export class FleetClient {
       repeat(1200, () => this.#delete()),
       repeat(2000, () => this.#request(() => this.check(this.#batches - RECENT_BATCHES))),
     ]);
+    await Promise.all(this.#extraWrites);
+  }
+
+  /** Writes one more batch, even if all writers are waiting for a response. */
+  writeNow(): void {
+    const write = this.#write();
+    write.catch(() => undefined); // `run` reports its errors
+    this.#extraWrites.push(write);
   }
 
   async #write(): Promise<void> {

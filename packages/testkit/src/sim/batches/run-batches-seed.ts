@@ -1,5 +1,6 @@
 import { groupName } from "@ringtide/common";
 import { decodeCommand, type ReplicaStorage } from "@ringtide/engine";
+import { EntryKind } from "@ringtide/raft";
 import { SeededRandom } from "../../random/seeded-random.ts";
 import { Violation } from "../checks/violation.ts";
 import { Coverage } from "../coverage.ts";
@@ -74,9 +75,14 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
   const nemesis = plainNemesis(cluster, random.fork(), () => undefined, faults);
   nemesis.start();
   const ids = new IdCheck(coverage);
+  // A batch follows a SPLIT in the log only if it reaches the leader before the SPLIT is committed.
+  const watchSplits = splitWatcher(cluster, () => {
+    if (!stop.signal.aborted) fleet.writeNow();
+  });
   const splitMs = random.between(0, 1.5 * FAULTS_MS);
   for (let ms = 0; ms < FAULTS_MS; ms += STEP_MS) {
     ids.check(cluster);
+    watchSplits();
     const { coordinator } = random.pick(cluster.nodes).node?.cluster ?? {};
     // A split may fail under faults, and the coverage counts those that took place.
     if (ms <= splitMs && splitMs < ms + STEP_MS)
@@ -96,6 +102,28 @@ async function story(cluster: SimCluster, random: SeededRandom, faults: PlainFau
   await requireEqualReplicas(cluster, session);
 }
 
+function replicasOf({ nodes }: SimCluster) {
+  return nodes.flatMap(
+    ({ node }) => node?.cluster.metaState.table.groups.flatMap(({ group }) => node.cluster.replica(group) ?? []) ?? [],
+  );
+}
+
+/** Returns a function that begins to watch new replicas. They call `onSplit` when they propose a split. */
+function splitWatcher(cluster: SimCluster, onSplit: () => void): () => void {
+  const watched = new WeakSet<object>();
+  return () => {
+    for (const { raft } of replicasOf(cluster)) {
+      if (watched.has(raft)) continue;
+      watched.add(raft);
+      const propose = raft.propose.bind(raft);
+      raft.propose = (proposal, timeoutMs) => {
+        if (proposal.kind === EntryKind.SPLIT) onSplit();
+        return propose(proposal, timeoutMs);
+      };
+    }
+  };
+}
+
 /** All rows here have the types of their series, so a replica could decline an insert only for a stale device id. */
 class IdCheck {
   readonly #coverage: Coverage;
@@ -107,22 +135,19 @@ class IdCheck {
   }
 
   /** Throws what it has found so far, and begins to watch new replicas. */
-  check({ nodes }: SimCluster): void {
+  check(cluster: SimCluster): void {
     if (this.#violation !== undefined) throw this.#violation;
-    for (const { node } of nodes)
-      for (const { group } of node?.cluster.metaState.table.groups ?? []) {
-        const replica = node?.cluster.replica(group);
-        if (replica === undefined) continue;
+    for (const replica of replicasOf(cluster)) {
+      this.#watch(replica.storage);
+      if (this.#watched.has(replica)) continue;
+      this.#watched.add(replica);
+      // A split replaces the storage and applies the waiting entries in one turn, long before the next check.
+      const proceed = replica.raft.proceed.bind(replica.raft);
+      replica.raft.proceed = () => {
         this.#watch(replica.storage);
-        if (this.#watched.has(replica)) continue;
-        this.#watched.add(replica);
-        // A split replaces the storage and applies the waiting entries in one turn, long before the next check.
-        const proceed = replica.raft.proceed.bind(replica.raft);
-        replica.raft.proceed = () => {
-          this.#watch(replica.storage);
-          proceed();
-        };
-      }
+        proceed();
+      };
+    }
   }
 
   #watch(storage: ReplicaStorage): void {
