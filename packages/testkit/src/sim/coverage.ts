@@ -200,12 +200,14 @@ export const GROWTH_FLOORS: Floors = {
 
 /** The minimums for `--batches`. */
 export const BATCHES_FLOORS: Floors = {
-  "batch with ids applied": 40_000,
-  "narrow batch applied": 40_000,
+  "batch with ids applied": 30_000,
+  "batch with ids behind a split": 330,
+  "narrow batch applied": 29_000,
   "device deleted": 700,
-  "series expired": 1800,
-  "group that has split": 150,
-  "leader transfer": 60,
+  "series expired": 2200,
+  "group that has split": 200,
+  "leader transfer": 110,
+  "leader elected before a deletion was applied": 50,
 };
 
 export const DISKS_FLOORS: Floors = {
