@@ -19,7 +19,7 @@ export async function failOverInDeletion(cluster: SimCluster, session: Session, 
   await wait(session.insert(rowAt(1)));
   await settle(cluster);
   const hasDevice = ({ node }: SimNode, group: number) =>
-    node?.cluster.replica(group)?.storage.schema.device(DEVICE) !== undefined;
+    node?.cluster.replica(group)?.storage?.schema.factsOf(DEVICE) !== undefined;
   const groups = cluster.node(0).node?.cluster.metaState.table.groups ?? [];
   const group = groups.find((one) => cluster.nodes.some((node) => hasDevice(node, one.group)))?.group;
   if (group === undefined) throw new Error(`no group has ${DEVICE}`);

@@ -150,8 +150,8 @@ class IdCheck {
     }
   }
 
-  #watch(storage: ReplicaStorage): void {
-    if (this.#watched.has(storage)) return;
+  #watch(storage: ReplicaStorage | undefined): void {
+    if (storage === undefined || this.#watched.has(storage)) return;
     this.#watched.add(storage);
     const apply = storage.apply.bind(storage);
     storage.apply = (index, payload) => {
