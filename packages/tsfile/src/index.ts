@@ -90,7 +90,7 @@ export {
   joinStatistics,
   lesser,
 } from "./statistics.ts";
-export { sortBatchByTime, tabletBatches } from "./tablet-batches.ts";
+export { sortBatchByTime, timeOrder, tabletBatches } from "./tablet-batches.ts";
 export * from "./times.ts";
 export { lowerBound, type Times, timeAt, timesFromBigints, timesFromNumbers, unionOfTimes } from "./times.ts";
 export * from "./types.ts";

@@ -12,9 +12,15 @@ import { type Column, type ColumnBatch, MAX_BLOCK_ROWS, MAX_INSERT_DECODED_BYTES
 export function sortBatchByTime(batch: ColumnBatch): ColumnBatch {
   const { times } = batch;
   assert(times !== undefined, "the batch must have times");
-  const runs = ascendingRuns(times.offsets);
-  if (runs.length === 1) return batch;
-  return dedupe(batch, mergeRuns(times.offsets, runs));
+  const order = timeOrder(times.offsets);
+  return order === undefined ? batch : dedupe(batch, order);
+}
+
+/** Returns the row numbers in order of time, with equal times in row order, or undefined if the times strictly ascend. */
+export function timeOrder(offsets: Float64Array): Uint32Array | undefined {
+  for (let i = 1; i < offsets.length; i++)
+    if ((offsets[i] as number) <= (offsets[i - 1] as number)) return mergeRuns(offsets, ascendingRuns(offsets));
+  return undefined;
 }
 
 /** The starts of the maximal strictly ascending runs. */

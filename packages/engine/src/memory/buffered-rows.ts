@@ -12,6 +12,7 @@ import {
   setBit,
   sortBatchByTime,
   type TextVector,
+  timeOrder,
   type Value,
   valuesOver,
   widthOf,
@@ -35,8 +36,8 @@ import {
 export const MAX_BUFFERED_ROWS = 1024;
 /** Series are searched one by one in a run with up to this many. */
 const FEW_SERIES = 32;
-/** Buffers up to this size are decoded together. */
-const SMALL_BUFFER_BYTES = 16 * 1024;
+/** The maximum number of rows in the buffers that are decoded together. */
+export const MAX_DECODED_ROWS = 8 * MAX_BUFFERED_ROWS;
 
 /** The state of a device's buffer at one moment. */
 export interface BufferState extends Pick<Source, "index" | "seriesIds" | "rows" | "base" | "first" | "last"> {
@@ -61,7 +62,10 @@ interface Run {
 }
 
 /** The address of each row, oldest first. All buffers share it, because reading a buffer never yields. */
-const addresses = new Float64Array(MAX_BUFFERED_ROWS);
+const addresses = new Float64Array(MAX_DECODED_ROWS);
+/** The positions in `addresses`, roughly in order of arrival. Rows that arrived together share a page and a format. */
+const visits = new Int32Array(MAX_DECODED_ROWS);
+const rowTimes = new Float64Array(MAX_DECODED_ROWS);
 
 /** The rows that a buffer had when a read began. It is a class because a fleet query creates one per device. */
 export class BufferedRows implements Source {
@@ -138,31 +142,17 @@ export class BufferedRows implements Source {
   }
 
   /**
-   * Decodes all columns of many small buffers into a few batches, device after device. The result has no rows for a
-   * buffer that is large, has several runs, or is out of order. The batches are only for short-lived use.
+   * Decodes all columns of several buffers into a few batches, device after device. The result has no rows for a buffer
+   * that has several runs, or two rows with one time. The batches are only for short-lived use.
    */
-  static decodeSmall(all: readonly (BufferedRows | undefined)[]): readonly (BatchRows | undefined)[] {
+  static decodeTogether(all: readonly (BufferedRows | undefined)[]): readonly (BatchRows | undefined)[] {
     const decoded = new Array<BatchRows | undefined>(all.length);
-    const groups = new Map<string, { readonly places: number[]; rows: number }>();
-    const decode = (places: readonly number[]) => {
-      const parts = decodeAll(places.map((place) => (all[place] as BufferedRows).#state));
+    const states = all.map((one) => one && one.#state);
+    for (const [typesKey, places] of Map.groupBy(states.keys(), (place) => states[place]?.typesKey)) {
+      if (typesKey === undefined) continue;
+      const parts = decodeAll(places.map((place) => states[place] as BufferState));
       for (let i = 0; i < places.length; i++) decoded[places[i] as number] = parts[i];
-    };
-    for (let place = 0; place < all.length; place++) {
-      const one = all[place];
-      if (one === undefined) continue;
-      const { typesKey, types, rows, columnBytes } = one.#state;
-      if (typesKey === undefined || columnBytes * types.length > SMALL_BUFFER_BYTES) continue;
-      let group = groups.get(typesKey);
-      if (group === undefined || group.rows + rows > MAX_BUFFERED_ROWS) {
-        if (group !== undefined) decode(group.places);
-        group = { places: [], rows: 0 };
-        groups.set(typesKey, group);
-      }
-      group.places.push(place);
-      group.rows += rows;
     }
-    for (const { places } of groups.values()) decode(places);
     return decoded;
   }
 
@@ -210,46 +200,69 @@ export class BufferedRows implements Source {
 function decodeAll(states: readonly BufferState[]): (BatchRows | undefined)[] {
   const first = states[0] as BufferState;
   const rows = readAddresses(states);
-  const { offsets, columns } = gather(
-    first,
-    [{ to: rows, columns: Array.from(first.types.keys()) }],
-    first.types,
-    true,
-  );
-  let batch: ColumnBatch | undefined;
+  readTimes(first, rows);
   let to = 0;
-  return states.map(({ rows: own, base }) => {
-    const from = to;
+  const ranges = states.map(({ rows: own, base }) => {
     to += own;
-    for (let row = from + 1; row < to; row++)
-      if ((offsets[row] as number) <= (offsets[row - 1] as number)) return undefined;
-    if (batch?.times?.base !== base) batch = { rows, times: { base, offsets }, columns };
-    return { batch, from, to };
+    return sortAddresses(to - own, to) ? { base, from: to - own, to } : undefined;
+  });
+  const { offsets, columns } = gather(first, [{ to, columns: Array.from(first.types.keys()) }], first.types, true);
+  let batch: ColumnBatch | undefined;
+  return ranges.map((range) => {
+    if (range === undefined) return undefined;
+    if (batch?.times?.base !== range.base) batch = { rows, times: { base: range.base, offsets }, columns };
+    return { batch, from: range.from, to: range.to };
   });
 }
 
+function readTimes({ pages, formats }: StoredRows, rows: number): void {
+  for (let i = 0; i < rows; i++) {
+    const row = visits[i] as number;
+    const page = pageOf(pages, addresses[row] as number);
+    const at = startOf(addresses[row] as number);
+    const format = formatOf(formats, page, at);
+    rowTimes[row] = format.offsetAt(page, bodyOf(at, format));
+  }
+}
+
+/** Sorts the rows of one buffer by time, which is cheaper than sorting its columns. False if two have the same time. */
+function sortAddresses(from: number, to: number): boolean {
+  let row = from + 1;
+  while (row < to && (rowTimes[row] as number) > (rowTimes[row - 1] as number)) row++;
+  if (row === to) return true;
+  const times = rowTimes.subarray(from, to);
+  const order = timeOrder(times) as Uint32Array;
+  for (let i = 1; i < order.length; i++) if (times[order[i] as number] === times[order[i - 1] as number]) return false;
+  // The times are no longer needed, so their memory can hold the unsorted addresses.
+  times.set(addresses.subarray(from, to));
+  for (let i = 0; i < order.length; i++) addresses[from + i] = times[order[i] as number] as number;
+  return true;
+}
+
 /**
- * Fills `addresses` with the rows of several buffers, and returns their number. Nearly every row misses the CPU's
- * caches. Following all chains side by side lets those misses overlap.
+ * Fills `addresses` and `visits` with the rows of several buffers, and returns their number. Nearly every row misses the
+ * CPU's caches. Following all chains side by side lets those misses overlap.
  */
 function readAddresses(states: readonly BufferState[]): number {
-  const { pages } = states[0] as BufferState;
   let total = 0;
-  let most = 0;
-  for (const { rows, newest } of states) {
+  const ends = states.map(({ rows, newest }) => {
     total += rows;
     addresses[total - 1] = newest;
-    most = Math.max(most, rows);
-  }
-  for (let step = 1; step < most; step++)
-    for (let i = 0, end = 0; i < states.length; i++) {
-      const { rows } = states[i] as BufferState;
-      end += rows;
-      if (step >= rows) continue;
-      const address = addresses[end - step] as number;
-      addresses[end - step - 1] = previousOf(pageOf(pages, address), startOf(address));
-    }
+    return total;
+  });
+  followChains((states[0] as BufferState).pages, ends, total);
   return total;
+}
+
+function followChains(pages: PageList, ends: readonly number[], total: number): void {
+  for (let step = 1, left = total; left > 0; step++)
+    for (let i = 0, start = 0; i < ends.length; start = ends[i++] as number) {
+      const row = (ends[i] as number) - step;
+      if (row < start) continue;
+      visits[--left] = row;
+      const address = addresses[row] as number;
+      if (row > start) addresses[row - 1] = previousOf(pageOf(pages, address), startOf(address));
+    }
 }
 
 type StoredRows = Pick<BufferState, "pages" | "formats">;
@@ -296,7 +309,8 @@ interface NumberColumns {
 /** Nothing may follow the loop: V8 compiles it during its first run, and would deoptimize at that code in every call. */
 function gatherNumbers({ pages, formats }: StoredRows, from: number, { to, columns }: Run, out: NumberColumns): void {
   const { times, memory, starts, widths } = out;
-  for (let row = from; row < to; row++) {
+  for (let visit = from; visit < to; visit++) {
+    const row = visits[visit] as number;
     const page = pageOf(pages, addresses[row] as number);
     const at = startOf(addresses[row] as number);
     const format = formatOf(formats, page, at);
@@ -324,7 +338,7 @@ function presenceOf(runs: readonly Run[], wanted: number): Uint8Array | undefine
 }
 
 /** For each row, the position of a text's first byte in its page. */
-const textStarts = new Int32Array(MAX_BUFFERED_ROWS);
+const textStarts = new Int32Array(MAX_DECODED_ROWS);
 
 function gatherTexts({ pages, formats }: StoredRows, runs: readonly Run[], wanted: number): TextVector {
   const offsets = new Uint32Array((runs.at(-1) as Run).to + 1);

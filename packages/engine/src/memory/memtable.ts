@@ -5,6 +5,7 @@ import {
   encodeBlock,
   openBlock,
   type RowBatch,
+  sliceBatch,
 } from "@ringtide/tsfile";
 import type { Device } from "../schema/schema.ts";
 import { type BlockSource, blockSource, type Source } from "../sources/source.ts";
@@ -100,11 +101,11 @@ export class Memtable {
   *sealedDevices(): Generator<SealedDevice> {
     for (const some of this.#buffers.inFileOrder()) {
       const only = some.map(({ buffer, rows }) => (this.#blocks.has(buffer) ? undefined : rows));
-      const decoded = BufferedRows.decodeSmall(only);
+      const decoded = BufferedRows.decodeTogether(only);
       for (let i = 0; i < some.length; i++) {
         const { id, slot, buffer, rows } = some[i] as (typeof some)[number];
         const stored = this.#blocks.get(buffer) ?? NO_BLOCKS;
-        const blocks = () => (rows === undefined ? stored : [...stored, this.#blockOf(rows)]);
+        const blocks = () => (rows === undefined ? stored : [...stored, this.#blockOf(rows, decoded[i])]);
         yield { id, slot, onlyRows: only[i], decodedRows: decoded[i], blocks };
       }
     }
@@ -151,8 +152,9 @@ export class Memtable {
     this.#buffers.clear(buffer);
   }
 
-  #blockOf(rows: BufferedRows): BlockSource {
-    const bytes = encodeBlock(rows.toBatch(), this.#encoderVersion);
+  #blockOf(rows: BufferedRows, decoded?: BatchRows): BlockSource {
+    const batch = decoded === undefined ? rows.toBatch() : sliceBatch(decoded.batch, decoded.from, decoded.to);
+    const bytes = encodeBlock(batch, this.#encoderVersion);
     return blockSource(rows.index, rows.seriesIds, openBlock(bytes), bytes);
   }
 

@@ -7,7 +7,7 @@ import {
   type RowBatch,
   type RowFormat,
 } from "@ringtide/tsfile";
-import { BufferedRows, MAX_BUFFERED_ROWS } from "./buffered-rows.ts";
+import { BufferedRows, MAX_BUFFERED_ROWS, MAX_DECODED_ROWS } from "./buffered-rows.ts";
 import { RowFormats } from "./row-formats.ts";
 import { formatOf, idAt, type NewRow, pageOf, type RowIds, RowPages, seriesIdOf, startOf } from "./row-pages.ts";
 
@@ -58,7 +58,9 @@ const FIELDS = 13;
 
 /** Data files store a device id in 32 bits. */
 const ID_SPAN = 2 ** 32;
+/** A flush decodes up to this many buffers at a time, and does not yield meanwhile. */
 const STEP_BUFFERS = 128;
+const STEP_WEIGHT = 1024 * 1024;
 const TABLE_GROWTH = 1.25;
 /** Approximate memory of a map, and of an entry with its share of the unused capacity. */
 const MAP_BYTES = 192;
@@ -279,16 +281,31 @@ export class RowBuffers {
     const keys = new Float64Array(this.#numbers.size);
     for (let i = 0; i < keys.length; i++) keys[i] = this.#get(FIELDS * i, KEY);
     keys.sort();
-    for (let from = 0; from < keys.length; from += STEP_BUFFERS) {
+    for (let from = 0; from < keys.length; ) {
+      const buffers = this.#stepAt(keys, from);
+      from += buffers.length;
       // This order is random in memory. In short loops, the cache misses of several buffers overlap.
-      const some = Array.from(keys.subarray(from, from + STEP_BUFFERS));
-      const buffers = some.map((key) => this.#numbers.get(key >>> 0) as number);
       const formats = buffers.map((buffer) => (this.#get(buffer, ROWS) === 0 ? undefined : this.#runFormat(buffer)));
-      yield some.map((key, i) => {
-        const [buffer, format] = [buffers[i] as number, formats[i]];
+      yield buffers.map((buffer, i) => {
+        const [key, format] = [this.#get(buffer, KEY), formats[i]];
         return { id: key >>> 0, slot: Math.floor(key / ID_SPAN), buffer, rows: format && this.#rowsOf(buffer, format) };
       });
     }
+  }
+
+  /** Returns the buffers of the keys from `from` on, as many as can be decoded together. */
+  #stepAt(keys: Float64Array, from: number): readonly number[] {
+    const buffers: number[] = [];
+    let rows = 0;
+    let weight = 0;
+    for (const key of keys.subarray(from, from + STEP_BUFFERS)) {
+      const buffer = this.#numbers.get(key >>> 0) as number;
+      rows += this.#get(buffer, ROWS);
+      if (rows > MAX_DECODED_ROWS || weight >= STEP_WEIGHT) break;
+      weight += this.#get(buffer, WEIGHT);
+      buffers.push(buffer);
+    }
+    return buffers;
   }
 }
 
