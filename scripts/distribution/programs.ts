@@ -15,6 +15,7 @@ const ENTRIES = {
   ...Object.fromEntries(Object.entries(TABLE).map(([name, { main }]) => [name, main])),
   "compute-worker": "packages/common/src/node/compute-worker.ts",
   "compact-task": "packages/engine/src/writing/compact-task.ts",
+  "flush-task": "packages/engine/src/writing/flush-task.ts",
   "aggregate-task": "packages/query/src/replica/threads/aggregate-task.ts",
   "parse-task": "packages/ingest/src/lines/parse-task.ts",
   "digest-tasks": "packages/tsfile/src/file/digest-tasks.ts",
@@ -30,6 +31,7 @@ const PLACES: Readonly<Record<string, readonly [string, string]>> = {
     "import.meta.url",
     'new URL("./compact-task.js", import.meta.url).href',
   ],
+  "packages/engine/src/writing/flush-task.ts": ["import.meta.url", 'new URL("./flush-task.js", import.meta.url).href'],
   "packages/query/src/replica/threads/aggregate-task.ts": [
     "import.meta.url",
     'new URL("./aggregate-task.js", import.meta.url).href',

@@ -114,6 +114,7 @@ export class Engine implements ReplicaStorage {
     this.#flusher = new Flusher({
       ...shared,
       files,
+      flushThread: options.flushThread,
       compactions: () => this.#compactor.uncommitted,
       openBytes: () => this.#state.memtable.sizeBytes,
       onDone: (flushing, file) => this.#flushed(flushing, file),

@@ -50,4 +50,5 @@ export type { SplitPart } from "./snapshot/split.ts";
 export { encodeCompaction, ownsSlot } from "./store/records.ts";
 export { CleaningTurns } from "./writing/cleaning-turns.ts";
 export { COMPACT_FILES, compactFiles } from "./writing/compact-task.ts";
+export { ENCODE_MEMTABLE, encodeMemtable, FlushThread } from "./writing/flush-task.ts";
 export { knownDigestVersion, NEWEST_DIGEST_VERSION } from "./writing/state-digest.ts";

@@ -13,6 +13,7 @@ import type {
 
 import type { IndexCache } from "./files/index-cache.ts";
 import type { CleaningTurns } from "./writing/cleaning-turns.ts";
+import type { FlushThread } from "./writing/flush-task.ts";
 
 export interface EngineOptions {
   readonly group: GroupNumber;
@@ -30,6 +31,8 @@ export interface EngineOptions {
   readonly indexCache: IndexCache;
   /** Shared by all groups of the node. By default, the group does not coordinate with others. */
   readonly cleaningTurns?: CleaningTurns;
+  /** Shared by all groups of the node. Without it, flushes encode on the event loop. */
+  readonly flushThread?: FlushThread | undefined;
   readonly slotStrategy: SlotStrategy;
   /**
    * True when inserts create missing series; otherwise they fail with PATH_NOT_FOUND. Must be the same on all replicas.

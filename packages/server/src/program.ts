@@ -109,7 +109,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
     config,
     reload,
     home: args.home,
-    ports: wrap({ ...MACHINE, net, compute, writeThreads: writeThreads(config), logger, metrics }),
+    ports: wrap({ ...MACHINE, net, compute, ...writeThreads(config), logger, metrics }),
     parsing: createCompute({ threads: 1, isUrgent: true }),
     scans: scanThreads(config),
     heapLimitBytes: getHeapStatistics().heap_size_limit,
@@ -174,11 +174,13 @@ function formationTimer(timeoutMs: number, stop: AbortController): Timer | undef
   });
 }
 
-function writeThreads(config: Config): Ports["writeThreads"] {
+function writeThreads(config: Config): Pick<Ports, "writeThreads" | "flushThread"> {
   const count = threadCounts(config).write;
+  if (count === 0) return {};
   // Each request has at most one task, so the requests limit the queue.
-  const options = { threads: count, isUrgent: true, maxQueued: Number.POSITIVE_INFINITY };
-  return count === 0 ? undefined : { count, compute: createCompute(options) };
+  const compute = createCompute({ threads: count, isUrgent: true, maxQueued: Number.POSITIVE_INFINITY });
+  // A flush takes seconds, so it must not occupy a thread that requests wait for.
+  return { writeThreads: { count, compute }, flushThread: createCompute({ threads: 1, isUrgent: true }) };
 }
 
 /** The heap of a scan thread without the results of its task. */

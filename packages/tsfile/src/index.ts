@@ -67,7 +67,7 @@ export { type BlockRequest, FileReader, readBlockParts, readBlocks } from "./fil
 export { FileWriter, type FinishedFile } from "./file/file-writer.ts";
 export { corrupt, type DevicePlace, type FileContent, type FileMeta, hasPacks, type Range } from "./file/format.ts";
 export { isPackEntry, Pack, PackRows } from "./file/pack.ts";
-export { type BatchRows, bytesOfRows, MAX_PACK_COLUMNS, PackBuilder } from "./file/pack-builder.ts";
+export { type BatchRows, bytesOfRows, type EncodedPack, MAX_PACK_COLUMNS, PackBuilder } from "./file/pack-builder.ts";
 export { type LostRows, SALVAGE_FILE, type Salvaged, salvageFile } from "./file/salvage.ts";
 export type { SeriesOwners } from "./file/salvaged-directory.ts";
 export { type LargeText, longestText, writeTooLarge } from "./large-writes.ts";
@@ -77,7 +77,7 @@ export * from "./plain-rows.ts";
 export { RowBatch } from "./row-batch/batch.ts";
 export { RowBuilder } from "./row-batch/builder.ts";
 export { type ColumnFormat, RowFormat } from "./row-batch/format.ts";
-export { RowBatchReader, RowBatchWriter } from "./row-batch/wire.ts";
+export { RowBatchReader, RowBatchWriter, readWidths, writeWidths } from "./row-batch/wire.ts";
 export { anyLayoutOf, isSendable, layoutOf, type RowLayout } from "./row-layout.ts";
 export { concatBatches, filterRows, reverseBatch, rowNumbers, sliceBatch, takeColumn, takeRows } from "./rows.ts";
 export * from "./series-types.ts";
@@ -90,7 +90,7 @@ export {
   joinStatistics,
   lesser,
 } from "./statistics.ts";
-export { sortBatchByTime, timeOrder, tabletBatches } from "./tablet-batches.ts";
+export { sortBatchByTime, tabletBatches, timeOrder } from "./tablet-batches.ts";
 export * from "./times.ts";
 export { lowerBound, type Times, timeAt, timesFromBigints, timesFromNumbers, unionOfTimes } from "./times.ts";
 export * from "./types.ts";

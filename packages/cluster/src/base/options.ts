@@ -25,8 +25,9 @@ export interface Ports {
   readonly openKv: OpenKv;
   readonly net: Net;
   readonly compute: Compute;
-  /** The pool of `write_threads`. Without one, that work runs on the event loop. */
+  /** The threads that parse line protocol, and the one that encodes flushes. Without them, the event loop does that. */
   readonly writeThreads?: ThreadPool | undefined;
+  readonly flushThread?: Compute | undefined;
   readonly logger: Logger;
   readonly metrics: Metrics;
 }

@@ -44,6 +44,7 @@ export interface DataGroupHost
   readonly indexCache: IndexCache;
   /** By data directory, because only compactions on the same disk compete for space. */
   readonly cleaningTurns: ReadonlyMap<string, CleaningTurns>;
+  readonly flushThread: EngineOptions["flushThread"];
   /** True when this node has a replica of the group. */
   readonly holds: (group: GroupNumber) => boolean;
   readonly onSplit: SplitHost["onSplit"];
@@ -154,7 +155,7 @@ export async function createEmptyState(host: DataGroupHost, { group, epoch, slot
 }
 
 function engineOptions(
-  { options, kv, disks, indexCache, cleaningTurns, self, agreed }: DataGroupHost,
+  { options, kv, disks, indexCache, cleaningTurns, flushThread, self, agreed }: DataGroupHost,
   group: GroupNumber,
 ): EngineOptions {
   const { ports } = options;
@@ -164,6 +165,7 @@ function engineOptions(
     metrics: ports.metrics,
     indexCache,
     cleaningTurns: cleaningTurns.get(disks.directoryOf(group)) as CleaningTurns,
+    flushThread,
     slotStrategy: options.slotStrategy,
     autoCreateSeries: options.autoCreateSchema,
     maxEntryBytes: options.maxEntryBytes,

@@ -1,5 +1,5 @@
 import { type GroupNumber, groupName, knows, type NodeId, RingtideError } from "@ringtide/common";
-import { CleaningTurns, IndexCache } from "@ringtide/engine";
+import { CleaningTurns, FlushThread, IndexCache } from "@ringtide/engine";
 import { type FormationRecord, memberOf, type NodeRecord } from "../base/members.ts";
 import type { ClusterLimits } from "../base/options.ts";
 import type { ProofOfLife } from "../base/proof-of-life.ts";
@@ -218,6 +218,7 @@ export class RunningCluster implements ClusterFront {
       ensureSeries: (series) => this.data.write({ kind: "ensureSeries", series, existing: "keep" }, undefined),
       indexCache: new IndexCache(options.indexCacheBytes),
       cleaningTurns: new Map(start.disks.directories.map((directory) => [directory, new CleaningTurns()])),
+      flushThread: options.ports.flushThread && new FlushThread(options.ports.flushThread, options.ports.clock),
       shares: currentShares(
         options,
         () => replicas.dataGroups,

@@ -1,6 +1,7 @@
 import {
   type BatchRows,
   type BlockView,
+  bytesOf,
   type EncoderVersion,
   encodeBlock,
   openBlock,
@@ -10,8 +11,8 @@ import {
 import type { Device } from "../schema/schema.ts";
 import { type BlockSource, blockSource, type Source } from "../sources/source.ts";
 import { BufferedRows } from "./buffered-rows.ts";
-import { RowBuffers } from "./row-buffer.ts";
-import type { RowIds } from "./row-pages.ts";
+import { type BuffersCopy, RowBuffers } from "./row-buffer.ts";
+import { PAGE_BYTES, type RowIds } from "./row-pages.ts";
 
 /** What a memtable needs to know of a device. */
 type WrittenDevice = Pick<Device, "id" | "slot" | "deletedAt">;
@@ -34,6 +35,18 @@ export interface SealedDevice {
   blocks(): readonly BlockSource[];
 }
 
+type BlockCopy = Pick<BlockSource, "index" | "seriesIds" | "bytes"> & { readonly buffer: number };
+
+/** A frozen memtable, for another thread. */
+export interface MemtableCopy {
+  /** Holds all rows and blocks, so that one transfer moves them. */
+  readonly memory: ArrayBuffer;
+  /** The version of the previous FLUSH, which may be older than that of the file. */
+  readonly encoderVersion: EncoderVersion;
+  readonly buffers: BuffersCopy;
+  readonly blocks: readonly BlockCopy[];
+}
+
 /** Approximate memory of a block on top of its bytes: header view, source and list entry. */
 const BLOCK_OVERHEAD_BYTES = 1536;
 /** Approximate memory of a device's list of blocks. */
@@ -46,15 +59,44 @@ const NO_BLOCKS: readonly BlockSource[] = [];
  */
 export class Memtable {
   /** Has a buffer for every device, even if it is empty. */
-  readonly #buffers = new RowBuffers();
+  readonly #buffers: RowBuffers;
   /** By buffer number. */
   readonly #blocks = new Map<number, BlockSource[]>();
   readonly #encoderVersion: EncoderVersion;
   #blockBytes = 0;
   #minTime: bigint | undefined;
 
-  constructor(encoderVersion: EncoderVersion) {
+  /** With `copy`, the memtable can only be written to a file. */
+  constructor(encoderVersion: EncoderVersion, copy?: MemtableCopy) {
     this.#encoderVersion = encoderVersion;
+    this.#buffers = new RowBuffers(copy?.buffers);
+    for (const { buffer, index, seriesIds, bytes } of copy?.blocks ?? [])
+      this.#push(buffer, blockSource(index, seriesIds, openBlock(bytes), bytes));
+  }
+
+  /** Copies the memtable in small steps. It must be frozen. */
+  *copy(): Generator<void, MemtableCopy> {
+    // The size omits the free part of one page.
+    const memory = new Uint8Array(this.sizeBytes + PAGE_BYTES);
+    let used = 0;
+    const keep = (view: ArrayBufferView): Uint8Array<ArrayBuffer> => {
+      memory.set(bytesOf(view), used);
+      used += view.byteLength;
+      return memory.subarray(used - view.byteLength, used);
+    };
+    const buffers = yield* this.#buffers.copy(keep);
+    const blocks: BlockCopy[] = [];
+    for (const [buffer, own] of this.#blocks)
+      for (const { index, seriesIds, bytes } of own) {
+        blocks.push({ buffer, index, seriesIds, bytes: keep(bytes) });
+        yield;
+      }
+    return { memory: memory.buffer, encoderVersion: this.#encoderVersion, buffers, blocks };
+  }
+
+  /** True if most of its memory holds rows that are not encoded yet. */
+  get isMostlyRows(): boolean {
+    return this.#buffers.sizeBytes > this.#blockBytes;
   }
 
   /** The memory of the memtable. It decides when the leader flushes, and never where a block ends. */

@@ -8,8 +8,18 @@ import {
   type RowFormat,
 } from "@ringtide/tsfile";
 import { BufferedRows, MAX_BUFFERED_ROWS, MAX_DECODED_ROWS } from "./buffered-rows.ts";
-import { RowFormats } from "./row-formats.ts";
-import { formatOf, idAt, type NewRow, pageOf, type RowIds, RowPages, seriesIdOf, startOf } from "./row-pages.ts";
+import { type FormatsCopy, RowFormats } from "./row-formats.ts";
+import {
+  formatOf,
+  idAt,
+  type NewRow,
+  type PageList,
+  pageOf,
+  type RowIds,
+  RowPages,
+  seriesIdOf,
+  startOf,
+} from "./row-pages.ts";
 
 interface WeighedRow extends NewRow {
   readonly weight: number;
@@ -21,6 +31,14 @@ interface PlacedBuffer {
   readonly slot: number;
   readonly buffer: number;
   readonly rows: BufferedRows | undefined;
+}
+
+/** The buffers of a frozen memtable, for another thread. */
+export interface BuffersCopy {
+  readonly pages: PageList;
+  readonly formats: FormatsCopy;
+  readonly table: Float64Array<ArrayBuffer>;
+  readonly mixed: Map<number, Map<number, DataType>>;
 }
 
 /*
@@ -72,18 +90,41 @@ const ENTRY_BYTES = 40;
  * no objects to trace for a fleet.
  */
 export class RowBuffers {
-  readonly #pages = new RowPages();
-  readonly #formats = new RowFormats();
+  readonly #pages: RowPages;
+  readonly #formats: RowFormats;
   /** Buffer numbers by device id. */
   readonly #numbers = new Map<number, number>();
-  #table = new Float64Array(0);
+  #table: Float64Array<ArrayBuffer>;
   /** For buffers with several runs: the types of all series by id, in order of first use. */
-  readonly #mixed = new Map<number, Map<number, DataType>>();
+  readonly #mixed: Map<number, Map<number, DataType>>;
   #mixedSeries = 0;
   /** The buffer that `open` returned last. */
   #opened = 0;
   #era = 0;
   #base = 0n;
+
+  /** With `copy`, the buffers can only be read. */
+  constructor(copy?: BuffersCopy) {
+    this.#pages = new RowPages(copy?.pages);
+    this.#formats = new RowFormats(copy?.formats);
+    this.#table = copy?.table ?? new Float64Array(0);
+    this.#mixed = copy?.mixed ?? new Map();
+    for (let buffer = 0; buffer < this.#table.length; buffer += FIELDS)
+      this.#numbers.set(this.#get(buffer, KEY) >>> 0, buffer);
+  }
+
+  /** `keep` returns a copy of some bytes. */
+  *copy(keep: (bytes: ArrayBufferView) => Uint8Array<ArrayBuffer>): Generator<void, BuffersCopy> {
+    const length = FIELDS * this.#numbers.size;
+    const { buffer, byteOffset } = keep(this.#table.subarray(0, length));
+    const pages: (DataView | undefined)[] = [];
+    for (const page of this.#pages.list) {
+      pages.push(page && new DataView(buffer, keep(page).byteOffset, page.byteLength));
+      yield;
+    }
+    const formats = yield* this.#formats.copy();
+    return { pages, formats, table: new Float64Array(buffer, byteOffset, length), mixed: this.#mixed };
+  }
 
   /** The memory of all buffers. */
   get sizeBytes(): number {

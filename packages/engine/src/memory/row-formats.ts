@@ -1,8 +1,15 @@
-import type { RowFormat } from "@ringtide/tsfile";
+import { ByteReader, ByteWriter } from "@ringtide/common";
+import { type RowFormat, type RowLayout, readWidths, writeWidths } from "@ringtide/tsfile";
 
 /** Approximate memory of a format, and of each of its columns. */
 const FORMAT_BYTES = 512;
 const COLUMN_BYTES = 112;
+
+/** The formats for another thread. Cloning their objects would block the event loop. */
+export interface FormatsCopy {
+  readonly layouts: readonly RowLayout[];
+  readonly widths: Uint8Array;
+}
 
 /** The formats of one memtable. Rows refer to them by number. */
 export class RowFormats {
@@ -12,6 +19,18 @@ export class RowFormats {
   #last: RowFormat | undefined;
   #lastNumber = 0;
   #sizeBytes = 0;
+
+  constructor(copy?: FormatsCopy) {
+    if (copy === undefined) return;
+    const reader = new ByteReader(copy.widths, "formats of a memtable");
+    for (const layout of copy.layouts) this.list.push(readWidths(reader, layout));
+  }
+
+  *copy(): Generator<void, FormatsCopy> {
+    const writer = new ByteWriter();
+    for (const format of this.list) yield writeWidths(writer, format);
+    return { layouts: this.list.map(({ layout }) => layout), widths: writer.finish() };
+  }
 
   get sizeBytes(): number {
     return this.#sizeBytes;

@@ -17,7 +17,7 @@ const LISTS_IDS = 2;
 const FLAG_BITS = 2;
 
 /** A row's address is the number of its page times this, plus its position. A larger row has its own page. */
-const PAGE_BYTES = 64 * 1024;
+export const PAGE_BYTES = 64 * 1024;
 /** Pages grow with the memtable, because a node may have hundreds of nearly empty ones. */
 const MIN_PAGE_BYTES = 512;
 const GROWTH = 1 / 4;
@@ -104,7 +104,7 @@ export function listsIds(page: DataView, at: number): boolean {
  * a page is never used again. So a read can keep `list` without holding up any write.
  */
 export class RowPages {
-  #pages: (DataView | undefined)[] = [];
+  #pages: (DataView | undefined)[];
   /** By page: the number of its rows that have not been released. */
   readonly #liveRows: number[] = [];
   readonly #freeNumbers: number[] = [];
@@ -113,6 +113,11 @@ export class RowPages {
   #usedBytes = 0;
   #capacityBytes = 0;
   #sizeBytes = 0;
+
+  /** With `copies`, the rows can only be read. */
+  constructor(copies: PageList = []) {
+    this.#pages = copies.slice();
+  }
 
   /** Omits the free part of the current page, so that it changes with every row: a flush watches it for new rows. */
   get sizeBytes(): number {

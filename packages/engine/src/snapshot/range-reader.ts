@@ -29,8 +29,8 @@ import {
 } from "../store/records.ts";
 import { KeyTag } from "../store/store.ts";
 import { memoryOf, mergedBlocks } from "../writing/blocks-for-file.ts";
+import type { FileDevice } from "../writing/file-parts.ts";
 import { orderOf, StoredFiles } from "../writing/stored-files.ts";
-import type { FileDevice } from "../writing/write-file.ts";
 import { STATE_FILE } from "./manifest.ts";
 import { readAhead, type Upcoming } from "./read-ahead.ts";
 import { changedSeries, currentSeries, type SeriesRange } from "./series-items.ts";

@@ -73,7 +73,7 @@ export async function packDeletions(deletions: readonly Deletion[], before: numb
   return writer.finish();
 }
 
-function unpackDeletions(bytes: Uint8Array): readonly Deletion[] {
+export function unpackDeletions(bytes: Uint8Array): readonly Deletion[] {
   const reader = new ByteReader(bytes, "deletions of a compaction");
   const deletions: Deletion[] = [];
   while (reader.remaining > 0)

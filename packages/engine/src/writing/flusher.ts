@@ -1,18 +1,27 @@
-import { type Clock, type Histogram, hasCode, Pacer, RoomWait, sleep, yieldTurn } from "@ringtide/common";
-import type { BatchRows } from "@ringtide/tsfile";
+import {
+  asRingtideError,
+  type Clock,
+  type Histogram,
+  hasCode,
+  Pacer,
+  RoomWait,
+  sleep,
+  yieldTurn,
+} from "@ringtide/common";
 import type { ContentVersion, DigestVersion, StateDigest } from "../api.ts";
 import type { DataFile } from "../files/data-file.ts";
 import type { DataFiles } from "../files/data-files.ts";
-import type { Memtable, SealedDevice } from "../memory/memtable.ts";
 import type { Captured } from "../memory/state.ts";
-import type { Deletion, Source, StoredBlock } from "../sources/source.ts";
+import type { Deletion } from "../sources/source.ts";
 import type { Checkpoint, Compaction, FileRecord } from "../store/records.ts";
 import { Backlog } from "./background.ts";
 import { coveredDeletions } from "./covered.ts";
+import { encodeParts, type FilePart } from "./file-parts.ts";
 import { FileReplacer, type ReplacedFiles } from "./file-replacer.ts";
+import { type FlushInput, type FlushThread, flushedDevices } from "./flush-task.ts";
 import { forgetDeletions, needlessDeletions } from "./garbage.ts";
 import { digestWithout, invalidDigest, nextStateDigest } from "./state-digest.ts";
-import { type FileDevice, recordOf, type WritingOptions, writeFile } from "./write-file.ts";
+import { recordOf, type WritingOptions, writeParts } from "./write-file.ts";
 
 interface FlushPaceOptions {
   readonly clock: Clock;
@@ -100,6 +109,7 @@ export interface PendingFlush {
 
 export interface FlusherOptions extends WritingOptions {
   readonly files: DataFiles;
+  readonly flushThread: FlushThread | undefined;
   /** The compactions of earlier checkpoints whose output is not committed yet. */
   readonly compactions: () => readonly Compaction[];
   /** Memory used by the active memtable. */
@@ -111,31 +121,6 @@ export interface FlusherOptions extends WritingOptions {
   readonly onDone: (flushing: PendingFlush, file: DataFile | undefined) => void;
   /** The checkpoint that the replica was opened with. */
   readonly stored: Checkpoint;
-}
-
-/** Encodes the buffered rows of a device only if the file needs them as a block. */
-class FlushedDevice implements FileDevice {
-  readonly id: number;
-  readonly slot: number;
-  readonly buffered: Source | undefined;
-  readonly decoded: BatchRows | undefined;
-  readonly deletions: readonly Deletion[];
-  readonly #device: SealedDevice;
-  #blocks: readonly StoredBlock[] | undefined;
-
-  constructor(device: SealedDevice, deletions: readonly Deletion[]) {
-    this.id = device.id;
-    this.slot = device.slot;
-    this.buffered = device.onlyRows;
-    this.decoded = device.decodedRows;
-    this.deletions = deletions;
-    this.#device = device;
-  }
-
-  get blocks(): readonly StoredBlock[] {
-    this.#blocks ??= this.#device.blocks();
-    return this.#blocks;
-  }
 }
 
 /** The number of digests to keep. Replicas that compare them are rarely further apart. */
@@ -347,7 +332,9 @@ export class Flusher {
     { memtable, encoderVersion }: Captured,
     signal: AbortSignal,
   ): Promise<FileRecord | undefined> {
-    const { group, directory, disk, logger, blockRows } = this.#options;
+    const { group, directory, disk, logger, blockRows, deletions } = this.#options;
+    const input = { memtable, deletions, index, blockRows, encoderVersion };
+    const parts = await this.#encodeOnThread(input);
     const pace = this.#pace(signal);
     const file = {
       ...{ disk, directory, group, index, blockRows, encoderVersion },
@@ -355,17 +342,26 @@ export class Flusher {
       onLeftover: (problem: unknown) =>
         logger.warn("failed to remove an incomplete data file", { index, reason: String(problem) }),
     };
-    const finished = await writeFile(file, this.#devicesOf(memtable, index), pace.pacer);
+    const { pacer } = pace;
+    const finished = await writeParts(file, async (emit) => {
+      if (parts === undefined) return encodeParts(input, flushedDevices(input), pacer, emit);
+      for (const part of parts) {
+        await emit(part);
+        await pacer.pace();
+      }
+    });
     return finished === undefined ? undefined : recordOf(index, index, finished);
   }
 
-  /** The devices of a memtable, each with the deletions before `index`. */
-  *#devicesOf(memtable: Memtable, index: number): Generator<FileDevice> {
-    const { deletions } = this.#options;
-    for (const device of memtable.sealedDevices()) {
-      const all = deletions.of(device.id);
-      yield new FlushedDevice(device, all.length === 0 ? all : all.filter((one) => one.index < index));
-    }
+  /** Returns undefined if the event loop must encode the memtable. For blocks, that is cheaper than copying them. */
+  async #encodeOnThread(input: FlushInput): Promise<readonly FilePart[] | undefined> {
+    const { flushThread, logger } = this.#options;
+    if (flushThread === undefined || !input.memtable.isMostlyRows) return undefined;
+    return flushThread.encode(input).catch((error: unknown) => {
+      const { code, message } = asRingtideError(error);
+      logger.warn("the flush thread failed; flushing on the event loop", { index: input.index, code, reason: message });
+      return undefined;
+    });
   }
 
   #pace(signal: AbortSignal): FlushPace {

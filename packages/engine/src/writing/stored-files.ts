@@ -3,9 +3,9 @@ import { type DevicePlace, FileReader } from "@ringtide/tsfile";
 import type { SlotRun } from "../api.ts";
 import type { Deletion, StoredBlock } from "../sources/source.ts";
 import { ownsSlot } from "../store/records.ts";
+import type { FileDevice } from "./file-parts.ts";
 import { StoredFile } from "./stored-file.ts";
 import { PackMemory } from "./stored-packs.ts";
-import type { FileDevice } from "./write-file.ts";
 
 const NO_DELETIONS: readonly Deletion[] = [];
 const SLOT_STEP = 2 ** 32;

@@ -54,6 +54,7 @@ export interface HostOptions extends HostPorts {
   readonly compactionTurn?: number;
   readonly keepFreeBytes?: number;
   readonly cleaningTurns?: EngineOptions["cleaningTurns"];
+  readonly flushThread?: EngineOptions["flushThread"];
   readonly clock?: Clock;
   /** Runs the compactions. */
   readonly compute?: Compute;
@@ -130,6 +131,7 @@ export class Host {
       metrics: createMetrics(),
       indexCache: new IndexCache(this.#options.cacheBytes ?? 1 << 20),
       ...(this.#options.cleaningTurns && { cleaningTurns: this.#options.cleaningTurns }),
+      flushThread: this.#options.flushThread,
       slotStrategy: SLOT_STRATEGY,
       autoCreateSeries: this.#options.autoCreateSeries ?? true,
       maxEntryBytes: 16 * 1024 * 1024,

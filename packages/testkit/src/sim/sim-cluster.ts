@@ -1,6 +1,6 @@
 import { type ConnectOptions, connect, type Session } from "@ringtide/client";
 import type { Config } from "@ringtide/common";
-import { COMPACT_FILES, compactFiles } from "@ringtide/engine";
+import { COMPACT_FILES, compactFiles, ENCODE_MEMTABLE, encodeMemtable } from "@ringtide/engine";
 import { AGGREGATE_TASK, aggregateTask } from "@ringtide/query";
 import { CHECK_RECORDS, checkRecords } from "@ringtide/raftlog";
 import { PARSE_STATEMENT, parseToBytes } from "@ringtide/sql";
@@ -41,6 +41,7 @@ export interface SimClusterOptions extends WorldOptions {
 export const TASK_MODULES = new Map<string, TaskModule>([
   [AGGREGATE_TASK.module, { aggregateTask }],
   [COMPACT_FILES.module, { compactFiles }],
+  [ENCODE_MEMTABLE.module, { encodeMemtable }],
   [DIGEST_BLOCKS.module, { digestBlocks, digestWholeFile }],
   [SALVAGE_FILE.module, { salvageFile }],
   [CHECK_RECORDS.module, { checkRecords }],

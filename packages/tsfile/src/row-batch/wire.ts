@@ -1,6 +1,6 @@
 import { assert, type ByteReader, type ByteWriter, utf8Text } from "@ringtide/common";
 import { isDate } from "../dates.ts";
-import { isSendable, readLayout } from "../row-layout.ts";
+import { isSendable, type RowLayout, readLayout } from "../row-layout.ts";
 import { packedBytesAt } from "../row-values.ts";
 import { SeriesType, storedType } from "../series-types.ts";
 import { DataType } from "../types.ts";
@@ -68,14 +68,19 @@ export class RowBatchWriter {
     if (known !== undefined) return number;
     assert(isSendable(format.layout), "the layouts of a message can be read back");
     this.#formats.set(format, number);
-    writer.bytes(format.layout.bytes).u8(format.isNarrow ? 1 : 0);
-    if (!format.isNarrow) return number;
-    for (const column of [format.time, ...format.columns]) {
-      if (column.isNarrow) writer.u8(column.width).u8(column.exponent).f64(column.base);
-      else writer.u8(FULL_WIDTH);
-      if (column === format.time && column.isNarrow) writer.u16(format.era);
-    }
+    writeWidths(writer.bytes(format.layout.bytes), format);
     return number;
+  }
+}
+
+/** Writes a format without its layout. */
+export function writeWidths(writer: ByteWriter, format: RowFormat): void {
+  writer.u8(format.isNarrow ? 1 : 0);
+  if (!format.isNarrow) return;
+  for (const column of [format.time, ...format.columns]) {
+    if (column.isNarrow) writer.u8(column.width).u8(column.exponent).f64(column.base);
+    else writer.u8(FULL_WIDTH);
+    if (column === format.time && column.isNarrow) writer.u16(format.era);
   }
 }
 
@@ -137,13 +142,13 @@ export class RowBatchReader {
   #readFormat(): RowFormat {
     const reader = this.#reader;
     const number = reader.varint();
-    if (number === this.#formats.length) this.#formats.push(readDefinition(reader));
+    if (number === this.#formats.length) this.#formats.push(readWidths(reader, readLayout(reader.bytes())));
     return this.#formats[number] ?? reader.fail(`unknown format number ${number}`);
   }
 }
 
-function readDefinition(reader: ByteReader): RowFormat {
-  const layout = readLayout(reader.bytes());
+/** Reads what `writeWidths` wrote. */
+export function readWidths(reader: ByteReader, layout: RowLayout): RowFormat {
   const isNarrow = reader.u8();
   if (layout.types.length === 0 || isNarrow > 1) reader.fail("invalid format");
   if (isNarrow === 0) return RowFormat.full(layout);
