@@ -2,6 +2,7 @@ import { type Compute, RingtideError, yieldTurn } from "@ringtide/common";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { BatchWriter } from "../rows/batch-writer.ts";
 import { ParsedRows } from "../rows/parsed-rows.ts";
+import { ThreadRows } from "../rows/thread-rows.ts";
 import { ExportFile } from "./export-file.ts";
 import type { NameCache } from "./name-cache.ts";
 import { PARSE_PIECE } from "./parse-task.ts";
@@ -13,6 +14,8 @@ import type { TimeUnit } from "./times.ts";
 
 /** The input that is parsed without yielding to the event loop. */
 const PIECE_BYTES = 256 * 1024;
+/** With threads, each piece becomes a batch. Typical lines take up to four times their size in a batch. */
+const THREAD_PIECES_PER_BATCH = 4;
 /** A body up to this size is parsed on the event loop, even if there are threads. */
 const SMALL_BODY_BYTES = 64 * 1024;
 /** A line that is too long is skipped, but only if its end comes within this many bytes. */
@@ -64,7 +67,10 @@ export class BodyWrite {
     const { host, writer } = this.#parts;
     const { clock } = host;
     // Pieces end at fixed positions, so the batches do not depend on how the network has divided the body.
-    const buffer = new PieceBuffer(Math.ceil(Math.min(PIECE_BYTES, writer.maxBatchBytes)));
+    const hasThreads = host.writeThreads !== undefined;
+    const { maxBatchBytes } = writer;
+    const pieceBytes = hasThreads ? maxBatchBytes / THREAD_PIECES_PER_BATCH : Math.min(PIECE_BYTES, maxBatchBytes);
+    const buffer = new PieceBuffer(Math.ceil(pieceBytes));
     for await (const chunk of this.#timed(chunks))
       for (let at = 0; at < chunk.length; ) {
         at += buffer.fill(chunk.subarray(at));
@@ -72,7 +78,7 @@ export class BodyWrite {
         await this.#parse(buffer, false);
         if (buffer.bytes.length > MAX_OPEN_BYTES) await this.#giveUp();
         const refusalBytes = REFUSAL_BYTES * (this.#refusals.length + this.#collisions.length);
-        if (this.#batch.sizeBytes + refusalBytes >= writer.maxBatchBytes) {
+        if (hasThreads || this.#batch.sizeBytes + refusalBytes >= maxBatchBytes) {
           const sinceMs = clock.monotonicMs();
           await shared.inTime(this.#writing);
           this.#waitedMs = clock.monotonicMs() - sinceMs;
@@ -92,8 +98,6 @@ export class BodyWrite {
     const { line, file } = this.#progress;
     const piece = { settings: this.#settings, line, file, bytes: buffer.bytes, isLast };
     const compute = line > 1 || piece.bytes.length > SMALL_BODY_BYTES ? host.writeThreads?.compute : undefined;
-    // A thread numbers its rows from 0.
-    const firstRow = compute === undefined ? 0 : this.#batch.rows;
     const parsed = compute === undefined ? parsePiece(cache, this.#batch, piece) : await this.#parseOn(compute, piece);
     this.#progress = parsed;
     buffer.restart(parsed.parsedBytes);
@@ -101,7 +105,7 @@ export class BodyWrite {
     for (const [how, count, example] of parsed.adjustments) host.protocols.adjusted("line", how, count, example);
     if (parsed.timed.length === 0) return;
     this.#request ??= recentLines().nextRequest();
-    for (const collision of recentLines().add(this.#request, this.#batch, firstRow, parsed.timed))
+    for (const collision of recentLines().add(this.#request, this.#batch, parsed.timed))
       this.#collisions.push(collision);
   }
 
@@ -113,8 +117,8 @@ export class BodyWrite {
       { ...piece, bytes, cacheBytes: cache.maxBytes },
       { transfer: [bytes.buffer] },
     );
-    const { batch, ...parsed } = await this.#caller.node.sessions.shared.inTime(task);
-    this.#batch.append(batch, (device, hash) => cache.intern(device, hash));
+    const { rows, ...parsed } = await this.#caller.node.sessions.shared.inTime(task);
+    this.#batch = ThreadRows.unpack(rows, (device, hash) => cache.intern(device, hash));
     return { ...parsed, file: ExportFile.fromClone(parsed.file) };
   }
 

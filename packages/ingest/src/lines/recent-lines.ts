@@ -58,11 +58,11 @@ export class RecentLines {
     return ++this.#lastRequest | 0;
   }
 
-  /** Returns the collisions of the recorded rows. The records count rows from `firstRow` of the batch. */
-  add(request: number, batch: ParsedRows, firstRow: number, records: ArrayLike<number>): Collision[] {
+  /** Returns the collisions of the recorded rows. */
+  add(request: number, batch: ParsedRows, records: ArrayLike<number>): Collision[] {
     const collisions: Collision[] = [];
     for (let at = 0; at < records.length; at += RECORD_LENGTH) {
-      const row = firstRow + (records[at] as number);
+      const row = records[at] as number;
       const slotHash = (records[at + 1] as number) | 0;
       const time = records[at + 3] as number;
       const restNanos = records[at + 4] as number;

@@ -159,7 +159,7 @@ export class BatchWrite {
     // Writing by device finds the values that caused a lasting error, and reports them.
     const error = await this.#insert({ kind: "batch", batch }).catch(lasting);
     if (error !== undefined) return byDevice();
-    for (const { columns } of batch.formats) this.#points += columns.length;
+    this.#points += batch.formats.reduce((points, { columns }) => points + columns.length, 0);
   }
 
   async #writeByDevice(rows: Iterable<number>): Promise<void> {

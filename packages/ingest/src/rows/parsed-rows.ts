@@ -92,32 +92,6 @@ export class ParsedRows extends RowBuilder {
     this.origins.push(origin);
   }
 
-  /** Adds the rows of a structured clone of a batch. `intern` returns the string to keep. */
-  append(clone: ParsedRows, intern: (device: string, hash: number) => string): void {
-    assert(clone.hashes.length === clone.starts.length && this.hashes.length === this.rows, "all rows have hashes");
-    const first = this.cells;
-    while (this.types.length <= first + clone.cells) this.grow();
-    this.types.set(clone.types.subarray(0, clone.cells), first);
-    this.words.set(clone.words.subarray(0, 2 * clone.cells), 2 * first);
-    for (let cell = 0; clone.textBytes > 0 && cell < clone.cells; cell++) {
-      if (clone.types[cell] !== DataType.TEXT) continue;
-      this.cells = first + cell;
-      this.addUtf8(clone.texts, clone.words[2 * cell] as number, clone.words[2 * cell + 1] as number);
-    }
-    const own = new Map<Layout, Layout>();
-    for (const layout of new Set(clone.layouts)) own.set(layout, layoutFor(layout.measurements, layout.types));
-    clone.hashes.forEach((hash, row) => {
-      this.hashes.push(hash);
-      this.devices.push(intern(clone.devices[row] as string, hash));
-      this.layouts.push(own.get(clone.layouts[row] as Layout) as Layout);
-      this.starts.push(first + (clone.starts[row] as number));
-      this.origins.push(clone.origins[row] as number);
-    });
-    this.cells = first + clone.cells;
-    this.rowStart = this.cells;
-    this.rowTextStart = this.textBytes;
-  }
-
   timeCellOf(row: number): number {
     return (this.starts[row + 1] ?? this.rowStart) - 1;
   }

@@ -124,21 +124,26 @@ export class RowBatch<Device extends string | number = string> {
   }
 
   #findTimeRange(): { readonly from: bigint; readonly to: bigint } {
+    const era = (this.formats[0] as RowFormat).eraAt(this.memory, this.starts[0] as number);
+    const offsets = [Number.POSITIVE_INFINITY, 0];
+    if (this.#findOffsets(era, offsets)) {
+      const base = BigInt(era) * ERA_SPAN;
+      return { from: base + BigInt(offsets[0] as number), to: base + BigInt(offsets[1] as number) };
+    }
+    const times = BigInt64Array.from(this.starts, (_, row) => this.timeAt(row)).sort();
+    return { from: times[0] as bigint, to: times.at(-1) as bigint };
+  }
+
+  /** Widens `range` to the offsets of all rows. Returns false if one is in another era. */
+  #findOffsets(era: number, range: number[]): boolean {
     const { formats, starts, memory } = this;
-    const era = (formats[0] as RowFormat).eraAt(memory, starts[0] as number);
-    let first = Number.POSITIVE_INFINITY;
-    let last = 0;
     for (let row = 0; row < starts.length; row++) {
       const format = formats[row] as RowFormat;
-      if (format.eraAt(memory, starts[row] as number) !== era) {
-        const times = BigInt64Array.from(starts, (_, other) => this.timeAt(other)).sort();
-        return { from: times[0] as bigint, to: times.at(-1) as bigint };
-      }
+      if (format.eraAt(memory, starts[row] as number) !== era) return false;
       const offset = format.offsetAt(memory, starts[row] as number);
-      if (offset < first) first = offset;
-      if (offset > last) last = offset;
+      if (offset < (range[0] as number)) range[0] = offset;
+      if (offset > (range[1] as number)) range[1] = offset;
     }
-    const base = BigInt(era) * ERA_SPAN;
-    return { from: base + BigInt(first), to: base + BigInt(last) };
+    return true;
   }
 }

@@ -177,12 +177,12 @@ export class RowBuilder {
   }
 
   #newCell(type: DataType): number {
-    if (this.cells === this.types.length) this.grow();
+    if (this.cells === this.types.length) this.#grow();
     this.types[this.cells] = type;
     return this.cells++;
   }
 
-  protected grow(): void {
+  #grow(): void {
     const types = new Uint8Array(4 * this.types.length);
     const words = new Int32Array(2 * types.length);
     types.set(this.types);
