@@ -8,12 +8,17 @@ const HOOK = join(ROOT, "packages/testkit/src/mutations/load-hook.ts");
 const BUFFER = "packages/engine/test/row-buffer.long.test.ts";
 const BATCH = "packages/tsfile/test/row-batch.test.ts";
 const ENTRIES = "packages/engine/test/shared-entries.long.test.ts";
+const THREADS = "packages/ingest/test/threads.long.test.ts";
 const NODES = "packages/cluster/test/nodes/row-batches.long.test.ts";
 
 it.each([
   ["blocks-cut-by-true-memory", BUFFER, "by the weight of values"],
   ["page-reused-under-a-read", BUFFER, "a read keeps its rows"],
   ["new-base-starts-a-run", BUFFER, "are cut into the same blocks"],
+  ["files-depend-on-the-flush-thread", "packages/engine/test/flush-thread.long.test.ts", "files are the same"],
+  ["batches-of-a-body-overtake", THREADS, "the batches of a body in order"],
+  ["body-cut-inside-a-string", THREADS, "whose line break ends a piece"],
+  ["piece-of-a-dead-thread-skipped", THREADS, "fails a request if the thread"],
   ["negative-zero-narrowed", BATCH, "negative zero"],
   ["prefix-ends-within-a-name", BATCH, "the common prefix"],
   ["device-number-unchecked", BATCH, "a device number beyond"],

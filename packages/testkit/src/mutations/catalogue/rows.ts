@@ -3,10 +3,11 @@ import type { Mutation } from "../mutation.ts";
 const MEMORY = "packages/engine/src/memory";
 
 const BATCH = "packages/tsfile/src/row-batch";
+const BODY = "packages/ingest/src/lines/body.ts";
 const COMMANDS = "packages/engine/src/commands";
 
 /**
- * Bugs in rows that the tests of tsfile, engine and cluster find. The simulator does not: its nodes all run one release
+ * Bugs in rows that the tests of tsfile, engine, cluster and ingest find. The simulator does not: its nodes all run one release
  * and send valid batches, and their memtables are far smaller than a full row buffer.
  */
 export const ROW_MUTATIONS: readonly Mutation[] = [
@@ -30,6 +31,34 @@ export const ROW_MUTATIONS: readonly Mutation[] = [
     pattern: "if (width !== this.#get(buffer, RUN_WIDTH)) return false;",
     replacement: "if (format !== this.#runFormat(buffer)) return false;",
     what: "rows with other bases start a new run, whose weight moves the end of the block",
+  },
+  {
+    name: "files-depend-on-the-flush-thread",
+    file: "packages/engine/src/writing/flush-task.ts",
+    pattern: "new Memtable(input.memtable.encoderVersion,",
+    replacement: "new Memtable(input.encoderVersion,",
+    what: "the flush thread encodes buffered rows with another version than the event loop does",
+  },
+  {
+    name: "batches-of-a-body-overtake",
+    file: BODY,
+    pattern: "await shared.inTime(this.#writing);",
+    replacement: "this.#writing = Promise.resolve();",
+    what: "a batch does not wait for the previous one of its body, so the earlier of two points may win",
+  },
+  {
+    name: "body-cut-inside-a-string",
+    file: "packages/ingest/src/lines/parser.ts",
+    pattern: "next === INCOMPLETE && !this.#isLast ? next : this.#refuseLine(at, next);",
+    replacement: "next === INCOMPLETE ? bytes.indexOf(LF, at) + 1 : this.#refuseLine(at, next);",
+    what: "a piece ends at a line break within a string, whose rest is then read as lines",
+  },
+  {
+    name: "piece-of-a-dead-thread-skipped",
+    file: BODY,
+    pattern: "await this.#parseOn(compute, piece);",
+    replacement: "await this.#parseOn(compute, piece).catch(() => parsePiece(cache, new ParsedRows(), piece));",
+    what: "the lines of a thread that has died count as written",
   },
   {
     name: "negative-zero-narrowed",
