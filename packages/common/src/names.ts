@@ -31,8 +31,9 @@ const utf8 = new TextEncoder();
 /** A reusable buffer for UTF-8 bytes (at most three per UTF-16 unit). Allocating would cost more than the hash. */
 const scratch = new Uint8Array(1024);
 
-/** Writes the text to `scratch`, and returns the number of bytes. For ASCII, a loop is faster than the encoder. */
+/** Writes the text to `scratch`, and returns the number of bytes. For a little ASCII, a loop is faster than the encoder. */
 function encodeShort(text: string): number {
+  if (text.length > 40) return utf8.encodeInto(text, scratch).written;
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i);
     if (unit > 0x7f) return utf8.encodeInto(text, scratch).written;

@@ -131,10 +131,17 @@ export class NameCache {
     const page = this.#pageFor(bytes.length);
     name.page = page;
     page.names.push(name);
+    let bits = 0;
+    let isComparable = true;
+    for (let i = 0; i < bytes.length; i++) {
+      const byte = bytes[i] as number;
+      bits |= byte;
+      // A line break needs a scan, which counts it. For NUL, see `isAt`.
+      if (byte === LF || byte === 0) isComparable = false;
+    }
     // A text takes one byte for each character if it is ASCII.
-    this.count(page, NAME_BYTES + (bytes.some((byte) => byte > 0x7f) ? 2 : 1) * text.length);
-    // A line break needs a scan, which counts it. For NUL, see `isAt`.
-    if (bytes.includes(LF) || bytes.includes(0)) return name;
+    this.count(page, NAME_BYTES + (bits > 0x7f ? 2 : 1) * text.length);
+    if (!isComparable) return name;
     name.offset = page.filledBytes;
     name.length = bytes.length;
     page.bytes.set(bytes, page.filledBytes);
