@@ -1,4 +1,5 @@
 import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { type Clock, type Logger, msText, RingtideError } from "@ringtide/common";
 
 /* Process-wide concerns of a node: garbage collection and signals. */
@@ -16,6 +17,17 @@ export const GARBAGE_FLAGS = [
 
 export function limitGarbage(): void {
   for (const flag of GARBAGE_FLAGS) setFlagsFromString(flag);
+}
+
+/** With a larger budget the gain does not matter, and a large heap would make the pause long. */
+const SMALL_BUDGET_BYTES = 256 * 1024 * 1024;
+
+/** Starting leaves tens of megabytes of garbage and of young generation, which V8 keeps while the node has little to do. */
+export function releaseStartupMemory(budgetBytes: number): void {
+  if (budgetBytes > SMALL_BUDGET_BYTES) return;
+  setFlagsFromString("--expose-gc");
+  // Only this kind of collection shrinks the heap.
+  runInNewContext('gc({ type: "major", flavor: "last-resort" })');
 }
 
 interface StopOptions {

@@ -43,7 +43,7 @@ import { Node } from "./node.ts";
 import type { NodeOptions } from "./node-options.ts";
 import { OPEN_TO_ALL } from "./operator/reports.ts";
 import { newOwnerKey, ownerDoor, writeOwnerFiles } from "./owner-files.ts";
-import { limitGarbage, stayAliveUntil, stopBySignal } from "./process.ts";
+import { limitGarbage, releaseStartupMemory, stayAliveUntil, stopBySignal } from "./process.ts";
 import { ConfigReload } from "./reload.ts";
 
 /* The program that start-node.sh and add-node.sh run. */
@@ -137,6 +137,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   giveUp?.cancel();
   writeOwnerFiles(dataDirectory, ownerKey, ownerDoor(config, args.home));
   warnWhenOpen(cluster, config, logger);
+  releaseStartupMemory(config.memoryBudgetBytes);
   // Scripts wait for this exact line.
   process.stderr.write(`ready: clients on ${config.clusterRpcIp}:${config.clusterRpcPort}\n`);
   // The first user of a single node reads the terminal, where the log line with this address is hard to find.
