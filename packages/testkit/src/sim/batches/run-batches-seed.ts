@@ -43,6 +43,9 @@ export async function runBatchesSeed(seed: number, options: SeedOptions = {}): P
     seed,
     changes: { ...sizes, expiryIntervalMs: 500, commitDelayMs: random.pick([0, 0, 100]) },
   });
+  // Only one node has a flush thread, so equal replicas show that files do not depend on it.
+  for (const node of cluster.nodes.slice(0, 1))
+    node.portsOf = (process) => ({ ...process, flushThread: process.compute });
   for (const node of cluster.nodes) supervise(cluster, node);
   traceWorld(cluster, options.trace);
   watchLogs(cluster, ({ message, fields }) => {
