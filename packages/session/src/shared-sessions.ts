@@ -93,8 +93,8 @@ export class SharedSessions {
     const deadline = new Deadline(clock, MEMORY_WAIT_MS);
     const overloaded = () =>
       new RingtideError("OVERLOADED", `${this.#bytes} bytes of writes are in progress on this node: retry later`);
-    while (this.#bytes > 0 && this.#bytes + sizeBytes > maxBytes)
-      await within(this.#released.promise, clock, deadline.leftMs, overloaded);
+    // One write may exceed the limit. If a large one had to fit, small ones would pass it forever.
+    while (this.#bytes >= maxBytes) await within(this.#released.promise, clock, deadline.leftMs, overloaded);
     const session = this.sessionOf(principal, dialect);
     const taken: (readonly [WriteNumbers, RequestId])[] = [];
     const nextRequest = (): RequestId => {

@@ -72,3 +72,12 @@ it("lets a write wait until the bytes of an earlier one are released, and refuse
   await large;
   expect(await waiting).toBe("written");
 });
+
+it("does not let a large write wait for small ones to end", async () => {
+  const { shared } = start();
+  const held = deferred<void>();
+  const small = shared.write(ANN, { bytes: 1 }, () => held.promise);
+  expect(await shared.write(ANN, { bytes: 2 ** 30 }, async () => "written")).toBe("written");
+  held.resolve();
+  await small;
+});
