@@ -2,6 +2,9 @@ import { bytesText, deferred, RingtideError } from "@ringtide/common";
 
 /** Streamed bodies wait above this share of the limit, so that a write load leaves room for statements. */
 const STREAM_SHARE = 1 / 2;
+/** Bodies of up to a 256th of the limit may use this share, so that large imports do not block sensors. */
+const SMALL_STREAM_SHARE = 3 / 4;
+const SMALL_BODY_SHARE = 1 / 256;
 /**
  * This many streamed bodies may exceed that share. Otherwise bodies that are partly read could all wait for each other.
  * With two, one is parsed while the other is written.
@@ -11,7 +14,8 @@ const MAX_EXEMPT = 2;
 /** Limits the bytes of request bodies that a node holds at once, over all its HTTP ports. */
 export class BodyBudget {
   readonly #limitBytes: number;
-  readonly #exempt = new Set<object>();
+  /** The bytes that each exempt request took above the share. They do not count against other requests. */
+  readonly #exempt = new Map<object, number>();
   #usedBytes = 0;
   #released = deferred<void>();
 
@@ -30,18 +34,24 @@ export class BodyBudget {
 
   /** Throws OVERLOADED above the limit. A request that is alone may exceed it, or it could never succeed. */
   take(bytes: number, heldBytes: number): void {
-    if (this.#usedBytes + bytes > this.#limitBytes && this.#usedBytes > heldBytes) throw this.overloaded();
+    const countedBytes = this.#countedBytes();
+    if (countedBytes + bytes > this.#limitBytes && countedBytes > heldBytes) throw this.overloaded();
     this.#usedBytes += bytes;
   }
 
   /** Takes bytes for a streamed body. Returns false if the request must wait for `released` and try again. */
-  takeStreamed(request: object, bytes: number): boolean {
-    if (this.#usedBytes + bytes > this.#limitBytes * STREAM_SHARE && !this.#exempt.has(request)) {
-      if (this.#exempt.size >= MAX_EXEMPT) return false;
-      this.#exempt.add(request);
+  takeStreamed(request: object, bytes: number, heldBytes: number): boolean {
+    const isSmall = heldBytes + bytes <= this.#limitBytes * SMALL_BODY_SHARE;
+    if (this.#countedBytes() + bytes > this.#limitBytes * (isSmall ? SMALL_STREAM_SHARE : STREAM_SHARE)) {
+      if (this.#exempt.size >= MAX_EXEMPT && !this.#exempt.has(request)) return false;
+      this.#exempt.set(request, (this.#exempt.get(request) ?? 0) + bytes);
     }
     this.#usedBytes += bytes;
     return true;
+  }
+
+  #countedBytes(): number {
+    return this.#exempt.values().reduce((bytes, exemptBytes) => bytes - exemptBytes, this.#usedBytes);
   }
 
   give(request: object, bytes: number): void {

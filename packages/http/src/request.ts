@@ -143,7 +143,7 @@ export class IncomingRequest implements HttpRequest {
     const deadline = new Deadline(clock, MEMORY_WAIT_MS);
     for (;;) {
       if (this.#isReleased) throw answered();
-      if (bytes === 0 || budget.takeStreamed(this, bytes)) break;
+      if (bytes === 0 || budget.takeStreamed(this, bytes, this.#heldBytes)) break;
       await within(budget.released, clock, deadline.leftMs, () => budget.overloaded());
       this.signal.throwIfAborted();
     }

@@ -1,0 +1,17 @@
+import { expect, it } from "vitest";
+import { BodyBudget } from "../src/body-budget.ts";
+
+const MIB = 1024 * 1024;
+const CHUNK_BYTES = 64 * 1024;
+
+it.each([8, 16, 128])("large streamed bodies leave room for statements and small writes in %i MiB", (limitMib) => {
+  const budget = new BodyBudget(limitMib * MIB);
+  for (let body = 0; body < 40; body++) {
+    const request = {};
+    for (let held = 0; held < 4 * MIB && budget.takeStreamed(request, CHUNK_BYTES, held); ) held += CHUNK_BYTES;
+  }
+  expect(budget.takeStreamed({}, CHUNK_BYTES, 4 * MIB)).toBe(false);
+  expect(budget.usedBytes).toBeLessThanOrEqual((0.75 * limitMib + 8) * MIB);
+  expect(budget.takeStreamed({}, 30, 0)).toBe(true);
+  expect(() => budget.take(MIB, 0)).not.toThrow();
+});
