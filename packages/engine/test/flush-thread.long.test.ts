@@ -1,8 +1,16 @@
-import { type Compute, createInlineCompute, RingtideError, type TaskPorts } from "@ringtide/common";
+import {
+  type Compute,
+  createInlineCompute,
+  type Disk,
+  RingtideError,
+  type TaskPorts,
+  wrapDisk,
+} from "@ringtide/common";
 import { systemClock } from "@ringtide/common/node";
 import { seeds } from "@ringtide/testkit/testing";
 import { anyLayoutOf, DataType, NEWEST_ENCODER_VERSION, RowBuilder } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { unsyncedDisk } from "../../../test/support/unsynced-disk.ts";
 import type { Command } from "../src/api.ts";
 import { FlushThread } from "../src/writing/flush-task.ts";
 import { range } from "./support/blocks.ts";
@@ -65,4 +73,19 @@ it.each(seeds(1))("files are the same with a flush thread, also if it fails, see
   expect(compute.succeeded).toBe(4);
   expect(without?.length).toBeGreaterThan(6);
   expect(withThread).toEqual(without);
+});
+
+it("encodes a memtable once while the disk is full", async () => {
+  const inner = unsyncedDisk();
+  let refusals = 1;
+  const open: Disk["open"] = (path, mode) =>
+    path.includes("/files/") && refusals-- > 0
+      ? Promise.reject(new RingtideError("DISK_FULL", path))
+      : inner.open(path, mode);
+  const compute = unreliableThread();
+  const host = await start({ disk: wrapDisk(inner, { open }), flushThread: new FlushThread(compute, systemClock) });
+  host.apply(fleetBatch(new SeededRandom(1), 0));
+  await host.flushMemtable();
+  expect(refusals).toBeLessThan(0);
+  expect(compute.succeeded).toBe(1);
 });

@@ -38,7 +38,8 @@ export interface BuffersCopy {
   readonly pages: PageList;
   readonly formats: FormatsCopy;
   readonly table: Float64Array<ArrayBuffer>;
-  readonly mixed: Map<number, Map<number, DataType>>;
+  /** For each series of a buffer with several runs: the buffer, the id and the type. */
+  readonly mixed: Float64Array;
 }
 
 /*
@@ -96,7 +97,7 @@ export class RowBuffers {
   readonly #numbers = new Map<number, number>();
   #table: Float64Array<ArrayBuffer>;
   /** For buffers with several runs: the types of all series by id, in order of first use. */
-  readonly #mixed: Map<number, Map<number, DataType>>;
+  readonly #mixed = new Map<number, Map<number, DataType>>();
   #mixedSeries = 0;
   /** The buffer that `open` returned last. */
   #opened = 0;
@@ -108,7 +109,10 @@ export class RowBuffers {
     this.#pages = new RowPages(copy?.pages);
     this.#formats = new RowFormats(copy?.formats);
     this.#table = copy?.table ?? new Float64Array(0);
-    this.#mixed = copy?.mixed ?? new Map();
+    for (let at = 0; copy !== undefined && at < copy.mixed.length; at += 3) {
+      const [buffer = 0, id = 0, type] = copy.mixed.subarray(at, at + 3);
+      this.#mixed.set(buffer, (this.#mixed.get(buffer) ?? new Map<number, DataType>()).set(id, type as DataType));
+    }
     for (let buffer = 0; buffer < this.#table.length; buffer += FIELDS)
       this.#numbers.set(this.#get(buffer, KEY) >>> 0, buffer);
   }
@@ -122,8 +126,14 @@ export class RowBuffers {
       pages.push(page && new DataView(buffer, keep(page).byteOffset, page.byteLength));
       yield;
     }
+    const mixed = new Float64Array(3 * this.#mixedSeries);
+    let at = 0;
+    for (const [own, series] of this.#mixed) {
+      for (const [id, type] of series) mixed.set([own, id, type], 3 * at++);
+      yield;
+    }
     const formats = yield* this.#formats.copy();
-    return { pages, formats, table: new Float64Array(buffer, byteOffset, length), mixed: this.#mixed };
+    return { pages, formats, table: new Float64Array(buffer, byteOffset, length), mixed };
   }
 
   /** The memory of all buffers. */

@@ -250,10 +250,13 @@ export class Flusher {
   }
 
   /** Rewrites the file if it is damaged when first opened, since the memtable still has all the data. */
-  async #makeFile(index: number, captured: Captured, signal: AbortSignal) {
-    const { logger, files } = this.#options;
+  async #makeFile(index: number, { memtable, encoderVersion }: Captured, signal: AbortSignal) {
+    const { logger, files, blockRows, deletions } = this.#options;
+    const input = { memtable, deletions, index, blockRows, encoderVersion };
     for (let attempt = 1; ; attempt++) {
-      const record = await this.#room.repeat(() => this.#writeFile(index, captured, signal), signal);
+      // A full disk must not keep the node's only flush thread busy, so its retries use the same parts.
+      const parts = await this.#encodeOnThread(input);
+      const record = await this.#room.repeat(() => this.#writeFile(input, parts, signal), signal);
       try {
         return { record, file: record && (await files.openWritten(record)) };
       } catch (error) {
@@ -326,15 +329,14 @@ export class Flusher {
     return needless;
   }
 
-  /** Writes a memtable to a file. Undefined when there is nothing to write. */
+  /** Writes a memtable to a file, and encodes it unless `parts` are given. Undefined when there is nothing to write. */
   async #writeFile(
-    index: number,
-    { memtable, encoderVersion }: Captured,
+    input: FlushInput,
+    parts: readonly FilePart[] | undefined,
     signal: AbortSignal,
   ): Promise<FileRecord | undefined> {
-    const { group, directory, disk, logger, blockRows, deletions } = this.#options;
-    const input = { memtable, deletions, index, blockRows, encoderVersion };
-    const parts = await this.#encodeOnThread(input);
+    const { group, directory, disk, logger } = this.#options;
+    const { index, blockRows, encoderVersion } = input;
     const pace = this.#pace(signal);
     const file = {
       ...{ disk, directory, group, index, blockRows, encoderVersion },
