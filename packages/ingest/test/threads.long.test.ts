@@ -36,6 +36,7 @@ beforeAll(async () => {
     file,
     bytes: new Uint8Array(0),
     isLast: true,
+    maxBatchBytes: 2 ** 20,
     cacheBytes: 2 ** 20,
   });
 });
@@ -45,6 +46,9 @@ class Port {
   tasks = 0;
   /** The number of the task whose thread dies. */
   fatalTask = 0;
+  /** How long each task waits for a thread. */
+  queueMs = 1;
+  readonly signals: (AbortSignal | undefined)[] = [];
   writer = new BatchWriter(node.host, "line");
   readonly #database: string;
   readonly #hasThreads: boolean;
@@ -59,7 +63,8 @@ class Port {
   write(lines: readonly string[]): Promise<Report> {
     const compute: Compute = {
       run: async (task, input, options) => {
-        await sleep(node.host.clock, 1);
+        this.signals.push(options?.signal);
+        await sleep(node.host.clock, this.queueMs);
         if (++this.tasks === this.fatalTask) throw new RingtideError("INTERNAL", "the worker thread ended");
         return inline.run(task, input, options);
       },
@@ -150,7 +155,7 @@ it.each(MODES)("writes the batches of a body in order, although the first is slo
   const batches: number[] = [];
   class SlowStart extends BatchWriter {
     override get maxBatchBytes(): number {
-      return 100_000;
+      return 128_000;
     }
 
     override async write(as: Caller, batch: ParsedRows): ReturnType<BatchWriter["write"]> {
@@ -175,4 +180,37 @@ it.each([1, 2])("fails a request if the thread of piece %d dies, and takes it ag
   expect(node.counts.get("written")).toBeUndefined();
   expect(await port.write(lines)).toMatchObject({ points: 2, badLines: 0 });
   expect(await node.values(`root.dead${fatalTask}`)).toEqual({ "m.v": [1, 2] });
+});
+
+it("ends a thread's batch at its size limit, however short the lines are", async () => {
+  const sizes: number[] = [];
+  class Small extends BatchWriter {
+    override get maxBatchBytes(): number {
+      return 2 ** 21;
+    }
+
+    override write(as: Caller, batch: ParsedRows): ReturnType<BatchWriter["write"]> {
+      sizes.push(batch.sizeBytes);
+      return super.write(as, batch);
+    }
+  }
+  const port = new Port("short", true);
+  port.writer = new Small(node.host, "line");
+  const lines = Array.from({ length: 100_000 }, (_, i) => (i % 10 === 9 ? "bad" : "m v=1"));
+  expect(await port.write(lines)).toMatchObject({ points: 90_000, badLines: 10_000 });
+  expect(Math.max(...sizes)).toBeLessThan(port.writer.maxBatchBytes + 1000);
+});
+
+it.each(MODES)("gives up at a line that does not end within 4 MiB (%s)", async (name, hasThreads) => {
+  const lines = (length: number) => ["m v=1 1000000", "x".repeat(length), "m v=2 2000000"];
+  const port = new Port(`${name}_long`, hasThreads);
+  expect(await port.write(lines(4 * PIECE_BYTES))).toMatchObject({ points: 2, badLines: 1 });
+  await expect(port.write(lines(4 * PIECE_BYTES + 1))).rejects.toMatchObject({ code: "TABLET_TOO_LARGE" });
+});
+
+it("cancels the queued task of a request that has timed out", async () => {
+  const port = new Port("queued", true);
+  port.queueMs = 5000;
+  await expect(port.write([GAP, "m v=1"])).rejects.toMatchObject({ code: "WRITE_TIMEOUT" });
+  expect(port.signals.map((signal) => signal?.aborted)).toEqual([true]);
 });

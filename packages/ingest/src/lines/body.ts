@@ -6,8 +6,16 @@ import { ThreadRows } from "../rows/thread-rows.ts";
 import { ExportFile } from "./export-file.ts";
 import type { NameCache } from "./name-cache.ts";
 import { PARSE_PIECE } from "./parse-task.ts";
-import { type LineRefusal, MAX_LINE_BYTES } from "./parser.ts";
-import { type BodySettings, type ParsedPiece, type Piece, PieceBuffer, parsePiece } from "./piece.ts";
+import type { LineRefusal } from "./parser.ts";
+import {
+  type BodySettings,
+  MAX_OPEN_BYTES,
+  type ParsedPiece,
+  type Piece,
+  PieceBuffer,
+  parsePiece,
+  REFUSAL_BYTES,
+} from "./piece.ts";
 import type { Collision, RecentLines } from "./recent-lines.ts";
 import { collisionLoss, describe, expiredLines, type Loss, Report } from "./report.ts";
 import type { TimeUnit } from "./times.ts";
@@ -18,8 +26,6 @@ const PIECE_BYTES = 256 * 1024;
 const THREAD_PIECES_PER_BATCH = 4;
 /** A body up to this size is parsed on the event loop, even if there are threads. */
 const SMALL_BODY_BYTES = 64 * 1024;
-/** A line that is too long is skipped, but only if its end comes within this many bytes. */
-const MAX_OPEN_BYTES = 4 * MAX_LINE_BYTES;
 
 /** What the requests of one port share. */
 export interface LineParts {
@@ -29,9 +35,6 @@ export interface LineParts {
   readonly recentLines: () => RecentLines;
   readonly writer: BatchWriter;
 }
-
-/** A refusal or collision takes about this much memory until its batch is written. */
-const REFUSAL_BYTES = 256;
 
 /** Writes one body of any size. While a batch is being written, the next one is parsed, and no more than that. */
 export class BodyWrite {
@@ -63,61 +66,77 @@ export class BodyWrite {
 
   /** Resolves when every line is committed or refused. If it rejects, earlier lines may have been written. */
   async run(chunks: AsyncIterable<Uint8Array>): Promise<Report> {
-    const { shared } = this.#caller.node.sessions;
     const { host, writer } = this.#parts;
-    const { clock } = host;
-    // Pieces end at fixed positions, so the batches do not depend on how the network has divided the body.
-    const hasThreads = host.writeThreads !== undefined;
     const { maxBatchBytes } = writer;
-    const pieceBytes = hasThreads ? maxBatchBytes / THREAD_PIECES_PER_BATCH : Math.min(PIECE_BYTES, maxBatchBytes);
+    const pieceBytes =
+      host.writeThreads === undefined ? Math.min(PIECE_BYTES, maxBatchBytes) : maxBatchBytes / THREAD_PIECES_PER_BATCH;
+    // Pieces end at fixed positions, so the batches do not depend on how the network has divided the body.
     const buffer = new PieceBuffer(Math.ceil(pieceBytes));
     for await (const chunk of this.#timed(chunks))
       for (let at = 0; at < chunk.length; ) {
         at += buffer.fill(chunk.subarray(at));
         if (!buffer.isFull) continue;
-        await this.#parse(buffer, false);
+        while (await this.#parse(buffer, false)) await this.#sendInTurn();
         if (buffer.bytes.length > MAX_OPEN_BYTES) await this.#giveUp();
         const refusalBytes = REFUSAL_BYTES * (this.#refusals.length + this.#collisions.length);
-        if (hasThreads || this.#batch.sizeBytes + refusalBytes >= maxBatchBytes) {
-          const sinceMs = clock.monotonicMs();
-          await shared.inTime(this.#writing);
-          this.#waitedMs = clock.monotonicMs() - sinceMs;
-          this.#send();
-        }
-        await yieldTurn(clock);
+        if (host.writeThreads !== undefined || this.#batch.sizeBytes + refusalBytes >= maxBatchBytes)
+          await this.#sendInTurn();
+        await yieldTurn(host.clock);
       }
-    await this.#parse(buffer, true);
+    while (await this.#parse(buffer, true)) await this.#sendInTurn();
     this.#send();
-    await shared.inTime(this.#writing, this.#waitedMs);
+    await this.#caller.node.sessions.shared.inTime(this.#writing, this.#waitedMs);
     return this.#report;
   }
 
-  /** Only a parsed piece tells where the next one begins, so a body uses one thread at a time. */
-  async #parse(buffer: PieceBuffer, isLast: boolean): Promise<void> {
-    const { host, cache, recentLines } = this.#parts;
+  /** Waits for the previous batch, and then starts to write the current one. */
+  async #sendInTurn(): Promise<void> {
+    const { clock } = this.#parts.host;
+    const sinceMs = clock.monotonicMs();
+    await this.#caller.node.sessions.shared.inTime(this.#writing);
+    this.#waitedMs = clock.monotonicMs() - sinceMs;
+    this.#send();
+  }
+
+  /**
+   * Returns true if the batch became full before the end of the piece. Only a parsed piece tells where the next one
+   * begins, so a body uses one thread at a time.
+   */
+  async #parse(buffer: PieceBuffer, isLast: boolean): Promise<boolean> {
+    const { host, cache, recentLines, writer } = this.#parts;
     const { line, file } = this.#progress;
-    const piece = { settings: this.#settings, line, file, bytes: buffer.bytes, isLast };
+    // A piece on the event loop is small enough to be parsed whole.
+    const maxBatchBytes = host.writeThreads === undefined ? undefined : writer.maxBatchBytes;
+    const piece = { settings: this.#settings, line, file, bytes: buffer.bytes, isLast, maxBatchBytes };
     const compute = line > 1 || piece.bytes.length > SMALL_BODY_BYTES ? host.writeThreads?.compute : undefined;
     const parsed = compute === undefined ? parsePiece(cache, this.#batch, piece) : await this.#parseOn(compute, piece);
     this.#progress = parsed;
     buffer.restart(parsed.parsedBytes);
     for (const refusal of parsed.refusals) this.#refusals.push(refusal);
     for (const [how, count, example] of parsed.adjustments) host.protocols.adjusted("line", how, count, example);
-    if (parsed.timed.length === 0) return;
+    if (parsed.timed.length === 0) return parsed.isCut;
     this.#request ??= recentLines().nextRequest();
     for (const collision of recentLines().add(this.#request, this.#batch, parsed.timed))
       this.#collisions.push(collision);
+    return parsed.isCut;
   }
 
   async #parseOn(compute: Compute, piece: Piece): Promise<ParsedPiece> {
-    const { cache } = this.#parts;
+    const { cache, host } = this.#parts;
+    const sinceMs = host.clock.monotonicMs();
     const bytes = piece.bytes.slice();
+    const ended = new AbortController();
     const task = compute.run(
       PARSE_PIECE,
       { ...piece, bytes, cacheBytes: cache.maxBytes },
-      { transfer: [bytes.buffer] },
+      { transfer: [bytes.buffer], signal: ended.signal },
     );
-    const { rows, ...parsed } = await this.#caller.node.sessions.shared.inTime(task);
+    const { rows, ...parsed } = await this.#caller.node.sessions.shared.inTime(task).catch((error: unknown) => {
+      // Otherwise the task would stay in the queue, while its sender repeats the request.
+      ended.abort(error);
+      throw error;
+    });
+    this.#waitedMs += host.clock.monotonicMs() - sinceMs;
     this.#batch = ThreadRows.unpack(rows, (device, hash) => cache.intern(device, hash));
     return { ...parsed, file: ExportFile.fromClone(parsed.file) };
   }

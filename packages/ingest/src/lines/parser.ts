@@ -46,6 +46,8 @@ export interface ParserOptions {
     | ((device: string, time: number | bigint, isSeconds: boolean) => number | bigint | undefined)
     | undefined;
   readonly refuse: (refusal: LineRefusal) => void;
+  /** Parsing stops before a line if this returns true. */
+  readonly isFull?: (() => boolean) | undefined;
   /** Gets a record for each row whose line has a timestamp, in the form that `RecentLines` takes. */
   readonly timed?: number[] | undefined;
 }
@@ -98,10 +100,11 @@ export class LineParser {
     this.#origin = origin;
   }
 
-  /** Parses a whole message, or the end of a body. */
-  parseAll(batch: ParsedRows, bytes: Uint8Array): void {
+  /** Parses a whole message, or the end of a body. Returns the number of parsed bytes. */
+  parseAll(batch: ParsedRows, bytes: Uint8Array): number {
     this.#isLast = true;
-    this.parse(batch, bytes.at(-1) === LF ? bytes : concatBytes([bytes, Uint8Array.of(LF)]));
+    const lines = bytes.at(-1) === LF ? bytes : concatBytes([bytes, Uint8Array.of(LF)]);
+    return Math.min(bytes.length, this.parse(batch, lines));
   }
 
   /** Parses the complete lines, and returns the number of bytes that they take. Pass the rest again with more input. */
@@ -114,7 +117,8 @@ export class LineParser {
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, end);
     this.#end = end;
     let at = this.line === 1 && bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0;
-    while (at < end) {
+    const { isFull } = this.#options;
+    while (at < end && isFull?.() !== true) {
       this.#values.sawLineBreak = false;
       let next = this.#parseLine(batch, at);
       if (next < 0) {

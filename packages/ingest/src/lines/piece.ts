@@ -2,8 +2,13 @@ import type { Adjustment } from "@ringtide/session";
 import type { ParsedRows } from "../rows/parsed-rows.ts";
 import type { ExportFile } from "./export-file.ts";
 import type { NameCache } from "./name-cache.ts";
-import { LineParser, type LineRefusal, type ParserOptions } from "./parser.ts";
+import { LineParser, type LineRefusal, MAX_LINE_BYTES, type ParserOptions } from "./parser.ts";
 import { isFinerThan } from "./times.ts";
+
+/** A line that is too long is skipped, but only if its end comes within this many bytes. */
+export const MAX_OPEN_BYTES = 4 * MAX_LINE_BYTES;
+/** A refusal or collision takes about this much memory until its batch is written. */
+export const REFUSAL_BYTES = 256;
 
 /** What all pieces of a body have in common. */
 export type BodySettings = Pick<ParserOptions, "unit" | "precision" | "salt"> & { readonly now: bigint };
@@ -16,12 +21,16 @@ export interface Piece {
   readonly file: ExportFile;
   readonly bytes: Uint8Array;
   readonly isLast: boolean;
+  /** Parsing stops early when the batch and the refusals take this much memory. */
+  readonly maxBatchBytes: number | undefined;
 }
 
 /** `line` and `file` are those of the next piece. */
 export interface ParsedPiece extends Pick<Piece, "line" | "file"> {
   /** The bytes of the complete lines. */
   readonly parsedBytes: number;
+  /** True if parsing stopped early. Write the batch, and then parse the rest. */
+  readonly isCut: boolean;
   readonly refusals: readonly LineRefusal[];
   readonly adjustments: readonly (readonly [how: Adjustment, count: number, example: string])[];
   /** The records for `RecentLines`. */
@@ -34,6 +43,9 @@ export function parsePiece(cache: NameCache, batch: ParsedRows, piece: Piece): P
   const refusals: LineRefusal[] = [];
   const adjustments: [Adjustment, number, string][] = [];
   const timed: number[] = [];
+  const { maxBatchBytes } = piece;
+  const isFull =
+    maxBatchBytes === undefined ? undefined : () => batch.sizeBytes + REFUSAL_BYTES * refusals.length >= maxBatchBytes;
   const parser = new LineParser(cache, {
     unit: settings.unit,
     precision: settings.precision,
@@ -41,14 +53,15 @@ export function parsePiece(cache: NameCache, batch: ParsedRows, piece: Piece): P
     now: settings.now,
     database: file.path,
     file,
+    isFull,
     refuse: (refusal) => refusals.push(refusal),
     timed: isFinerThan(settings.unit, settings.precision) ? timed : undefined,
   });
   parser.line = piece.line;
-  const parsedBytes = piece.isLast ? bytes.length : parser.parse(batch, bytes);
-  if (piece.isLast) parser.parseAll(batch, bytes);
+  const parsedBytes = piece.isLast ? parser.parseAll(batch, bytes) : parser.parse(batch, bytes);
+  const isCut = parsedBytes < bytes.length && isFull?.() === true;
   parser.countAdjustments({ adjusted: (_, how, count, example) => adjustments.push([how, count, example]) }, "line");
-  return { line: parser.line, file, parsedBytes, refusals, adjustments, timed };
+  return { line: parser.line, file, parsedBytes, isCut, refusals, adjustments, timed };
 }
 
 /** Joins the chunks of a body into pieces. Its memory grows with the input, because most bodies are small. */
@@ -89,6 +102,6 @@ export class PieceBuffer {
   restart(parsedBytes: number): void {
     this.#memory.copyWithin(0, parsedBytes, this.#length);
     this.#length -= parsedBytes;
-    this.#fullLength = this.#length + this.#pieceBytes;
+    this.#fullLength = Math.min(this.#length + this.#pieceBytes, MAX_OPEN_BYTES + 1);
   }
 }

@@ -42,7 +42,7 @@ export const ROW_MUTATIONS: readonly Mutation[] = [
   {
     name: "batches-of-a-body-overtake",
     file: BODY,
-    pattern: "await shared.inTime(this.#writing);",
+    pattern: "await this.#caller.node.sessions.shared.inTime(this.#writing);",
     replacement: "this.#writing = Promise.resolve();",
     what: "a batch does not wait for the previous one of its body, so the earlier of two points may win",
   },
