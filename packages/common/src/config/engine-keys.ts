@@ -115,7 +115,7 @@ const MEMORY = {
   }),
   cache_memory_percent: integer(20, PERCENT, {
     unit: "%",
-    help: "Share of the budget for caches: two thirds for the indexes and columns of data files, and one third for the series keys of line protocol.",
+    help: "Share of the budget for caches: two thirds for the indexes and columns of data files, and one third for the series keys of line protocol, on each port that receives it.",
   }),
   query_memory_percent: integer(30, PERCENT, {
     unit: "%",

@@ -40,7 +40,7 @@ function defaultBudgetBytes(given: Config, machine: MachineMemory | undefined): 
   return Math.min(budgetBytes, MAX_DEFAULT_BUDGET_BYTES);
 }
 
-/** The parts of `memory_budget_bytes`, in bytes. They add up to at most the budget. */
+/** The parts of `memory_budget_bytes`, in bytes. They add up to at most the budget, if one port takes line protocol. */
 export interface MemoryShares {
   /** The memtables and series of all replicas. */
   readonly memtableBytes: number;
@@ -50,7 +50,7 @@ export interface MemoryShares {
   readonly writesInFlightBytes: number;
   /** MQTT messages that wait for their write. */
   readonly mqttQueueBytes: number;
-  /** The series keys and field keys of line protocol. */
+  /** The series keys and field keys of line protocol. Each port that receives it has a cache of this size. */
   readonly nameCacheBytes: number;
   /** The indexes and columns of data files. */
   readonly indexCacheBytes: number;
