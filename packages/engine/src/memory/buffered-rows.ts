@@ -30,6 +30,7 @@ import {
   seriesIdOf,
   startOf,
   startsRun,
+  textBytesBefore,
 } from "./row-pages.ts";
 
 /** The maximum number of rows in a buffer. */
@@ -287,7 +288,7 @@ function gather(
   });
   const all = isPooled ? (pooledValues(DataType.DOUBLE, cells).values as Float64Array) : new Float64Array(cells);
   const target = new DataView(all.buffer, all.byteOffset, all.byteLength);
-  const numbers = { times: all, memory: target, starts, widths };
+  const numbers = { times: all, memory: target, types, starts, widths };
   for (const [i, run] of runs.entries()) gatherNumbers(stored, runs[i - 1]?.to ?? 0, run, numbers);
   const columns = types.map((type, i) => {
     const values = isBytesType(type)
@@ -302,29 +303,28 @@ function gather(
 interface NumberColumns {
   readonly times: Float64Array;
   readonly memory: DataView;
+  readonly types: readonly DataType[];
   readonly starts: readonly number[];
   readonly widths: readonly number[];
 }
 
 /** Nothing may follow the loop: V8 compiles it during its first run, and would deoptimize at that code in every call. */
 function gatherNumbers({ pages, formats }: StoredRows, from: number, { to, columns }: Run, out: NumberColumns): void {
-  const { times, memory, starts, widths } = out;
+  const { times, memory, types, starts, widths } = out;
   for (let visit = from; visit < to; visit++) {
     const row = visits[visit] as number;
     const page = pageOf(pages, addresses[row] as number);
     const at = startOf(addresses[row] as number);
     const format = formatOf(formats, page, at);
     const body = bodyOf(at, format);
-    const own = format.columns;
     const hasTexts = format.texts.length > 0;
     times[row] = format.offsetAt(page, body);
     for (let i = 0; i < columns.length; i++) {
       const place = columns[i] as number;
       const width = widths[i] as number;
       if (place < 0 || width === 0) continue;
-      const column = own[place] as ColumnFormat;
-      const position = hasTexts ? positionOf(page, at, format, column) : body + column.position;
-      column.widen(page, position, memory, (starts[i] as number) + row * width);
+      const moved = hasTexts ? body + textBytesBefore(page, at, format.columns[place] as ColumnFormat) : body;
+      format.widen(place, types[i] as DataType, page, moved, memory, (starts[i] as number) + row * width);
     }
   }
 }

@@ -2,8 +2,8 @@ import { ByteReader, ByteWriter } from "@ringtide/common";
 import { type RowFormat, type RowLayout, readWidths, writeWidths } from "@ringtide/tsfile";
 
 /** Approximate memory of a format, and of each of its columns. */
-const FORMAT_BYTES = 512;
-const COLUMN_BYTES = 112;
+const FORMAT_BYTES = 704;
+const COLUMN_BYTES = 144;
 
 /** The formats for another thread. Cloning their objects would block the event loop. */
 export interface FormatsCopy {

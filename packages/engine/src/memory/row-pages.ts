@@ -85,9 +85,11 @@ export function bodyOf(at: number, format: RowFormat): number {
 
 /** The position of a value in the page. */
 export function positionOf(page: DataView, at: number, format: RowFormat, column: ColumnFormat): number {
-  const { position, textsBefore } = column;
-  const textBytes = textsBefore === 0 ? 0 : page.getUint32(at + HEAD_BYTES + 4 * textsBefore - 4, true);
-  return bodyOf(at, format) + position + textBytes;
+  return bodyOf(at, format) + column.position + textBytesBefore(page, at, column);
+}
+
+export function textBytesBefore(page: DataView, at: number, { textsBefore }: ColumnFormat): number {
+  return textsBefore === 0 ? 0 : page.getUint32(at + HEAD_BYTES + 4 * textsBefore - 4, true);
 }
 
 /** The row must start a run. */

@@ -57,10 +57,7 @@ export class ColumnFormat implements Narrowing {
 
   /** Returns base + n for a narrow column. */
   integerAt(memory: DataView, at: number): number {
-    const { width, base } = this;
-    if (width === 1) return base + memory.getUint8(at);
-    if (width === 2) return base + memory.getUint16(at, true);
-    return width === 0 ? base : base + memory.getUint32(at, true);
+    return this.base + unsignedAt(memory, at, this.width);
   }
 
   valueAt(memory: DataView, at: number): Value {
@@ -71,25 +68,20 @@ export class ColumnFormat implements Narrowing {
     if (type === DataType.INT32) return number | 0;
     return type === DataType.FLOAT ? Math.fround(number) : number;
   }
-
-  /** Copies a number or boolean to `target` at full width. Copying integers keeps all bits, also those of a NaN. */
-  widen(memory: DataView, at: number, target: DataView, to: number): void {
-    const { type, width } = this;
-    if (!this.isNarrow) {
-      if (width === 1) target.setUint8(to, memory.getUint8(at));
-      else target.setInt32(to, memory.getInt32(at, true), true);
-      if (width === 8) target.setInt32(to + 4, memory.getInt32(at + 4, true), true);
-    } else if (type === DataType.DOUBLE) target.setFloat64(to, this.integerAt(memory, at) / this.scale, true);
-    else if (type === DataType.FLOAT) target.setFloat32(to, this.integerAt(memory, at) / this.scale, true);
-    else {
-      const integer = this.integerAt(memory, at);
-      const low = integer | 0;
-      target.setInt32(to, low, true);
-      if (type === DataType.INT64)
-        target.setInt32(to + 4, low === integer ? low >> 31 : Math.floor(integer / TWO_32), true);
-    }
-  }
 }
+
+function unsignedAt(memory: DataView, at: number, width: number): number {
+  if (width === 1) return memory.getUint8(at);
+  if (width === 2) return memory.getUint16(at, true);
+  return width === 0 ? 0 : memory.getUint32(at, true);
+}
+
+/* The fields of a column in `RowFormat.#flat`. A column at full width has the scale 0. */
+const POSITION = 0;
+const WIDTH = 1;
+const BASE = 2;
+const SCALE = 3;
+const FIELDS = 4;
 
 const fullFormats = new WeakMap<RowLayout, RowFormat>();
 
@@ -108,6 +100,8 @@ export class RowFormat {
   /** The size of a row whose texts are empty. */
   readonly fixedBytes: number;
   readonly isNarrow: boolean;
+  /** The columns again, in one piece of memory. Each row of a device has another format, and objects would miss the cache. */
+  readonly #flat: Float64Array;
 
   /** A column without a narrowing has its full width. */
   constructor(layout: RowLayout, time: NarrowTime | undefined, narrowings: readonly (Narrowing | undefined)[]) {
@@ -127,6 +121,10 @@ export class RowFormat {
     this.texts = texts;
     this.fixedBytes = position;
     this.isNarrow = this.time.isNarrow || this.columns.some(({ isNarrow }) => isNarrow);
+    const flat: number[] = [];
+    for (const { position, width, base, scale, isNarrow } of this.columns)
+      flat.push(position, width, base, isNarrow ? scale : 0);
+    this.#flat = Float64Array.from(flat);
   }
 
   /** Returns the format without narrow columns. It is the same object each time. */
@@ -152,6 +150,30 @@ export class RowFormat {
   timeAt(memory: DataView, row: number): bigint {
     if (!this.time.isNarrow) return memory.getBigInt64(row, true);
     return BigInt(this.era) * ERA_SPAN + BigInt(this.offsetAt(memory, row));
+  }
+
+  /**
+   * Copies a number or boolean of this type to `target` at full width. `row` must be moved by the length of the texts
+   * before the column. Copying integers keeps all bits, also those of a NaN.
+   */
+  widen(column: number, type: DataType, memory: DataView, row: number, target: DataView, to: number): void {
+    const flat = this.#flat;
+    const at = row + ((flat[FIELDS * column + POSITION] as number) | 0);
+    const width = (flat[FIELDS * column + WIDTH] as number) | 0;
+    const scale = flat[FIELDS * column + SCALE] as number;
+    if (scale === 0) {
+      if (width === 1) target.setUint8(to, memory.getUint8(at));
+      else target.setInt32(to, memory.getInt32(at, true), true);
+      if (width === 8) target.setInt32(to + 4, memory.getInt32(at + 4, true), true);
+      return;
+    }
+    const integer = (flat[FIELDS * column + BASE] as number) + unsignedAt(memory, at, width);
+    if (type === DataType.DOUBLE) target.setFloat64(to, integer / scale, true);
+    else if (type === DataType.FLOAT) target.setFloat32(to, integer / scale, true);
+    else {
+      target.setInt32(to, integer, true);
+      if (type === DataType.INT64) target.setInt32(to + 4, Math.floor(integer / TWO_32), true);
+    }
   }
 
   sizeAt(memory: DataView, row: number): number {
