@@ -158,7 +158,7 @@ const MEMORY = {
   }),
   write_threads: integer(0, THREADS, {
     unit: "threads",
-    help: "Threads that take work of the write path off the event loop. Results do not depend on this number. 0: none below four cores; otherwise up to four, and at most one per 512 MiB of memory_budget_bytes.",
+    help: "Threads that parse large bodies of line protocol. If there are any, one more thread encodes flushes. The stored data does not depend on this number. 0: none below four cores; otherwise up to four, and at most one per 512 MiB of memory_budget_bytes.",
   }),
   query_memory_bytes: derivedSize(
     MIB,
