@@ -138,13 +138,17 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   writeOwnerFiles(dataDirectory, ownerKey, ownerDoor(config, args.home));
   warnWhenOpen(cluster, config, logger);
   releaseStartupMemory(config.memoryBudgetBytes);
+  announceReady(cluster, config);
+  // The compaction thread starts later, under load, and can reuse the code compiled so far.
+  flushCompileCache();
+}
+
+function announceReady(cluster: Node["cluster"], config: Config): void {
   // Scripts wait for this exact line.
   process.stderr.write(`ready: clients on ${config.clusterRpcIp}:${config.clusterRpcPort}\n`);
   // The first user of a single node reads the terminal, where the log line with this address is hard to find.
   if (config.seedNodes.length === 0 && config.httpPort > 0 && cluster.localStatus().unopenedPorts?.http === undefined)
     process.stderr.write(`web console: ${consoleUrl({ host: bindHostOf(config), port: config.httpPort }, config)}\n`);
-  // The compaction thread starts later, under load, and can reuse the code compiled so far.
-  flushCompileCache();
 }
 
 function accessOptions(home: string, { auditLog }: Config, logger: Logger): Pick<NodeOptions, "passwords" | "audit"> {
@@ -175,13 +179,13 @@ function formationTimer(timeoutMs: number, stop: AbortController): Timer | undef
   });
 }
 
-function writeThreads(config: Config): Pick<Ports, "writeThreads" | "flushThread"> {
+function writeThreads(config: Config): Pick<Ports, "writeThreads" | "flushCompute"> {
   const count = threadCounts(config).write;
   if (count === 0) return {};
   // Each request has at most one task, so the requests limit the queue.
   const compute = createCompute({ threads: count, isUrgent: true, maxQueued: Number.POSITIVE_INFINITY });
   // A flush takes seconds, so it must not occupy a thread that requests wait for.
-  return { writeThreads: { count, compute }, flushThread: createCompute({ threads: 1, isUrgent: true }) };
+  return { writeThreads: { count, compute }, flushCompute: createCompute({ threads: 1, isUrgent: true }) };
 }
 
 /** The heap of a scan thread without the results of its task. */

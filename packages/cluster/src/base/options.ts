@@ -27,7 +27,7 @@ export interface Ports {
   readonly compute: Compute;
   /** The threads that parse line protocol, and the one that encodes flushes. Without them, the event loop does that. */
   readonly writeThreads?: ThreadPool | undefined;
-  readonly flushThread?: Compute | undefined;
+  readonly flushCompute?: Compute | undefined;
   readonly logger: Logger;
   readonly metrics: Metrics;
 }

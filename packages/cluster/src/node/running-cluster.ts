@@ -218,7 +218,7 @@ export class RunningCluster implements ClusterFront {
       ensureSeries: (series) => this.data.write({ kind: "ensureSeries", series, existing: "keep" }, undefined),
       indexCache: new IndexCache(options.indexCacheBytes),
       cleaningTurns: new Map(start.disks.directories.map((directory) => [directory, new CleaningTurns()])),
-      flushThread: options.ports.flushThread && new FlushThread(options.ports.flushThread, options.ports.clock),
+      flushThread: options.ports.flushCompute && new FlushThread(options.ports.flushCompute, options.ports.clock),
       shares: currentShares(
         options,
         () => replicas.dataGroups,

@@ -148,7 +148,7 @@ export class BufferedRows implements Source {
    */
   static decodeTogether(all: readonly (BufferedRows | undefined)[]): readonly (BatchRows | undefined)[] {
     const decoded = new Array<BatchRows | undefined>(all.length);
-    const states = all.map((one) => one && one.#state);
+    const states = all.map((one) => (one === undefined ? undefined : one.#state));
     for (const [typesKey, places] of Map.groupBy(states.keys(), (place) => states[place]?.typesKey)) {
       if (typesKey === undefined) continue;
       const parts = decodeAll(places.map((place) => states[place] as BufferState));

@@ -81,7 +81,7 @@ export const FLUSH_MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "flush-sees-later-deletions",
-    file: `${SRC}/writing/flusher.ts`,
+    file: `${SRC}/writing/flush-task.ts`,
     pattern: "all.length === 0 ? all : all.filter((one) => one.index < index)",
     replacement: "all",
     what: "a flush applies later deletions, so replicas write different files",

@@ -45,7 +45,7 @@ export async function runBatchesSeed(seed: number, options: SeedOptions = {}): P
   });
   // Only one node has a flush thread, so equal replicas show that files do not depend on it.
   for (const node of cluster.nodes.slice(0, 1))
-    node.portsOf = (process) => ({ ...process, flushThread: process.compute });
+    node.portsOf = (process) => ({ ...process, flushCompute: process.compute });
   for (const node of cluster.nodes) supervise(cluster, node);
   traceWorld(cluster, options.trace);
   watchLogs(cluster, ({ message, fields }) => {
