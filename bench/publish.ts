@@ -23,7 +23,7 @@ import { PARTS, type Part } from "./support/published-parts.ts";
 import { type Figures, figuresOf } from "./support/run-program.ts";
 import { fileSystemOf, loadAverage } from "./support/usage.ts";
 
-const PART_LIMIT_MS = 15 * 60_000;
+const PART_LIMIT_MS = 40 * 60_000;
 
 const { values: flags } = parseArgs({
   options: { only: { type: "string" }, trial: { type: "boolean", default: false } },

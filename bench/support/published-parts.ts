@@ -23,15 +23,10 @@ export const PARTS: readonly Part[] = [
   },
   { name: "etcd", command: "bench peers --peers etcd --turns 5 --seconds 3", trial: "--turns 1 --seconds 0.2" },
   { name: "fleet", command: "bench fleet --hosts 40000", trial: FEW_HOSTS },
-  { name: "lines", command: "bench fleet --load-only", trial: "--points 1e5 --turns 1" },
+  { name: "lines", command: "bench fleet --load-only --nodes 1,3", trial: "--points 1e5 --turns 1" },
   { name: "influxql", command: "bench fleet --influxql --hosts 4000 --minutes 20", trial: FEW_HOSTS },
   { name: "fleet-100000", command: "bench fleet --hosts 100000 --peers none", trial: FEW_HOSTS },
   { name: "fleet-3-nodes", command: "bench fleet --hosts 40000 --nodes 3 --peers none", trial: FEW_HOSTS },
-  {
-    name: "lines-3-nodes",
-    command: "bench fleet --load-only --nodes 3 --peers none",
-    trial: "--points 1e5 --turns 1",
-  },
   { name: "failover", command: "robustness leader --runs 5 --fault kill,full", trial: "--runs 1" },
   { name: "failover-fast", command: "robustness leader --runs 5 --fault kill --fast", trial: "--runs 1" },
   {

@@ -151,15 +151,16 @@ function singleRows(run: Published): string {
 function lines(run: Published): string {
   const row = (label: string, best: "highest" | "lowest", figure: string) => [
     label,
-    ...ranked(best, ofLines(run, figure)),
-    figureOf(run, "lines-3-nodes", LINES_HOSTS, "Ringtide", figure),
+    ...ranked(best, [...ofLines(run, figure), figureOf(run, "lines", LINES_HOSTS, "QuestDB, sync", figure)]),
+    figureOf(run, "lines", LINES_HOSTS, "Ringtide, 3 nodes", figure),
   ];
   return table(
-    ["4,000 hosts", ...SYSTEMS, "Ringtide, three nodes"],
+    ["4,000 hosts", ...SYSTEMS, "QuestDB with sync", "Ringtide, three nodes"],
     [
       row("M points/s", "highest", "millionsPerSecond"),
       row("CPU ns per point", "lowest", "cpuNsPerPoint"),
       row("peak memory of a process, MB", "lowest", "peakMb"),
+      row("data directory after a clean stop, MB", "lowest", "stoppedDirectoryMb"),
     ],
   );
 }
