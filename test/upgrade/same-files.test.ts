@@ -54,17 +54,17 @@ describe(`the same rows and flush positions give the same data files as in 0.4.0
   beforeAll(async () => {
     const programs = new ReleasedPrograms("24583581");
     cleanups.push(() => programs.remove());
-    const start = async (version: Version) => {
+    const start = async (version: Version, flags: readonly string[] = []) => {
       const home = mkdtempSync(join(tmpdir(), "ringtide-test-"));
       cleanups.push(() => rmSync(home, { recursive: true, force: true }));
       const node = new UpgradableNode(1, home, await portsFor(1), programs);
       cleanups.push(() => node.stop("SIGKILL"));
-      await node.start(version, FLAGS);
+      await node.start(version, [...FLAGS, ...flags]);
       const sender = await RowSender.connect(node, version === "today" ? today : await programs.client());
       cleanups.push(() => sender.session.close());
       return { node, sender };
     };
-    targets.push(await start("released"), await start("today"));
+    targets.push(await start("released"), await start("today"), await start("today", ["--write_threads", "1"]));
   });
 
   afterAll(async () => {
@@ -74,7 +74,7 @@ describe(`the same rows and flush positions give the same data files as in 0.4.0
   it.for(ROW_INPUTS.map((input, i) => [input.name, input, `db${i}`] as const))("%s", async ([, input, database]) => {
     const requests = input.requests(database);
     const repeatable = requests.filter(({ isSetup }) => !isSetup);
-    const [released, current] = await Promise.all(
+    const [released, current, withThreads] = await Promise.all(
       targets.map(async ({ node, sender }) => {
         await sender.send(database, requests);
         const withNewSeries = await flush(node, sender);
@@ -86,5 +86,6 @@ describe(`the same rows and flush positions give the same data files as in 0.4.0
     expect(released?.withNewSeries).not.toEqual([]);
     expect(released?.withExistingSeries).not.toEqual([]);
     expect(current).toEqual(released);
+    expect(withThreads).toEqual(released);
   });
 });
