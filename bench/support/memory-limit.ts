@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
 
 /**
  * A memory cgroup below that of this process, so the limits of the parent still apply. It needs cgroup v1 and the right
@@ -18,7 +19,7 @@ export class MemoryLimit {
       const withSwap = join(this.#directory, "memory.memsw.limit_in_bytes");
       if (existsSync(withSwap)) writeFileSync(withSwap, String(limitBytes));
     } catch (error) {
-      this.remove();
+      rmdirSync(this.#directory);
       throw error;
     }
   }
@@ -33,8 +34,10 @@ export class MemoryLimit {
     return Number(/^oom_kill (\d+)$/m.exec(readFileSync(join(this.#directory, "memory.oom_control"), "utf8"))?.[1]);
   }
 
-  /** The group's processes must have exited. */
-  remove(): void {
+  /** The group's processes must have exited. Their threads stay in the group a moment longer. */
+  async remove(): Promise<void> {
+    for (let wait = 0; wait < 50 && readFileSync(join(this.#directory, "tasks"), "utf8") !== ""; wait++)
+      await setTimeout(100);
     rmdirSync(this.#directory);
   }
 }

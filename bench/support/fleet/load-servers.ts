@@ -100,7 +100,7 @@ export function ownServer(scratch: string, { memoryLimitBytes, ...options }: Own
       await cluster.stop();
       if (limit === undefined) return;
       const { kills } = limit;
-      limit.remove();
+      await limit.remove();
       if (kills === 0) return console.log("no process was killed at the memory limit");
       console.error(`FAILED: the kernel killed ${kills} process(es) at the memory limit`);
       process.exitCode = 1;
