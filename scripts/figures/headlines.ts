@@ -23,8 +23,8 @@ interface Words {
 }
 
 export const ENGLISH: Words = {
-  introduction: ({ version, machine }) =>
-    `Version ${version}, with servers and client on one virtual machine with ${machine.cores} cores. *Tablets* are batches of 1,000 rows per
+  introduction: ({ version, machine, updates }) =>
+    `Version ${version}${updates?.["lines"] ? ` (the fleet of 4,000: ${updates["lines"].version})` : ""}, with servers and client on one virtual machine with ${machine.cores} cores. *Tablets* are batches of 1,000 rows per
 device: Ringtide gets them on three nodes from its client library, and the others on one node as line protocol. In a *fleet*,
 thousands of hosts send one row each, and every system has one node. The best figure is bold.`,
   acknowledged: ["an acknowledged write is", "on disk on a majority", "on disk", "in memory", "in the page cache"],
@@ -46,8 +46,8 @@ thousands of hosts send one row each, and every system has one node. The best fi
 };
 
 export const CHINESE: Words = {
-  introduction: ({ version, machine }) =>
-    `以下是 ${version} 版的数据，服务端和客户端运行在同一台 ${machine.cores} 核虚拟机上。**Tablet** 指每个设备一批写入 1,000 行：Ringtide 运行三个节点，通过客户端库写入；其他系统运行单个节点，通过行协议写入。**主机群**指数千台以上的主机每次各发送一行，所有系统都运行单个节点。每行的最佳值以粗体标出。`,
+  introduction: ({ version, machine, updates }) =>
+    `以下是 ${version} 版的数据${updates?.["lines"] ? `（4,000 台主机的数据为 ${updates["lines"].version} 版）` : ""}，服务端和客户端运行在同一台 ${machine.cores} 核虚拟机上。**Tablet** 指每个设备一批写入 1,000 行：Ringtide 运行三个节点，通过客户端库写入；其他系统运行单个节点，通过行协议写入。**主机群**指数千台以上的主机每次各发送一行，所有系统都运行单个节点。每行的最佳值以粗体标出。`,
   acknowledged: ["写入返回成功时，数据", "已在多数副本落盘", "已落盘", "在进程内存中", "在页缓存中"],
   rows: {
     ingest: "Tablet：写入速度（百万点/秒）",

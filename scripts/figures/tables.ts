@@ -103,10 +103,11 @@ function theRun({ version, commit, date, machine, peers, updates = {} }: Publish
     `- Version: Ringtide ${version} (commit \`${commit}\`) on Node.js ${node}, measured on ${date}.`,
     `- Machine: ${cores} cores (${cpu}), ${memoryGib} GiB of memory, ${fileSystem}.`,
     `- Compared with: ${versions.join(", ")}.`,
-    ...Object.entries(updates).map(
-      ([part, update]) =>
-        `- Measured later: the part \`${part}\`, with Ringtide ${update.version} (commit \`${update.commit}\`) on ${update.date}, on ${update.machine.cores} cores (${update.machine.cpu}).`,
-    ),
+    ...Object.entries(updates).map(([part, update]) => {
+      const newer = Object.entries(update.peers).filter(([title, own]) => own !== peers[title]);
+      const compared = newer.length === 0 ? "" : ` Installed then: ${newer.map((one) => one.join(" ")).join(", ")}.`;
+      return `- Measured later: the part \`${part}\`, with Ringtide ${update.version} (commit \`${update.commit}\`) on ${update.date}, on ${update.machine.cores} cores (${update.machine.cpu}).${compared}`;
+    }),
   ].join("\n");
 }
 

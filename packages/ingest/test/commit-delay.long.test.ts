@@ -1,6 +1,7 @@
+import { knows } from "@ringtide/common";
 import { expect, it } from "vitest";
 import { BatchWriter } from "../src/rows/batch-writer.ts";
-import { TestNode } from "./mqtt/support.ts";
+import { publish, TestNode } from "./mqtt/support.ts";
 import { parsed } from "./parsed.ts";
 
 it("a batch with a refused value waits for commit_delay_ms only once", async () => {
@@ -15,4 +16,19 @@ it("a batch with a refused value waits for commit_delay_ms only once", async () 
   const { points, refusals } = await write('a v="x" 2\nb v=1.5 2');
   expect([points, refusals.map(({ code }) => code)]).toEqual([1, ["TYPE_MISMATCH"]]);
   expect(node.cluster.world.nowMs - startMs).toBeLessThan(2200);
+});
+
+it.each([
+  ["with row batches", {}, true],
+  ["while the upgrade is held", { hold_upgrade_at: "0.4.0" }, false],
+])("MQTT messages wait for commit_delay_ms once, %s", async (_, flags, hasBatches) => {
+  const node = await TestNode.start(1, { commit_delay_ms: "2000", ...flags });
+  expect(knows(node.host.serving().cluster.metaState, "rowBatches")).toBe(hasBatches);
+  const client = await node.connect();
+  await client.ask(publish("a/b", "1"));
+  const startMs = node.nowMs;
+  for (const value of ["2", "3", "4"]) await client.ask(publish("a/b", value));
+  expect(node.nowMs - startMs).toBeGreaterThan(3 * 1900);
+  expect(node.nowMs - startMs).toBeLessThan(3 * 2200);
+  expect(node.counts.get("written")).toBe(4);
 });
