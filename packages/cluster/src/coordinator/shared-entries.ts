@@ -50,7 +50,7 @@ const MAX_INSERT_BYTES = 16 * 1024 * 1024;
  */
 export class SharedEntries {
   readonly #parts: SharedEntriesParts;
-  readonly #open = new Map<GroupNumber, OpenEntry>();
+  #open = new Map<GroupNumber, OpenEntry>();
   #timer: Timer | undefined;
   #isDue = false;
   #sentMs = Number.NEGATIVE_INFINITY;
@@ -99,8 +99,9 @@ export class SharedEntries {
   }
 
   #sendAll(): void {
-    const open = [...this.#open];
-    this.#open.clear();
+    const open = this.#open;
+    // V8 links a cleared map to its successor, which would keep all later requests alive until a full collection.
+    this.#open = new Map();
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#isDue = false;
