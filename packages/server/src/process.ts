@@ -4,23 +4,26 @@ import { type Clock, type Logger, msText, RingtideError } from "@ringtide/common
 
 /* Process-wide concerns of a node: garbage collection and signals. */
 
-/** V8's flags for garbage collection. It rereads them, so they can be set while the process runs. */
-export const GARBAGE_FLAGS = [
-  // By default, V8 runs a full collection after every 64 MB of new buffers. A node receives more than that per second,
-  // and would spend a third of its CPU time collecting. With this flag, V8 counts buffers as part of the heap.
-  "--external-memory-accounted-in-global-limit",
-  // The margin above live memory at which V8 collects. By default it is up to 300%, and malloc keeps that space.
-  "--heap-growing-percent=50",
-  // This affects only threads that start later. They would otherwise inherit the event loop's larger semi-space.
-  "--max-semi-space-size=4",
-] as const;
+/** Up to this budget, a node spends CPU time to save memory. */
+const SMALL_BUDGET_BYTES = 256 * 1024 * 1024;
 
-export function limitGarbage(): void {
-  for (const flag of GARBAGE_FLAGS) setFlagsFromString(flag);
+/** V8's flags for garbage collection. It rereads them, so they can be set while the process runs. */
+export function garbageFlags(budgetBytes: number): readonly string[] {
+  const isSmall = budgetBytes <= SMALL_BUDGET_BYTES;
+  return [
+    // By default, V8 runs a full collection after every 64 MB of new buffers. A node receives more than that per second,
+    // and would spend a third of its CPU time collecting. With this flag, V8 counts buffers as part of the heap.
+    "--external-memory-accounted-in-global-limit",
+    // The margin above live memory at which V8 collects. By default it is up to 300%, and malloc keeps that space.
+    `--heap-growing-percent=${isSmall ? 50 : 100}`,
+    // This affects only threads that start later. They would otherwise inherit the event loop's larger semi-space.
+    ...(isSmall ? ["--max-semi-space-size=4"] : []),
+  ];
 }
 
-/** With a larger budget the gain does not matter, and a large heap would make the pause long. */
-const SMALL_BUDGET_BYTES = 256 * 1024 * 1024;
+export function limitGarbage(budgetBytes: number): void {
+  for (const flag of garbageFlags(budgetBytes)) setFlagsFromString(flag);
+}
 
 /** Starting leaves tens of megabytes of garbage and of young generation, which V8 keeps while the node has little to do. */
 export function releaseStartupMemory(budgetBytes: number): void {

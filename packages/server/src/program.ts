@@ -83,7 +83,7 @@ async function run(argv: readonly string[], wrap: WrapPorts): Promise<void> {
   const reload = new ConfigReload({ settings }, () => readConfigFiles(args), logger);
   reload.follow(({ logLevel }) => logger.setLevel(logLevel));
   logger.info("memory budget", { bytes: config.memoryBudgetBytes });
-  limitGarbage();
+  limitGarbage(config.memoryBudgetBytes);
   const dataDirectory = resolve(args.home, config.dataDirs[0] ?? "data");
   const firstFormation = !hasCluster(dataDirectory);
   const metrics = createMetrics();

@@ -1,8 +1,8 @@
 import { execFileSync } from "node:child_process";
 import { expect, it } from "vitest";
-import { GARBAGE_FLAGS } from "../src/process.ts";
+import { garbageFlags } from "../src/process.ts";
 
 it("the V8 flags for garbage collection exist in this version of Node", () => {
   const options = execFileSync(process.execPath, ["--v8-options"], { encoding: "utf8" });
-  for (const flag of GARBAGE_FLAGS) expect(options).toContain(`${flag.split("=")[0]} (`);
+  for (const flag of garbageFlags(0)) expect(options).toContain(`${flag.split("=")[0]} (`);
 });
