@@ -119,8 +119,10 @@ export function insertBlocks(
     const device = existingDevice(state.schema, path);
     const view = views[i] as BlockView;
     const small = rowsOfSmallBlock(view);
-    if (small !== undefined) addValues(state, index, device, measurements, small);
-    else {
+    if (small !== undefined) {
+      const own = small.map(({ time, values }) => ({ device, measurements, time, values }));
+      addValues(state, index, own);
+    } else {
       const bytes = owned(block);
       const seriesIds = seriesIdsOf(device, measurements);
       state.memtable.addBlock(device, index, seriesIds, bytes === block ? view : openBlock(bytes), bytes);
@@ -152,26 +154,27 @@ interface Cells {
   readonly values: readonly (Value | null)[];
 }
 
-/** Buffers rows of one device. The series of all values exist, and a row without a value is skipped. */
-function addValues(
-  { memtable }: ReplicaState,
-  index: number,
-  device: Device,
-  measurements: readonly string[],
-  rows: readonly Cells[],
-): void {
+interface DeviceCells extends Cells {
+  readonly device: Device;
+  readonly measurements: readonly string[];
+}
+
+/** Buffers rows. The series of all values exist, and a row without a value is skipped. */
+function addValues({ memtable }: ReplicaState, index: number, rows: readonly DeviceCells[]): void {
   const builder = RowBuilder.shared();
+  const devices: Device[] = [];
   const ids: RowIds[] = [];
-  for (const { time, values } of rows) {
+  for (const { device, measurements, time, values } of rows) {
     const names = values.includes(null) ? measurements.filter((_, i) => values[i] !== null) : measurements;
     if (names.length === 0) continue;
     const positions = names.map((name, column) => positionOf(device, name, column));
     const types = positions.map((position) => device.formatAt(position).type);
     const present = values.filter((value) => value !== null);
     builder.addRow(device.path, anyLayoutOf(names, types), time, present);
+    devices.push(device);
     ids.push(rowIdsOf(positions.map((position) => device.idAt(position))));
   }
-  memtable.addRows(index, builder.finish(), { devices: ids.map(() => device), ids });
+  memtable.addRows(index, builder.finish(), { devices, ids });
 }
 
 /**
@@ -245,6 +248,7 @@ export function insertRows(
   const creations = new Creations(state.schema, rules);
   for (const row of rows) judgeRow(creations, row, rules);
   state.create(creations);
+  const cast: DeviceCells[] = [];
   for (const { device: path, time, measurements, values: given } of rows) {
     const device = state.schema.device(path);
     if (device === undefined) continue; // the row has only nulls, which create no series
@@ -252,8 +256,9 @@ export function insertRows(
       const series = device.find(measurements[i] as string, i);
       return (series && castLoose(loose, series.type, `${path}.${series.measurement}`)) ?? null;
     });
-    addValues(state, index, device, measurements, [{ time, values }]);
+    cast.push({ device, measurements, time, values });
   }
+  addValues(state, index, cast);
   return rows.length;
 }
 
