@@ -8,6 +8,8 @@ export interface Timed {
 }
 
 const DEVICES = 100;
+/** A run has only about a hundred long statements, and most of them should find their series. */
+const FEW_DEVICES = 4;
 
 async function msOf(work: () => Promise<unknown>): Promise<number> {
   const sinceMs = performance.now();
@@ -26,11 +28,11 @@ function tablets(name: string, rows: number): Timed {
   return { name, time };
 }
 
-function statements(name: string, rows: number): Timed {
+function statements(name: string, rows: number, devices = DEVICES): Timed {
   const values = SERIES_NAMES.map((_, i) => i + 0.5).join();
   const time = (session: Session, turn: number): Promise<number> => {
     const tuples = Array.from({ length: rows }, (_, i) => `(${turn * rows + i}, ${values})`);
-    const sql = `INSERT INTO root.${name}.d${turn % DEVICES}(time, ${SERIES_NAMES}) VALUES ${tuples}`;
+    const sql = `INSERT INTO root.${name}.d${turn % devices}(time, ${SERIES_NAMES}) VALUES ${tuples}`;
     return msOf(() => session.execute(sql));
   };
   return { name, time };
@@ -57,6 +59,6 @@ export const INSERTS: readonly Timed[] = [
   tablets("tablet", 1000),
   tablets("row", 1),
   statements("statement", 1),
-  statements("long_statement", 1000),
+  statements("long_statement", 1000, FEW_DEVICES),
   rawRows("raw_rows", 1000),
 ];
