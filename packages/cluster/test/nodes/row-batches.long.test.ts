@@ -155,7 +155,9 @@ it(`mutated batches neither stop a replica nor reach the log malformed (seed ${S
   for (let sent = 0; sent < count; sent += 250) await nodes.during(Promise.all(Array.from({ length: 250 }, send)));
   await nodes.during(node.cluster.coordinator.flush(GROUP));
   expect(raft.stopped).toBeUndefined();
-  const expected = ["FRAME_MALFORMED", "PATH_INVALID", "TIME_OUT_OF_RANGE", "TYPE_MISMATCH", "declined", "written"];
+  // A value is out of range if its column has become INT32, and it is no date for the DATE series.
+  const refusals = ["FRAME_MALFORMED", "PATH_INVALID", "TIME_OUT_OF_RANGE", "TYPE_MISMATCH", "VALUE_OUT_OF_RANGE"];
+  const expected = [...refusals, "declined", "written"];
   expect([...outcomes.keys()].filter((outcome) => !expected.includes(outcome))).toEqual([]);
   for (const outcome of ["FRAME_MALFORMED", "written"]) expect(outcomes.get(outcome)).toBeGreaterThan(count / 20);
   for (const device of storage.schema.devicePaths()) expect(splitPath(device).length).toBeGreaterThan(1);
