@@ -254,9 +254,11 @@ export class Flusher {
     const { logger, files, blockRows, deletions } = this.#options;
     const input = { memtable, deletions, index, blockRows, encoderVersion };
     for (let attempt = 1; ; attempt++) {
+      // Created before the encoding, so that it notices the rows that arrive meanwhile.
+      const pace = this.#pace(signal);
       // A full disk must not keep the node's only flush thread busy, so its retries use the same parts.
       const parts = await this.#encodeOnThread(input);
-      const record = await this.#room.repeat(() => this.#writeFile(input, parts, signal), signal);
+      const record = await this.#room.repeat(() => this.#writeFile(input, parts, pace), signal);
       try {
         return { record, file: record && (await files.openWritten(record)) };
       } catch (error) {
@@ -333,11 +335,10 @@ export class Flusher {
   async #writeFile(
     input: FlushInput,
     parts: readonly FilePart[] | undefined,
-    signal: AbortSignal,
+    pace: FlushPace,
   ): Promise<FileRecord | undefined> {
     const { group, directory, disk, logger } = this.#options;
     const { index, blockRows, encoderVersion } = input;
-    const pace = this.#pace(signal);
     const file = {
       ...{ disk, directory, group, index, blockRows, encoderVersion },
       pause: (bytes: number) => pace.passed(bytes),
