@@ -8,6 +8,14 @@ export interface ScannedSeries {
   readonly type: SeriesType;
 }
 
+/** Divides the rows of a batch. Run i is the rows [from[i], to[i]), which belong to `ids[i]`. No run is empty. */
+export interface Runs {
+  readonly count: number;
+  readonly ids: Uint32Array;
+  readonly from: Uint32Array;
+  readonly to: Uint32Array;
+}
+
 /** A read of many devices. Its callbacks identify a device by its position in `devices`. */
 export interface DevicesRequest {
   /** A request that passes the same array again must have the same `seriesOf`. It then saves the schema lookups. */
