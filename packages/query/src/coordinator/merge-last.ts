@@ -20,8 +20,8 @@ import { MAX_NAMED_POINTS, type TakesPoints } from "../last-points.ts";
 import type { Rows, RowsMessage, RowsPlan, Step } from "../model.ts";
 import { expectedOrder } from "../operators/last-rows.ts";
 import { comparePaths } from "../series.ts";
+import { choiceKey } from "../wire/fragment.ts";
 import { digestedNames } from "../wire/message.ts";
-import { choiceKey } from "../wire/properties.ts";
 import { mergePaths } from "./merge-paths.ts";
 import type { GroupReply, QueryRun } from "./reply.ts";
 

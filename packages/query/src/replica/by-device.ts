@@ -5,11 +5,11 @@ import { isEmptyRange } from "../ranges.ts";
 import { encodeDevices, encodeOneDevice } from "../wire/devices.ts";
 import { type DeviceKind, seriesOfDevice } from "./device-kinds.ts";
 import { aggregateResults, type DeviceResults, rawResults } from "./device-results.ts";
-import { type DeviceList, deviceLists, type FoundDevices, partOfList } from "./found-devices.ts";
 import type { AggregateOperation } from "./gather-series.ts";
 import { HeldDevices } from "./held-devices.ts";
 import type { RawOperation } from "./raw.ts";
 import type { ReplicaContext } from "./resolve.ts";
+import { type DeviceList, deviceLists, type FoundDevices, partOfList } from "./selection.ts";
 
 /** With LIMIT, the first scan has this many devices, and each later one has more by this factor. */
 const FIRST_LIMITED_DEVICES = 16;

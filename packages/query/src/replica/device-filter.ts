@@ -7,10 +7,10 @@ import { isSimple, judgeOf } from "../operators/judge.ts";
 import { mergeMask } from "../operators/row-mask.ts";
 import type { WindowChunk } from "../operators/windows.ts";
 import type { DeviceKind } from "./device-kinds.ts";
-import type { DeviceList } from "./found-devices.ts";
 import { type DeviceDone, gatheringVisitor, perKind, rangeOfChunk, type StateUse, scanList } from "./gather-devices.ts";
 import { itemsOf } from "./gather-series.ts";
 import type { ScanContext } from "./resolve.ts";
+import type { DeviceList } from "./selection.ts";
 import { findColumns } from "./source.ts";
 
 export type Visitor = Omit<DeviceVisitor, "skipped">;

@@ -7,12 +7,12 @@ import { WindowChunk, type WindowState } from "../operators/windows.ts";
 import { windowBatches } from "./aggregate.ts";
 import { filtering, type Visitor } from "./device-filter.ts";
 import type { DeviceKind } from "./device-kinds.ts";
-import type { DeviceList } from "./found-devices.ts";
 import { type DeviceDone, perKind, rangeOfChunk, scanList } from "./gather-devices.ts";
 import { type AggregateOperation, gridOf, keptPoints } from "./gather-series.ts";
 import type { HeldDevices } from "./held-devices.ts";
 import { type RawOperation, rowsOf } from "./raw.ts";
 import type { ReplicaContext } from "./resolve.ts";
+import type { DeviceList } from "./selection.ts";
 import { gatherFleet } from "./threads/gather-fleet.ts";
 import { gatherAlone } from "./threads/gather-slices.ts";
 

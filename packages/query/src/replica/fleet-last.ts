@@ -1,11 +1,11 @@
 import type { LastVisitor } from "@ringtide/engine";
 import { MAX_TIME, type Point, type Value } from "@ringtide/tsfile";
 import { type DeviceKind, seriesOfDevice } from "./device-kinds.ts";
-import { type DeviceList, deviceLists, type FoundDevices, partOfList } from "./found-devices.ts";
 import { HeldValues } from "./held-values.ts";
 import { LastRows } from "./last-rows.ts";
 import { lastPassing, passes, timeJudge } from "./nearest-point.ts";
 import { isThere, type ReplicaContext } from "./resolve.ts";
+import { type DeviceList, deviceLists, type FoundDevices, partOfList } from "./selection.ts";
 
 /** The points of one scan may take a quarter of the query's memory. Their texts may take as much again. */
 const MEMORY_PARTS = 4;

@@ -5,8 +5,8 @@ import type { AggregateItem } from "../model.ts";
 import { partsOfSeries, type WindowChunk, WindowState } from "../operators/windows.ts";
 import { intersectRanges } from "../ranges.ts";
 import type { DeviceKind } from "./device-kinds.ts";
-import type { DeviceList } from "./found-devices.ts";
 import type { ScanContext } from "./resolve.ts";
+import type { DeviceList } from "./selection.ts";
 
 /** The part of the fragment's range that the windows of a chunk cover. */
 export function rangeOfChunk({ fragment }: ScanContext, { grid, from, to }: WindowChunk): TimeRange {

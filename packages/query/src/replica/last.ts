@@ -14,10 +14,9 @@ import type { Fragment, ResolvedSeries } from "../model.ts";
 import { digestedNames, encodePoints } from "../wire/message.ts";
 import { encodeRows } from "../wire/rows.ts";
 import { fleetLast } from "./fleet-last.ts";
-import { findDevices, namedSeriesOf } from "./found-devices.ts";
-import { cachedLastSeries, keep, type LastSeries, resolveLastSeries } from "./last-series.ts";
 import { lastPassing, passes, timeJudge } from "./nearest-point.ts";
 import { isThere, type ReplicaContext, seriesMessages } from "./resolve.ts";
+import { cachedLastSeries, findDevices, keep, type LastSeries, namedSeriesOf, resolveLastSeries } from "./selection.ts";
 
 const ROWS_PER_BATCH = 1024;
 /** The series are listed only if the query's memory has this much for each. */

@@ -18,11 +18,11 @@ import {
 import { filtersEachDevice, runsOfDevices } from "../series.ts";
 import { encodeNamed, gatherFiltered, windowChunks } from "./aggregate.ts";
 import type { DeviceKind } from "./device-kinds.ts";
-import { deviceLists, type FoundDevices } from "./found-devices.ts";
 import { perKind } from "./gather-devices.ts";
 import { type AggregateOperation, gridOf, keptPoints } from "./gather-series.ts";
 import { type FoldInput, Folds, foldInput } from "./level-folds.ts";
 import type { ReplicaContext } from "./resolve.ts";
+import { deviceLists, type FoundDevices } from "./selection.ts";
 import { gatherDevices } from "./threads/gather-fleet.ts";
 
 export type LevelOperation = AggregateOperation & { readonly levels: readonly number[] };

@@ -3,8 +3,8 @@ import type { Operation } from "../model.ts";
 import { mergeSorted } from "../operators/merge.ts";
 import { encodeRows } from "../wire/rows.ts";
 import type { DeviceKind } from "./device-kinds.ts";
-import { deviceLists, findDevices } from "./found-devices.ts";
 import type { ReplicaContext } from "./resolve.ts";
+import { deviceLists, findDevices } from "./selection.ts";
 import { differentlyTagged, type Tagged, taggedIn, tagOf, tagsOf } from "./series-tags.ts";
 
 /** The memory of a text in a set, excluding its characters. */

@@ -1,14 +1,15 @@
 import { ByteReader, ByteWriter, type GroupNumber, RingtideError } from "@ringtide/common";
-import { AGGREGATES } from "@ringtide/sql";
-import { commonEncoderVersion, type EncoderVersion } from "@ringtide/tsfile";
+import { AGGREGATES, type SchemaSearch } from "@ringtide/sql";
+import { commonEncoderVersion, type EncoderVersion, seriesTypeNamed, typeName } from "@ringtide/tsfile";
+import type { AskedProperties } from "../asked-properties.ts";
 import { seriesTypeFrom } from "../columns.ts";
 import type { FillRule } from "../fill-rule.ts";
-import type { Fragment, Operation, RowsPlan, StepBelow } from "../model.ts";
+import type { Fragment, Operation, PathTags, RowsPlan, SetsOperation, StepBelow } from "../model.ts";
+import type { Resumed } from "../resumed.ts";
+import type { WindowSpec } from "../window-spec.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
+import { decodeMessage, encodeSeries } from "./message.ts";
 import { readPredicate, writePredicate } from "./predicate.ts";
-import { readProperties, writeProperties } from "./properties.ts";
-import { readSetsOperation, writeSetsOperation } from "./sets.ts";
-import { readWindows, writeWindows } from "./windows.ts";
 
 type Condition = Pick<Fragment, "filterPatterns" | "predicate">;
 
@@ -282,5 +283,210 @@ function readRule(input: ByteReader): FillRule {
     method: choiceFrom(input, METHODS),
     before: readOptional(input, () => input.i64()),
     after: readOptional(input, () => input.i64()),
+  };
+}
+
+function writeSetsOperation(out: ByteWriter, operation: SetsOperation): void {
+  writeList(out, operation.keys, (key) => out.text(key));
+  writeList(out, operation.items, ({ name, pattern, item }) => {
+    writeOptional(out, name, (aggregate) => writeChoice(out, AGGREGATES, aggregate));
+    out.u32(pattern).u32(item);
+  });
+  writeList(out, operation.tags, (key) => out.text(key));
+  writeOptional(out, operation.windows, (windows) => writeWindows(out, windows));
+  writeOptional(out, operation.mostRows, (rows) => out.u53(rows));
+  out.u8(operation.reversesSets ? 1 : 0).u8(operation.keepsEmptySets ? 1 : 0);
+}
+
+function readSetsOperation(input: ByteReader): SetsOperation {
+  const keys = readList(input, 4, () => input.text());
+  const items = readList(input, 9, () => ({
+    name: readOptional(input, () => choiceFrom(input, AGGREGATES)),
+    pattern: input.u32(),
+    item: input.u32(),
+  }));
+  if (new Set(items.map(({ name }) => name === undefined)).size > 1) input.fail("items mix points and aggregates");
+  return {
+    kind: "sets",
+    keys,
+    items,
+    tags: readList(input, 4, () => input.text()),
+    windows: readOptional(input, () => readWindows(input)),
+    mostRows: readOptional(input, () => input.u53()),
+    reversesSets: input.u8() === 1,
+    keepsEmptySets: input.u8() === 1,
+  };
+}
+
+const WINDOW_KINDS = ["regular", "listed"] as const;
+const LABELS = ["first", "last"] as const;
+
+function writeWindows(out: ByteWriter, windows: WindowSpec): void {
+  writeChoice(out, WINDOW_KINDS, windows.kind);
+  if (windows.kind === "regular") {
+    out.i64(windows.first).i64(windows.last).i64(windows.interval).i64(windows.step).u53(windows.count);
+    writeChoice(out, LABELS, windows.label);
+    return;
+  }
+  for (const times of [windows.firsts, windows.lasts, windows.labels]) writeList(out, times, (time) => out.i64(time));
+}
+
+function readWindows(input: ByteReader): WindowSpec {
+  const kind = choiceFrom(input, WINDOW_KINDS);
+  if (kind === "regular") {
+    const first = input.i64();
+    const last = input.i64();
+    const interval = input.i64();
+    const step = input.i64();
+    const count = input.u53();
+    if (interval <= 0n || step <= 0n) input.fail("window interval or step is not positive");
+    return { kind, first, last, interval, step, count, label: choiceFrom(input, LABELS) };
+  }
+  const times = (): bigint[] => readList(input, 8, () => input.i64());
+  const firsts = times();
+  const lasts = times();
+  const labels = times();
+  if (lasts.length !== firsts.length || labels.length !== firsts.length) input.fail("window lists differ in length");
+  return { kind, firsts, lasts, labels };
+}
+
+/** `terms` requires cluster version 4. */
+const SEARCH_KINDS = ["tag", "path", "type", "template", "terms"] as const satisfies readonly SchemaSearch["kind"][];
+
+const NEEDS_POINT = 1;
+/** `PathTags` follows the other properties. Requires cluster version 4. */
+const HAS_PATH_TAGS = 2;
+/** `Resumed` follows all other properties. Requires cluster version 4. */
+const IS_RESUMED = 4;
+
+/** The flags of `PathTags`. */
+const FILTERS_DEVICES = 1;
+const HAS_TYPES = 2;
+/** Requires cluster version 5. */
+const HAS_SKIPPED = 4;
+
+type Properties = AskedProperties & Pick<Fragment, "pathTags" | "resumed">;
+
+function writeProperties(out: ByteWriter, { search, needsPoint, tagKeys, pathTags, resumed }: Properties): void {
+  writeOptional(out, search, (one) => writeSearch(out, one));
+  const added = (pathTags === undefined ? 0 : HAS_PATH_TAGS) + (resumed === undefined ? 0 : IS_RESUMED);
+  out.u8((needsPoint === true ? NEEDS_POINT : 0) + added);
+  writeList(out, tagKeys ?? [], (key) => out.text(key));
+  if (pathTags !== undefined) writePathTags(out, pathTags);
+  if (resumed !== undefined) writeResumed(out, resumed);
+}
+
+function writePathTags(out: ByteWriter, pathTags: PathTags): void {
+  writeOptional(out, pathTags.condition, (condition) => writePredicate(out, condition));
+  writeList(out, pathTags.fullPatterns, (text) => out.text(text));
+  const { filtersDevices, wildcardTypes, skipped } = pathTags;
+  const lists = (wildcardTypes === undefined ? 0 : HAS_TYPES) + (skipped === undefined ? 0 : HAS_SKIPPED);
+  out.u8((filtersDevices ? FILTERS_DEVICES : 0) + lists);
+  writeTypes(out, pathTags);
+}
+
+function writeTypes(out: ByteWriter, { wildcardTypes, skipped }: PathTags): void {
+  if (wildcardTypes !== undefined) writeList(out, wildcardTypes, (type) => out.text(typeName(type)));
+  if (skipped !== undefined) writeList(out, [...skipped], (key) => out.text(key));
+}
+
+function readProperties(input: ByteReader): Properties {
+  const search = readOptional(input, () => readSearch(input));
+  const flags = input.u8();
+  const tagKeys = readList(input, 4, () => input.text());
+  return {
+    hasProperties: true,
+    ...(search && { search }),
+    ...((flags & NEEDS_POINT) !== 0 && { needsPoint: true }),
+    ...(tagKeys.length > 0 && { tagKeys }),
+    ...((flags & HAS_PATH_TAGS) !== 0 && { pathTags: readPathTags(input) }),
+    ...((flags & IS_RESUMED) !== 0 && { resumed: readResumed(input) }),
+  };
+}
+
+function readPathTags(input: ByteReader): PathTags {
+  const condition = readOptional(input, () => readPredicate(input));
+  const fullPatterns = readList(input, 4, () => input.text());
+  const flags = input.u8();
+  return {
+    condition,
+    fullPatterns,
+    filtersDevices: (flags & FILTERS_DEVICES) !== 0,
+    ...((flags & HAS_TYPES) !== 0 && { wildcardTypes: readList(input, 4, () => seriesTypeNamed(input.text())) }),
+    ...((flags & HAS_SKIPPED) !== 0 && { skipped: new Set(readList(input, 4, () => input.text())) }),
+  };
+}
+
+/** Identifies the series that a fragment's tags choose, for the key of a cache. */
+export function choiceKey({ pathTags }: Pick<Fragment, "pathTags">): string | undefined {
+  if (pathTags === undefined) return undefined;
+  const out = new ByteWriter();
+  writeOptional(out, pathTags.condition, (condition) => writePredicate(out, condition));
+  writeTypes(out, pathTags);
+  return out.view().join();
+}
+
+function writeSearch(out: ByteWriter, search: SchemaSearch): void {
+  writeChoice(out, SEARCH_KINDS, search.kind);
+  switch (search.kind) {
+    case "tag":
+      out.text(search.key).text(search.value);
+      out.u8(search.isPart ? 1 : 0);
+      return;
+    case "path":
+      out.text(search.part);
+      return;
+    case "type":
+      out.text(search.type);
+      return;
+    case "template":
+      writeOptional(out, search.name, (name) => out.text(name));
+      out.u8(search.negated ? 1 : 0);
+      return;
+    case "terms":
+      writeList(out, search.words, (word) => out.text(word));
+      writeList(out, search.tags, ([key, value]) => out.text(key).text(value));
+      return;
+  }
+}
+
+function readSearch(input: ByteReader): SchemaSearch {
+  const kind = choiceFrom(input, SEARCH_KINDS);
+  switch (kind) {
+    case "tag":
+      return { kind, key: input.text(), value: input.text(), isPart: input.u8() === 1 };
+    case "path":
+      return { kind, part: input.text() };
+    case "type":
+      return { kind, type: typeName(seriesTypeNamed(input.text())) };
+    case "template":
+      return { kind, name: readOptional(input, () => input.text()), negated: input.u8() === 1 };
+    case "terms":
+      return {
+        kind,
+        words: readList(input, 4, () => input.text()),
+        tags: readList(input, 8, () => [input.text(), input.text()] as const),
+      };
+  }
+}
+
+const PARTS = ["only", "after"] as const;
+
+/** The series are written as the messages in which a replica names them. */
+function writeResumed(out: ByteWriter, { series, part }: Resumed): void {
+  writeList(out, Array.from(encodeSeries(series)), (message) => out.bytes(message));
+  writeOptional(out, part, ({ kind, key }) => {
+    writeChoice(out, PARTS, kind);
+    out.text(key);
+  });
+}
+
+function readResumed(input: ByteReader): Resumed {
+  const messages = readList(input, 4, () => decodeMessage(input.bytes()));
+  return {
+    series: messages.flatMap((one) =>
+      one.kind === "series" ? one.series : input.fail(`${one.kind} in place of series`),
+    ),
+    part: readOptional(input, () => ({ kind: choiceFrom(input, PARTS), key: input.text() })),
   };
 }

@@ -1,48 +1,14 @@
 import { type ByteReader, ByteWriter } from "@ringtide/common";
-import { AGGREGATES } from "@ringtide/sql";
 import { bytesOf } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
-import type { SetsMessage, SetsOperation } from "../model.ts";
+import type { SetsMessage } from "../model.ts";
 import { readBatch, writeBatch } from "./batch.ts";
-import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
+import { readList, writeList } from "./lists.ts";
 import { MESSAGE_VERSION } from "./rows.ts";
-import { readWindows, writeWindows } from "./windows.ts";
 
-/* The operation and the message of ALIGN BY TAGS. Both require the feature `tagSets`. */
+/* The message of ALIGN BY TAGS. It requires the feature `tagSets`. */
 
 export const SETS = 9;
-
-export function writeSetsOperation(out: ByteWriter, operation: SetsOperation): void {
-  writeList(out, operation.keys, (key) => out.text(key));
-  writeList(out, operation.items, ({ name, pattern, item }) => {
-    writeOptional(out, name, (aggregate) => writeChoice(out, AGGREGATES, aggregate));
-    out.u32(pattern).u32(item);
-  });
-  writeList(out, operation.tags, (key) => out.text(key));
-  writeOptional(out, operation.windows, (windows) => writeWindows(out, windows));
-  writeOptional(out, operation.mostRows, (rows) => out.u53(rows));
-  out.u8(operation.reversesSets ? 1 : 0).u8(operation.keepsEmptySets ? 1 : 0);
-}
-
-export function readSetsOperation(input: ByteReader): SetsOperation {
-  const keys = readList(input, 4, () => input.text());
-  const items = readList(input, 9, () => ({
-    name: readOptional(input, () => choiceFrom(input, AGGREGATES)),
-    pattern: input.u32(),
-    item: input.u32(),
-  }));
-  if (new Set(items.map(({ name }) => name === undefined)).size > 1) input.fail("items mix points and aggregates");
-  return {
-    kind: "sets",
-    keys,
-    items,
-    tags: readList(input, 4, () => input.text()),
-    windows: readOptional(input, () => readWindows(input)),
-    mostRows: readOptional(input, () => input.u53()),
-    reversesSets: input.u8() === 1,
-    keepsEmptySets: input.u8() === 1,
-  };
-}
 
 export function encodeSets({ sets, ends, devices, deviceOfRow, batch }: Omit<SetsMessage, "kind">): Uint8Array {
   const out = new ByteWriter(batchBytes(batch) + deviceOfRow.byteLength + 32 * sets.length + 256 * devices.length);

@@ -3,7 +3,7 @@ import { ERA_SPAN } from "@ringtide/tsfile";
 import type { MemoryBudget } from "../../budget.ts";
 import { foldRuns, type SentColumn } from "../../operators/set-layout.ts";
 import type { Work } from "../../work.ts";
-import type { Members } from "./members.ts";
+import type { Members } from "../selection.ts";
 import { RowStore } from "./row-store.ts";
 import { isSorted, sortOrder } from "./sort-order.ts";
 

@@ -5,16 +5,11 @@ import { type BlockTest, compileBlockTest } from "../../operators/block-filter.t
 import { rowsWithValues } from "../../operators/filter.ts";
 import { judgeOf } from "../../operators/judge.ts";
 import { mergeMask } from "../../operators/row-mask.ts";
-import { leafSeries } from "../../plan/range.ts";
 import { tagOperand } from "../../set-batch.ts";
 import type { DeviceKind } from "../device-kinds.ts";
 import type { ReplicaContext } from "../resolve.ts";
+import { filteredTags } from "../selection.ts";
 import { findColumns } from "../source.ts";
-
-/** The keys of the tags that a predicate reads. */
-export function filteredTags(predicate: Predicate | undefined): string[] {
-  return [...new Set(leafSeries(predicate).flat())].flatMap((name) => /^TAGS\((.*)\)$/s.exec(name)?.[1] ?? []);
-}
 
 /** What a row of a text column takes besides its characters. */
 const OFFSET_BYTES = 4;

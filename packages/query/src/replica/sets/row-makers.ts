@@ -21,8 +21,8 @@ import type { DeviceKind } from "../device-kinds.ts";
 import { perKind } from "../gather-devices.ts";
 import { gatherDevice } from "../gather-series.ts";
 import type { ReplicaContext } from "../resolve.ts";
+import { type Members, seriesOfMember } from "../selection.ts";
 import { eraNumber, type HeldSets } from "./held-sets.ts";
-import { type Members, seriesOfMember } from "./members.ts";
 import type { SparseWindows } from "./sparse-windows.ts";
 
 /** Turns the data of one member at a time into rows of `HeldSets`. */

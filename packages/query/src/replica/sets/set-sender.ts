@@ -5,8 +5,8 @@ import { MAX_ROWS } from "../../operators/merge.ts";
 import type { WindowGrid } from "../../operators/window-grid.ts";
 import { encodeSets } from "../../wire/sets.ts";
 import type { ReplicaContext } from "../resolve.ts";
+import { type Members, tagOfMember } from "../selection.ts";
 import type { HeldSets } from "./held-sets.ts";
-import { type Members, tagOfMember } from "./members.ts";
 
 /** The coordinator holds two messages of each group. */
 const MESSAGE_BYTES = 512 * 1024;

@@ -5,11 +5,11 @@ import { statesOf, type WindowChunk, type WindowState } from "../../operators/wi
 import { isEmptyRange } from "../../ranges.ts";
 import { checkPredicate, scanGathering } from "../device-filter.ts";
 import type { DeviceKind } from "../device-kinds.ts";
-import type { DeviceList } from "../found-devices.ts";
 import { type DeviceDone, perKind, rangeOfChunk, type StateUse } from "../gather-devices.ts";
 import { itemsOf } from "../gather-series.ts";
 import type { FoldInput, Folds } from "../level-folds.ts";
 import type { ReplicaContext } from "../resolve.ts";
+import type { DeviceList } from "../selection.ts";
 import type { AggregateOutput } from "./aggregate-task.ts";
 import { gatherAlone, usesStatistics } from "./gather-slices.ts";
 import { StatesReader } from "./sent-states.ts";
