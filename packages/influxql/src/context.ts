@@ -1,5 +1,5 @@
 import type { Precision } from "@ringtide/common";
-import type { QueryStatement, ResultSet, SetBatch } from "@ringtide/query";
+import type { PartitionedBatch, QueryStatement, ResultSet } from "@ringtide/query";
 import type { TypeName } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
 import type { MeasurementSource, Pattern } from "./ast.ts";
@@ -13,7 +13,7 @@ export interface Context {
   /** The cluster's time in ticks when the request began. */
   readonly now: bigint;
   readonly names: Names;
-  /** Runs a query as the request's user. The result of ALIGN BY TAGS has `SetBatch`es. */
+  /** Runs a query as the request's user. The result of ALIGN BY TAGS has `PartitionedBatch`es. */
   query(statement: QueryStatement): Promise<ResultSet>;
   /** Yields to the event loop if that is due. Throws if the statement was killed or has timed out. */
   pace(): Promise<void>;
@@ -60,5 +60,5 @@ export interface Table {
   /** Set for SHOW statements whose series is printed even without rows. */
   readonly keepsEmpty?: true;
   /** The caller reads them to the end or calls `return()`, before it asks for the next table. */
-  readonly batches: AsyncIterable<ColumnBatch | SetBatch> | Iterable<ColumnBatch>;
+  readonly batches: AsyncIterable<ColumnBatch | PartitionedBatch> | Iterable<ColumnBatch>;
 }

@@ -1,5 +1,5 @@
 import type { Precision } from "@ringtide/common";
-import type { SetBatch } from "@ringtide/query";
+import type { PartitionedBatch } from "@ringtide/query";
 import type { TypeName } from "@ringtide/sql";
 import { columnFromValues, SeriesType, timesFromBigints, type Value } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
@@ -13,7 +13,7 @@ interface Style {
   readonly chunkRows?: number;
 }
 
-type Rows = Omit<Table, "batches"> & { readonly batches: readonly SetBatch[] };
+type Rows = Omit<Table, "batches"> & { readonly batches: readonly PartitionedBatch[] };
 
 function print(tables: readonly Rows[], { precision = "ms", epochNs, chunkRows }: Style = {}): string {
   const writer = new ResultWriter(precision, { epochNs, chunkRows });
@@ -32,10 +32,16 @@ function print(tables: readonly Rows[], { precision = "ms", epochNs, chunkRows }
 const valuesIn = (text: string): string | undefined => /"values":\[(.*)\]\}\]\}\]\}\n$/s.exec(text)?.[1];
 
 /** A batch without values, from the times of each set. */
-function batchOf(sets: Readonly<Record<string, readonly bigint[]>>): SetBatch {
+function batchOf(sets: Readonly<Record<string, readonly bigint[]>>): PartitionedBatch {
   const lists = Object.values(sets);
   const ends = lists.map((_, at) => lists.slice(0, at + 1).flat().length);
-  return { rows: ends.at(-1) ?? 0, times: timesFromBigints(lists.flat()), columns: [], sets: Object.keys(sets), ends };
+  return {
+    rows: ends.at(-1) ?? 0,
+    times: timesFromBigints(lists.flat()),
+    columns: [],
+    partitions: Object.keys(sets),
+    ends,
+  };
 }
 
 const TIMES = { name: "m", columns: ["time"], types: [] };

@@ -1,5 +1,5 @@
 import type { ByteCache, Deadline, GroupNumber, PathPattern, Precision, RingtideError } from "@ringtide/common";
-import type { Expired } from "@ringtide/engine";
+import type { Expired, Series } from "@ringtide/engine";
 import type { Statement } from "@ringtide/sql";
 import type { ColumnBatch, LastNames, Typed } from "@ringtide/tsfile";
 
@@ -76,7 +76,7 @@ export interface QueryOptions {
   readonly listsDevices?: boolean;
   /** Whether the caller accepts batches with the rows of several devices. See `ResultSet.timesOrdered`. */
   readonly mixesDevices?: boolean;
-  /** Whether the caller accepts the rows of ALIGN BY TAGS as `SetBatch`es, without columns for the keys. */
+  /** Whether the caller accepts the rows of ALIGN BY TAGS as `PartitionedBatch`es, without columns for the keys. */
   readonly takesSets?: boolean;
   /** Makes replicas send raw rows and the coordinator do all other work. Slower, with the same results. */
   readonly computesHere?: boolean;

@@ -1,5 +1,5 @@
-import type { ColumnBatch, TimeVector } from "@ringtide/tsfile";
 import type { RowColumn } from "./model.ts";
+import type { PartitionedBatch } from "./partitions.ts";
 
 /**
  * The values that the devices of a tag set have for the keys of ALIGN BY TAGS, as one string. A missing tag is the empty
@@ -7,20 +7,9 @@ import type { RowColumn } from "./model.ts";
  */
 export type TagSet = string;
 
-/**
- * Rows of consecutive tag sets, so that a fleet does not need a batch for each. Within a set, rows are in time order,
- * and a time may repeat. The last set may continue in the next batch.
- */
-export interface SetBatch extends ColumnBatch {
-  readonly times: TimeVector;
-  readonly sets: readonly TagSet[];
-  /** For each set, the row after its last one. */
-  readonly ends: readonly number[];
-}
-
 export interface SetRows {
   readonly columns: readonly RowColumn[];
-  readonly batches: AsyncGenerator<SetBatch>;
+  readonly batches: AsyncGenerator<PartitionedBatch>;
 }
 
 /** The name of a tag among the series of a predicate. No measurement is spelled like this. */

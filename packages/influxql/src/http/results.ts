@@ -1,7 +1,7 @@
 /* InfluxDB's JSON form of results: one object, or with `chunked` a line for each chunk of a series. */
 
 import type { Precision } from "@ringtide/common";
-import { type SetBatch, type TagSet, valuesOfSet } from "@ringtide/query";
+import { type PartitionedBatch, type TagSet, valuesOfSet } from "@ringtide/query";
 import type { TypeName } from "@ringtide/sql";
 import { blobText, bytesAt, type Column, type ColumnBatch, DataType, dateText, hasBit } from "@ringtide/tsfile";
 import type { Table } from "../context.ts";
@@ -84,10 +84,11 @@ export class ResultWriter {
   }
 
   /** Writes a batch of the current table. Yields whenever the buffer is full. */
-  *write(batch: ColumnBatch | SetBatch): Generator<void> {
+  *write(batch: ColumnBatch | PartitionedBatch): Generator<void> {
     const json = this.#json;
     const { types, keys } = this.#table as TableText;
-    const { sets, ends } = "sets" in batch && keys.length > 0 ? batch : { sets: [""], ends: [batch.rows] };
+    const { partitions: sets, ends } =
+      "partitions" in batch && keys.length > 0 ? batch : { partitions: [""], ends: [batch.rows] };
     if (batch.times !== undefined) this.#times.setBase(batch.times.base);
     let row = 0;
     for (let at = 0; at < sets.length; at++) {

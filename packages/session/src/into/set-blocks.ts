@@ -1,5 +1,5 @@
 import { type Pacer, RingtideError } from "@ringtide/common";
-import { batchBytes, type ResultSet, type SetBatch, type TagSet } from "@ringtide/query";
+import { batchBytes, type PartitionedBatch, type ResultSet, type TagSet } from "@ringtide/query";
 import { type ColumnBatch, columnAt, countBits, isPresent, sliceBatch, timeAt } from "@ringtide/tsfile";
 import { type BlockStyle, blocksOfDevice, inBlockWidths, type TargetBlock } from "./blocks.ts";
 import type { SetTargets } from "./set-targets.ts";
@@ -24,8 +24,8 @@ type Piece = readonly [rows: ColumnBatch, targets: readonly Target[]];
 
 /** Returns the rows of each tag set in a batch of ALIGN BY TAGS. */
 export function* rowsBySet(batch: ColumnBatch): Generator<readonly [TagSet, ColumnBatch]> {
-  const { sets, ends } = batch as SetBatch;
-  for (const [at, set] of sets.entries()) {
+  const { partitions, ends } = batch as PartitionedBatch;
+  for (const [at, set] of partitions.entries()) {
     const [from = 0, to = 0] = [ends[at - 1], ends[at]];
     if (from < to) yield [set, sliceBatch(batch, from, to)];
   }
@@ -92,7 +92,7 @@ export class SetBlocks {
   /** Plain rows of a set's devices may have the same time, and one value would silently replace the other. */
   #requireOneValuePerTime(rows: ColumnBatch, target: Target): void {
     const { place, path } = target;
-    const { times } = rows as SetBatch;
+    const { times } = rows as PartitionedBatch;
     const column = columnAt(rows, place);
     let last = -1;
     for (let row = 0; row < rows.rows; row++) {
@@ -128,7 +128,7 @@ export class SetBlocks {
 }
 
 function repeatsTimes(rows: ColumnBatch): boolean {
-  const { offsets } = (rows as SetBatch).times;
+  const { offsets } = (rows as PartitionedBatch).times;
   for (let row = 1; row < rows.rows; row++) if (offsets[row] === offsets[row - 1]) return true;
   return false;
 }

@@ -1,11 +1,11 @@
 import type { SelectStatement } from "@ringtide/sql";
 import type { SetsOperation } from "../../model.ts";
+import { filterPartitions, type PartitionedBatch, startOf } from "../../partitions.ts";
 import { choiceByTags } from "../../plan/path-tags.ts";
 import { sourceOfDevices } from "../../plan/select.ts";
 import { ALL_TIMES } from "../../ranges.ts";
-import type { SetBatch, TagSet } from "../../set-batch.ts";
+import type { TagSet } from "../../set-batch.ts";
 import { plainFragment, type QueryRun } from "../reply.ts";
-import { keepSetRows, startOf } from "./each-set.ts";
 import { mergeSets } from "./merge-groups.ts";
 
 /** The lowest and the highest of consecutive sets. */
@@ -17,7 +17,7 @@ export async function chosenSets(run: QueryRun, statement: SelectStatement): Pro
   let bounds: Bounds | undefined;
   let number = 0;
   let previous: TagSet | undefined;
-  for await (const { sets } of await listSets(run, statement))
+  for await (const { partitions: sets } of await listSets(run, statement))
     for (const set of sets) {
       if (set === previous) continue;
       if (number === columnOffset + columnLimit) return bounds;
@@ -30,7 +30,7 @@ export async function chosenSets(run: QueryRun, statement: SelectStatement): Pro
 async function listSets(
   run: QueryRun,
   { from, tagCondition, alignByTags }: SelectStatement,
-): Promise<AsyncIterable<Pick<SetBatch, "sets">>> {
+): Promise<AsyncIterable<Pick<PartitionedBatch, "partitions">>> {
   const all = { kind: "series", path: { text: "*", place: { offset: 0, length: 0 } } } as const;
   const { patterns, groups } = sourceOfDevices({ from, items: [{ expression: all, alias: undefined }] }, run.cluster, {
     ...run.options,
@@ -55,19 +55,19 @@ async function listSets(
 
 /** Keeps the sets within the bounds, and stops reading after them. */
 export async function* setsWithin(
-  batches: AsyncIterable<SetBatch>,
+  batches: AsyncIterable<PartitionedBatch>,
   bounds: Bounds | undefined,
   reversesSets: boolean,
-): AsyncGenerator<SetBatch> {
+): AsyncGenerator<PartitionedBatch> {
   if (bounds === undefined) return;
   const [lowest, highest] = bounds;
   for await (const batch of batches) {
     const mask = new Uint8Array(batch.rows);
-    for (const [at, set] of batch.sets.entries())
+    for (const [at, set] of batch.partitions.entries())
       if (set >= lowest && set <= highest) mask.fill(1, startOf(batch, at), batch.ends[at]);
-    const kept = keepSetRows(batch, mask);
+    const kept = filterPartitions(batch, mask);
     if (kept.rows > 0) yield kept;
-    const last = batch.sets.at(-1) as TagSet;
+    const last = batch.partitions.at(-1) as TagSet;
     if (reversesSets ? last < lowest : last > highest) return;
   }
 }

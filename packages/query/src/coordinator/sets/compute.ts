@@ -17,8 +17,9 @@ import { checkCondition, conditionsMask } from "../../operators/expression-filte
 import { rowsWithValues } from "../../operators/filter.ts";
 import { rowsPerBatch } from "../../operators/merge.ts";
 import { Parts } from "../../operators/parts.ts";
-import type { SetBatch, SetRows, TagSet } from "../../set-batch.ts";
-import { keepSetRows, partsOfSets, type SetRun, startOf } from "./each-set.ts";
+import { filterPartitions, type PartitionedBatch, splitBatch, startOf } from "../../partitions.ts";
+import type { SetRows, TagSet } from "../../set-batch.ts";
+import type { SetRun } from "./each-set.ts";
 
 export interface ComputeOptions extends SetRun {
   readonly answers: AnswerStyle;
@@ -55,35 +56,35 @@ export async function computeSets(rows: SetRows, step: ComputeStep, options: Com
 }
 
 /** Splits batches, because a statement may compute many more columns than it reads. */
-async function* inParts(batches: AsyncIterable<SetBatch>, mostRows: number): AsyncGenerator<SetBatch> {
-  for await (const batch of batches) yield* partsOfSets(batch, mostRows);
+async function* inParts(batches: AsyncIterable<PartitionedBatch>, mostRows: number): AsyncGenerator<PartitionedBatch> {
+  for await (const batch of batches) yield* splitBatch(batch, mostRows);
 }
 
 async function* rowsWhere(
-  batches: AsyncIterable<SetBatch>,
+  batches: AsyncIterable<PartitionedBatch>,
   conditions: readonly Program[],
   pacer: QueryPacer,
-): AsyncGenerator<SetBatch> {
+): AsyncGenerator<PartitionedBatch> {
   const judge = conditionsMask("and", conditions);
   const parts = new Parts(pacer);
   for await (const batch of batches) {
-    const kept = keepSetRows(batch, await parts.mask(batch, judge));
+    const kept = filterPartitions(batch, await parts.mask(batch, judge));
     if (kept.rows > 0) yield kept;
   }
 }
 
 /** With `valued`, keeps only the rows in which one of these columns has a value. */
 async function* computedRows(
-  batches: AsyncIterable<SetBatch>,
+  batches: AsyncIterable<PartitionedBatch>,
   programs: readonly Program[],
   valued: readonly number[] | undefined,
   pacer: QueryPacer,
-): AsyncGenerator<SetBatch> {
+): AsyncGenerator<PartitionedBatch> {
   const runs = programs.map((program) => program.begin());
   const parts = new Parts(pacer);
   for await (const batch of batches) {
     const all = { ...batch, columns: await parts.columns(batch, (part) => runAll(runs, part)) };
-    const kept = valued === undefined ? all : keepSetRows(all, rowsWithValues(all, valued));
+    const kept = valued === undefined ? all : filterPartitions(all, rowsWithValues(all, valued));
     if (kept.rows > 0) yield kept;
   }
 }
@@ -97,13 +98,13 @@ const ONE_ROW_PER_TIME: ReadonlySet<string> = new Set([
   "diff",
 ]);
 
-type ColumnMaker = (batch: SetBatch) => Promise<Column>;
+type ColumnMaker = (batch: PartitionedBatch) => Promise<Column>;
 
 /** Appends columns, each of which may read the earlier ones. A generator for each would overflow the stack. */
 async function* withColumns(
-  batches: AsyncIterable<SetBatch>,
+  batches: AsyncIterable<PartitionedBatch>,
   makers: readonly ColumnMaker[],
-): AsyncGenerator<SetBatch> {
+): AsyncGenerator<PartitionedBatch> {
   for await (const batch of batches) {
     const wider = { ...batch, columns: [...batch.columns] };
     for (const make of makers) wider.columns.push(await make(wider));
@@ -122,10 +123,10 @@ function columnMaker(
   const parts = new Parts(pacer);
   const firsts = ONE_ROW_PER_TIME.has(name) ? new FirstOfEachTime() : undefined;
   let current: { readonly set: TagSet; readonly compute: Alongside } | undefined;
-  const computed = async (batch: SetBatch): Promise<Column> => {
+  const computed = async (batch: PartitionedBatch): Promise<Column> => {
     const inputs = { ...batch, times: undefined, columns: [columnAt(batch, 0), timesInRowOrder(batch, descending)] };
     const made = [];
-    for (const [at, set] of batch.sets.entries()) {
+    for (const [at, set] of batch.partitions.entries()) {
       if (pacer.isDue) await pacer.pace();
       if (current?.set !== set)
         current = { set, compute: NEIGHBOUR_FUNCTIONS[name as NeighbourFunctionName](parameters) };
@@ -139,12 +140,12 @@ function columnMaker(
     const mask = firsts?.maskOf(all);
     if (mask === undefined) return await computed(all);
     const rows = Int32Array.from(mask.keys().filter((row) => mask[row] === 1));
-    return spreadColumn(await computed(keepSetRows(all, mask)), rows, batch.rows);
+    return spreadColumn(await computed(filterPartitions(all, mask)), rows, batch.rows);
   };
 }
 
 /** The functions expect ascending times, so descending ones are mirrored. */
-function timesInRowOrder(batch: SetBatch, descending: boolean): Column {
+function timesInRowOrder(batch: PartitionedBatch, descending: boolean): Column {
   const times = timeColumn(batch);
   if (descending) (times.values as BigInt64Array).set((times.values as BigInt64Array).map((time) => ~time));
   return times;
@@ -157,8 +158,8 @@ class FirstOfEachTime {
   #offset = Number.NaN;
 
   /** Returns 1 for each row to keep, or undefined if all are kept. The values are in the first column. */
-  maskOf(batch: SetBatch): Uint8Array | undefined {
-    const { rows, times, sets, ends } = batch;
+  maskOf(batch: PartitionedBatch): Uint8Array | undefined {
+    const { rows, times, partitions: sets, ends } = batch;
     const column = columnAt(batch, 0);
     const mask = new Uint8Array(rows).fill(1);
     if (times.base !== this.#base) [this.#base, this.#offset] = [times.base, Number.NaN];

@@ -3,8 +3,9 @@ import { eraOf, sliceBatch, timeAt } from "@ringtide/tsfile";
 import { spreadColumn } from "../../columns.ts";
 import { rowsPerBatch } from "../../operators/merge.ts";
 import { firstWhere, type WindowGrid } from "../../operators/window-grid.ts";
-import type { SetBatch, TagSet } from "../../set-batch.ts";
-import { SetList, type SetRun, startOf } from "./each-set.ts";
+import { type PartitionedBatch, PartitionList, startOf } from "../../partitions.ts";
+import type { TagSet } from "../../set-batch.ts";
+import type { SetRun } from "./each-set.ts";
 
 export interface EmptyWindowOptions extends Pick<AlignByTags<never, never>, "emptyWindows"> {
   readonly grid: WindowGrid;
@@ -17,12 +18,12 @@ export interface EmptyWindowOptions extends Pick<AlignByTags<never, never>, "emp
 
 /** Adds a row of nulls for each window in which a set has no row. The input has at most one row per set and window. */
 export async function* addEmptyWindows(
-  batches: AsyncIterable<SetBatch>,
+  batches: AsyncIterable<PartitionedBatch>,
   options: EmptyWindowOptions,
   { pacer }: SetRun,
-): AsyncGenerator<SetBatch> {
+): AsyncGenerator<PartitionedBatch> {
   const windows = new AllWindows(options);
-  let last: SetBatch | undefined;
+  let last: PartitionedBatch | undefined;
   for await (const batch of batches) {
     last = batch;
     for (const made of windows.of(batch)) {
@@ -56,7 +57,7 @@ class AllWindows {
   #window = 0;
   #left = 0;
   /** The batch being built: its sets and times, and for each input row that it takes, its place. */
-  #list = new SetList();
+  #list = new PartitionList();
   #base = 0n;
   #offsets: number[] = [];
   #targets: number[] = [];
@@ -67,13 +68,13 @@ class AllWindows {
     this.#step = options.descending ? -1 : 1;
   }
 
-  *of(batch: SetBatch): Generator<SetBatch> {
+  *of(batch: PartitionedBatch): Generator<PartitionedBatch> {
     const { grid, descending, emptyWindows, mostRows = Number.POSITIVE_INFINITY } = this.#options;
-    for (let at = 0; at < batch.sets.length; at++) {
+    for (let at = 0; at < batch.partitions.length; at++) {
       const from = startOf(batch, at);
-      if (batch.sets[at] !== this.#set) {
+      if (batch.partitions[at] !== this.#set) {
         yield* this.#endSet(batch);
-        this.#set = batch.sets[at];
+        this.#set = batch.partitions[at];
         this.#left = mostRows;
         this.#window = descending ? grid.count - 1 : 0;
         if (!descending && emptyWindows === "after the first point") {
@@ -87,18 +88,18 @@ class AllWindows {
   }
 
   /** `last` only lends its types. */
-  *end(last: SetBatch): Generator<SetBatch> {
+  *end(last: PartitionedBatch): Generator<PartitionedBatch> {
     yield* this.#endSet(last);
     yield* this.#take(last);
   }
 
-  #endSet(batch: SetBatch): Iterable<SetBatch> {
+  #endSet(batch: PartitionedBatch): Iterable<PartitionedBatch> {
     const { descending, emptyWindows } = this.#options;
     return descending && emptyWindows === "after the first point" ? [] : this.#walk(batch, 0, 0, true);
   }
 
   /** Adds windows until the rows [from, to) have their places, or with `toEnd` until there are no more. */
-  *#walk(batch: SetBatch, from: number, to: number, toEnd: boolean): Generator<SetBatch> {
+  *#walk(batch: PartitionedBatch, from: number, to: number, toEnd: boolean): Generator<PartitionedBatch> {
     const { grid, firstEmpty } = this.#options;
     const most = rowsPerBatch(batch.columns.length);
     let row = from;
@@ -136,7 +137,7 @@ class AllWindows {
     return this.#labels;
   }
 
-  *#take(batch: SetBatch): Generator<SetBatch> {
+  *#take(batch: PartitionedBatch): Generator<PartitionedBatch> {
     const rows = this.#offsets.length;
     if (rows === 0) return;
     const targets = Int32Array.from(this.#targets);
@@ -148,7 +149,7 @@ class AllWindows {
       times: { base: this.#base, offsets: Float64Array.from(this.#offsets) },
       columns,
     });
-    [this.#list, this.#offsets, this.#targets] = [new SetList(), [], []];
+    [this.#list, this.#offsets, this.#targets] = [new PartitionList(), [], []];
     yield made;
   }
 }

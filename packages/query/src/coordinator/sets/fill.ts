@@ -1,7 +1,8 @@
 import { columnAt } from "@ringtide/tsfile";
 import { type ColumnFill, fillColumn } from "../../operators/fill-column.ts";
 import { fillRows } from "../../operators/fill-rows.ts";
-import type { SetBatch, SetRows } from "../../set-batch.ts";
+import type { PartitionedBatch } from "../../partitions.ts";
+import type { SetRows } from "../../set-batch.ts";
 import { ofEachSet, type SetRun } from "./each-set.ts";
 
 const NO_EDGES = { before: undefined, after: undefined };
@@ -20,7 +21,7 @@ export function fillSets(rows: SetRows, rules: readonly (ColumnFill | undefined)
     const { budget, pacer } = run;
     return { columns, batches: ofEachSet(rows.batches, (own) => fillRows(own, { ...options, budget, pacer })) };
   }
-  async function* withConstants(): AsyncGenerator<SetBatch> {
+  async function* withConstants(): AsyncGenerator<PartitionedBatch> {
     for await (const batch of rows.batches) {
       const filled = types.map((type, at) => {
         const rule = rules[at];

@@ -14,8 +14,9 @@ import {
 } from "@ringtide/tsfile";
 import type { SetsMessage, SetsOperation } from "../../model.ts";
 import { rowsPerBatch } from "../../operators/merge.ts";
+import type { PartitionedBatch } from "../../partitions.ts";
 import { comparePaths } from "../../series.ts";
-import type { SetBatch, TagSet } from "../../set-batch.ts";
+import type { TagSet } from "../../set-batch.ts";
 import type { GroupReply, QueryRun } from "../reply.ts";
 
 /** The response of one group, and where it has the merged columns. */
@@ -35,7 +36,7 @@ export interface MergePlan extends Pick<SetsOperation, "mostRows" | "reversesSet
 }
 
 /** Merged rows. With `folds`, row i of the result is made of the rows before `runEnds[i]`, and `ends` counts the former. */
-export interface MergedRows extends SetBatch {
+export interface MergedRows extends PartitionedBatch {
   readonly runEnds: readonly number[];
 }
 
@@ -138,7 +139,7 @@ export async function* mergeSets(
     open = open.filter((_, at) => hasMore[at]);
     if (open.length === 0) return;
     const batch = merger.take(open);
-    if (batch.sets.length > 0) yield batch;
+    if (batch.partitions.length > 0) yield batch;
     if (pacer.isDue) await pacer.pace();
   }
 }
@@ -178,7 +179,7 @@ class Merger {
       if (sets.at(-1) !== set) sets.push(set);
       ends[sets.length - 1] = picks.runEnds.length;
     }
-    return { ...this.#batchOf(picks), sets, ends, runEnds: picks.runEnds };
+    return { ...this.#batchOf(picks), partitions: sets, ends, runEnds: picks.runEnds };
   }
 
   /** Undefined if a group must be read before the next set is known. */

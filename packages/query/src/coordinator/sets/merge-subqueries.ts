@@ -9,11 +9,12 @@ import {
 } from "@ringtide/tsfile";
 import { spreadColumn } from "../../columns.ts";
 import { rowsPerBatch } from "../../operators/merge.ts";
-import type { SetBatch, TagSet } from "../../set-batch.ts";
-import { SetList, type SetRun } from "./each-set.ts";
+import { type PartitionedBatch, PartitionList } from "../../partitions.ts";
+import type { TagSet } from "../../set-batch.ts";
+import type { SetRun } from "./each-set.ts";
 
 export interface MergedSource {
-  readonly batches: AsyncGenerator<SetBatch>;
+  readonly batches: AsyncGenerator<PartitionedBatch>;
   /** For each column of the result, the source's column, or undefined if it has none. */
   readonly places: readonly (number | undefined)[];
 }
@@ -28,7 +29,7 @@ export interface MergeOptions {
 
 /** A source with its next row, and the places in the result of the rows before that. */
 interface Cursor extends MergedSource {
-  batch: SetBatch;
+  batch: PartitionedBatch;
   row: number;
   at: number;
   targets: number[];
@@ -39,7 +40,7 @@ export async function* mergeSubqueries(
   sources: readonly MergedSource[],
   options: MergeOptions,
   { pacer }: SetRun,
-): AsyncGenerator<SetBatch> {
+): AsyncGenerator<PartitionedBatch> {
   const refilled = async (source: MergedSource): Promise<Cursor[]> => {
     const next = await source.batches.next();
     return next.done === true ? [] : [{ ...source, batch: next.value, row: 0, at: 0, targets: [] }];
@@ -60,7 +61,7 @@ export async function* mergeSubqueries(
 }
 
 function compare(a: Cursor, b: Cursor, { descending, reversesSets }: MergeOptions): number {
-  const [setA, setB] = [a.batch.sets[a.at] as TagSet, b.batch.sets[b.at] as TagSet];
+  const [setA, setB] = [a.batch.partitions[a.at] as TagSet, b.batch.partitions[b.at] as TagSet];
   if (setA !== setB) return setA < setB === reversesSets ? 1 : -1;
   const [timesA, timesB] = [a.batch.times, b.batch.times];
   const order =
@@ -71,8 +72,8 @@ function compare(a: Cursor, b: Cursor, { descending, reversesSets }: MergeOption
 }
 
 /** Takes rows until the batch of one source ends, or the era changes. */
-function nextBatch(cursors: readonly Cursor[], options: MergeOptions): SetBatch {
-  const list = new SetList();
+function nextBatch(cursors: readonly Cursor[], options: MergeOptions): PartitionedBatch {
+  const list = new PartitionList();
   const offsets: number[] = [];
   const most = rowsPerBatch(Math.max(options.types.length, cursors.length));
   let base: bigint | undefined;
@@ -87,7 +88,7 @@ function nextBatch(cursors: readonly Cursor[], options: MergeOptions): SetBatch 
       if (++cursor.row === cursor.batch.ends[cursor.at]) cursor.at++;
       isOver ||= cursor.row === cursor.batch.rows;
     }
-    list.add(batch.sets[at] as TagSet, offsets.push(batch.times.offsets[row] as number));
+    list.add(batch.partitions[at] as TagSet, offsets.push(batch.times.offsets[row] as number));
   }
   const parts = cursors.map(({ batch, row, targets, places }) => ({
     taken: sliceBatch(batch, row - targets.length, row),

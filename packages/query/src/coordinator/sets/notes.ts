@@ -1,5 +1,6 @@
 import { type PathText, type SelectStatement, seriesIn } from "@ringtide/sql";
-import { type SetBatch, type SetRows, valuesOfSet } from "../../set-batch.ts";
+import type { PartitionedBatch } from "../../partitions.ts";
+import { type SetRows, valuesOfSet } from "../../set-batch.ts";
 import { noteMeasurements, noteUnknownKeys, noteUntagged } from "../notes.ts";
 import type { QueryRun } from "../reply.ts";
 
@@ -11,9 +12,9 @@ export async function notedBatches(
   run: QueryRun,
   { from, items, where, tagCondition, alignByTags }: SelectStatement,
   { columns, batches }: SetRows,
-): Promise<AsyncGenerator<SetBatch>> {
+): Promise<AsyncGenerator<PartitionedBatch>> {
   const first = await batches.next();
-  const set = first.done === true ? undefined : first.value.sets[0];
+  const set = first.done === true ? undefined : first.value.partitions[0];
   const paths = from.map(({ text }) => text);
   const named = [...items.map(({ expression }) => expression), where, tagCondition].flatMap(seriesIn);
   const textsOf = (some: readonly PathText[]) => [...new Set(some.map(({ text }) => text))];

@@ -7,7 +7,8 @@ import { KeptPoints } from "../../functions/gatherer.ts";
 import { type Key, keysOf } from "../../functions/keys.ts";
 import { comesBefore } from "../../functions/order.ts";
 import type { WindowGrid } from "../../operators/window-grid.ts";
-import type { SetBatch, SetRows } from "../../set-batch.ts";
+import type { PartitionedBatch } from "../../partitions.ts";
+import type { SetRows } from "../../set-batch.ts";
 import type { SetRun } from "./each-set.ts";
 import { type ReducedRow, reduceWindows, type WindowReducer } from "./reduce-windows.ts";
 
@@ -81,7 +82,7 @@ class BestRows implements WindowReducer {
     this.#memory = new KeptPoints(budget, true);
   }
 
-  add(batch: SetBatch, from: number, to: number): void {
+  add(batch: PartitionedBatch, from: number, to: number): void {
     const { item, by, amount } = this.#pick;
     const column = columnAt(batch, item);
     const keyAt = keysOf(column);
@@ -102,14 +103,14 @@ class BestRows implements WindowReducer {
   }
 
   /** Rows arrive in time order, so most are decided by their value, without computing their time. */
-  #loses(key: Key, rival: Ranked, { times }: SetBatch, row: number): boolean {
+  #loses(key: Key, rival: Ranked, { times }: PartitionedBatch, row: number): boolean {
     const { by } = this.#pick;
     if (by === "distinct") return true;
     if (by === "least" || by === "greatest") return compare(key, rival.key) !== (by === "least" ? -1 : 1);
     return this.#ranking({ key, time: timeAt(times, row) }, rival) >= 0;
   }
 
-  #groupsIn(batch: SetBatch, keyAt: (row: number) => Key): ((row: number) => Key) | undefined {
+  #groupsIn(batch: PartitionedBatch, keyAt: (row: number) => Key): ((row: number) => Key) | undefined {
     const { by, per } = this.#pick;
     if (by === "distinct") return keyAt;
     const columns = per.map((at) => columnAt(batch, at));
@@ -145,7 +146,7 @@ class PercentileRow implements WindowReducer {
     this.#collector = collectorOf({ name: "percentile", inputs: [item], parameters }, this.#memory);
   }
 
-  add(batch: SetBatch, from: number, to: number): void {
+  add(batch: PartitionedBatch, from: number, to: number): void {
     const rows = sliceBatch(batch, from, to);
     this.#memory.reserve(batchBytes(rows));
     this.#held.push(rows);

@@ -18,11 +18,12 @@ import { byLevelOf, partsOf } from "../../functions/aggregates.ts";
 import type { PlannedItem, RowColumn, SetsOperation, Source } from "../../model.ts";
 import { checkAlias, typeOfMissing } from "../../operators/columns.ts";
 import { foldRuns, SetLayout, type SetMeasurement } from "../../operators/set-layout.ts";
+import type { PartitionedBatch } from "../../partitions.ts";
 import { choiceByTags } from "../../plan/path-tags.ts";
 import { predicateOf, splitByTime } from "../../plan/range.ts";
 import { semantic, sourceOfDevices } from "../../plan/select.ts";
 import { comparePaths, isExact } from "../../series.ts";
-import { type SetBatch, type SetRows, tagOperand } from "../../set-batch.ts";
+import { type SetRows, tagOperand } from "../../set-batch.ts";
 import type { WindowSpec } from "../../window-spec.ts";
 import { plainFragment, type QueryRun } from "../reply.ts";
 import { type MergedRows, mergeSets } from "./merge-groups.ts";
@@ -160,16 +161,16 @@ async function* resultBatches(
   merged: AsyncIterable<MergedRows>,
   layout: SetLayout,
   outputs: readonly Output[],
-): AsyncGenerator<SetBatch> {
+): AsyncGenerator<PartitionedBatch> {
   for await (const batch of merged) {
-    const { sets, ends, runEnds } = batch;
+    const { partitions, ends, runEnds } = batch;
     const { rows, times, columns } = runEnds.length === batch.rows ? batch : folded(batch, layout);
-    yield { rows, times, sets, ends, columns: outputs.map((output) => resultColumn(output, columns, rows)) };
+    yield { rows, times, partitions, ends, columns: outputs.map((output) => resultColumn(output, columns, rows)) };
   }
 }
 
 /** Folds the partial aggregates that several groups have sent for the same set and window. */
-function folded(batch: MergedRows, { columns: sent }: SetLayout): Pick<SetBatch, "rows" | "times" | "columns"> {
+function folded(batch: MergedRows, { columns: sent }: SetLayout): Pick<PartitionedBatch, "rows" | "times" | "columns"> {
   const { runEnds: ends, columns } = batch;
   const rows = new Uint32Array(batch.rows).map((_, row) => row);
   const runs = { rows, ends, valueAt: (row: number, at: number) => valueAt(columns[at] as Column, row) };

@@ -9,8 +9,9 @@ import {
 } from "@ringtide/tsfile";
 import { rowsPerBatch } from "../../operators/merge.ts";
 import type { WindowGrid } from "../../operators/window-grid.ts";
-import type { SetBatch, TagSet } from "../../set-batch.ts";
-import { SetList, type SetRun, startOf } from "./each-set.ts";
+import { type PartitionedBatch, PartitionList, startOf } from "../../partitions.ts";
+import type { TagSet } from "../../set-batch.ts";
+import type { SetRun } from "./each-set.ts";
 
 export interface ReducedRow {
   readonly time: bigint;
@@ -19,7 +20,7 @@ export interface ReducedRow {
 
 /** Turns the rows of one set in one window into a few rows. */
 export interface WindowReducer {
-  add(batch: SetBatch, from: number, to: number): void;
+  add(batch: PartitionedBatch, from: number, to: number): void;
   /** Returns the rows in time order, and releases the reducer's memory. */
   end(): readonly ReducedRow[];
 }
@@ -35,10 +36,10 @@ export interface Reduction<Reducer extends WindowReducer> {
 
 /** Reduces ascending rows window by window. Only windows with rows cost anything, and only the open ones are held. */
 export async function* reduceWindows<Reducer extends WindowReducer>(
-  batches: AsyncIterable<SetBatch>,
+  batches: AsyncIterable<PartitionedBatch>,
   { grid, types, begin, waitsForSet = false }: Reduction<Reducer>,
   { pacer }: SetRun,
-): AsyncGenerator<SetBatch> {
+): AsyncGenerator<PartitionedBatch> {
   const out = new ReducedBatches(types);
   /** The open windows in ascending order. Several are open if windows overlap. */
   const open = new Map<number, Reducer>();
@@ -52,7 +53,7 @@ export async function* reduceWindows<Reducer extends WindowReducer>(
     }
   };
   for await (const batch of batches) {
-    for (const [at, own] of batch.sets.entries()) {
+    for (const [at, own] of batch.partitions.entries()) {
       if (own !== set) {
         endBefore(undefined);
         [set, latest] = [own, undefined];
@@ -77,7 +78,7 @@ export async function* reduceWindows<Reducer extends WindowReducer>(
 /** Yields each window that has some of the rows [from, to), with these rows. */
 function* cutByWindows(
   grid: WindowGrid,
-  { times }: SetBatch,
+  { times }: PartitionedBatch,
   from: number,
   to: number,
 ): Generator<readonly [window: number, from: number, to: number]> {
@@ -99,9 +100,9 @@ const MAX_TEXT_LENGTH = 1 << 20;
 class ReducedBatches {
   readonly #types: readonly SeriesType[];
   readonly #mostRows: number;
-  readonly #ready: SetBatch[] = [];
+  readonly #ready: PartitionedBatch[] = [];
   #rows: ReducedRow[] = [];
-  #list = new SetList();
+  #list = new PartitionList();
   #base = 0n;
   #textLength = 0;
 
@@ -138,10 +139,10 @@ class ReducedBatches {
       ),
     };
     this.#ready.push(this.#list.of(batch));
-    [this.#rows, this.#list, this.#textLength] = [[], new SetList(), 0];
+    [this.#rows, this.#list, this.#textLength] = [[], new PartitionList(), 0];
   }
 
-  take(): readonly SetBatch[] {
+  take(): readonly PartitionedBatch[] {
     return this.#ready.splice(0);
   }
 }

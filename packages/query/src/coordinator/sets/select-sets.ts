@@ -7,11 +7,12 @@ import type { ComputeStep, StepBelow } from "../../model.ts";
 import type { ColumnFill } from "../../operators/fill-column.ts";
 import { ruleFor } from "../../operators/fill-rows.ts";
 import { type WindowGrid, wholeRange, windowGrid } from "../../operators/window-grid.ts";
+import type { PartitionedBatch } from "../../partitions.ts";
 import { describeStep } from "../../plan/describe.ts";
 import { fillRules } from "../../plan/fill-rules.ts";
 import { PlannedItems, type Stages } from "../../plan/items.ts";
 import { ALL_TIMES, intersectRanges, NO_TIMES } from "../../ranges.ts";
-import type { SetBatch, SetRows } from "../../set-batch.ts";
+import type { SetRows } from "../../set-batch.ts";
 import type { WindowSpec } from "../../window-spec.ts";
 import type { QueryRun } from "../reply.ts";
 import type { WatchedSteps } from "../watched-steps.ts";
@@ -183,7 +184,7 @@ class SetSelect {
     return dropsRows || this.#joinsRows ? undefined : this.#mostRows;
   }
 
-  #add(name: string | undefined, made: SetRows | AsyncGenerator<SetBatch>): void {
+  #add(name: string | undefined, made: SetRows | AsyncGenerator<PartitionedBatch>): void {
     const { columns, batches } = "batches" in made ? made : { columns: this.#rows.columns, batches: made };
     this.#rows = { columns, batches: this.#watched?.count(name, batches) ?? batches };
   }

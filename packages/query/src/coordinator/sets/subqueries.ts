@@ -2,8 +2,9 @@ import { assert, RingtideError } from "@ringtide/common";
 import type { PathText, SelectItem } from "@ringtide/sql";
 import { columnAt, DataType, typeName } from "@ringtide/tsfile";
 import type { RowColumn } from "../../model.ts";
-import { type SetBatch, type SetRows, tagSetOf, valuesOfSet } from "../../set-batch.ts";
-import { SetList, type SetRun, sortEachSet, withKeyColumns } from "./each-set.ts";
+import { type PartitionedBatch, PartitionList } from "../../partitions.ts";
+import { type SetRows, tagSetOf, valuesOfSet } from "../../set-batch.ts";
+import { type SetRun, sortEachSet, withKeyColumns } from "./each-set.ts";
 import { type MergedSource, mergeSubqueries } from "./merge-subqueries.ts";
 
 export interface SubqueryRows extends SetRows {
@@ -74,7 +75,7 @@ function sourceOf(
     return at < 0 ? undefined : taken.push(isTag ? rows.columns.length + tagKeys.push(at) - 1 : at) - 1;
   });
   const regroups = rows.keys.length > keys.length;
-  async function* projected(): AsyncGenerator<SetBatch> {
+  async function* projected(): AsyncGenerator<PartitionedBatch> {
     for await (const batch of rows.batches)
       for (const [part, tags] of withKeyColumns(batch, tagKeys)) {
         const own = { ...part, columns: taken.map((at) => tags[at - rows.columns.length] ?? columnAt(part, at)) };
@@ -85,9 +86,9 @@ function sourceOf(
   return { places, batches: sorts ? sortEachSet(projected(), descending, undefined, run) : projected() };
 }
 
-function withFewerKeys(batch: SetBatch, keys: number): SetBatch {
-  const list = new SetList();
-  for (const [at, set] of batch.sets.entries())
+function withFewerKeys(batch: PartitionedBatch, keys: number): PartitionedBatch {
+  const list = new PartitionList();
+  for (const [at, set] of batch.partitions.entries())
     list.add(keys === 0 ? "" : tagSetOf(valuesOfSet(set).slice(0, keys)), batch.ends[at] as number);
   return list.of(batch);
 }
