@@ -1,5 +1,5 @@
 import type { ByteCache, Deadline, GroupNumber, PathPattern, Precision, RingtideError } from "@ringtide/common";
-import type { Expired, Series } from "@ringtide/engine";
+import type { Expired } from "@ringtide/engine";
 import type { Statement } from "@ringtide/sql";
 import type { ColumnBatch, LastNames, Typed } from "@ringtide/tsfile";
 
