@@ -1,5 +1,5 @@
 import type { TimeRange } from "@ringtide/engine";
-import { ERA_SPAN } from "@ringtide/tsfile";
+import { ERA_SPAN, eraOf, lowerBound } from "@ringtide/tsfile";
 import type { WindowSpec } from "../window-spec.ts";
 
 /** A sequence of windows in time order, with inclusive ends. Windows may overlap or leave gaps. */
@@ -21,6 +21,41 @@ export interface WindowGrid {
   edges(from: number, to: number, base: bigint): WindowEdges;
   /** Returns the labels of windows [from, to), as offsets from the start of their era. */
   labels(from: number, to: number, base: bigint): Float64Array;
+  /** Returns the windows that overlap the era at `base`. */
+  inEra(base: bigint): EraWindows;
+  /** Returns the labels that are in the same era as the label of this window. */
+  labelsAround(window: number): EraLabels;
+}
+
+/**
+ * The windows that overlap one era. They keep their numbers, and times are offsets in the era, so that no bigint is
+ * needed. A time outside the era may be rounded, but remains outside.
+ */
+export interface EraWindows {
+  /** The window after the last one. */
+  readonly end: number;
+  first(window: number): number;
+  last(window: number): number;
+  /** Returns the first window that ends at or after the time. If there is none, the result is at least `end`. */
+  firstEndingFrom(time: number): number;
+  /** Returns the first window that starts after the time, or `end`. */
+  firstStartingAfter(time: number): number;
+}
+
+/** The labels of the windows [from, to), as offsets from `base`. */
+export interface EraLabels {
+  readonly base: bigint;
+  readonly from: number;
+  readonly to: number;
+  offsetOf(window: number): number;
+}
+
+/** True if each window contains either all of a time span or none of it. The times are offsets from `base`. */
+export function isUndivided(grid: WindowGrid, base: bigint, first: number, last: number): boolean {
+  const windows = grid.inEra(base);
+  const earliest = windows.firstEndingFrom(first);
+  const latest = windows.firstStartingAfter(last) - 1;
+  return earliest > latest || (windows.first(latest) <= first && windows.last(earliest) >= last);
 }
 
 export interface WindowEdges {
@@ -40,6 +75,7 @@ export function wholeRange(range: TimeRange): WindowGrid {
 class RegularGrid implements WindowGrid {
   readonly count: number;
   readonly #spec: Extract<WindowSpec, { kind: "regular" }>;
+  #era: RegularWindows | ListedWindows | undefined;
 
   constructor(spec: Extract<WindowSpec, { kind: "regular" }>) {
     this.#spec = spec;
@@ -97,6 +133,23 @@ class RegularGrid implements WindowGrid {
     if (to > from) offsets[to - from - 1] = Number(this.label(to - 1) - base);
     return offsets;
   }
+
+  inEra(base: bigint): EraWindows {
+    if (this.#era?.base !== base) {
+      const isExact = this.#spec.interval < ERA_SPAN && this.#spec.step < ERA_SPAN;
+      this.#era = isExact ? new RegularWindows(this, this.#spec, base) : new ListedWindows(this, base);
+    }
+    return this.#era;
+  }
+
+  labelsAround(window: number): EraLabels {
+    const { base, from, to, offsetOf } = labelsAround(this, window);
+    const first = offsetOf(from);
+    const step = Number(this.#spec.step);
+    // The end of the range may clip the last window.
+    const last = offsetOf(to - 1);
+    return { base, from, to, offsetOf: (other) => (other === to - 1 ? last : first + (other - from) * step) };
+  }
 }
 
 function steps(first: number, step: number, count: number): Float64Array {
@@ -118,6 +171,7 @@ function edgesOneByOne(grid: WindowGrid, from: number, to: number, base: bigint)
 class ListedGrid implements WindowGrid {
   readonly count: number;
   readonly #spec: Extract<WindowSpec, { kind: "listed" }>;
+  readonly #eras = new Map<bigint, EraWindows>();
   #isAdjacent: boolean | undefined;
 
   constructor(spec: Extract<WindowSpec, { kind: "listed" }>) {
@@ -154,6 +208,103 @@ class ListedGrid implements WindowGrid {
 
   labels(from: number, to: number, base: bigint): Float64Array {
     return Float64Array.from({ length: to - from }, (_, i) => Number(this.label(from + i) - base));
+  }
+
+  inEra(base: bigint): EraWindows {
+    let windows = this.#eras.get(base);
+    if (windows === undefined) {
+      windows = new ListedWindows(this, base);
+      this.#eras.set(base, windows);
+    }
+    return windows;
+  }
+
+  labelsAround(window: number): EraLabels {
+    return labelsAround(this, window);
+  }
+}
+
+function labelsAround(grid: WindowGrid, window: number): EraLabels {
+  const base = eraOf(grid.label(window));
+  return {
+    base,
+    from: firstWhere(0, window, (other) => grid.label(other) >= base),
+    to: firstWhere(window + 1, grid.count, (other) => grid.label(other) >= base + ERA_SPAN),
+    offsetOf: (other) => Number(grid.label(other) - base),
+  };
+}
+
+/** Computes its windows, so that empty ones cost nothing. They start less than an era away, so all numbers are exact. */
+class RegularWindows implements EraWindows {
+  readonly base: bigint;
+  readonly end: number;
+  readonly #start: number;
+  readonly #origin: number;
+  readonly #step: number;
+  readonly #length: number;
+  readonly #lastTime: number;
+
+  constructor(grid: WindowGrid, spec: Extract<WindowSpec, { kind: "regular" }>, base: bigint) {
+    this.base = base;
+    this.#start = grid.firstEndingFrom(base);
+    this.end = Math.max(this.#start, grid.lastBeginningBy(base + ERA_SPAN - 1n) + 1);
+    this.#origin = Number(grid.first(this.#start) - base);
+    this.#step = Number(spec.step);
+    this.#length = Number(spec.interval);
+    this.#lastTime = Number(spec.last - base);
+  }
+
+  first(window: number): number {
+    return this.#origin + (window - this.#start) * this.#step;
+  }
+
+  last(window: number): number {
+    return Math.min(this.first(window) + this.#length - 1, this.#lastTime);
+  }
+
+  firstEndingFrom(time: number): number {
+    if (time > this.#lastTime) return this.end;
+    return this.#start + Math.max(0, Math.ceil((time - this.#origin - this.#length + 1) / this.#step));
+  }
+
+  firstStartingAfter(time: number): number {
+    return Math.min(this.end, this.#start + Math.max(0, Math.floor((time - this.#origin) / this.#step) + 1));
+  }
+}
+
+class ListedWindows implements EraWindows {
+  readonly base: bigint;
+  readonly end: number;
+  readonly #start: number;
+  readonly #firsts: Float64Array;
+  readonly #lasts: Float64Array;
+
+  constructor(grid: WindowGrid, base: bigint) {
+    this.base = base;
+    this.#start = grid.firstEndingFrom(base);
+    this.end = Math.max(this.#start, grid.lastBeginningBy(base + ERA_SPAN - 1n) + 1);
+    this.#firsts = new Float64Array(this.end - this.#start);
+    this.#lasts = new Float64Array(this.end - this.#start);
+    for (let window = this.#start; window < this.end; window++) {
+      this.#firsts[window - this.#start] = Number(grid.first(window) - base);
+      this.#lasts[window - this.#start] = Number(grid.last(window) - base);
+    }
+  }
+
+  first(window: number): number {
+    return this.#firsts[window - this.#start] as number;
+  }
+
+  last(window: number): number {
+    return this.#lasts[window - this.#start] as number;
+  }
+
+  firstEndingFrom(time: number): number {
+    return this.#start + lowerBound(this.#lasts, time);
+  }
+
+  firstStartingAfter(time: number): number {
+    return this.#start + lowerBound(this.#firsts, time + 1);
   }
 }
 

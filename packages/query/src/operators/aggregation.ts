@@ -1,0 +1,273 @@
+/*
+ * Aggregates rows by partition and time window. A *cell* is one partition in one window. Worker threads, replicas and
+ * the coordinator all use this class.
+ */
+import type { Runs } from "@ringtide/engine";
+import { type Column, type ColumnStatistics, lowerBound, type TimeVector } from "@ringtide/tsfile";
+import type { AccumulatorState, Accumulators } from "../functions/accumulators.ts";
+import type { Work } from "../work.ts";
+import type { WindowGrid } from "./window-grid.ts";
+
+/** Rows count only in the windows [from, to), and only for the partitions below `endPartition`. */
+export interface CellBounds {
+  readonly from: number;
+  readonly to: number;
+  readonly endPartition: number;
+}
+
+/** Cells that have rows, in ascending order of their keys. A key is `partition × grid.count + window`. */
+export interface FilledCells {
+  readonly keys: Float64Array;
+  readonly cells: Uint32Array;
+}
+
+/** What a worker thread returns. */
+export interface AggregationState {
+  readonly keys: Float64Array;
+  readonly state: AccumulatorState;
+}
+
+/** Stands for every cell without rows. It is never updated. */
+const EMPTY_CELL = 0;
+
+/** Consecutive windows of a partition are allocated together, in a page of at most this size. */
+const PAGE_CELLS = 16;
+const PAGE_BYTES = 1024;
+/** The memory of a page's entry in the map. */
+const PAGE_ENTRY_BYTES = 48;
+
+/** A step of an update ends after this many runs, or when it has done the work of this many values. */
+const STEP_RUNS = 4096;
+const STEP_VALUES = 2 ** 18;
+/** The fixed cost of a run, in values. It also bounds the new cells of a step. */
+const RUN_VALUES = 16;
+
+/** The runs of the current step. A step does not pause, so all aggregations of a thread share these arrays. */
+const CELL_RUNS = {
+  count: 0,
+  ids: new Uint32Array(STEP_RUNS),
+  from: new Uint32Array(STEP_RUNS),
+  to: new Uint32Array(STEP_RUNS),
+};
+
+/** Where the next step of an update continues. */
+interface Cursor {
+  run: number;
+  row: number;
+  window: number;
+}
+
+export class Aggregation {
+  readonly accumulators: Accumulators;
+  readonly #grid: WindowGrid;
+  readonly #pageCells: number;
+  /** Pages start at this window, and at multiples of `#pageCells` after it. */
+  readonly #firstWindow: number;
+  /** Maps the key of each page's first cell to that cell. */
+  readonly #pages = new Map<number, number>();
+  readonly #freePages: number[] = [];
+  #bounds: CellBounds;
+  #nextCell = EMPTY_CELL + 1;
+  #isFilled = new Uint8Array(0);
+  /** The page that was used last. */
+  #recentPartition = -1;
+  #recentWindow = 0;
+  #recentCell = EMPTY_CELL;
+
+  constructor(accumulators: Accumulators, grid: WindowGrid, bounds?: CellBounds) {
+    this.accumulators = accumulators;
+    this.#grid = grid;
+    this.#bounds = bounds ?? { from: 0, to: grid.count, endPartition: Number.POSITIVE_INFINITY };
+    const { from, to } = this.#bounds;
+    this.#firstWindow = from;
+    this.#pageCells = Math.max(1, Math.min(PAGE_CELLS, to - from, Math.floor(PAGE_BYTES / accumulators.cellBytes)));
+    this.#resize(this.#nextCell + this.#pageCells);
+  }
+
+  /** The memory of the cells, without the values that the accumulators report themselves. */
+  get sizeBytes(): number {
+    return this.#pages.size * (PAGE_ENTRY_BYTES + this.#pageCells * (this.accumulators.cellBytes + 1));
+  }
+
+  /**
+   * Adds runs whose ids are partitions and whose times ascend. It pauses after each bounded step, so that the caller can
+   * check its memory. For `input`, see `Accumulators.update`.
+   */
+  *update(columns: readonly Column[], times: TimeVector, runs: Runs, input?: number): Work<void> {
+    const cursor: Cursor = { run: 0, row: 0, window: 0 };
+    while (cursor.run < runs.count) {
+      this.#cutByWindows(times, runs, cursor, STEP_VALUES / columns.length);
+      if (CELL_RUNS.count > 0) this.accumulators.update(columns, times, CELL_RUNS, input);
+      yield;
+    }
+  }
+
+  /** Adds a span that no window divides (`isUndivided`). */
+  updateFromStatistics(partition: number, input: number, base: bigint, statistics: ColumnStatistics): void {
+    const { from, to, endPartition } = this.#bounds;
+    if (statistics.count === 0 || partition >= endPartition) return;
+    const windows = this.#grid.inEra(base);
+    const end = Math.min(to, windows.firstStartingAfter(statistics.firstTime));
+    for (let window = Math.max(from, windows.firstEndingFrom(statistics.lastTime)); window < end; window++)
+      this.accumulators.updateFromStatistics(input, this.#fill(partition, window), base, statistics);
+  }
+
+  /** Returns the cell to pass to `Accumulators.finish`, also for a window without rows. */
+  cellOf(partition: number, window: number): number {
+    return this.#findPage(partition, window) ? this.#recentCell + window - this.#recentWindow : EMPTY_CELL;
+  }
+
+  filledCells(): FilledCells {
+    const keys = new Float64Array(this.#pages.size * this.#pageCells);
+    const cells = new Uint32Array(keys.length);
+    let count = 0;
+    for (const key of new Float64Array(this.#pages.keys()).sort()) {
+      const first = this.#pages.get(key) as number;
+      for (let at = 0; at < this.#pageCells; at++) {
+        if (this.#isFilled[first + at] === 0) continue;
+        keys[count] = key + at;
+        cells[count++] = first + at;
+      }
+    }
+    return { keys: keys.subarray(0, count), cells: cells.subarray(0, count) };
+  }
+
+  state(): AggregationState {
+    const { keys, cells } = this.filledCells();
+    return { keys: keys.slice(), state: this.accumulators.state(cells) };
+  }
+
+  /** Adds the state of an aggregation with the same calls and grid. */
+  merge({ keys, state }: AggregationState): void {
+    const { count } = this.#grid;
+    const cells = new Uint32Array(keys.length);
+    let isWithinBounds = true;
+    for (let at = 0; at < keys.length; at++) {
+      const partition = Math.floor((keys[at] as number) / count);
+      const window = (keys[at] as number) - partition * count;
+      cells[at] = this.#fill(partition, window);
+      isWithinBounds &&= this.#isWithinBounds(partition, window);
+    }
+    this.accumulators.merge(state, cells);
+    if (!isWithinBounds) this.narrow(this.#bounds);
+  }
+
+  /** Releases the cells outside the new bounds, and ignores their rows from now on. */
+  narrow(bounds: CellBounds): void {
+    this.#bounds = bounds;
+    this.release((partition, window) => !this.#isWithinBounds(partition, window));
+  }
+
+  /** Empties the cells that pass the test, and frees the pages that have no others. */
+  release(test: (partition: number, window: number) => boolean): void {
+    const released: number[] = [];
+    for (const [key, first] of this.#pages) {
+      const partition = Math.floor(key / this.#grid.count);
+      const window = key - partition * this.#grid.count;
+      let isUsed = false;
+      for (let at = 0; at < this.#pageCells; at++) {
+        if (this.#isFilled[first + at] === 0) continue;
+        if (test(partition, window + at)) released.push(first + at);
+        else isUsed = true;
+      }
+      if (isUsed) continue;
+      this.#pages.delete(key);
+      this.#freePages.push(first);
+    }
+    for (const cell of released) this.#isFilled[cell] = 0;
+    this.#recentPartition = -1;
+    this.accumulators.release(new Uint32Array(released));
+  }
+
+  #isWithinBounds(partition: number, window: number): boolean {
+    const { from, to, endPartition } = this.#bounds;
+    return partition < endPartition && window >= from && window < to;
+  }
+
+  /** Fills CELL_RUNS with about `maxRows` rows from the cursor on. Overlapping windows give overlapping runs. */
+  #cutByWindows({ base, offsets }: TimeVector, runs: Runs, cursor: Cursor, maxRows: number): void {
+    const windows = this.#grid.inEra(base);
+    const { from, to, endPartition } = this.#bounds;
+    const endWindow = Math.min(to, windows.end);
+    let rows = 0;
+    CELL_RUNS.count = 0;
+    for (; cursor.run < runs.count; cursor.run++, cursor.row = 0, cursor.window = 0) {
+      const partition = runs.ids[cursor.run] as number;
+      if (partition >= endPartition) continue;
+      const end = runs.to[cursor.run] as number;
+      let row = Math.max(cursor.row, runs.from[cursor.run] as number);
+      let window = Math.max(cursor.window, from, windows.firstEndingFrom(offsets[row] as number));
+      let next = row;
+      while (window < endWindow) {
+        if (CELL_RUNS.count === STEP_RUNS || rows > maxRows) {
+          cursor.row = row;
+          cursor.window = window;
+          return;
+        }
+        const length = next - row;
+        row = lowerBoundNear(offsets, windows.first(window), row, next, end);
+        if (row === end) break;
+        next = lowerBoundNear(offsets, windows.last(window) + 1, row, row + length, end);
+        if (next === row) {
+          window = windows.firstEndingFrom(offsets[row] as number);
+          continue;
+        }
+        const at = CELL_RUNS.count++;
+        CELL_RUNS.ids[at] = this.#fill(partition, window++);
+        CELL_RUNS.from[at] = row;
+        CELL_RUNS.to[at] = next;
+        rows += RUN_VALUES + next - row;
+      }
+    }
+  }
+
+  /** Returns the cell for new rows, and allocates its page if necessary. */
+  #fill(partition: number, window: number): number {
+    if (!this.#findPage(partition, window)) {
+      this.#recentCell = this.#freePages.pop() ?? this.#appendPage();
+      this.#pages.set(partition * this.#grid.count + this.#recentWindow, this.#recentCell);
+    }
+    const cell = this.#recentCell + window - this.#recentWindow;
+    this.#isFilled[cell] = 1;
+    return cell;
+  }
+
+  /** Makes the cell's page the recent one. Returns false if it is not allocated. */
+  #findPage(partition: number, window: number): boolean {
+    const at = window - this.#recentWindow;
+    if (partition !== this.#recentPartition || at < 0 || at >= this.#pageCells) {
+      this.#recentPartition = partition;
+      this.#recentWindow = window - ((window - this.#firstWindow) % this.#pageCells);
+      this.#recentCell = this.#pages.get(partition * this.#grid.count + this.#recentWindow) ?? EMPTY_CELL;
+    }
+    return this.#recentCell !== EMPTY_CELL;
+  }
+
+  #appendPage(): number {
+    const first = this.#nextCell;
+    this.#nextCell += this.#pageCells;
+    if (this.#nextCell > this.#isFilled.length) this.#resize(2 * this.#nextCell);
+    return first;
+  }
+
+  #resize(cells: number): void {
+    const isFilled = new Uint8Array(cells);
+    isFilled.set(this.#isFilled);
+    this.#isFilled = isFilled;
+    this.accumulators.resize(cells);
+  }
+}
+
+/** Like `lowerBound` in [from, end), but tries `guess` first. With regular times, all windows have as many rows. */
+function lowerBoundNear(offsets: Float64Array, bound: number, from: number, guess: number, end: number): number {
+  if ((offsets[end - 1] as number) < bound) return end;
+  let low = Math.min(guess, end - 1);
+  if ((offsets[low] as number) >= bound)
+    return low === from || (offsets[low - 1] as number) < bound ? low : lowerBound(offsets, bound, from, low);
+  let step = 1;
+  while (low + step < end && (offsets[low + step] as number) < bound) {
+    low += step;
+    step *= 2;
+  }
+  return lowerBound(offsets, bound, low + 1, Math.min(low + step, end));
+}
