@@ -34,6 +34,12 @@ it("keeps the query limit of 64 MiB with every budget that holds it", () => {
     expect(configOf({ memory_budget_bytes: mib * MIB }).queryMemoryBytes).toBe(64 * MIB);
 });
 
+it.each([200, 512, 680])("keeps the query limit of 0.4.0 by default on a machine with %i MiB", (totalMib) => {
+  const config = configOf({}, totalMib);
+  expect(config.queryMemoryBytes).toBe(64 * MIB);
+  expect(memoryShares(config).queryBytes).toBeGreaterThanOrEqual(64 * MIB);
+});
+
 it("keeps explicit settings, also on a small machine", () => {
   const flags = { memory_budget_bytes: 1024 * MIB, query_memory_bytes: 200 * MIB, insert_window_bytes: 99 * MIB };
   expect(configOf(flags, 512, 256)).toMatchObject({

@@ -1,11 +1,13 @@
 import { RingtideError } from "../errors.ts";
 import { doorSettings } from "./door-settings.ts";
 import { DOOR_NAMES, DOORS } from "./doors.ts";
-import { memoryShares } from "./memory.ts";
 import type { Config } from "./schema.ts";
 
-/** Throws CONFIG_CONFLICT if individually valid values contradict each other. The error names the keys and values. */
-export function checkConsistent(config: Config): void {
+/**
+ * Throws CONFIG_CONFLICT if individually valid values contradict each other. The error names the keys and values.
+ * `given` is the configuration without the derived memory defaults.
+ */
+export function checkConsistent(config: Config, given: Config): void {
   atMost("min_num_of_logs_in_mem", config.minNumOfLogsInMem, "max_num_of_logs_in_mem", config.maxNumOfLogsInMem);
   atMost("tick_ms", config.tickMs, "heartbeat_interval_ms", config.heartbeatIntervalMs);
   // Two lost heartbeats must not cause an election. Heartbeats and elections happen at ticks, so this is checked in
@@ -34,8 +36,8 @@ export function checkConsistent(config: Config): void {
   );
   const percent = config.memtableMemoryPercent + config.cacheMemoryPercent + config.queryMemoryPercent;
   atMost("memtable_memory_percent + cache_memory_percent + query_memory_percent", percent, "all", 100);
-  const shareBytes = memoryShares(config).queryBytes;
-  atMost("query_memory_bytes", config.queryMemoryBytes, "query_memory_percent of memory_budget_bytes", shareBytes);
+  const shareBytes = Math.floor((config.memoryBudgetBytes * config.queryMemoryPercent) / 100);
+  atMost("query_memory_bytes", given.queryMemoryBytes, "query_memory_percent of memory_budget_bytes", shareBytes);
   checkPorts(config);
   checkTlsFiles(config);
 }

@@ -162,7 +162,7 @@ const MEMORY = {
   }),
   query_memory_bytes: derivedSize(
     MIB,
-    "Memory limit per query. A query that exceeds it fails with QUERY_TOO_LARGE. 0: 64 MiB, or half of the share for all queries if that share is less than 64 MiB.",
+    "Memory limit per query. A query that exceeds it fails with QUERY_TOO_LARGE. 0: 64 MiB, or half of the share for all queries if memory_budget_bytes is set and that share is less than 64 MiB.",
   ),
 } as const;
 

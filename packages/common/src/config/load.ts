@@ -53,8 +53,9 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     effective.push(setting);
   }
   // The loop above has filled exactly the fields of Config, because its type comes from the same keys.
-  const config = withMemoryDefaults(fields as Config, sources.machine);
-  checkConsistent(config);
+  const given = fields as Config;
+  const config = withMemoryDefaults(given, sources.machine);
+  checkConsistent(config, given);
   warnings.push(...reservedWarnings(settings));
   return { config, warnings, settings: effective };
 }

@@ -19,8 +19,10 @@ export interface MachineMemory {
 export function withMemoryDefaults(given: Config, machine: MachineMemory | undefined): Config {
   const memoryBudgetBytes = given.memoryBudgetBytes || defaultBudgetBytes(given, machine);
   const { queryBytes } = memoryShares({ ...given, memoryBudgetBytes });
-  // In a small share, half is left so that one slow query does not block all others.
-  const defaultQueryBytes = queryBytes >= DEFAULT_QUERY_BYTES ? DEFAULT_QUERY_BYTES : Math.floor(queryBytes / 2);
+  // Only an explicit budget lowers the limit, so that queries which 0.4.0 ran with its defaults still run. Half of the
+  // share is then left, so that one slow query does not block all others.
+  const isLowered = given.memoryBudgetBytes > 0 && queryBytes < DEFAULT_QUERY_BYTES;
+  const defaultQueryBytes = isLowered ? Math.floor(queryBytes / 2) : DEFAULT_QUERY_BYTES;
   const defaultWindowBytes = Math.min(MAX_DEFAULT_WINDOW_BYTES, Math.floor(memoryBudgetBytes / 16));
   return {
     ...given,
@@ -40,7 +42,7 @@ function defaultBudgetBytes(given: Config, machine: MachineMemory | undefined): 
   return Math.min(budgetBytes, MAX_DEFAULT_BUDGET_BYTES);
 }
 
-/** The parts of `memory_budget_bytes`, in bytes. They add up to at most the budget, if one port takes line protocol. */
+/** The parts of `memory_budget_bytes`, in bytes. They add up to at most the budget, except as noted. */
 export interface MemoryShares {
   /** The memtables and series of all replicas. */
   readonly memtableBytes: number;
@@ -54,7 +56,7 @@ export interface MemoryShares {
   readonly nameCacheBytes: number;
   /** The indexes and columns of data files. */
   readonly indexCacheBytes: number;
-  /** All queries together. */
+  /** All queries together. It holds at least one query, and so exceeds its percentage of a small default budget. */
   readonly queryBytes: number;
 }
 
@@ -74,6 +76,6 @@ export function memoryShares(config: Config): MemoryShares {
     mqttQueueBytes,
     nameCacheBytes,
     indexCacheBytes: cacheBytes - nameCacheBytes,
-    queryBytes: percentOfBudget(config.queryMemoryPercent),
+    queryBytes: Math.max(percentOfBudget(config.queryMemoryPercent), config.queryMemoryBytes),
   };
 }
