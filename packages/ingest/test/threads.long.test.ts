@@ -201,11 +201,20 @@ it("ends a thread's batch at its size limit, however short the lines are", async
   expect(Math.max(...sizes)).toBeLessThan(port.writer.maxBatchBytes + 1000);
 });
 
-it.each(MODES)("gives up at a line that does not end within 4 MiB (%s)", async (name, hasThreads) => {
+it.each(MODES)("counts no collision with a refused line of an earlier piece (%s)", async (name, hasThreads) => {
+  const port = new Port(`${name}_refused`, hasThreads);
+  await port.write(["m v=1 1000000"]);
+  node.counts.clear();
+  const report = await port.write(['m v="text" 2000001', GAP, "m v=2 2000002"]);
+  expect(report).toMatchObject({ points: 1, badLines: 1 });
+  expect(node.counts.get("timeCollided")).toBeUndefined();
+});
+
+it.each(MODES)("skips any line that 0.4.0 could skip, and gives up at a longer one (%s)", async (name, hasThreads) => {
   const lines = (length: number) => ["m v=1 1000000", "x".repeat(length), "m v=2 2000000"];
   const port = new Port(`${name}_long`, hasThreads);
-  expect(await port.write(lines(4 * PIECE_BYTES))).toMatchObject({ points: 2, badLines: 1 });
-  await expect(port.write(lines(4 * PIECE_BYTES + 1))).rejects.toMatchObject({ code: "TABLET_TOO_LARGE" });
+  expect(await port.write(lines(4.25 * PIECE_BYTES))).toMatchObject({ points: 2, badLines: 1 });
+  await expect(port.write(lines(4.25 * PIECE_BYTES + 1))).rejects.toMatchObject({ code: "TABLET_TOO_LARGE" });
 });
 
 it("cancels the queued task of a request that has timed out", async () => {

@@ -16,7 +16,7 @@ import {
   parsePiece,
   REFUSAL_BYTES,
 } from "./piece.ts";
-import type { Collision, RecentLines } from "./recent-lines.ts";
+import { type Collision, CAPACITY as RECENT_LINES, type RecentLines } from "./recent-lines.ts";
 import { collisionLoss, describe, expiredLines, type Loss, Report } from "./report.ts";
 import type { TimeUnit } from "./times.ts";
 
@@ -46,6 +46,8 @@ export class BodyWrite {
   #batch = new ParsedRows();
   #refusals: LineRefusal[] = [];
   #collisions: Collision[] = [];
+  /** The latest lines that lost values. A line may collide with one of an earlier batch. */
+  readonly #badLines = new Set<number | undefined>();
   #request: number | undefined;
   #writing: Promise<void> = Promise.resolve();
   /**
@@ -194,7 +196,9 @@ export class BodyWrite {
     const tooOld = expired === undefined ? [] : expiredLines(batch, refusals, { expired, ttls, precision });
     const losses: Loss[] = [...unparsed, ...refusals, ...tooOld];
     // A value that was not stored has overwritten nothing, and its line is reported anyway.
-    const badLines = new Set<number | undefined>(losses.map(({ origin }) => origin));
+    const badLines = this.#badLines;
+    for (const line of badLines.values().take(Math.max(0, badLines.size - RECENT_LINES))) badLines.delete(line);
+    if (this.#request !== undefined) for (const { origin } of losses) badLines.add(origin);
     let overwritten = 0;
     let example = "";
     for (const collision of collisions) {

@@ -5,8 +5,11 @@ import type { NameCache } from "./name-cache.ts";
 import { LineParser, type LineRefusal, MAX_LINE_BYTES, type ParserOptions } from "./parser.ts";
 import { isFinerThan } from "./times.ts";
 
-/** A line that is too long is skipped, but only if its end comes within this many bytes. */
-export const MAX_OPEN_BYTES = 4 * MAX_LINE_BYTES;
+/**
+ * A line that is too long is skipped, but only if its end comes within this many bytes. Release 0.4.0 checked for 4 MiB
+ * after each chunk of up to 256 KiB, so it could skip lines of this length.
+ */
+export const MAX_OPEN_BYTES = 4 * MAX_LINE_BYTES + 256 * 1024;
 /** A refusal or collision takes about this much memory until its batch is written. */
 export const REFUSAL_BYTES = 256;
 

@@ -1,7 +1,7 @@
 import type { Layout, ParsedRows } from "../rows/parsed-rows.ts";
 
 /** The number of lines that are remembered, which take 7 MiB. A power of two. */
-const CAPACITY = 2 ** 17;
+export const CAPACITY = 2 ** 17;
 /** The most lines and fields that one line is compared with, so that parsing takes linear time. */
 const MAX_STEPS = 1024;
 /** The history restarts when the layouts of its lines take this much memory. */
