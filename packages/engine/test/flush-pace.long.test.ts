@@ -1,4 +1,6 @@
+import { type Compute, createInlineCompute, sleep, type TaskPorts } from "@ringtide/common";
 import { expect, it } from "vitest";
+import { FlushThread } from "../src/writing/flush-task.ts";
 import { HastyClock } from "./support/clocks.ts";
 import { insert, noise, rowsFrom, useHosts } from "./support/fixtures.ts";
 import type { Host } from "./support/host.ts";
@@ -36,6 +38,26 @@ it("throttles a flush while new rows arrive", async () => {
   const bytesPerMs = (host.engine.files()[0]?.sizeBytes ?? 0) / (clock.monotonicMs() - beganMs);
   expect(bytesPerMs * 1000).toBeLessThan(9 * MIB);
   expect(clock.waits.length).toBeGreaterThan(0);
+});
+
+it("throttles the writes after a long wait for the flush thread, during which a row arrived", async () => {
+  const clock = new HastyClock({ isStill: true });
+  const ports: Partial<TaskPorts> = { clock };
+  const inline = createInlineCompute(ports as TaskPorts);
+  const compute: Compute = {
+    run: async (task, input, options) => {
+      await sleep(clock, 5000);
+      insert(host, rowsFrom(0, 1, "root.sg.new"));
+      return inline.run(task, input, options);
+    },
+    close: () => inline.close(),
+  };
+  const host = await startHost({ clock, flushThread: new FlushThread(compute, clock) });
+  for (let i = 0; i < 200; i++) insert(host, rowsFrom(0, 3, `root.sg.d${i}`));
+  host.append("close");
+  await nextCheckpoint(host);
+  expect(clock.waits[0]).toBe(5000);
+  expect(clock.waits.length).toBeGreaterThan(1);
 });
 
 it("flushes at full speed when no new rows arrive", async () => {

@@ -55,7 +55,7 @@ const LONG_REST = 4;
  */
 class FlushPace {
   readonly #options: FlushPaceOptions;
-  readonly #beganMs: number;
+  #beganMs = 0;
   #writtenBytes = 0;
   #newerBytes: number;
   /** When new rows were last seen. */
@@ -63,8 +63,13 @@ class FlushPace {
 
   constructor(options: FlushPaceOptions) {
     this.#options = options;
-    this.#beganMs = options.clock.monotonicMs();
     this.#newerBytes = options.newerBytes();
+  }
+
+  /** Call it before each attempt to write. A wait for the flush thread or for disk space must not permit a burst. */
+  begin(): void {
+    this.#beganMs = this.#options.clock.monotonicMs();
+    this.#writtenBytes = 0;
   }
 
   /** Paces the CPU work between two writes. */
@@ -345,6 +350,7 @@ export class Flusher {
       onLeftover: (problem: unknown) =>
         logger.warn("failed to remove an incomplete data file", { index, reason: String(problem) }),
     };
+    pace.begin();
     const { pacer } = pace;
     const finished = await writeParts(file, async (emit) => {
       if (parts === undefined) return encodeParts(input, flushedDevices(input), pacer, emit);
