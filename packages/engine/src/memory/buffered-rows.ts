@@ -228,11 +228,9 @@ function readTimes({ pages, formats }: StoredRows, rows: number): void {
 
 /** Sorts the rows of one buffer by time, which is cheaper than sorting its columns. False if two have the same time. */
 function sortAddresses(from: number, to: number): boolean {
-  let row = from + 1;
-  while (row < to && (rowTimes[row] as number) > (rowTimes[row - 1] as number)) row++;
-  if (row === to) return true;
   const times = rowTimes.subarray(from, to);
-  const order = timeOrder(times) as Uint32Array;
+  const order = timeOrder(times);
+  if (order === undefined) return true;
   for (let i = 1; i < order.length; i++) if (times[order[i] as number] === times[order[i - 1] as number]) return false;
   // The times are no longer needed, so their memory can hold the unsorted addresses.
   times.set(addresses.subarray(from, to));

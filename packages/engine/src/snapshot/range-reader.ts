@@ -184,7 +184,7 @@ export class RangeReader {
     for await (const { device } of this.newSeries()) if (takes(device)) yield { device, from: MAX_TIME, to: MIN_TIME };
     const { files, state } = await this.#open();
     try {
-      for await (const { id, blocks } of files.devices({ slots: this.#slots, deletions: [] })) {
+      for await (const { id, blocks } of files.devices({ slots: this.#slots })) {
         const device = await this.#deviceOf(state, id);
         if (device === undefined || !takes(device.path)) continue;
         for (const { base, first, last } of blocks)
@@ -258,7 +258,7 @@ export class RangeReader {
     const ids = new Set<number>();
     const { files, state } = await this.#open();
     try {
-      for await (const { blocks } of files.devices({ slots: this.#slots, deletions: [] }))
+      for await (const { blocks } of files.devices({ slots: this.#slots }))
         for (const { seriesIds } of blocks) for (const id of seriesIds) ids.add(id);
     } finally {
       await Promise.all([files.close(), state.close()]);
@@ -301,7 +301,7 @@ export class RangeReader {
     filter: Filter,
   ): AsyncGenerator<Upcoming<ImportItem>> {
     const from = Math.max(0, after.major - ROWS);
-    for await (const found of files.devices({ slots: this.#slots, deletions: [], from })) {
+    for await (const found of files.devices({ slots: this.#slots, from })) {
       const { passedBytes } = files;
       const major = ROWS + orderOf(found);
       const passed = { bytes: passedBytes };

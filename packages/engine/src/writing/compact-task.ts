@@ -11,7 +11,7 @@ import {
 } from "@ringtide/common";
 import type { EncoderVersion, FinishedFile } from "@ringtide/tsfile";
 import type { SlotRun } from "../api.ts";
-import type { Deletion } from "../sources/source.ts";
+import { type Deletion, Deletions } from "../sources/source.ts";
 import { decodeDeletion, encodeDeletion } from "../store/records.ts";
 import { StoredFiles } from "./stored-files.ts";
 import { writeFile } from "./write-file.ts";
@@ -73,11 +73,11 @@ export async function packDeletions(deletions: readonly Deletion[], before: numb
   return writer.finish();
 }
 
-export function unpackDeletions(bytes: Uint8Array): readonly Deletion[] {
+export function unpackDeletions(bytes: Uint8Array): Deletions {
   const reader = new ByteReader(bytes, "deletions of a compaction");
-  const deletions: Deletion[] = [];
+  const deletions = new Deletions();
   while (reader.remaining > 0)
-    deletions.push(decodeDeletion({ index: reader.u53(), deviceId: reader.u53() }, reader.bytes()));
+    deletions.add(decodeDeletion({ index: reader.u53(), deviceId: reader.u53() }, reader.bytes()));
   return deletions;
 }
 

@@ -9,7 +9,7 @@ import {
 } from "@ringtide/common";
 import type { BatchRows } from "@ringtide/tsfile";
 import { Memtable, type MemtableCopy, type SealedDevice } from "../memory/memtable.ts";
-import { type Deletion, Deletions, type Source, type StoredBlock } from "../sources/source.ts";
+import type { Deletion, Deletions, Source, StoredBlock } from "../sources/source.ts";
 import { packDeletions, unpackDeletions } from "./compact-task.ts";
 import { encodeParts, type FileDevice, type FileEncoding, type FilePart } from "./file-parts.ts";
 
@@ -72,7 +72,8 @@ export class FlushThread {
   encode(input: FlushInput): Promise<readonly FilePart[]> {
     return this.#turns.run(async () => {
       const memtable = await inTurns(this.#clock, input.memtable.copy());
-      const deletions = await packDeletions(input.deletions.all(), input.index, new Pacer(this.#clock));
+      const relevant = input.deletions.all().filter(({ deviceId }) => input.memtable.has(deviceId));
+      const deletions = await packDeletions(relevant, input.index, new Pacer(this.#clock));
       return this.#compute.run(ENCODE_MEMTABLE, { ...input, memtable, deletions }, { transfer: [memtable.memory] });
     });
   }
@@ -89,8 +90,7 @@ export const ENCODE_MEMTABLE: ComputeTask<TaskInput, readonly FilePart[]> = {
 };
 
 export async function encodeMemtable(input: TaskInput, { clock }: TaskPorts): Promise<readonly FilePart[]> {
-  const deletions = new Deletions();
-  for (const deletion of unpackDeletions(input.deletions)) deletions.add(deletion);
+  const deletions = unpackDeletions(input.deletions);
   const memtable = new Memtable(input.memtable.encoderVersion, input.memtable);
   const parts: FilePart[] = [];
   await encodeParts(input, flushedDevices({ ...input, memtable, deletions }), new Pacer(clock), (part) =>

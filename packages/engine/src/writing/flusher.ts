@@ -343,9 +343,13 @@ export class Flusher {
     pace: FlushPace,
   ): Promise<FileRecord | undefined> {
     const { group, directory, disk, logger } = this.#options;
-    const { index, blockRows, encoderVersion } = input;
+    const { index, encoderVersion } = input;
     const file = {
-      ...{ disk, directory, group, index, blockRows, encoderVersion },
+      disk,
+      directory,
+      group,
+      index,
+      encoderVersion,
       pause: (bytes: number) => pace.passed(bytes),
       onLeftover: (problem: unknown) =>
         logger.warn("failed to remove an incomplete data file", { index, reason: String(problem) }),

@@ -1,7 +1,7 @@
 import type { Disk } from "@ringtide/common";
 import { type DevicePlace, FileReader } from "@ringtide/tsfile";
 import type { SlotRun } from "../api.ts";
-import type { Deletion, StoredBlock } from "../sources/source.ts";
+import type { Deletion, Deletions, StoredBlock } from "../sources/source.ts";
 import { ownsSlot } from "../store/records.ts";
 import type { FileDevice } from "./file-parts.ts";
 import { StoredFile } from "./stored-file.ts";
@@ -19,7 +19,7 @@ interface DevicesRequest {
   /** Devices in other slots are skipped. Undefined keeps all devices. */
   readonly slots: readonly SlotRun[] | undefined;
   /** The deletions that still affect the files. */
-  readonly deletions: readonly Deletion[];
+  readonly deletions?: Deletions;
   /** Devices whose `orderOf` is below this are skipped. */
   readonly from?: number;
   /** Called after each device. May throw to abort. */
@@ -43,8 +43,7 @@ export class StoredFiles {
   }
 
   /** The devices of all files, by slot and id. Call it once. */
-  async *devices({ slots, deletions: all, from = 0, onDevice }: DevicesRequest): AsyncGenerator<FileDevice> {
-    const deletions = Map.groupBy(all, ({ deviceId }) => deviceId);
+  async *devices({ slots, deletions, from = 0, onDevice }: DevicesRequest): AsyncGenerator<FileDevice> {
     if (from > 0) await Promise.all(this.#files.map((file) => skipTo(file, from)));
     for (const order of this.#orders()) {
       const [slot, id] = [Math.floor(order / SLOT_STEP), order % SLOT_STEP];
@@ -53,7 +52,7 @@ export class StoredFiles {
       const blocks: StoredBlock[] = [];
       for (const ofFile of areAllRead(found) ? found : await Promise.all(found.map((one) => Promise.resolve(one))))
         for (const block of ofFile) blocks.push(block);
-      yield { id, slot, blocks, deletions: deletions.get(id) ?? NO_DELETIONS };
+      yield { id, slot, blocks, deletions: deletions?.of(id) ?? NO_DELETIONS };
       onDevice?.();
     }
   }

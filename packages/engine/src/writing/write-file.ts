@@ -23,7 +23,7 @@ export interface WritingOptions {
 }
 
 /** The data file to write. */
-export interface NewFile extends FileEncoding {
+export interface NewFile extends Pick<FileEncoding, "encoderVersion"> {
   readonly disk: Disk;
   readonly directory: string;
   readonly group: number;
@@ -37,7 +37,7 @@ export interface NewFile extends FileEncoding {
 
 /** Writes these devices, sorted by slot and id, to a data file. Returns undefined if there is nothing to write. */
 export function writeFile(
-  file: NewFile,
+  file: NewFile & FileEncoding,
   devices: Iterable<FileDevice> | AsyncIterable<FileDevice>,
   pacer: Pacer,
 ): Promise<FinishedFile | undefined> {

@@ -131,7 +131,7 @@ export const FLUSH_MUTATIONS: readonly Mutation[] = [
   {
     name: "merge-forgets-deletions",
     file: `${SRC}/writing/stored-files.ts`,
-    pattern: "deletions: deletions.get(id) ?? NO_DELETIONS",
+    pattern: "deletions: deletions?.of(id) ?? NO_DELETIONS",
     replacement: "deletions: []",
     what: "compaction ignores deletions, so deleted points reappear",
   },

@@ -24,9 +24,9 @@ export const PACK_MUTATIONS: readonly Mutation[] = [
   {
     name: "deletion-hits-the-whole-pack",
     file: `${ENGINE}/writing/stored-files.ts`,
-    pattern: "deletions: deletions.get(id) ?? NO_DELETIONS",
+    pattern: "deletions: deletions?.of(id) ?? NO_DELETIONS",
     replacement:
-      "deletions: all.flatMap((one) => one.deviceId === id ? [one] : blocks.filter((block) => block.pack?.deviceIds.includes(one.deviceId)).map((block) => ({ ...one, seriesIds: new Set(block.seriesIds) })))",
+      "deletions: (deletions?.all() ?? []).flatMap((one) => one.deviceId === id ? [one] : blocks.filter((block) => block.pack?.deviceIds.includes(one.deviceId)).map((block) => ({ ...one, seriesIds: new Set(block.seriesIds) })))",
     what: "a compaction applies the deletion of one device to all devices in its pack",
   },
   {
@@ -40,8 +40,8 @@ export const PACK_MUTATIONS: readonly Mutation[] = [
   {
     name: "retried-flush-writes-other-bytes",
     file: `${ENGINE}/writing/flusher.ts`,
-    pattern: "...{ disk, directory, group, index, blockRows, encoderVersion },",
-    replacement: "...{ disk, directory, group, index, blockRows: this.#room.isFull ? 8 : blockRows, encoderVersion },",
+    pattern: "return encodeParts(input,",
+    replacement: "return encodeParts({ ...input, blockRows: this.#room.isFull ? 8 : input.blockRows },",
     what: "a flush that is retried after a full disk writes no packs, so replicas write different files",
   },
   {
