@@ -297,6 +297,8 @@ export interface AggregateStep {
   readonly windows: WindowSpec | RowWindows | undefined;
   /** The item of the preceding compute step that determines the boundaries of data-driven windows. */
   readonly decider: number | undefined;
+  /** If set, only windows with rows get a row, in ascending order. */
+  readonly isSparse?: boolean;
   readonly descending: boolean;
 }
 
@@ -424,13 +426,6 @@ export interface RowColumn extends KeyedColumn {
   readonly name: string;
   /** The series whose values the column holds. */
   readonly series?: ResolvedSeries;
-  /** Set for a virtual column, which is absent from the batches and stands for the inputs of a collector. */
-  readonly collected?: {
-    readonly name: AggregateName;
-    /** The indexes of the input columns. */
-    readonly inputs: readonly number[];
-    readonly parameters: ReadonlyMap<string, string>;
-  };
   /** The index of the FROM path, or combination of FROM paths, that the column belongs to. Defaults to 0. */
   readonly prefix?: number;
   /** The columns that this one is computed from. */

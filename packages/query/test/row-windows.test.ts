@@ -14,9 +14,10 @@ import {
   valueAt,
 } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { OWN_ANSWERS } from "../src/api.ts";
 import { MemoryBudget, QueryPacer } from "../src/budget.ts";
 import { isCollected } from "../src/functions/collectors.ts";
-import { windowsByRows } from "../src/operators/row-windows.ts";
+import { aggregateRows } from "../src/operators/aggregate.ts";
 import { TestCluster } from "./support/test-cluster.ts";
 
 interface Row extends PlainRow {
@@ -101,21 +102,21 @@ it("forms the same windows as a row-by-row evaluation, in both time orders", asy
     const windows = randomWindows(dice, type);
     const budget = new MemoryBudget(1 << 20);
     const actual: (Value | null)[][] = [];
-    const columns = [type, DataType.TEXT, DataType.INT64].map((one, item) => {
-      const series = { path: `s${item}`, device: "", measurement: "", type: one, patterns: [item] };
-      return { name: "", key: "", aggregate: undefined, item, type: one, series };
+    const columns = [type, DataType.TEXT, DataType.INT64].map((one, item) => ({
+      name: "",
+      key: `s${item}`,
+      aggregate: undefined,
+      item,
+      type: one,
+    }));
+    const items = (["count", "first_value", "last_value", "max_time"] as const).map((name) => {
+      return { name, called: name, inputs: [name === "max_time" ? 2 : 1], parameters: new Map(), text: undefined };
     });
-    const items = [
-      { name: "count", pattern: 1, item: 0 },
-      { name: "first_value", pattern: 1, item: 1 },
-      { name: "last_value", pattern: 1, item: 2 },
-      { name: "max_time", pattern: 2, item: 3 },
-    ] as const;
     const pacer = new QueryPacer(systemClock, new AbortController().signal);
-    const { batches } = windowsByRows(
+    const { batches } = aggregateRows(
       { columns, batches: batchesOf(rows, type, dice) },
-      { windows, decider: 0, items },
-      { budget, pacer },
+      { kind: "aggregate", windows, decider: 0, items, descending: false },
+      { budget, pacer, source: { answers: OWN_ANSWERS } } as Parameters<typeof aggregateRows>[2],
     );
     for await (const { rows: count, times, columns: made } of batches) {
       for (let row = 0; row < count; row++) {

@@ -5,8 +5,8 @@ import type { QueryCluster, QueryOptions, QueryResult, QueryStatement, ResultSet
 import { throwIfAborted } from "../budget.ts";
 import { joinsRows } from "../expressions/operands.ts";
 import type { Plan, Rows, RowsPlan, Source, Step } from "../model.ts";
+import { windowsOfRows } from "../operators/aggregate.ts";
 import { aggregateComputed } from "../operators/aggregate-computed.ts";
-import { aggregateLevels, isByLevel } from "../operators/aggregate-levels.ts";
 import type { AskedRun } from "../operators/asked-run.ts";
 import { chooseColumns } from "../operators/choose-columns.ts";
 import { arrangeColumns, hideColumns, noBatches } from "../operators/columns.ts";
@@ -23,7 +23,6 @@ import { rowsOfTags } from "../operators/tag-rows.ts";
 import { turnRows } from "../operators/turn.ts";
 import { addWindowEnds } from "../operators/window-ends.ts";
 import { windowGrid } from "../operators/window-grid.ts";
-import { windowsOfRows } from "../operators/windows-of-rows.ts";
 import { rowsWithoutNull } from "../operators/without-null.ts";
 import { planOf } from "../plan/plan.ts";
 import { intersectRanges } from "../ranges.ts";
@@ -134,8 +133,7 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
   measurements: (rows, step, run) => alignMeasurements(rows, step, run, run.deviceBatches),
   compute: computeColumns,
   turn: turnRows,
-  aggregate: (rows, step, run) =>
-    isByLevel(step) ? aggregateLevels(rows, step, run) : aggregateComputed(rows, step, run),
+  aggregate: aggregateComputed,
   last: lastRows,
   choose: chooseColumns,
   fill: (rows, step, run) => fillResult(rows, step, run, runPlan),

@@ -24,6 +24,12 @@ export interface CellStates {
   readonly texts?: readonly string[];
 }
 
+/** The first and the last time of a window, inclusive. */
+export interface WindowSpan {
+  readonly first: bigint;
+  readonly last: bigint;
+}
+
 export interface Accumulator {
   /** The memory of each cell. Anything more is charged through `Hold`. */
   readonly cellBytes: number;
@@ -31,6 +37,11 @@ export interface Accumulator {
   readonly scansFor?: "sum" | "extreme";
   /** Grows the capacity. New cells are empty. */
   resize(cells: number): void;
+  /**
+   * Tells a new cell its window, and the partition's last earlier cell. It is called only for windows without gaps or
+   * overlaps, and only if a function has `spansWindows`. Results are then final only at the end of the partition.
+   */
+  link?(cell: number, window: WindowSpan, previous: number | undefined): void;
   update(rows: InputRows): void;
   /** The statistics describe at least one point. */
   updateFromStatistics?(cell: number, base: bigint, statistics: ColumnStatistics): void;

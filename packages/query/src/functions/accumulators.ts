@@ -1,7 +1,14 @@
 import type { Runs } from "@ringtide/engine";
 import type { AggregateName } from "@ringtide/sql";
 import type { Column, ColumnStatistics, SeriesType, TimeVector } from "@ringtide/tsfile";
-import { type Accumulator, type CellStates, type Hold, InputAccumulators, InputRows } from "./accumulator.ts";
+import {
+  type Accumulator,
+  type CellStates,
+  type Hold,
+  InputAccumulators,
+  InputRows,
+  type WindowSpan,
+} from "./accumulator.ts";
 import { accumulate, type Finish } from "./aggregate-functions.ts";
 
 export { mergePartials, usedPartsOf } from "./aggregate-functions.ts";
@@ -10,6 +17,8 @@ export interface AggregateCall {
   readonly name: AggregateName;
   /** The indexes of the input columns. */
   readonly inputs: readonly number[];
+  /** For a function without partial results, the `inputs` of further series that are merged into the result. */
+  readonly otherSeries?: readonly (readonly number[])[];
   readonly parameters?: ReadonlyMap<string, string> | undefined;
   /** The type of the result. A count of type DOUBLE, as in a `SetsMessage`, is null without points. */
   readonly type: SeriesType;
@@ -36,8 +45,9 @@ export class Accumulators {
   constructor(calls: readonly AggregateCall[], inputTypes: readonly SeriesType[], hold: Hold) {
     this.#calls = calls;
     this.#ofColumn = inputTypes.map(() => undefined);
-    this.#finishes = calls.map(({ name, inputs, parameters }) =>
-      accumulate(name, this.#inputOf(inputs, inputTypes, hold), parameters),
+    const inputOf = (columns: readonly number[]): InputAccumulators => this.#inputOf(columns, inputTypes, hold);
+    this.#finishes = calls.map(({ name, parameters, inputs, otherSeries }) =>
+      accumulate(name, parameters, inputOf(inputs), otherSeries?.map(inputOf)),
     );
     this.#all = this.#inputs.flatMap(({ accumulators }) => accumulators.all);
     this.cellBytes = this.#all.reduce((bytes, { cellBytes }) => bytes + cellBytes, 0);
@@ -64,6 +74,10 @@ export class Accumulators {
   /** Grows the capacity to exactly this many cells, which copies the state. New cells are empty. */
   resize(cells: number): void {
     for (const accumulator of this.#all) accumulator.resize(cells);
+  }
+
+  link(cell: number, window: WindowSpan, previous: number | undefined): void {
+    for (const accumulator of this.#all) accumulator.link?.(cell, window, previous);
   }
 
   /** Adds runs of rows to the cells that their ids name. With `input`, `columns` has only the column of that input. */

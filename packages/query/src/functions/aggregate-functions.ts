@@ -71,6 +71,8 @@ interface ObjectAggregate {
   }) => CellObject;
   /** Set if it has parameters or several inputs, which a fragment cannot express. */
   readonly needsCoordinator?: true;
+  /** Set if the result of a window depends on the points of other windows. */
+  readonly spansWindows?: true;
 }
 
 /** `using` and `parts` determine the columns of messages between nodes, so those of a release must not change. */
@@ -116,27 +118,37 @@ const AGGREGATES: Readonly<Record<AggregateName, Aggregate>> = {
       new RankedValues(hold, Number(parameters.get("percent")), type === DataType.INT64),
     needsCoordinator: true,
   },
-  integral: { create: ({ parameters }) => new Area(parameters), needsCoordinator: true },
+  integral: { create: ({ parameters }) => new Area(parameters), needsCoordinator: true, spansWindows: true },
   count_if: { create: ({ parameters }) => new TrueRuns(parameters), needsCoordinator: true },
   count_time: { create: () => new FilledRows(), needsCoordinator: true },
   max_by: { create: () => new ValueAtExtreme(true), needsCoordinator: true },
   min_by: { create: () => new ValueAtExtreme(false), needsCoordinator: true },
 };
 
-/** Adds the accumulators of a call to those of its input. */
+/** Adds the accumulators of a call to those of its input. For `others`, see `AggregateCall.otherSeries`. */
 export function accumulate(
   name: AggregateName,
+  parameters: ReadonlyMap<string, string> | undefined,
   input: InputAccumulators,
-  parameters?: ReadonlyMap<string, string>,
+  others: readonly InputAccumulators[] = [],
 ): Finish {
   const aggregate = AGGREGATES[name];
   if ("accumulate" in aggregate) return aggregate.accumulate(input);
   const call = { type: storedType(input.type), parameters: parameters ?? new Map<string, string>() };
-  const objects = input.shared(
-    JSON.stringify([name, ...call.parameters]),
-    () => new ObjectAccumulator((hold) => aggregate.create({ ...call, hold }), input.hold),
-  );
-  return (cells, type) => objects.finish(cells, type);
+  const key = JSON.stringify([name, call.type, ...call.parameters]);
+  const create = (): ObjectAccumulator =>
+    new ObjectAccumulator((hold) => aggregate.create({ ...call, hold }), input.hold);
+  const own = input.shared(key, create);
+  const ofOthers = others.map((other) => other.shared(key, create));
+  return (cells, type) => own.finish(cells, type, ofOthers);
+}
+
+export function needsCoordinator(name: AggregateName): boolean {
+  return "needsCoordinator" in AGGREGATES[name];
+}
+
+export function spansWindows(name: AggregateName): boolean {
+  return "spansWindows" in AGGREGATES[name];
 }
 
 /** Returns the other partial aggregates that are needed to merge this one. */

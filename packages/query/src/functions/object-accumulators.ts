@@ -11,15 +11,9 @@ import {
   type Value,
   valueAt,
 } from "@ringtide/tsfile";
-import type { Accumulator, Hold, InputRows } from "./accumulator.ts";
+import type { Accumulator, Hold, InputRows, WindowSpan } from "./accumulator.ts";
 import { type Key, keysOf } from "./keys.ts";
 import { comesBefore } from "./order.ts";
-
-/** The first and the last time of a window, inclusive. */
-export interface WindowSpan {
-  readonly first: bigint;
-  readonly last: bigint;
-}
 
 /** The state of one aggregate in one cell. */
 export interface CellObject {
@@ -27,11 +21,7 @@ export interface CellObject {
   add(rows: InputRows, from: number, to: number): void;
   /** Adds the state of another series in the same window, for GROUP BY LEVEL. */
   merge(other: this): void;
-  /**
-   * For consecutive time windows without gaps or overlaps, in ascending order. It is called before `add`, with the
-   * object of the last earlier window that has one. A value is then final only when a later window has received a
-   * non-null value, or all rows have been added.
-   */
+  /** See `Accumulator.link`. */
   link?(window: WindowSpan, previous: this | undefined): void;
   value(): Value | undefined;
 }
@@ -81,6 +71,10 @@ export class ObjectAccumulator implements Accumulator {
       this.#objectOf(ids[run] as number).add(rows, from[run] as number, to[run] as number);
   }
 
+  link(cell: number, window: WindowSpan, previous: number | undefined): void {
+    this.#objectOf(cell).link?.(window, previous === undefined ? undefined : this.#objects[previous]);
+  }
+
   release(cells: Uint32Array): void {
     let bytes = 0;
     for (const cell of cells) {
@@ -91,12 +85,27 @@ export class ObjectAccumulator implements Accumulator {
     this.#hold(-bytes);
   }
 
-  finish(cells: Uint32Array, type: SeriesType): Column {
+  /** `others` has the accumulators of further series, whose state is merged into the results. */
+  finish(cells: Uint32Array, type: SeriesType, others: readonly ObjectAccumulator[]): Column {
     const empty = this.#create(() => undefined);
-    return columnFromValues(
-      type,
-      Array.from(cells, (cell) => (this.#objects[cell] ?? empty).value()),
+    const values = Array.from(cells, (cell) =>
+      others.length === 0 ? (this.#objects[cell] ?? empty).value() : this.#mergedValue(cell, others),
     );
+    return columnFromValues(type, values);
+  }
+
+  #mergedValue(cell: number, others: readonly ObjectAccumulator[]): Value | undefined {
+    let heldBytes = 0;
+    const merged = this.#create((bytes, advice) => {
+      heldBytes += bytes;
+      this.#hold(bytes, advice);
+    });
+    for (const series of [this, ...others]) {
+      const object = series.#objects[cell];
+      if (object !== undefined) merged.merge(object);
+    }
+    this.#hold(-heldBytes);
+    return merged.value();
   }
 }
 
@@ -245,7 +254,7 @@ export class Area implements CellObject {
   #sum = 0;
   #last: Point | undefined;
   #window: WindowSpan | undefined;
-  /** The nearest earlier window with a point, until this one has a point too. */
+  /** The nearest earlier window with rows, until this one has a point. */
   #previous: Area | undefined;
   #isContinued = false;
   /** The sum of the areas of the series that were merged into this one. */
@@ -258,7 +267,7 @@ export class Area implements CellObject {
 
   link(window: WindowSpan, previous: Area | undefined): void {
     this.#window = window;
-    if (previous !== undefined) this.#previous = previous.#last === undefined ? previous.#previous : previous;
+    this.#previous = previous;
   }
 
   add({ column, doubles, times: { base, offsets } }: InputRows, from: number, to: number): void {
@@ -282,6 +291,8 @@ export class Area implements CellObject {
 
   /** Adds the area between the last point so far and the first of a run of rows. */
   #reach(point: Point): void {
+    while (this.#previous !== undefined && this.#previous.#last === undefined)
+      this.#previous = this.#previous.#previous;
     const start = this.#last ?? (this.#previous === undefined ? undefined : this.#previous.#cutToward(point));
     this.#previous = undefined;
     if (start !== undefined) this.#sum += this.#trapezoid(start.value, point.value, Number(point.time - start.time));
@@ -334,7 +345,7 @@ export class RankedValues implements CellObject {
     this.#isExact = isExact;
   }
 
-  add({ column }: InputRows, from: number, to: number): void {
+  add({ column }: Pick<InputRows, "column">, from: number, to: number): void {
     const keyAt = keysOf(column);
     let rows = to - from;
     if (column.present !== undefined) for (let row = from; row < to; row++) if (!isPresent(column, row)) rows--;

@@ -1,8 +1,8 @@
 import { asRingtideError, RingtideError, splitPath } from "@ringtide/common";
 import { type AggregateName, aggregateResultType } from "@ringtide/sql";
 import { SeriesType, typeName } from "@ringtide/tsfile";
+import { isRankedByRows } from "../functions/aggregate-functions.ts";
 import { partsOf } from "../functions/aggregates.ts";
-import { isRankedByRows } from "../functions/text-extremes.ts";
 import { type AggregateColumn, type AggregateItem, type KeyedColumn, type ResolvedSeries, WHOLE } from "../model.ts";
 
 /** Returns a device's level name: `root` and the nodes at these levels are kept, and all others become `*`. */
@@ -51,10 +51,7 @@ export function aggregateColumns(
   parts: boolean,
   ranksAnyType = false,
 ): AggregateColumn[] {
-  const typeOf = (name: AggregateName, one: ResolvedSeries) =>
-    ranksAnyType && (name === "min_value" || name === "max_value") && isRankedByRows(one.type)
-      ? one.type
-      : resultType(name, one);
+  const typeOf = (name: AggregateName, one: ResolvedSeries): SeriesType => aggregateTypeOf(name, one, ranksAnyType);
   const columns: AggregateColumn[] = [];
   /** For each item and function, 1 for each series that already has a column. */
   const made = new Map<string, Uint8Array>();
@@ -124,7 +121,8 @@ export class SentColumns {
 }
 
 /** Throws SQL_SEMANTIC if the function does not support the series' type. */
-function resultType(name: AggregateName, series: ResolvedSeries): SeriesType {
+export function aggregateTypeOf(name: AggregateName, series: ResolvedSeries, ranksAnyType: boolean): SeriesType {
+  if (ranksAnyType && (name === "min_value" || name === "max_value") && isRankedByRows(series.type)) return series.type;
   try {
     return SeriesType[aggregateResultType(name, typeName(series.type))];
   } catch (error) {

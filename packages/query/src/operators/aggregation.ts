@@ -57,8 +57,15 @@ interface Cursor {
   window: number;
 }
 
-export class Aggregation {
-  readonly accumulators: Accumulators;
+/** The part of `Accumulators` that is needed to add rows. */
+export type CellStore = Pick<Accumulators, "cellBytes" | "resize" | "update" | "release">;
+
+export class Aggregation<Store extends CellStore = Accumulators> {
+  readonly accumulators: Store;
+  /** Called before a cell gets its first rows. */
+  onNewCell: ((cell: number, partition: number, window: number) => void) | undefined;
+  /** A caller with little memory can shorten the steps of `update`. */
+  stepValues = STEP_VALUES;
   readonly #grid: WindowGrid;
   readonly #pageCells: number;
   /** Pages start at this window, and at multiples of `#pageCells` after it. */
@@ -74,7 +81,7 @@ export class Aggregation {
   #recentWindow = 0;
   #recentCell = EMPTY_CELL;
 
-  constructor(accumulators: Accumulators, grid: WindowGrid, bounds?: CellBounds) {
+  constructor(accumulators: Store, grid: WindowGrid, bounds?: CellBounds) {
     this.accumulators = accumulators;
     this.#grid = grid;
     this.#bounds = bounds ?? { from: 0, to: grid.count, endPartition: Number.POSITIVE_INFINITY };
@@ -96,14 +103,20 @@ export class Aggregation {
   *update(columns: readonly Column[], times: TimeVector, runs: Runs, input?: number): Work<void> {
     const cursor: Cursor = { run: 0, row: 0, window: 0 };
     while (cursor.run < runs.count) {
-      this.#cutByWindows(times, runs, cursor, STEP_VALUES / columns.length);
+      this.#cutByWindows(times, runs, cursor, this.stepValues / columns.length);
       if (CELL_RUNS.count > 0) this.accumulators.update(columns, times, CELL_RUNS, input);
       yield;
     }
   }
 
   /** Adds a span that no window divides (`isUndivided`). */
-  updateFromStatistics(partition: number, input: number, base: bigint, statistics: ColumnStatistics): void {
+  updateFromStatistics(
+    this: Aggregation,
+    partition: number,
+    input: number,
+    base: bigint,
+    statistics: ColumnStatistics,
+  ): void {
     const { from, to, endPartition } = this.#bounds;
     if (statistics.count === 0 || partition >= endPartition) return;
     const windows = this.#grid.inEra(base);
@@ -132,13 +145,13 @@ export class Aggregation {
     return { keys: keys.subarray(0, count), cells: cells.subarray(0, count) };
   }
 
-  state(): AggregationState {
+  state(this: Aggregation): AggregationState {
     const { keys, cells } = this.filledCells();
     return { keys: keys.slice(), state: this.accumulators.state(cells) };
   }
 
   /** Adds the state of an aggregation with the same calls and grid. */
-  merge({ keys, state }: AggregationState): void {
+  merge(this: Aggregation, { keys, state }: AggregationState): void {
     const { count } = this.#grid;
     const cells = new Uint32Array(keys.length);
     let isWithinBounds = true;
@@ -228,6 +241,7 @@ export class Aggregation {
       this.#pages.set(partition * this.#grid.count + this.#recentWindow, this.#recentCell);
     }
     const cell = this.#recentCell + window - this.#recentWindow;
+    if (this.#isFilled[cell] === 0) this.onNewCell?.(cell, partition, window);
     this.#isFilled[cell] = 1;
     return cell;
   }

@@ -1,28 +1,18 @@
 import { assert, RingtideError } from "@ringtide/common";
 import { type AggregateName, aggregateResultType } from "@ringtide/sql";
-import {
-  type Column,
-  type ColumnBatch,
-  columnAt,
-  columnFromValues,
-  DataType,
-  SeriesType,
-  typeName,
-  type Value,
-  valueAt,
-} from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, columnAt, DataType, SeriesType, typeName } from "@ringtide/tsfile";
 import type { AnswerStyle } from "../api.ts";
-import { type Aggregate, byLevelOf, type Composed, type Folded, foldingOf, partsOf } from "../functions/aggregates.ts";
+import { finishPartials, mergePartials, usedPartsOf } from "../functions/aggregate-functions.ts";
+import { partsOf } from "../functions/aggregates.ts";
 import type { KeyedColumn, PlannedItem, RowColumn, Rows, Source } from "../model.ts";
 import { comparePaths } from "../series.ts";
 import { columnKey } from "./aggregate-columns.ts";
 import type { AskedRun } from "./asked-run.ts";
-import { commonType, widened } from "./common-type.ts";
+import { commonType } from "./common-type.ts";
 
 /** A column that is folded from partial results of several series, or of several groups. */
 export interface LevelColumn extends KeyedColumn {
   readonly aggregate: AggregateName;
-  readonly folding: Folded;
   /** The columns of the batch that are folded into this one. */
   readonly sources: readonly number[];
   /** For each aggregate that the fold uses, the columns that correspond to `sources`. */
@@ -52,28 +42,19 @@ export function foldPlan(columns: readonly KeyedColumn[]): LevelColumn[] {
   return [...folded.values()].map(({ column, sources }) => {
     const { aggregate } = column;
     assert(aggregate !== undefined, "only aggregates are folded");
-    const folding = foldingOf(aggregate);
-    const { using = [] } = folding;
-    const used = using.map((name) => folded.get(columnKey(column.item, name, column.key))?.sources ?? []);
-    return { ...column, aggregate, folding, sources, used };
+    const used = usedPartsOf(aggregate).map(
+      (name) => folded.get(columnKey(column.item, name, column.key))?.sources ?? [],
+    );
+    return { ...column, aggregate, sources, used };
   });
 }
 
-function foldColumn(batch: ColumnBatch, { type, folding, sources, used }: LevelColumn): Column {
-  const fold = folding.fold(batch.rows);
-  const valuesOf = (at: number | undefined): ((row: number) => Value | null) => {
-    if (at === undefined) return () => null;
-    const column = columnAt(batch, at);
-    return (row) => valueAt(column, row);
-  };
-  for (const [i, source] of sources.entries()) {
-    const [values, others, more] = [source, used[0]?.[i], used[1]?.[i]].map(valuesOf);
-    for (let row = 0; row < batch.rows; row++) fold.add(row, values?.(row), others?.(row), more?.(row));
-  }
-  return columnFromValues(
-    type,
-    fold.values.map((value) => widened(value, type)),
-  );
+function mergedColumn(batch: ColumnBatch, { aggregate, type, sources, used }: LevelColumn): Column {
+  const partials = sources.map((source, i) => ({
+    values: columnAt(batch, source),
+    using: used.map((columns) => columnAt(batch, columns[i] as number)),
+  }));
+  return mergePartials(aggregate, type, batch.rows, partials);
 }
 
 const LAST_NODE = /(?<=^|[."])(?:"(?:[^"]|"")*"|[^."]+)$/;
@@ -96,7 +77,7 @@ export function orderedLevels(names: ReadonlySet<string>, { ordersLevelsByName }
 
 /** An aggregate by level, with the indexes of its partial aggregates among the folded columns. */
 interface LevelFunction extends RowColumn {
-  readonly byLevel: Aggregate["byLevel"];
+  readonly aggregate: AggregateName;
   readonly parts: readonly number[];
 }
 
@@ -117,13 +98,13 @@ export function foldAggregates(rows: Rows, items: readonly (AggregateName | unde
   const ofItems = Map.groupBy(folded, ({ item }) => item);
   const functions = items.flatMap((aggregate, item): LevelFunction[] => {
     if (aggregate === undefined) return [];
-    const byLevel = byLevelOf(aggregate);
+    const isOwnPart = partsOf(aggregate)[0] === aggregate;
     const keys = new Set(ofItems.get(item)?.map(({ key }) => key));
     return orderedLevels(keys, answers).map((key) => {
       const parts = partsOf(aggregate).map((part) => places.get(columnKey(item, part, key)) ?? -1);
       const { type: ofPart = DataType.DOUBLE } = folded[parts[0] ?? -1] ?? {};
-      const type = "fold" in byLevel ? ofPart : SeriesType[aggregateResultType(aggregate, typeName(ofPart))];
-      return { name: key, aggregate, item, key, type, byLevel, parts };
+      const type = isOwnPart ? ofPart : SeriesType[aggregateResultType(aggregate, typeName(ofPart))];
+      return { name: key, aggregate, item, key, type, parts };
     });
   });
   return { columns: functions, batches: foldedBatches(rows.batches, folded, functions) };
@@ -136,25 +117,11 @@ async function* foldedBatches(
 ): AsyncGenerator<ColumnBatch> {
   for await (const batch of batches) {
     const { rows, times } = batch;
-    const all = folded.map((column) => foldColumn(batch, column));
-    const columns = functions.map(({ byLevel, parts, type }) => {
+    const all = folded.map((column) => mergedColumn(batch, column));
+    const columns = functions.map(({ aggregate, parts, type }) => {
       const own = parts.map((at) => all[at] as Column);
-      return "fold" in byLevel ? (own[0] as Column) : composed(own, rows, byLevel, type);
+      return finishPartials(aggregate, type, own);
     });
     yield { rows, times, columns };
   }
-}
-
-function composed(parts: readonly Column[], rows: number, { compose }: Composed, type: SeriesType): Column {
-  const values: (Value | null | undefined)[] = [];
-  const ofRow: Value[] = [];
-  for (let row = 0; row < rows; row++) {
-    ofRow.length = 0;
-    for (const part of parts) {
-      const value = valueAt(part, row);
-      if (value !== null) ofRow.push(value);
-    }
-    values.push(ofRow.length < parts.length ? null : compose(ofRow));
-  }
-  return columnFromValues(type, values);
 }

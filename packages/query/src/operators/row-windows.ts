@@ -1,61 +1,16 @@
-import { assert, RingtideError } from "@ringtide/common";
-import type { AggregateName, RowWindows } from "@ringtide/sql";
-import {
-  type ColumnBatch,
-  columnAt,
-  columnFromValues,
-  DataType,
-  eraOf,
-  SeriesType,
-  storedType,
-  timeAt,
-  timesFromBigints,
-  typeName,
-  type Value,
-} from "@ringtide/tsfile";
-import { aggregateOf, type Gathered, madeFrom, returnPoints } from "../functions/aggregates.ts";
-import { type CollectedCall, type Collector, collectorOf } from "../functions/collectors.ts";
-import { Gatherer, KeptPoints } from "../functions/gatherer.ts";
-import type { AggregateItem, RowColumn, Rows } from "../model.ts";
-import { aggregateColumns, keyedColumns } from "./aggregate-columns.ts";
-import type { AskedRun } from "./asked-run.ts";
-import { boundaryOf, Verdict } from "./boundaries.ts";
-import { checkCondition } from "./expression-filter.ts";
+/* Data-driven windows: GROUP BY VARIATION, CONDITION, SESSION and COUNT. */
+
+import { RingtideError } from "@ringtide/common";
+import type { RowWindows } from "@ringtide/sql";
+import { columnAt, DataType, isPresent, typeName } from "@ringtide/tsfile";
+import { type Key, keysOf } from "../functions/keys.ts";
+import { comparesTo } from "../functions/object-accumulators.ts";
+import type { RowColumn } from "../model.ts";
+import { type PartitionedBatch, startOf } from "../partitions.ts";
+import type { CellStore } from "./aggregation.ts";
+import { checkCondition, trueRows } from "./expression-filter.ts";
 import { isInterpolated } from "./lines.ts";
-import { windowsPerBatch } from "./windows.ts";
-
-/** An aggregate of a column. */
-interface WindowFunction {
-  readonly name: AggregateName;
-  /** The index of the input column. */
-  readonly input: number;
-  readonly type: SeriesType;
-  /** Set if the aggregate has several input columns instead. */
-  readonly collected: CollectedCall | undefined;
-}
-
-interface Cut {
-  readonly windows: RowWindows;
-  /** The index of the column that determines the window boundaries. */
-  readonly decider: number;
-}
-
-/** Computes aggregates in data-driven windows, whose boundaries depend on the rows (see `boundaries.ts`). */
-export function windowsByRows(
-  rows: Rows,
-  { items, ...cut }: Cut & { readonly items: readonly AggregateItem[] },
-  run: Pick<AskedRun, "budget" | "pacer">,
-): Rows {
-  const series = rows.columns.flatMap((column) => column.series ?? []);
-  const columns = aggregateColumns(items, series, false);
-  const functions = columns.map(({ name, type, series: input }) => {
-    return { name, type, input, collected: rows.columns[input]?.collected };
-  });
-  return {
-    columns: keyedColumns(columns, series, undefined).map((column) => ({ ...column, name: column.key })),
-    batches: windowBatches(rows.batches, cut, functions, run),
-  };
-}
+import { CellList, type CellSteps, type Partition, type Windowing } from "./time-windows.ts";
 
 /**
  * Returns the column that determines window boundaries. Throws SQL_SEMANTIC unless exactly one suitable one matches.
@@ -77,186 +32,246 @@ export function placeOfDecider(inputs: readonly RowColumn[], windows: RowWindows
   return place;
 }
 
-/**
- * Yields one row per data-driven window, and keeps state only for the open one. Rows may arrive in either time order,
- * and windows are formed in that order. A window's timestamp is that of its earliest row.
- */
-async function* windowBatches(
-  batches: AsyncIterable<ColumnBatch>,
-  { windows, decider }: Cut,
-  functions: readonly WindowFunction[],
-  { budget, pacer }: Pick<AskedRun, "budget" | "pacer">,
-): AsyncGenerator<ColumnBatch> {
-  const boundary = boundaryOf(windows, decider);
-  const points = new KeptPoints(budget, returnPoints(functions));
-  const open = new OpenWindow(functions, points);
-  const ended = new EndedWindows(functions, points);
-  const keepsTexts = functions.some(({ type }) => storedType(type) === DataType.TEXT || type === DataType.BLOB);
-  const end = () => {
-    if (open.rows > 0 && boundary.takes(open.rows)) ended.add(open);
-    open.clear();
-    // Numeric results retain nothing of their window.
-    if (!keepsTexts) points.release();
-    ended.endedBytes = points.heldBytes;
-  };
-  for await (const batch of batches) {
-    const judge = boundary.begin(batch);
-    let from: number | undefined;
-    for (let row = 0; row <= batch.rows; row++) {
-      const verdict = row === batch.rows ? Verdict.IGNORED : judge(row);
-      if (verdict === Verdict.INSIDE) {
-        from ??= row;
-        continue;
+interface RowWindow {
+  readonly partition: Partition;
+  readonly cell: number;
+  rows: number;
+  /** The time of the earliest row. */
+  base: bigint;
+  offset: number;
+}
+
+/** Rows may arrive in either time order, and windows are formed in that order. */
+export class DataDrivenWindows implements Windowing {
+  readonly #store: CellStore;
+  readonly #boundary: Boundary;
+  readonly #maxRuns: number;
+  /** The runs of the current batch that the store does not have yet. */
+  readonly #runs: { count: number; readonly ids: Uint32Array; readonly from: Uint32Array; readonly to: Uint32Array };
+  readonly #closed: RowWindow[] = [];
+  #partition: Partition | undefined;
+  #open: RowWindow | undefined;
+  #windowCount = 0;
+
+  /** `decider` is the column that determines the boundaries. The store is updated after at most `maxRuns` runs. */
+  constructor(store: CellStore, windows: RowWindows, decider: number, maxRuns: number) {
+    this.#store = store;
+    this.#boundary = boundaryOf(windows, decider);
+    this.#maxRuns = maxRuns;
+    this.#runs = {
+      count: 0,
+      ids: new Uint32Array(maxRuns),
+      from: new Uint32Array(maxRuns),
+      to: new Uint32Array(maxRuns),
+    };
+    // Cells are reused in a circle: one for each run, and one for a window that was open before them.
+    store.resize(maxRuns + 1);
+  }
+
+  *add(batch: PartitionedBatch): CellSteps {
+    if (batch.rows === 0) return;
+    const classify = this.#boundary.begin(batch);
+    for (const [at, key] of batch.partitions.entries()) {
+      const end = batch.ends[at] as number;
+      if (startOf(batch, at) === end) continue;
+      if (key !== this.#partition?.key) {
+        this.#close();
+        this.#partition = { key, series: batch.series?.[at] };
+        this.#boundary.restart();
       }
-      if (pacer.isDue) await pacer.pace();
-      if (from !== undefined) open.add(batch, from, row);
-      from = verdict === Verdict.FIRST ? row : undefined;
-      if (verdict === Verdict.IGNORED) continue;
-      end();
-      if (ended.isFull) yield* ended.take();
+      let from: number | undefined;
+      for (let row = startOf(batch, at); row <= end; row++) {
+        const verdict = row === end ? Verdict.IGNORED : classify(row);
+        if (verdict === Verdict.INSIDE) {
+          from ??= row;
+          continue;
+        }
+        if (from !== undefined) this.#addRun(batch, from, row);
+        from = verdict === Verdict.FIRST ? row : undefined;
+        if (verdict !== Verdict.IGNORED) this.#close();
+        if (this.#runs.count === this.#maxRuns) yield* this.#update(batch);
+      }
     }
-  }
-  end();
-  yield* ended.take();
-}
-
-/** Accumulates the rows of the current window. */
-class OpenWindow {
-  readonly #gatherers: ReadonlyMap<number, Gatherer>;
-  readonly #gathered = new Map<number, Gathered | undefined>();
-  readonly #calls: readonly CollectedCall[];
-  readonly #points: KeptPoints;
-  readonly #collected = new Map<CollectedCall, Collector>();
-  rows = 0;
-  /** The times of the first and last row, in arrival order. */
-  #begin = 0n;
-  #end = 0n;
-
-  constructor(functions: readonly WindowFunction[], points: KeptPoints) {
-    this.#points = points;
-    this.#calls = functions.flatMap(({ collected }) => collected ?? []);
-    const ofInputs = Map.groupBy(
-      functions.filter(({ collected }) => collected === undefined),
-      ({ input }) => input,
-    );
-    this.#gatherers = new Map(
-      Array.from(ofInputs, ([input, own]) => [
-        input,
-        new Gatherer(
-          points,
-          madeFrom(
-            own,
-            own.some(({ type }) => type === SeriesType.STRING),
-          ),
-        ),
-      ]),
-    );
+    yield* this.#update(batch);
   }
 
-  get isDescending(): boolean {
-    return this.#end < this.#begin;
+  end(): CellSteps {
+    this.#close();
+    return this.#completeClosed();
   }
 
-  get earliest(): bigint {
-    return this.isDescending ? this.#end : this.#begin;
-  }
-
-  /** Adds the rows [from, to). */
-  add(batch: ColumnBatch, from: number, to: number): void {
-    const { times } = batch;
-    assert(times !== undefined, "rows have times");
-    if (this.rows === 0) this.#begin = timeAt(times, from);
-    this.#end = timeAt(times, to - 1);
-    this.rows += to - from;
-    for (const [input, gatherer] of this.#gatherers) {
-      const column = columnAt(batch, input);
-      this.#gathered.set(input, gatherer.withRows(this.#gathered.get(input), column, { times, from, to }));
+  #addRun({ times: { base, offsets } }: PartitionedBatch, from: number, to: number): void {
+    const offset = Math.min(offsets[from] as number, offsets[to - 1] as number);
+    const partition = this.#partition as Partition;
+    this.#open ??= { partition, cell: this.#windowCount++ % (this.#maxRuns + 1), rows: 0, base, offset };
+    const window = this.#open;
+    window.rows += to - from;
+    if (base === window.base ? offset < window.offset : base < window.base) {
+      window.base = base;
+      window.offset = offset;
     }
-    for (const call of this.#calls) {
-      const collector = this.#collected.get(call) ?? collectorOf(call, this.#points);
-      this.#collected.set(call, collector);
-      collector.add(
-        call.inputs.map((input) => columnAt(batch, input)),
-        { times, from, to },
-      );
+    const run = this.#runs.count++;
+    this.#runs.ids[run] = window.cell;
+    this.#runs.from[run] = from;
+    this.#runs.to[run] = to;
+  }
+
+  #close(): void {
+    if (this.#open !== undefined) this.#closed.push(this.#open);
+    this.#open = undefined;
+  }
+
+  #update({ columns, times }: PartitionedBatch): CellSteps {
+    this.#store.update(columns, times, this.#runs);
+    this.#runs.count = 0;
+    return this.#completeClosed();
+  }
+
+  *#completeClosed(): CellSteps {
+    const closed = this.#closed.splice(0);
+    const complete = new CellList(this.#maxRuns);
+    for (const { partition, cell, rows, base, offset } of closed) {
+      if (!this.#boundary.takes(rows)) continue;
+      if (!complete.accepts(base)) yield complete.take();
+      complete.add(partition, base, offset, cell);
     }
-  }
-
-  valueOf({ name, input, collected }: WindowFunction): Value | undefined {
-    if (collected !== undefined) return this.#collected.get(collected)?.value();
-    const { value, withoutPoints } = aggregateOf(name);
-    const gathered = this.#gathered.get(input);
-    if (gathered === undefined) return withoutPoints;
-    return value(this.isDescending ? turned(gathered) : gathered);
-  }
-
-  clear(): void {
-    this.rows = 0;
-    this.#gathered.clear();
-    this.#collected.clear();
+    yield complete.take();
+    this.#store.release(new Uint32Array(closed.map(({ cell }) => cell)));
   }
 }
 
-/** Converts a summary that was built in descending time order to its ascending equivalent. */
-function turned({ firstBase, lastBase, statistics, ...parts }: Gathered): Gathered {
-  // A NumberSummary computes its extremes in getters, which spreading does not copy.
-  const { first, last, firstTime, lastTime, min, max } = statistics;
+/** How a row affects the open window. */
+const Verdict = {
+  /** The row belongs to no window, and does not end the open one. */
+  IGNORED: 0,
+  /** The row belongs to the open window. */
+  INSIDE: 1,
+  /** The row belongs to no window, and ends the open one. */
+  OUTSIDE: 2,
+  /** The row starts a new window. */
+  FIRST: 3,
+} as const;
+type Verdict = (typeof Verdict)[keyof typeof Verdict];
+
+/** Finds the boundaries of data-driven windows (GROUP BY VARIATION, CONDITION, SESSION, COUNT) in ordered rows. */
+interface Boundary {
+  /** Returns a function that classifies the batch's rows. It must be called for every row, in order. */
+  readonly begin: (batch: PartitionedBatch) => (row: number) => Verdict;
+  /** Forgets the rows so far, at the start of a partition. */
+  readonly restart: () => void;
+  /** Whether a window with this many rows is included in the result. */
+  readonly takes: (rows: number) => boolean;
+}
+
+/** `input` is the index of the column that determines the boundaries. */
+function boundaryOf(windows: RowWindows, input: number): Boundary {
+  switch (windows.kind) {
+    case "variation":
+      return variationBoundary(windows, input);
+    case "condition":
+      return conditionBoundary(windows, input);
+    case "session":
+      return sessionBoundary(windows);
+    case "count":
+      return countBoundary(windows, input);
+  }
+}
+
+type WindowsOf<Kind> = Extract<RowWindows, { readonly kind: Kind }>;
+
+/** A window holds consecutive rows whose values differ from its first value by at most `delta`. */
+function variationBoundary({ delta, ignoresNull }: WindowsOf<"variation">, input: number): Boundary {
+  /** The window's first value: `null` for a window of null rows, and undefined if no window is open. */
+  let first: Key | null | undefined;
   return {
-    ...parts,
-    firstBase: lastBase,
-    lastBase: firstBase,
-    statistics: { ...statistics, min, max, first: last, last: first, firstTime: lastTime, lastTime: firstTime },
+    restart: () => {
+      first = undefined;
+    },
+    begin: (batch) => {
+      const column = columnAt(batch, input);
+      const keyAt = keysOf(column);
+      return (row) => {
+        const value = isPresent(column, row) ? keyAt(row) : null;
+        if (value === null && ignoresNull) return Verdict.IGNORED;
+        if (first !== undefined && areNear(value, first, delta)) return Verdict.INSIDE;
+        first = value;
+        return Verdict.FIRST;
+      };
+    },
+    takes: () => true,
   };
 }
 
-/** Buffers the result rows of finished windows until they are sent. */
-class EndedWindows {
-  readonly #functions: readonly WindowFunction[];
-  readonly #points: KeptPoints;
-  readonly #most: number;
-  #begins: bigint[] = [];
-  #values: (Value | undefined)[][] = [];
-  /** The memory of the point values that finished windows retain. */
-  endedBytes = 0;
+function areNear(value: Key | null, first: Key | null, delta: number): boolean {
+  if (delta === 0 || value === null || first === null) return value === first;
+  const distance =
+    typeof value === "number" && typeof first === "number" ? value - first : Number(BigInt(value) - BigInt(first));
+  return Math.abs(distance) <= delta;
+}
 
-  constructor(functions: readonly WindowFunction[], points: KeptPoints) {
-    this.#functions = functions;
-    this.#points = points;
-    this.#most = windowsPerBatch(functions.length);
-    this.#clear();
-  }
-
-  #clear(): void {
-    this.#begins = [];
-    this.#values = this.#functions.map(() => []);
-  }
-
-  get isFull(): boolean {
-    return this.#begins.length >= this.#most;
-  }
-
-  add(window: OpenWindow): void {
-    this.#begins.push(window.earliest);
-    for (const [at, one] of this.#functions.entries()) this.#values[at]?.push(window.valueOf(one));
-  }
-
-  /** Yields the buffered rows, split so that each batch stays within one era. */
-  *take(): Generator<ColumnBatch> {
-    const begins = this.#begins;
-    for (let from = 0, to = 0; from < begins.length; from = to) {
-      const era = eraOf(begins[from] as bigint);
-      while (to < begins.length && eraOf(begins[to] as bigint) === era) to++;
-      const columns = this.#functions.map(({ type }, at) =>
-        columnFromValues(type, this.#values[at]?.slice(from, to) ?? []),
-      );
-      yield {
-        rows: to - from,
-        times: timesFromBigints(begins.slice(from, to)),
-        columns,
+/** A window holds consecutive rows for which a condition is true. */
+function conditionBoundary({ ignoresNull, keep }: WindowsOf<"condition">, input: number): Boundary {
+  let isOpen = false;
+  return {
+    restart: () => {
+      isOpen = false;
+    },
+    begin: (batch) => {
+      const column = columnAt(batch, input);
+      // A condition on a series that no device has is all null, and may have any type.
+      const values = trueRows(column, batch.rows);
+      return (row) => {
+        const isThere = isPresent(column, row);
+        if (!isThere && ignoresNull) return Verdict.IGNORED;
+        const wasOpen = isOpen;
+        isOpen = values[row] === 1;
+        if (!isOpen) return Verdict.OUTSIDE;
+        return wasOpen ? Verdict.INSIDE : Verdict.FIRST;
       };
-    }
-    this.#clear();
-    this.#points.release(this.endedBytes);
-    this.endedBytes = 0;
-  }
+    },
+    takes: (rows) => comparesTo(rows, keep.comparison, keep.rows),
+  };
+}
+
+/** A window ends when no row follows within `gap` ticks. */
+function sessionBoundary({ gap }: WindowsOf<"session">): Boundary {
+  const maxGap = Number(gap);
+  let era = 0n;
+  /** The previous row's timestamp, relative to `era`. */
+  let last = Number.NEGATIVE_INFINITY;
+  return {
+    restart: () => {
+      last = Number.NEGATIVE_INFINITY;
+    },
+    begin: ({ times: { base, offsets } }) => {
+      last += Number(era - base);
+      era = base;
+      return (row) => {
+        const time = offsets[row] as number;
+        const distance = Math.abs(time - last);
+        last = time;
+        return distance > maxGap ? Verdict.FIRST : Verdict.INSIDE;
+      };
+    },
+    takes: () => true,
+  };
+}
+
+/** Each window holds a fixed number of rows. */
+function countBoundary({ rows: size, ignoresNull }: WindowsOf<"count">, input: number): Boundary {
+  let rows = size;
+  return {
+    restart: () => {
+      rows = size;
+    },
+    begin: (batch) => {
+      const column = columnAt(batch, input);
+      return (row) => {
+        if (ignoresNull && !isPresent(column, row)) return Verdict.IGNORED;
+        rows = rows === size ? 1 : rows + 1;
+        return rows === 1 ? Verdict.FIRST : Verdict.INSIDE;
+      };
+    },
+    takes: (rows) => rows === size,
+  };
 }

@@ -1,35 +1,146 @@
+import type { Runs } from "@ringtide/engine";
 import type { RowPick } from "@ringtide/sql";
-import { type ColumnBatch, columnAt, isPresent, sliceBatch, timeAt, type Value, valueAt } from "@ringtide/tsfile";
+import {
+  type Column,
+  type ColumnBatch,
+  columnAt,
+  columnFromValues,
+  DataType,
+  eraOf,
+  isPresent,
+  type SeriesType,
+  sliceBatch,
+  type TimeVector,
+  timeAt,
+  type Value,
+  valueAt,
+} from "@ringtide/tsfile";
 import type { MemoryBudget } from "../../budget.ts";
 import { batchBytes } from "../../columns.ts";
-import { type Collector, collectorOf } from "../../functions/collectors.ts";
-import { KeptPoints } from "../../functions/gatherer.ts";
+import type { Hold } from "../../functions/accumulator.ts";
 import { type Key, keysOf } from "../../functions/keys.ts";
+import { RankedValues } from "../../functions/object-accumulators.ts";
 import { comesBefore } from "../../functions/order.ts";
+import type { CellStore } from "../../operators/aggregation.ts";
+import { rowsPerBatch } from "../../operators/merge.ts";
+import { type CompleteCells, TimeWindows, windowedBatches } from "../../operators/time-windows.ts";
 import type { WindowGrid } from "../../operators/window-grid.ts";
-import type { PartitionedBatch } from "../../partitions.ts";
+import { type PartitionedBatch, PartitionList, startOf } from "../../partitions.ts";
 import type { SetRows } from "../../set-batch.ts";
 import type { SetRun } from "./each-set.ts";
-import { type ReducedRow, reduceWindows, type WindowReducer } from "./reduce-windows.ts";
 
 /** Keeps the rows that `pick` describes. The rows must ascend in time. */
 export function pickRows(rows: SetRows, pick: RowPick, grid: WindowGrid, hasWindows: boolean, run: SetRun): SetRows {
   const placeOf = (item: number) => rows.columns.findIndex((column) => column.item === item);
   const placed = { ...pick, item: placeOf(pick.item), per: pick.per.map(placeOf) };
-  const begin = (window: number): WindowReducer => {
-    const reducer = pick.by === "percentile" ? new PercentileRow(placed, run.budget) : new BestRows(placed, run.budget);
-    if (pick.time === undefined) return reducer;
-    const time = hasWindows ? grid.label(window) : pick.time;
-    return {
-      add: (batch, from, to) => reducer.add(batch, from, to),
-      end: () => reducer.end().map(({ values }) => ({ time, values })),
-    };
-  };
+  const { budget, pacer } = run;
+  const pickers = new Pickers(budget, (hold) =>
+    pick.by === "percentile" ? new PercentileRow(placed, hold) : new BestRows(placed, hold),
+  );
   const types = rows.columns.map(({ type }) => type);
-  return { columns: rows.columns, batches: reduceWindows(rows.batches, { grid, types, begin }, run) };
+  function* pickedRows({ batch, cells }: CompleteCells): Generator<readonly [string, PickedRow]> {
+    for (const [at, partition] of batch.partitions.entries())
+      for (let window = startOf(batch, at); window < (batch.ends[at] as number); window++) {
+        const time = hasWindows && pick.time !== undefined ? timeAt(batch.times, window) : pick.time;
+        for (const row of pickers.rowsOf(cells[window] as number))
+          yield [partition, time === undefined ? row : { time, values: row.values }];
+      }
+  }
+  const windows = new TimeWindows(pickers, { grid, output: "sparse", maxRows: rowsPerBatch(types.length), budget });
+  const finish = (complete: CompleteCells): Iterable<PartitionedBatch> => inBatches(pickedRows(complete), types);
+  return { columns: rows.columns, batches: windowedBatches(rows.batches, windows, finish, pacer) };
 }
 
-function rowAt(batch: ColumnBatch, row: number): ReducedRow {
+interface PickedRow {
+  readonly time: bigint;
+  readonly values: readonly (Value | null)[];
+}
+
+type TimedBatch = ColumnBatch & { readonly times: TimeVector };
+
+/** Picks a few of the rows of one cell. */
+interface Picker {
+  add(batch: TimedBatch, from: number, to: number): void;
+  /** Returns the picked rows in time order. */
+  end(): readonly PickedRow[];
+}
+
+/** Holds a picker for each cell with rows. */
+class Pickers implements CellStore {
+  readonly cellBytes = 256;
+  readonly #cells = new Map<number, { readonly picker: Picker; heldBytes: number }>();
+  readonly #budget: MemoryBudget;
+  readonly #create: (hold: Hold) => Picker;
+
+  constructor(budget: MemoryBudget, create: (hold: Hold) => Picker) {
+    this.#budget = budget;
+    this.#create = create;
+  }
+
+  resize(): void {
+    // The map grows by itself.
+  }
+
+  update(columns: readonly Column[], times: TimeVector, { count, ids, from, to }: Runs): void {
+    const batch = { rows: times.offsets.length, times, columns };
+    for (let run = 0; run < count; run++)
+      this.#pickerOf(ids[run] as number).add(batch, from[run] as number, to[run] as number);
+  }
+
+  #pickerOf(cell: number): Picker {
+    const known = this.#cells.get(cell);
+    if (known !== undefined) return known.picker;
+    const hold: Hold = (bytes, advice) => {
+      entry.heldBytes += bytes;
+      this.#budget.reserve(bytes, advice);
+    };
+    const entry = { picker: this.#create(hold), heldBytes: 0 };
+    this.#cells.set(cell, entry);
+    return entry.picker;
+  }
+
+  rowsOf(cell: number): readonly PickedRow[] {
+    return this.#pickerOf(cell).end();
+  }
+
+  release(cells: Uint32Array): void {
+    for (const cell of cells) {
+      this.#budget.release(this.#cells.get(cell)?.heldBytes ?? 0);
+      this.#cells.delete(cell);
+    }
+  }
+}
+
+/** Texts may be long, so a batch also ends at this many characters. */
+const MAX_TEXT_LENGTH = 1 << 20;
+
+function* inBatches(
+  picked: Iterator<readonly [partition: string, row: PickedRow]>,
+  types: readonly SeriesType[],
+): Generator<PartitionedBatch> {
+  const maxRows = rowsPerBatch(types.length);
+  for (let next = picked.next(); next.done !== true; ) {
+    const base = eraOf(next.value[1].time);
+    const list = new PartitionList();
+    const rows: PickedRow[] = [];
+    for (let textLength = 0; next.done !== true; next = picked.next()) {
+      const [partition, row] = next.value;
+      if (rows.length === maxRows || textLength > MAX_TEXT_LENGTH || eraOf(row.time) !== base) break;
+      list.add(partition, rows.push(row));
+      for (const value of row.values) if (typeof value === "string") textLength += value.length;
+    }
+    const offsets = Float64Array.from(rows, ({ time }) => Number(time - base));
+    const columns = types.map((type, at) =>
+      columnFromValues(
+        type,
+        rows.map(({ values }) => values[at]),
+      ),
+    );
+    yield list.of({ rows: rows.length, times: { base, offsets }, columns });
+  }
+}
+
+function rowAt(batch: ColumnBatch, row: number): PickedRow {
   const time = batch.times === undefined ? 0n : timeAt(batch.times, row);
   return { time, values: batch.columns.map((column) => valueAt(column, row)) };
 }
@@ -44,7 +155,7 @@ interface Ranked {
   readonly time: bigint;
 }
 
-type Candidate = Ranked & ReducedRow;
+type Candidate = Ranked & PickedRow;
 
 /** A negative result means that `a` is the better row. */
 const RANKINGS: Readonly<Record<Exclude<RowPick["by"], "percentile">, (a: Ranked, b: Ranked) => number>> = {
@@ -59,7 +170,7 @@ const RANKINGS: Readonly<Record<Exclude<RowPick["by"], "percentile">, (a: Ranked
 const ROW_BYTES = 160;
 const VALUE_BYTES = 24;
 
-function bytesOf(values: ReducedRow["values"]): number {
+function bytesOf(values: PickedRow["values"]): number {
   return values.reduce<number>(
     (bytes, value) => bytes + VALUE_BYTES + (typeof value === "string" ? 2 * value.length : 0),
     ROW_BYTES,
@@ -67,22 +178,22 @@ function bytesOf(values: ReducedRow["values"]): number {
 }
 
 /** Holds the best row of each group. Without groups, each row is one, and the worse rows are pruned from time to time. */
-class BestRows implements WindowReducer {
+class BestRows implements Picker {
   readonly #pick: RowPick;
   readonly #ranking: (a: Ranked, b: Ranked) => number;
-  readonly #memory: KeptPoints;
+  readonly #hold: Hold;
   #best = new Map<Key, Candidate>();
   /** After pruning, a row must beat this one. */
   #worst: Ranked | undefined;
   #added = 0;
 
-  constructor(pick: RowPick, budget: MemoryBudget) {
+  constructor(pick: RowPick, hold: Hold) {
     this.#pick = pick;
     this.#ranking = RANKINGS[pick.by as keyof typeof RANKINGS];
-    this.#memory = new KeptPoints(budget, true);
+    this.#hold = hold;
   }
 
-  add(batch: PartitionedBatch, from: number, to: number): void {
+  add(batch: TimedBatch, from: number, to: number): void {
     const { item, by, amount } = this.#pick;
     const column = columnAt(batch, item);
     const keyAt = keysOf(column);
@@ -96,21 +207,21 @@ class BestRows implements WindowReducer {
       const rival = known ?? this.#worst;
       if (rival !== undefined && this.#loses(key, rival, batch, row)) continue;
       const candidate = { ...rowAt(batch, row), key };
-      this.#memory.reserve(bytesOf(candidate.values) - (known === undefined ? 0 : bytesOf(known.values)));
+      this.#hold(bytesOf(candidate.values) - (known === undefined ? 0 : bytesOf(known.values)));
       this.#best.set(group, candidate);
       if (groupAt === undefined && by !== "distinct" && this.#best.size >= 2 * amount) this.#prune();
     }
   }
 
   /** Rows arrive in time order, so most are decided by their value, without computing their time. */
-  #loses(key: Key, rival: Ranked, { times }: PartitionedBatch, row: number): boolean {
+  #loses(key: Key, rival: Ranked, { times }: TimedBatch, row: number): boolean {
     const { by } = this.#pick;
     if (by === "distinct") return true;
     if (by === "least" || by === "greatest") return compare(key, rival.key) !== (by === "least" ? -1 : 1);
     return this.#ranking({ key, time: timeAt(times, row) }, rival) >= 0;
   }
 
-  #groupsIn(batch: PartitionedBatch, keyAt: (row: number) => Key): ((row: number) => Key) | undefined {
+  #groupsIn(batch: TimedBatch, keyAt: (row: number) => Key): ((row: number) => Key) | undefined {
     const { by, per } = this.#pick;
     if (by === "distinct") return keyAt;
     const columns = per.map((at) => columnAt(batch, at));
@@ -120,44 +231,42 @@ class BestRows implements WindowReducer {
 
   #prune(): void {
     const ranked = [...this.#best].sort(([, a], [, b]) => this.#ranking(a, b));
-    for (const [, { values }] of ranked.splice(this.#pick.amount)) this.#memory.release(bytesOf(values));
+    for (const [, { values }] of ranked.splice(this.#pick.amount)) this.#hold(-bytesOf(values));
     this.#best = new Map(ranked);
     this.#worst = ranked.at(-1)?.[1];
   }
 
-  end(): readonly ReducedRow[] {
+  end(): readonly PickedRow[] {
     this.#prune();
-    this.#memory.release();
     return [...this.#best.values()].sort((a, b) => compare(a.time, b.time));
   }
 }
 
 /** Holds all rows until the percentile is known, and then finds the first row with that value. */
-class PercentileRow implements WindowReducer {
-  readonly #item: number;
-  readonly #memory: KeptPoints;
-  readonly #collector: Collector;
+class PercentileRow implements Picker {
+  readonly #pick: RowPick;
+  readonly #hold: Hold;
   readonly #held: ColumnBatch[] = [];
+  #values: RankedValues | undefined;
 
-  constructor({ item, amount }: RowPick, budget: MemoryBudget) {
-    this.#item = item;
-    this.#memory = new KeptPoints(budget, true);
-    const parameters = new Map([["percent", String(amount)]]);
-    this.#collector = collectorOf({ name: "percentile", inputs: [item], parameters }, this.#memory);
+  constructor(pick: RowPick, hold: Hold) {
+    this.#pick = pick;
+    this.#hold = hold;
   }
 
-  add(batch: PartitionedBatch, from: number, to: number): void {
+  add(batch: TimedBatch, from: number, to: number): void {
     const rows = sliceBatch(batch, from, to);
-    this.#memory.reserve(batchBytes(rows));
+    const column = columnAt(batch, this.#pick.item);
+    this.#hold(batchBytes(rows));
     this.#held.push(rows);
-    this.#collector.add([columnAt(batch, this.#item)], { times: batch.times, from, to });
+    this.#values ??= new RankedValues(this.#hold, this.#pick.amount, column.type === DataType.INT64);
+    this.#values.add({ column }, from, to);
   }
 
-  end(): readonly ReducedRow[] {
-    const value = this.#collector.value();
-    this.#memory.release();
+  end(): readonly PickedRow[] {
+    const value = this.#values?.value();
     for (const rows of value === undefined ? [] : this.#held) {
-      const column = columnAt(rows, this.#item);
+      const column = columnAt(rows, this.#pick.item);
       for (let row = 0; row < rows.rows; row++) if (valueAt(column, row) === value) return [rowAt(rows, row)];
     }
     return [];

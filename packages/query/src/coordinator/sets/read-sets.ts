@@ -1,23 +1,17 @@
 import { hasWildcard } from "@ringtide/common";
-import { aggregateResultType, type Expression, type SelectStatement, seriesIn } from "@ringtide/sql";
 import {
-  type Column,
-  columnFromValues,
-  DataType,
-  emptyColumn,
-  SeriesType,
-  storedType,
-  type TimeVector,
-  takeRows,
-  typeName,
-  type Value,
-  valueAt,
-  valuesIn,
-} from "@ringtide/tsfile";
-import { byLevelOf, partsOf } from "../../functions/aggregates.ts";
+  type AggregateName,
+  aggregateResultType,
+  type Expression,
+  type SelectStatement,
+  seriesIn,
+} from "@ringtide/sql";
+import { type Column, DataType, emptyColumn, SeriesType, typeName } from "@ringtide/tsfile";
+import { finishPartials, mergePartials } from "../../functions/aggregate-functions.ts";
+import { partsOf } from "../../functions/aggregates.ts";
 import type { PlannedItem, RowColumn, SetsOperation, Source } from "../../model.ts";
 import { checkAlias, typeOfMissing } from "../../operators/columns.ts";
-import { foldRuns, SetLayout, type SetMeasurement } from "../../operators/set-layout.ts";
+import { SetLayout, type SetMeasurement } from "../../operators/set-layout.ts";
 import type { PartitionedBatch } from "../../partitions.ts";
 import { choiceByTags } from "../../plan/path-tags.ts";
 import { predicateOf, splitByTime } from "../../plan/range.ts";
@@ -169,36 +163,24 @@ async function* resultBatches(
   }
 }
 
-/** Folds the partial aggregates that several groups have sent for the same set and window. */
+/** Merges the partial aggregates that several groups have sent for the same set and window. */
 function folded(batch: MergedRows, { columns: sent }: SetLayout): Pick<PartitionedBatch, "rows" | "times" | "columns"> {
   const { runEnds: ends, columns } = batch;
-  const rows = new Uint32Array(batch.rows).map((_, row) => row);
-  const runs = { rows, ends, valueAt: (row: number, at: number) => valueAt(columns[at] as Column, row) };
-  const { times } = takeRows(
-    { ...batch, columns: [] },
-    Uint32Array.from(ends, (end) => end - 1),
-  );
-  const values = sent.map(({ type }, at) => columnFromValues(type, foldRuns(sent, at, runs)));
-  return { rows: ends.length, times: times as TimeVector, columns: values };
+  const targets = new Uint32Array(batch.rows);
+  const offsets = new Float64Array(ends.length);
+  for (let run = 0, row = 0; run < ends.length; run++) {
+    offsets[run] = batch.times.offsets[row] as number;
+    while (row < (ends[run] as number)) targets[row++] = run;
+  }
+  const merged = sent.map(({ aggregate, type, using }, at) => {
+    const source = { values: columns[at] as Column, using: using.map((other) => columns[other] as Column), targets };
+    return mergePartials(aggregate as AggregateName, type, ends.length, [source]);
+  });
+  return { rows: ends.length, times: { base: batch.times.base, offsets }, columns: merged };
 }
 
 function resultColumn({ column: { aggregate, type }, parts }: Output, merged: readonly Column[], rows: number): Column {
   const columns = parts.map((at) => merged[at] as Column);
-  const [first] = columns;
-  if (first === undefined) return emptyColumn(type, rows);
-  const byLevel = aggregate === undefined ? undefined : byLevelOf(aggregate);
-  if (byLevel === undefined || "fold" in byLevel)
-    return first.type === storedType(type) ? first : columnFromValues(type, valuesIn(first));
-  const values: (Value | undefined)[] = [];
-  const ofRow: Value[] = [];
-  for (let row = 0; row < rows; row++) {
-    let isComplete = true;
-    for (let at = 0; at < columns.length; at++) {
-      const value = valueAt(columns[at] as Column, row);
-      if (value === null) isComplete = false;
-      else ofRow[at] = value;
-    }
-    values.push(isComplete ? byLevel.compose(ofRow) : undefined);
-  }
-  return columnFromValues(type, values);
+  if (columns[0] === undefined) return emptyColumn(type, rows);
+  return aggregate === undefined ? columns[0] : finishPartials(aggregate, type, columns);
 }

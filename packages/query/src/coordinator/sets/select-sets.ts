@@ -4,6 +4,8 @@ import { DataType } from "@ringtide/tsfile";
 import { isTime, joinsRows, operandsIn } from "../../expressions/operands.ts";
 import { gathersTogether } from "../../functions/aggregates.ts";
 import type { ComputeStep, StepBelow } from "../../model.ts";
+import { aggregateRows } from "../../operators/aggregate.ts";
+import type { AskedRun } from "../../operators/asked-run.ts";
 import type { ColumnFill } from "../../operators/fill-column.ts";
 import { ruleFor } from "../../operators/fill-rows.ts";
 import { type WindowGrid, wholeRange, windowGrid } from "../../operators/window-grid.ts";
@@ -16,7 +18,6 @@ import type { SetRows } from "../../set-batch.ts";
 import type { WindowSpec } from "../../window-spec.ts";
 import type { QueryRun } from "../reply.ts";
 import type { WatchedSteps } from "../watched-steps.ts";
-import { aggregateSets } from "./aggregates.ts";
 import { chosenSets, setsWithin } from "./chosen-sets.ts";
 import { computeSets } from "./compute.ts";
 import { sortEachSet } from "./each-set.ts";
@@ -122,7 +123,8 @@ class SetSelect {
       await this.#compute(ofRows.compute);
       const step = { kind: "aggregate", items: ofRows.aggregates, decider: undefined, descending } as const;
       const name = describeStep({ ...step, windows: this.#windows.windows });
-      this.#add(name, aggregateSets(this.#rows, ofRows.aggregates, this.#grid, this.#hasWindows, this.#run));
+      const sparse = { ...step, windows: this.#windows.windows, isSparse: true };
+      this.#add(name, aggregateRows(this.#rows, sparse, this.#run as unknown as AskedRun) as SetRows);
     }
     if (this.#isAggregated) this.#completeWindows();
     if (compute !== undefined) await this.#compute(compute);

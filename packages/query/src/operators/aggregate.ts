@@ -1,0 +1,356 @@
+/* The coordinator's aggregate operator, for whatever the replicas cannot aggregate. */
+
+import { RingtideError, splitPath } from "@ringtide/common";
+import { entryOf, type RowWindows, resultTypeOf } from "@ringtide/sql";
+import {
+  type Column,
+  DataType,
+  rowNumbers,
+  type SeriesType,
+  seriesTypeNamed,
+  takeColumn,
+  typeName,
+} from "@ringtide/tsfile";
+import { spreadColumn } from "../columns.ts";
+import { type NameStyle, nameOf } from "../expressions/name.ts";
+import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
+import { needsCoordinator, spansWindows } from "../functions/aggregate-functions.ts";
+import { gathersTogether } from "../functions/aggregates.ts";
+import type {
+  AggregateColumn,
+  AggregateItem,
+  AggregateLevelsStep,
+  AggregateOfComputed,
+  AggregateStep,
+  OperandColumn,
+  PartSeries,
+  ResolvedSeries,
+  RowColumn,
+  Rows,
+  Source,
+  WindowsStep,
+} from "../model.ts";
+import { WHOLE } from "../model.ts";
+import { filterPartitions, type PartitionedBatch, startOf } from "../partitions.ts";
+import { ALL_TIMES } from "../ranges.ts";
+import { sourceOfColumn } from "../series.ts";
+import type { WindowSpec } from "../window-spec.ts";
+import { aggregateColumns, aggregateTypeOf, columnKey, levelKey, seriesKey } from "./aggregate-columns.ts";
+import type { AskedRun } from "./asked-run.ts";
+import { inOrderOfPrefixes } from "./computed-columns.ts";
+import { foldAggregates, nameAtLevel } from "./level.ts";
+import { rowsPerBatch } from "./merge.ts";
+import { DataDrivenWindows, placeOfDecider } from "./row-windows.ts";
+import { type CompleteCells, TimeWindows, type Windowing, windowedBatches } from "./time-windows.ts";
+import { wholeRange, windowGrid } from "./window-grid.ts";
+
+/** A result column, and the call that computes it. */
+interface Output {
+  readonly column: RowColumn;
+  readonly call: AggregateCall;
+}
+
+/** What one call aggregates: a column, or a combination of columns. */
+interface Argument extends Pick<AggregateCall, "inputs" | "parameters"> {
+  /** For a combination, this column is not in the batches. */
+  readonly column: RowColumn;
+}
+
+type Windows = Pick<AggregateStep, "windows" | "descending" | "isSparse"> & Partial<Pick<AggregateStep, "decider">>;
+
+/** The maximum values (rows × columns) of a result batch, which take a few milliseconds to compute. */
+const MAX_BATCH_VALUES = 65_536;
+
+/** Aggregates computed columns, separately in each partition. */
+export function aggregateRows(rows: Rows, step: AggregateStep | AggregateLevelsStep, run: AskedRun): Rows {
+  if ("levels" in step) return aggregateLevels(rows, step, run);
+  const ofItems = step.items.map((aggregate) => argumentsOf(aggregate, rows.columns));
+  const outputs = step.items.flatMap(({ name, called, parameters }, item) =>
+    (ofItems[item] ?? []).map(({ column: input, inputs }): Output => {
+      const { key, prefix = 0, operands = [] } = input;
+      const { takes, result } = entryOf(name);
+      const read = inputs.map((at) => rows.columns[at] as RowColumn);
+      // Both check the same types, but clients know the wording of their errors.
+      const type =
+        step.isSparse === true
+          ? checkedType({ name, parameters }, read.slice(0, takes.length))
+          : aggregateTypeOf(
+              name,
+              asSeries(input, item),
+              run.source.answers.ranksAnyType && !isDataDriven(step.windows),
+            );
+      const isMissing = result === "input" && read.some((one) => one.isMissing === true);
+      const column = { name: `${called}(${key})`, type, aggregate: name, item, key, prefix, operands, isMissing };
+      // count_time(*) counts the rows of all series together, so none of them is its source.
+      const hasOwnSource = name === "count_time" && step.isSparse !== true;
+      return { column: hasOwnSource ? { ...column, source: key } : column, call: { name, inputs, parameters, type } };
+    }),
+  );
+  return computeOutputs(rows, outputs, step, run);
+}
+
+/** Aggregates series that are aligned by time into the columns that replicas would send for the step. */
+export function windowsOfRows(rows: Rows, step: WindowsStep, run: AskedRun): Rows {
+  const read = rows.columns.flatMap(({ series }, at) =>
+    series === undefined ? [] : [{ series, key: seriesKey(series, step.levels), inputs: [at] }],
+  );
+  return computeOutputs(rows, seriesOutputs(step.items, read, step.levels !== undefined, run.source), step, run);
+}
+
+function computeOutputs(rows: Rows, outputs: readonly Output[], windows: Windows, run: AskedRun): Rows {
+  const columns = outputs.map(({ column }) => column);
+  const calls = outputs.map(({ call }) => call);
+  const types = rows.columns.map(({ type }) => type);
+  const accumulators = new Accumulators(calls, types, (bytes, advice) => run.budget.reserve(bytes, advice));
+  const finish = ({ batch, cells }: CompleteCells): readonly PartitionedBatch[] => {
+    const all = { ...batch, columns: accumulators.finish(cells) };
+    const result = batch.series === undefined ? all : withoutMissingSeries(all, columns, run.source);
+    return result.rows === 0 ? [] : [result];
+  };
+  const windowing = windowingOf(accumulators, calls, rows.columns, windows, run);
+  return { ...rows, columns, batches: windowedBatches(rows.batches, windowing, finish, run.pacer) };
+}
+
+/** The query memory for each data-driven window and call that is computed at a time. */
+const BYTES_PER_WINDOW = 4096;
+const MAX_RUNS = 2048;
+
+function windowingOf(
+  accumulators: Accumulators,
+  calls: readonly AggregateCall[],
+  inputs: readonly RowColumn[],
+  { windows, decider, descending, isSparse = false }: Windows,
+  { budget, source }: AskedRun,
+): Windowing {
+  const maxRows = rowsPerBatch(calls.length, MAX_BATCH_VALUES);
+  if (isDataDriven(windows)) {
+    const maxRuns = Math.min(MAX_RUNS, maxRows, Math.ceil(budget.maxBytes / BYTES_PER_WINDOW / calls.length));
+    return new DataDrivenWindows(accumulators, windows, placeOfDecider(inputs, windows, decider), maxRuns);
+  }
+  const grid = windows === undefined ? wholeRange(isSparse ? ALL_TIMES : source.range) : windowGrid(windows);
+  const links = windows !== undefined && calls.some(({ name }) => spansWindows(name)) && grid.isAdjacent;
+  const order = descending ? "descending" : "ascending";
+  return new TimeWindows(accumulators, {
+    grid,
+    output: isSparse ? "sparse" : order,
+    isOnePartition: !isSparse && !source.byDevice,
+    maxRows,
+    budget,
+    link: links ? accumulators.link.bind(accumulators) : undefined,
+  });
+}
+
+function isDataDriven(windows: WindowSpec | RowWindows | undefined): windows is RowWindows {
+  return windows !== undefined && windows.kind !== "regular" && windows.kind !== "listed";
+}
+
+/**
+ * Returns the first FROM path through which an operand matches one of a device's series, or −1. The name is not enough:
+ * it may be an alias that another item selected, and `*` does not match aliases.
+ */
+function prefixOf({ item, key }: OperandColumn, series: ReadonlyMap<string, PartSeries>, { items }: Source): number {
+  return items[item]?.patterns.findIndex((pattern) => series.get(key)?.patterns.includes(pattern)) ?? -1;
+}
+
+/** Sets a column to null, even a count, for devices that have none of its series. A device without any has no rows. */
+function withoutMissingSeries(
+  batch: PartitionedBatch,
+  columns: readonly RowColumn[],
+  source: Source,
+): PartitionedBatch {
+  const ofKinds = new Map<readonly PartSeries[], readonly boolean[]>();
+  for (const series of new Set(batch.series)) {
+    const byName = new Map(series.map((one) => [one.measurement, one]));
+    ofKinds.set(
+      series,
+      columns.map(({ operands = [] }) => operands.some((one) => prefixOf(one, byName, source) >= 0)),
+    );
+  }
+  const maskOf = (test: (hasSeries: readonly boolean[]) => boolean): Uint8Array => {
+    const mask = new Uint8Array(batch.rows).fill(1);
+    if (ofKinds.values().every(test)) return mask;
+    for (const [at, series] of batch.series?.entries() ?? [])
+      if (!test(ofKinds.get(series) ?? [])) mask.fill(0, startOf(batch, at), batch.ends[at]);
+    return mask;
+  };
+  // An expression of only times and constants has a value for every device.
+  const values = batch.columns.map((column, at) =>
+    columns[at]?.operands?.length === 0
+      ? column
+      : withNulls(
+          column,
+          maskOf((hasSeries) => hasSeries[at] === true),
+        ),
+  );
+  return filterPartitions(
+    { ...batch, columns: values, series: undefined },
+    maskOf((hasSeries) => hasSeries.includes(true)),
+  );
+}
+
+/** Sets the rows whose mask byte is 0 to null. */
+function withNulls(column: Column, mask: Uint8Array): Column {
+  if (!mask.includes(0)) return column;
+  const kept = rowNumbers(0, mask.length).filter((row) => mask[row] === 1);
+  return spreadColumn(takeColumn(column, kept), new Int32Array(kept), mask.length);
+}
+
+/** Lists the columns that an aggregate is applied to, or their combinations. */
+function argumentsOf(aggregate: AggregateOfComputed, columns: readonly RowColumn[]): readonly Argument[] {
+  const { name, parameters, shownParameters = written(parameters), text } = aggregate;
+  const lists = aggregate.inputs.map((input) =>
+    columns.flatMap((column, at) => (column.item === input ? [{ ...column, at }] : [])),
+  );
+  const all = lists.flat();
+  if (all.length === 0 || !needsCoordinator(name)) return all.map((column) => ({ column, inputs: [column.at] }));
+  const combinations = name === "count_time" ? [{ operands: all, prefix: 0 }] : inOrderOfPrefixes(lists);
+  return Array.from(combinations, ({ operands: read, prefix }): Argument => {
+    if (text === undefined) checkedType(aggregate, read);
+    const key = text ?? [...read.map((column) => column.key), ...shownParameters].join(", ");
+    const type = read[0]?.type ?? DataType.TEXT;
+    const operands = read.flatMap((column) => column.operands ?? []);
+    const column = { name: key, key, aggregate: undefined, item: WHOLE, type, operands, prefix };
+    return { column, inputs: read.map(({ at }) => at), parameters };
+  });
+}
+
+/** Returns the result type. Throws SQL_SEMANTIC if the aggregate does not support the types of the columns. */
+function checkedType(
+  { name, parameters }: Pick<AggregateOfComputed, "name" | "parameters">,
+  columns: readonly RowColumn[],
+): SeriesType {
+  const typed = columns.map(({ type, key }) => ({ type: typeName(type), name: key }));
+  return seriesTypeNamed(resultTypeOf(name, typed, parameters));
+}
+
+/** Formats the parameters as written. The `keep` parameter of count_if comes first, without its name. */
+function written(parameters: ReadonlyMap<string, string>): readonly string[] {
+  const { keep = [], others = [] } = Object.groupBy(parameters, ([key]) => (key === "keep" ? "keep" : "others"));
+  return [
+    ...keep.map(([, value]) => (value.startsWith(">=") ? value.slice(2) : `KEEP${value}`)),
+    ...others.map(([key, value]) => `"${key}"="${value}"`),
+  ];
+}
+
+/** Presents a computed column as a series that matches one pattern. */
+function asSeries({ key, type }: RowColumn, pattern: number): ResolvedSeries {
+  return { path: key, device: "", measurement: key, type, patterns: [pattern] };
+}
+
+interface SeriesArgument extends Omit<Argument, "column"> {
+  readonly series: ResolvedSeries;
+  /** The series' path, or its level name. */
+  readonly key: string;
+}
+
+/**
+ * Returns a column for each function and series. By level, these are partial aggregates, and a function that has none
+ * gets one column for all series with the same key.
+ */
+function seriesOutputs(
+  items: readonly AggregateItem[],
+  read: readonly SeriesArgument[],
+  isByLevel: boolean,
+  { answers }: Source,
+): Output[] {
+  const argumentOf = ({ series }: AggregateColumn): SeriesArgument => read[series] as SeriesArgument;
+  const columns = aggregateColumns(
+    items,
+    read.map(({ series }) => series),
+    isByLevel,
+    answers.ranksAnyType,
+  );
+  const groups = Map.groupBy(columns, (column, at) =>
+    isByLevel && gathersTogether(column.name) ? columnKey(column.item, column.name, argumentOf(column).key) : at,
+  );
+  return Array.from(groups.values(), ([first, ...others]): Output => {
+    const { name, item, type } = first as AggregateColumn;
+    const { key, inputs, parameters } = argumentOf(first as AggregateColumn);
+    const mixed = name === "percentile" ? others.find((other) => other.type !== type) : undefined;
+    if (mixed !== undefined)
+      throw new RingtideError(
+        "SQL_SEMANTIC",
+        `${name}(${key}) would mix ${typeName(type)} and ${typeName(mixed.type)} series`,
+      );
+    return {
+      column: { name: key, aggregate: name, item, type, key },
+      call: { name, type, inputs, parameters, otherSeries: others.map((other) => argumentOf(other).inputs) },
+    };
+  });
+}
+
+/** Aggregates each computed column, and merges the results that have the same level name. */
+function aggregateLevels(rows: Rows, step: AggregateLevelsStep, run: AskedRun): Rows {
+  const { items, levels } = step;
+  const ofAll = items.find(({ name }) => name === "count_time");
+  if (ofAll !== undefined)
+    throw new RingtideError("UNSUPPORTED", `${ofAll.called} counts the rows of all series together, not by level`);
+  const { answers } = run.source;
+  const found = run.source.tagKeys === undefined ? [] : run.found.flat();
+  const tagged = new Map(found.map((series) => [series.path, series]));
+  const taggedOf = ({ operands }: RowColumn) => tagged.get(operands?.[0]?.key ?? "");
+  const read = rows.columns.map((column) => {
+    const series = taggedOf(column);
+    return { ...column, key: series === undefined ? nameOfColumn(column, step, answers) : seriesKey(series, levels) };
+  });
+  const named = {
+    answers,
+    items: items.map(({ name: aggregate, inputs: [input = 0] }) => {
+      const expression = step.computed[input];
+      return { aggregate, text: expression?.kind === "series" ? expression.path.text : "" };
+    }),
+  };
+  const all: SeriesArgument[] = [];
+  /** The first input of each result column. */
+  const firstInputs = new Map<string, RowColumn>();
+  for (const [item, aggregate] of items.entries()) {
+    const fullKeys = argumentsOf(aggregate, rows.columns).map(({ column }) => column.key);
+    const seen = new Set<string | undefined>();
+    for (const [at, { column, inputs, parameters }] of argumentsOf(aggregate, read).entries()) {
+      // Several paths of FROM may match the same series.
+      if (seen.has(fullKeys[at])) continue;
+      seen.add(fullKeys[at]);
+      const key = nameAtLevel(named, item, column.key);
+      all.push({ series: asSeries(column, item), key, inputs, parameters });
+      if (!firstInputs.has(`${item} ${key}`)) firstInputs.set(`${item} ${key}`, column);
+    }
+  }
+  const functions = items.map(({ name }, item) => ({ name, pattern: item, item }));
+  const partials = computeOutputs(rows, seriesOutputs(functions, all, true, run.source), step, run);
+  const { columns, batches } = foldAggregates(
+    partials,
+    items.map(({ name }) => name),
+    answers,
+  );
+  const withName = (column: RowColumn): RowColumn => {
+    const { item, key } = column;
+    const called = items[item]?.called;
+    const input = firstInputs.get(`${item} ${key}`) as RowColumn;
+    const series = taggedOf(input);
+    // GROUP BY TAGS names a column by its measurement, and takes the tag values from one of its series.
+    if (series?.tags !== undefined)
+      return { ...column, series, name: `${called}(${key.slice(series.tags.length + 1)})` };
+    const path = sourceOfColumn(input);
+    const source = path === undefined ? key : nameAtLevel(named, item, levelOfPath(path, levels));
+    return { ...column, source, name: `${called}(${key})` };
+  };
+  return { ...rows, columns: columns.map(withName), batches };
+}
+
+function levelOfPath(path: string, levels: readonly number[]): string {
+  const nodes = splitPath(path);
+  const measurement = nodes.pop() ?? "";
+  return levelKey(nodes.join("."), measurement, levels);
+}
+
+/** Returns the name of a computed column, with its series replaced by their level names. */
+function nameOfColumn(
+  { item, key, operands }: RowColumn,
+  { levels, computed }: AggregateLevelsStep,
+  style: NameStyle,
+): string {
+  const expression = computed[item];
+  if (expression === undefined || operands === undefined) return key;
+  const names = operands.map((operand) => levelOfPath(operand.key, levels));
+  return nameOf(expression, names, style);
+}
