@@ -11,11 +11,10 @@ import {
   typeName,
   valueAt,
 } from "@ringtide/tsfile";
-import { constantColumn } from "../functions/constant-column.ts";
-import { type Composer, EXPANSIONS } from "../functions/expansions.ts";
 import { type Computation, type Input, ofColumns } from "../functions/kernel.ts";
 import { toDoubles } from "../functions/numbers.ts";
-import { ROW_FUNCTIONS } from "../functions/row-functions.ts";
+import { type Composer, EXPANSIONS, ROW_FUNCTIONS } from "../functions/row-functions.ts";
+import { constantColumn } from "../functions/rows/constants.ts";
 import { timeColumn } from "../functions/times.ts";
 import { literalOf } from "../functions/value-text.ts";
 import { isWork } from "../work.ts";

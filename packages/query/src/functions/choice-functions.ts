@@ -1,12 +1,17 @@
 import type { ChoiceFunctionName } from "@ringtide/sql";
 import { bestOf } from "./choices/best.ts";
-import { BUCKET_AGGREGATES } from "./choices/bucket-aggregates.ts";
-import { Buckets, choosing, type OfBuckets } from "./choices/buckets.ts";
+import {
+  BUCKET_AGGREGATES,
+  Buckets,
+  choosing,
+  type OfBuckets,
+  outliers,
+  outlinePoints,
+  randomPoints,
+} from "./choices/buckets.ts";
 import type { ChooserMaker } from "./choices/chooser.ts";
 import { m4 } from "./choices/m4.ts";
-import { outliers } from "./choices/outliers.ts";
 import { runsOf } from "./choices/runs.ts";
-import { outlinePoints, randomPoints } from "./choices/samples.ts";
 import type { NeighbourFunctionName } from "./neighbour-functions.ts";
 
 type Parameters = ReadonlyMap<string, string>;

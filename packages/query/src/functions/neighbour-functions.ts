@@ -1,12 +1,11 @@
 import { type Column, DataType, isPresent, rowsOf } from "@ringtide/tsfile";
 import { atOnce } from "../work.ts";
-import { changesOf } from "./neighbours/changes.ts";
-import { differencesOf, doubleChangesOf } from "./neighbours/differences.ts";
+import { inBoth } from "./kernel.ts";
+import { changesOf, differencesOf, doubleChangesOf } from "./neighbours/differences.ts";
 import { type Alongside, type NeighbourMaker, ofValues, ofValuesAndTimes } from "./neighbours/neighbours.ts";
 import { cumulativeSum, movingAverage } from "./neighbours/running-sums.ts";
 import { doublesOf } from "./numbers.ts";
-import { inBoth } from "./presence.ts";
-import { abs } from "./rows/arithmetic.ts";
+import { abs } from "./rows/numbers.ts";
 
 /** The functions that depend on each point and those before it. */
 export const NEIGHBOUR_FUNCTIONS = {

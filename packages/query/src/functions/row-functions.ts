@@ -1,16 +1,27 @@
-import type { AggregateName, ChoiceFunctionName, FunctionName } from "@ringtide/sql";
-import { caseWhen } from "./case.ts";
-import { and, comparison, isNull, membership, not, or } from "./conditions.ts";
-import type { EXPANSIONS } from "./expansions.ts";
+import { RingtideError } from "@ringtide/common";
+import type { AggregateName, ChoiceFunctionName, FunctionName, Literal } from "@ringtide/sql";
+import { and, caseWhen, comparison, isNull, membership, not, or } from "./conditions.ts";
 import type { Preparation } from "./kernel.ts";
-import * as arithmetic from "./rows/arithmetic.ts";
 import { cast } from "./rows/casts.ts";
 import { constantOf, e, pi } from "./rows/constants.ts";
 import { like } from "./rows/like.ts";
-import { concat, lower, replace, substring, trim, upper } from "./rows/new-texts.ts";
+import * as arithmetic from "./rows/numbers.ts";
 import * as numbers from "./rows/numbers.ts";
 import { regexp, stringMatches } from "./rows/regexp.ts";
-import { contains, endsWith, length, locate, startsWith, strcmp } from "./rows/texts.ts";
+import {
+  concat,
+  contains,
+  endsWith,
+  length,
+  locate,
+  lower,
+  replace,
+  startsWith,
+  strcmp,
+  substring,
+  trim,
+  upper,
+} from "./rows/texts.ts";
 
 /** The scalar functions and operators. Their names and types are in the catalog of the `sql` package. */
 export const ROW_FUNCTIONS = {
@@ -76,3 +87,35 @@ export const ROW_FUNCTIONS = {
   trim,
   strcmp,
 } satisfies Record<Exclude<FunctionName, AggregateName | ChoiceFunctionName | keyof typeof EXPANSIONS>, Preparation>;
+
+/** Builds calls and constants in a program. Inputs and results are slot indexes. */
+export interface Composer {
+  readonly call: (name: FunctionName, ...inputs: readonly number[]) => number;
+  readonly constant: (value: Literal) => number;
+}
+
+type Expansion = (inputs: readonly number[], composer: Composer, parameters: ReadonlyMap<string, string>) => number;
+
+/** The functions that are defined in terms of other functions. */
+export const EXPANSIONS = {
+  between: ([value = 0, low = 0, high = 0], { call }) => call("and", call(">=", value, low), call("<=", value, high)),
+  on_off: ([value = 0], { call, constant }, parameters) =>
+    call(">=", value, constant(numberIn(parameters, "threshold"))),
+  in_range: ([value = 0], { call, constant }, parameters) => {
+    const [lower, upper] = [numberIn(parameters, "lower"), numberIn(parameters, "upper")];
+    if (upper.value < lower.value)
+      throw new RingtideError("SQL_SEMANTIC", `in_range: upper (${upper.value}) is less than lower (${lower.value})`);
+    return call("and", call(">=", value, constant(lower)), call("<=", value, constant(upper)));
+  },
+  "case of": ([subject = 0, ...others], { call }) => {
+    const isPair = (at: number) => at < others.length - (others.length % 2);
+    return call("case", ...others.map((other, at) => (at % 2 === 0 && isPair(at) ? call("=", subject, other) : other)));
+  },
+} satisfies Partial<Record<FunctionName, Expansion>>;
+
+function numberIn(parameters: ReadonlyMap<string, string>, name: string): { readonly kind: "decimal"; value: number } {
+  const text = parameters.get(name) ?? "";
+  const value = Number(text);
+  if (text.trim() !== "" && !Number.isNaN(value)) return { kind: "decimal", value };
+  throw new RingtideError("SQL_SEMANTIC", `${name} must be a number, not '${text}'`);
+}

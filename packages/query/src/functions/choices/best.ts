@@ -6,7 +6,7 @@ import { compareColumn, type TypedComparison } from "../comparisons.ts";
 import { comparerOf, isNaNAt } from "../order.ts";
 import { type Points, valuesOf } from "../points.ts";
 import type { Chooser, ChooserMaker } from "./chooser.ts";
-import { HeldPoints } from "./held-points.ts";
+import { HeldPoints } from "./chooser.ts";
 
 /** Selects the k greatest or least values. Among equal values, the earliest are kept. */
 export function bestOf(which: "greatest" | "least"): ChooserMaker {

@@ -1,9 +1,8 @@
 import { RingtideError } from "@ringtide/common";
-import { type Column, concatBatches, MAX_TIME, MIN_TIME, takeRows } from "@ringtide/tsfile";
+import { type Column, concatBatches, lowerBound, MAX_TIME, MIN_TIME, takeRows } from "@ringtide/tsfile";
 import { comparerOf, extremesOf, isNaNAt } from "../order.ts";
 import { type Points, ticksIn, valuesOf } from "../points.ts";
 import type { Chooser, ChooserMaker } from "./chooser.ts";
-import { partsIn, type Windows } from "./windows.ts";
 
 /** Selects the first, minimum, maximum and last point of each window. Windows are sized in points or in ticks. */
 export const m4: ChooserMaker = (_, parameters) => {
@@ -92,4 +91,38 @@ function outlineOf(values: Column): (from: number, to: number, isWhole: boolean)
     const between = extremes(from, to).filter((row) => !isShown(row));
     return [...new Set([from, ...between, last])].sort((a, b) => a - b);
   };
+}
+
+/** Window i starts at `begin + i × step` and spans `size` positions, which are ticks or points. */
+interface Windows {
+  readonly begin: bigint;
+  /** No window extends beyond this position. */
+  readonly end: bigint;
+  readonly size: bigint;
+  /** At least `size`, so that windows do not overlap. */
+  readonly step: bigint;
+}
+
+/** Consecutive rows of one window. */
+interface WindowPart {
+  readonly window: bigint;
+  readonly from: number;
+  readonly to: number;
+}
+
+/** Splits rows into window parts, skipping rows outside any window. `positions` ascend and are relative to `first`. */
+function partsIn({ begin, end, size, step }: Windows, first: bigint, positions: Float64Array): readonly WindowPart[] {
+  const parts: WindowPart[] = [];
+  const rowAt = (position: bigint, from: number) => lowerBound(positions, Number(position - first), from);
+  let from = rowAt(begin, 0);
+  while (from < positions.length) {
+    const position = first + BigInt(positions[from] as number);
+    const window = (position - begin) / step;
+    const start = begin + window * step;
+    if (position >= end) break;
+    const to = rowAt(start + size < end ? start + size : end, from);
+    if (to > from) parts.push({ window, from, to });
+    from = Math.max(to, rowAt(start + step, to));
+  }
+  return parts;
 }

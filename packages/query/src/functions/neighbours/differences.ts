@@ -1,5 +1,7 @@
-import { type Column, type ColumnValues, DataType, rowsOf } from "@ringtide/tsfile";
+import { type Column, type ColumnValues, DataType, rowsOf, takeRows } from "@ringtide/tsfile";
+import { spreadColumn } from "../../columns.ts";
 import { doublesOf, halvesOf } from "../numbers.ts";
+import { comparerOf, isNaNAt } from "../order.ts";
 
 /**
  * Subtracts its predecessor from each value. The first row is null. Integers wrap around on overflow, like counters.
@@ -83,4 +85,18 @@ function subtractToDoubles(halves: Int32Array, out: Float64Array): void {
     const low = ((halves[i * 2] as number) >>> 0) - ((halves[i * 2 - 2] as number) >>> 0);
     out[i] = ((halves[i * 2 + 1] as number) - (halves[i * 2 - 1] as number)) * 2 ** 32 + low;
   }
+}
+
+/** Keeps the first value, and each value that differs from its predecessor. NaN differs from everything. */
+export function changesOf(column: Column): Column {
+  const rows = rowsOf(column);
+  const compare = comparerOf(column);
+  const changed = new Uint32Array(rows);
+  let count = 0;
+  for (let row = 0; row < rows; row++)
+    if (row === 0 || compare(row, row - 1) !== 0 || isNaNAt(column, row) || isNaNAt(column, row - 1))
+      changed[count++] = row;
+  const places = changed.subarray(0, count);
+  const [values] = takeRows({ rows, times: undefined, columns: [column] }, places).columns;
+  return spreadColumn(values as Column, Int32Array.from(places), rows);
 }

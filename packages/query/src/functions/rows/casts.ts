@@ -17,9 +17,8 @@ import {
   valuesOver,
   valueText,
 } from "@ringtide/tsfile";
-import { type Computation, type Kernel, ofColumns, type Preparation } from "../kernel.ts";
+import { type Computation, type Kernel, ofColumns, type Preparation, withoutUnfit } from "../kernel.ts";
 import { doublesIn, halvesOf } from "../numbers.ts";
-import { withoutUnfit } from "../presence.ts";
 import { valueOfText } from "../value-text.ts";
 
 /** Implements CAST. Fractions are truncated. An unconvertible value becomes null, so one bad row fails no query. */

@@ -1,16 +1,17 @@
 import { RingtideError, utf8Bytes } from "@ringtide/common";
+import type { Literal } from "@ringtide/sql";
 import {
   type Column,
   columnFromValues,
   DataType,
+  emptyColumn,
   type SeriesType,
   seriesTypeNamed,
   typeName,
   type Value,
 } from "@ringtide/tsfile";
-import { constantColumn } from "../constant-column.ts";
-import { type Computation, type Input, ofColumns, type Preparation } from "../kernel.ts";
-import { hasValue, inAny } from "../presence.ts";
+import { repeated } from "../../columns.ts";
+import { type Computation, hasValue, type Input, inAny, ofColumns, type Preparation } from "../kernel.ts";
 import { TextWriter } from "../text-writer.ts";
 import { literalOf, valueOfText } from "../value-text.ts";
 
@@ -48,3 +49,23 @@ export const constantOf: Preparation = (inputs, parameters) => {
   if (value === undefined) throw new RingtideError("SQL_SEMANTIC", `const: '${text}' is not a valid ${typeName(type)}`);
   return constant(inputs, type, value);
 };
+
+export function constantColumn(type: SeriesType, literal: Literal, rows: number): Column {
+  if (literal.kind === "null") return emptyColumn(type, rows);
+  const one = columnFromValues(type, [literal.value]);
+  switch (one.type) {
+    case DataType.BOOLEAN:
+      return { ...one, values: new Uint8Array(rows).fill(one.values[0] as number) };
+    case DataType.INT32:
+      return { ...one, values: new Int32Array(rows).fill(one.values[0] as number) };
+    case DataType.INT64:
+      return { ...one, values: new BigInt64Array(rows).fill(one.values[0] as bigint) };
+    case DataType.FLOAT:
+      return { ...one, values: new Float32Array(rows).fill(one.values[0] as number) };
+    case DataType.DOUBLE:
+      return { ...one, values: new Float64Array(rows).fill(one.values[0] as number) };
+    case DataType.TEXT:
+    case DataType.BLOB:
+      return { ...one, values: repeated(one.values.bytes, rows) };
+  }
+}
