@@ -5,7 +5,6 @@ import type { Preparation } from "./kernel.ts";
 import { cast } from "./rows/casts.ts";
 import { constantOf, e, pi } from "./rows/constants.ts";
 import { like } from "./rows/like.ts";
-import * as arithmetic from "./rows/numbers.ts";
 import * as numbers from "./rows/numbers.ts";
 import { regexp, stringMatches } from "./rows/regexp.ts";
 import {
@@ -40,13 +39,13 @@ export const ROW_FUNCTIONS = {
   like,
   regexp,
   case: caseWhen,
-  "+": arithmetic.plus,
-  "-": arithmetic.minus,
-  "*": arithmetic.times,
-  "/": arithmetic.over,
-  "%": arithmetic.remainder,
-  negate: arithmetic.negate,
-  abs: arithmetic.abs,
+  "+": numbers.plus,
+  "-": numbers.minus,
+  "*": numbers.times,
+  "/": numbers.over,
+  "%": numbers.remainder,
+  negate: numbers.negate,
+  abs: numbers.abs,
   sign: numbers.sign,
   ceil: numbers.ceil,
   floor: numbers.floor,

@@ -3,20 +3,20 @@ import { hasBytes, valuesOver } from "@ringtide/tsfile";
 import { type Kernel, ofColumns, ofNumber, ofTwoNumbers, type Preparation } from "../kernel.ts";
 import { halvesOf } from "../numbers.ts";
 
-const plus = ofTwoNumbers((out, a, b) => {
+export const plus = ofTwoNumbers((out, a, b) => {
   for (let i = 0; i < out.length; i++) out[i] = (a[i] as number) + (b[i] as number);
 });
-const minus = ofTwoNumbers((out, a, b) => {
+export const minus = ofTwoNumbers((out, a, b) => {
   for (let i = 0; i < out.length; i++) out[i] = (a[i] as number) - (b[i] as number);
 });
-const times = ofTwoNumbers((out, a, b) => {
+export const times = ofTwoNumbers((out, a, b) => {
   for (let i = 0; i < out.length; i++) out[i] = (a[i] as number) * (b[i] as number);
 });
-const over = ofTwoNumbers((out, a, b) => {
+export const over = ofTwoNumbers((out, a, b) => {
   for (let i = 0; i < out.length; i++) out[i] = (a[i] as number) / (b[i] as number);
 });
 /** The remainder has the sign of the dividend. */
-const remainder = ofTwoNumbers((out, a, b) => {
+export const remainder = ofTwoNumbers((out, a, b) => {
   for (let i = 0; i < out.length; i++) out[i] = (a[i] as number) % (b[i] as number);
 });
 
@@ -37,7 +37,7 @@ function keepingType(
 }
 
 /** The minimum INT32 and INT64 values are unchanged, because their negation overflows. */
-const negate = keepingType(
+export const negate = keepingType(
   (values) => {
     for (let i = 0; i < values.length; i++) values[i] = -(values[i] as number);
   },
@@ -64,71 +64,71 @@ function negateHalves(halves: Int32Array, low: number): void {
 
 /* Each function has its own loop, because a shared loop would make an indirect call per row. */
 
-const sign = ofNumber((out, x) => {
+export const sign = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.sign(x[i] as number);
 });
-const ceil = ofNumber((out, x) => {
+export const ceil = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.ceil(x[i] as number);
 });
-const floor = ofNumber((out, x) => {
+export const floor = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.floor(x[i] as number);
 });
-const exp = ofNumber((out, x) => {
+export const exp = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.exp(x[i] as number);
 });
-const ln = ofNumber((out, x) => {
+export const ln = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.log(x[i] as number);
 });
-const log10 = ofNumber((out, x) => {
+export const log10 = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.log10(x[i] as number);
 });
-const log2 = ofNumber((out, x) => {
+export const log2 = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.log2(x[i] as number);
 });
-const pow = ofTwoNumbers((out, x, y) => {
+export const pow = ofTwoNumbers((out, x, y) => {
   for (let i = 0; i < out.length; i++) out[i] = (x[i] as number) ** (y[i] as number);
 });
-const sqrt = ofNumber((out, x) => {
+export const sqrt = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.sqrt(x[i] as number);
 });
-const sin = ofNumber((out, x) => {
+export const sin = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.sin(x[i] as number);
 });
-const cos = ofNumber((out, x) => {
+export const cos = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.cos(x[i] as number);
 });
-const tan = ofNumber((out, x) => {
+export const tan = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.tan(x[i] as number);
 });
-const asin = ofNumber((out, x) => {
+export const asin = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.asin(x[i] as number);
 });
-const acos = ofNumber((out, x) => {
+export const acos = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.acos(x[i] as number);
 });
-const atan = ofNumber((out, x) => {
+export const atan = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.atan(x[i] as number);
 });
-const atan2 = ofTwoNumbers((out, y, x) => {
+export const atan2 = ofTwoNumbers((out, y, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.atan2(y[i] as number, x[i] as number);
 });
-const sinh = ofNumber((out, x) => {
+export const sinh = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.sinh(x[i] as number);
 });
-const cosh = ofNumber((out, x) => {
+export const cosh = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.cosh(x[i] as number);
 });
-const tanh = ofNumber((out, x) => {
+export const tanh = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = Math.tanh(x[i] as number);
 });
 
 /** Degrees per radian. */
 const DEGREES = 180 / Math.PI;
 
-const degrees = ofNumber((out, x) => {
+export const degrees = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = (x[i] as number) * DEGREES;
 });
-const radians = ofNumber((out, x) => {
+export const radians = ofNumber((out, x) => {
   for (let i = 0; i < out.length; i++) out[i] = (x[i] as number) / DEGREES;
 });
 
@@ -163,4 +163,4 @@ function atPlace(value: number, places: number): number {
 }
 
 /** The optional second input is the number of decimal places; -2 rounds to hundreds. */
-const round: Preparation = (inputs, parameters) => (inputs.length === 1 ? toWhole : toPlaces)(inputs, parameters);
+export const round: Preparation = (inputs, parameters) => (inputs.length === 1 ? toWhole : toPlaces)(inputs, parameters);
