@@ -31,10 +31,7 @@ export interface RestingFragment {
   readonly giveUp: () => void;
 }
 
-/**
- * Creates a cache for the series names that SELECT LAST reuses between queries. A node has one for its replicas and one
- * for the queries that it coordinates. Each uses at most 1/32 of the total query memory.
- */
+/** Creates the cache of series names that the coordinator of SELECT LAST reuses between queries. */
 export function lastNamesCache(allQueriesBytes: number): ByteCache<unknown> {
   return new ByteCache(allQueriesBytes / 32);
 }
@@ -45,13 +42,14 @@ export class FragmentMemory {
   usedBytes = 0;
   /** The idle fragments, longest idle first. */
   readonly resting = new Set<RestingFragment>();
+  /** The devices, tag sets and series that recent fragments have selected. */
   readonly lastSeries: ByteCache<unknown>;
   /** Tag indexes and summaries of names. */
   readonly derived: ByteCache<unknown>;
 
   constructor(maxBytes: number) {
     this.maxBytes = maxBytes;
-    this.lastSeries = lastNamesCache(maxBytes);
+    this.lastSeries = new ByteCache(maxBytes / 16);
     this.derived = new ByteCache(maxBytes / 8);
   }
 

@@ -55,19 +55,20 @@ interface Signature {
 /** Assigns kinds to devices. Patterns are matched against measurements once per kind, not once per series. */
 export class DeviceKinds {
   /** In order of first appearance. */
-  readonly all: DeviceKind[] = [];
+  readonly byKey: Map<string, DeviceKind>;
   readonly #context: ReplicaContext;
   readonly #levels: readonly number[] | undefined;
   readonly #filtered: readonly string[];
   /** For a resumed fragment, the measurements that have a column. */
   readonly #known: ReadonlySet<string> | undefined;
-  readonly #byKey = new Map<string, DeviceKind>();
   /** Neighbors are usually of the same kind, and comparing with the last one needs no key. */
   #last: { readonly signature: Signature; readonly kind: DeviceKind | undefined } | undefined;
 
-  constructor(context: ReplicaContext) {
+  /** `earlier` has the kinds of an earlier walk with the same selection. */
+  constructor(context: ReplicaContext, earlier?: ReadonlyMap<string, DeviceKind>) {
     const { operation, predicate, tagKeys, resumed } = context.fragment;
     this.#context = context;
+    this.byKey = new Map(earlier);
     this.#known = resumed && new Set(resumed.series.map(measurementKey));
     this.#levels = operation.kind === "aggregate" && tagKeys === undefined ? operation.levels : undefined;
     this.#filtered = filtersEachDevice(context.fragment) ? Array.from(new Set(leafSeries(predicate).flat())) : [];
@@ -162,11 +163,10 @@ export class DeviceKinds {
     let key = level;
     for (const [at, one] of series.entries())
       key += `\n${one.measurement} ${kind.stored[at]?.measurement} ${one.type} ${one.patterns.join()} ${one.tags}`;
-    const known = this.#byKey.get(key);
+    const known = this.byKey.get(key);
     if (known !== undefined) return known;
     budget.reserve(kindBytes(kind));
-    this.#byKey.set(key, kind);
-    this.all.push(kind);
+    this.byKey.set(key, kind);
     return kind;
   }
 }

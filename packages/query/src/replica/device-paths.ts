@@ -140,6 +140,17 @@ function namesDevice({ nodes, exactPrefix, takesAllBelow, isExact }: PathPattern
   return isExact || (exactPrefix.length === nodes.length - 1 && !takesAllBelow);
 }
 
-export function sortedWithDot(paths: Iterable<string>): string[] {
-  return Array.from(paths).sort((a, b) => comparePaths(`${a}.`, `${b}.`));
+function sortedWithDot(paths: Iterable<string>): string[] {
+  return Array.from(paths).sort(compareWithDot);
+}
+
+function compareWithDot(a: string, b: string): number {
+  // The dot matters only if one path begins with the other, and continues with a character before the dot.
+  const next = a.length < b.length ? b.charCodeAt(a.length) : a.length > b.length ? a.charCodeAt(b.length) : DOT;
+  return next < DOT ? comparePaths(`${a}.`, `${b}.`) : comparePaths(a, b);
+}
+
+/** ALIGN BY DEVICE needs devices in path order. Other queries need the order of their series. */
+export function deviceOrderOf({ byDevice }: { readonly byDevice: boolean }): (a: string, b: string) => number {
+  return byDevice ? comparePaths : compareWithDot;
 }

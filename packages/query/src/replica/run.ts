@@ -15,13 +15,12 @@ import { ExpiringReader } from "./expiring-reader.ts";
 import { runFill } from "./fill.ts";
 import { runLast } from "./last.ts";
 import { runLevels } from "./levels.ts";
-import { listTags } from "./list-tags.ts";
 import { runRaw } from "./raw.ts";
 import { type ReplicaContext, type ScanThreads, seriesMessages } from "./resolve.ts";
 import { findDevices, namedSeriesOf, seriesToRead } from "./selection.ts";
 import { checkFilterTypes, countTypes } from "./series-types.ts";
 import { runSets } from "./sets/run-sets.ts";
-import { summarize } from "./summary.ts";
+import { listTags, summarize } from "./summary.ts";
 import { VisibleReader } from "./visible-reader.ts";
 
 /** GROUP BY LEVEL names only the series that determine its columns: the first of each level name, type and patterns. */

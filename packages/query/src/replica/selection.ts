@@ -1,5 +1,7 @@
+/* Selects what a fragment reads: devices with their kinds, and from those its tag sets or its list of series. */
+
 import type { Series } from "@ringtide/engine";
-import type { LastNames } from "@ringtide/tsfile";
+import type { Column, LastNames } from "@ringtide/tsfile";
 import { batchBytes } from "../columns.ts";
 import type { DeviceSeries, Predicate, ResolvedSeries, SetsOperation } from "../model.ts";
 import { leafSeries } from "../plan/range.ts";
@@ -7,12 +9,13 @@ import { isInPart, measurementKey } from "../resumed.ts";
 import { comparePaths, filtersEachDevice, runsOfDevices, seriesBytes } from "../series.ts";
 import { type TagSet, tagSetOf } from "../set-batch.ts";
 import { choiceKey } from "../wire/fragment.ts";
+import type { Work } from "../work.ts";
 import { type DeviceKind, DeviceKinds, kindBytes, seriesOfDevice, storedSeries } from "./device-kinds.ts";
-import { DevicePaths } from "./device-paths.ts";
+import { DevicePaths, deviceOrderOf } from "./device-paths.ts";
 import { type Matched, type ReplicaContext, resolvedAs, resolvedBytes, resolveSeries } from "./resolve.ts";
-import { tagOf } from "./series-tags.ts";
+import { TagPositions, tagOf } from "./series-tags.ts";
 import { paced, sortOrder } from "./sets/sort-order.ts";
-import { chosenDevices } from "./tag-index.ts";
+import { type ChosenDevices, chosenAmong, chosenAtOnce, chosenDevices } from "./tag-index.ts";
 
 /** Consecutive devices that a query reads, with the kind of each. */
 export interface DeviceList {
@@ -20,7 +23,7 @@ export interface DeviceList {
   readonly kinds: readonly DeviceKind[];
 }
 
-/** The result of one walk through the schema. It is cached for the next query with the same patterns. */
+/** The result of one walk through the schema. */
 export interface FoundDevices {
   /** The schema version that was walked. */
   readonly version: symbol;
@@ -36,63 +39,154 @@ const DEVICE_BYTES = 64;
 /** A list may take an eighth of the query's memory: 131,072 devices by default. */
 const MEMORY_PARTS = 8;
 const DEVICES_PER_STEP = 64;
+/** The most devices that are added to a cached selection. They are sorted without a pause. */
+const MAX_NEW_DEVICES = 4096;
+
+/** An entry of the cache. What a query derives from its devices is kept with them. */
+interface Selection {
+  readonly key: string;
+  readonly found: FoundDevices;
+  readonly kindsByKey: ReadonlyMap<string, DeviceKind>;
+  readonly members?: Members | undefined;
+  /** The devices that were added since `members` was derived. */
+  readonly added?: DeviceList;
+  readonly last?: LastSeries;
+}
+
+/** Has everything that a `Selection` depends on, except for the schema. */
+function selectionKey({ reader, fragment }: ReplicaContext): string {
+  const { operation } = fragment;
+  return JSON.stringify([
+    reader.group,
+    fragment.patterns,
+    fragment.filterPatterns,
+    fragment.visible,
+    choiceKey(fragment),
+    filtersEachDevice(fragment),
+    leafSeries(fragment.predicate),
+    fragment.numbersSeries,
+    fragment.hasProperties,
+    fragment.tagKeys,
+    fragment.byDevice,
+    fragment.maxMemoryBytes,
+    operation.kind,
+    operation.kind === "aggregate" && operation.levels,
+    operation.kind === "sets" && [operation.keys, operation.tags, operation.reversesSets, fragment.descending],
+  ]);
+}
+
+/** The result may be of an earlier schema version. */
+function cachedSelection({ fragment, lastSeries: cache }: ReplicaContext, key: string): Selection | undefined {
+  return fragment.resumed === undefined ? (cache.get(key) as Selection | undefined) : undefined;
+}
+
+function cacheSelection({ fragment, reader, lastSeries: cache }: ReplicaContext, selection: Selection): void {
+  const { key, found, members, last } = selection;
+  const { version, hasAliases, hasStoredTags } = reader.schema;
+  if (fragment.resumed !== undefined) return;
+  // A series that was added during the walk may have been selected without a test of its stored tags.
+  if (hasStoredTags && found.version !== version) return;
+  // An alias is bound to its series during the walk, and for one query.
+  if (hasAliases && found.kinds.some(({ series }) => series.some((one) => one.storedPath !== undefined))) return;
+  let bytes = kindsBytes(found.kinds);
+  for (const kindKey of selection.kindsByKey.keys()) bytes += DEVICE_BYTES + kindKey.length;
+  // The engine keeps ids for a list: two numbers per device and one per series.
+  for (const { stored } of found.first.kinds) bytes += 28 + 4 * stored.length;
+  if (members !== undefined) bytes += members.sizeBytes + members.tagPositions.sizeBytes;
+  cache.put(key, selection, bytes + (last === undefined ? 0 : cachedLastBytes(last)));
+}
+
+function kindsBytes(kinds: Iterable<DeviceKind>): number {
+  let bytes = 0;
+  for (const kind of kinds) bytes += kindBytes(kind);
+  return bytes;
+}
 
 /**
  * Finds the kinds of all devices that the fragment's patterns and tags select. With ALIGN BY DEVICE, devices are in path
  * order. Otherwise they are in the order of their series, which decides the order of rows or columns.
  */
 export async function findDevices(context: ReplicaContext): Promise<FoundDevices> {
-  const { reader, budget, lastSeries: cache } = context;
-  const key = cacheKey(context);
-  const { version, hasAliases } = reader.schema;
-  const isCacheable = context.fragment.resumed === undefined;
-  const cached = isCacheable ? (cache.get(key) as FoundDevices | undefined) : undefined;
-  if (cached?.version === version) {
-    budget.reserve(kindsBytes(cached) + cached.first.paths.length * DEVICE_BYTES);
-    return cached;
+  const key = selectionKey(context);
+  let selection = cachedSelection(context, key);
+  if (selection?.found.version !== context.reader.schema.version) {
+    selection = await select(context, key, selection);
+    cacheSelection(context, { key, found: selection.found, kindsByKey: selection.kindsByKey });
   }
-  const kinds = new DeviceKinds(context);
-  let first: DeviceList | undefined;
-  let [seriesCount, hasMore] = [0, false];
-  for await (const list of walk(context, kinds, undefined)) {
-    hasMore = first !== undefined;
-    first ??= list;
-    for (const { selected } of list.kinds) seriesCount += selected;
-  }
-  const found = { version, kinds: kinds.all, seriesCount, first: first ?? { paths: [], kinds: [] }, hasMore };
-  budget.reserve(found.first.paths.length * DEVICE_BYTES);
-  // The alias reader learns the aliases during the walk, so a later query must walk again.
-  if (isCacheable && !hasAliases && version === reader.schema.version)
-    cache.put(key, found, 2 * key.length + kindsBytes(found) + cachedBytes(found.first));
+  const { found } = selection;
+  context.budget.reserve(kindsBytes(found.kinds) + found.first.paths.length * DEVICE_BYTES);
   return found;
 }
 
-/** Includes the ids that the engine keeps for a list: two numbers per device and one per series. */
-function cachedBytes({ kinds }: DeviceList): number {
-  return kinds.reduce((bytes, { stored }) => bytes + 28 + 4 * stored.length, 0);
+/** Updates an outdated selection if possible, and otherwise walks the schema. The caller charges the result. */
+async function select(context: ReplicaContext, key: string, outdated: Selection | undefined): Promise<Selection> {
+  const updated = outdated && (await withNewDevices(context, outdated));
+  if (updated !== undefined) return updated;
+  const { version } = context.reader.schema;
+  const walk = new DeviceWalk(context, {});
+  const first = await walk.next();
+  const hasMore = !walk.isDone;
+  let seriesCount = selectedIn(first);
+  while (!walk.isDone) seriesCount += selectedIn(await walk.next());
+  const kinds = Array.from(walk.kinds.byKey.values());
+  context.budget.release(kindsBytes(kinds));
+  return { key, found: { version, kinds, seriesCount, first, hasMore }, kindsByKey: walk.kinds.byKey };
 }
 
-function kindsBytes({ kinds }: FoundDevices): number {
-  return kinds.reduce((bytes, kind) => bytes + kindBytes(kind), 0);
+function selectedIn({ kinds }: DeviceList): number {
+  return kinds.reduce((count, { selected }) => count + selected, 0);
 }
 
-function cacheKey({ reader, fragment }: ReplicaContext): string {
-  const { patterns, visible, numbersSeries, tagKeys, operation, predicate, byDevice, maxMemoryBytes } = fragment;
-  const levels = operation.kind === "aggregate" ? operation.levels : undefined;
-  const filtered = filtersEachDevice(fragment) ? leafSeries(predicate) : [];
-  return JSON.stringify([
-    "devices",
-    reader.group,
-    patterns,
-    visible,
-    numbersSeries,
-    tagKeys,
-    choiceKey(fragment),
-    levels,
-    filtered,
-    byDevice,
-    maxMemoryBytes,
-  ]);
+/**
+ * Visits only the devices that have new series, and returns what a full walk would. Returns undefined if series were
+ * altered or removed, or if the kinds or their first devices change, because those determine the columns.
+ */
+async function withNewDevices(context: ReplicaContext, outdated: Selection): Promise<Selection | undefined> {
+  const { key, found, kindsByKey, members } = outdated;
+  const { reader, fragment, budget, pacer } = context;
+  const { version } = reader.schema;
+  const grown = reader.schema.grownSince(found.version);
+  // For a few devices, the index is cheaper than a test of many new ones.
+  if (grown === undefined || grown.length > Math.min(found.first.paths.length + DEVICES_PER_STEP, MAX_NEW_DEVICES))
+    return undefined;
+  const compare = deviceOrderOf(fragment);
+  const walk = new DeviceWalk(context, { among: Array.from(new Set(grown)).sort(compare), kindsByKey });
+  const changed = await walk.next();
+  budget.release(kindsBytes(walk.kinds.byKey.values().drop(kindsByKey.size)));
+  if (changed.paths.length === 0) return { key, found: { ...found, version }, kindsByKey, members };
+  const { paths, kinds } = found.first;
+  if (walk.kinds.byKey.size > kindsByKey.size || paths.length + changed.paths.length > maxListed(context))
+    return undefined;
+  const first = new ListBuilder();
+  const added = new ListBuilder();
+  let next = 0;
+  for (const [at, device] of changed.paths.entries()) {
+    const kind = changed.kinds[at] as DeviceKind;
+    for (; next < paths.length && compare(paths[next] as string, device) < 0; next++) {
+      first.add(paths[next] as string, kinds[next] as DeviceKind);
+      if (next % DEVICES_PER_STEP === 0 && pacer.isDue) await pacer.pace();
+    }
+    if (paths[next] === device && kinds[next] === kind) continue;
+    if (paths[next] === device || compare(device, kind.series[0]?.device ?? "") < 0) return undefined;
+    first.add(device, kind);
+    added.add(device, kind);
+  }
+  for (; next < paths.length; next++) first.add(paths[next] as string, kinds[next] as DeviceKind);
+  return { key, found: { ...found, version, first, seriesCount: selectedIn(first) }, kindsByKey, members, added };
+}
+
+class ListBuilder implements DeviceList {
+  readonly paths: string[] = [];
+  readonly kinds: DeviceKind[] = [];
+
+  add(path: string, kind: DeviceKind): void {
+    this.paths.push(path);
+    this.kinds.push(kind);
+  }
+}
+
+function maxListed({ budget }: ReplicaContext): number {
+  return Math.max(1, Math.floor(budget.maxBytes / MEMORY_PARTS / DEVICE_BYTES));
 }
 
 /** Returns devices [from, to) of a list. A complete list keeps its identity, so that the engine recognizes it. */
@@ -112,40 +206,83 @@ export function namedSeriesOf({ kinds }: FoundDevices): ResolvedSeries[] {
 export async function* deviceLists(context: ReplicaContext, found: FoundDevices): AsyncGenerator<DeviceList> {
   yield found.first;
   if (!found.hasMore) return;
-  const kinds = new DeviceKinds(context);
-  yield* walk(context, kinds, found.first.paths.at(-1));
-  context.budget.release(kindsBytes({ ...found, kinds: kinds.all }));
+  const walk = new DeviceWalk(context, { after: found.first.paths.at(-1) });
+  while (!walk.isDone) {
+    const list = await walk.next();
+    if (list.paths.length > 0) yield list;
+  }
+  context.budget.release(kindsBytes(walk.kinds.byKey.values()));
 }
 
-async function* walk(
-  context: ReplicaContext,
-  found: DeviceKinds,
-  after: string | undefined,
-): AsyncGenerator<DeviceList> {
-  const { fragment, budget, pacer } = context;
-  const maxDevices = Math.max(1, Math.floor(budget.maxBytes / MEMORY_PARTS / DEVICE_BYTES));
-  const candidates = new DevicePaths(fragment.patterns);
-  const { byDevice } = fragment;
-  const part = byDevice ? fragment.resumed?.part : undefined;
-  let skipsTo = after !== undefined && !byDevice ? `${after}.` : after;
-  let [paths, kinds]: [string[], DeviceKind[]] = [[], []];
-  let steps = 0;
-  for await (const { devices, partly } of chosenDevices(context, candidates))
-    for (const device of devices) {
-      if (++steps % DEVICES_PER_STEP === 0 || (kinds.at(-1)?.selected ?? 0) > DEVICES_PER_STEP) await pacer.pace();
-      if (skipsTo !== undefined && (byDevice ? device : `${device}.`) <= skipsTo) continue;
-      skipsTo = undefined;
-      if (!isInPart(part, device)) continue;
-      const kind = found.of(device, candidates.patternsOf(device), partly?.get(device));
-      if (kind === undefined) continue;
-      if (paths.length === maxDevices) {
-        yield { paths, kinds };
-        [paths, kinds] = [[], []];
+interface WalkOptions {
+  /** Skips the devices up to this one. */
+  readonly after?: string | undefined;
+  /** Visits only these devices, which must be in order. */
+  readonly among?: readonly string[];
+  readonly kindsByKey?: ReadonlyMap<string, DeviceKind>;
+}
+
+/** Visits the selected devices in order, and assigns their kinds. */
+class DeviceWalk {
+  readonly kinds: DeviceKinds;
+  isDone = false;
+  readonly #context: ReplicaContext;
+  readonly #paths: DevicePaths;
+  readonly #chunks: AsyncIterator<ChosenDevices> | undefined;
+  #devices: Iterator<string>;
+  #partly: ChosenDevices["partly"];
+  #after: string | undefined;
+  #list = new ListBuilder();
+
+  constructor(context: ReplicaContext, { after, among, kindsByKey }: WalkOptions) {
+    this.kinds = new DeviceKinds(context, kindsByKey);
+    this.#context = context;
+    this.#paths = new DevicePaths(context.fragment.patterns);
+    this.#after = after;
+    const all = among === undefined ? chosenAtOnce(context, this.#paths) : undefined;
+    this.#devices = (all ?? [])[Symbol.iterator]();
+    if (among !== undefined) this.#chunks = chosenAmong(context, among);
+    else if (all === undefined) this.#chunks = chosenDevices(context, this.#paths);
+  }
+
+  /** Returns the next list. Unless `isDone` is then set, at least one more device follows. */
+  async next(): Promise<DeviceList> {
+    const { pacer } = this.#context;
+    const maxDevices = maxListed(this.#context);
+    const list = this.#list;
+    for (let steps = 1; this.#list === list && !this.isDone; steps++) {
+      const step = this.#devices.next();
+      if (step.done === true) {
+        this.#beginChunk(this.#chunks && (await this.#chunks.next()));
+        continue;
       }
-      paths.push(device);
-      kinds.push(kind);
+      const kind = this.#kindOf(step.value);
+      if (kind !== undefined) {
+        if (list.paths.length === maxDevices) this.#list = new ListBuilder();
+        this.#list.add(step.value, kind);
+      }
+      if ((steps % DEVICES_PER_STEP === 0 || (kind?.selected ?? 0) > DEVICES_PER_STEP) && pacer.isDue)
+        await pacer.pace();
     }
-  if (paths.length > 0) yield { paths, kinds };
+    return list;
+  }
+
+  #beginChunk(chunk: IteratorResult<ChosenDevices> | undefined): void {
+    if (chunk === undefined || chunk.done === true) {
+      this.isDone = true;
+      return;
+    }
+    this.#devices = chunk.value.devices[Symbol.iterator]();
+    this.#partly = chunk.value.partly;
+  }
+
+  #kindOf(device: string): DeviceKind | undefined {
+    const { fragment } = this.#context;
+    if (this.#after !== undefined && deviceOrderOf(fragment)(device, this.#after) <= 0) return undefined;
+    this.#after = undefined;
+    if (fragment.byDevice && !isInPart(fragment.resumed?.part, device)) return undefined;
+    return this.kinds.of(device, this.#paths.patternsOf(device), this.#partly?.get(device));
+  }
 }
 
 /**
@@ -268,33 +405,19 @@ export interface LastSeries {
 const SERIES_BYTES = 64;
 const LAST_DEVICE_BYTES = 192;
 
-function keyOf({ fragment, reader }: ReplicaContext): string {
-  const { patterns, filterPatterns, visible, numbersSeries, hasProperties, maxMemoryBytes } = fragment;
-  return JSON.stringify([
-    reader.group,
-    patterns,
-    filterPatterns,
-    choiceKey(fragment),
-    visible,
-    numbersSeries,
-    hasProperties,
-    maxMemoryBytes,
-  ]);
-}
-
 /** Returns the cached series, if they are current. They are charged the same memory as freshly resolved ones. */
 export function cachedLastSeries(context: ReplicaContext): LastSeries | undefined {
-  const { reader, budget, lastSeries: cache } = context;
-  const kept = cache.get(keyOf(context)) as LastSeries | undefined;
+  const { reader, budget } = context;
+  const kept = cachedSelection(context, selectionKey(context))?.last;
   if (kept?.version !== reader.schema.version) return undefined;
   budget.reserve(kept.peakBytes);
   budget.release(kept.peakBytes - kept.heldBytes);
   return kept;
 }
 
-/** Resolves the series, and caches them. */
+/** Resolves the series, and caches them with the result of `findDevices`. */
 export async function resolveLastSeries(context: ReplicaContext): Promise<LastSeries> {
-  const found = { key: keyOf(context), version: context.reader.schema.version, ...(await find(context)) };
+  const found = { key: selectionKey(context), version: context.reader.schema.version, ...(await find(context)) };
   keep(context, found);
   return found;
 }
@@ -303,7 +426,9 @@ async function find(context: ReplicaContext): Promise<Omit<LastSeries, "key" | "
   const all = await seriesToRead(context);
   const devices: LastSeries["devices"][number][] = [];
   const firsts = new Map<string, ResolvedSeries>();
-  let [heldBytes, peakBytes, hasAliases] = [0, 0, false];
+  let heldBytes = 0;
+  let peakBytes = 0;
+  let hasAliases = false;
   for (const { device, series } of runsOfDevices(all)) {
     devices.push({ device, series, measurements: series.map(({ measurement }) => measurement) });
     for (const one of series) {
@@ -318,15 +443,15 @@ async function find(context: ReplicaContext): Promise<Omit<LastSeries, "key" | "
   return { devices, named: Array.from(firsts.values()), count: all.length, hasAliases, heldBytes, peakBytes };
 }
 
-export function keep({ reader, lastSeries: cache }: ReplicaContext, found: LastSeries): void {
-  const { key, version, devices, count, hasAliases, peakBytes, shown } = found;
-  if (hasAliases || version !== reader.schema.version) return;
+export function keep(context: ReplicaContext, last: LastSeries): void {
+  const selection = cachedSelection(context, last.key);
+  const isCurrent = last.version === context.reader.schema.version;
+  if (isCurrent && selection?.found.version === last.version) cacheSelection(context, { ...selection, last });
+}
+
+function cachedLastBytes({ devices, count, peakBytes, shown }: LastSeries): number {
   const namesBytes = shown === undefined ? 0 : batchBytes(shown.names.batch);
-  cache.put(
-    key,
-    found,
-    2 * key.length + peakBytes + count * SERIES_BYTES + devices.length * LAST_DEVICE_BYTES + namesBytes,
-  );
+  return peakBytes + count * SERIES_BYTES + devices.length * LAST_DEVICE_BYTES + namesBytes;
 }
 
 type StoredTags = Series["tags"];
@@ -347,12 +472,10 @@ export interface Members extends DeviceList {
   readonly starts: readonly number[];
   readonly distinctKinds: readonly DeviceKind[];
   readonly seriesCount: number;
-}
-
-interface Cached {
-  readonly version: symbol;
-  readonly members: Members;
-  readonly bytes: number;
+  /** For the tags that the query selects or filters by. */
+  readonly tagPositions: TagPositions;
+  /** The memory that a query is charged. */
+  readonly sizeBytes: number;
 }
 
 interface Member {
@@ -361,6 +484,8 @@ interface Member {
   readonly tags: StoredTags;
   readonly name: string;
   readonly set: TagSet;
+  /** Its position in the `Members` that are being extended. */
+  readonly previous: number | undefined;
 }
 
 /** The entries of a member in the lists, and the ids that the engine keeps for it. */
@@ -368,54 +493,57 @@ const MEMBER_BYTES = 64;
 const SET_BYTES = 40;
 const ADVICE = "select fewer devices with a condition on tags or a narrower path";
 
-/** Finds the members, or takes them from the cache if the schema is unchanged. */
+/** Finds the members. Those of an earlier query are reused, and extended by new devices. */
 export async function findMembers(context: ReplicaContext, operation: SetsOperation): Promise<Members> {
-  const { reader, fragment, budget, lastSeries: cache } = context;
-  const { patterns, visible, predicate, descending } = fragment;
-  const { keys, tags, reversesSets } = operation;
-  const asked = [patterns, visible, choiceKey(fragment), leafSeries(predicate), keys, tags, descending, reversesSets];
-  const key = JSON.stringify(["sets", reader.group, ...asked]);
-  const { version, hasAliases } = reader.schema;
-  const isCacheable = fragment.resumed === undefined;
-  const cached = isCacheable ? (cache.get(key) as Cached | undefined) : undefined;
-  if (cached?.version === version) {
-    budget.reserve(cached.bytes, ADVICE);
+  const { reader, budget, pacer } = context;
+  const key = selectionKey(context);
+  const cached = cachedSelection(context, key);
+  if (cached?.found.version === reader.schema.version && cached.members !== undefined) {
+    budget.reserve(cached.members.sizeBytes, ADVICE);
     return cached.members;
   }
   const beforeBytes = budget.usedBytes;
-  const members = await ordered(context, operation, await collect(context, operation));
+  const { found, kindsByKey, added, members: earlier } = await select(context, key, cached);
+  let members = earlier;
+  if (members === undefined || added !== undefined) {
+    const listed: Member[] = [];
+    if (found.hasMore)
+      for await (const list of deviceLists(context, found))
+        await paced(addMembers(context, operation, list, listed), pacer);
+    else await paced(addMembers(context, operation, (earlier && added) ?? found.first, listed), pacer);
+    members = await paced(orderMembers(context, operation, listed, earlier), pacer);
+  }
   budget.release(budget.usedBytes - beforeBytes);
-  let bytes = members.paths.length * MEMBER_BYTES;
-  for (const set of members.sets) bytes += SET_BYTES + set.length;
-  for (const kind of members.distinctKinds) bytes += kindBytes(kind);
-  budget.reserve(bytes, ADVICE);
-  // The alias reader learns the aliases during the walk, so a later query must walk again.
-  if (isCacheable && !hasAliases && version === reader.schema.version)
-    cache.put(key, { version, members, bytes }, 2 * key.length + bytes);
+  budget.reserve(members.sizeBytes, ADVICE);
+  cacheSelection(context, { key, found, kindsByKey, members });
   return members;
 }
 
-async function collect(context: ReplicaContext, operation: SetsOperation): Promise<Member[]> {
-  const { keys, tags: selected, reversesSets } = operation;
-  const { reader, fragment, budget, pacer } = context;
-  const used = [...new Set([...keys, ...selected, ...filteredTags(fragment.predicate)])];
-  const split = splitter(context, used);
-  const members: Member[] = [];
+function* addMembers(
+  context: ReplicaContext,
+  { keys, tags: selected, reversesSets }: SetsOperation,
+  { paths, kinds }: DeviceList,
+  members: Member[],
+): Work<void> {
+  const { reader, fragment, budget } = context;
+  const used = reader.schema.hasStoredTags
+    ? [...new Set([...keys, ...selected, ...filteredTags(fragment.predicate)])]
+    : [];
+  const split = used.length === 0 ? undefined : splitter(context, used);
   const add = (path: string, kind: DeviceKind, tags: StoredTags, name: string) => {
     const set = tagSetOf(keys.map((key) => tagOf({ device: path, tags }, key) ?? ""));
     if (!isInPart(fragment.resumed?.part, set, reversesSets)) return;
     budget.reserve(MEMBER_BYTES + SET_BYTES + set.length, ADVICE);
-    members.push({ path, kind, tags, name, set });
+    members.push({ path, kind, tags, name, set, previous: undefined });
   };
-  for await (const { paths, kinds } of deviceLists(context, await findDevices(context)))
-    for (const [at, path] of paths.entries()) {
-      if ((at % DEVICES_PER_STEP === 0 || used.length > DEVICES_PER_STEP) && pacer.isDue) await pacer.pace();
-      const kind = kinds[at] as DeviceKind;
-      if (used.length === 0 || reader.schema.ofDevice(path).every(({ tags }) => tags === undefined))
-        add(path, kind, undefined, path);
-      else for (const part of split(path, kind)) add(path, part.kind, part.tags, part.name);
-    }
-  return members;
+  for (let at = 0; at < paths.length; at++) {
+    const path = paths[at] as string;
+    const kind = kinds[at] as DeviceKind;
+    if (split === undefined || reader.schema.ofDevice(path).every(({ tags }) => tags === undefined))
+      add(path, kind, undefined, path);
+    else for (const part of split(path, kind)) add(path, part.kind, part.tags, part.name);
+    if ((at + 1) % DEVICES_PER_STEP === 0 || keys.length + used.length > DEVICES_PER_STEP) yield;
+  }
 }
 
 /** Returns a function that groups the selected series of a device by their values for the `used` tags. */
@@ -449,40 +577,66 @@ function splitter(
   };
 }
 
-async function ordered(
-  { fragment, pacer }: ReplicaContext,
-  { reversesSets }: SetsOperation,
-  found: readonly Member[],
-): Promise<Members> {
-  const [setSign, nameSign] = [reversesSets ? -1 : 1, fragment.descending ? -1 : 1];
-  const order = new Uint32Array(found.length).map((_, at) => at);
-  const compare = (a: number, b: number) => {
-    const [one, other] = [found[a] as Member, found[b] as Member];
+/** Sorts new members among the earlier ones, and divides all into sets. */
+function* orderMembers(
+  { fragment, budget }: ReplicaContext,
+  operation: SetsOperation,
+  added: readonly Member[],
+  earlier: Members | undefined,
+): Work<Members> {
+  const found = earlier === undefined ? added : (yield* listMembers(earlier)).concat(added);
+  const setSign = operation.reversesSets ? -1 : 1;
+  const nameSign = fragment.descending ? -1 : 1;
+  const order = new Uint32Array(found.length);
+  for (let at = 0; at < order.length; at++) order[at] = at;
+  yield* sortOrder(order, (a, b) => {
+    const one = found[a] as Member;
+    const other = found[b] as Member;
     return setSign * comparePaths(one.set, other.set) || nameSign * comparePaths(one.name, other.name);
-  };
-  await paced(sortOrder(order, compare), pacer);
-  const members = Array.from(order, (at) => found[at] as Member);
-  const [sets, starts]: [TagSet[], number[]] = [[], []];
-  const setOf = new Uint32Array(members.length);
+  });
+  const kindSet = new Set(earlier?.distinctKinds);
+  for (const { kind } of added) kindSet.add(kind);
+  const paths: string[] = [];
+  const kinds: DeviceKind[] = [];
+  const tags: StoredTags[] = [];
+  const names: string[] = [];
+  const sets: TagSet[] = [];
+  const starts: number[] = [];
+  const setOf = new Uint32Array(found.length);
+  const usedTags = operation.tags.concat(filteredTags(fragment.predicate));
+  const tagPositions = new TagPositions({ paths, tags }, found.length, usedTags, budget.maxBytes / MEMORY_PARTS);
   let seriesCount = 0;
-  for (const [at, { set, kind }] of members.entries()) {
-    if (set !== sets.at(-1)) starts[sets.push(set) - 1] = at;
+  let sizeBytes = found.length * MEMBER_BYTES + kindsBytes(kindSet);
+  for (let at = 0; at < order.length; at++) {
+    const member = found[order[at] as number] as Member;
+    paths.push(member.path);
+    kinds.push(member.kind);
+    tags.push(member.tags);
+    names.push(member.name);
+    if (member.set !== sets.at(-1)) {
+      sets.push(member.set);
+      starts.push(at);
+      sizeBytes += SET_BYTES + member.set.length;
+    }
     setOf[at] = sets.length - 1;
-    seriesCount += kind.selected;
+    seriesCount += member.kind.selected;
+    if (earlier !== undefined && member.previous !== undefined)
+      tagPositions.copy(at, earlier.tagPositions, member.previous);
+    if ((at + 1) % DEVICES_PER_STEP === 0) yield;
   }
-  starts.push(members.length);
-  const kinds = members.map(({ kind }) => kind);
-  return {
-    paths: members.map(({ path }) => path),
-    kinds,
-    tags: members.map(({ tags }) => tags),
-    names: members.map(({ name }) => name),
-    sets,
-    setOf,
-    starts,
-    distinctKinds: [...new Set(found.map(({ kind }) => kind))],
-    seriesCount,
-  };
+  starts.push(found.length);
+  const distinctKinds = Array.from(kindSet);
+  return { paths, kinds, tags, names, sets, setOf, starts, distinctKinds, seriesCount, tagPositions, sizeBytes };
+}
+
+function* listMembers({ paths, kinds, tags, names, sets, setOf }: Members): Work<Member[]> {
+  const members: Member[] = [];
+  for (const [at, path] of paths.entries()) {
+    const set = sets[setOf[at] as number] as TagSet;
+    members.push({ path, kind: kinds[at] as DeviceKind, tags: tags[at], name: names[at] as string, set, previous: at });
+    if (at % DEVICES_PER_STEP === 0) yield;
+  }
+  return members;
 }
 
 /** The series that determine the columns: the first with each measurement, type and patterns. */
@@ -501,11 +655,17 @@ export function seriesOfMember({ paths, kinds }: Members, member: number): reado
 }
 
 /** Returns undefined for a tag that is missing or empty. */
-export function tagOfMember({ paths, tags }: Members, member: number, key: string): string | undefined {
-  return tagOf({ device: paths[member] as string, tags: tags[member] }, key) || undefined;
+export function tagOfMember({ tagPositions }: Members, member: number, key: string): string | undefined {
+  return tagPositions.value(member, key);
+}
+
+/** Returns a TEXT column with the `tagOfMember` of each row. */
+export function tagColumn({ tagPositions }: Members, key: string, memberOfRow: ArrayLike<number>): Column {
+  return tagPositions.column(memberOfRow, key);
 }
 
 /** The keys of the tags that a predicate reads. */
 export function filteredTags(predicate: Predicate | undefined): string[] {
+  if (predicate === undefined) return [];
   return [...new Set(leafSeries(predicate).flat())].flatMap((name) => /^TAGS\((.*)\)$/s.exec(name)?.[1] ?? []);
 }

@@ -1,3 +1,5 @@
+/* Lists measurements, tags and fields: the summaries of InfluxQL, and SHOW TAG. */
+
 import { findPrefix, PathPattern, tagOfNode } from "@ringtide/common";
 import type { Series } from "@ringtide/engine";
 import { DEVICE_TAG } from "@ringtide/sql";
@@ -8,11 +10,12 @@ import type { Operation } from "../model.ts";
 import { mergeSorted } from "../operators/merge.ts";
 import { keyOfParts, keyOfText, listedName, packed, ROW_CHARACTERS, type ShapeEntry } from "../summary-rows.ts";
 import { encodeRows } from "../wire/rows.ts";
+import type { DeviceKind } from "./device-kinds.ts";
 import { DevicePaths, endOfNode, nodesOf, QUOTE } from "./device-paths.ts";
 import type { ReplicaContext } from "./resolve.ts";
+import { deviceLists, findDevices } from "./selection.ts";
 import { differentlyTagged, type Tagged, taggedIn, tagOf, tagsOf } from "./series-tags.ts";
-import { type Derived, type DeviceSource, derivedFrom } from "./summary-cache.ts";
-import { chosenDevices } from "./tag-index.ts";
+import { chosenDevices, type Derived, type DeviceSource, derivedFrom, indexedValues } from "./tag-index.ts";
 
 const DEVICES_PER_STEP = 64;
 const ADVICE = "name a measurement, add a condition on tags, or use LIMIT";
@@ -33,32 +36,59 @@ export async function* summarize(context: ReplicaContext, summary: Summary): Asy
     }
     const some = rows.slice(from, to);
     const columns = [some.map(({ key }) => key), some.map(({ details }) => details)].map(textColumn);
-    yield* encodeRows(0, { rows: some.length, times: undefined, columns });
-    await pacer.pace();
+    for (const message of encodeRows(0, { rows: some.length, times: undefined, columns })) yield message;
+    if (pacer.isDue) await pacer.pace();
   }
 }
 
 async function listingOf(context: ReplicaContext, pattern: string, summary: Summary): Promise<Listing> {
   const { fragment, reader, budget, pacer } = context;
   const create = () => (summary.of === "names" ? new Shapes(fragment.visible) : new TagLists(summary));
+  const { exactPrefix } = new PathPattern(pattern);
+  const path = exactPrefix.join(".");
   // A list of series is as large as the schema, and would displace the indexes from the cache.
   if (fragment.pathTags?.condition === undefined && summary.of !== "series" && pattern.endsWith(".**")) {
-    const cached = await derivedFrom(context, new PathPattern(pattern).exactPrefix.join("."), [summary], create);
+    const cached = await derivedFrom(context, path, JSON.stringify(summary), create);
     budget.reserve(cached.bytes, ADVICE);
     return cached;
   }
+  const isOneMeasurement = exactPrefix.length > 2 && pattern.endsWith(".**");
+  const indexed =
+    summary.of === "tag values" && isOneMeasurement ? await indexedLists(context, path, summary) : undefined;
+  if (indexed !== undefined) return indexed;
   const listing = create();
   let steps = 0;
   for await (const { devices, partly } of chosenDevices(context, new DevicePaths([pattern])))
     for (const device of devices) {
       if (++steps % DEVICES_PER_STEP === 0 && pacer.isDue) await pacer.pace();
-      const [all, ids] = [reader.schema.ofDevice(device), partly?.get(device)];
+      const all = reader.schema.ofDevice(device);
+      const ids = partly?.get(device);
       const series = ids === undefined ? all : all.filter(({ id }) => ids.has(id));
       const before = listing.bytes;
       if (series.length > 0) listing.add(device, { hasStoredTags: true, ofDevice: () => series });
       budget.reserve(listing.bytes - before, ADVICE);
     }
   return listing;
+}
+
+/** Lists the tag values of one measurement without visiting its devices, if the indexes allow that. */
+async function indexedLists(context: ReplicaContext, path: string, summary: Summary): Promise<TagLists | undefined> {
+  const { budget, pacer } = context;
+  const lists = new TagLists(summary);
+  for (const key of summary.keys) {
+    const values = await indexedValues(context, path, key === "device" ? DEVICE_TAG : key);
+    if (values === undefined) {
+      budget.release(lists.bytes);
+      return undefined;
+    }
+    for (let from = 0; from < values.length; from += TEXTS_AT_ONCE) {
+      const before = lists.bytes;
+      lists.addValues(path, key, values.slice(from, from + TEXTS_AT_ONCE));
+      budget.reserve(lists.bytes - before, ADVICE);
+      if (pacer.isDue) await pacer.pace();
+    }
+  }
+  return lists;
 }
 
 type Summary = Extract<Operation, { kind: "summary" }>;
@@ -297,6 +327,11 @@ class TagLists extends Listing<TagList> {
         for (const [key, value] of listedTags(one)) if (this.#keys.has(key)) this.#put(name, key, keyOfText(value));
   }
 
+  addValues(measurementPath: string, key: string, values: readonly string[]): void {
+    const { name } = this.measurementOf(measurementPath);
+    for (const value of values) if (value !== "") this.#put(name, key, keyOfText(value));
+  }
+
   #listOf(name: string, tag: string | undefined): TagList {
     if (this.#latest?.name === name && this.#latest.tag === tag) return this.#latest.list;
     const key = keyOfParts(tag === undefined ? [name] : [name, tag]);
@@ -329,5 +364,117 @@ class TagLists extends Listing<TagList> {
   protected detailsOf({ keys }: TagList, pacer: QueryPacer): readonly string[] | Promise<readonly string[]> {
     const pack = (all: readonly string[]) => Array.from(packed(all.slice(0, this.#summary.limit)));
     return keys.size <= TEXTS_AT_ONCE ? pack(Array.from(keys).sort()) : sorted(keys, pacer).then(pack);
+  }
+}
+
+/** Runs SHOW TAG KEYS or SHOW TAG VALUES: one sorted column without duplicates. */
+export async function* listTags(
+  context: ReplicaContext,
+  { key, limit }: Extract<Operation, { kind: "listTags" }>,
+): AsyncGenerator<Uint8Array> {
+  const { pacer } = context;
+  const texts = new FirstTexts(context, limit ?? Number.POSITIVE_INFINITY);
+  const indexed = await indexedTags(context, key);
+  let steps = 0;
+  for await (const some of indexed === undefined ? tagsOfDevices(context, key) : [indexed])
+    for (const text of some) {
+      texts.add(text);
+      if (texts.hasSurplus) await texts.cut();
+      if (++steps % DEVICES_PER_STEP === 0 && pacer.isDue) await pacer.pace();
+    }
+  const all = await texts.cut();
+  for (let from = 0; from < all.length; from += TEXTS_AT_ONCE) {
+    const some = all.slice(from, from + TEXTS_AT_ONCE);
+    yield* encodeRows(0, { rows: some.length, times: undefined, columns: [textColumn(some)] });
+    await pacer.pace();
+  }
+}
+
+/** Returns the keys, or the values of `key`, if the fragment covers one whole subtree and an index has them. */
+async function indexedTags(context: ReplicaContext, key: string | undefined): Promise<Iterable<string> | undefined> {
+  const { fragment, reader, budget } = context;
+  const { exactPrefix } = new PathPattern(fragment.patterns[0] ?? "root");
+  const path = exactPrefix.join(".");
+  const [below, ...others] = fragment.patterns.filter((pattern) => pattern !== path);
+  const isSeries = reader.schema.find(exactPrefix.slice(0, -1).join("."), exactPrefix.at(-1) ?? "") !== undefined;
+  if (below !== `${path}.**` || others.length > 0 || isSeries) return undefined;
+  if (key !== undefined) return await indexedValues(context, path, key);
+  if (fragment.pathTags?.condition !== undefined) return undefined;
+  const { keys, bytes } = await derivedFrom(context, path, "keys", () => new TagKeys());
+  return bytes <= budget.maxBytes ? keys : undefined;
+}
+
+class TagKeys implements Derived {
+  readonly keys = new Set<string>();
+  bytes = 0;
+  /** That of the previous device, whose keys are known. */
+  #outline: Outline = [];
+
+  add(device: string, schema: DeviceSource): void {
+    if (!schema.hasStoredTags && hasOutline(device, this.#outline)) return;
+    this.#outline = outlineOf(device);
+    for (const one of taggedIn(schema, device))
+      for (const key of tagsOf(one).keys()) {
+        if (!this.keys.has(key)) this.bytes += ENTRY_BYTES + 2 * key.length;
+        this.keys.add(key);
+      }
+  }
+}
+
+/** Visits each selected device, and yields its keys or its values of `key`. */
+async function* tagsOfDevices(
+  context: ReplicaContext,
+  key: string | undefined,
+): AsyncGenerator<readonly (string | undefined)[]> {
+  for await (const { paths, kinds } of deviceLists(context, await findDevices(context)))
+    for (let from = 0; from < paths.length; from += DEVICES_PER_STEP) {
+      yield paths
+        .slice(from, from + DEVICES_PER_STEP)
+        .flatMap((device, at) => taggedSeries(context, device, kinds[from + at] as DeviceKind))
+        .flatMap((series) => (key === undefined ? Array.from(tagsOf(series).keys()) : [tagOf(series, key)]));
+      if (context.pacer.isDue) await context.pacer.pace();
+    }
+}
+
+/** Series that have all the tags of the device's matching series, and no others. */
+function taggedSeries({ reader: { schema } }: ReplicaContext, device: string, kind: DeviceKind): readonly Tagged[] {
+  const all = taggedIn(schema, device);
+  if (all.length <= 1) return all;
+  return differentlyTagged(kind.series.flatMap(({ measurement }) => schema.find(device, measurement) ?? []));
+}
+
+/** The first `limit` distinct texts in sorted order. It holds about twice as many at most. */
+class FirstTexts {
+  readonly #context: ReplicaContext;
+  readonly #limit: number;
+  readonly #texts = new Set<string>();
+  /** Texts after this one cannot be among the first. */
+  #last: string | undefined;
+
+  constructor(context: ReplicaContext, limit: number) {
+    this.#context = context;
+    this.#limit = limit;
+  }
+
+  get hasSurplus(): boolean {
+    return this.#texts.size > 2 * this.#limit;
+  }
+
+  add(text: string | undefined): void {
+    if (text === undefined || (this.#last !== undefined && text > this.#last) || this.#texts.has(text)) return;
+    this.#context.budget.reserve(ENTRY_BYTES + 2 * text.length, "narrow its path, or use LIMIT");
+    this.#texts.add(text);
+  }
+
+  /** Drops the texts beyond the limit, and returns the others. */
+  async cut(): Promise<readonly string[]> {
+    const { budget, pacer } = this.#context;
+    const all = await sorted(this.#texts, pacer);
+    for (const text of all.slice(this.#limit)) {
+      this.#texts.delete(text);
+      budget.release(ENTRY_BYTES + 2 * text.length);
+    }
+    this.#last = all[this.#limit - 1];
+    return all.slice(0, this.#limit);
   }
 }

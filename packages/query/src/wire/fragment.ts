@@ -421,8 +421,7 @@ function readPathTags(input: ByteReader): PathTags {
 export function choiceKey({ pathTags }: Pick<Fragment, "pathTags">): string | undefined {
   if (pathTags === undefined) return undefined;
   const out = new ByteWriter();
-  writeOptional(out, pathTags.condition, (condition) => writePredicate(out, condition));
-  writeTypes(out, pathTags);
+  writePathTags(out, pathTags);
   return out.view().join();
 }
 
