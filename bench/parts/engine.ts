@@ -117,7 +117,7 @@ async function watched(work: () => Promise<unknown>): Promise<{ ms: number; long
 async function scanAll(engine: Engine): Promise<number> {
   let points = 0;
   for (let d = 0; d < DEVICES; d++)
-    for await (const batch of engine.scan({
+    for await (const batch of engine.scanDevice({
       device: `root.bench.d${d}`,
       measurements,
       range,

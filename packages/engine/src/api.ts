@@ -2,15 +2,25 @@ import type { GroupNumber, PathPattern, RequestId } from "@ringtide/common";
 import type { ColumnBatch, EncoderVersion, Point } from "@ringtide/tsfile";
 import type { Border, Feed, FeedUpdate, KnownBorder } from "./feeds/feed.ts";
 import type {
+  DeviceScanRequest,
   PieceRequest,
   ReplicaUsage,
-  ScanRequest,
   SeriesPiece,
   SeriesStatistics,
   StatisticsRequest,
   TimeRange,
 } from "./reads.ts";
-import type { DevicesRequest, DeviceVisitor, LastVisitor, ScanPlanner } from "./scans.ts";
+import type {
+  DevicesRequest,
+  DeviceVisitor,
+  LastVisitor,
+  ScanCosts,
+  ScanOutput,
+  ScanPart,
+  ScanPlanner,
+  ScanRequest,
+  SkippingLastVisitor,
+} from "./scans.ts";
 import type { EmptyDevices, EmptyDevicesRequest, OwnSchema, SchemaView } from "./series.ts";
 import type { FileContentIdentity, ImportCommand, ImportItem, NumberRules, WriteRules, WrittenRow } from "./writes.ts";
 
@@ -93,7 +103,10 @@ export interface SlowFiles {
   readonly causedAt: number;
 }
 
-/** The read interface of a replica. Each read sees the state at the time of its call. */
+/**
+ * The read interface of a replica. A read sees all series of a device in one state, which the replica has at some moment
+ * during the read. That also holds if the request lists the device twice. Different devices may be in different states.
+ */
 export interface EngineReader {
   readonly group: GroupNumber;
   readonly appliedIndex: number;
@@ -103,8 +116,19 @@ export interface EngineReader {
    * Call it before reads that may take long.
    */
   hold(): () => void;
+  /**
+   * Returns the rows in which a requested series has a value, merged and without deleted points. Each device's rows come
+   * in time order, but devices interleave, and statistics may come at any point.
+   *
+   * A batch is valid until the next one is requested. In a scan of one device, batches stay valid, and each is one run.
+   */
+  scan(request: ScanRequest): AsyncGenerator<ScanOutput>;
+  /** Finds the last point of each series. It leaves out points before the range, and ignores the end of the range. */
+  last(request: DevicesRequest, visitor: LastVisitor): Promise<void>;
+  /** Divides a scan for worker threads. Undefined if it is too little work. Only the data decides where it is cut. */
+  split?(request: ScanRequest, costs: ScanCosts): Promise<AsyncIterable<ScanPart> | undefined>;
   /** Returns the rows in which at least one of the measurements has a value, in batches of bounded size. */
-  scan(request: ScanRequest): AsyncGenerator<ColumnBatch>;
+  scanDevice(request: DeviceScanRequest): AsyncGenerator<ColumnBatch>;
   pieces(request: PieceRequest): AsyncGenerator<SeriesPiece>;
   /**
    * For each measurement, returns the statistics that together replace all its points in the range, in time order, or
@@ -112,14 +136,14 @@ export interface EngineReader {
    */
   statistics(request: StatisticsRequest): Promise<readonly (readonly SeriesStatistics[] | undefined)[]>;
   /** For each measurement, the point with the greatest time. Undefined when there is none. */
-  last(device: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]>;
+  lastOfDevice(device: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]>;
   /**
    * Reads many devices that have little data each, much faster than one at a time. Each device is seen as it is at some
    * moment during the call.
    */
   scanDevices(request: DevicesRequest, visitor: DeviceVisitor): Promise<void>;
   /** Like `last` for many devices. It leaves out points before the range, and ignores the end of the range. */
-  lastOfDevices(request: DevicesRequest, visitor: LastVisitor): Promise<void>;
+  lastOfDevices(request: DevicesRequest, visitor: SkippingLastVisitor): Promise<void>;
   /** Divides large reads into tasks for worker threads. A reader without it is read on the event loop. */
   readonly planner?: ScanPlanner;
 }

@@ -35,7 +35,7 @@ export interface ReplicaUsage {
   readonly damagedFiles: number;
 }
 
-export interface ScanRequest {
+export interface DeviceScanRequest {
   readonly device: string;
   /** The result columns, in order. The scan is empty if none exists, and fails with PATH_NOT_FOUND if only some do. */
   readonly measurements: readonly string[];
@@ -49,7 +49,7 @@ export interface ScanRequest {
    * undefined if there are no statistics. They may still count points that have been deleted since.
    */
   readonly needsBlock?: (statisticsOf: StatisticsOf) => boolean;
-  readonly blocks?: BlockCounts;
+  readonly blocks?: BlockCounts | undefined;
 }
 
 export type StatisticsOf = (column: number) => ColumnStatistics | undefined;
@@ -76,7 +76,7 @@ export interface StatisticsRequest {
   /** Returns false for a span whose points are needed. If left out, no points are needed. */
   readonly useStatistics?: (first: bigint, last: bigint) => boolean;
   /** Counts the blocks of series that are answered from statistics. Other blocks are counted when they are read. */
-  readonly blocks?: BlockCounts;
+  readonly blocks?: BlockCounts | undefined;
 }
 
 export interface PieceRequest {
@@ -90,5 +90,5 @@ export interface PieceRequest {
   /** Returns the points of blocks that have deletions or overlaps, so that the caller sees the gaps within them. */
   readonly keepsGaps?: boolean;
   readonly signal: AbortSignal;
-  readonly blocks?: BlockCounts;
+  readonly blocks?: BlockCounts | undefined;
 }

@@ -1,5 +1,5 @@
 import type { SharedFile } from "@ringtide/common";
-import type { ColumnBatch, ColumnStatistics, SeriesType, Value } from "@ringtide/tsfile";
+import type { ColumnBatch, ColumnStatistics, SeriesType, TimeVector, Value } from "@ringtide/tsfile";
 import type { BlockCounts, StatisticsOf, TimeRange } from "./reads.ts";
 
 /** A series that a scan reads from a device. It has no values if the device lacks it, or has it with another type. */
@@ -23,9 +23,86 @@ export interface DevicesRequest {
   readonly seriesOf: (device: number) => readonly ScannedSeries[];
   readonly range: TimeRange;
   /** The time before which a device's points have expired, if it has a TTL. */
-  readonly floorOf?: (path: string) => bigint | undefined;
+  readonly floorOf?: ((path: string) => bigint | undefined) | undefined;
   readonly signal: AbortSignal;
-  readonly blocks?: BlockCounts;
+  readonly blocks?: BlockCounts | undefined;
+}
+
+/** Says where the statistics of a block can replace its points. */
+export interface StatisticsUse {
+  /** `series` is a position in `seriesOf(device)`. */
+  takesSeries(device: number, series: number): boolean;
+  /** `first` and `last` are offsets from `base`. */
+  takesSpan(base: bigint, first: number, last: number): boolean;
+  /** Accepts any span within the range, even that of a whole file. */
+  readonly isOneWindow: boolean;
+}
+
+export interface ScanRequest extends DevicesRequest {
+  /** Each device's rows then descend, within runs too. Not with `statistics`. */
+  readonly descending?: boolean | undefined;
+  /** A hint that only this many first rows of each device are needed. More may come. */
+  readonly maxRows?: number | undefined;
+  /** A hint that is asked again before further reads of a device. Once it is false, it must stay false. */
+  readonly needsDevice?: ((device: number) => boolean) | undefined;
+  /**
+   * Returns false for a block that may be skipped. `statisticsOf` takes the position of a series, and returns undefined
+   * if there are no statistics. They may still count points that have been deleted since.
+   */
+  readonly needsBlock?: ((device: number, statisticsOf: StatisticsOf) => boolean) | undefined;
+  /** Set for aggregates without a filter. Series may then arrive separately, and a block counts once per series. */
+  readonly statistics?: StatisticsUse | undefined;
+}
+
+/** Rows of devices that have the same `seriesOf` array. It may be an encoded block, so do not spread it. */
+export interface ScanBatch extends ColumnBatch {
+  readonly kind: "rows";
+  readonly times: TimeVector;
+  /** Ids are positions in the request. Runs ascend and do not overlap. Rows outside them must be ignored. */
+  readonly runs: Runs;
+  /** If set, the only column is that of this series. Otherwise there is a column for each series. */
+  readonly series: number | undefined;
+}
+
+/** Statistics that replace at least one point of a series. Their times are offsets from `base`. */
+export interface StatisticsEntry {
+  readonly device: number;
+  readonly series: number;
+  readonly base: bigint;
+  readonly statistics: ColumnStatistics;
+}
+
+export interface StatisticsBatch {
+  readonly kind: "statistics";
+  readonly entries: readonly StatisticsEntry[];
+}
+
+export type ScanOutput = ScanBatch | StatisticsBatch;
+
+/** Receives the results of `EngineReader.last`. */
+export interface LastVisitor {
+  /** The points of a device come one after another, in the order of its series. A series without points is left out. */
+  point(device: number, series: number, time: bigint, value: Value): void;
+}
+
+/** Work is measured in values: the cost of decoding one, and aggregating it. */
+export interface ScanCosts {
+  readonly taskValues: number;
+  /** The cost of a device's result. A scan that is cheaper than its results is not divided. */
+  readonly resultValues: number;
+  /** Each part then has all devices, and a slice of the time range. */
+  readonly alignsDevices: boolean;
+  /** For tests: creates tasks even if they are not worth their cost. */
+  readonly isForced: boolean;
+}
+
+/** A part of a scan. The slices of a device are consecutive parts, in ascending time order. */
+export interface ScanPart {
+  /** Positions in the request. */
+  readonly devices: readonly number[];
+  readonly range: TimeRange;
+  /** Undefined if the caller must scan these devices itself. No other part has them. */
+  readonly task: ScanTask | undefined;
 }
 
 /**
@@ -40,7 +117,7 @@ export interface DeviceVisitor {
   readonly takesSharedRows?: boolean;
   /** Returns true if statistics can replace the rows of a block with this time span. Offsets count from `base`. */
   takesStatistics?(device: number, base: bigint, first: number, last: number): boolean;
-  /** Returns false for a block that may be skipped. See `ScanRequest.needsBlock`. */
+  /** Returns false for a block that may be skipped. See `DeviceScanRequest.needsBlock`. */
   needsBlock?(device: number, statisticsOf: StatisticsOf): boolean;
   begin(device: number): void;
   /** `series` is a position in `seriesOf(device)`. */
@@ -57,7 +134,7 @@ export interface DeviceVisitor {
 }
 
 /** Receives the results of `lastOfDevices`. */
-export interface LastVisitor {
+export interface SkippingLastVisitor {
   /** The points of a device come one after another, in the order of its series. A series without points is left out. */
   point(device: number, series: number, time: bigint, value: Value): void;
   /** Called instead of `point` for a device whose statistics are not enough. The caller must use `last` for it. */
@@ -69,6 +146,10 @@ export interface TaskData {
   readonly files: readonly { readonly index: number; readonly name: string; readonly path: string }[];
   /** The devices, with their deletions and the places of their rows. No one else uses the buffer, so it can be transferred. */
   readonly bytes: Uint8Array<ArrayBuffer>;
+  readonly deviceCount: number;
+  readonly range: TimeRange;
+  /** Whether the task reads file after file, or device after device. */
+  readonly order: "file" | "device";
   /** Rows that were not encoded, of many devices. */
   readonly batches: readonly ColumnBatch[];
   readonly limits: { readonly maxBatchRows: number; readonly targetRows: number };
@@ -81,7 +162,7 @@ export interface TaskCounts extends Omit<BlockCounts, "files"> {
 
 /** A part of a read. The caller must hold the replica's files (`EngineReader.hold`) from planning until it has run. */
 export interface ScanTask {
-  /** The memory of its data. */
+  /** The memory of its data, and of what the thread decodes at a time. */
   readonly sizeBytes: number;
   /** Keeps the files open while `work` runs. If that fails with DISK_CORRUPT, marks the file that the error names. */
   run<T>(work: (data: TaskData, files: readonly SharedFile[]) => Promise<T>): Promise<T>;

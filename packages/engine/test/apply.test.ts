@@ -21,7 +21,9 @@ afterEach(async () => {
 });
 
 async function rows(host: Host, device: string, ...measurements: string[]) {
-  return rowsOf(await collect(host.engine.scan({ device, measurements, range: ALWAYS, descending: false, signal })));
+  return rowsOf(
+    await collect(host.engine.scanDevice({ device, measurements, range: ALWAYS, descending: false, signal })),
+  );
 }
 
 function row(time: bigint, values: Record<string, LooseValue>, device = "root.sg.d"): Command {
@@ -270,14 +272,14 @@ describe("deletions", () => {
         [3n, 33, 0],
       ];
       expect(await rows(host, "root.sg.d", "s", "t")).toEqual(expected);
-      expect(await host.engine.last("root.sg.d", ["s"])).toEqual([{ time: 3n, value: 33 }]);
+      expect(await host.engine.lastOfDevice("root.sg.d", ["s"])).toEqual([{ time: 3n, value: 33 }]);
       await host.flushMemtable();
       await host.restart();
       expect(await rows(host, "root.sg.d", "s", "t")).toEqual(expected);
     }
     host.apply({ kind: "deleteData", patterns: ["root.**"], ...ALWAYS });
     expect(await rows(host, "root.sg.d", "s", "t")).toEqual([]);
-    expect(await host.engine.last("root.sg.d", ["s"])).toEqual([undefined]);
+    expect(await host.engine.lastOfDevice("root.sg.d", ["s"])).toEqual([undefined]);
     await host.flushMemtable();
     await host.restart();
     expect(await rows(host, "root.sg.d", "s", "t")).toEqual([]);

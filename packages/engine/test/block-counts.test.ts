@@ -21,16 +21,16 @@ it("counts the blocks in the range of a scan, and those that it decodes", async 
   const engine = await startWithBlocks();
   const request = { device: DEVICE, measurements: ["s"], range: ALWAYS, descending: false, signal };
   const all = none();
-  await collect(engine.scan({ ...request, blocks: all }));
+  await collect(engine.scanDevice({ ...request, blocks: all }));
   expect(all).toMatchObject({ inRange: 3, decoded: 3, rows: 3000 });
   expect(all.files.size).toBe(1);
   const part = none();
-  await collect(engine.scan({ ...request, range: { from: 1500n, to: 2500n }, blocks: part }));
+  await collect(engine.scanDevice({ ...request, range: { from: 1500n, to: 2500n }, blocks: part }));
   expect(part).toMatchObject({ inRange: 2, decoded: 2 });
   const needed = none();
-  const needsBlock: Parameters<typeof engine.scan>[0]["needsBlock"] = (statisticsOf) =>
+  const needsBlock: Parameters<typeof engine.scanDevice>[0]["needsBlock"] = (statisticsOf) =>
     (statisticsOf(0)?.firstTime ?? 0) >= 2000;
-  await collect(engine.scan({ ...request, needsBlock, blocks: needed }));
+  await collect(engine.scanDevice({ ...request, needsBlock, blocks: needed }));
   expect(needed).toMatchObject({ inRange: 3, decoded: 1 });
 });
 

@@ -68,7 +68,7 @@ async function readAll(host: Host, name: string): Promise<number> {
     ["root.sg.e", 90],
   ] as const) {
     await right(async () => rows(host, device), expectedRows(0, count));
-    await right(async () => host.engine.last(device, ["s"]), [{ time: BigInt(count - 1), value: count - 1 }]);
+    await right(async () => host.engine.lastOfDevice(device, ["s"]), [{ time: BigInt(count - 1), value: count - 1 }]);
     for (const useStatistics of [undefined, () => true]) {
       const request = { device, measurement: "s", range: ALWAYS, signal, ...(useStatistics && { useStatistics }) };
       await right(async () => {

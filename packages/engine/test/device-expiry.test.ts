@@ -140,7 +140,7 @@ describe("expireDevices", () => {
       expect(await rows(host, OLD)).toEqual([]);
       expect(await collect(engine.pieces({ ...asked, measurement: "s" }))).toEqual([]);
       expect(await engine.statistics({ ...asked, measurements: ["s"] })).toEqual([[]]);
-      expect(await engine.last(OLD, ["s"])).toEqual([undefined]);
+      expect(await engine.lastOfDevice(OLD, ["s"])).toEqual([undefined]);
     }
   });
 

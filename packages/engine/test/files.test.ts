@@ -107,7 +107,7 @@ describe("reads", () => {
       host,
       rowsFrom(1500, 1, DEVICE, () => 9999),
     );
-    const scanned = host.engine.scan({
+    const scanned = host.engine.scanDevice({
       device: DEVICE,
       measurements: ["s"],
       range: ALWAYS,
@@ -155,10 +155,12 @@ describe("reads", () => {
     const host = await start();
     insert(host, rowsFrom(0, 10));
     const partly = { device: DEVICE, measurements: ["s", "none"], range: ALWAYS, descending: false };
-    expect(() => host.engine.scan({ ...partly, signal: new AbortController().signal })).toThrow(`${DEVICE}.none`);
+    expect(() => host.engine.scanDevice({ ...partly, signal: new AbortController().signal })).toThrow(`${DEVICE}.none`);
     const reason = new Error("enough");
     const stopped = { device: DEVICE, measurements: ["s"], range: ALWAYS, descending: true };
-    await expect(collect(host.engine.scan({ ...stopped, signal: AbortSignal.abort(reason) }))).rejects.toBe(reason);
+    await expect(collect(host.engine.scanDevice({ ...stopped, signal: AbortSignal.abort(reason) }))).rejects.toBe(
+      reason,
+    );
   });
 
   it("are refused after the engine was closed", async () => {

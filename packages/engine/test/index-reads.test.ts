@@ -49,7 +49,7 @@ function between(from: number, to: number): TimeRange {
 
 async function rowsIn(host: Host, times: TimeRange, measurements = ["s"]) {
   return rowsOf(
-    await collect(host.engine.scan({ device: DEVICE, measurements, range: times, descending: false, signal })),
+    await collect(host.engine.scanDevice({ device: DEVICE, measurements, range: times, descending: false, signal })),
   );
 }
 
@@ -95,7 +95,7 @@ describe("a read of a time range", () => {
     const corrupt = { code: "DISK_CORRUPT" };
     await expect(rowsIn(host, between(190, 199))).rejects.toMatchObject(corrupt);
     await expect(countsIn(host, between(190, 199))).rejects.toMatchObject(corrupt);
-    await expect(host.engine.last(DEVICE, ["s"])).rejects.toMatchObject(corrupt);
+    await expect(host.engine.lastOfDevice(DEVICE, ["s"])).rejects.toMatchObject(corrupt);
   });
 
   it("uses one summary for each file that it covers, and blocks elsewhere", async () => {
@@ -154,7 +154,7 @@ describe("the last value", () => {
   const lastIs =
     (host: Host, time: number, value = time) =>
     async () =>
-      expect(await host.engine.last(DEVICE, ["s"])).toEqual([{ time: BigInt(time), value }]);
+      expect(await host.engine.lastOfDevice(DEVICE, ["s"])).toEqual([{ time: BigInt(time), value }]);
 
   it("is searched from the latest file back", async () => {
     const { host, readsOf } = await startCounting({ cacheBytes: 0 });

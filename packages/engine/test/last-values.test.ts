@@ -16,7 +16,8 @@ function remove(host: Host, from: number, to: number): void {
 
 /** Asks twice: the second answer comes from the cache. */
 async function expectLast(host: Host, time: number, value: number): Promise<void> {
-  for (let i = 0; i < 2; i++) expect(await host.engine.last(DEVICE, ["s"])).toEqual([{ time: BigInt(time), value }]);
+  for (let i = 0; i < 2; i++)
+    expect(await host.engine.lastOfDevice(DEVICE, ["s"])).toEqual([{ time: BigInt(time), value }]);
 }
 
 it("the last value is right immediately after any change", async () => {
@@ -45,7 +46,7 @@ it("the last value is right immediately after any change", async () => {
   remove(host, 6, 100);
   await expectLast(host, 5, 2);
   remove(host, 0, 100);
-  expect(await host.engine.last(DEVICE, ["s"])).toEqual([undefined]);
+  expect(await host.engine.lastOfDevice(DEVICE, ["s"])).toEqual([undefined]);
   write(host, 1, 6);
   await expectLast(host, 1, 6);
 });

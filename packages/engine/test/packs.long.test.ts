@@ -105,7 +105,7 @@ it("each member has its own rows, after a flush and after a compaction", async (
   for (const { device, types } of rounds[0] ?? []) {
     const own = rounds.flat().filter((one) => one.device === device);
     const measurements = types.map((_, c) => `s${c}`);
-    const found = host.engine.scan({ device, measurements, range: ALWAYS, descending: false, signal });
+    const found = host.engine.scanDevice({ device, measurements, range: ALWAYS, descending: false, signal });
     expect(rowsOf(await collect(found))).toEqual(
       own.flatMap(({ times, values }) => times.map((time, row) => [time, ...values.map((one) => one[row] ?? null)])),
     );

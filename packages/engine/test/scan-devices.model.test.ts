@@ -56,7 +56,7 @@ async function compare(engine: Engine, model: Model, request: DevicesRequest): P
     const range = { ...request.range, ...(floor > request.range.from && { from: floor }) };
     expect(withRows[at]?.rows).toEqual(model.rows(device, measurements, range));
     if (range.from <= range.to && new Set(measurements).size === measurements.length) {
-      const alone = engine.scan({ device, measurements, range, descending: false, signal });
+      const alone = engine.scanDevice({ device, measurements, range, descending: false, signal });
       expect(withRows[at]?.rows).toEqual(rowsOf(await collect(alone)));
     }
     for (const [series, measurement] of measurements.entries()) {
@@ -65,7 +65,7 @@ async function compare(engine: Engine, model: Model, request: DevicesRequest): P
       if (lasts[at] === "skipped") continue;
       const last = model.points(device, measurement, { from: range.from, to: MAX_TIME }).at(-1);
       expect(lasts[at]?.[series]).toEqual(last && { time: last[0], value: last[1] });
-      if (last !== undefined) expect([lasts[at]?.[series]]).toEqual(await engine.last(device, [measurement]));
+      if (last !== undefined) expect([lasts[at]?.[series]]).toEqual(await engine.lastOfDevice(device, [measurement]));
     }
   }
   release();

@@ -51,10 +51,12 @@ it("scans of packs equal the reads of single devices, for all members and for a 
       for (const [at, device] of devices.entries()) {
         const measurements = seriesOf(device).map(({ measurement }) => measurement);
         const rows = rowsOf(
-          await collect(engine.scan({ device, measurements, range: times, descending: false, signal })),
+          await collect(engine.scanDevice({ device, measurements, range: times, descending: false, signal })),
         );
         expect([shared[at]?.rows, separate[at]?.rows]).toEqual([rows, rows]);
-        expect(measurements.map((_, series) => lasts[at]?.[series])).toEqual(await engine.last(device, measurements));
+        expect(measurements.map((_, series) => lasts[at]?.[series])).toEqual(
+          await engine.lastOfDevice(device, measurements),
+        );
       }
     }
 });

@@ -82,7 +82,7 @@ async function pointsOf({ engine }: Host, device: string) {
   const measurements = engine.schema.ofDevice(device).map(({ measurement }) => measurement);
   if (measurements.length === 0) return [];
   const { signal } = new AbortController();
-  return rowsOf(await collect(engine.scan({ device, measurements, range: ALWAYS, descending: false, signal })));
+  return rowsOf(await collect(engine.scanDevice({ device, measurements, range: ALWAYS, descending: false, signal })));
 }
 
 it("an insert that would be refused creates no series, and does not fail its neighbors", async () => {

@@ -1,4 +1,4 @@
-import type { ScanRequest } from "@ringtide/engine";
+import type { DeviceScanRequest } from "@ringtide/engine";
 import { type ColumnBatch, DataType } from "@ringtide/tsfile";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { PassingReader } from "../src/replica/passing-reader.ts";
@@ -56,9 +56,9 @@ describe("a time condition in SHOW and COUNT", () => {
   let scanned: string[] = [];
 
   class WatchedReader extends PassingReader {
-    override scan(request: ScanRequest): AsyncGenerator<ColumnBatch> {
+    override scanDevice(request: DeviceScanRequest): AsyncGenerator<ColumnBatch> {
       scanned.push(request.device);
-      return super.scan(request);
+      return super.scanDevice(request);
     }
   }
 

@@ -185,6 +185,29 @@ export function pooledValues(type: DataType, rows: number, textBytes = 0): Colum
   return valuesOver(type, pool, rows, poolUsed - sizeBytes);
 }
 
+/** Memory for the columns of one batch at a time. Allocating a buffer for a column costs about as much as decoding it. */
+export class DecodeBuffer {
+  #bytes = new Uint8Array(0);
+  #used = 0;
+
+  /** Like `allocateValues`. The values are valid until `clear` is called. */
+  readonly allocate: typeof allocateValues = (type, rows, textBytes) => {
+    if (isBytesType(type)) return allocateValues(type, rows, textBytes);
+    const sizeBytes = (rows * widthOf(type) + 7) & ~7;
+    if (this.#used + sizeBytes > this.#bytes.length) {
+      this.#bytes = new Uint8Array(2 * (this.#used + sizeBytes));
+      this.#used = 0;
+    }
+    this.#used += sizeBytes;
+    return valuesOver(type, this.#bytes.buffer, rows, this.#used - sizeBytes);
+  };
+
+  clear(): void {
+    this.#bytes.fill(0, 0, this.#used);
+    this.#used = 0;
+  }
+}
+
 /** A view of the values as bytes. */
 export function bytesOf(values: ArrayBufferView): Uint8Array {
   return new Uint8Array(values.buffer, values.byteOffset, values.byteLength);

@@ -8,6 +8,7 @@ export {
   columnAt,
   columnCountOf,
   decodedBytesOfBlock,
+  extendBatch,
   hasFullColumn,
   isBlock,
   partBatch,
@@ -24,6 +25,7 @@ export {
   clearBit,
   columnFromValues,
   countBits,
+  DecodeBuffer,
   emptyColumn,
   hasBit,
   isPresent,
@@ -67,7 +69,14 @@ export { type BlockRequest, FileReader, readBlockParts, readBlocks } from "./fil
 export { FileWriter, type FinishedFile } from "./file/file-writer.ts";
 export { corrupt, type DevicePlace, type FileContent, type FileMeta, hasPacks, type Range } from "./file/format.ts";
 export { isPackEntry, Pack, PackRows } from "./file/pack.ts";
-export { type BatchRows, bytesOfRows, type EncodedPack, MAX_PACK_COLUMNS, PackBuilder } from "./file/pack-builder.ts";
+export {
+  type BatchRows,
+  bytesOfRows,
+  type EncodedPack,
+  GrowingColumn,
+  MAX_PACK_COLUMNS,
+  PackBuilder,
+} from "./file/pack-builder.ts";
 export { type LostRows, SALVAGE_FILE, type Salvaged, salvageFile } from "./file/salvage.ts";
 export type { SeriesOwners } from "./file/salvaged-directory.ts";
 export { type LargeText, longestText, writeTooLarge } from "./large-writes.ts";

@@ -23,7 +23,7 @@ import {
 } from "./types.ts";
 
 /** Rows [from, to) of a column. Shares the values instead of copying them. */
-function sliceColumn(column: Column, from: number, to: number): Column {
+export function sliceColumn(column: Column, from: number, to: number): Column {
   const present = sliceBits(column.present, from, to);
   switch (column.type) {
     case DataType.BOOLEAN:

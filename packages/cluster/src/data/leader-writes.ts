@@ -413,7 +413,7 @@ export class LeaderWrites {
       const request = { device, measurements, range: { from, to: MAX_TIME }, descending: false, skipsDamaged: true };
       for (let damaged = -1; ; ) {
         try {
-          yield* timesOf(storage.scan({ ...request, signal: new AbortController().signal }));
+          yield* timesOf(storage.scanDevice({ ...request, signal: new AbortController().signal }));
           return;
         } catch (error) {
           // A damaged file must not block a row without a timestamp, so the next scan skips the file.

@@ -177,7 +177,7 @@ it("refuses moves that cannot be made, and lets a read that has begun finish on 
     expect(second.exists(`groups/${GROUP}`)).toBe(false);
     storage.clearCache();
     const request = { device: "root.a.d", measurements: ["s"], range: { from: 0n, to: 1000n }, descending: false };
-    const batches = await Array.fromAsync(storage.scan({ ...request, signal: new AbortController().signal }));
+    const batches = await Array.fromAsync(storage.scanDevice({ ...request, signal: new AbortController().signal }));
     expect(batches.flatMap(({ times }) => Array.from(times?.offsets ?? []))).toHaveLength(ROWS);
     release();
     const disk = nodes.machine(1).diskAt(SECOND);

@@ -12,7 +12,7 @@ const countRows: ClusterOptions["runFragment"] = async function* (_fragment, rea
   yield new Uint8Array([0]);
   let rows = 0;
   const scan = { device: "root.a.d", measurements: ["s"], range: { from: 0n, to: 1000n }, descending: false, signal };
-  for await (const batch of reader.scan(scan)) rows += batch.rows;
+  for await (const batch of reader.scanDevice(scan)) rows += batch.rows;
   yield new Uint8Array([rows]);
 };
 

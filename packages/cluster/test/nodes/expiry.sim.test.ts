@@ -30,5 +30,5 @@ it("deletes expired points from the disks of all replicas", () =>
       () => replicas().every((storage) => storage?.files().length === 1),
       90_000,
     );
-    expect((await replicas()[0]?.last("root.a.d", ["s"]))?.[0]?.time).toBe(now);
+    expect((await replicas()[0]?.lastOfDevice("root.a.d", ["s"]))?.[0]?.time).toBe(now);
   }));

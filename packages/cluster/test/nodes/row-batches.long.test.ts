@@ -47,7 +47,7 @@ async function pointsOf(nodes: VirtualNodes, device: string): Promise<readonly (
   const { storage } = replicaOf(leaderOf(nodes), leaderOf(nodes).cluster.data.placeOf(device).group);
   const request = { device, measurements: ["s"], range: { from: MIN_TIME, to: MAX_TIME }, descending: false };
   const batches = await nodes.during(
-    Array.fromAsync(storage.scan({ ...request, signal: new AbortController().signal })),
+    Array.fromAsync(storage.scanDevice({ ...request, signal: new AbortController().signal })),
   );
   return batches.flatMap(({ rows, times, columns: [column] }) =>
     Array.from(

@@ -53,7 +53,7 @@ async function rowsOf(device: string): Promise<(readonly [time: bigint, value: u
   const range = { from: MIN_TIME, to: MAX_TIME };
   const { signal } = new AbortController();
   const found: (readonly [bigint, unknown])[] = [];
-  for await (const { rows, times, columns } of storage?.scan({
+  for await (const { rows, times, columns } of storage?.scanDevice({
     device,
     measurements: ["s"],
     range,

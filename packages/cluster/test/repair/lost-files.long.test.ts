@@ -42,7 +42,7 @@ async function counts(nodes: VirtualNodes, id: number): Promise<readonly number[
     let rows = 0;
     const range = { from: 0n, to: 1000n };
     const { storage } = nodes.replica(id);
-    for await (const batch of storage.scan({ device, measurements: ["s"], range, descending: false, signal }))
+    for await (const batch of storage.scanDevice({ device, measurements: ["s"], range, descending: false, signal }))
       rows += batch.rows;
     all.push(rows);
   }

@@ -50,7 +50,7 @@ async function timesAt(node: ClusterNode): Promise<readonly bigint[]> {
   const range = { from: 0n, to: 100n };
   const request = { device: "root.a.d", measurements: ["s"], range, descending: false };
   const times: bigint[] = [];
-  const scan = replicaOf(node, GROUP).storage.scan({ ...request, signal: new AbortController().signal });
+  const scan = replicaOf(node, GROUP).storage.scanDevice({ ...request, signal: new AbortController().signal });
   for await (const batch of scan)
     if (batch.times !== undefined) for (let i = 0; i < batch.rows; i++) times.push(timeAt(batch.times, i));
   return times;

@@ -7,7 +7,7 @@ const DEVICE = "root.a.d";
 /** The query fragment of these tests. Returns the last value of the only series, or nothing. */
 export const readLast: ClusterOptions["runFragment"] = async function* (_fragment, reader) {
   const isThere = reader.schema.find(DEVICE, "s") !== undefined;
-  const [point] = isThere ? await reader.last(DEVICE, ["s"]) : [];
+  const [point] = isThere ? await reader.lastOfDevice(DEVICE, ["s"]) : [];
   yield new TextEncoder().encode(point === undefined ? "" : String(point.value));
 };
 

@@ -44,7 +44,7 @@ export function writeLarge(node: ClusterNode, time: number): Promise<unknown> {
 /** Times of the rows in the node's replica. */
 export async function timesAt(node: ClusterNode): Promise<number[]> {
   const times: number[] = [];
-  const scan = replicaOf(node, GROUP).storage.scan({
+  const scan = replicaOf(node, GROUP).storage.scanDevice({
     device: "root.a.d",
     measurements: ["s"],
     range: { from: 0n, to: 1_000_000n },

@@ -9,7 +9,7 @@ import { planSpans } from "./spans.ts";
 export async function* seriesPieces(
   snapshot: DeviceSnapshot,
   series: Wanted,
-  request: PieceRequest,
+  request: Omit<PieceRequest, "device" | "measurement">,
   limits: ReadLimits,
   pacer: Pacer,
 ): AsyncGenerator<SeriesPiece> {

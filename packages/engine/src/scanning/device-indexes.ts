@@ -5,7 +5,7 @@ import { RangeReads } from "./range-reads.ts";
 import type { ScannedFile } from "./scanned-file.ts";
 
 /** A part of a file's index: the blocks of one device, or a pack, which its members share. */
-interface Entry {
+export interface IndexEntry {
   readonly file: ScannedFile;
   readonly range: Range;
   /** The number of the range in `RangeReads`, or -1 for a pack that was cached. */
@@ -19,10 +19,10 @@ interface Entry {
 export class DeviceIndexes {
   readonly #cursor = new BlockCursor();
   readonly #reads: RangeReads;
-  readonly #entries: Entry[] = [];
+  readonly #entries: IndexEntry[] = [];
   /** The distinct entries of each file, by their position in it. */
-  readonly #byStart = new Map<ScannedFile, Map<number, Entry>>();
-  readonly #unread: Entry[] = [];
+  readonly #byStart = new Map<ScannedFile, Map<number, IndexEntry>>();
+  readonly #unread: IndexEntry[] = [];
   #packBytes = 0;
 
   constructor(request: DevicesRequest) {
@@ -44,6 +44,11 @@ export class DeviceIndexes {
 
   /** Adds one device's index in one file. Indexes are numbered from 0. */
   add(file: ScannedFile, range: Range): void {
+    this.#entries.push(this.entryOf(file, range));
+  }
+
+  /** Returns the entry at a range of a file's index. `load` reads it. */
+  entryOf(file: ScannedFile, range: Range): IndexEntry {
     let known = this.#byStart.get(file);
     if (known === undefined) {
       known = new Map();
@@ -58,7 +63,7 @@ export class DeviceIndexes {
       if (pack === undefined) this.#unread.push(entry);
       else this.#packBytes += range.length;
     }
-    this.#entries.push(entry);
+    return entry;
   }
 
   /** Reads and verifies the indexes. */
@@ -82,24 +87,28 @@ export class DeviceIndexes {
   }
 
   fileOf(index: number): ScannedFile {
-    return (this.#entries[index] as Entry).file;
+    return (this.#entries[index] as IndexEntry).file;
   }
 
   /** Undefined if the device has blocks of its own. */
   packOf(index: number): Pack | undefined {
-    return (this.#entries[index] as Entry).pack;
+    return (this.#entries[index] as IndexEntry).pack;
   }
 
   /** The member that a device is in the pack of its index. */
   memberOf(index: number, deviceId: number): number {
-    const entry = this.#entries[index] as Entry;
+    const entry = this.#entries[index] as IndexEntry;
     entry.member = entry.file.memberIn(entry.pack as Pack, deviceId, entry.member + 1);
     return entry.member;
   }
 
   /** Returns the shared cursor, positioned before the first block of an index that is not a pack. */
   open(index: number): BlockCursor {
-    const { file, range, read } = this.#entries[index] as Entry;
+    return this.cursorAt(this.#entries[index] as IndexEntry);
+  }
+
+  /** Returns the shared cursor, positioned before the first block of an entry that is not a pack. */
+  cursorAt({ file, range, read }: IndexEntry): BlockCursor {
     this.#cursor.open(this.#reads.positionOf(read), range.length, file.path);
     return this.#cursor;
   }

@@ -1,5 +1,5 @@
 import type { Pacer } from "@ringtide/common";
-import { lowerBound, storedType } from "@ringtide/tsfile";
+import { lowerBound, MIN_TIME, storedType } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
 import type { Memtable } from "../memory/memtable.ts";
 import type { ReplicaState } from "../memory/state.ts";
@@ -16,65 +16,131 @@ export interface ReadableReplica {
   readonly flushing: () => readonly Memtable[];
 }
 
+/** No device or series has this id. */
+export const NO_ID = 0;
+const NO_SOURCES: readonly Source[] = [];
+const NO_DELETIONS: readonly Deletion[] = [];
+const DEVICES_PER_STEP = 1024;
+
 /** The state of one device of a request, apart from its files. Later writes do not change it. */
-export interface CapturedDevice {
+export class CapturedDevice {
   /** The position in the request. */
   readonly at: number;
   /** The position in the scan. */
-  readonly position: number;
+  position = 0;
   readonly id: number;
-  readonly wanted: readonly Wanted[];
-  readonly inMemory: readonly Source[];
-  readonly deletions: readonly Deletion[];
+  readonly series: readonly ScannedSeries[];
+  inMemory = NO_SOURCES;
+  deletions = NO_DELETIONS;
   /** The start of the request's range, or the later time from which the device's points have not expired. */
-  readonly from: bigint;
+  from = MIN_TIME;
+  readonly #ids: Uint32Array;
+  readonly #start: number;
+  #wanted: readonly Wanted[] | undefined;
+
+  /** From `start` on, `ids` has the id of the device and then those of its series. */
+  constructor(at: number, series: readonly ScannedSeries[], ids: Uint32Array, start: number) {
+    this.at = at;
+    this.id = ids[start] as number;
+    this.series = series;
+    this.#ids = ids;
+    this.#start = start;
+  }
+
+  seriesId(series: number): number {
+    return this.#ids[this.#start + 1 + series] as number;
+  }
+
+  /** Creates an object for each series, so loops over a fleet use `seriesId` instead. */
+  get wanted(): readonly Wanted[] {
+    this.#wanted ??= this.series.map(({ type }, i) => ({ id: this.seriesId(i), type: storedType(type) }));
+    return this.#wanted;
+  }
 }
 
-/** No device or series has this id. */
-const NO_ID = 0;
-const NO_SOURCES: readonly Source[] = [];
-const DEVICES_PER_STEP = 1024;
+/**
+ * Captures one device. Call `files()` of the replica in the same synchronous step: a flush moves rows from memory to a
+ * file, and drops deletions. A read that lasts as long as its client likes needs `copiesRows`, because the buffered rows of
+ * a device keep those of all others in memory.
+ */
+export function captureDevice(
+  replica: ReadableReplica,
+  request: DevicesRequest,
+  at: number,
+  copiesRows = false,
+): CapturedDevice {
+  const series = request.seriesOf(at);
+  const ids = new Uint32Array(1 + series.length);
+  writeIds(replica.state.schema.device(request.devices[at] as string), series, ids, 0);
+  return captureState(replica, request, new CapturedDevice(at, series, ids, 0), copiesRows);
+}
 
-/** The ids of a request's devices and series, in the order of the data files: by slot, then by id. */
-interface Ids {
+function captureState(
+  { state, flushing }: ReadableReplica,
+  { devices, range, floorOf }: DevicesRequest,
+  device: CapturedDevice,
+  copiesRows: boolean,
+): CapturedDevice {
+  for (const memtable of flushing()) addSources(device, memtable, copiesRows);
+  addSources(device, state.memtable, copiesRows);
+  device.deletions = state.deletions.of(device.id);
+  const floor = floorOf?.(devices[device.at] as string);
+  device.from = floor !== undefined && floor > range.from ? floor : range.from;
+  return device;
+}
+
+function addSources(device: CapturedDevice, memtable: Memtable, copiesRows: boolean): void {
+  const sources = copiesRows ? memtable.copiedSourcesOf(device.id) : memtable.sourcesOf(device.id);
+  if (sources.length > 0) device.inMemory = device.inMemory.length === 0 ? sources : device.inMemory.concat(sources);
+}
+
+/** Leaves `NO_ID` for a missing device, and for a series that the device lacks or has with another type. */
+function writeIds(device: Device | undefined, series: readonly ScannedSeries[], ids: Uint32Array, start: number): void {
+  if (device === undefined) return;
+  ids[start] = device.id;
+  for (let i = 0, position = -1; i < series.length; i++) {
+    const { measurement, type } = series[i] as ScannedSeries;
+    position = device.positionOf(measurement, position + 1);
+    if (position >= 0 && device.formatAt(position).seriesType === type) ids[start + 1 + i] = device.idAt(position);
+  }
+}
+
+/** The ids of a request's devices and series. */
+interface RequestIds {
   /** They are valid while the schema has this version. */
   readonly version: symbol;
-  /** The position of each device in the request. */
+  /** The positions in the request, and the devices' ids, in the order of the data files: by slot, then by id. */
   readonly order: Uint32Array;
   readonly deviceIds: Uint32Array;
-  /** For each device, its id and then the ids of its series. Undefined until the list is scanned a second time. */
-  ids: Uint32Array | undefined;
+  /** For each device of the request, its id and then the ids of its series, from `starts[device]` on. */
+  readonly ids: Uint32Array;
+  readonly starts: Uint32Array;
 }
 
 /**
  * Looking up a large fleet in the schema takes a quarter of a scan. A caller that repeats a query passes the same list
  * again, and an entry lives as long as that list.
  */
-const KNOWN_IDS = new WeakMap<readonly string[], Ids>();
+const KNOWN_IDS = new WeakMap<readonly string[], RequestIds>();
 
 /** Hands out the devices of a request in the order of the data files. */
 export class DeviceQueue {
   readonly #replica: ReadableReplica;
   readonly #request: DevicesRequest;
-  readonly #known: Ids;
-  readonly #ids: Uint32Array | undefined;
+  readonly #known: RequestIds;
   #next = 0;
-  #nextId = 0;
 
-  private constructor(replica: ReadableReplica, request: DevicesRequest, known: Ids) {
+  private constructor(replica: ReadableReplica, request: DevicesRequest, known: RequestIds) {
     this.#replica = replica;
     this.#request = request;
     this.#known = known;
-    this.#ids = known.ids;
   }
 
   static async of(replica: ReadableReplica, request: DevicesRequest, pacer: Pacer): Promise<DeviceQueue> {
     const { schema } = replica.state;
-    const { version } = schema;
     let known = KNOWN_IDS.get(request.devices);
-    if (known?.version === version) known.ids ??= await idsOf(schema, request, known.order, pacer);
-    else {
-      known = { version, ...(await fileOrder(schema, request.devices, pacer)), ids: undefined };
+    if (known?.version !== schema.version) {
+      known = await lookUpIds(schema, request, pacer);
       KNOWN_IDS.set(request.devices, known);
     }
     return new DeviceQueue(replica, request, known);
@@ -94,79 +160,78 @@ export class DeviceQueue {
     return this.#next === this.#known.order.length;
   }
 
-  /**
-   * Captures the next device. Call `files()` of the replica in the same synchronous step: a flush moves rows from memory
-   * to a file, and drops deletions.
-   */
-  take(): CapturedDevice {
-    const { state, flushing } = this.#replica;
-    const { devices, seriesOf, range, floorOf } = this.#request;
-    const position = this.#next++;
-    const at = this.#known.order[position] as number;
-    const ids = this.#known.version === state.schema.version ? this.#ids : undefined;
-    const device = ids === undefined ? state.schema.device(devices[at] as string) : undefined;
-    const id = ids?.[this.#nextId++] ?? device?.id ?? NO_ID;
-    const series = seriesOf(at);
-    const wanted = new Array<Wanted>(series.length);
-    for (let i = 0; i < series.length; i++) {
-      const one = series[i] as ScannedSeries;
-      wanted[i] = {
-        id: ids === undefined ? idOf(device, one) : (ids[this.#nextId++] as number),
-        type: storedType(one.type),
-      };
-    }
-    let inMemory = NO_SOURCES;
-    for (const memtable of flushing()) inMemory = inMemory.concat(memtable.sourcesOf(id));
-    const newest = state.memtable.sourcesOf(id);
-    inMemory = inMemory.length === 0 ? newest : inMemory.concat(newest);
-    const floor = floorOf?.(devices[at] as string);
-    const from = floor !== undefined && floor > range.from ? floor : range.from;
-    return { at, position, id, wanted, inMemory, deletions: state.deletions.of(id), from };
+  /** True if the next device is the previous one again. It must be taken in the same step, to be in the same state. */
+  get repeatsDevice(): boolean {
+    return isRepeated(this.#known.deviceIds, this.#next);
   }
+
+  /** Captures the next device, like `captureDevice`. */
+  take(): CapturedDevice {
+    const { version, order, deviceIds, ids, starts } = this.#known;
+    const replica = this.#replica;
+    const request = this.#request;
+    const position = this.#next++;
+    const at = order[position] as number;
+    let device =
+      version === replica.state.schema.version
+        ? captureState(replica, request, new CapturedDevice(at, request.seriesOf(at), ids, starts[at] as number), false)
+        : captureDevice(replica, request, at);
+    // A device with another id did not exist at some moment of the scan, and is read in that state.
+    if (device.id !== deviceIds[position])
+      device = new CapturedDevice(at, device.series, new Uint32Array(1 + device.series.length), 0);
+    device.position = position;
+    return device;
+  }
+
+  /** Captures the next device as often as the request lists it. */
+  takeListings(): CapturedDevice[] {
+    const listings = [this.take()];
+    while (this.repeatsDevice) listings.push(this.take());
+    return listings;
+  }
+}
+
+/** True if the device at this position exists, and is the same as the one before it. */
+export function isRepeated(deviceIds: Uint32Array, position: number): boolean {
+  return (
+    position < deviceIds.length && deviceIds[position] === deviceIds[position - 1] && deviceIds[position] !== NO_ID
+  );
 }
 
 /** The id of a series, or 0 if the device lacks it or has it with another type. */
-export function idOf(device: Device | undefined, { measurement, type }: ScannedSeries): number {
-  if (device === undefined) return NO_ID;
-  const position = device.positionOf(measurement, 0);
-  return position >= 0 && device.formatAt(position).seriesType === type ? device.idAt(position) : NO_ID;
+export function idOf(device: Device | undefined, series: ScannedSeries): number {
+  const ids = new Uint32Array(2);
+  writeIds(device, [series], ids, 0);
+  return ids[1] as number;
 }
 
-async function idsOf(
-  schema: Schema,
-  { devices, seriesOf }: DevicesRequest,
-  order: Uint32Array,
-  pacer: Pacer,
-): Promise<Uint32Array> {
-  const ids = new Uint32Array(order.reduce((count, at) => count + 1 + seriesOf(at).length, 0));
-  let next = 0;
-  let pacedAt = 0;
-  for (const at of order) {
-    if (next - pacedAt >= DEVICES_PER_STEP) {
-      pacedAt = next;
-      await pacer.pace();
-    }
-    const device = schema.device(devices[at] as string);
-    ids[next++] = device?.id ?? NO_ID;
-    for (const series of seriesOf(at)) ids[next++] = idOf(device, series);
-  }
-  return ids;
-}
-
-async function fileOrder(
-  schema: Schema,
-  devices: readonly string[],
-  pacer: Pacer,
-): Promise<Pick<Ids, "order" | "deviceIds">> {
+async function lookUpIds(schema: Schema, { devices, seriesOf }: DevicesRequest, pacer: Pacer): Promise<RequestIds> {
+  const { version } = schema;
+  const starts = new Uint32Array(devices.length);
+  let ids = new Uint32Array(2 * devices.length);
   // A key has the slot in its high bits and the id in its low ones. Sorting plain numbers needs no callback.
   const keys = new Float64Array(devices.length);
-  for (let at = 0; at < devices.length; at++) {
-    if (at % DEVICES_PER_STEP === 0 && pacer.isDue) await pacer.pace();
+  let end = 0;
+  for (let at = 0, pacedAt = 0; at < devices.length; at++) {
+    if (end - pacedAt >= DEVICES_PER_STEP) {
+      pacedAt = end;
+      if (pacer.isDue) await pacer.pace();
+    }
     const device = schema.device(devices[at] as string);
+    const series = seriesOf(at);
+    starts[at] = end;
+    end += 1 + series.length;
+    if (end > ids.length) {
+      const grown = new Uint32Array(2 * end);
+      grown.set(ids);
+      ids = grown;
+    }
+    writeIds(device, series, ids, starts[at] as number);
     keys[at] = device === undefined ? -1 - at : device.slot * 2 ** 32 + device.id;
   }
   const order = await positionsInOrder(keys, pacer);
-  return { order, deviceIds: order.map((at) => Math.max(NO_ID, keys[at] as number) % 2 ** 32) };
+  const deviceIds = order.map((at) => ids[starts[at] as number] as number);
+  return { version, order, deviceIds, ids: ids.slice(0, end), starts };
 }
 
 /** Returns the positions of the keys in ascending order of the keys. Equal keys keep their order. */

@@ -1,6 +1,7 @@
 import type { Pacer } from "@ringtide/common";
 import type { IndexRanges, Range } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
+import { type CapturedDevice, isRepeated, NO_ID } from "./device-queue.ts";
 
 /** A window has about this many ranges over all files, of 12 bytes each. */
 const WINDOW_RANGES = 2 * 1024 * 1024;
@@ -31,7 +32,9 @@ export class IndexLocations {
     if (position < this.#end) return;
     this.#ranges.clear();
     this.#start = position;
-    this.#end = position + Math.max(MIN_WINDOW_DEVICES, Math.floor(WINDOW_RANGES / Math.max(1, fileCount)));
+    const devices = Math.max(MIN_WINDOW_DEVICES, Math.floor(WINDOW_RANGES / Math.max(1, fileCount)));
+    this.#end = Math.min(position + devices, this.#deviceIds.length);
+    while (isRepeated(this.#deviceIds, this.#end)) this.#end++;
   }
 
   has(file: DataFile): boolean {
@@ -49,6 +52,16 @@ export class IndexLocations {
   /** False if the device was created or replaced after the scan began. Its ranges are then unknown. */
   knows({ position, id }: { readonly position: number; readonly id: number }): boolean {
     return this.#deviceIds[position] === id;
+  }
+
+  /** Returns a function that finds a device's range in each of these loaded files. It reuses its result. */
+  inAll(files: readonly DataFile[]): (device: CapturedDevice) => readonly (Range | undefined)[] {
+    const all = files.map((file) => this.#ranges.get(file) as IndexRanges);
+    const found = all.map((): Range | undefined => undefined);
+    return ({ id, position }) => {
+      for (let i = 0; i < all.length; i++) found[i] = id === NO_ID ? undefined : all[i]?.at(position - this.#start);
+      return found;
+    };
   }
 
   /** The ranges of a loaded file. Undefined for a device that the file does not contain, or outside of the window. */

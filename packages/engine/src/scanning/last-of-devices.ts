@@ -11,7 +11,7 @@ import {
   valueAt,
 } from "@ringtide/tsfile";
 import type { DataFile } from "../files/data-file.ts";
-import type { DevicesRequest, LastVisitor } from "../scans.ts";
+import type { DevicesRequest, SkippingLastVisitor } from "../scans.ts";
 import { columnOfSeries, decodeInMemory, deletionsOver, type Source, type Wanted } from "../sources/source.ts";
 import { DeviceIndexes } from "./device-indexes.ts";
 import { type CapturedDevice, DeviceQueue, type ReadableReplica } from "./device-queue.ts";
@@ -96,7 +96,7 @@ class Search {
     });
   }
 
-  report(visitor: LastVisitor): void {
+  report(visitor: SkippingLastVisitor): void {
     const { at, wanted, deletions } = this.device;
     if (this.isSkipped || (deletions.length > 0 && this.#hasDeletedPoint)) {
       visitor.skipped(at);
@@ -117,7 +117,7 @@ class Search {
 export async function lastOfDevices(
   replica: ReadableReplica,
   request: DevicesRequest,
-  visitor: LastVisitor,
+  visitor: SkippingLastVisitor,
   pacer: Pacer,
 ): Promise<void> {
   const queue = await DeviceQueue.of(replica, request, pacer);

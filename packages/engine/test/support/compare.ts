@@ -96,7 +96,7 @@ export async function compareDevice(engine: Engine, model: Model, device: string
   const range = randomRange(random);
   const rows = model.rows(device, measurements, range);
   for (const descending of [false, true]) {
-    const batches = await collect(engine.scan({ device, measurements, range, descending, signal }));
+    const batches = await collect(engine.scanDevice({ device, measurements, range, descending, signal }));
     expect(rowsOf(batches)).toEqual(descending ? rows.toReversed() : rows);
   }
   for (const measurement of all) await compareSeries(engine, model, device, measurement, range);
@@ -113,5 +113,5 @@ async function compareSeries(engine: Engine, model: Model, device: string, measu
   const [parts] = await engine.statistics({ device, measurements: [measurement], range });
   if (parts !== undefined) expectSummary(summaryOf(parts.map((part) => ({ kind: "statistics", ...part }))), points);
   const last = model.points(device, measurement, { from: -(2n ** 63n), to: 2n ** 63n - 1n }).at(-1);
-  expect(await engine.last(device, [measurement])).toEqual([last && { time: last[0], value: last[1] }]);
+  expect(await engine.lastOfDevice(device, [measurement])).toEqual([last && { time: last[0], value: last[1] }]);
 }

@@ -55,7 +55,7 @@ export function insert(host: Host, ...blocks: readonly DeviceBlock[]): void {
 }
 
 export function scan(host: Host, device = DEVICE) {
-  return host.engine.scan({ device, measurements: ["s"], range: ALWAYS, descending: false, signal });
+  return host.engine.scanDevice({ device, measurements: ["s"], range: ALWAYS, descending: false, signal });
 }
 
 export async function rows(host: Host, device = DEVICE) {

@@ -141,7 +141,7 @@ export class Activity {
       if (open.length === 0) return;
       const measurements = open.map(([, { measurement }]) => measurement);
       hasMatch = false;
-      for await (const batch of reader.scan({
+      for await (const batch of reader.scanDevice({
         device,
         measurements,
         range: fragment.range,

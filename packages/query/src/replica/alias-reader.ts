@@ -1,10 +1,10 @@
 import type { PathPattern } from "@ringtide/common";
 import {
   type DeviceFacts,
+  type DeviceScanRequest,
   type EngineReader,
   matchAliases,
   type PieceRequest,
-  type ScanRequest,
   type SchemaView,
   type Series,
   type SeriesPiece,
@@ -132,9 +132,9 @@ export class AliasReader extends PassingReader {
     return this.#schema;
   }
 
-  override scan(request: ScanRequest): AsyncGenerator<ColumnBatch> {
+  override scanDevice(request: DeviceScanRequest): AsyncGenerator<ColumnBatch> {
     const names = this.#schema.stored(request.device, request.measurements);
-    if (names === request.measurements) return super.scan(request);
+    if (names === request.measurements) return super.scanDevice(request);
     // A series may be requested by both its name and its alias.
     const measurements = [...new Set(names)];
     const positions = new Map(measurements.map((name, at) => [name, at]));
@@ -144,8 +144,8 @@ export class AliasReader extends PassingReader {
       needsBlock &&
       ({
         needsBlock: (statisticsOf) => needsBlock((column) => statisticsOf(places[column] as number)),
-      } satisfies Partial<ScanRequest>);
-    return withColumns(super.scan({ ...request, measurements, ...test }), places);
+      } satisfies Partial<DeviceScanRequest>);
+    return withColumns(super.scanDevice({ ...request, measurements, ...test }), places);
   }
 
   override pieces(request: PieceRequest): AsyncGenerator<SeriesPiece> {
@@ -157,8 +157,8 @@ export class AliasReader extends PassingReader {
     return super.statistics({ ...request, measurements: this.#schema.stored(request.device, request.measurements) });
   }
 
-  override last(device: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]> {
-    return super.last(device, this.#schema.stored(device, measurements));
+  override lastOfDevice(device: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]> {
+    return super.lastOfDevice(device, this.#schema.stored(device, measurements));
   }
 }
 

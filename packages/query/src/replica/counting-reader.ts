@@ -1,10 +1,10 @@
 import type {
   BlockCounts,
+  DeviceScanRequest,
   DevicesRequest,
   DeviceVisitor,
   EngineReader,
   PieceRequest,
-  ScanRequest,
   SeriesPiece,
   StatisticsRequest,
 } from "@ringtide/engine";
@@ -20,8 +20,12 @@ export class CountingReader extends PassingReader {
     this.#blocks = blocks;
   }
 
-  override scan(request: ScanRequest): AsyncGenerator<ColumnBatch> {
-    return super.scan({ ...request, blocks: this.#blocks });
+  protected override extend<T extends DevicesRequest>(request: T): T {
+    return { ...request, blocks: this.#blocks };
+  }
+
+  override scanDevice(request: DeviceScanRequest): AsyncGenerator<ColumnBatch> {
+    return super.scanDevice({ ...request, blocks: this.#blocks });
   }
 
   override pieces(request: PieceRequest): AsyncGenerator<SeriesPiece> {

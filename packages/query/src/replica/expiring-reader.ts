@@ -1,13 +1,13 @@
 import { nearestTtlPath } from "@ringtide/common";
 import type {
+  DeviceScanRequest,
   DevicesRequest,
   DeviceVisitor,
   EngineReader,
   Expired,
-  LastVisitor,
   PieceRequest,
-  ScanRequest,
   SeriesPiece,
+  SkippingLastVisitor,
   StatisticsRequest,
   TimeRange,
 } from "@ringtide/engine";
@@ -35,9 +35,13 @@ export class ExpiringReader extends PassingReader {
     return floor === undefined || floor <= range.from ? range : { from: floor, to: range.to };
   }
 
-  override scan(request: ScanRequest): AsyncGenerator<ColumnBatch> {
+  protected override extend<T extends DevicesRequest>(request: T): T {
+    return { ...request, floorOf: (device: string) => this.floorOf(device) };
+  }
+
+  override scanDevice(request: DeviceScanRequest): AsyncGenerator<ColumnBatch> {
     const range = this.#alive(request.device, request.range);
-    return isEmptyRange(range) ? nothing() : super.scan({ ...request, range });
+    return isEmptyRange(range) ? nothing() : super.scanDevice({ ...request, range });
   }
 
   override pieces(request: PieceRequest): AsyncGenerator<SeriesPiece> {
@@ -54,12 +58,15 @@ export class ExpiringReader extends PassingReader {
     return super.scanDevices({ ...request, floorOf: (device) => this.floorOf(device) }, visitor);
   }
 
-  override lastOfDevices(request: DevicesRequest, visitor: LastVisitor): Promise<void> {
+  override lastOfDevices(request: DevicesRequest, visitor: SkippingLastVisitor): Promise<void> {
     return super.lastOfDevices({ ...request, floorOf: (device) => this.floorOf(device) }, visitor);
   }
 
-  override async last(device: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]> {
-    const points = await super.last(device, measurements);
+  override async lastOfDevice(
+    device: string,
+    measurements: readonly string[],
+  ): Promise<readonly (Point | undefined)[]> {
+    const points = await super.lastOfDevice(device, measurements);
     const floor = this.floorOf(device);
     return floor === undefined
       ? points

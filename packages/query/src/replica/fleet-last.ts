@@ -1,4 +1,4 @@
-import type { LastVisitor } from "@ringtide/engine";
+import type { SkippingLastVisitor } from "@ringtide/engine";
 import { MAX_TIME, type Point, type Value } from "@ringtide/tsfile";
 import { type DeviceKind, seriesOfDevice } from "./device-kinds.ts";
 import { HeldValues } from "./held-values.ts";
@@ -16,7 +16,7 @@ const POINT_BYTES = 32;
  * The last points of consecutive devices. They are appended in the order of the scan, and a device has only one time if
  * all its points do, so that a point touches little memory.
  */
-class LastPoints implements LastVisitor {
+class LastPoints implements SkippingLastVisitor {
   /** 1 for a device that must be read by itself. */
   readonly isAlone: Uint8Array;
   /** For each device, the position of its first series in `#values`, and the number of series up to its last point. */
@@ -158,7 +158,7 @@ async function readAlone(context: ReplicaContext, device: string, kind: DeviceKi
   const all = seriesOfDevice(kind, device);
   const there = all.filter((one) => isThere(reader, one));
   if (there.length === 0) return [];
-  const lasts = await reader.last(
+  const lasts = await reader.lastOfDevice(
     device,
     there.map(({ measurement }) => measurement),
   );

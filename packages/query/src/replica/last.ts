@@ -74,7 +74,10 @@ export async function* runLast(context: ReplicaContext): AsyncGenerator<Uint8Arr
     const isSame = reader.schema.version === all.version;
     const series = isSame ? part.series : part.series.filter((one) => isThere(reader, one));
     if (series.length === 0) continue;
-    const points = await reader.last(part.device, isSame ? part.measurements : series.map((one) => one.measurement));
+    const points = await reader.lastOfDevice(
+      part.device,
+      isSame ? part.measurements : series.map((one) => one.measurement),
+    );
     for (let i = 0; i < points.length; i++) {
       const one = series[i] as ResolvedSeries;
       const last = points[i];

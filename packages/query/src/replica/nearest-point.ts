@@ -15,7 +15,7 @@ export async function nearestPoint(
   const { reader, signal } = context;
   const { device, measurement } = series;
   if (!isThere(reader, series)) return undefined;
-  for await (const batch of reader.scan({ device, measurements: [measurement], range, descending, signal })) {
+  for await (const batch of reader.scanDevice({ device, measurements: [measurement], range, descending, signal })) {
     const row = judge === undefined ? 0 : judge(batch).indexOf(1);
     const value = batch.rows === 0 || row < 0 ? null : valueAt(columnAt(batch, 0), row);
     if (value !== null && batch.times !== undefined) return { time: timeAt(batch.times, row), value };

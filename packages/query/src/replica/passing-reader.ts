@@ -1,12 +1,17 @@
 import type {
+  DeviceScanRequest,
   DevicesRequest,
   DeviceVisitor,
   EngineReader,
   LastVisitor,
   PieceRequest,
+  ScanCosts,
+  ScanOutput,
+  ScanPart,
   ScanRequest,
   SchemaView,
   SeriesPiece,
+  SkippingLastVisitor,
   StatisticsRequest,
 } from "@ringtide/engine";
 import type { ColumnBatch, Point } from "@ringtide/tsfile";
@@ -35,8 +40,25 @@ export abstract class PassingReader implements EngineReader {
     return this.reader.hold();
   }
 
-  scan(request: ScanRequest): AsyncGenerator<ColumnBatch> {
-    return this.reader.scan(request);
+  /** Adds what the subclass applies to every read. */
+  protected extend<T extends DevicesRequest>(request: T): T {
+    return request;
+  }
+
+  scan(request: ScanRequest): AsyncGenerator<ScanOutput> {
+    return this.reader.scan(this.extend(request));
+  }
+
+  last(request: DevicesRequest, visitor: LastVisitor): Promise<void> {
+    return this.reader.last(this.extend(request), visitor);
+  }
+
+  async split(request: ScanRequest, costs: ScanCosts): Promise<AsyncIterable<ScanPart> | undefined> {
+    return this.reader.split?.(this.extend(request), costs);
+  }
+
+  scanDevice(request: DeviceScanRequest): AsyncGenerator<ColumnBatch> {
+    return this.reader.scanDevice(request);
   }
 
   pieces(request: PieceRequest): AsyncGenerator<SeriesPiece> {
@@ -51,11 +73,11 @@ export abstract class PassingReader implements EngineReader {
     return this.reader.scanDevices(request, visitor);
   }
 
-  lastOfDevices(request: DevicesRequest, visitor: LastVisitor): Promise<void> {
+  lastOfDevices(request: DevicesRequest, visitor: SkippingLastVisitor): Promise<void> {
     return this.reader.lastOfDevices(request, visitor);
   }
 
-  last(device: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]> {
-    return this.reader.last(device, measurements);
+  lastOfDevice(device: string, measurements: readonly string[]): Promise<readonly (Point | undefined)[]> {
+    return this.reader.lastOfDevice(device, measurements);
   }
 }

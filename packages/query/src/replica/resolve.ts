@@ -13,7 +13,7 @@ import { tagGroupOf } from "./series-tags.ts";
 /** What reads of points need. A task in a worker thread has this too. */
 export interface ScanContext {
   readonly fragment: Fragment;
-  readonly reader: Pick<EngineReader, "scan" | "pieces" | "statistics" | "scanDevices"> & {
+  readonly reader: Pick<EngineReader, "scanDevice" | "pieces" | "statistics" | "scanDevices"> & {
     /** A task has no schema. The event loop has looked up its series, and those that are gone have no points. */
     readonly schema?: SchemaView;
   };

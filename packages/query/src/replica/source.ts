@@ -83,11 +83,11 @@ async function* scanDevice(
   const request = { device, measurements, range, descending, signal };
   if (there.length === series.length) {
     const test = needsBlock !== undefined && { needsBlock };
-    yield* firstRows(reader.scan({ ...request, ...test }), mostRows(fragment));
+    yield* firstRows(reader.scanDevice({ ...request, ...test }), mostRows(fragment));
     return;
   }
   const places = new Map(there.map((one, at) => [one, at]));
-  for await (const batch of firstRows(reader.scan(request), mostRows(fragment))) {
+  for await (const batch of firstRows(reader.scanDevice(request), mostRows(fragment))) {
     const columns = series.map((one) => {
       const at = places.get(one);
       return at === undefined ? emptyColumn(one.type, batch.rows) : columnAt(batch, at);

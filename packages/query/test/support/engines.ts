@@ -5,7 +5,15 @@ import { nullLogger, utf8Bytes } from "@ringtide/common";
 import { createCompute, createMetrics, openLevelKv, systemClock } from "@ringtide/common/node";
 import { type Command, Engine, encodeCommand, encodeCompaction, IndexCache } from "@ringtide/engine";
 import type { Dice } from "@ringtide/testkit/sql-model/dice";
-import { type ColumnBatch, columnFromValues, encodeBlock, eraOf, type Point, timesFromBigints } from "@ringtide/tsfile";
+import {
+  type ColumnBatch,
+  columnFromValues,
+  type EncoderVersion,
+  encodeBlock,
+  eraOf,
+  type Point,
+  timesFromBigints,
+} from "@ringtide/tsfile";
 import { unsyncedDisk } from "../../../../test/support/unsynced-disk.ts";
 import { type NaiveSeries, pathOf } from "./naive-reader.ts";
 import { GROUPS, groupOf, STRATEGY } from "./test-cluster.ts";
@@ -15,6 +23,8 @@ export class Engines {
   readonly engines: readonly Engine[];
   /** Has a directory with the data files of each group. */
   readonly directory: string;
+  /** Of the files that are written next. */
+  encoderVersion: EncoderVersion = 2;
   readonly #close: () => Promise<void>;
   readonly #indexes = new Map<Engine, number>();
 
@@ -69,7 +79,10 @@ export class Engines {
 
   async flush(): Promise<void> {
     for (const engine of this.engines)
-      engine.flushMemtable(this.#next(engine), new Uint8Array(0), { encoderVersion: 2, digestVersion: 1 });
+      engine.flushMemtable(this.#next(engine), new Uint8Array(0), {
+        encoderVersion: this.encoderVersion,
+        digestVersion: 1,
+      });
     await Promise.all(this.engines.map((engine) => engine.settled()));
   }
 
@@ -78,7 +91,10 @@ export class Engines {
     for (const engine of this.engines) {
       const inputs = engine.files().map(({ index }) => index);
       if (inputs.length > 1)
-        engine.compact(this.#next(engine), encodeCompaction({ inputs, encoderVersion: 2, border: 0 }));
+        engine.compact(
+          this.#next(engine),
+          encodeCompaction({ inputs, encoderVersion: this.encoderVersion, border: 0 }),
+        );
     }
     await this.flush();
     await Promise.all(this.engines.map((engine) => engine.compacted()));

@@ -1,25 +1,37 @@
 import type { GroupNumber, PathPattern } from "@ringtide/common";
 import { splitPath } from "@ringtide/common";
 import type {
+  DeviceScanRequest,
   DevicesRequest,
   DeviceVisitor,
   EngineReader,
+  LastVisitor,
   PieceRequest,
+  ScanBatch,
+  ScannedSeries,
+  ScanOutput,
   ScanRequest,
   SchemaView,
   Series,
   SeriesExtras,
   SeriesPiece,
+  StatisticsEntry,
   StatisticsRequest,
   TimeRange,
 } from "@ringtide/engine";
+import { Dice } from "@ringtide/testkit/sql-model/dice";
 import {
+  bytesOf,
+  type Column,
   type ColumnBatch,
   columnFromValues,
   computeStatistics,
   type DataType,
   eraOf,
+  hasBytes,
+  MAX_TIME,
   type Point,
+  seriesTypeOf,
   timesFromBigints,
   type Value,
 } from "@ringtide/tsfile";
@@ -43,6 +55,7 @@ export class NaiveReader implements EngineReader {
   openStreams = 0;
   readonly #series: readonly (NaiveSeries & Series)[];
   readonly #batchRows: number;
+  readonly #byPath: ReadonlyMap<string, NaiveSeries>;
 
   /** Leaves every device to the caller. The tests with real engines cover the scans. */
   async scanDevices({ devices }: DevicesRequest, visitor: Pick<DeviceVisitor, "skipped">): Promise<void> {
@@ -69,6 +82,7 @@ export class NaiveReader implements EngineReader {
       }))
       .sort((a, b) => (pathOf(a) < pathOf(b) ? -1 : 1));
     const all = this.#series;
+    this.#byPath = new Map(all.map((one) => [pathOf(one), one]));
     this.schema = {
       version: Symbol(),
       grownSince: () => undefined,
@@ -100,7 +114,68 @@ export class NaiveReader implements EngineReader {
     };
   }
 
-  async *scan(request: ScanRequest): AsyncGenerator<ColumnBatch> {
+  /** Uses every freedom of the contract, so that a caller that relies on more fails. */
+  async *scan(request: ScanRequest): AsyncGenerator<ScanOutput> {
+    const { devices, seriesOf, signal, needsDevice } = request;
+    this.openStreams++;
+    try {
+      signal.throwIfAborted();
+      const dice = new Dice(this.#series.length + 31 * devices.length + this.#batchRows);
+      const queues = devices
+        .flatMap((_, device) => this.#queuesOf(request, device, dice))
+        .filter(({ length }) => length > 0);
+      while (queues.length > 0) {
+        signal.throwIfAborted();
+        const runs = takeRuns(queues, request, dice).filter(({ device }) => needsDevice?.(device) !== false);
+        const summarized = runs.filter((run) => takesStatistics(request, run) && dice.chance(0.7));
+        const others = runs.filter((run) => !summarized.includes(run));
+        if (summarized.length > 0)
+          yield { kind: "statistics", entries: summarized.map((run) => statisticsOf(run, seriesOf(run.device))) };
+        if (others[0] === undefined) continue;
+        const batch = batchOf(others, seriesOf(others[0].device), () => devices.length > 1 && dice.chance(0.3));
+        yield batch;
+        if (devices.length > 1) overwrite(batch);
+      }
+    } finally {
+      this.openStreams--;
+    }
+  }
+
+  /** The runs of a device, next one last: one list for all its series, or one for each. */
+  #queuesOf(request: ScanRequest, device: number, dice: Dice): Run[][] {
+    const { statistics, descending = false, maxRows = Number.POSITIVE_INFINITY } = request;
+    const all = this.#pointsOf(request, device, request.range.to);
+    const queueOf = (columns: readonly Point[][], series: number | undefined): Run[] => {
+      const rows = alignRows(columns, descending).slice(0, maxRows + dice.pick([0, 2]));
+      const size = dice.pick([this.#batchRows, Math.ceil(this.#batchRows / 2)]);
+      return parts(rows, size, ([time]) => time)
+        .map((part) => ({ device, series, rows: part }))
+        .reverse();
+    };
+    if (statistics === undefined || dice.chance(0.4)) return [queueOf(all, undefined)];
+    return all.map((points, series) => queueOf([points], series));
+  }
+
+  async last(request: DevicesRequest, visitor: LastVisitor): Promise<void> {
+    request.signal.throwIfAborted();
+    for (let device = request.devices.length - 1; device >= 0; device--)
+      for (const [series, points] of this.#pointsOf(request, device, MAX_TIME).entries()) {
+        const point = points.at(-1);
+        if (point !== undefined) visitor.point(device, series, point.time, point.value);
+      }
+  }
+
+  #pointsOf({ devices, seriesOf, range, floorOf }: DevicesRequest, at: number, to: bigint): Point[][] {
+    const device = devices[at] as string;
+    const floor = floorOf?.(device);
+    const from = floor !== undefined && floor > range.from ? floor : range.from;
+    return seriesOf(at).map(({ measurement, type }) => {
+      const series = this.#byPath.get(pathOf({ device, measurement }));
+      return series !== undefined && seriesTypeOf(series) === type ? within(series.points, { from, to }) : [];
+    });
+  }
+
+  async *scanDevice(request: DeviceScanRequest): AsyncGenerator<ColumnBatch> {
     this.openStreams++;
     try {
       const series = request.measurements.map((name) => this.#find(request.device, name));
@@ -153,7 +228,7 @@ export class NaiveReader implements EngineReader {
     return measurements.map(() => undefined);
   }
 
-  async last(device: string, measurements: readonly string[]): Promise<(Point | undefined)[]> {
+  async lastOfDevice(device: string, measurements: readonly string[]): Promise<(Point | undefined)[]> {
     return measurements.map((measurement) => this.#find(device, measurement).points.at(-1));
   }
 
@@ -161,6 +236,94 @@ export class NaiveReader implements EngineReader {
     const series = this.#series.find((one) => one.device === device && one.measurement === measurement);
     if (series === undefined) throw new Error(`no series ${device}.${measurement}`);
     return series;
+  }
+}
+
+type Row = readonly [time: bigint, values: readonly (Value | undefined)[]];
+
+/** Consecutive rows of a device in one era, with all its series or with one. */
+interface Run {
+  readonly device: number;
+  readonly series: number | undefined;
+  readonly rows: readonly Row[];
+}
+
+function alignRows(columns: readonly Point[][], descending: boolean): Row[] {
+  const rows = new Map<bigint, (Value | undefined)[]>();
+  for (const [column, points] of columns.entries())
+    for (const { time, value } of points) {
+      const row = rows.get(time) ?? [];
+      row[column] = value;
+      rows.set(time, row);
+    }
+  return [...rows].sort(([a], [b]) => (a < b !== descending ? -1 : 1));
+}
+
+const baseOf = ({ rows }: Run): bigint => eraOf((rows[0] as Row)[0]);
+
+/** Takes the next runs of a few random devices that can share a batch. Removes the queues that become empty. */
+function takeRuns(queues: Run[][], { seriesOf }: ScanRequest, dice: Dice): Run[] {
+  const runs: Run[] = [];
+  for (let tries = dice.pick([1, 3, 8]); tries > 0 && queues.length > 0; tries--) {
+    const queue = dice.pick(queues);
+    const run = queue.at(-1) as Run;
+    const [first = run] = runs;
+    const isAlike =
+      seriesOf(run.device) === seriesOf(first.device) && run.series === first.series && baseOf(run) === baseOf(first);
+    if (!isAlike || runs.some(({ device }) => device === run.device)) continue;
+    runs.push(queue.pop() as Run);
+    if (queue.length === 0) queues.splice(queues.indexOf(queue), 1);
+  }
+  return runs;
+}
+
+function takesStatistics({ statistics }: ScanRequest, run: Run): boolean {
+  if (run.series === undefined || statistics?.takesSeries(run.device, run.series) !== true) return false;
+  const base = baseOf(run);
+  const offsetAt = (row: number) => Number((run.rows.at(row) as Row)[0] - base);
+  return statistics.isOneWindow || statistics.takesSpan(base, offsetAt(0), offsetAt(-1));
+}
+
+function statisticsOf(run: Run, series: readonly ScannedSeries[]): StatisticsEntry {
+  const { times, columns } = batchOf([run], series, () => false);
+  const statistics = computeStatistics(columns[0] as Column, times);
+  return { device: run.device, series: run.series as number, base: times.base, statistics };
+}
+
+/** Where `addsJunk` says so, a copy of a row precedes or follows a run. */
+function batchOf(runs: readonly Run[], all: readonly ScannedSeries[], addsJunk: () => boolean): ScanBatch {
+  const { series } = runs[0] as Run;
+  const rows: Row[] = [];
+  const from = new Uint32Array(runs.length);
+  const to = new Uint32Array(runs.length);
+  for (const [at, run] of runs.entries()) {
+    if (addsJunk()) rows.push(run.rows.at(-1) as Row);
+    from[at] = rows.length;
+    for (const row of run.rows) rows.push(row);
+    to[at] = rows.length;
+    if (addsJunk()) rows.push(run.rows[0] as Row);
+  }
+  const own = series === undefined ? all : all.slice(series, series + 1);
+  return {
+    kind: "rows",
+    rows: rows.length,
+    times: timesFromBigints(rows.map(([time]) => time)),
+    columns: own.map(({ type }, column) =>
+      columnFromValues(
+        type,
+        rows.map(([, values]) => values[column]),
+      ),
+    ),
+    runs: { count: runs.length, ids: Uint32Array.from(runs, ({ device }) => device), from, to },
+    series,
+  };
+}
+
+function overwrite({ times, columns, runs }: ScanBatch): void {
+  for (const array of [times.offsets, runs.ids, runs.from, runs.to]) array.fill(0x55);
+  for (const column of columns) {
+    bytesOf(hasBytes(column) ? column.values.bytes : column.values).fill(0x55);
+    column.present?.fill(0x55);
   }
 }
 

@@ -1,5 +1,5 @@
 import { hasCode } from "@ringtide/common";
-import type { DevicesRequest, DeviceVisitor, LastVisitor, ScanPlanner } from "@ringtide/engine";
+import type { DevicesRequest, DeviceVisitor, ScanPlanner, SkippingLastVisitor } from "@ringtide/engine";
 import type { ScanThreads } from "@ringtide/query";
 import { Dice } from "@ringtide/testkit/sql-model/dice";
 import { randomFleetFixed, randomFleetQuestion } from "@ringtide/testkit/sql-model/fleet-questions";
@@ -48,7 +48,7 @@ class WatchedReader extends PassingReader {
     return super.scanDevices(request, visitor);
   }
 
-  override lastOfDevices(request: DevicesRequest, visitor: LastVisitor): Promise<void> {
+  override lastOfDevices(request: DevicesRequest, visitor: SkippingLastVisitor): Promise<void> {
     this.lasts++;
     return super.lastOfDevices(request, visitor);
   }

@@ -130,7 +130,7 @@ export class Group {
     const { signal } = new AbortController();
     const range = { from: MIN_TIME, to: MAX_TIME };
     const rows: (readonly [bigint, unknown])[] = [];
-    for await (const { rows: count, times, columns } of this.engine.scan({
+    for await (const { rows: count, times, columns } of this.engine.scanDevice({
       ...{ device, measurements: ["s"], range, descending: false, signal },
     }))
       for (let row = 0; row < count; row++)

@@ -134,8 +134,10 @@ class BlockBatch implements ColumnBatch {
   readonly view: BlockRows;
   readonly #toBytes: () => Uint8Array;
   readonly #failed: (error: unknown) => unknown;
-  readonly #decoded: (Column | undefined)[] = [];
-  #times: TimeVector | undefined;
+  #decoded: { times: TimeVector | undefined; readonly columns: (Column | undefined)[] } = {
+    times: undefined,
+    columns: [],
+  };
   #columns: readonly Column[] | undefined;
 
   constructor(view: BlockRows, toBytes: () => Uint8Array, failed: (error: unknown) => unknown) {
@@ -145,13 +147,20 @@ class BlockBatch implements ColumnBatch {
     this.#failed = failed;
   }
 
+  /** Returns another object for the same rows. What either of them decodes serves both. */
+  share(): BlockBatch {
+    const other = new BlockBatch(this.view, this.#toBytes, this.#failed);
+    other.#decoded = this.#decoded;
+    return other;
+  }
+
   get bytes(): Uint8Array {
     return this.#toBytes();
   }
 
   get times(): TimeVector | undefined {
-    if (this.view.hasTimes) this.#times ??= this.#decode(() => this.view.times());
-    return this.#times;
+    if (this.view.hasTimes) this.#decoded.times ??= this.#decode(() => this.view.times());
+    return this.#decoded.times;
   }
 
   get columns(): readonly Column[] {
@@ -161,8 +170,8 @@ class BlockBatch implements ColumnBatch {
 
   /** Decodes the column at the first call. */
   column(i: number): Column {
-    this.#decoded[i] ??= this.#decode(() => this.view.column(i));
-    return this.#decoded[i];
+    this.#decoded.columns[i] ??= this.#decode(() => this.view.column(i));
+    return this.#decoded.columns[i];
   }
 
   #decode<T>(decode: () => T): T {
@@ -186,6 +195,13 @@ export function blockBatch(bytes: Uint8Array, failed = (error: unknown): unknown
 /** Like blockBatch, for some columns of a block. */
 export function partBatch(part: BlockPart, failed: (error: unknown) => unknown): ColumnBatch {
   return new BlockBatch(part, () => part.toBytes(), failed);
+}
+
+/** Returns the same rows with more properties. Unlike a spread, it works for an encoded block, which stays encoded. */
+export function extendBatch<T extends object>(batch: ColumnBatch, properties: T): ColumnBatch & T {
+  const copy =
+    batch instanceof BlockBatch ? batch.share() : { rows: batch.rows, times: batch.times, columns: batch.columns };
+  return Object.assign(copy, properties);
 }
 
 /** True when the batch is still an encoded block. */

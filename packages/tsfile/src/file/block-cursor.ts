@@ -196,16 +196,16 @@ export class BlockCursor {
   }
 
   /** Decodes the times. `bodyAt` is the position of the block's body in the buffer of `useBodies`. */
-  times(bodyAt: number): TimeVector {
+  times(bodyAt: number, allocate = pooledValues): TimeVector {
     const view = this.#view;
     const at = this.#headerAt;
     const source = this.#part(bodyAt, 0, view.getUint32(at + 40, true), view.getUint32(at + 44, true));
-    const offsets = pooledValues(DataType.DOUBLE, this.rows).values as Float64Array;
+    const offsets = allocate(DataType.DOUBLE, this.rows).values as Float64Array;
     decodeTimes(source, view.getUint8(at + 3), this.rows, this.firstTime, this.lastTime, offsets);
     return { base: this.base, offsets };
   }
 
-  column(bodyAt: number, column: number): Column {
+  column(bodyAt: number, column: number, allocate = pooledValues): Column {
     const at = this.#entries[column] as number;
     const crc = this.#view.getUint32(at + 8, true);
     const source = this.#part(bodyAt, this.#starts[column] as number, this.endOf(column), crc);
@@ -217,7 +217,7 @@ export class BlockCursor {
       count: this.count(column),
       textBytes: this.textBytes(column),
     };
-    return decodeColumn(source, shape, pooledValues);
+    return decodeColumn(source, shape, allocate);
   }
 
   #part(bodyAt: number, start: number, end: number, crc: number): Source {

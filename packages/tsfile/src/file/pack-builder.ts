@@ -159,7 +159,7 @@ const FEW_VALUES = 64;
 const GROWTH = 4;
 
 /** A column to which rows are appended. */
-class GrowingColumn {
+export class GrowingColumn {
   #column: ColumnValues;
   #capacity = 0;
   #rows = 0;

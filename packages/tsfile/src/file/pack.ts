@@ -4,7 +4,7 @@ import { decodeDecimalRange } from "../block/decimal-ranges.ts";
 import { BlockHeader } from "../block/header.ts";
 import { allocateValues, valuesOver, widthOf } from "../columns.ts";
 import { Source } from "../encoding/streams.ts";
-import { rowNumbers, takeColumn } from "../rows.ts";
+import { rowNumbers, sliceColumn, takeColumn } from "../rows.ts";
 import { ERA_SPAN } from "../times.ts";
 import {
   type Column,
@@ -208,6 +208,9 @@ function sumOf(before: SeriesColumn | undefined, differences: Column): SeriesCol
   return { ids, shift: 0 };
 }
 
+/** Up to a quarter of a pack's rows are decoded without the others, if the encoding allows it. */
+const FEW_ROWS_SHARE = 4;
+
 const scratch = new Uint8Array(MAX_BLOCK_ROWS * 8);
 
 function intoScratch(type: DataType, rows: number, textBytes?: number): ColumnValues {
@@ -293,6 +296,29 @@ export class PackRows {
       if (range !== undefined) return range;
     }
     return takeColumn(this.borrowColumn(column), rowNumbers(from, to));
+  }
+
+  /** The rows [from, to) of a column, for a scan. It keeps nothing, and may return memory from `allocate`. */
+  decodeRows(column: number, from: number, to: number, allocate: typeof allocateValues): Column {
+    const { rows } = this.pack.header;
+    if (FEW_ROWS_SHARE * (to - from) <= rows) return this.rangeOf(column, from, to);
+    const all = this.#columns[column] ?? this.#decode(column + 1, allocate);
+    return to - from === rows ? all : sliceColumn(all, from, to);
+  }
+
+  /** Like `decodeRows`, for the times of the members [first, end). */
+  decodeTimes(first: number, end: number, allocate: typeof allocateValues): Float64Array {
+    const { starts, hasRegularTimes } = this.pack;
+    const from = starts[first] as number;
+    const to = starts[end] as number;
+    if (this.#times !== undefined) return this.#times.subarray(from, to);
+    const stored = hasRegularTimes
+      ? allocate(DataType.DOUBLE, to - from)
+      : sliceColumn(this.#decode(0, allocate), from, to);
+    const times = stored.values as Float64Array;
+    for (let member = first; member < end; member++)
+      this.#addEvenTimes(member, times, (starts[member] as number) - from);
+    return times;
   }
 
   /** All rows. Unlike in other batches, the times begin again with each member. */

@@ -1,5 +1,5 @@
 import { type Clock, Pacer } from "@ringtide/common";
-import { storedType } from "@ringtide/tsfile";
+import { MAX_TIME, MIN_TIME, storedType } from "@ringtide/tsfile";
 import type { TimeRange } from "../../api.ts";
 import type { DataFile } from "../../files/data-file.ts";
 import { DeviceQueue, idOf, type ReadableReplica } from "../../scanning/device-queue.ts";
@@ -30,7 +30,7 @@ const VALUES_PER_STATISTICS = 64;
 
 export function scanPlanner(options: PlannerOptions): ScanPlanner {
   return {
-    newTask: () => new TaskWriter(options.limits),
+    newTask: () => new TaskWriter(options.limits, { from: MIN_TIME, to: MAX_TIME }, "device"),
     capture: (request) => capture(options, request),
     fleetTasks: (request, costs, skipped) => {
       const devices = request.devices.length;
@@ -102,7 +102,7 @@ async function* fleetTasks(
     const files = all.filter((file) => file.mayHaveTimes(range));
     locations.moveTo(queue.position, files.length);
     await locations.load(files, pacer);
-    const task = new TaskWriter(options.limits);
+    const task = new TaskWriter(options.limits, range, "file");
     const places = files.map((file) => ({ number: task.numberOf(file), rangeOf: locations.in(file) }));
     const devices: number[] = [];
     const end = Math.min(queue.position + taskDevices, locations.end);

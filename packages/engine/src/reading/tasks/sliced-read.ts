@@ -9,7 +9,7 @@ import { columnOfSeries, loadWanted, type Source, type Wanted } from "../../sour
 import type { TaskWriter } from "./task-writer.ts";
 
 /** A device at one moment, with its index in each file that has one, oldest first. */
-export interface IndexedDevice extends Omit<CapturedDevice, "at" | "position"> {
+export interface IndexedDevice extends Pick<CapturedDevice, "id" | "wanted" | "inMemory" | "deletions" | "from"> {
   readonly inFiles: readonly { readonly file: DataFile; readonly blocks: FileBlocks }[];
 }
 

@@ -1,9 +1,21 @@
-import { asRingtideError, RingtideError, type SharedFile } from "@ringtide/common";
-import { type ColumnBatch, Pack, PackRows, partBatch, readAt, readBlockParts, readInto } from "@ringtide/tsfile";
-import type { FileSource } from "../../files/file-blocks.ts";
+import { asRingtideError, crc32c, RingtideError, type SharedFile } from "@ringtide/common";
+import {
+  type ColumnBatch,
+  corrupt,
+  DeviceIndex,
+  isPackEntry,
+  Pack,
+  PackRows,
+  partBatch,
+  type Range,
+  readAt,
+  readBlockParts,
+  readInto,
+} from "@ringtide/tsfile";
+import { type FileBlocks, type FileSource, memberBlocks, OwnBlocks } from "../../files/file-blocks.ts";
 import type { ScannedFile } from "../../scanning/scanned-file.ts";
 import type { TaskData } from "../../scans.ts";
-import { memberIn } from "../../sources/pack-member.ts";
+import { memberIn, PackMember } from "../../sources/pack-member.ts";
 import type { SourcePlace, SourceRequest } from "../../sources/source.ts";
 
 /** A scan goes through a file once, with a pack open for each kind of device. */
@@ -62,6 +74,26 @@ export class TaskFile implements ScannedFile, SourcePlace {
     } catch (error) {
       throw this.failureOf(error);
     }
+  }
+
+  /** Reads the index of a device that is too large for a scan by file. */
+  async blocksAt(deviceId: number, range: Range): Promise<FileBlocks> {
+    const { path, record } = this;
+    let pack = this.cachedPack(range.start);
+    if (pack === undefined) {
+      const bytes = await readAt(this.#file, path, range.start, range.length);
+      if (crc32c(bytes) !== range.crc) throw corrupt(path, range.start, `checksum mismatch in ${range.length} bytes`);
+      if (!isPackEntry(bytes)) return this.ownBlocks(deviceId, bytes, range.start);
+      pack = this.packOf(bytes, range.start);
+    }
+    const holder = { index: record.index, path, place: this, withRows: this.withRows.bind(this) };
+    return memberBlocks(new PackMember(holder, pack, this.memberIn(pack, deviceId)));
+  }
+
+  /** `bytes` are index entries that have passed their checksum. */
+  ownBlocks(deviceId: number, bytes: Uint8Array, start = 0): FileBlocks {
+    const index = new DeviceIndex(bytes, deviceId, this.path, { start, length: bytes.length, crc: 0 });
+    return new OwnBlocks({ index: this.record.index, place: this, onGrowth: () => undefined }, deviceId, index);
   }
 
   async loadMany(requests: readonly SourceRequest[]): Promise<(() => ColumnBatch)[]> {

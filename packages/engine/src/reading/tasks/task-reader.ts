@@ -1,22 +1,24 @@
 import { assert, ByteReader, type Pacer, type SharedFile } from "@ringtide/common";
-import {
-  type ColumnBatch,
-  DeviceIndex,
-  openBlock,
-  type Range,
-  sliceBatch,
-  storedType,
-  type TimeVector,
-} from "@ringtide/tsfile";
+import { type ColumnBatch, openBlock, type Range, sliceBatch, type TimeVector } from "@ringtide/tsfile";
 import type { BlockCounts, EngineReader, TimeRange } from "../../api.ts";
-import { type FileBlocks, memberBlocks, OwnBlocks } from "../../files/file-blocks.ts";
+import { type FileBlocks, memberBlocks } from "../../files/file-blocks.ts";
+import { CapturedDevice } from "../../scanning/device-queue.ts";
+import { FleetScan } from "../../scanning/fleet-scan.ts";
 import { DeviceRun } from "../../scanning/scan-devices.ts";
-import type { DevicesRequest, DeviceVisitor, ScannedSeries, TaskCounts, TaskData } from "../../scans.ts";
+import type {
+  DevicesRequest,
+  DeviceVisitor,
+  ScannedSeries,
+  ScanOutput,
+  ScanRequest,
+  TaskCounts,
+  TaskData,
+} from "../../scans.ts";
 import { blockSource, type Deletion, type Source, type Wanted } from "../../sources/source.ts";
 import { decodeDeletion } from "../../store/records.ts";
+import { scanDevice, scanOneDevice, statisticsOf } from "../device-scan.ts";
 import type { DeviceSnapshot, IndexedFile } from "../eras.ts";
 import { seriesPieces } from "../pieces.ts";
-import { scanDevice, statisticsOf } from "../reader.ts";
 import { TaskFile } from "./task-file.ts";
 import { Tag } from "./task-writer.ts";
 
@@ -30,7 +32,8 @@ interface SlicedDevice {
 /** A device as `TaskWriter` has written it. */
 interface SentDevice {
   readonly id: number;
-  readonly wanted: readonly Wanted[];
+  /** The id of the device, and then those of its series. */
+  readonly ids: Uint32Array;
   readonly deletions: Deletion[];
   floor: bigint | undefined;
   /** By file. */
@@ -42,6 +45,10 @@ interface SentDevice {
 
 /** Reads the devices of a task in a worker thread, in their order, with the same code as the event loop uses. */
 export class TaskReader {
+  /** Placeholders for the paths of the devices of the `ScanPart`. */
+  readonly devices: readonly string[];
+  /** The devices that have been parsed so far. */
+  readonly #sent: SentDevice[] = [];
   readonly #data: TaskData;
   readonly #files: readonly TaskFile[];
   readonly #reader: ByteReader;
@@ -49,6 +56,7 @@ export class TaskReader {
   readonly #blocks: BlockCounts | undefined;
 
   constructor(data: TaskData, files: readonly SharedFile[], pacer: Pacer, countsBlocks: boolean) {
+    this.devices = Array.from({ length: data.deviceCount }, (_, at) => String(at));
     this.#data = data;
     this.#files = data.files.map((file, at) => new TaskFile(file, files[at] as SharedFile));
     this.#reader = new ByteReader(data.bytes, "scan task");
@@ -61,25 +69,63 @@ export class TaskReader {
     return blocks && { ...blocks, files: this.#files.flatMap((file, at) => (blocks.files.has(file) ? [at] : [])) };
   }
 
+  /** Like `EngineReader.scan`, for `devices` or for one of them. The task applies its own range, TTLs and counts. */
+  async *scan(asked: ScanRequest): AsyncGenerator<ScanOutput> {
+    const { range, order, limits } = this.#data;
+    const request = { ...asked, range: intersect(asked.range, range), blocks: this.#blocks };
+    const sent = request.devices.map((name) => this.#deviceAt(Number(name)));
+    const scanAlone = (device: CapturedDevice) =>
+      scanOneDevice(device, this.#filesOf(sent[device.at] as SentDevice), request, limits, this.#pacer);
+    if (order === "device" || sent.length === 1) {
+      for (const [at, device] of sent.entries()) yield* scanAlone(capturedOf(device, request, at));
+      return;
+    }
+    const fleet = new FleetScan(request, this.#pacer);
+    for (let at = 0; at < sent.length; ) {
+      fleet.beginRound(this.#files);
+      for (; at < sent.length && !fleet.isFull; at++) {
+        const device = sent[at] as SentDevice;
+        fleet.add(capturedOf(device, request, at), device.ranges);
+      }
+      yield* fleet.read();
+      for (const device of fleet.largeDevices) yield* scanAlone(device);
+    }
+  }
+
+  #deviceAt(position: number): SentDevice {
+    assert(position < this.devices.length, "a task reads only its own devices");
+    while (this.#sent.length <= position) this.#sent.push(this.#nextDevice());
+    return this.#sent[position] as SentDevice;
+  }
+
+  #filesOf({ id, ranges, inFiles }: SentDevice): IndexedFile[] {
+    if (inFiles.length > 0)
+      return inFiles.map((blocks) => ({ mayHaveTimes: () => true, blocksOf: async () => blocks }));
+    return this.#files.flatMap((file, at) => {
+      const range = ranges[at];
+      return range === undefined ? [] : [{ mayHaveTimes: () => true, blocksOf: () => file.blocksAt(id, range) }];
+    });
+  }
+
   /** Scans the devices of a `FleetTask`. The request lists only those. */
   async scanDevices(request: DevicesRequest, visitor: DeviceVisitor): Promise<void> {
     const run = new DeviceRun({ ...request, ...this.#counting }, visitor, this.#pacer);
     for (let at = 0; at < request.devices.length; ) {
       for (; at < request.devices.length && !run.isFull; at++) {
-        const { id, wanted, inMemory, deletions, floor, ranges } = this.#nextDevice(request.seriesOf(at));
-        const from = floor ?? request.range.from;
-        run.add({ at, position: at, id, wanted, inMemory, deletions, from }, this.#files, ranges);
+        const sent = this.#nextDevice();
+        run.add(capturedOf(sent, request, at), this.#files, sent.ranges);
       }
       if (!(await run.visit())) return;
     }
   }
 
   /** Returns a reader for the next slice that `SlicedRead.addTo` has added. */
-  next(devices: readonly SlicedDevice[]): Pick<EngineReader, "scan" | "pieces" | "statistics"> {
+  next(devices: readonly SlicedDevice[]): Pick<EngineReader, "scanDevice" | "pieces" | "statistics"> {
     const byPath = new Map(
       devices.map(({ path, names, series }) => {
-        const sent = this.#nextDevice(series);
-        return [path, { sent, byName: new Map(names.map((name, at) => [name, sent.wanted[at] as Wanted])) }];
+        const sent = this.#nextDevice();
+        const { wanted } = new CapturedDevice(0, series, sent.ids, 0);
+        return [path, { sent, byName: new Map(names.map((name, at) => [name, wanted[at] as Wanted])) }];
       }),
     );
     const find = ({ device, range }: { device: string; range: TimeRange }, names: readonly string[]) => {
@@ -89,7 +135,7 @@ export class TaskReader {
     };
     const [{ limits }, pacer, blocks] = [this.#data, this.#pacer, this.#blocks];
     return {
-      scan: (request) => {
+      scanDevice: (request) => {
         const { snapshot, range, wanted } = find(request, request.measurements);
         return scanDevice(
           snapshot,
@@ -113,15 +159,16 @@ export class TaskReader {
     return this.#blocks === undefined ? {} : { blocks: this.#blocks };
   }
 
-  #nextDevice(series: readonly ScannedSeries[]): SentDevice {
+  #nextDevice(): SentDevice {
     const reader = this.#reader;
-    const id = reader.u32();
-    const wanted = series.map(({ type }) => ({ id: reader.u32(), type: storedType(type) }));
-    const device: SentDevice = { id, wanted, deletions: [], floor: undefined, ranges: [], inFiles: [], inMemory: [] };
+    const ids = new Uint32Array(1 + reader.u32());
+    for (let i = 0; i < ids.length; i++) ids[i] = reader.u32();
+    const id = ids[0] as number;
+    const device: SentDevice = { id, ids, deletions: [], floor: undefined, ranges: [], inFiles: [], inMemory: [] };
     for (let tag = reader.u8(); tag !== Tag.END; tag = reader.u8()) {
       if (tag === Tag.INDEX_RANGE)
         device.ranges[reader.u32()] = { start: reader.f64(), length: reader.u32(), crc: reader.u32() };
-      else if (tag === Tag.ROWS) device.inMemory.push(this.#nextRows(wanted));
+      else if (tag === Tag.ROWS) device.inMemory.push(this.#nextRows(ids));
       else if (tag === Tag.BLOCK) device.inMemory.push(this.#nextBlock());
       else if (tag === Tag.FLOOR) device.floor = reader.i64();
       else if (tag === Tag.DELETION)
@@ -137,9 +184,7 @@ export class TaskReader {
 
   #nextIndex(deviceId: number): FileBlocks {
     const file = this.#files[this.#reader.u32()] as TaskFile;
-    const bytes = this.#reader.bytes();
-    const index = new DeviceIndex(bytes, deviceId, file.path, { start: 0, length: bytes.length, crc: 0 });
-    return new OwnBlocks({ index: file.record.index, place: file, onGrowth: () => undefined }, deviceId, index);
+    return file.ownBlocks(deviceId, this.#reader.bytes());
   }
 
   #nextBlock(): Source {
@@ -150,13 +195,30 @@ export class TaskReader {
     return blockSource(index, seriesIds, openBlock(bytes), bytes);
   }
 
-  #nextRows(wanted: readonly Wanted[]): Source {
+  #nextRows(ids: Uint32Array): Source {
     const reader = this.#reader;
     const index = reader.f64();
     const all = this.#data.batches[reader.u32()] as ColumnBatch;
     const from = reader.u32();
-    return decodedSource(index, wanted, sliceBatch(all, from, from + reader.u32()));
+    return decodedSource(index, ids, sliceBatch(all, from, from + reader.u32()));
   }
+}
+
+function intersect(a: TimeRange, b: TimeRange): TimeRange {
+  return { from: (a.from > b.from ? a : b).from, to: (a.to < b.to ? a : b).to };
+}
+
+function capturedOf(
+  { ids, inMemory, deletions, floor }: SentDevice,
+  { seriesOf, range }: DevicesRequest,
+  at: number,
+): CapturedDevice {
+  const device = new CapturedDevice(at, seriesOf(at), ids, 0);
+  assert(ids.length === 1 + device.series.length, "a task reads the series for which it was planned");
+  device.inMemory = inMemory;
+  device.deletions = deletions;
+  device.from = floor !== undefined && floor > range.from ? floor : range.from;
+  return device;
 }
 
 function snapshotOf(device: SentDevice, asked: TimeRange): { snapshot: DeviceSnapshot; range: TimeRange } {
@@ -170,14 +232,14 @@ function snapshotOf(device: SentDevice, asked: TimeRange): { snapshot: DeviceSna
 }
 
 /** `batch` has a column for each wanted series. */
-function decodedSource(index: number, wanted: readonly Wanted[], batch: ColumnBatch): Source {
+function decodedSource(index: number, ids: Uint32Array, batch: ColumnBatch): Source {
   const { rows, times, columns } = batch;
   const { base, offsets } = times as TimeVector;
   const decode = (some: readonly number[]) => ({ rows, times, columns: some.map((at) => columns[at]) }) as ColumnBatch;
   return {
     index,
     // All missing series have the id 0, whatever their type.
-    seriesIds: wanted.map(({ id }) => id || -1),
+    seriesIds: Array.from(ids.slice(1), (id) => id || -1),
     rows,
     base,
     first: offsets[0] as number,

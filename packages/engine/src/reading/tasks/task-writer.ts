@@ -49,19 +49,30 @@ const TIME_BYTES = 8;
 /** Collects the data of a task. It copies everything, because caches and memtables keep using their buffers. */
 export class TaskWriter implements ScanTask {
   readonly #limits: ReadLimits;
+  readonly #range: TimeRange;
+  readonly #order: TaskData["order"];
   readonly #writer = new ByteWriter(4096);
   readonly #files = new Map<DataFile, number>();
   readonly #groups = new Map<string, RowGroup>();
   #lastGroup: RowGroup | undefined;
   #rowBytes = 0;
+  #decodedBytes = 0;
+  #deviceCount = 0;
   #wanted: readonly Wanted[] = [];
 
-  constructor(limits: ReadLimits) {
+  constructor(limits: ReadLimits, range: TimeRange, order: TaskData["order"]) {
+    this.#range = range;
+    this.#order = order;
     this.#limits = limits;
   }
 
   get sizeBytes(): number {
-    return this.#writer.length + this.#rowBytes;
+    return this.#writer.length + this.#rowBytes + this.#decodedBytes;
+  }
+
+  /** Makes `sizeBytes` include this much for what the thread decodes at a time. */
+  reserveDecoded(bytes: number): void {
+    this.#decodedBytes = Math.max(this.#decodedBytes, bytes);
   }
 
   /** The position of a file in the task. The first call adds it. */
@@ -72,7 +83,8 @@ export class TaskWriter implements ScanTask {
   }
 
   beginDevice(device: Pick<CapturedDevice, "id" | "wanted" | "deletions" | "from">, range: TimeRange): void {
-    const writer = this.#writer.u32(device.id);
+    const writer = this.#writer.u32(device.wanted.length).u32(device.id);
+    this.#deviceCount++;
     this.#wanted = device.wanted;
     for (const { id } of device.wanted) writer.u32(id);
     if (device.from > range.from) writer.u8(Tag.FLOOR).i64(device.from);
@@ -143,6 +155,9 @@ export class TaskWriter implements ScanTask {
       files: files.map(({ record, name, path }) => ({ index: record.index, name, path })),
       bytes: this.#writer.finish() as Uint8Array<ArrayBuffer>,
       batches: Array.from(this.#groups.values(), ({ joined, recent }) => concatBatches([...joined, ...recent])),
+      deviceCount: this.#deviceCount,
+      range: this.#range,
+      order: this.#order,
       limits: this.#limits,
     };
     const ended = Promise.withResolvers<void>();

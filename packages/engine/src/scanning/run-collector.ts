@@ -1,0 +1,197 @@
+import {
+  type Column,
+  type ColumnBatch,
+  DataType,
+  decodedBytesOf,
+  GrowingColumn,
+  isPresent,
+  reverseBatch,
+  storedType,
+  type TimeVector,
+  takeColumn,
+} from "@ringtide/tsfile";
+import type { Runs, ScanBatch, ScannedSeries } from "../scans.ts";
+
+/** Builds the runs of one batch. */
+export class RunList {
+  readonly ids: number[] = [];
+  readonly from: number[] = [];
+  readonly to: number[] = [];
+
+  add(id: number, from: number, to: number): void {
+    this.ids.push(id);
+    this.from.push(from);
+    this.to.push(to);
+  }
+
+  finish(): Runs {
+    const { ids, from, to } = this;
+    return { count: ids.length, ids: new Uint32Array(ids), from: new Uint32Array(from), to: new Uint32Array(to) };
+  }
+}
+
+export function oneRun(id: number, from: number, to: number): Runs {
+  return { count: 1, ids: Uint32Array.of(id), from: Uint32Array.of(from), to: Uint32Array.of(to) };
+}
+
+export function scanBatch({ rows, times, columns }: ColumnBatch, runs: Runs): ScanBatch {
+  return { kind: "rows", rows, times: times as TimeVector, columns, runs, series: undefined };
+}
+
+export function reverseRuns(batch: ScanBatch): ScanBatch {
+  const { count, ids, from, to } = batch.runs;
+  const mirror = (rows: Uint32Array) => rows.map((row) => batch.rows - row).reverse();
+  return scanBatch(reverseBatch(batch), { count, ids: ids.toReversed(), from: mirror(to), to: mirror(from) });
+}
+
+/** The collected rows of devices that have the same series and era. */
+class BatchBuilder {
+  readonly base: bigint;
+  readonly runs = new RunList();
+  rows = 0;
+  readonly #times = new GrowingColumn(DataType.DOUBLE);
+  readonly #columns: readonly GrowingColumn[];
+
+  constructor(series: readonly ScannedSeries[], base: bigint) {
+    this.base = base;
+    this.#columns = series.map(({ type }) => new GrowingColumn(storedType(type)));
+  }
+
+  copy({ times, columns }: ColumnBatch, from: number, to: number): void {
+    this.#times.append({ type: DataType.DOUBLE, values: (times as TimeVector).offsets, present: undefined }, from, to);
+    for (let i = 0; i < columns.length; i++) this.#columns[i]?.append(columns[i] as Column, from, to);
+  }
+
+  finish(): ScanBatch {
+    const times = { base: this.base, offsets: this.#times.finish().values as Float64Array };
+    const columns = this.#columns.map((column) => column.finish());
+    return scanBatch({ rows: this.rows, times, columns }, this.runs.finish());
+  }
+}
+
+/** Rows [from, to) of a batch that were added, but not copied yet. The next run often continues them. */
+interface PendingRows {
+  readonly builder: BatchBuilder;
+  readonly batch: ColumnBatch;
+  readonly rowBytes: number;
+  readonly from: number;
+  to: number;
+}
+
+/** Copies short runs of many devices into a few batches: one for each list of series and era. */
+export class RunCollector {
+  sizeBytes = 0;
+  readonly #builders = new Map<readonly ScannedSeries[], BatchBuilder[]>();
+  readonly #isInOrder: boolean;
+  #pending: PendingRows | undefined;
+
+  /** If each device's rows are added in time order, its consecutive runs become one. */
+  constructor({ isInOrder }: { readonly isInOrder: boolean }) {
+    this.#isInOrder = isInOrder;
+  }
+
+  /** The rows must stay unchanged until `copyPending` or `take` is called. */
+  add(id: number, series: readonly ScannedSeries[], batch: ColumnBatch, from: number, to: number): void {
+    const builder = this.#builderOf(series, (batch.times as TimeVector).base);
+    let pending = this.#pending;
+    if (pending?.batch === batch && pending.builder === builder && pending.to === from) pending.to = to;
+    else {
+      const rowBytes = pending?.batch === batch ? pending.rowBytes : decodedBytesOf(batch) / batch.rows;
+      this.copyPending();
+      pending = { builder, batch, rowBytes, from, to };
+      this.#pending = pending;
+    }
+    const { runs, rows } = builder;
+    if (this.#isInOrder && runs.ids.at(-1) === id) runs.to[runs.to.length - 1] = rows + to - from;
+    else runs.add(id, rows, rows + to - from);
+    builder.rows += to - from;
+    this.sizeBytes += (to - from) * pending.rowBytes;
+  }
+
+  #builderOf(series: readonly ScannedSeries[], base: bigint): BatchBuilder {
+    const builders = this.#builders.get(series) ?? [];
+    for (const builder of builders) if (builder.base === base) return builder;
+    const builder = new BatchBuilder(series, base);
+    this.#builders.set(series, [...builders, builder]);
+    return builder;
+  }
+
+  copyPending(): void {
+    const pending = this.#pending;
+    pending?.builder.copy(pending.batch, pending.from, pending.to);
+    this.#pending = undefined;
+  }
+
+  /** Removes and returns all rows, earliest era first. */
+  take(): ScanBatch[] {
+    if (this.#builders.size === 0) return [];
+    this.copyPending();
+    const builders = Array.from(this.#builders.values()).flat();
+    this.#builders.clear();
+    this.sizeBytes = 0;
+    return builders.sort((a, b) => Number(a.base - b.base)).map((builder) => builder.finish());
+  }
+}
+
+/**
+ * Merges the runs of each device into one. The runs cover the batch. Among rows with the same time, the last one that has
+ * a value wins, column by column.
+ */
+export function mergeRuns(batch: ScanBatch, isNeeded: (device: number) => boolean): ScanBatch {
+  const { ids, from, to } = batch.runs;
+  const { base, offsets } = batch.times;
+  // `order` has all rows, by device, time and version. `newest` has the last position in it of each device and time.
+  const order = new Uint32Array(batch.rows);
+  const newest = new Uint32Array(batch.rows);
+  const merged = new RunList();
+  let end = 0;
+  let rows = 0;
+  for (const [id, runs] of Map.groupBy(ids.keys(), (run) => ids[run] as number)) {
+    if (!isNeeded(id)) continue;
+    const start = end;
+    const firstRow = rows;
+    for (const run of runs) end = insertRun(offsets, order, start, end, from[run] as number, to[run] as number);
+    for (let at = start; at < end; at++)
+      if (at + 1 === end || offsets[order[at] as number] !== offsets[order[at + 1] as number]) newest[rows++] = at;
+    merged.add(id, firstRow, rows);
+  }
+  const rowsOf = (column: Column) =>
+    rows === batch.rows ? order : newestValues(column, order, newest.subarray(0, rows));
+  const timeColumn: Column = { type: DataType.DOUBLE, values: offsets, present: undefined };
+  const newestRows = rowsOf(timeColumn);
+  const take = (column: Column) => takeColumn(column, column.present === undefined ? newestRows : rowsOf(column));
+  const times = { base, offsets: take(timeColumn).values as Float64Array };
+  return scanBatch({ rows, times, columns: batch.columns.map(take) }, merged.finish());
+}
+
+/** Merges the rows [from, to) into `order[start, end)`, behind older rows of the same time. Returns the new end. */
+function insertRun(
+  times: Float64Array,
+  order: Uint32Array,
+  start: number,
+  end: number,
+  from: number,
+  to: number,
+): number {
+  let older = end - 1;
+  let target = older + to - from;
+  for (let row = to - 1; row >= from; row--) {
+    const time = times[row] as number;
+    while (older >= start && (times[order[older] as number] as number) > time)
+      order[target--] = order[older--] as number;
+    order[target--] = row;
+  }
+  return end + to - from;
+}
+
+/** For each time, the newest row that has a value in the column, or any row if none has. */
+function newestValues(column: Column, order: Uint32Array, newest: Uint32Array): Uint32Array {
+  const rows = new Uint32Array(newest.length);
+  for (let i = 0, oldest = 0; i < rows.length; i++) {
+    let at = newest[i] as number;
+    while (at > oldest && !isPresent(column, order[at] as number)) at--;
+    rows[i] = order[at] as number;
+    oldest = (newest[i] as number) + 1;
+  }
+  return rows;
+}

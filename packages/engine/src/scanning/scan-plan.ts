@@ -1,0 +1,267 @@
+/* Decides from the file indexes how each device of a scan is read. */
+
+import { type BlockCursor, clampedOffset, EMPTY_STATISTICS, type Pack } from "@ringtide/tsfile";
+import type { ScannedSeries, ScanRequest } from "../scans.ts";
+import { columnOfSeries, deletionsOver, type Source } from "../sources/source.ts";
+import type { DeviceIndexes, IndexEntry } from "./device-indexes.ts";
+import { type CapturedDevice, NO_ID } from "./device-queue.ts";
+import type { ScannedFile } from "./scanned-file.ts";
+
+/** A device that needs more memory at once is read by itself. That then adds little, and keeps memory bounded. */
+const MAX_DEVICE_BYTES = 1024 * 1024;
+const VALUE_BYTES = 8;
+/** How many of a pack's views are compared with a member's series before it gets a new one. */
+const COMPARED_VIEWS = 16;
+const NO_SOURCES: readonly Source[] = [];
+
+/** A device's time range, as offsets in one era. Nearly all devices and blocks share them, which saves bigint arithmetic. */
+export class OffsetRange {
+  from = 0;
+  to = 0;
+  readonly #toTime: bigint;
+  #fromTime: bigint | undefined;
+  #base: bigint | undefined;
+
+  constructor(toTime: bigint) {
+    this.#toTime = toTime;
+  }
+
+  moveTo({ from }: CapturedDevice, base: bigint): this {
+    if (base !== this.#base || from !== this.#fromTime) {
+      this.#base = base;
+      this.#fromTime = from;
+      this.from = clampedOffset(base, from);
+      this.to = clampedOffset(base, this.#toTime);
+    }
+    return this;
+  }
+
+  overlaps(first: number, last: number): boolean {
+    return first <= this.to && last >= this.from && this.from <= this.to;
+  }
+}
+
+export interface DevicePlan {
+  readonly device: CapturedDevice;
+  /**
+   * - direct: each source begins after the one before it, so its rows are returned as they are read.
+   * - merged: all its rows are collected and then merged.
+   * - separate: it has too much data, and is read by itself.
+   */
+  method: "direct" | "merged" | "separate";
+  /** The sources in memory that have requested rows. */
+  inMemory: readonly Source[];
+  returnedRows: number;
+}
+
+/** The members of a pack that have the same requested series in the same columns. */
+export interface PackView {
+  readonly series: readonly ScannedSeries[];
+  /** The column of each series, or -1. */
+  readonly columns: readonly number[];
+  /** The number of series that the members have. */
+  readonly found: number;
+  readonly rowBytes: number;
+  /** Both have an element for each member, in ascending order. */
+  readonly members: number[];
+  readonly plans: DevicePlan[];
+}
+
+export interface BlockPlan {
+  /** `ignore` is for a block without requested points, and `skip` for one that the request's block filter rejects. */
+  readonly action: "ignore" | "skip" | "statistics" | "decode";
+  readonly bodyOffset: number;
+  /** Up to the end of the last requested column. */
+  readonly bodyBytes: number;
+}
+
+const IGNORED: BlockPlan = { action: "ignore", bodyOffset: 0, bodyBytes: 0 };
+
+/** The blocks that a device has for itself in a file. */
+export interface OwnBlocksPlan {
+  readonly plan: DevicePlan;
+  readonly entry: IndexEntry;
+  readonly blocks: readonly BlockPlan[];
+}
+
+export interface FilePlan {
+  readonly file: ScannedFile;
+  readonly packs: Map<Pack, PackView[]>;
+  readonly ownBlocks: OwnBlocksPlan[];
+}
+
+/** What some consecutive devices need from each file and from memory. */
+export class ScanPlan {
+  readonly files: readonly FilePlan[];
+  readonly devices: DevicePlan[] = [];
+  /** The memory of the rows of all merged devices. */
+  mergedBytes = 0;
+  readonly #request: ScanRequest;
+  readonly #indexes: DeviceIndexes;
+  readonly #range: OffsetRange;
+
+  /** These describe the device being added: the end of its previous source, and its memory by method. */
+  #endBase: bigint | undefined;
+  #end = 0;
+  #bytesIfDirect = 0;
+  #bytesIfMerged = 0;
+
+  constructor(request: ScanRequest, files: readonly ScannedFile[], indexes: DeviceIndexes) {
+    this.files = files.map((file) => ({ file, packs: new Map(), ownBlocks: [] }));
+    this.#request = request;
+    this.#indexes = indexes;
+    this.#range = new OffsetRange(request.range.to);
+  }
+
+  /** `entries[first + i]` is the device's index in file i. */
+  add(device: CapturedDevice, entries: readonly (IndexEntry | undefined)[], first: number): DevicePlan {
+    const plan: DevicePlan = { device, method: "direct", inMemory: NO_SOURCES, returnedRows: 0 };
+    this.#endBase = undefined;
+    this.#bytesIfDirect = 0;
+    this.#bytesIfMerged = 0;
+    for (let i = 0; i < this.files.length; i++) {
+      const entry = entries[first + i];
+      if (entry === undefined) continue;
+      if (entry.pack === undefined) this.#addBlocks(plan, entry, this.files[i] as FilePlan);
+      else this.#addMember(plan, entry, entry.pack, this.files[i] as FilePlan);
+    }
+    if (device.inMemory.length > 0) plan.inMemory = device.inMemory.filter((source) => this.#addInMemory(plan, source));
+    // A descending scan reverses the order of the files, but not that of the blocks within a file or in memory.
+    if (this.#request.descending === true && plan.inMemory.length > 1) plan.method = "merged";
+    if ((plan.method === "merged" ? this.#bytesIfMerged : this.#bytesIfDirect) > MAX_DEVICE_BYTES)
+      plan.method = "separate";
+    if (plan.method === "merged") this.mergedBytes += this.#bytesIfMerged;
+    this.devices.push(plan);
+    return plan;
+  }
+
+  #checkOrder(plan: DevicePlan, base: bigint, first: number, last: number): void {
+    if (this.#endBase !== undefined && (base === this.#endBase ? first <= this.#end : base < this.#endBase))
+      plan.method = "merged";
+    this.#endBase = base;
+    this.#end = last;
+  }
+
+  /** A member has no statistics, so its rows are always read. */
+  #addMember(plan: DevicePlan, entry: IndexEntry, pack: Pack, { file, packs }: FilePlan): void {
+    const { device } = plan;
+    const member = file.memberIn(pack, device.id, entry.member + 1);
+    entry.member = member;
+    const first = pack.firstTimes[member] as number;
+    const last = pack.lastTimes[member] as number;
+    if (!this.#range.moveTo(device, pack.base).overlaps(first, last)) return;
+    let views = packs.get(pack);
+    if (views === undefined) {
+      views = [];
+      packs.set(pack, views);
+    }
+    const view = viewOf(views, pack, member, device);
+    if (view.found === 0) return;
+    view.members.push(member);
+    view.plans.push(plan);
+    this.#bytesIfMerged += pack.rowsOf(member) * view.rowBytes;
+    this.#checkOrder(plan, pack.base, first, last);
+  }
+
+  #addBlocks(plan: DevicePlan, entry: IndexEntry, { file, ownBlocks }: FilePlan): void {
+    const blocks: BlockPlan[] = [];
+    let inRange = 0;
+    try {
+      for (const cursor = this.#indexes.cursorAt(entry); cursor.next(); ) {
+        const block = this.#planBlock(plan, cursor, file);
+        blocks.push(block);
+        if (block !== IGNORED) inRange++;
+      }
+    } catch (error) {
+      throw file.failureOf(error);
+    }
+    if (inRange > 0) ownBlocks.push({ plan, entry, blocks });
+    if (inRange > 1 && this.#request.descending === true) plan.method = "merged";
+  }
+
+  #planBlock(plan: DevicePlan, cursor: BlockCursor, file: ScannedFile): BlockPlan {
+    const { device } = plan;
+    const { base, firstTime, lastTime, rows, bodyOffset } = cursor;
+    if (!this.#range.moveTo(device, base).overlaps(firstTime, lastTime)) return IGNORED;
+    let bodyBytes = -1;
+    let decodedBytes = rows * VALUE_BYTES * (device.series.length + 1);
+    for (let i = 0, column = -1; i < device.series.length; i++) {
+      column = cursor.columnOf(device.seriesId(i), column + 1);
+      if (column < 0) continue;
+      bodyBytes = Math.max(bodyBytes, cursor.endOf(column));
+      decodedBytes += cursor.textBytes(column);
+    }
+    if (bodyBytes < 0) return IGNORED;
+    this.#checkOrder(plan, base, firstTime, lastTime);
+    const action = this.#actionFor(device, cursor, file);
+    this.#bytesIfMerged += bodyBytes + decodedBytes;
+    if (action === "decode") this.#bytesIfDirect += bodyBytes + decodedBytes;
+    return { action, bodyOffset, bodyBytes };
+  }
+
+  #actionFor(device: CapturedDevice, cursor: BlockCursor, file: ScannedFile): BlockPlan["action"] {
+    const { needsBlock, statistics } = this.#request;
+    const { at, series, deletions } = device;
+    const { base, firstTime, lastTime } = cursor;
+    const statisticsOf = (i: number) => {
+      const column = cursor.columnOf(device.seriesId(i), i);
+      return column < 0 ? EMPTY_STATISTICS : cursor.statistics(column);
+    };
+    if (needsBlock?.(at, statisticsOf) === false) return "skip";
+    if (statistics === undefined || firstTime < this.#range.from || lastTime > this.#range.to) return "decode";
+    if (!statistics.isOneWindow && !statistics.takesSpan(base, firstTime, lastTime)) return "decode";
+    if (!series.every((_, i) => statistics.takesSeries(at, i))) return "decode";
+    if (deletions.length === 0) return "statistics";
+    const touching = deletionsOver(deletions, file.record.index, base + BigInt(firstTime), base + BigInt(lastTime));
+    return touching.length === 0 ? "statistics" : "decode";
+  }
+
+  /** Returns false if the source has no requested rows. */
+  #addInMemory(plan: DevicePlan, source: Source): boolean {
+    const { device } = plan;
+    const { base, first, last, rows } = source;
+    if (!this.#range.moveTo(device, base).overlaps(first, last)) return false;
+    let bytes = rows * VALUE_BYTES;
+    let hasSeries = false;
+    for (let i = 0, column = -1; i < device.series.length; i++) {
+      column = columnOfSeries(source, device.seriesId(i), column + 1);
+      hasSeries ||= column >= 0;
+      bytes += column < 0 ? rows * VALUE_BYTES : source.decodedBytes(column);
+    }
+    if (!hasSeries) return false;
+    this.#bytesIfDirect += bytes;
+    this.#bytesIfMerged += bytes;
+    this.#checkOrder(plan, base, first, last);
+    return true;
+  }
+}
+
+/** Finds the view for a member, or adds one. */
+function viewOf(views: PackView[], pack: Pack, member: number, device: CapturedDevice): PackView {
+  for (let at = views.length - 1; at >= 0 && at >= views.length - COMPARED_VIEWS; at--)
+    if (fitsView(views[at] as PackView, pack, member, device)) return views[at] as PackView;
+  const { series } = device;
+  const { header } = pack;
+  const columns = series.map((_, i) => pack.columnOf(member, device.seriesId(i), i));
+  let found = 0;
+  let rowBytes = VALUE_BYTES;
+  for (const column of columns) {
+    if (column >= 0) found++;
+    rowBytes += column < 0 ? VALUE_BYTES : Math.ceil(header.decodedColumnBytes(column + 1) / header.rows);
+  }
+  const view: PackView = { series, columns, found, rowBytes, members: [], plans: [] };
+  views.push(view);
+  return view;
+}
+
+function fitsView({ series, columns, members }: PackView, pack: Pack, member: number, device: CapturedDevice): boolean {
+  // A request may list a device twice, but the runs of a batch must not overlap.
+  if (series !== device.series || (members.at(-1) ?? -1) >= member) return false;
+  for (let i = 0; i < columns.length; i++) {
+    const column = columns[i] as number;
+    const id = device.seriesId(i);
+    if (column >= 0 ? pack.seriesId(member, column) !== id : id !== NO_ID && pack.columnOf(member, id, 0) >= 0)
+      return false;
+  }
+  return true;
+}
