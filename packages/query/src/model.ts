@@ -1,6 +1,15 @@
 import type { GroupNumber } from "@ringtide/common";
 import type { Expired, TimeRange } from "@ringtide/engine";
-import type { AggregateName, Comparison, Expression, FillItem, Literal, RowWindows } from "@ringtide/sql";
+import type {
+  AggregateName,
+  Comparison,
+  Expression,
+  FillItem,
+  Literal,
+  RowPick,
+  RowWindows,
+  SelectItem,
+} from "@ringtide/sql";
 import type { ColumnBatch, EncoderVersion, LastNames, SeriesType, SeriesTypeName } from "@ringtide/tsfile";
 import type { AnswerStyle, ResultSet } from "./api.ts";
 import type { AskedProperties } from "./asked-properties.ts";
@@ -203,14 +212,42 @@ export interface AggregateItem {
 export interface RowsPlan {
   readonly source: Source;
   readonly below: readonly StepBelow[];
-  /** `time` yields one row per timestamp, `path` one row per series, and `device` the rows of each device in turn. */
-  readonly merge: "time" | "path" | "device";
+  readonly merge: Merge;
   /** True if the merged rows are in descending time order. */
   readonly descending: boolean;
   readonly above: readonly Step[];
 }
 
+/** `time` yields one row per timestamp, `path` one row per series, and `device` a partition for each device. */
+export type Merge = { readonly by: "time" | "path" | "device" } | SetsMerge | SubqueriesMerge;
+
+/** Yields a partition for each tag set. */
+export interface SetsMerge {
+  readonly by: "tag set";
+  /** The source has those of the items that are not tags. */
+  readonly items: readonly SelectItem[];
+  readonly operation: SetsOperation;
+}
+
+/** Reads the rows of other plans instead of those of replicas. See `Subqueries` for the options. */
+export interface SubqueriesMerge {
+  readonly by: "subquery";
+  readonly plans: readonly Plan[];
+  /** Columns of the subqueries, and tags. */
+  readonly items: readonly SelectItem[];
+  /** The tag keys of the merged partitions. Those of each subquery begin with them. */
+  readonly keys: readonly string[];
+  readonly joins: boolean;
+  readonly keepsOrder: boolean;
+  readonly reversesSets: boolean;
+}
+
+/** What the partitions of a result are: devices, or the tag sets of these keys. */
+export type PartitionKey = "device" | readonly string[];
+
 export interface Plan extends RowsPlan {
+  /** Undefined if the last step yields a single partition. */
+  readonly partitionKey: PartitionKey | undefined;
   readonly answer: Pick<ResultSet, "hasTime" | "descending" | "timesOrdered" | "operation">;
 }
 
@@ -263,17 +300,68 @@ export interface ComputeStep {
   readonly items: readonly ComputedItem[];
   /** The item that filters rows: a row is kept only if all columns of this item are true. */
   readonly condition?: number;
-  /** Set if the condition is the WHERE clause. Rows with values only in the condition's series are then dropped. */
+  /** Set if the condition is the WHERE clause. */
   readonly isWhere?: true;
-  /** Whether to drop rows in which all result columns, other than constants, are null. */
+  /** Whether to drop input rows that have values only in the condition's series. */
+  readonly needsSelectedValue?: boolean;
+  /** Whether to drop rows in which all result columns are null, other than those of constants and `tagItems`. */
   readonly needsValue: boolean;
+  /** The input items that are tags. */
+  readonly tagItems?: readonly number[];
+  /** If set, a step without result columns still yields its rows. Otherwise the query has found nothing. */
+  readonly allowsNoColumns?: boolean;
+  /** False if the rows have no timestamps, so that `time` is null. */
+  readonly hasTime?: boolean;
+  /** True if the rows descend in time. */
+  readonly descending?: boolean;
+  /**
+   * True if a partition interleaves the rows of several devices, so that times may repeat. Functions of preceding rows
+   * then follow the order of the rows, and functions of a whole series are not supported.
+   */
+  readonly isInterleaved?: boolean;
 }
 
-/** Reverses rows from ascending to descending time order. */
-export interface TurnStep {
-  readonly kind: "turn";
-  /** If set, only this many of the latest rows are needed. */
-  readonly mostRows?: number;
+/** Reverses the time order of each partition. Rows of one time keep their order. */
+export interface ReverseStep {
+  readonly kind: "reverse";
+  /** If set, only this many first rows of each reversed partition are needed. */
+  readonly maxRows?: number | undefined;
+}
+
+/** Adds a row of nulls for each window in which a partition has no row. */
+export interface EmptyWindowsStep {
+  readonly kind: "emptyWindows";
+  readonly windows: WindowSpec;
+  /** Empty windows that end before this time get no row. */
+  readonly from: bigint;
+  /** If true, neither do those before the first point of a partition. */
+  readonly startsAtFirstPoint: boolean;
+  readonly descending: boolean;
+  /** If set, only this many first rows of each partition are needed. */
+  readonly maxRows: number | undefined;
+}
+
+/** Applies FILL to each partition. */
+export interface FillStep {
+  readonly kind: "fill";
+  readonly items: readonly FillItem[];
+  /** The items whose columns keep their nulls, such as counts. */
+  readonly unfilled: readonly number[];
+  /** If true, the previous value is in a following row. */
+  readonly descending: boolean;
+  /** The steps that compute the window columns. Undefined if they cannot be rerun outside the range. */
+  readonly above: readonly Step[] | undefined;
+  /** If true, a column that a constant fills no longer counts as missing. */
+  readonly definesMissing: boolean;
+}
+
+/** Keeps the partitions [offset, offset + limit). */
+export interface LimitPartitionsStep extends Omit<LimitStep, "kind"> {
+  readonly kind: "limitPartitions";
+  /** If set, the partitions of this plan are counted instead of those of the input. They ascend. */
+  readonly counted: RowsPlan | undefined;
+  /** True if the keys of the input's partitions descend. */
+  readonly descending: boolean;
 }
 
 /** An aggregate of computed columns. */
@@ -324,7 +412,7 @@ export interface PlannedKey {
   readonly nullsFirst: boolean;
 }
 
-/** A step that the coordinator applies to the merged rows. Each kind has a file in `operators`. */
+/** A step that the coordinator applies to the merged rows. `coordinator/execute.ts` has the operator of each kind. */
 export type Step =
   | FilterStep
   | WindowsStep
@@ -336,17 +424,18 @@ export type Step =
   /** Adds notes about paths that matched no series. */
   | { readonly kind: "notes" }
   /** Arranges the result columns in the order of the SELECT clause. */
-  | { readonly kind: "columns"; readonly levels: readonly number[] | undefined; readonly hasTime: boolean }
+  | { readonly kind: "columns"; readonly levels: readonly number[] | undefined }
   /** Like `columns`, but for ALIGN BY DEVICE: one column per measurement. */
   | {
       readonly kind: "measurements";
       readonly items: readonly AggregateItem[];
-      readonly hasTime: boolean;
+      /** True if devices without rows are listed, with their series. See `PartitionedBatch.series`. */
+      readonly listsSeries: boolean;
       /** True if devices are ordered by FROM path. */
       readonly ordersByFrom: boolean;
     }
   | ComputeStep
-  | TurnStep
+  | ReverseStep
   | AggregateStep
   | AggregateLevelsStep
   /** Produces the rows of SELECT LAST. */
@@ -368,15 +457,23 @@ export type Step =
       /** The items in ORDER BY. Their columns are kept as hidden columns if SLIMIT excludes them. */
       readonly sortedBy: readonly number[];
     }
-  /** Applies FILL, except to the columns of the items in `counts`. */
+  | FillStep
+  | EmptyWindowsStep
+  /** Replaces the nulls of counts with 0. */
+  | { readonly kind: "zeroCounts" }
+  | { readonly kind: "pick"; readonly pick: RowPick; readonly windows: WindowSpec | undefined }
+  | LimitPartitionsStep
+  /** Applies LIMIT and OFFSET to each partition. With `isSingle` there is only one, so reading stops at the limit. */
   | {
-      readonly kind: "fill";
-      readonly items: readonly FillItem[];
-      readonly counts: readonly number[];
-      readonly descending: boolean;
-      /** The steps that compute the window columns. Undefined if they cannot be rerun outside the range. */
-      readonly above: readonly Step[] | undefined;
+      readonly kind: "limitEach";
+      readonly offset: number;
+      readonly limit: number | undefined;
+      readonly isSingle: boolean;
     }
+  /** Sets the time of each partition's only row to a constant, or to the value of an item. */
+  | { readonly kind: "rowTime"; readonly time: bigint | { readonly item: number } }
+  /** Prepends the Device or tag columns, and joins all partitions into one. */
+  | { readonly kind: "keyColumns"; readonly key: PartitionKey }
   /** Applies WITHOUT NULL to the columns of `items`, or to all result columns if that is undefined. */
   | {
       readonly kind: "withoutNull";
@@ -390,6 +487,7 @@ export type Step =
 /** The stream of rows that passes from one step to the next. */
 export interface Rows {
   readonly columns: readonly RowColumn[];
+  /** Each is a `PartitionedBatch`, unless all rows belong to one partition. See `partitioned`. */
   readonly batches: AsyncGenerator<ColumnBatch>;
   /** Set if no series matched, in which case the remaining steps are skipped. */
   readonly foundNothing?: true;
@@ -436,6 +534,6 @@ export interface RowColumn extends KeyedColumn {
   readonly isMissing?: boolean;
   /** True if the column serves later steps and does not appear in the result. */
   readonly isHidden?: boolean;
-  /** True for a constant, whose value does not by itself keep a row in the result. */
-  readonly isConstant?: boolean;
+  /** True for the Device column, and for the tags that identify a tag set. */
+  readonly isPartitionKey?: boolean;
 }

@@ -1,5 +1,5 @@
 import { assert } from "@ringtide/common";
-import { type ColumnBatch, sliceBatch, type TimeVector } from "@ringtide/tsfile";
+import { type Column, type ColumnBatch, sliceBatch, type TimeVector } from "@ringtide/tsfile";
 import { keepRows } from "./columns.ts";
 import type { PartSeries } from "./model.ts";
 
@@ -122,4 +122,100 @@ export function* splitBatch(batch: PartitionedBatch, maxRows: number): Generator
   if (batch.rows <= maxRows) return yield batch;
   for (let from = 0; from < batch.rows; from += maxRows)
     yield slicePartitions(batch, from, Math.min(batch.rows, from + maxRows));
+}
+
+/** Returns the partitions [first, end) of a batch. */
+export function takePartitions(batch: PartitionedBatch, first: number, end: number): PartitionedBatch {
+  if (first === 0 && end === batch.partitions.length) return batch;
+  const from = startOf(batch, first);
+  const list = new PartitionList();
+  for (let at = first; at < end; at++)
+    list.add(batch.partitions[at] as string, (batch.ends[at] as number) - from, batch.series?.[at]);
+  return list.of(sliceBatch(batch, from, from + list.rows));
+}
+
+/** Replaces the columns of a batch, and keeps its times and partitions. */
+export function withColumns(batch: ColumnBatch, columns: readonly Column[]): ColumnBatch {
+  return isPartitioned(batch) ? { ...batch, columns } : { rows: batch.rows, times: batch.times, columns };
+}
+
+/** Consecutive partitions of a batch. */
+interface Segment {
+  readonly rows: PartitionedBatch;
+  /** If true, the partitions have no rows in other batches. Otherwise there is only one partition. */
+  readonly isComplete: boolean;
+}
+
+/**
+ * Divides a batch for an operator that buffers rows. It can process complete partitions together and without state.
+ * The others are `open`, with which the previous batch ended, the last one, and those for which `isSeparate` holds.
+ */
+export function* segmentsOf(
+  batch: PartitionedBatch,
+  open: string | undefined,
+  isSeparate?: (at: number) => boolean,
+): Generator<Segment> {
+  const { partitions } = batch;
+  for (let at = 0, first = 0; at < partitions.length; at++) {
+    const continues = at === 0 && partitions[at] === open;
+    if (!continues && at < partitions.length - 1 && isSeparate?.(at) !== true) continue;
+    if (first < at) yield { rows: takePartitions(batch, first, at), isComplete: true };
+    yield { rows: takePartitions(batch, at, at + 1), isComplete: false };
+    first = at + 1;
+  }
+}
+
+/** Applies a function to each batch, and omits results without rows. */
+export async function* mapBatches(
+  batches: AsyncIterable<ColumnBatch>,
+  map: (batch: ColumnBatch) => ColumnBatch,
+): AsyncGenerator<ColumnBatch> {
+  for await (const batch of batches) {
+    const result = map(batch);
+    if (result.rows > 0) yield result;
+  }
+}
+
+/**
+ * Runs an operator that is written for one stream of rows once for each partition. This costs several promises for each
+ * partition, so it is meant for rare steps.
+ */
+export async function* mapPartitions(
+  batches: AsyncGenerator<ColumnBatch>,
+  operator: (
+    rows: AsyncGenerator<ColumnBatch>,
+    series: readonly PartSeries[] | undefined,
+  ) => AsyncIterable<ColumnBatch>,
+): AsyncGenerator<PartitionedBatch> {
+  const read = async (): Promise<PartitionedBatch | undefined> => {
+    const next = await batches.next();
+    return next.done === true ? undefined : partitioned(next.value);
+  };
+  let batch = await read();
+  let at = 0;
+  async function* rowsOfPartition(partition: string): AsyncGenerator<ColumnBatch> {
+    while (batch?.partitions[at] === partition) {
+      const { rows, times, columns } = takePartitions(batch, at, at + 1);
+      if (rows > 0) yield { rows, times, columns };
+      if (++at < batch.partitions.length) continue;
+      batch = await read();
+      at = 0;
+    }
+  }
+  try {
+    while (batch !== undefined) {
+      const partition = batch.partitions[at] as string;
+      const series = batch.series?.[at];
+      const assigned = (rows: ColumnBatch): PartitionedBatch => {
+        const list = new PartitionList();
+        list.add(partition, rows.rows, series);
+        return list.of(rows);
+      };
+      if (series !== undefined) yield assigned({ rows: 0, times: undefined, columns: [] });
+      for await (const rows of operator(rowsOfPartition(partition), series)) if (rows.rows > 0) yield assigned(rows);
+      for await (const _ of rowsOfPartition(partition)); // skips the rows that the operator did not read
+    }
+  } finally {
+    await batches.return(undefined);
+  }
 }

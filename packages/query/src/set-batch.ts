@@ -1,16 +1,8 @@
-import type { RowColumn } from "./model.ts";
-import type { PartitionedBatch } from "./partitions.ts";
-
 /**
  * The values that the devices of a tag set have for the keys of ALIGN BY TAGS, as one string. A missing tag is the empty
  * text. Comparing two such strings with `<` orders the sets by their first value, then their second, and so on.
  */
 export type TagSet = string;
-
-export interface SetRows {
-  readonly columns: readonly RowColumn[];
-  readonly batches: AsyncGenerator<PartitionedBatch>;
-}
 
 /** The name of a tag among the series of a predicate. No measurement is spelled like this. */
 export function tagOperand(key: string): string {

@@ -3,8 +3,9 @@ import { systemClock } from "@ringtide/common/node";
 import { parse, type SelectStatement } from "@ringtide/sql";
 import { DataType } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
+import { prepareSelect } from "../src/coordinator/prepare.ts";
+import { QueryRun } from "../src/coordinator/reply.ts";
 import type { Step } from "../src/model.ts";
-import { planOf } from "../src/plan/plan.ts";
 import type { NaiveSeries } from "./support/naive-reader.ts";
 import { collect, TestCluster } from "./support/test-cluster.ts";
 
@@ -21,8 +22,8 @@ const SERIES = ["d1", "d2", "d3"].flatMap((device, shift) =>
 );
 const WINDOWS = "GROUP BY ([0, 1200), 10ms)";
 
-/** The statements that exercise each step. */
-const STATEMENTS: Readonly<Record<Step["kind"], readonly string[]>> = {
+/** The statements that exercise each step. SQL has no syntax for `pick` and `rowTime`. */
+const STATEMENTS: Readonly<Record<Exclude<Step["kind"], "pick" | "rowTime">, readonly string[]>> = {
   filter: ["SELECT a FROM root.g.* WHERE a > b"],
   windows: [`SELECT sum(a) FROM root.g.* WHERE a > b ${WINDOWS}`],
   level: [`SELECT sum(a) FROM root.g.* ${WINDOWS}, LEVEL = 1`],
@@ -31,7 +32,7 @@ const STATEMENTS: Readonly<Record<Step["kind"], readonly string[]>> = {
   columns: ["SELECT a FROM root.g.*"],
   measurements: ["SELECT a FROM root.g.* ALIGN BY DEVICE"],
   compute: ["SELECT a * 2 + b FROM root.g.d1", "SELECT difference(a), top_k(b, 'k'='5') FROM root.g.d1"],
-  turn: ["SELECT top_k(a, 'k'='50') FROM root.g.d1 ORDER BY TIME DESC"],
+  reverse: ["SELECT top_k(a, 'k'='50') FROM root.g.d1 ORDER BY TIME DESC"],
   aggregate: [
     `SELECT avg(a + b) FROM root.g.* ${WINDOWS}`,
     "SELECT count(a), mode(b) FROM root.g.d1 GROUP BY VARIATION(a, 5)",
@@ -46,7 +47,24 @@ const STATEMENTS: Readonly<Record<Step["kind"], readonly string[]>> = {
   sort: ["SELECT a FROM root.g.d1 ORDER BY b DESC", "SELECT a FROM root.g.* ORDER BY b LIMIT 50 ALIGN BY DEVICE"],
   hide: [`SELECT sum(a) FROM root.g.* ${WINDOWS} HAVING count(b) > 4 ORDER BY max_value(b) ALIGN BY DEVICE`],
   limit: ["SELECT a FROM root.g.* LIMIT 500 OFFSET 20"],
+  keyColumns: ["SELECT a FROM root.g.* ORDER BY device DESC ALIGN BY DEVICE"],
+  emptyWindows: [`SELECT sum(a) FROM root.g.* ${WINDOWS} ALIGN BY TAGS(unit)`],
+  zeroCounts: [`SELECT count(a + b) FROM root.g.* ${WINDOWS} ALIGN BY TAGS(unit)`],
+  limitEach: ["SELECT a FROM root.g.* LIMIT 500 OFFSET 20 ALIGN BY TAGS(unit)"],
+  limitPartitions: ["SELECT a FROM root.g.* SLIMIT 1 ALIGN BY TAGS(unit)"],
 };
+
+async function stepsOf(sql: string): Promise<readonly Step[]> {
+  const run = new QueryRun(newCluster(), {
+    ...MS,
+    now: 0n,
+    maxMemoryBytes: 1e9,
+    signal: new AbortController().signal,
+    deadline: new Deadline(systemClock, 1000),
+  });
+  const { plan } = await prepareSelect(run, parse(sql, MS) as SelectStatement, () => expect.unreachable());
+  return plan.above;
+}
 
 function newCluster(): TestCluster {
   return TestCluster.naive(SERIES, ["root.g"], 20);
@@ -88,11 +106,7 @@ it.each(Object.entries(STATEMENTS))(
   async (kind, all) => {
     for (const sql of all) {
       const cluster = newCluster();
-      const { above } = planOf(parse(sql, MS) as SelectStatement, cluster, {
-        ...{ ...MS, now: 0n, maxMemoryBytes: 1e9, signal: new AbortController().signal },
-        deadline: new Deadline(systemClock, 1000),
-      });
-      expect(above.map((step) => step.kind)).toContain(kind);
+      expect((await stepsOf(sql)).map((step) => step.kind)).toContain(kind);
       await cluster.rows(sql);
       const { messages } = cluster;
       const moments = [0, 1, Math.ceil(messages / 2), messages];

@@ -1,48 +1,50 @@
-import { asRingtideError, type GroupNumber, knows } from "@ringtide/common";
+import { asRingtideError, assert, type GroupNumber, knows } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
-import { typedAs } from "@ringtide/tsfile";
+import type { ExplainStatement, SelectStatement } from "@ringtide/sql";
+import { type ColumnBatch, typedAs } from "@ringtide/tsfile";
 import type { QueryCluster, QueryOptions, QueryResult, QueryStatement, ResultSet } from "../api.ts";
 import { throwIfAborted } from "../budget.ts";
 import { joinsRows } from "../expressions/operands.ts";
-import type { Plan, Rows, RowsPlan, Source, Step } from "../model.ts";
-import { windowsOfRows } from "../operators/aggregate.ts";
-import { aggregateComputed } from "../operators/aggregate-computed.ts";
+import type { Plan, Rows, RowsPlan, Source, Step, SubqueriesMerge } from "../model.ts";
+import { aggregateRows, windowsOfRows } from "../operators/aggregate.ts";
 import type { AskedRun } from "../operators/asked-run.ts";
 import { chooseColumns } from "../operators/choose-columns.ts";
 import { arrangeColumns, hideColumns, noBatches } from "../operators/columns.ts";
 import { computeColumns } from "../operators/compute.ts";
-import { withoutDeviceStarts } from "../operators/devices.ts";
+import { addEmptyWindows } from "../operators/empty-windows.ts";
+import { zeroCounts } from "../operators/fill-rows.ts";
 import { filterRows } from "../operators/filter-rows.ts";
 import { lastRows } from "../operators/last-rows.ts";
 import { foldLevels } from "../operators/level.ts";
-import { limitRows } from "../operators/limit.ts";
-import { alignMeasurements, type DeviceBatches } from "../operators/measurements.ts";
+import { limitCountedPartitions, limitEachPartition, limitPartitions, limitRows } from "../operators/limit.ts";
+import { alignMeasurements } from "../operators/measurements.ts";
 import { nullablePlaces, sortKeys } from "../operators/named-columns.ts";
+import { addKeyColumns, withRowTimes } from "../operators/partition-columns.ts";
+import { pickRows } from "../operators/picks.ts";
+import { reverseRows } from "../operators/reverse.ts";
 import { sortRows } from "../operators/sort-rows.ts";
+import { readSubqueries, type SubqueryRows } from "../operators/subqueries.ts";
 import { rowsOfTags } from "../operators/tag-rows.ts";
-import { turnRows } from "../operators/turn.ts";
 import { addWindowEnds } from "../operators/window-ends.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { rowsWithoutNull } from "../operators/without-null.ts";
-import { planOf } from "../plan/plan.ts";
+import { mapBatches } from "../partitions.ts";
 import { intersectRanges } from "../ranges.ts";
 import { checkFound, type Found, findSeries } from "../series.ts";
 import { operationFor } from "../wire/fragment.ts";
-import { withChosenSeries } from "./chosen-series.ts";
-import { withFirstPoint } from "./clock.ts";
-import { explain } from "./explain.ts";
+import { explain, WatchedSteps } from "./explain.ts";
 import { fillResult } from "./fill.ts";
 import { foundBy, mergeDevices } from "./merge-devices.ts";
 import { LastMerge } from "./merge-last.ts";
 import { mergePaths } from "./merge-paths.ts";
 import { mergeRuns } from "./merge-runs.ts";
+import { readSets } from "./merge-sets.ts";
 import { mergeTimes } from "./merge-times.ts";
-import { noteGroupedKeys, noteSelected } from "./notes.ts";
-import { type Asked, closingBatches, type GroupReply, QueryRun } from "./reply.ts";
-import { executeSets } from "./sets/execute.ts";
+import { notedBatches, noteGroupedKeys, noteSelected } from "./notes.ts";
+import { prepareSelect } from "./prepare.ts";
+import { type Asked, closingBatches, plainFragment, QueryRun } from "./reply.ts";
 import { show } from "./show.ts";
 import { sourcesOf } from "./sources.ts";
-import { WatchedSteps } from "./watched-steps.ts";
 
 /**
  * Runs a query across the cluster, and resolves when the columns are known. Rows are fetched as the batches are read;
@@ -62,8 +64,9 @@ export async function executeQuery(
   const steps = new WatchedSteps(options.deadline.clock);
   try {
     throwIfAborted(options.signal);
+    const selects = statement.kind === "select" || statement.kind === "explain";
     return {
-      ...(await start(run, statement, steps)),
+      ...(await (selects ? runSelect(run, statement, steps) : show(run, statement))),
       notes: run.notes,
       heldBytes: () => run.budget.usedBytes,
       received: () => run.received,
@@ -76,29 +79,36 @@ export async function executeQuery(
   }
 }
 
-async function start(
+async function runSelect(
   run: QueryRun,
-  statement: QueryStatement,
+  query: SelectStatement | ExplainStatement,
   steps: WatchedSteps,
 ): Promise<ResultSet & Pick<QueryResult, "sources">> {
-  const { cluster, options } = run;
-  if (statement.kind === "explain") return await explain(run, statement, steps, runPlan);
-  if (statement.kind !== "select") return await show(run, statement);
-  if (statement.alignByTags !== undefined)
-    return await executeSets(run, statement, options.traces === true ? steps : undefined);
-  const chosen = await withFirstPoint(run, await withChosenSeries(run, statement), runPlan);
-  const plan = planOf(chosen, cluster, options);
-  const watch = options.traces === true ? (rows: Rows, step?: Step) => steps.watch(plan, rows, step) : undefined;
-  const planned = await runPlan(run, plan, watch);
-  const rows = addWindowEnds(planned, chosen, plan.source);
+  const { traces, takesSets, listsDevices, mixesDevices } = run.options;
+  const { statement, plan } = await prepareSelect(run, query.kind === "explain" ? query.select : query, runPlan);
+  const planned = await runPlan(run, plan, query.kind === "explain" || traces === true ? steps : undefined);
+  if (query.kind === "explain") return await explain(run, query, steps, plan, planned);
+  const { partitionKey, answer } = plan;
+  const hasSets = statement.alignByTags !== undefined;
+  const returnsPartitions = hasSets && takesSets === true;
+  let rows = addWindowEnds(planned, statement, plan.source);
+  // Front ends that take sets have resolved the names themselves. SELECT INTO, which also lists devices, has not.
+  if (hasSets && run.answers.hasNotes && (!returnsPartitions || listsDevices === true))
+    rows = { ...rows, batches: await notedBatches(run, statement, rows) };
+  if (partitionKey !== undefined && !returnsPartitions && rows.foundNothing !== true)
+    rows = addKeyColumns(rows, partitionKey, answer.timesOrdered && mixesDevices !== true, run.pacer);
   const { columns, batches, foundNothing, last } = rows;
   return {
-    ...(foundNothing === true ? answerOfNothing(plan) : plan.answer),
+    ...(foundNothing === true ? answerOfNothing(plan) : answer),
     columns: columns.map(({ name, type }) => ({ name, ...typedAs(type) })),
     ...(last !== undefined && { lastNames: last.names }),
-    batches: closingBatches(run, batches),
-    sources: () => sourcesOf(chosen, rows, planned.found),
+    batches: closingBatches(run, answer.hasTime || returnsPartitions ? batches : mapBatches(batches, withoutTimes)),
+    sources: () => sourcesOf(statement, rows, planned.found),
   };
+}
+
+function withoutTimes({ rows, columns }: ColumnBatch): ColumnBatch {
+  return { rows, times: undefined, columns };
 }
 
 function answerOfNothing({ answer, below }: Plan): Plan["answer"] {
@@ -109,11 +119,11 @@ function answerOfNothing({ answer, below }: Plan): Plan["answer"] {
 
 interface PlanRun extends AskedRun {
   readonly query: QueryRun;
-  readonly deviceBatches: DeviceBatches;
 }
 
-/** With ALIGN BY DEVICE, these steps process each device separately, including those without rows. */
-const PER_DEVICE: ReadonlySet<Step["kind"]> = new Set(["compute", "turn", "aggregate"]);
+interface PlanRows extends Rows {
+  readonly found: Found;
+}
 
 type Operator<S extends Step = Step> = (rows: Rows, step: S, run: PlanRun) => Rows | Promise<Rows>;
 
@@ -130,10 +140,13 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
     return rowsOfTags(rows, step, run);
   },
   columns: arrangeColumns,
-  measurements: (rows, step, run) => alignMeasurements(rows, step, run, run.deviceBatches),
+  measurements: alignMeasurements,
   compute: computeColumns,
-  turn: turnRows,
-  aggregate: aggregateComputed,
+  reverse: (rows, step, run) => ({ ...rows, batches: reverseRows(rows.batches, step, run) }),
+  emptyWindows: (rows, step, { pacer }) => ({ ...rows, batches: addEmptyWindows(rows.batches, step, pacer) }),
+  zeroCounts: (rows, _, run) => zeroCounts(rows, run),
+  pick: pickRows,
+  aggregate: aggregateRows,
   last: lastRows,
   choose: chooseColumns,
   fill: (rows, step, run) => fillResult(rows, step, run, runPlan),
@@ -147,56 +160,77 @@ const OPERATORS: { readonly [Kind in Step["kind"]]: Operator<Extract<Step, { kin
   }),
   hide: hideColumns,
   limit: (rows, { offset, limit }) => ({ ...rows, batches: limitRows(rows.batches, offset, limit) }),
+  limitEach: (rows, { offset, limit, isSingle }) => ({
+    ...rows,
+    batches: (isSingle ? limitRows : limitEachPartition)(rows.batches, offset, limit),
+  }),
+  limitPartitions: async (rows, step, { query }) => {
+    if (step.counted === undefined) return { ...rows, batches: limitPartitions(rows.batches, step) };
+    const counted = await runPlan(query, step.counted);
+    return { ...rows, batches: await limitCountedPartitions(rows.batches, counted.batches, step) };
+  },
+  rowTime: (rows, { time }) => ({ ...rows, batches: withRowTimes(rows, time) }),
+  keyColumns: (rows, { key }, { pacer }) => addKeyColumns(rows, key, false, pacer),
 };
 
 /**
- * Sends the fragments, merges the responses, and applies the coordinator's steps. Resolves when the columns are known.
- * `watch` can wrap the output of each step.
+ * Opens the input of a plan, and chains the coordinator's steps. Resolves when the columns are known. With `watched`, the
+ * steps are measured.
  */
-async function runPlan(
-  query: QueryRun,
-  plan: RowsPlan,
-  watch: (rows: Rows, step: Step | undefined) => Rows = (rows) => rows,
-): Promise<Rows & { readonly found: Found }> {
-  const { source } = plan;
-  // Planning a long statement is slow, and so is encoding its fragments, so yield in between.
-  if (query.pacer.isDue) await query.pacer.pace();
-  const last = LastMerge.of(query, plan);
-  const replies = await query.openSelect(
-    new Map(source.groups.map((group) => [group, fragmentFor(query, plan, group, last)])),
-  );
-  const { found, ...merged } = await merge(query, plan, replies, last);
+async function runPlan(query: QueryRun, plan: RowsPlan, watched?: WatchedSteps): Promise<PlanRows> {
+  const { source, merge } = plan;
   const { budget, pacer, notes } = query;
+  // Planning a long statement is slow, and so is encoding its fragments, so yield in between.
+  if (pacer.isDue) await pacer.pace();
+  const { found, ...merged } = await (merge.by === "subquery"
+    ? runSubqueries(query, plan, merge, watched)
+    : readGroups(query, plan));
   const inOrder: AskedRun["inOrder"] = source.answers.order ?? ((series) => series);
-  const lastPerDevice = source.byDevice ? plan.above.findLast(({ kind }) => PER_DEVICE.has(kind)) : undefined;
-  const mixes = query.options.mixesDevices === true && plan.above.every(({ kind }) => kind !== "fill");
-  const deviceBatches = lastPerDevice !== undefined ? "marked" : mixes && "answer" in plan ? "mixed" : "separate";
-  const run: PlanRun = { query, source, found, inOrder, budget, pacer, notes, deviceBatches };
-  let rows = watch(merged, undefined);
+  const run: PlanRun = { query, source, found, inOrder, budget, pacer, notes };
+  let rows: Rows = watched?.watch(merged, merge) ?? merged;
   let aligned: Rows["aligned"] = [];
   for (const step of plan.above) {
     if (rows.foundNothing === true && step.kind !== "notes") continue;
-    const operator = OPERATORS[step.kind] as Operator;
-    const made = await operator(rows, step, run);
-    rows = watch(step === lastPerDevice ? { ...made, batches: withoutDeviceStarts(made.batches) } : made, step);
+    const output: Rows | Promise<Rows> = (OPERATORS[step.kind] as Operator)(rows, step, run);
+    rows = output instanceof Promise ? await output : output;
+    if (watched !== undefined) rows = watched.watch(rows, step);
     aligned = rows.aligned ?? aligned;
   }
   return { ...rows, aligned, found };
 }
 
+async function runSubqueries(
+  query: QueryRun,
+  { descending }: RowsPlan,
+  merge: SubqueriesMerge,
+  watched: WatchedSteps | undefined,
+): Promise<PlanRows> {
+  const inputs: SubqueryRows[] = [];
+  for (const plan of merge.plans) {
+    const { partitionKey: keys = [], answer } = plan;
+    assert(keys !== "device", "the partitions of a subquery are tag sets");
+    inputs.push({ ...(await runPlan(query, plan, watched)), keys, descending: answer.descending });
+  }
+  return { found: [], ...readSubqueries(inputs, { ...merge, descending }, query) };
+}
+
 /** Replicas stream their devices in path order, so a query that needs another order, or the list of devices, cannot. */
 function streamsDevices({ cluster, options }: QueryRun, { source, merge, below }: RowsPlan): boolean {
-  const isPossible = merge === "device" && !source.ordersByFrom && below.every(({ kind }) => kind !== "fillAt");
+  const isPossible = merge.by === "device" && !source.ordersByFrom && below.every(({ kind }) => kind !== "fillAt");
   return isPossible && options.listsDevices !== true && knows(cluster, "streamedDevices");
 }
 
 function fragmentFor(query: QueryRun, plan: RowsPlan, group: GroupNumber, last: LastMerge | undefined): Asked {
   const { source, merge, descending } = plan;
+  if (merge.by === "tag set") {
+    const { predicate, pathTags } = source;
+    return { ...plainFragment(query, source, merge.operation), predicate, descending, pathTags };
+  }
   const isLast = plan.above.some(({ kind }) => kind === "last");
   return {
     patterns: source.patterns,
     range: rangeToRead(plan),
-    byDevice: merge === "device",
+    byDevice: merge.by === "device",
     descending,
     maxMemoryBytes: query.options.maxMemoryBytes,
     streamsDevices: streamsDevices(query, plan) || (isLast && knows(query.cluster, "streamedDevices")),
@@ -215,14 +249,15 @@ function rangeToRead({ source: { range, windows }, above }: RowsPlan): TimeRange
   return intersectRanges(range, { from: grid.first(0), to: grid.last(grid.count - 1) });
 }
 
-async function merge(
-  query: QueryRun,
-  plan: RowsPlan,
-  replies: readonly GroupReply[],
-  last: LastMerge | undefined,
-): Promise<Rows & { readonly found: Found }> {
+/** Sends the fragments, and merges the responses. */
+async function readGroups(query: QueryRun, plan: RowsPlan): Promise<PlanRows> {
   const { source } = plan;
-  if (plan.merge === "device") {
+  const last = LastMerge.of(query, plan);
+  const replies = await query.openSelect(
+    new Map(source.groups.map((group) => [group, fragmentFor(query, plan, group, last)])),
+  );
+  if (plan.merge.by === "tag set") return { found: [], ...readSets(query, plan, plan.merge, replies) };
+  if (plan.merge.by === "device") {
     const devices = await mergeDevices(query, replies);
     // Devices often lack some measurements, so report an unknown path only if no item has a match.
     if (devices.length === 0) checkFound(withOneItem(source), []);
@@ -235,7 +270,7 @@ async function merge(
   );
   checkFound(source, found);
   if (last !== undefined) return { found, columns: [], ...(await last.merge(replies)) };
-  if (plan.merge === "path") return { found, columns: [], batches: mergePaths(replies, query.pacer) };
+  if (plan.merge.by === "path") return { found, columns: [], batches: mergePaths(replies, query.pacer) };
   return { found, ...mergeTimes(query, plan, replies) };
 }
 

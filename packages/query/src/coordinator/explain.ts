@@ -1,18 +1,9 @@
-import { type ExplainStatement, type SelectStatement, seriesIn } from "@ringtide/sql";
+import type { Clock } from "@ringtide/common";
+import { type ExplainStatement, seriesIn } from "@ringtide/sql";
 import { type ColumnBatch, columnFromValues, DataType, type Value } from "@ringtide/tsfile";
-import type { ResultColumn, ResultSet } from "../api.ts";
-import type { Rows, RowsPlan, Step } from "../model.ts";
-import { withoutWindowEnds } from "../operators/window-ends.ts";
-import { describeStep } from "../plan/describe.ts";
-import { planOf } from "../plan/plan.ts";
-import { withChosenSeries } from "./chosen-series.ts";
-import { withFirstPoint } from "./clock.ts";
+import type { ResultColumn, ResultSet, StepFigures } from "../api.ts";
+import type { Merge, PlannedKey, Rows, RowsPlan, Step, StepBelow } from "../model.ts";
 import { type QueryRun, showResult } from "./reply.ts";
-import { selectSets } from "./sets/select-sets.ts";
-import type { WatchedSteps } from "./watched-steps.ts";
-
-/** Runs a plan. Passed in to avoid an import cycle. */
-type RunRows = (run: QueryRun, plan: RowsPlan, watch: (rows: Rows, step: Step | undefined) => Rows) => Promise<Rows>;
 
 const { TEXT, INT64, DOUBLE } = DataType;
 const PLAN: readonly ResultColumn[] = [
@@ -36,14 +27,14 @@ export async function explain(
   run: QueryRun,
   { select, analyze }: ExplainStatement,
   steps: WatchedSteps,
-  runRows: RunRows,
+  plan: RowsPlan,
+  { batches }: Rows,
 ): Promise<ResultSet> {
-  const { batches, below: stepsBelow } = await watchedRows(run, select, steps, runRows);
   if (analyze) for await (const _ of batches) await run.pacer.pace();
   const { groups, series, bytes, blocks } = run.received;
   await run.close();
   const where = groups === 1 ? "a replica of 1 group" : `replicas of ${groups} groups`;
-  const below = stepsBelow.map((step): Line => [describeStep(step), where]);
+  const below = plan.below.map((step): Line => [describeStep(step), where]);
   const above = steps.figures.map(
     ({ name, rows, ms }): Line => [name, "this node", undefined, undefined, undefined, BigInt(rows), undefined, ms],
   );
@@ -59,20 +50,6 @@ export async function explain(
   );
 }
 
-async function watchedRows(
-  run: QueryRun,
-  select: SelectStatement,
-  steps: WatchedSteps,
-  runRows: RunRows,
-): Promise<Pick<RowsPlan, "below"> & Pick<Rows, "batches">> {
-  if (select.alignByTags !== undefined) return await selectSets(run, withoutWindowEnds(select), steps);
-  const chosen = await withChosenSeries(run, select);
-  const asked = await withFirstPoint(run, chosen, (first, plan) => runRows(first, plan, (rows) => rows));
-  const plan = planOf(asked, run.cluster, run.options);
-  const { batches } = await runRows(run, plan, (rows, step) => steps.watch(plan, rows, step));
-  return { batches, below: plan.below };
-}
-
 function table(columns: readonly ResultColumn[], lines: readonly Line[]): ResultSet {
   async function* batches(): AsyncGenerator<ColumnBatch> {
     const values = columns.map(({ type }, at) =>
@@ -84,4 +61,151 @@ function table(columns: readonly ResultColumn[], lines: readonly Line[]): Result
     yield { rows: lines.length, times: undefined, columns: values };
   }
   return { ...showResult(columns), batches: batches() };
+}
+
+/** Measures the rows and time of the coordinator's steps, for EXPLAIN ANALYZE and tracing. */
+export class WatchedSteps {
+  readonly #clock: Clock;
+  readonly #steps: WatchedStep[] = [];
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Wraps the output of a step or a merge. One without a name is measured but not listed. */
+  watch(rows: Rows, step: Step | Merge): Rows {
+    const name = "by" in step ? describeMerge(step) : describeStep(step);
+    const watched = new WatchedStep(name, this.#clock, this.#steps.at(-1));
+    this.#steps.push(watched);
+    return { ...rows, batches: watched.count(rows.batches) };
+  }
+
+  /** The statistics of all steps, except those that only arrange columns. */
+  get figures(): readonly StepFigures[] {
+    return this.#steps.flatMap(({ name, rows, ownMs }) => (name === undefined ? [] : [{ name, rows, ms: ownMs }]));
+  }
+}
+
+class WatchedStep {
+  readonly name: string | undefined;
+  rows = 0;
+  /** Includes the time of earlier steps. */
+  totalMs = 0;
+  readonly #clock: Clock;
+  readonly #before: WatchedStep | undefined;
+
+  constructor(name: string | undefined, clock: Clock, before: WatchedStep | undefined) {
+    this.name = name;
+    this.#clock = clock;
+    this.#before = before;
+  }
+
+  /** Rounded to microseconds. */
+  get ownMs(): number {
+    return Math.round(Math.max(0, this.totalMs - (this.#before?.totalMs ?? 0)) * 1000) / 1000;
+  }
+
+  async *count(batches: AsyncGenerator<ColumnBatch>): AsyncGenerator<ColumnBatch> {
+    try {
+      for (;;) {
+        const beganMs = this.#clock.monotonicMs();
+        const next = await batches.next();
+        this.totalMs += this.#clock.monotonicMs() - beganMs;
+        if (next.done === true) return;
+        this.rows += next.value.rows;
+        yield next.value;
+      }
+    } finally {
+      await batches.return(undefined);
+    }
+  }
+}
+
+/**
+ * Returns a step's name for EXPLAIN and tracing, or undefined if it only arranges columns. Programs read these names,
+ * so do not reword them.
+ */
+function describeStep(step: Step | StepBelow): string | undefined {
+  switch (step.kind) {
+    case "filter":
+      return "filter";
+    case "mark":
+      return "filter, and mark the times for the other groups";
+    case "windows":
+    case "aggregate": {
+      const names = [...new Set(step.items.map(({ name }) => name))].join(", ");
+      return `aggregate ${names}${"computed" in step ? " by level" : ""}${inWindows(step.windows)}`;
+    }
+    case "lastPoints":
+      return "find the last point of each series";
+    case "fillAt":
+      return "find the points around the time";
+    case "level":
+      return "join the series of a level";
+    case "tags":
+      return `make a row for each value of the tags ${step.keys.join(", ")}`;
+    case "compute":
+      return step.condition === undefined ? "compute" : "filter and compute";
+    case "reverse":
+      return "turn to descending time";
+    case "choose":
+      return "choose columns";
+    case "fill":
+      return "fill";
+    case "withoutNull":
+      return `leave out rows without ${step.quantifier === "any" ? "all values" : "any value"}`;
+    case "sort":
+      return `sort by ${step.keys.map(keyText).join(", ")}`;
+    case "limit":
+      return [
+        ...(step.offset > 0 ? [`leave out ${rowsText(step.offset)}`] : []),
+        ...(step.limit === undefined ? [] : [`take ${rowsText(step.limit)}`]),
+      ].join(", ");
+    case "measurements":
+      return "merge by device";
+    case "limitEach":
+      return `${describeStep({ ...step, kind: "limit" })} of each tag set`;
+    case "limitPartitions":
+      return "choose tag sets";
+    case "emptyWindows":
+      return "add empty windows";
+    case "pick":
+      return "pick rows";
+    case "zeroCounts":
+    case "rowTime":
+    case "keyColumns":
+    case "notes":
+    case "columns":
+    case "last":
+    case "hide":
+      return undefined;
+  }
+}
+
+/** Devices are merged by the step `measurements`, which has the name. */
+function describeMerge({ by }: Merge): string | undefined {
+  if (by === "device") return undefined;
+  return by === "subquery" ? "merge subqueries" : `merge by ${by}`;
+}
+
+function rowsText(count: number): string {
+  return count === 1 ? "1 row" : `${count} rows`;
+}
+
+/** For data-driven windows, the count is unknown until the query runs. */
+interface Windows {
+  readonly kind: string;
+  readonly count?: number;
+  readonly firsts?: readonly bigint[];
+}
+
+function inWindows(windows: Windows | undefined): string {
+  if (windows === undefined) return "";
+  const count = windows.count ?? windows.firsts?.length;
+  return count === undefined ? ` in windows by ${windows.kind}` : ` in ${count} windows`;
+}
+
+function keyText({ by, descending }: PlannedKey): string {
+  const name = by === "time" ? by : "name" in by ? by.name : by.text === "" ? "an expression" : by.text;
+  return descending ? `${name} descending` : name;
 }

@@ -1,10 +1,13 @@
 import { editDistance, knows, PathPattern, splitPath } from "@ringtide/common";
-import { valuesIn } from "@ringtide/tsfile";
+import { type PathText, type SelectStatement, seriesIn } from "@ringtide/sql";
+import { type ColumnBatch, valuesIn } from "@ringtide/tsfile";
 import type { TagValues } from "../api.ts";
-import type { Predicate, Source } from "../model.ts";
+import type { Predicate, Rows, Source } from "../model.ts";
+import { partitioned } from "../partitions.ts";
 import { leafSeries } from "../plan/range.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { computationIn, type Found, missingNames } from "../series.ts";
+import { valuesOfSet } from "../set-batch.ts";
 import { type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
 import { MAX_NOTED_KEYS, tagKeysBelow } from "./tag-lists.ts";
 
@@ -241,4 +244,45 @@ function closest(written: string | undefined, names: ReadonlySet<string>): strin
     if (distance < bestDistance) [best, bestDistance] = [name, distance];
   }
   return best;
+}
+
+/**
+ * Adds notes about names that no device has, which would otherwise only show as nulls or as an empty result. It reads
+ * the first batch, and asks the groups for names only if that batch gives a reason to. Returns all batches.
+ */
+export async function notedBatches(
+  run: QueryRun,
+  { from, items, where, tagCondition, alignByTags }: SelectStatement,
+  { columns, batches }: Rows,
+): Promise<AsyncGenerator<ColumnBatch>> {
+  const first = await batches.next();
+  const set = first.done === true ? undefined : partitioned(first.value).partitions[0];
+  const paths = from.map(({ text }) => text);
+  const named = [...items.map(({ expression }) => expression), where, tagCondition].flatMap(seriesIn);
+  const textsOf = (some: readonly PathText[]) => [...new Set(some.map(({ text }) => text))];
+  const hasAllSeries = run.received.series > 0 && columns.every(({ isMissing }) => isMissing !== true);
+  const measurements = items.flatMap(({ expression }) => seriesIn(expression)).filter(({ isTag }) => isTag !== true);
+  // If the selected series exist, only a condition on other names can be why there are no rows.
+  const selected = new Set(hasAllSeries ? textsOf(measurements) : []);
+  const unsure = textsOf(named.filter(({ isTag, text }) => isTag !== true && !selected.has(text)));
+  if (set === undefined || !hasAllSeries) await noteMeasurements(run, paths, unsure);
+  // A missing tag sorts first, so the first set lacks every key that no device has.
+  const values = set === undefined ? undefined : valuesOfSet(set);
+  const foundNothing = set === undefined && !hasAllSeries;
+  const keys = alignByTags?.keys.filter((_, at) => foundNothing || values?.[at] === "") ?? [];
+  if (foundNothing) keys.push(...textsOf(named.filter(({ isTag }) => isTag === true)));
+  if (keys.length > 0 && (set !== undefined || run.notes.length === 0)) await noteUnknownKeys(run, paths, keys);
+  if (tagCondition === undefined && run.notes.length === 0)
+    await noteUntagged(
+      run,
+      paths.flatMap((path) => Array.from(selected, (name) => `${path}.${name}`)),
+    );
+  return (async function* () {
+    try {
+      if (first.done !== true) yield first.value;
+      yield* batches;
+    } finally {
+      await batches.return(undefined);
+    }
+  })();
 }

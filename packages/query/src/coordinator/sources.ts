@@ -6,21 +6,23 @@ import { type Found, sourceOfColumn } from "../series.ts";
 
 /** Determines the series that each result column comes from. */
 export function sourcesOf(
-  { alignByDevice }: SelectStatement,
+  { alignByDevice, alignByTags }: SelectStatement,
   { columns, aligned = [] }: Rows,
   found: Found,
 ): ResultSources {
   const seriesOf = (column: RowColumn): string => {
     const source = sourceOfColumn(column);
-    if (alignByDevice) return source ?? column.key;
+    if (alignByDevice || alignByTags !== undefined) return source ?? column.key;
     // Columns such as the end of a window have a key that is no path.
     return source?.startsWith("root.") === true ? source : "root";
   };
   return {
-    columns: columns.slice(alignByDevice ? 1 : 0).map((column) => {
-      const { name, type, isMissing = false } = column;
-      return { name, ...typedAs(type), isMissing, series: seriesOf(column) };
-    }),
+    columns: columns
+      .filter(({ isPartitionKey }) => isPartitionKey !== true)
+      .map((column) => {
+        const { name, type, isMissing = false } = column;
+        return { name, ...typedAs(type), isMissing, series: seriesOf(column) };
+      }),
     devices: alignByDevice ? aligned.map(({ device }) => device) : undefined,
     series: [...found, ...aligned.map(({ series }) => series)].flat().map(({ path, storedPath = path }) => storedPath),
   };

@@ -14,3 +14,5 @@ export interface AskedRun {
   /** Hints for the user, returned with the result. */
   readonly notes: string[];
 }
+
+export type SetRun = Pick<AskedRun, "budget" | "pacer">;

@@ -1,15 +1,19 @@
+import { RingtideError } from "@ringtide/common";
 import {
   type Column,
   type ColumnBatch,
   columnAt,
+  concatBatches,
   DataType,
   emptyColumn,
+  isPresent,
   type SeriesType,
+  sliceBatch,
   storedType,
   type TimeVector,
 } from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
-import { batchBytes, projectColumns } from "../columns.ts";
+import { batchBytes, projectColumns, spreadColumn } from "../columns.ts";
 import type { ProgramRun } from "../expressions/bound.ts";
 import type { ChoiceCall } from "../expressions/choice-calls.ts";
 import { runAll } from "../expressions/run.ts";
@@ -17,12 +21,22 @@ import { CHOICE_FUNCTIONS } from "../functions/choice-functions.ts";
 import type { Chooser } from "../functions/choices/chooser.ts";
 import { NEIGHBOUR_FUNCTIONS, type NeighbourFunctionName } from "../functions/neighbour-functions.ts";
 import { DescendingNeighbours } from "../functions/neighbours/descending.ts";
+import type { Alongside } from "../functions/neighbours/neighbours.ts";
 import { AVERAGE_FEWER, heldBytesOf } from "../functions/neighbours/running-sums.ts";
 import { type Points, pointsIn, rowsOfPoints } from "../functions/points.ts";
 import { timeColumn } from "../functions/times.ts";
-import { mergeByTime, type TypedStream } from "./merge.ts";
+import {
+  filterPartitions,
+  mapBatches,
+  mapPartitions,
+  type PartitionedBatch,
+  partitioned,
+  splitBatch,
+  startOf,
+  withColumns,
+} from "../partitions.ts";
+import { mergeByTime, rowsPerBatch, type TypedStream } from "./merge.ts";
 import { Parts } from "./parts.ts";
-import { withOrder } from "./row-order.ts";
 
 export interface ChoiceOptions {
   /** The types of the input columns. */
@@ -31,6 +45,9 @@ export interface ChoiceOptions {
   readonly needed: ReadonlySet<number>;
   /** Whether every row must be kept, as for windows. */
   readonly keepsRows: boolean;
+  readonly descending: boolean;
+  /** See `ComputeStep`. */
+  readonly isInterleaved: boolean;
   readonly budget: MemoryBudget;
   readonly pacer: QueryPacer;
 }
@@ -40,31 +57,31 @@ export interface ChoiceOptions {
  * a row is buffered until all its values are final. If only the columns of calls are needed, only rows in which these
  * have a value are returned, and no others are buffered.
  */
-export async function* addChoices(
-  batches: AsyncIterable<ColumnBatch>,
+export function addChoices(
+  batches: AsyncGenerator<ColumnBatch>,
   calls: readonly ChoiceCall[],
-  { types, needed, keepsRows, ...options }: ChoiceOptions,
+  options: ChoiceOptions,
 ): AsyncGenerator<ColumnBatch> {
-  const { rows, descending } = await withOrder(batches);
+  const { types, needed, keepsRows, descending, isInterleaved } = options;
+  const ofSeries = calls.find((call) => !(call.function in NEIGHBOUR_FUNCTIONS));
+  if (isInterleaved && ofSeries !== undefined)
+    throw new RingtideError("UNSUPPORTED", `ALIGN BY TAGS does not support ${ofSeries.function}: use ALIGN BY DEVICE`);
   const columns = [...types, ...calls.map(({ type }) => type)];
   const stages = Map.groupBy(calls, stageOf);
-  let made: AsyncIterable<ColumnBatch> = rows;
+  let result = batches;
   for (const [stage, now] of [...stages].sort(([a], [b]) => a - b)) {
     const laterReads = new Set(calls.flatMap((call) => (stageOf(call) > stage ? call.reads : [])));
     const kept = [...columns.keys()].filter((at) => {
       const call = calls[at - types.length];
       return (call === undefined || stageOf(call) < stage) && (needed.has(at) || laterReads.has(at));
     });
-    made =
-      stage % 2 === 0 && !descending
-        ? addNeighbours(made, { columns, kept, calls: now }, options)
-        : addStage(
-            made,
-            { columns, kept, keepsRows: keepsRows || kept.length > 0, calls: now },
-            { ...options, descending },
-          );
+    const planned = { columns, kept, keepsRows: keepsRows || kept.length > 0, calls: now };
+    result =
+      stage % 2 === 0 && (isInterleaved || !descending)
+        ? addNeighbours(result, planned, options)
+        : mapPartitions(result, (rows) => addStage(rows, planned, options));
   }
-  yield* made;
+  return result;
 }
 
 /** Inner calls run first. Even stages have the preceding-row functions, and odd stages the whole-series ones. */
@@ -81,32 +98,109 @@ interface Stage {
   readonly calls: readonly ChoiceCall[];
 }
 
-interface StageOptions extends Pick<ChoiceOptions, "budget" | "pacer"> {
-  readonly descending: boolean;
-}
-
 async function* addNeighbours(
-  rows: AsyncIterable<ColumnBatch>,
-  { columns, kept, calls }: Omit<Stage, "keepsRows">,
-  { budget, pacer }: Pick<ChoiceOptions, "budget" | "pacer">,
+  batches: AsyncIterable<ColumnBatch>,
+  { columns, kept, calls }: Stage,
+  options: ChoiceOptions,
 ): AsyncGenerator<ColumnBatch> {
-  const heldBytes = heldBytesOf(calls);
-  budget.reserve(heldBytes, AVERAGE_FEWER);
-  const running = calls.map(({ function: name, parameters, input }): ProgramRun => {
-    const run = input.begin();
-    const compute = NEIGHBOUR_FUNCTIONS[name as NeighbourFunctionName](parameters);
-    return function* (batch) {
-      return compute(yield* run(batch), () => timeColumn(batch));
-    };
-  });
+  const { budget, pacer } = options;
+  const stateBytes = heldBytesOf(calls);
+  budget.reserve(stateBytes, AVERAGE_FEWER);
+  const runs = calls.map(({ input }) => input.begin());
+  const functions = calls.map((call) => new NeighbourCall(call, options));
   const places = [...kept, ...calls.map(({ at }) => at)];
   const parts = new Parts(pacer);
-  for await (const batch of rows) {
-    const computed = await parts.columns(batch, (part) => runAll(running, part));
-    const made = [...kept.map((at) => columnAt(batch, at)), ...computed];
-    yield { rows: batch.rows, times: batch.times, columns: arranged(columns.length, batch.rows, made, places) };
+  for await (const input of batches) {
+    if (input.rows === 0) {
+      yield input;
+      continue;
+    }
+    for (const batch of splitBatch(partitioned(input), rowsPerBatch(columns.length))) {
+      const inputs = await parts.columns(batch, (part) => runAll(runs, part));
+      const results = kept.map((at) => columnAt(batch, at));
+      for (const [at, call] of functions.entries())
+        results.push(await call.next({ ...batch, columns: [inputs[at] as Column] }));
+      yield withColumns(batch, arranged(columns.length, batch.rows, results, places));
+    }
   }
-  budget.release(heldBytes);
+  budget.release(stateBytes);
+}
+
+/** These would divide by zero, or subtract the values of different devices, if a time repeated. */
+const ONE_ROW_PER_TIME: ReadonlySet<string> = new Set([
+  "derivative",
+  "non_negative_derivative",
+  "difference",
+  "non_negative_difference",
+  "diff",
+]);
+
+/** Computes a function of preceding rows, and restarts it in each partition. */
+class NeighbourCall {
+  readonly #call: ChoiceCall;
+  readonly #options: ChoiceOptions;
+  readonly #firsts: FirstOfEachTime | undefined;
+  #current: { readonly partition: string; readonly compute: Alongside } | undefined;
+
+  constructor(call: ChoiceCall, options: ChoiceOptions) {
+    this.#call = call;
+    this.#options = options;
+    this.#firsts = options.isInterleaved && ONE_ROW_PER_TIME.has(call.function) ? new FirstOfEachTime() : undefined;
+  }
+
+  /** The only column of the batch is the function's input. */
+  async next(input: PartitionedBatch): Promise<Column> {
+    const { function: name, parameters, type } = this.#call;
+    const { descending, pacer } = this.#options;
+    const mask = this.#firsts?.maskOf(input);
+    const batch = mask === undefined ? input : filterPartitions(input, mask);
+    const results: ColumnBatch[] = [];
+    for (const [at, partition] of batch.partitions.entries()) {
+      if (pacer.isDue) await pacer.pace();
+      const own = sliceBatch(batch, startOf(batch, at), batch.ends[at] as number);
+      if (own.rows === 0) continue;
+      if (this.#current?.partition !== partition)
+        this.#current = { partition, compute: NEIGHBOUR_FUNCTIONS[name as NeighbourFunctionName](parameters) };
+      const values = this.#current.compute(columnAt(own, 0), () => timesInRowOrder(own, descending));
+      results.push({ rows: own.rows, times: undefined, columns: [values] });
+    }
+    const column = results.length === 0 ? emptyColumn(type, 0) : columnAt(concatBatches(results), 0);
+    if (mask === undefined) return column;
+    return spreadColumn(column, Int32Array.from(mask.keys().filter((row) => mask[row] === 1)), input.rows);
+  }
+}
+
+/** The functions expect ascending times, so descending ones are mirrored. */
+function timesInRowOrder(batch: ColumnBatch, descending: boolean): Column {
+  const times = timeColumn(batch);
+  if (descending) (times.values as BigInt64Array).set((times.values as BigInt64Array).map((time) => ~time));
+  return times;
+}
+
+/** Finds the values that repeat a time within their partition. They are skipped, and do not count as gaps. */
+class FirstOfEachTime {
+  #partition: string | undefined;
+  #base: bigint | undefined;
+  #offset = Number.NaN;
+
+  /** Returns 1 for each row to keep, or undefined if all are kept. The values are in the first column. */
+  maskOf(batch: PartitionedBatch): Uint8Array | undefined {
+    const { rows, times, partitions, ends } = batch;
+    const column = columnAt(batch, 0);
+    const mask = new Uint8Array(rows).fill(1);
+    if (times.base !== this.#base) this.#offset = Number.NaN;
+    this.#base = times.base;
+    for (let at = 0, row = 0; at < partitions.length; at++) {
+      if (partitions[at] !== this.#partition) this.#offset = Number.NaN;
+      this.#partition = partitions[at];
+      for (const end = ends[at] as number; row < end; row++) {
+        if (!isPresent(column, row)) continue;
+        if (times.offsets[row] === this.#offset) mask[row] = 0;
+        this.#offset = times.offsets[row] as number;
+      }
+    }
+    return mask.includes(0) ? mask : undefined;
+  }
 }
 
 /** Returns `count` columns, with the given ones at `places` and all-null placeholders elsewhere. */
@@ -121,18 +215,13 @@ function arranged(
   return all;
 }
 
-async function* addStage(
-  rows: AsyncIterable<ColumnBatch>,
-  stage: Stage,
-  options: StageOptions,
-): AsyncGenerator<ColumnBatch> {
+function addStage(rows: AsyncIterable<ColumnBatch>, stage: Stage, options: ChoiceOptions): AsyncGenerator<ColumnBatch> {
   const { columns, kept, calls } = stage;
   const feed = new Feed(rows, stage, options);
   const places = [...kept, ...calls.map(({ at }) => at)];
-  for await (const batch of mergeByTime(feed.streams, options)) {
-    const times = feed.hasTime ? batch.times : undefined;
-    yield { rows: batch.rows, times, columns: arranged(columns.length, batch.rows, batch.columns, places) };
-  }
+  return mapBatches(mergeByTime(feed.streams, options), (batch) =>
+    withColumns(batch, arranged(columns.length, batch.rows, batch.columns, places)),
+  );
 }
 
 /** The batches that a stream has not yielded yet. */
@@ -148,9 +237,8 @@ interface RunningCall {
 /** Reads the input once, and feeds it to one stream for the rows and one for each call. */
 class Feed {
   readonly streams: readonly TypedStream[];
-  hasTime = true;
   readonly #source: AsyncIterator<ColumnBatch>;
-  readonly #options: StageOptions;
+  readonly #options: ChoiceOptions;
   /** The indexes of the input columns to keep. Undefined if the input rows are not kept. */
   readonly #kept: readonly number[] | undefined;
   readonly #rows: Waiting = [];
@@ -160,7 +248,7 @@ class Feed {
   #reading: Promise<void> | undefined;
   #ended = false;
 
-  constructor(rows: AsyncIterable<ColumnBatch>, { columns, kept, keepsRows, calls }: Stage, options: StageOptions) {
+  constructor(rows: AsyncIterable<ColumnBatch>, { columns, kept, keepsRows, calls }: Stage, options: ChoiceOptions) {
     this.#source = rows[Symbol.asyncIterator]();
     this.#options = options;
     this.#parts = new Parts(options.pacer);
@@ -208,9 +296,7 @@ class Feed {
       for (const { chooser, found } of this.#calls) this.#keepPoints(found, chooser.end());
       return;
     }
-    const batch = next.value.times === undefined ? atOneTime(next.value) : next.value;
-    if (batch.rows === 0 || batch.times === undefined) return;
-    this.hasTime = next.value.times !== undefined;
+    const batch = partitioned(next.value);
     const runs = this.#calls.map(({ run }) => run);
     const inputs = await this.#parts.columns(batch, (part) => runAll(runs, part));
     if (this.#kept !== undefined) this.#keep(this.#rows, projectColumns(batch, this.#kept), this.#advice);
@@ -241,9 +327,4 @@ function chooserOf({ function: name, parameters, input }: ChoiceCall, budget: Me
   if (name in NEIGHBOUR_FUNCTIONS)
     return new DescendingNeighbours(() => NEIGHBOUR_FUNCTIONS[name as NeighbourFunctionName](parameters));
   return CHOICE_FUNCTIONS[name as keyof typeof CHOICE_FUNCTIONS](storedType(input.type), parameters, budget);
-}
-
-/** Gives the single row of a result without timestamps a dummy timestamp. */
-function atOneTime({ rows, columns }: ColumnBatch): ColumnBatch {
-  return { rows, times: { base: 0n, offsets: new Float64Array(rows) }, columns };
 }

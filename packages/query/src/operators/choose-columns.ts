@@ -1,6 +1,6 @@
 import { type BrokenRule, RingtideError } from "@ringtide/common";
 import { type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
-import { projected } from "./columns.ts";
+import { projectBatches } from "./columns.ts";
 import { rowsWithoutNull } from "./without-null.ts";
 
 /** Applies SLIMIT and SOFFSET to the result columns. */
@@ -15,7 +15,7 @@ export function chooseColumns(
   const left = columns.flatMap((column, at) =>
     chosen.has(at) || !isValue(column) || sortedBy.includes(column.item) ? [at] : [],
   );
-  const some = projected(batches, left, true);
+  const some = projectBatches(batches, left, columns.length);
   const places = left.flatMap((at, place) => (chosen.has(at) ? [place] : []));
   return {
     ...rows,

@@ -1,19 +1,15 @@
 import { type BrokenRule, PathPattern, RingtideError } from "@ringtide/common";
 import { type AggregateName, entryOf } from "@ringtide/sql";
-import { type ColumnBatch, DataType, emptyColumn, SeriesType } from "@ringtide/tsfile";
-import { projectColumns } from "../columns.ts";
+import { areAllColumns, type ColumnBatch, columnAt, DataType, emptyColumn, SeriesType } from "@ringtide/tsfile";
 import { type PlannedItem, type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
+import { mapBatches, withColumns } from "../partitions.ts";
 import { isExact } from "../series.ts";
 import { seriesKey } from "./aggregate-columns.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { nameAtLevel, orderedLevels } from "./level.ts";
 
 /** Arranges the result columns by item, then FROM prefix, then series. */
-export function arrangeColumns(
-  rows: Rows,
-  { levels, hasTime }: Extract<Step, { kind: "columns" }>,
-  run: AskedRun,
-): Rows {
+export function arrangeColumns(rows: Rows, { levels }: Extract<Step, { kind: "columns" }>, run: AskedRun): Rows {
   const places = new ColumnPlaces(rows.columns);
   const columns: RowColumn[] = [];
   const picked: number[] = [];
@@ -38,7 +34,7 @@ export function arrangeColumns(
   }
   if (columns.length === missingTypes.length) return noRows();
   const batches = missingTypes.length === 0 ? rows.batches : withEmptyColumns(rows.batches, missingTypes);
-  return { columns, batches: projected(batches, picked, hasTime) };
+  return { columns, batches: projectBatches(batches, picked, rows.columns.length + missingTypes.length) };
 }
 
 async function* withEmptyColumns(
@@ -58,7 +54,10 @@ export function typeOfMissing({ aggregate }: Pick<PlannedItem, "aggregate">): Se
 /** Removes the columns that only earlier steps needed. */
 export function hideColumns({ columns, batches }: Rows): Rows {
   const shown = columns.flatMap(({ isHidden }, at) => (isHidden === true ? [] : [at]));
-  return { columns: shown.map((at) => columns[at] as RowColumn), batches: projected(batches, shown, true) };
+  return {
+    columns: shown.map((at) => columns[at] as RowColumn),
+    batches: projectBatches(batches, shown, columns.length),
+  };
 }
 
 interface Place {
@@ -122,14 +121,17 @@ class ColumnPlaces {
   }
 }
 
-/** Projects the batches to these columns, in this order. */
-export async function* projected(
-  batches: AsyncIterable<ColumnBatch>,
-  columns: readonly number[],
-  hasTime: boolean,
+/** Keeps these of the `count` columns, in this order. */
+export function projectBatches(
+  batches: AsyncGenerator<ColumnBatch>,
+  places: readonly number[],
+  count: number,
 ): AsyncGenerator<ColumnBatch> {
-  for await (const batch of batches) {
-    const part = projectColumns(batch, columns);
-    yield hasTime ? part : { rows: part.rows, times: undefined, columns: part.columns };
-  }
+  if (areAllColumns(places, count)) return batches;
+  return mapBatches(batches, (batch) =>
+    withColumns(
+      batch,
+      places.map((at) => columnAt(batch, at)),
+    ),
+  );
 }

@@ -103,9 +103,8 @@ function computedColumn(
     operands.map(({ name }) => name),
     style,
   );
-  const isConstant = operands.length === 0;
   const { isMissing, ...computed } = compiled;
   const { type } = computed.program;
   const named = { name: alias ?? key, key, item, prefix, type, aggregate: undefined };
-  return { column: { ...named, isHidden, isConstant, isMissing, operands }, ...computed };
+  return { column: { ...named, isHidden, isMissing, operands }, ...computed };
 }

@@ -9,6 +9,7 @@ import {
   isPresent,
   type Point,
   parseDate,
+  rowNumbers,
   rowsOf,
   SeriesType,
   takeRows,
@@ -18,6 +19,7 @@ import {
 } from "@ringtide/tsfile";
 import type { FillRule } from "../fill-rule.ts";
 import { dateOf } from "../functions/value-text.ts";
+import type { PartitionedBatch } from "../partitions.ts";
 import { interpolate } from "./lines.ts";
 
 /** How the columns of a type are filled. */
@@ -32,18 +34,18 @@ export interface ColumnFill extends Omit<FillRule, "method"> {
   readonly isNear?: (pointTime: bigint, rowTime: bigint) => boolean;
 }
 
-/** The nearest non-null points before the earliest row of a batch and after the latest. */
+/** The nearest non-null points before the earliest row of a batch and after the latest, if it has one partition. */
 export interface Edges {
   readonly before: Point | undefined;
   readonly after: Point | undefined;
 }
 
 interface FilledRows {
-  readonly batch: ColumnBatch;
+  readonly batch: PartitionedBatch;
   readonly descending: boolean;
 }
 
-/** Returns column `at` of the batch, with nulls filled where the rule provides a value. */
+/** Returns column `at` of the batch, with the nulls of each partition filled where the rule provides a value. */
 export function fillColumn(rows: FilledRows, at: number, type: SeriesType, rule: ColumnFill, edges: Edges): Column {
   const column = columnAt(rows.batch, at);
   if (column.present === undefined) return column;
@@ -106,34 +108,36 @@ function withPrevious(
   { method, before: distance, isNear }: ColumnFill,
   { before, after }: Edges,
 ): Column {
-  const { rows, times } = batch;
+  const { rows, times, ends } = batch;
   const sources = new Uint32Array(rows);
   const length = distance === undefined ? Number.POSITIVE_INFINITY : Number(distance);
-  let source = rows;
-  /** The last time offset that the current value may fill. */
-  let reach = before === undefined ? -1 : length;
-  if (before !== undefined && distance !== undefined) reach = Number(before.time + distance - (times?.base ?? 0n));
-  let filled = 0;
-  for (let i = 0; i < rows; i++) {
-    const row = descending ? rows - 1 - i : i;
-    const offset = times?.offsets[row] ?? 0;
-    if (isPresent(column, row)) {
-      source = row;
-      reach = offset + length;
-      filled = i;
+  const last = after === undefined ? Number.NEGATIVE_INFINITY : Number(after.time - times.base);
+  let start = 0;
+  for (const end of ends) {
+    let source = rows;
+    /** The last time offset that the current value may fill. */
+    let reach = before === undefined ? -1 : length;
+    if (before !== undefined && distance !== undefined) reach = Number(before.time + distance - times.base);
+    let filled = start;
+    for (let i = start; i < end; i++) {
+      const row = descending ? start + end - 1 - i : i;
+      const offset = times.offsets[row] as number;
+      if (isPresent(column, row)) {
+        source = row;
+        reach = offset + length;
+        filled = i;
+      }
+      sources[row] = offset <= reach ? source : row;
+      if (isNear !== undefined && sources[row] !== row) {
+        const from = source === rows ? (before?.time ?? 0n) : timeOf(batch, source);
+        if (!isNear(from, timeOf(batch, row))) sources[row] = row;
+      }
     }
-    sources[row] = offset <= reach ? source : row;
-    if (isNear !== undefined && sources[row] !== row) {
-      const from = source === rows ? (before?.time ?? 0n) : timeOf(batch, source);
-      if (!isNear(from, timeOf(batch, row))) sources[row] = row;
+    for (let i = filled; method === "untilLast" && i < end; i++) {
+      const row = descending ? start + end - 1 - i : i;
+      if ((times.offsets[row] as number) > last) sources[row] = row;
     }
-  }
-  if (method === "untilLast") {
-    const last = after === undefined ? Number.NEGATIVE_INFINITY : Number(after.time - (times?.base ?? 0n));
-    for (let i = filled; i < rows; i++) {
-      const row = descending ? rows - 1 - i : i;
-      if ((times?.offsets[row] ?? 0) > last) sources[row] = row;
-    }
+    start = end;
   }
   return takeFrom(column, [before?.value], sources);
 }
@@ -144,20 +148,22 @@ interface Line extends ColumnFill {
 }
 
 function withLines({ batch, descending }: FilledRows, column: Column, rule: Line, { before, after }: Edges): Column {
-  const { rows } = batch;
-  const rowAt = (i: number) => (descending ? rows - 1 - i : i);
-  const sources = Uint32Array.from({ length: rows }, (_, row) => row);
+  const sources = rowNumbers(0, batch.rows);
   const values: Value[] = [];
-  let gap = 0;
-  for (let i = 0; i <= rows; i++) {
-    if (i < rows && !isPresent(column, rowAt(i))) continue;
-    const from = i === gap ? undefined : gap === 0 ? before : pointAt(batch, column, rowAt(gap - 1));
-    const to = i === gap ? undefined : i === rows ? after : pointAt(batch, column, rowAt(i));
-    for (; gap < i; gap++) {
-      const value = from && to && valueBetween(rule, [from, to], timeOf(batch, rowAt(gap)));
-      if (value !== undefined) sources[rowAt(gap)] = rows + values.push(value) - 1;
+  let start = 0;
+  const rowAt = (i: number, end: number) => (descending ? start + end - 1 - i : i);
+  for (const end of batch.ends) {
+    for (let i = start, gap = start; i <= end; i++) {
+      if (i < end && !isPresent(column, rowAt(i, end))) continue;
+      const from = i === gap ? undefined : gap === start ? before : pointAt(batch, column, rowAt(gap - 1, end));
+      const to = i === gap ? undefined : i === end ? after : pointAt(batch, column, rowAt(i, end));
+      for (; gap < i; gap++) {
+        const value = from && to && valueBetween(rule, [from, to], timeOf(batch, rowAt(gap, end)));
+        if (value !== undefined) sources[rowAt(gap, end)] = batch.rows + values.push(value) - 1;
+      }
+      gap = i + 1;
     }
-    gap = i + 1;
+    start = end;
   }
   return values.length === 0 ? column : takeFrom(column, values, sources);
 }

@@ -10,6 +10,7 @@ import {
   SeriesType,
   typeName,
 } from "@ringtide/tsfile";
+import type { QueryPacer } from "../budget.ts";
 import { constantText } from "../columns.ts";
 import {
   type DevicePart,
@@ -22,22 +23,15 @@ import {
   type Step,
   WHOLE,
 } from "../model.ts";
+import { type PartitionedBatch, PartitionList } from "../partitions.ts";
 import { isExact } from "../series.ts";
 import { aggregateColumns, SentColumns } from "./aggregate-columns.ts";
 import type { AskedRun } from "./asked-run.ts";
 import { checkAlias, noRows, typeOfMissing } from "./columns.ts";
 import { commonType } from "./common-type.ts";
-import { batchesByDevice, batchesOfDevices } from "./device-batches.ts";
+import { joinRuns, MAX_ROWS } from "./merge.ts";
 
 type MeasurementsStep = Extract<Step, { kind: "measurements" }>;
-
-/**
- * The form of the batches. `separate`: each has rows of one device. `marked`: the same, and a `deviceStart` precedes each
- * device. `mixed`: a batch may have rows of many devices.
- */
-export type DeviceBatches = "separate" | "marked" | "mixed";
-
-const DEVICE: RowColumn = { name: "Device", type: DataType.TEXT, aggregate: undefined, item: WHOLE, key: "Device" };
 
 /** Matches the path node that the parser creates for a string literal in SELECT; see `Syntax.selectsTexts`. */
 const TEXT_AS_NAME = /^"'.*'"$/s;
@@ -45,27 +39,16 @@ const TEXT_AS_NAME = /^"'.*'"$/s;
 /** If `constant` is set, every row has that text. */
 type MeasurementColumn = RowColumn & { readonly constant?: string };
 
-/** Implements ALIGN BY DEVICE: one stream of all devices' rows, with a column per measurement of each item. */
-export async function alignMeasurements(
-  rows: Rows,
-  step: MeasurementsStep,
-  run: AskedRun,
-  form: DeviceBatches,
-): Promise<Rows> {
+/** Implements ALIGN BY DEVICE: a partition for each device, with a column per measurement of each item. */
+export async function alignMeasurements(rows: Rows, step: MeasurementsStep, run: AskedRun): Promise<Rows> {
   const { devices: found = [] } = rows;
   const devices = step.ordersByFrom ? inOrderOfFrom(run.source.items, found) : found;
   if (devices.length === 0 && !run.source.answers.keepsColumns) return noRows();
   const columns = await columnsOf(run, devices);
   const runs = rows.runs ?? listedRuns(run, devices);
-  const project = (one: MergedRun) => projected(run.source.items, one, columns, step);
-  return {
-    columns: [DEVICE, ...columns],
-    batches:
-      form === "mixed"
-        ? batchesOfDevices(runs, project, columns.length + 1, run.pacer)
-        : batchesByDevice(runs, project, form === "marked", run.pacer),
-    aligned: devices,
-  };
+  const project = (one: MergedRun, slice: ColumnBatch) => projectPart(run.source.items, one, slice, columns, step);
+  const options = { maxRows: Math.min(MAX_ROWS, MAX_CELLS / (columns.length + 1)), listsSeries: step.listsSeries };
+  return { columns, batches: batchesOfDevices(runs, project, options, run.pacer), aligned: devices };
 }
 
 function inOrderOfFrom(items: readonly PlannedItem[], devices: readonly DeviceRows[]): readonly DeviceRows[] {
@@ -142,7 +125,7 @@ function typeOfFunction(item: PlannedItem, series: ResolvedSeries): SeriesType {
 /** Presents the rows of devices that were all named in advance as runs. */
 async function* listedRuns({ pacer }: AskedRun, devices: readonly DeviceRows[]): AsyncGenerator<readonly MergedRun[]> {
   for (const one of devices) {
-    await pacer.pace();
+    if (pacer.isDue) await pacer.pace();
     const { group, device, series } = one;
     let rows = await one.next();
     let columns: DevicePart["columns"];
@@ -158,14 +141,15 @@ async function* listedRuns({ pacer }: AskedRun, devices: readonly DeviceRows[]):
   }
 }
 
-/** Returns the rows of a run's part with the columns of the result. A column that the part lacks is null. */
-function projected(
+/** Returns a slice of a run's part with the columns of the result. A column that the part lacks is null. */
+function projectPart(
   items: readonly PlannedItem[],
   { group, part }: MergedRun,
+  batch: ColumnBatch,
   columns: readonly MeasurementColumn[],
   step: MeasurementsStep,
 ): ColumnBatch {
-  const { series, batch } = part;
+  const { series } = part;
   // Replicas of release 0.1.0 do not name their columns, which are then in the order that is derived here.
   const named =
     part.columns ??
@@ -193,9 +177,38 @@ function projected(
     const own = columnAt(batch, place);
     return castColumn(own, typeName(column.type)) ?? own;
   });
-  return { rows: batch.rows, times: step.hasTime ? batch.times : undefined, columns: values };
+  return { rows: batch.rows, times: batch.times, columns: values };
 }
 
 function typeInColumn({ aggregate }: MeasurementColumn, type: SeriesType): SeriesType {
   return aggregate === undefined ? type : SeriesType[aggregateResultType(aggregate, typeName(type))];
+}
+
+/** A batch of several devices has at most this many cells, counting the missing columns of each device. */
+const MAX_CELLS = 65_536;
+
+/** Joins the runs into batches with a partition for each device. */
+async function* batchesOfDevices(
+  merged: AsyncIterable<readonly MergedRun[]>,
+  project: (run: MergedRun, rows: ColumnBatch) => ColumnBatch,
+  { maxRows, listsSeries }: { readonly maxRows: number; readonly listsSeries: boolean },
+  pacer: QueryPacer,
+): AsyncGenerator<PartitionedBatch> {
+  for await (const all of merged) {
+    for (let at = 0; at < all.length; ) {
+      if (pacer.isDue) await pacer.pace();
+      const list = new PartitionList();
+      const runs: MergedRun[] = [];
+      for (; at < all.length; at++) {
+        const run = all[at] as MergedRun;
+        if (run.rows > 0) {
+          const isSameEra = runs[0]?.part.batch.times?.base === run.part.batch.times?.base;
+          if (runs.length > 0 && (!isSameEra || list.rows + run.rows > maxRows)) break;
+          runs.push(run);
+        }
+        list.add(run.device, list.rows + run.rows, listsSeries ? run.part.series : undefined);
+      }
+      if (list.partitions.length > 0) yield list.of(joinRuns(runs, project));
+    }
+  }
 }

@@ -1,10 +1,12 @@
 import {
   type Column,
   type ColumnBatch,
+  concatBatches,
   emptyColumn,
   type SeriesType,
   sliceBatch,
   type TimeVector,
+  takeRows,
   unionOfTimes,
 } from "@ringtide/tsfile";
 import type { MemoryBudget, QueryPacer } from "../budget.ts";
@@ -325,4 +327,42 @@ function positions(times: Float64Array, union: Float64Array): Int32Array {
     targets[i] = at++;
   }
   return targets;
+}
+
+/** The rows [from, from + rows) of a batch that was received. */
+export interface RowRun {
+  readonly part: { readonly batch: ColumnBatch };
+  readonly from: number;
+  readonly rows: number;
+}
+
+/**
+ * Concatenates runs of one era. The runs of a part must ascend. `project` gives a slice of a part the columns of the
+ * result. Consecutive rows of a single part are not copied. Without runs, the result has no columns.
+ */
+export function joinRuns<R extends RowRun>(
+  runs: readonly R[],
+  project: (run: R, slice: ColumnBatch) => ColumnBatch,
+): ColumnBatch {
+  if (runs.length === 0) return { rows: 0, times: undefined, columns: [] };
+  const slices: ColumnBatch[] = [];
+  const shifts = new Map<RowRun["part"], number>();
+  let sliced = 0;
+  for (const [part, ofPart] of Map.groupBy(runs, ({ part }) => part)) {
+    const { from } = ofPart[0] as R;
+    const last = ofPart.at(-1) as R;
+    slices.push(project(last, sliceBatch(part.batch, from, last.from + last.rows)));
+    shifts.set(part, sliced - from);
+    sliced += last.from + last.rows - from;
+  }
+  const batch = concatBatches(slices);
+  const rows = runs.reduce((sum, run) => sum + run.rows, 0);
+  if (slices.length === 1 && rows === sliced) return batch;
+  const order = new Uint32Array(rows);
+  let at = 0;
+  for (const run of runs) {
+    const from = run.from + (shifts.get(run.part) as number);
+    for (let row = 0; row < run.rows; row++) order[at++] = from + row;
+  }
+  return takeRows(batch, order);
 }

@@ -1,6 +1,7 @@
 import type { SelectItem, SelectStatement } from "@ringtide/sql";
 import { type Column, type ColumnBatch, DataType, emptyColumn, timeAt } from "@ringtide/tsfile";
 import { type RowColumn, type Rows, type Source, WHOLE } from "../model.ts";
+import { withColumns } from "../partitions.ts";
 import { firstWhere, type WindowGrid, windowGrid } from "./window-grid.ts";
 
 /** True for `__endTime`. In data-driven windows it is a row's timestamp, and is computed like any aggregate. */
@@ -40,7 +41,7 @@ async function* withEnds(
   for await (const batch of batches) {
     const ends = endsOf(batch, grid);
     const columns = order.map((one) => (typeof one === "number" ? (batch.columns[one] as Column) : ends));
-    yield { ...batch, columns };
+    yield withColumns(batch, columns);
   }
 }
 

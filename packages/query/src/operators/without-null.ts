@@ -1,18 +1,17 @@
 import type { ColumnBatch } from "@ringtide/tsfile";
-import { keepRows } from "../columns.ts";
-import { countMask, rowsWithValues } from "./filter.ts";
+import { filterPartitions, mapBatches, partitioned } from "../partitions.ts";
+import { rowsWithValues } from "./filter.ts";
 
 /** Drops the rows in which `any` or `all` of the columns are null. */
-export async function* rowsWithoutNull(
+export function rowsWithoutNull(
   batches: AsyncIterable<ColumnBatch>,
   columns: readonly number[],
   quantifier: "any" | "all",
 ): AsyncGenerator<ColumnBatch> {
-  for await (const batch of batches) {
+  return mapBatches(batches, (batch) => {
     const mask = quantifier === "all" ? rowsWithValues(batch, columns) : fullRows(batch, columns);
-    const kept = countMask(mask);
-    if (kept > 0) yield keepRows(batch, mask, kept);
-  }
+    return filterPartitions(partitioned(batch), mask);
+  });
 }
 
 function fullRows(batch: ColumnBatch, columns: readonly number[]): Uint8Array {

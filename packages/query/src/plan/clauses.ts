@@ -60,10 +60,18 @@ export function clauseSteps(
   }
   if (fill.length > 0) {
     const counts = items.flatMap(({ expression }, item) => (isCount(expression) ? [item] : []));
-    steps.push({ kind: "fill", items: fill, counts, descending, above: rows.ofWindows });
+    steps.push({
+      kind: "fill",
+      items: fill,
+      unfilled: counts,
+      descending,
+      above: rows.ofWindows,
+      definesMissing: false,
+    });
   }
   if (withoutNull !== undefined)
     steps.push({ kind: "withoutNull", quantifier: withoutNull.quantifier, items: nullColumns });
+  if (sorted.length > 0 && rows.source.byDevice) steps.push({ kind: "keyColumns", key: "device" });
   if (sorted.length > 0)
     steps.push({ kind: "sort", keys: sorted, mostRows: limit === undefined ? undefined : offset + limit });
   return [...steps, ...limited(offset, limit)];
@@ -76,7 +84,7 @@ export function needsAllRows(statement: SelectStatement, { keys }: RowClauses, r
   return withoutNull !== undefined || columnLimit !== undefined || columnOffset !== undefined || sorts;
 }
 
-function isCount(expression: Expression): boolean {
+export function isCount(expression: Expression): boolean {
   return expression.kind === "call" && expression.function.startsWith("count");
 }
 

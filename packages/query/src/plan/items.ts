@@ -115,7 +115,7 @@ function filtered(step: ComputeStep, where: Expression | undefined, operands: Di
 /** Adds the WHERE condition to the step. */
 function whereTrue(step: ComputeStep, where: Expression | undefined, operands: Distinct, now: bigint): ComputeStep {
   const all = filtered(step, where, operands, now);
-  return where === undefined ? all : { ...all, isWhere: true };
+  return where === undefined ? all : { ...all, isWhere: true, needsSelectedValue: true };
 }
 
 function aggregateOf(operand: Expression, inputs: Distinct, calledAs: StageOptions["calledAs"]): AggregateOfComputed {

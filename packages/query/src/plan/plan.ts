@@ -10,6 +10,7 @@ import type {
   AggregateLevelsStep,
   AggregateStep,
   ComputeStep,
+  Merge,
   Plan,
   PlannedKey,
   RowsPlan,
@@ -73,12 +74,12 @@ function plainPlan(statement: SelectStatement, cluster: QueryCluster, options: Q
   const isLimitedAbove = compute !== undefined || needsAllRows(statement, clauses, result);
   const cutsBack = descending && canCutBackwards(statement, source);
   const cutsForwards = groupByRows !== undefined && !cutsBack;
-  const turns = compute !== undefined && descending && (cutsForwards || needsAscending(compute));
+  const reverses = compute !== undefined && descending && (cutsForwards || needsAscending(compute));
   const reads = isLimitedAbove
-    ? { ...statement, items: read, offset: 0, limit: undefined, descending: descending && !turns }
+    ? { ...statement, items: read, offset: 0, limit: undefined, descending: descending && !reverses }
     : statement;
-  const steps: Step[] = [...computed];
-  if (turns) steps.push({ kind: "turn" });
+  const steps = computed.map((step): Step => ({ ...step, hasTime, descending: hasTime && reads.descending }));
+  if (reverses) steps.push({ kind: "reverse" });
   steps.push(...clauseSteps(statement, clauses, result));
   if (aggregates) {
     const operation = hasTime ? (isFilled ? "GROUP_BY_FILL" : "GROUPBYTIME") : "AGGREGATION";
@@ -166,10 +167,10 @@ function aggregatedRows(
   const { compute } = ofRows;
   const readsBack = cutsBack && !needsAscending(compute);
   const rows = seriesRows(source, { ...statement, descending: readsBack, fill: [] });
-  const above: Step[] = [...rows.above, compute];
-  if (cutsBack && !readsBack) above.push({ kind: "turn" });
+  const above: Step[] = [...rows.above.map(listingSeries), { ...compute, descending: readsBack }];
+  if (cutsBack && !readsBack) above.push({ kind: "reverse" });
   above.push(gathered(ofRows, statement, source));
-  if (cutsBack && !descending) above.push({ kind: "turn" });
+  if (cutsBack && !descending) above.push({ kind: "reverse" });
   return { ...rows, above };
 }
 
@@ -192,7 +193,7 @@ export function windowRows(source: Source, steps: readonly Step[]): RowsPlan {
   const { windows } = source;
   const rows = rawRows(source, false, ALL_ROWS);
   const again = steps.map((step) => (step.kind === "aggregate" ? { ...step, windows, descending: false } : step));
-  return { ...rows, above: [...rows.above, arranged(source, [], true), ...again] };
+  return { ...rows, above: [...rows.above, listingSeries(arranged(source, [])), ...again] };
 }
 
 /** Completes a plan with the steps that produce the final result. */
@@ -204,14 +205,15 @@ function finished(rows: RowsPlan, steps: readonly Step[], answer: Omit<Plan["ans
   );
   const above: readonly Step[] = [...rows.above, ...steps, ...(hides ? [{ kind: "hide" } as const] : [])];
   const timesOrdered = steps.every(({ kind }) => kind !== "sort");
-  return { ...rows, above: above.map(turnedForLimit), answer: { ...answer, timesOrdered } };
+  const partitionKey = rows.source.byDevice && timesOrdered ? "device" : undefined;
+  return { ...rows, above: above.map(reversedForLimit), partitionKey, answer: { ...answer, timesOrdered } };
 }
 
-/** Lets a `turn` step that is directly followed by a limit buffer only the rows that the limit needs. */
-function turnedForLimit(step: Step, at: number, above: readonly Step[]): Step {
+/** Lets a `reverse` step that is directly followed by a limit buffer only the rows that the limit needs. */
+function reversedForLimit(step: Step, at: number, above: readonly Step[]): Step {
   const next = above[at + 1];
-  if (step.kind !== "turn" || next?.kind !== "limit" || next.limit === undefined) return step;
-  return { ...step, mostRows: next.offset + next.limit };
+  if (step.kind !== "reverse" || next?.kind !== "limit" || next.limit === undefined) return step;
+  return { ...step, maxRows: next.offset + next.limit };
 }
 
 /** Plans the raw rows of the selected series, aligned by time or by device. */
@@ -225,18 +227,23 @@ function seriesRows(source: Source, statement: SelectStatement): RowsPlan {
   const most = sendsAll ? ALL_ROWS : source.byDevice ? { offset, limit } : { offset: 0, limit: mostRows };
   const rows = rawRows(source, descending, most);
   const first = fill.length > 0 && mostRows !== undefined ? limited(0, mostRows) : [];
-  return { ...rows, above: [...rows.above, { kind: "notes" }, arranged(source, [], true), ...first] };
+  return { ...rows, above: [...rows.above, { kind: "notes" }, arranged(source, []), ...first] };
 }
 
 const ALL_ROWS = { offset: 0, limit: undefined };
 
 /** Returns the step that arranges the result columns. */
-function arranged({ byDevice, ordersByFrom, levels }: Source, items: readonly AggregateItem[], hasTime: boolean): Step {
-  return byDevice ? { kind: "measurements", items, hasTime, ordersByFrom } : { kind: "columns", levels, hasTime };
+function arranged({ byDevice, ordersByFrom, levels }: Source, items: readonly AggregateItem[]): Step {
+  return byDevice ? { kind: "measurements", items, listsSeries: false, ordersByFrom } : { kind: "columns", levels };
 }
 
-function mergeOf({ byDevice }: Source): "device" | "time" {
-  return byDevice ? "device" : "time";
+/** A device without points still has aggregates, so an `aggregate` step must learn of it. */
+function listingSeries(step: Step): Step {
+  return step.kind === "measurements" ? { ...step, listsSeries: true } : step;
+}
+
+function mergeOf({ byDevice }: Source): Merge {
+  return { by: byDevice ? "device" : "time" };
 }
 
 function filteredBelow({ predicate }: Source): readonly StepBelow[] {
@@ -259,7 +266,7 @@ function rawRows(
 function functionRows(source: Source, descending: boolean): RowsPlan {
   const { windows, levels, byDevice } = source;
   const items = aggregateItems(source);
-  const columns = arranged(source, items, windows !== undefined);
+  const columns = arranged(source, items);
   const gathered = { kind: "windows", items, windows, levels, descending } as const;
   const below = [...filteredBelow(source), gathered];
   const above: Step[] = byDevice ? [{ kind: "notes" }, columns] : [columns, { kind: "notes" }];
@@ -297,7 +304,7 @@ function oneTimeRows(
     below: [{ kind: "fillAt", time, rules }],
     merge: mergeOf(source),
     descending: false,
-    above: [{ kind: "notes" }, arranged(source, [], true)],
+    above: [{ kind: "notes" }, arranged(source, [])],
   };
 }
 
@@ -326,7 +333,8 @@ function lastPlan(source: Source, statement: SelectStatement, cluster: QueryClus
   return {
     source: isEndAbove ? { ...source, range: { ...range, to: MAX_TIME } } : source,
     below: [...filteredBelow(source), { kind: "lastPoints" }],
-    merge: "path",
+    merge: { by: "path" },
+    partitionKey: undefined,
     descending: false,
     above: [
       { kind: "notes" },

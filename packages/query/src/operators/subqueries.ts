@@ -1,25 +1,114 @@
+import { assert, RingtideError } from "@ringtide/common";
+import type { PathText } from "@ringtide/sql";
 import {
   type Column,
   columnAt,
   concatBatches,
+  DataType,
   emptyColumn,
   type SeriesType,
   sliceBatch,
   takeRows,
+  typeName,
 } from "@ringtide/tsfile";
-import { spreadColumn } from "../../columns.ts";
-import { rowsPerBatch } from "../../operators/merge.ts";
-import { type PartitionedBatch, PartitionList } from "../../partitions.ts";
-import type { TagSet } from "../../set-batch.ts";
-import type { SetRun } from "./each-set.ts";
+import { spreadColumn } from "../columns.ts";
+import type { RowColumn, Rows, RowsPlan, SubqueriesMerge } from "../model.ts";
+import { mapPartitions, type PartitionedBatch, PartitionList, partitioned } from "../partitions.ts";
+import { type TagSet, tagSetOf, valuesOfSet } from "../set-batch.ts";
+import type { SetRun } from "./asked-run.ts";
+import { rowsPerBatch } from "./merge.ts";
+import { withKeyColumns } from "./partition-columns.ts";
+import { sortRows } from "./sort-rows.ts";
 
-export interface MergedSource {
+/** The rows of a subquery, the tag keys of its partitions, and its direction. */
+export interface SubqueryRows extends Rows {
+  readonly keys: readonly string[];
+  readonly descending: boolean;
+}
+
+type SubqueryRead = SubqueriesMerge & Pick<RowsPlan, "descending">;
+
+/** Merges the rows of subqueries. A name that none of them has gets a column with `isMissing`. */
+export function readSubqueries(subqueries: readonly SubqueryRows[], read: SubqueryRead, run: SetRun): Rows {
+  const paths = read.items.map(({ expression }) => {
+    assert(expression.kind === "series", "only columns and tags are read from subqueries");
+    return expression.path;
+  });
+  const byName = Map.groupBy(
+    subqueries.flatMap(({ columns }) => columns),
+    ({ name }) => name,
+  );
+  const columns = paths.map((path, item) => columnOf(path, item, read.items[item]?.alias, byName.get(path.text) ?? []));
+  const sources = subqueries.map((rows) => sourceOf(rows, paths, columns, read, run));
+  const [only] = sources;
+  if (only !== undefined && sources.length === 1 && only.places.every((place, at) => place === at))
+    return { columns, batches: only.batches };
+  return { columns, batches: mergeSubqueries(sources, { ...read, types: columns.map(({ type }) => type) }, run) };
+}
+
+/** `all` are the columns of the subqueries that have this name. */
+function columnOf(
+  { text, isTag }: PathText,
+  item: number,
+  alias: string | undefined,
+  all: readonly RowColumn[],
+): RowColumn {
+  const column = { name: alias ?? text, key: text, item, aggregate: undefined };
+  if (isTag === true) return { ...column, type: DataType.TEXT };
+  const found = all.filter(({ isMissing }) => isMissing !== true);
+  const { type = DataType.TEXT } = found[0] ?? all[0] ?? {};
+  const other = found.find((one) => one.type !== type);
+  if (other === undefined) return { ...column, type, isMissing: found.length === 0 };
+  throw new RingtideError("SQL_SEMANTIC", `the subqueries mix ${typeName(type)} and ${typeName(other.type)} values`);
+}
+
+/** Reduces a subquery's rows to the columns that are read, in the sets and the order of the outer query. */
+function sourceOf(
+  rows: SubqueryRows,
+  paths: readonly PathText[],
+  columns: readonly RowColumn[],
+  { keys, descending, keepsOrder }: SubqueryRead,
+  run: SetRun,
+): MergedSource {
+  const tagKeys: number[] = [];
+  /** Positions among the subquery's columns, which are followed by those of `tagKeys`. */
+  const taken: number[] = [];
+  const byName = Map.groupBy(rows.columns.keys(), (at) => rows.columns[at]?.name);
+  const places = paths.map(({ text, isTag }, item) => {
+    const at = isTag
+      ? rows.keys.indexOf(text)
+      : (byName.get(text)?.find((place) => rows.columns[place]?.type === columns[item]?.type) ?? -1);
+    return at < 0 ? undefined : taken.push(isTag ? rows.columns.length + tagKeys.push(at) - 1 : at) - 1;
+  });
+  const regroups = rows.keys.length > keys.length;
+  async function* projected(): AsyncGenerator<PartitionedBatch> {
+    for await (const batch of rows.batches)
+      for (const [part, tags] of withKeyColumns(partitioned(batch), tagKeys)) {
+        const own = { ...part, columns: taken.map((at) => tags[at - rows.columns.length] ?? columnAt(part, at)) };
+        yield regroups ? withFewerKeys(own, keys.length) : own;
+      }
+  }
+  const sorts = (regroups && !keepsOrder) || rows.descending !== descending;
+  if (!sorts) return { places, batches: projected() };
+  const { budget, pacer } = run;
+  const byTime = { keys: [{ column: undefined, descending, nullsFirst: false }], mostRows: undefined, budget, pacer };
+  return { places, batches: mapPartitions(projected(), (own) => sortRows(own, byTime)) };
+}
+
+function withFewerKeys(batch: PartitionedBatch, keys: number): PartitionedBatch {
+  const list = new PartitionList();
+  for (const [at, set] of batch.partitions.entries())
+    list.add(keys === 0 ? "" : tagSetOf(valuesOfSet(set).slice(0, keys)), batch.ends[at] as number);
+  return list.of(batch);
+}
+
+interface MergedSource {
   readonly batches: AsyncGenerator<PartitionedBatch>;
   /** For each column of the result, the source's column, or undefined if it has none. */
   readonly places: readonly (number | undefined)[];
 }
 
-export interface MergeOptions {
+interface MergeOptions {
   readonly types: readonly SeriesType[];
   /** If true, rows of different sources with the same set and time become one, and each column has one source. */
   readonly joins: boolean;
@@ -36,7 +125,7 @@ interface Cursor extends MergedSource {
 }
 
 /** Merges sources whose rows are all in the same order of sets and times. */
-export async function* mergeSubqueries(
+async function* mergeSubqueries(
   sources: readonly MergedSource[],
   options: MergeOptions,
   { pacer }: SetRun,

@@ -15,22 +15,26 @@ import {
   type Value,
   valueAt,
 } from "@ringtide/tsfile";
-import type { MemoryBudget } from "../../budget.ts";
-import { batchBytes } from "../../columns.ts";
-import type { Hold } from "../../functions/accumulator.ts";
-import { type Key, keysOf } from "../../functions/keys.ts";
-import { RankedValues } from "../../functions/object-accumulators.ts";
-import { comesBefore } from "../../functions/order.ts";
-import type { CellStore } from "../../operators/aggregation.ts";
-import { rowsPerBatch } from "../../operators/merge.ts";
-import { type CompleteCells, TimeWindows, windowedBatches } from "../../operators/time-windows.ts";
-import type { WindowGrid } from "../../operators/window-grid.ts";
-import { type PartitionedBatch, PartitionList, startOf } from "../../partitions.ts";
-import type { SetRows } from "../../set-batch.ts";
-import type { SetRun } from "./each-set.ts";
+import type { MemoryBudget } from "../budget.ts";
+import { batchBytes } from "../columns.ts";
+import type { Hold } from "../functions/accumulator.ts";
+import { type Key, keysOf } from "../functions/keys.ts";
+import { RankedValues } from "../functions/object-accumulators.ts";
+import { comesBefore } from "../functions/order.ts";
+import type { Rows, Step } from "../model.ts";
+import { type PartitionedBatch, PartitionList, startOf } from "../partitions.ts";
+import { ALL_TIMES } from "../ranges.ts";
+import type { CellStore } from "./aggregation.ts";
+import type { SetRun } from "./asked-run.ts";
+import { rowsPerBatch } from "./merge.ts";
+import { type CompleteCells, TimeWindows, windowedBatches } from "./time-windows.ts";
+import { wholeRange, windowGrid } from "./window-grid.ts";
 
 /** Keeps the rows that `pick` describes. The rows must ascend in time. */
-export function pickRows(rows: SetRows, pick: RowPick, grid: WindowGrid, hasWindows: boolean, run: SetRun): SetRows {
+export function pickRows(rows: Rows, step: Extract<Step, { kind: "pick" }>, run: SetRun): Rows {
+  const { pick } = step;
+  const hasWindows = step.windows !== undefined;
+  const grid = hasWindows ? windowGrid(step.windows) : wholeRange(ALL_TIMES);
   const placeOf = (item: number) => rows.columns.findIndex((column) => column.item === item);
   const placed = { ...pick, item: placeOf(pick.item), per: pick.per.map(placeOf) };
   const { budget, pacer } = run;

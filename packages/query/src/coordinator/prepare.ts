@@ -1,0 +1,242 @@
+import { knows } from "@ringtide/common";
+import {
+  type Expression,
+  isAggregate,
+  type SelectItem,
+  type SelectStatement,
+  selectedSeries,
+  seriesIn,
+} from "@ringtide/sql";
+import { MIN_TIME, valueAt } from "@ringtide/tsfile";
+import type { QueryPacer } from "../budget.ts";
+import { isCollected } from "../functions/collectors.ts";
+import type { Plan, ResolvedSeries, Rows } from "../model.ts";
+import { checkColumnOffset } from "../operators/choose-columns.ts";
+import { withoutWindowEnds } from "../operators/window-ends.ts";
+import { windowGrid } from "../operators/window-grid.ts";
+import { clockRange, clockWindows, minTimeItems } from "../plan/clock.ts";
+import { planOf } from "../plan/plan.ts";
+import { sourceOf, timeRangeOf } from "../plan/select.ts";
+import { type SetWindows, setRows, setsPlan } from "../plan/sets.ts";
+import { windowsOf } from "../plan/windows.ts";
+import { ALL_TIMES, earlier, isEmptyRange, NO_TIMES } from "../ranges.ts";
+import { checkFound, findSeries } from "../series.ts";
+import type { RunRows } from "./outside.ts";
+import { plainFragment, QueryRun } from "./reply.ts";
+
+/* Some plans depend on the data or the schema. This file runs the preliminary queries, and then calls the planners. */
+
+interface PreparedSelect {
+  /** The statement that was planned. */
+  readonly statement: SelectStatement;
+  readonly plan: Plan;
+}
+
+export async function prepareSelect(run: QueryRun, select: SelectStatement, runRows: RunRows): Promise<PreparedSelect> {
+  const { alignByTags, columnLimit, columnOffset = 0, groupByClock } = select;
+  if (alignByTags === undefined) {
+    const chosen = columnLimit === undefined && columnOffset === 0 ? select : await withChosenSeries(run, select);
+    const statement = groupByClock === undefined ? chosen : await withFirstPoint(run, chosen, runRows);
+    return { statement, plan: planOf(statement, run.cluster, run.options) };
+  }
+  const planned = withoutWindowEnds(select);
+  const windows = await windowsOfSets(run, planned, runRows);
+  const subqueries: Plan[] = [];
+  for (const subquery of alignByTags.subqueries?.selects ?? [])
+    subqueries.push((await prepareSelect(run, subquery, runRows)).plan);
+  // Planning a wide statement takes long, and it may have many subqueries.
+  if (run.pacer.isDue) await run.pacer.pace();
+  return { statement: select, plan: setsPlan(planned, windows, subqueries, run) };
+}
+
+/**
+ * With SLIMIT or SOFFSET, rewrites the statement to select only the chosen series, so that no others are read. This
+ * first fetches the series names from the groups. If columns do not map to series, a `choose` step selects them
+ * instead.
+ */
+async function withChosenSeries(run: QueryRun, statement: SelectStatement): Promise<SelectStatement> {
+  const { columnLimit, columnOffset = 0, ...rest } = statement;
+  // The boundaries of data-driven windows depend on the rows of all series.
+  const isJoined = rest.alignByDevice || rest.groupByLevels !== undefined || rest.groupByRows !== undefined;
+  // With a condition on tags, the selected series decide which devices a filter reads.
+  const decidesFilter = rest.tagCondition !== undefined && seriesIn(rest.where).length > 0;
+  if (isJoined || decidesFilter || !rest.items.every(isOfSeries)) return statement;
+  const found = await seriesOfItems(run, statement);
+  if (found.length === 0) return rest;
+  checkColumnOffset(columnOffset, found.length);
+  const chosen = found.slice(columnOffset, columnLimit === undefined ? undefined : columnOffset + columnLimit);
+  return { ...withoutAliases(rest), items: chosen.map(({ item, series }) => ofOneSeries(item, series)) };
+}
+
+/** Replaces aliases with their expressions, because other clauses may refer to a column that was not chosen. */
+function withoutAliases(statement: SelectStatement): SelectStatement {
+  const { items, orderBy, withoutNull } = statement;
+  const named = new Map(items.map(({ alias, expression }) => [alias, expression]));
+  const unnamed = <Column extends { readonly expression: Expression }>(column: Column): Column => {
+    const { expression } = column;
+    return expression.kind === "series"
+      ? { ...column, expression: named.get(expression.path.text) ?? expression }
+      : column;
+  };
+  return {
+    ...statement,
+    ...(orderBy !== undefined && { orderBy: orderBy.map(unnamed) }),
+    ...(withoutNull !== undefined && { withoutNull: { ...withoutNull, columns: withoutNull.columns.map(unnamed) } }),
+  };
+}
+
+/** True for a series or an aggregate of a series. */
+function isOfSeries({ expression }: SelectItem): boolean {
+  if (expression.kind !== "call") return expression.kind === "series";
+  const { function: name, inputs } = expression;
+  return isAggregate(name) && !isCollected(name) && inputs[0]?.kind === "series";
+}
+
+interface Column {
+  readonly item: SelectItem;
+  readonly series: ResolvedSeries;
+}
+
+async function seriesOfItems({ cluster, options, signal }: QueryRun, statement: SelectStatement): Promise<Column[]> {
+  const { items } = statement;
+  const named = items.map(
+    (item) => ({ expression: { kind: "series", path: selectedSeries(item) }, alias: undefined }) as const,
+  );
+  const source = sourceOf({ ...statement, items: named, where: undefined, groupBy: undefined }, cluster, options);
+  const run = new QueryRun(cluster, { ...options, signal });
+  try {
+    // With `byDevice`, listing the names is not charged any column memory.
+    const names = {
+      ...plainFragment(run, source, { kind: "raw", filter: "here", offset: 0, limit: 0 }),
+      byDevice: true,
+      pathTags: source.pathTags,
+    };
+    const replies = await run.openSelect(new Map(source.groups.map((group) => [group, names])));
+    const found = findSeries(
+      source,
+      replies.map(({ series }) => series),
+    );
+    checkFound(source, found);
+    return items.flatMap((item, at) =>
+      (source.items[at]?.patterns ?? []).flatMap((pattern) =>
+        (found[pattern] ?? []).map((series) => ({ item, series })),
+      ),
+    );
+  } finally {
+    await run.close();
+  }
+}
+
+function ofOneSeries({ expression, alias }: SelectItem, { path }: ResolvedSeries): SelectItem {
+  const series = { kind: "series", path: { text: path, place: selectedSeries({ expression, alias }).place } } as const;
+  return { expression: expression.kind === "call" ? { ...expression, inputs: [series] } : series, alias };
+}
+
+/**
+ * Decides where the windows of GROUP BY time() start. If WHERE has no lower bound, this first queries the time of the
+ * first point. If there is none, or the range is empty, the statement returns its columns without rows.
+ */
+async function withFirstPoint(run: QueryRun, statement: SelectStatement, runRows: RunRows): Promise<SelectStatement> {
+  const { groupByClock: clock, where } = statement;
+  if (clock === undefined) return statement;
+  const { now } = run.options;
+  const range = clockRange(timeRangeOf(where, now), now);
+  const withoutRows = { ...statement, offset: 0, limit: 0 };
+  if (isEmptyRange(range)) return withoutRows;
+  if (range.from !== MIN_TIME) return statement;
+  const firstPoint = await firstTime(run, firstTimesOf(statement), runRows);
+  if (firstPoint === undefined || firstPoint > range.to) return withoutRows;
+  return { ...statement, groupByClock: { ...clock, firstPoint } };
+}
+
+/** Selects `min_time` of the same series. The grouping stays, because it decides which series WHERE compares. */
+function firstTimesOf(statement: SelectStatement): SelectStatement {
+  const { groupByClock, having, withoutNull, orderBy, columnLimit, columnOffset, ...rest } = statement;
+  const items = minTimeItems(rest.items.flatMap(({ expression }) => seriesIn(expression)));
+  return { ...rest, items, fill: [], descending: false, offset: 0, limit: undefined };
+}
+
+/** Returns the earliest time in the result. */
+async function firstTime(
+  { cluster, options, signal }: QueryRun,
+  statement: SelectStatement,
+  runRows: RunRows,
+): Promise<bigint | undefined> {
+  const run = new QueryRun(cluster, { ...options, signal });
+  try {
+    const plan = planOf(statement, cluster, options);
+    const rows = await runRows(run, { ...plan, above: plan.above.filter(({ kind }) => kind !== "notes") });
+    return await earliestValue(rows, run.pacer);
+  } finally {
+    await run.close();
+  }
+}
+
+async function earliestValue({ batches }: Rows, pacer: QueryPacer): Promise<bigint | undefined> {
+  let first: bigint | undefined;
+  for await (const { rows, columns } of batches) {
+    for (const column of columns)
+      for (let row = 0; row < rows; row++) {
+        const time = valueAt(column, row);
+        if (typeof time === "bigint") first = earlier(first ?? time, time);
+      }
+    if (pacer.isDue) await pacer.pace();
+  }
+  return first;
+}
+
+/** Plans the windows. If GROUP BY time() has no lower bound, it first asks for the time of the first point. */
+async function windowsOfSets(run: QueryRun, statement: SelectStatement, runRows: RunRows): Promise<SetWindows> {
+  const { groupBy, groupByClock, where, alignByTags } = statement;
+  const { now } = run.options;
+  const options = { ...run.options, calendarDays: knows(run.cluster, "calendarDays") };
+  if (groupByClock === undefined) return { windows: groupBy && windowsOf(groupBy, options).spec, range: ALL_TIMES };
+  const range = clockRange(alignByTags?.windowRange ?? timeRangeOf(where, now), now);
+  const isOpen = range.from === MIN_TIME;
+  const first =
+    isOpen || alignByTags?.subqueries !== undefined ? await firstInputTime(run, statement, runRows) : range.from;
+  const from = isOpen || first === undefined ? first : earlier(first, range.from);
+  const covered = from === undefined || isEmptyRange(range) ? NO_TIMES : { from, to: range.to };
+  return { windows: clockWindows(groupByClock, covered, options).spec, range };
+}
+
+/** Returns a time before which the statement's input has no row, or undefined if it has none at all. */
+async function firstInputTime(
+  run: QueryRun,
+  statement: SelectStatement,
+  runRows: RunRows,
+): Promise<bigint | undefined> {
+  const selects = statement.alignByTags?.subqueries?.selects;
+  if (selects === undefined) {
+    const { from } = timeRangeOf(statement.where, run.options.now);
+    return from === MIN_TIME ? await firstPoint(run, statement, runRows) : from;
+  }
+  let first: bigint | undefined;
+  for (const select of selects) {
+    const time = await firstRow(run, select, runRows);
+    if (time !== undefined) first = earlier(first ?? time, time);
+  }
+  return first;
+}
+
+async function firstRow(run: QueryRun, select: SelectStatement, runRows: RunRows): Promise<bigint | undefined> {
+  const { windows } = await windowsOfSets(run, select, runRows);
+  if (windows === undefined) return await firstInputTime(run, select, runRows);
+  const grid = windowGrid(windows);
+  return grid.count === 0 ? undefined : grid.label(0);
+}
+
+async function firstPoint(run: QueryRun, statement: SelectStatement, runRows: RunRows): Promise<bigint | undefined> {
+  const paths = statement.items.flatMap(({ expression }) => seriesIn(expression)).filter(({ isTag }) => isTag !== true);
+  const items = minTimeItems(paths);
+  const read = {
+    ...statement,
+    items,
+    keys: [],
+    descending: false,
+    windows: undefined,
+    mostRows: undefined,
+    reversesSets: false,
+  };
+  return await earliestValue(await runRows(run, setRows(read, run)), run.pacer);
+}

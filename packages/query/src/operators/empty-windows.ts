@@ -1,0 +1,180 @@
+import { type ColumnBatch, eraOf, sliceBatch, timeAt } from "@ringtide/tsfile";
+import type { QueryPacer } from "../budget.ts";
+import { spreadColumn } from "../columns.ts";
+import type { EmptyWindowsStep } from "../model.ts";
+import { type PartitionedBatch, PartitionList, partitioned, startOf } from "../partitions.ts";
+import { rowsPerBatch } from "./merge.ts";
+import { firstWhere, type WindowGrid, windowGrid } from "./window-grid.ts";
+
+/** Adds a row of nulls for each window in which a partition has no row. The input has at most one row for each. */
+export async function* addEmptyWindows(
+  batches: AsyncIterable<ColumnBatch>,
+  step: EmptyWindowsStep,
+  pacer: QueryPacer,
+): AsyncGenerator<PartitionedBatch> {
+  const windows = new AllWindows(step);
+  let last: PartitionedBatch | undefined;
+  for await (const input of batches) {
+    const batch = partitioned(input);
+    last = batch;
+    for (const made of windows.of(batch)) {
+      if (pacer.isDue) await pacer.pace();
+      yield made;
+    }
+  }
+  for (const made of last === undefined ? [] : windows.end(last)) {
+    if (pacer.isDue) await pacer.pace();
+    yield made;
+  }
+}
+
+/** The labels of the consecutive windows [from, to), which are in one era. */
+interface Labels {
+  readonly from: number;
+  readonly to: number;
+  readonly base: bigint;
+  readonly offsets: Float64Array;
+}
+
+const LABELS_AT_ONCE = 4096;
+
+/** Walks the windows of each partition beside its rows, and builds batches in which these rows are spread out. */
+class AllWindows {
+  readonly #options: EmptyWindowsStep;
+  readonly #grid: WindowGrid;
+  /** The first window that gets a row even if it is empty. */
+  readonly #firstEmpty: number;
+  readonly #step: 1 | -1;
+  #labels: Labels = { from: 0, to: 0, base: 0n, offsets: new Float64Array(0) };
+  #partition: string | undefined;
+  /** The current partition's next window, and how many more rows it needs. */
+  #window = 0;
+  #left = 0;
+  /** The batch being built: its partitions and times, and for each input row that it takes, its place. */
+  #list = new PartitionList();
+  #base = 0n;
+  #offsets: number[] = [];
+  #targets: number[] = [];
+  #firstTaken = 0;
+
+  constructor(options: EmptyWindowsStep) {
+    this.#options = options;
+    this.#grid = windowGrid(options.windows);
+    this.#firstEmpty = this.#grid.firstEndingFrom(options.from);
+    this.#step = options.descending ? -1 : 1;
+  }
+
+  *of(batch: PartitionedBatch): Generator<PartitionedBatch> {
+    if (this.#skipIfComplete(batch)) return yield batch;
+    const grid = this.#grid;
+    const { descending, startsAtFirstPoint, maxRows = Number.POSITIVE_INFINITY } = this.#options;
+    for (let at = 0; at < batch.partitions.length; at++) {
+      const from = startOf(batch, at);
+      if (batch.partitions[at] !== this.#partition) {
+        yield* this.#endPartition(batch);
+        this.#partition = batch.partitions[at];
+        this.#left = maxRows;
+        this.#window = descending ? grid.count - 1 : 0;
+        if (!descending && startsAtFirstPoint) {
+          const time = timeAt(batch.times, from);
+          this.#window = firstWhere(0, grid.count, (window) => grid.label(window) >= time);
+        }
+      }
+      yield* this.#walk(batch, from, batch.ends[at] as number, false);
+    }
+    yield* this.#take(batch);
+  }
+
+  /** Advances past a batch that lacks no window, which is the usual case. Otherwise it changes nothing. */
+  #skipIfComplete({ times, partitions, ends }: PartitionedBatch): boolean {
+    const { descending, maxRows = Number.POSITIVE_INFINITY } = this.#options;
+    const { count } = this.#grid;
+    let window = this.#window;
+    let left = this.#left;
+    const needsRow = () => left > 0 && window >= 0 && window < count;
+    for (let at = 0, row = 0; at < partitions.length; at++) {
+      if (at > 0 || partitions[at] !== this.#partition) {
+        if (needsRow()) return false;
+        window = descending ? count - 1 : 0;
+        left = maxRows;
+      }
+      for (const end = ends[at] as number; row < end; row++, left--, window += this.#step) {
+        if (!needsRow()) return false;
+        const { from, base, offsets } = this.#labelsAround(window);
+        if (times.offsets[row] !== offsets[window - from] || times.base !== base) return false;
+      }
+    }
+    this.#partition = partitions.at(-1);
+    this.#window = window;
+    this.#left = left;
+    return true;
+  }
+
+  /** Completes the last partition. `last` provides the column types. */
+  *end(last: PartitionedBatch): Generator<PartitionedBatch> {
+    yield* this.#endPartition(last);
+    yield* this.#take(last);
+  }
+
+  #endPartition(batch: PartitionedBatch): Iterable<PartitionedBatch> {
+    const { descending, startsAtFirstPoint } = this.#options;
+    return descending && startsAtFirstPoint ? [] : this.#walk(batch, 0, 0, true);
+  }
+
+  /** Adds windows until the rows [from, to) have their places, or with `toEnd` until there are no more. */
+  *#walk(batch: PartitionedBatch, from: number, to: number, toEnd: boolean): Generator<PartitionedBatch> {
+    const grid = this.#grid;
+    const batchRows = rowsPerBatch(batch.columns.length);
+    let row = from;
+    for (
+      ;
+      (toEnd || row < to) && this.#left > 0 && this.#window >= 0 && this.#window < grid.count;
+      this.#window += this.#step
+    ) {
+      const labels = this.#labelsAround(this.#window);
+      const offset = labels.offsets[this.#window - labels.from] as number;
+      const hasRow = row < to && batch.times.offsets[row] === offset && batch.times.base === labels.base;
+      if (!hasRow && this.#window < this.#firstEmpty) continue;
+      // The rows that a batch takes must be consecutive, which they are not after a partition that reached its limit.
+      const skips = hasRow && this.#targets.length > 0 && row !== this.#firstTaken + this.#targets.length;
+      if (skips || this.#offsets.length === batchRows || labels.base !== this.#base) yield* this.#take(batch);
+      this.#base = labels.base;
+      if (hasRow) {
+        if (this.#targets.push(this.#offsets.length) === 1) this.#firstTaken = row;
+        row++;
+      }
+      this.#list.add(this.#partition as string, this.#offsets.push(offset));
+      this.#left--;
+    }
+  }
+
+  #labelsAround(window: number): Labels {
+    if (window >= this.#labels.from && window < this.#labels.to) return this.#labels;
+    const grid = this.#grid;
+    const base = eraOf(grid.label(window));
+    const page = window - (window % LABELS_AT_ONCE);
+    const from = firstWhere(page, window, (other) => eraOf(grid.label(other)) === base);
+    const end = Math.min(grid.count, page + LABELS_AT_ONCE);
+    const to = firstWhere(window, end, (other) => eraOf(grid.label(other)) !== base);
+    this.#labels = { from, to, base, offsets: grid.labels(from, to, base) };
+    return this.#labels;
+  }
+
+  *#take(batch: PartitionedBatch): Generator<PartitionedBatch> {
+    const rows = this.#offsets.length;
+    if (rows === 0) return;
+    const targets = Int32Array.from(this.#targets);
+    const first = targets.length === 0 ? 0 : this.#firstTaken;
+    const taken = sliceBatch(batch, first, first + targets.length).columns;
+    const columns = targets.length === rows ? taken : taken.map((column) => spreadColumn(column, targets, rows));
+    const made = this.#list.of({
+      rows,
+      times: { base: this.#base, offsets: Float64Array.from(this.#offsets) },
+      columns,
+    });
+    this.#list = new PartitionList();
+    this.#offsets = [];
+    this.#targets = [];
+    yield made;
+  }
+}

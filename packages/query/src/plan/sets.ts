@@ -1,0 +1,371 @@
+import { assert, hasWildcard } from "@ringtide/common";
+import type { TimeRange } from "@ringtide/engine";
+import {
+  calledName,
+  callOf,
+  type Expression,
+  fixTime,
+  isAggregate,
+  type SelectItem,
+  type SelectStatement,
+  seriesIn,
+} from "@ringtide/sql";
+import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type ResultSet } from "../api.ts";
+import { isTime, joinsRows, operandsIn } from "../expressions/operands.ts";
+import { gathersTogether } from "../functions/aggregates.ts";
+import type { ComputeStep, Plan, RowsPlan, SetsOperation, Step, StepBelow } from "../model.ts";
+import { windowGrid } from "../operators/window-grid.ts";
+import { intersectRanges, NO_TIMES } from "../ranges.ts";
+import { tagOperand } from "../set-batch.ts";
+import type { WindowSpec } from "../window-spec.ts";
+import { isCount } from "./clauses.ts";
+import { PlannedItems, type Stages } from "./items.ts";
+import { choiceByTags } from "./path-tags.ts";
+import { predicateOf, splitByTime } from "./range.ts";
+import { aggregateItems, semantic, sourceOfDevices } from "./select.ts";
+
+/** The windows of a query with ALIGN BY TAGS. */
+export interface SetWindows {
+  readonly windows: WindowSpec | undefined;
+  /** The range that they were asked for. Windows before it have a row only if they have points. */
+  readonly range: TimeRange;
+}
+
+interface PlanContext {
+  readonly cluster: QueryCluster;
+  readonly options: QueryOptions;
+}
+
+/** Plans a SELECT with ALIGN BY TAGS. `subqueries` has the plan of each of its subqueries. */
+export function setsPlan(
+  statement: SelectStatement,
+  windows: SetWindows,
+  subqueries: readonly Plan[],
+  context: PlanContext,
+): Plan {
+  return new SetPlanner(statement, windows, context).plan(subqueries);
+}
+
+/** The steps run in the order of `plan`. Each method adds those that the statement needs. */
+class SetPlanner {
+  readonly #context: PlanContext;
+  readonly #statement: SelectStatement;
+  readonly #byTags: NonNullable<SelectStatement["alignByTags"]>;
+  readonly #windows: SetWindows;
+  readonly #stages: Stages;
+  readonly #isAggregated: boolean;
+  /** The time of each set's row, or the item that has it. */
+  readonly #rowTime: bigint | { readonly item: number } | undefined;
+  readonly #steps: Step[] = [];
+  /** The direction of the rows after the steps so far. */
+  #descending = false;
+
+  constructor(statement: SelectStatement, windows: SetWindows, context: PlanContext) {
+    const { alignByTags, having } = statement;
+    assert(alignByTags !== undefined, "the statement has ALIGN BY TAGS");
+    this.#context = context;
+    this.#statement = statement;
+    this.#byTags = alignByTags;
+    this.#windows = windows;
+    const { subqueries, rowTime } = alignByTags;
+    const { now, computesHere, answers = OWN_ANSWERS } = context.options;
+    const items = new PlannedItems(statement.items);
+    this.#rowTime =
+      rowTime?.kind === "constant" && isTime(rowTime.value)
+        ? fixTime(rowTime.value, now)
+        : rowTime && { item: items.numberOf(rowTime) };
+    const operands = [...statement.items.map(({ expression }) => expression), ...(having ? [having] : [])].flatMap(
+      operandsIn,
+    );
+    const isPushedDown = subqueries === undefined && computesHere !== true && operands.every(canBePushedDown);
+    this.#isAggregated = operands.some(({ kind }) => kind === "call");
+    this.#stages = items.stages({
+      now,
+      calledAs: (name, typed) => (answers.namesAsTyped ? typed : calledName(name, typed)),
+      isReadable: () => isPushedDown,
+      where: subqueries && statement.where,
+      having,
+      decider: undefined,
+    });
+  }
+
+  plan(subqueries: readonly Plan[]): Plan {
+    const { descending, offset, limit, fill } = this.#statement;
+    const { keys, pick, countsEmptySets, rowTime } = this.#byTags;
+    const { ofRows, compute } = this.#stages;
+    const { windows } = this.#windows;
+    const steps = this.#steps;
+    const input = this.#read(subqueries);
+    this.#descending = input.descending;
+    if (countsEmptySets === true) this.#limitSets();
+    if (ofRows !== undefined) {
+      this.#compute(ofRows.compute);
+      steps.push({
+        kind: "aggregate",
+        items: ofRows.aggregates,
+        windows,
+        decider: undefined,
+        descending: false,
+        isSparse: true,
+      });
+    }
+    if (this.#isAggregated) this.#completeWindows();
+    if (compute !== undefined) this.#compute(compute);
+    if (pick !== undefined) {
+      steps.push({ kind: "pick", pick, windows });
+      this.#completeWindows();
+    }
+    if (countsEmptySets !== true) this.#limitSets();
+    if (fill.length > 0) this.#fill();
+    if (descending !== this.#descending) steps.push({ kind: "reverse", maxRows: this.#maxRows });
+    if (offset > 0 || limit !== undefined)
+      steps.push({ kind: "limitEach", offset, limit, isSingle: keys.length === 0 });
+    if (this.#rowTime !== undefined && this.#rowTime !== 0n) steps.push({ kind: "rowTime", time: this.#rowTime });
+    if (compute !== undefined) steps.push({ kind: "hide" });
+    const hasTime = !this.#isAggregated || this.#hasWindows || rowTime !== undefined;
+    const operation = resultOperation(this.#isAggregated, this.#hasWindows, fill.length > 0);
+    return {
+      ...input,
+      source: { ...input.source, windows },
+      above: steps,
+      partitionKey: keys,
+      answer: { hasTime, descending, timesOrdered: false, operation },
+    };
+  }
+
+  get #hasWindows(): boolean {
+    return this.#windows.windows !== undefined;
+  }
+
+  /** True if a value of the result depends on other rows of it. */
+  get #joinsRows(): boolean {
+    const computes = this.#stages.compute?.items.some(({ expression }) => joinsRows(expression)) === true;
+    return computes || this.#statement.fill.some(({ method }) => method !== "value");
+  }
+
+  /** The direction in which the result's rows are computed and filled. */
+  get #worksDescending(): boolean {
+    return this.#statement.descending && (this.#byTags.followsRowOrder === true || !this.#joinsRows);
+  }
+
+  /** The number of rows of each set that the result needs. */
+  get #maxRows(): number | undefined {
+    const { limit, offset } = this.#statement;
+    return limit === undefined ? undefined : offset + limit;
+  }
+
+  /** `#maxRows`, if the steps from the computation of the result on neither drop rows nor need later ones. */
+  get #maxInputRows(): number | undefined {
+    const { compute } = this.#stages;
+    const dropsRows = compute?.condition !== undefined || (compute?.needsValue === true && !this.#byTags.keepsNullRows);
+    return dropsRows || this.#joinsRows ? undefined : this.#maxRows;
+  }
+
+  #read(plans: readonly Plan[]): RowsPlan {
+    const { keys, subqueries, pick, reversesSets = false } = this.#byTags;
+    const { read: items, ofRows } = this.#stages;
+    const reduces = ofRows !== undefined || pick !== undefined;
+    const descending = !reduces && this.#worksDescending;
+    if (subqueries === undefined) {
+      const windows = reduces ? undefined : this.#windows.windows;
+      const mostRows = reduces ? undefined : this.#maxInputRows;
+      const read = { ...this.#statement, where: this.#where, items, keys, descending, reversesSets, windows, mostRows };
+      return setRows(read, this.#context);
+    }
+    const { joins, keepsOrder = false } = subqueries;
+    return {
+      source: sourceOfDevices({ from: [], items: [] }, this.#context.cluster, this.#context.options),
+      below: [],
+      merge: { by: "subquery", plans, items, keys, joins, keepsOrder, reversesSets },
+      descending,
+      above: [],
+    };
+  }
+
+  /** Narrows WHERE to the windows, unless an aggregate's input depends on the rows before them. */
+  get #where(): Expression | undefined {
+    const { where } = this.#statement;
+    const looksBack = this.#stages.ofRows?.compute.items.some(({ expression }) => joinsRows(expression));
+    const { windows, range } = this.#windows;
+    if (windows === undefined || looksBack === true) return where;
+    const grid = windowGrid(windows);
+    const all = grid.count === 0 ? NO_TIMES : { from: grid.first(0), to: grid.last(grid.count - 1) };
+    return withinRange(where, intersectRanges(all, range));
+  }
+
+  #compute(step: ComputeStep): void {
+    this.#steps.push({
+      ...step,
+      needsValue: step.needsValue && this.#byTags.keepsNullRows !== true,
+      needsSelectedValue: false,
+      tagItems: this.#stages.read.flatMap(({ expression }, item) => (isTag(expression) ? [item] : [])),
+      allowsNoColumns: true,
+      descending: this.#descending,
+      isInterleaved: true,
+    });
+  }
+
+  /** Puts the windows that have points in the direction of the later steps, and adds the empty ones. */
+  #completeWindows(): void {
+    const { emptyWindows, pick } = this.#byTags;
+    const { windows, range } = this.#windows;
+    const descending = this.#worksDescending;
+    const maxRows = this.#maxInputRows;
+    const hasOneRow = windows === undefined && pick === undefined;
+    if (descending !== this.#descending && !hasOneRow) this.#steps.push({ kind: "reverse", maxRows });
+    this.#descending = hasOneRow ? this.#statement.descending : descending;
+    if (windows !== undefined && emptyWindows !== "none") {
+      const startsAtFirstPoint = emptyWindows === "after the first point";
+      this.#steps.push({ kind: "emptyWindows", windows, from: range.from, startsAtFirstPoint, descending, maxRows });
+    }
+    this.#steps.push({ kind: "zeroCounts" });
+  }
+
+  #limitSets(): void {
+    const { columnLimit: limit, columnOffset: offset = 0 } = this.#statement;
+    const { keys, countsEmptySets, reversesSets = false } = this.#byTags;
+    if (offset === 0 && limit === undefined) return;
+    const counted = countsEmptySets === true ? allSets(this.#statement, keys, this.#context) : undefined;
+    this.#steps.push({ kind: "limitPartitions", offset, limit, counted, descending: reversesSets });
+  }
+
+  /** Values come from the preceding rows, whatever their direction, and never from outside the range. */
+  #fill(): void {
+    const { fill, items } = this.#statement;
+    const unfilled = items.flatMap(({ expression }, item) => (isTag(expression) || isCount(expression) ? [item] : []));
+    // The only hidden item that reaches this step is the row's time.
+    unfilled.push(items.length);
+    this.#steps.push({
+      kind: "fill",
+      items: fill,
+      unfilled,
+      descending: false,
+      above: undefined,
+      definesMissing: true,
+    });
+  }
+}
+
+/** True for an aggregate of a measurement that each replica can compute in part. */
+function canBePushedDown(operand: Expression): boolean {
+  if (operand.kind !== "call" || !isAggregate(operand.function) || gathersTogether(operand.function)) return false;
+  return operand.inputs.every((input) => input.kind === "series" && !isTag(input));
+}
+
+function resultOperation(isAggregated: boolean, hasWindows: boolean, isFilled: boolean): ResultSet["operation"] {
+  if (hasWindows) return isFilled ? "GROUP_BY_FILL" : "GROUPBYTIME";
+  return isAggregated ? "AGGREGATION" : isFilled ? "FILL" : "QUERY";
+}
+
+/** Returns a condition that also requires the time to be in the range. */
+function withinRange(where: Expression | undefined, { from, to }: TimeRange): Expression {
+  const bound = (comparison: ">=" | "<=", value: bigint) =>
+    callOf(comparison, [{ kind: "time" }, { kind: "constant", value: { kind: "ticks", value } }]);
+  return callOf("and", [bound(">=", from), bound("<=", to), ...(where === undefined ? [] : [where])]);
+}
+
+/** What ALIGN BY TAGS reads from the replicas. */
+export interface SetRead
+  extends Pick<
+    SelectStatement,
+    "from" | "items" | "where" | "tagCondition" | "wildcardTypes" | "skipped" | "descending"
+  > {
+  readonly keys: readonly string[];
+  /** The windows of the aggregates. They may reach beyond the range of `where`, which limits the points. */
+  readonly windows: WindowSpec | undefined;
+  /** Only this many first rows of each set are returned. */
+  readonly mostRows: number | undefined;
+  /** The sets come in descending order. */
+  readonly reversesSets: boolean;
+}
+
+/**
+ * Plans the rows of tag sets. `where` is evaluated for each row of each device. The items are of one of two kinds:
+ *
+ * - Measurements and tags. The rows of a set's devices are interleaved by time, and by device path within a time.
+ *   `descending` reverses both. A row needs a value that is not a tag.
+ * - Aggregates of measurements for which `gathersTogether` is false. A set has a row for each window in which one of
+ *   them has a point, or without windows one row at time 0. An aggregate without points is null, even a count.
+ *
+ * An item has a column for each measurement that it matches, in the order of their names. They are named as with ALIGN BY
+ * DEVICE, and `item` is the item's index. A name that no device has gets a column with `isMissing`. A missing tag is null.
+ */
+export function setRows(read: SetRead, { cluster, options }: PlanContext): RowsPlan {
+  const { from, where, keys, windows, mostRows, descending, reversesSets } = read;
+  const filtered = seriesIn(where);
+  const path = filtered.find(({ text, isTag }) => isTag !== true && (hasWildcard(text) || text === "root"));
+  if (path !== undefined) throw semantic(`ALIGN BY TAGS filters on measurements, not on the path '${path.text}'`);
+  const numbers = read.items.flatMap(({ expression }, item) => (isTag(expression) ? [] : [item]));
+  const source = sourceOfDevices(
+    { from, items: numbers.map((item) => read.items[item] as SelectItem) },
+    cluster,
+    options,
+  );
+  const items = source.items.flatMap(({ aggregate: name, patterns }, at) =>
+    patterns.map((pattern) => ({ name, pattern, item: numbers[at] as number })),
+  );
+  const tags = [...new Set(read.items.flatMap(({ expression }) => tagIn(expression) ?? []))];
+  const { range, rest: predicate } = splitByTime(
+    where && predicateOf(withNamedTags(where), { now: options.now, expand: (name) => [name] }),
+  );
+  const pathTags = { ...choiceByTags(read.tagCondition, cluster, read), filtersDevices: true };
+  const below: StepBelow[] = filtered.length > 0 ? [{ kind: "filter" }] : [];
+  const aggregates = aggregateItems(source);
+  if (aggregates.length > 0) below.push({ kind: "windows", items: aggregates, windows, levels: undefined, descending });
+  return {
+    source: { ...source, range, predicate, pathTags },
+    below,
+    merge: {
+      by: "tag set",
+      items: read.items,
+      operation: { kind: "sets", keys, items, tags, windows, mostRows, reversesSets, keepsEmptySets: false },
+    },
+    descending,
+    above: [],
+  };
+}
+
+/** Plans a partition without rows for the set of every device, whatever its series and points. */
+function allSets(
+  { from, tagCondition }: SelectStatement,
+  keys: readonly string[],
+  { cluster, options }: PlanContext,
+): RowsPlan {
+  const expression = { kind: "series", path: { text: "*", place: { offset: 0, length: 0 } } } as const;
+  const answers = { ...(options.answers ?? OWN_ANSWERS), fixesDepth: true };
+  const source = sourceOfDevices({ from, items: [{ expression, alias: undefined }] }, cluster, { ...options, answers });
+  const operation: SetsOperation = {
+    kind: "sets",
+    keys,
+    items: [],
+    tags: [],
+    windows: undefined,
+    mostRows: 0,
+    reversesSets: false,
+    keepsEmptySets: true,
+  };
+  return {
+    source: { ...source, pathTags: { ...choiceByTags(tagCondition, cluster), filtersDevices: true } },
+    below: [],
+    merge: { by: "tag set", items: [], operation },
+    descending: false,
+    above: [],
+  };
+}
+
+function isTag(expression: Expression): boolean {
+  return tagIn(expression) !== undefined;
+}
+
+/** Returns the key if the expression is a tag. */
+export function tagIn(expression: Expression): string | undefined {
+  return expression.kind === "series" && expression.path.isTag === true ? expression.path.text : undefined;
+}
+
+/** Gives the tags in a condition names that no measurement has. */
+function withNamedTags(condition: Expression): Expression {
+  const key = tagIn(condition);
+  if (condition.kind === "series" && key !== undefined)
+    return { kind: "series", path: { text: tagOperand(key), place: condition.path.place } };
+  return condition.kind === "call" ? { ...condition, inputs: condition.inputs.map(withNamedTags) } : condition;
+}
