@@ -14,6 +14,7 @@ export interface Series {
 interface Result {
   readonly statement_id?: number;
   readonly series?: Series[];
+  readonly messages?: readonly { readonly text: string }[];
   readonly error?: string;
 }
 

@@ -109,7 +109,7 @@ const ALLOWED_ERROR = 1e-12;
 const TRIES = 30;
 
 /** True if slightly different sums change an order, a selection or a string in the result. */
-function hangsOnDigits(expected: Answer, asked: Asked): boolean {
+export function hangsOnDigits(expected: Answer, asked: Asked): boolean {
   const dice = new Dice(1);
   let hasSums = false;
   const nearly: Nearly = (sum, size) => {

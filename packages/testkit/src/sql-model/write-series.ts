@@ -8,13 +8,15 @@ import type { FleetStage, FleetWrite } from "./random-fleets.ts";
 import type { RandomSeries } from "./random-properties.ts";
 import { type Piece, type RandomData, randomValue, STORAGE_GROUPS, typeNameOf } from "./random-series.ts";
 
+export type Writer = Pick<Session, "execute" | "insert">;
+
 const DAY_MS = 86_400_000n;
 
 /**
  * Replaces the cluster's data with `data`, writing through random nodes. Rows arrive late and in any order. Some points
  * are first written with other values, some are deleted and rewritten, and some extra points are written and deleted.
  */
-export async function writeSeries(dice: Dice, sessions: readonly Session[], data: RandomData): Promise<void> {
+export async function writeSeries(dice: Dice, sessions: readonly Writer[], data: RandomData): Promise<void> {
   const execute = async (sql: string) => await dice.pick(sessions).execute(sql);
   await dropAll(dice, sessions);
   const ofDevices = [...Map.groupBy(data.series, ({ device }) => device)];
@@ -32,7 +34,7 @@ export async function writeSeries(dice: Dice, sessions: readonly Session[], data
   for (const session of sessions) await rowsOf(session, "SHOW ALL TTL");
 }
 
-async function dropAll(dice: Dice, sessions: readonly Session[]): Promise<void> {
+async function dropAll(dice: Dice, sessions: readonly Writer[]): Promise<void> {
   const known = (await rowsOf(dice.pick(sessions), "SHOW STORAGE GROUP")).flat();
   const old = STORAGE_GROUPS.filter((name) => known.includes(name));
   if (old.length > 0) await dice.pick(sessions).execute(`DELETE STORAGE GROUP ${old.join(", ")}`);
@@ -43,7 +45,7 @@ async function dropAll(dice: Dice, sessions: readonly Session[]): Promise<void> 
 /** Replaces the cluster's data with that of a fleet's last stage. Its expired points are deleted. */
 export async function writeFleet(
   dice: Dice,
-  sessions: readonly Session[],
+  sessions: readonly Writer[],
   stages: readonly FleetStage[],
 ): Promise<void> {
   await dropAll(dice, sessions);
@@ -53,6 +55,11 @@ export async function writeFleet(
   }
   for (const { storageGroup, from } of stages.at(-1)?.data.expired ?? [])
     await dice.pick(sessions).execute(`DELETE FROM ${storageGroup}.** WHERE time < ${from}`);
+}
+
+/** Writes the rows as one INSERT or as one tablet. */
+export async function writePiece(dice: Dice, session: Writer, piece: Piece): Promise<void> {
+  await insert(dice, piece)(session);
 }
 
 /** Returns lists of statements that do not depend on each other. */
@@ -65,17 +72,17 @@ function statementsOf(dice: Dice, write: Exclude<FleetWrite, { kind: "insert" }>
   return Array.from(devices, ([device, series]) => [...createStatements(dice, device, series)]);
 }
 
-async function executeAll(session: Session, statements: readonly string[]): Promise<void> {
+async function executeAll(session: Writer, statements: readonly string[]): Promise<void> {
   for (const sql of statements) await session.execute(sql);
 }
 
 type Execute = (sql: string) => Promise<unknown>;
 
-async function rowsOf(session: Session, sql: string): Promise<readonly (readonly unknown[])[]> {
+async function rowsOf(session: Writer, sql: string): Promise<readonly (readonly unknown[])[]> {
   return (await (await session.execute(sql)).toArray()).map(({ values }) => values);
 }
 
-type Write = (session: Session) => Promise<unknown>;
+type Write = (session: Writer) => Promise<unknown>;
 
 /** Yields a sequence of writes that leaves exactly the device's points. */
 function* writesOf(dice: Dice, device: string, series: readonly RandomSeries[]): Generator<Write> {

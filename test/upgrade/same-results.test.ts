@@ -1,0 +1,121 @@
+import { Dice } from "@ringtide/testkit/sql-model/dice";
+import { amount, seeds } from "@ringtide/testkit/testing";
+import { expect, it } from "vitest";
+import { Client, type Outcome, type Query } from "./same-results/client.ts";
+import { Clusters, dataFilesOf } from "./same-results/clusters.ts";
+import { exceptionFor, firstDifference } from "./same-results/compare.ts";
+import { DATA_SETS, type DataSet } from "./same-results/data-sets.ts";
+
+const QUERIES = Number(process.env["QUERIES"] ?? amount(160, 20_000));
+/** A seed determines a data set and its queries. A longer run of a seed begins with the queries of a shorter one. */
+const SEED_COUNT = Number(process.env["DATA_SETS"] ?? Math.max(DATA_SETS.length, Math.ceil(QUERIES / 500)));
+const QUERIES_PER_SEED = Math.ceil(QUERIES / SEED_COUNT);
+/** Only the queries that match are sent. */
+const ONLY = new RegExp(process.env["ONLY"] ?? "");
+const CONCURRENT_QUERIES = 3;
+
+const COORDINATORS = ["released", "mixed", "current"] as const;
+const TITLES = {
+  released: "mixed cluster, released node",
+  mixed: "mixed cluster, current node",
+  current: "current cluster",
+};
+const CLAUSES = /^EXPLAIN|^SHOW|SELECT LAST|ALIGN BY \w+|LEVEL|(?<=GROUP BY |\), )TAGS|FILL|HAVING/g;
+
+class Report {
+  readonly #counts = new Map<string, number>();
+  differences = 0;
+  withRows = 0;
+  queries = 0;
+
+  count(name: string): void {
+    this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
+  }
+
+  addQuery({ dialect, text }: Query, { error, rows }: Outcome): void {
+    this.queries++;
+    this.count(`dialect ${dialect}: ${error !== undefined ? "error" : rows.length > 0 ? "rows" : "no rows"}`);
+    if (rows.length === 0) return;
+    this.withRows++;
+    for (const clause of new Set(text.match(CLAUSES))) this.count(`clause ${clause}: rows`);
+  }
+
+  toString(): string {
+    const lines = Array.from(this.#counts, ([name, count]) => `${name} ${count}`).sort();
+    return [...lines, `${this.differences} of ${this.queries} queries differ`].join("\n");
+  }
+}
+
+/** Runs a query with all clients, of which the first is the reference. Returns the differences. */
+async function compare(query: Query, clients: readonly Client[], report: Report): Promise<readonly string[]> {
+  const runAll = async () => (await Promise.all(clients.map((client) => client.run(query)))) as [Outcome, ...Outcome[]];
+  const second = (): number => Math.floor(Date.now() / 1000);
+  const started = second();
+  let outcomes = await runAll();
+  // InfluxQL's windows end at the present by default, so another window may have begun between the requests.
+  const mayHaveGrown = query.dialect === "influxql" && /time\(/i.test(query.text) && second() > started;
+  if (mayHaveGrown && new Set(outcomes.map(({ rows }) => rows.length)).size > 1) outcomes = await runAll();
+  const [expected, ...others] = outcomes;
+  report.addQuery(query, expected);
+  const exceptions = new Set<string>();
+  const differences: string[] = [];
+  for (const [at, coordinator] of COORDINATORS.entries()) {
+    const actual = others[at] as Outcome;
+    const difference = firstDifference(query, expected, actual);
+    if (difference === undefined) continue;
+    const exception = exceptionFor({ query, expected, actual, difference, coordinator });
+    if (exception === undefined) differences.push(`    ${TITLES[coordinator]}: ${difference.text}`);
+    else exceptions.add(exception);
+  }
+  for (const exception of exceptions) report.count(`exception: ${exception}`);
+  return differences;
+}
+
+async function compareAll(
+  { released, mixed, current }: Clusters,
+  data: DataSet,
+  seed: number,
+  report: Report,
+): Promise<void> {
+  const nodes = [released.nodes[0], ...mixed.nodes, current.nodes[0]];
+  let drawn = 0;
+  const work = async (): Promise<void> => {
+    const clients = await Promise.all(nodes.map((node) => Client.connect(node, data.zone)));
+    try {
+      while (drawn < QUERIES_PER_SEED) {
+        const replay = `SEED=${seed} DATA_SETS=1 QUERIES=${++drawn}`;
+        const query = data.nextQuery();
+        const differences = ONLY.test(query.text) ? await compare(query, clients, report) : [];
+        if (differences.length === 0) continue;
+        report.differences++;
+        process.stdout.write(`DIFFERENT (${replay}, ${query.dialect}) ${query.text}\n${differences.join("\n")}\n`);
+      }
+    } finally {
+      await Promise.all(clients.map((client) => client.close()));
+    }
+  };
+  await Promise.all(Array.from({ length: CONCURRENT_QUERIES }, work));
+}
+
+/** The global limit is too short for a long run. */
+const LIMIT_MS = process.env["QUERIES"] === undefined ? undefined : 0;
+
+it(
+  "random queries have the results of version 24583581, in a mixed cluster and in a current one",
+  async () => {
+    const clusters = await Clusters.start("24583581");
+    const report = new Report();
+    let sharedDataSets = 0;
+    for (const seed of seeds(SEED_COUNT)) {
+      await clusters.clear();
+      const data = (await DATA_SETS[seed % DATA_SETS.length]?.(new Dice(seed), clusters)) as DataSet;
+      if (clusters.mixed.nodes.every((node) => dataFilesOf(node).length > 0)) sharedDataSets++;
+      await compareAll(clusters, data, seed, report);
+    }
+    console.log(String(report));
+    expect(report.differences, "queries that are printed as DIFFERENT").toBe(0);
+    expect(report.withRows).toBeGreaterThan(report.queries / 3);
+    expect(sharedDataSets, "data sets that both releases served").toBeGreaterThan(SEED_COUNT / 2);
+  },
+  LIMIT_MS,
+);
