@@ -98,7 +98,7 @@ export interface Source {
   /** The part of the WHERE clause that must still be evaluated within the range. */
   readonly predicate: Predicate | undefined;
   /** True if replicas send only raw rows, which the coordinator filters and aggregates. */
-  readonly isDoneAbove: boolean;
+  readonly runsOnCoordinator: boolean;
   /** The full patterns of each comparison in the predicate. Empty with ALIGN BY DEVICE, which uses measurements. */
   readonly compared: readonly (readonly string[])[];
   readonly windows: WindowSpec | undefined;
@@ -208,14 +208,14 @@ export interface AggregateItem {
   readonly item: number;
 }
 
-/** A SELECT plan: the replicas' steps (`below`), the merge of their rows, and the coordinator's steps (`above`). */
+/** A SELECT plan: the replicas' steps, the merge of their rows, and the coordinator's steps. */
 export interface RowsPlan {
   readonly source: Source;
-  readonly below: readonly StepBelow[];
+  readonly replicaSteps: readonly ReplicaStep[];
   readonly merge: Merge;
   /** True if the merged rows are in descending time order. */
   readonly descending: boolean;
-  readonly above: readonly Step[];
+  readonly steps: readonly Step[];
 }
 
 /** `time` yields one row per timestamp, `path` one row per series, and `device` a partition for each device. */
@@ -272,7 +272,7 @@ export interface LimitStep {
 }
 
 /** A step that runs on the replicas. `wire/fragment.ts` converts these steps to their wire form. */
-export type StepBelow =
+export type ReplicaStep =
   | FilterStep
   /** Marks the timestamps at which the predicate holds. Runs only in the group that has all its series. */
   | { readonly kind: "mark" }
@@ -350,7 +350,7 @@ export interface FillStep {
   /** If true, the previous value is in a following row. */
   readonly descending: boolean;
   /** The steps that compute the window columns. Undefined if they cannot be rerun outside the range. */
-  readonly above: readonly Step[] | undefined;
+  readonly windowSteps: readonly Step[] | undefined;
   /** If true, a column that a constant fills no longer counts as missing. */
   readonly definesMissing: boolean;
 }

@@ -63,7 +63,7 @@ async function stepsOf(sql: string): Promise<readonly Step[]> {
     deadline: new Deadline(systemClock, 1000),
   });
   const { plan } = await prepareSelect(run, parse(sql, MS) as SelectStatement, () => expect.unreachable());
-  return plan.above;
+  return plan.steps;
 }
 
 function newCluster(): TestCluster {

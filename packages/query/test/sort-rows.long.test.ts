@@ -4,8 +4,7 @@ import { seeds } from "@ringtide/testkit/testing";
 import { type ColumnBatch, columnFromValues, DataType, type Value, valueAt } from "@ringtide/tsfile";
 import { expect, it } from "vitest";
 import { MemoryBudget, QueryPacer } from "../src/budget.ts";
-import type { SortKey } from "../src/operators/sort-keys.ts";
-import { sortRows } from "../src/operators/sort-rows.ts";
+import { type SortKey, sortRows } from "../src/operators/sort.ts";
 
 const { DOUBLE, INT32, INT64, TEXT } = DataType;
 

@@ -7,10 +7,17 @@ import { throwIfAborted } from "../budget.ts";
 import { joinsRows } from "../expressions/operands.ts";
 import type { Plan, Rows, RowsPlan, Source, Step, SubqueriesMerge } from "../model.ts";
 import { aggregateRows, windowsOfRows } from "../operators/aggregate.ts";
-import type { AskedRun } from "../operators/asked-run.ts";
-import { chooseColumns } from "../operators/choose-columns.ts";
-import { arrangeColumns, hideColumns, noBatches } from "../operators/columns.ts";
+import {
+  arrangeColumns,
+  chooseColumns,
+  hideColumns,
+  noBatches,
+  nullablePlaces,
+  rowsWithoutNull,
+  sortKeys,
+} from "../operators/columns.ts";
 import { computeColumns } from "../operators/compute.ts";
+import type { StepContext } from "../operators/context.ts";
 import { addEmptyWindows } from "../operators/empty-windows.ts";
 import { zeroCounts } from "../operators/fill-rows.ts";
 import { filterRows } from "../operators/filter-rows.ts";
@@ -18,26 +25,23 @@ import { lastRows } from "../operators/last-rows.ts";
 import { foldLevels } from "../operators/level.ts";
 import { limitCountedPartitions, limitEachPartition, limitPartitions, limitRows } from "../operators/limit.ts";
 import { alignMeasurements } from "../operators/measurements.ts";
-import { nullablePlaces, sortKeys } from "../operators/named-columns.ts";
 import { addKeyColumns, withRowTimes } from "../operators/partition-columns.ts";
 import { pickRows } from "../operators/picks.ts";
 import { reverseRows } from "../operators/reverse.ts";
-import { sortRows } from "../operators/sort-rows.ts";
+import { sortRows } from "../operators/sort.ts";
 import { readSubqueries, type SubqueryRows } from "../operators/subqueries.ts";
 import { rowsOfTags } from "../operators/tag-rows.ts";
 import { addWindowEnds } from "../operators/window-ends.ts";
 import { windowGrid } from "../operators/window-grid.ts";
-import { rowsWithoutNull } from "../operators/without-null.ts";
 import { mapBatches } from "../partitions.ts";
 import { intersectRanges } from "../ranges.ts";
 import { checkFound, type Found, findSeries } from "../series.ts";
 import { operationFor } from "../wire/fragment.ts";
 import { explain, WatchedSteps } from "./explain.ts";
 import { fillResult } from "./fill.ts";
-import { foundBy, mergeDevices } from "./merge-devices.ts";
+import { foundBy, mergeDevices, mergeRuns } from "./merge-devices.ts";
 import { LastMerge } from "./merge-last.ts";
 import { mergePaths } from "./merge-paths.ts";
-import { mergeRuns } from "./merge-runs.ts";
 import { readSets } from "./merge-sets.ts";
 import { mergeTimes } from "./merge-times.ts";
 import { notedBatches, noteGroupedKeys, noteSelected } from "./notes.ts";
@@ -111,13 +115,13 @@ function withoutTimes({ rows, columns }: ColumnBatch): ColumnBatch {
   return { rows, times: undefined, columns };
 }
 
-function answerOfNothing({ answer, below }: Plan): Plan["answer"] {
+function answerOfNothing({ answer, replicaSteps }: Plan): Plan["answer"] {
   const { hasTime, operation } = answer;
-  const isUnfilled = operation === "FILL" && below.every(({ kind }) => kind !== "fillAt");
+  const isUnfilled = operation === "FILL" && replicaSteps.every(({ kind }) => kind !== "fillAt");
   return { hasTime, descending: false, timesOrdered: true, operation: isUnfilled ? "QUERY" : operation };
 }
 
-interface PlanRun extends AskedRun {
+interface PlanRun extends StepContext {
   readonly query: QueryRun;
 }
 
@@ -185,11 +189,11 @@ async function runPlan(query: QueryRun, plan: RowsPlan, watched?: WatchedSteps):
   const { found, ...merged } = await (merge.by === "subquery"
     ? runSubqueries(query, plan, merge, watched)
     : readGroups(query, plan));
-  const inOrder: AskedRun["inOrder"] = source.answers.order ?? ((series) => series);
+  const inOrder: StepContext["inOrder"] = source.answers.order ?? ((series) => series);
   const run: PlanRun = { query, source, found, inOrder, budget, pacer, notes };
   let rows: Rows = watched?.watch(merged, merge) ?? merged;
   let aligned: Rows["aligned"] = [];
-  for (const step of plan.above) {
+  for (const step of plan.steps) {
     if (rows.foundNothing === true && step.kind !== "notes") continue;
     const output: Rows | Promise<Rows> = (OPERATORS[step.kind] as Operator)(rows, step, run);
     rows = output instanceof Promise ? await output : output;
@@ -215,8 +219,9 @@ async function runSubqueries(
 }
 
 /** Replicas stream their devices in path order, so a query that needs another order, or the list of devices, cannot. */
-function streamsDevices({ cluster, options }: QueryRun, { source, merge, below }: RowsPlan): boolean {
-  const isPossible = merge.by === "device" && !source.ordersByFrom && below.every(({ kind }) => kind !== "fillAt");
+function streamsDevices({ cluster, options }: QueryRun, { source, merge, replicaSteps }: RowsPlan): boolean {
+  const isPossible =
+    merge.by === "device" && !source.ordersByFrom && replicaSteps.every(({ kind }) => kind !== "fillAt");
   return isPossible && options.listsDevices !== true && knows(cluster, "streamedDevices");
 }
 
@@ -226,7 +231,7 @@ function fragmentFor(query: QueryRun, plan: RowsPlan, group: GroupNumber, last: 
     const { predicate, pathTags } = source;
     return { ...plainFragment(query, source, merge.operation), predicate, descending, pathTags };
   }
-  const isLast = plan.above.some(({ kind }) => kind === "last");
+  const isLast = plan.steps.some(({ kind }) => kind === "last");
   return {
     patterns: source.patterns,
     range: rangeToRead(plan),
@@ -242,8 +247,8 @@ function fragmentFor(query: QueryRun, plan: RowsPlan, group: GroupNumber, last: 
 }
 
 /** Narrows the range to the GROUP BY windows, unless a function depends on preceding or following rows. */
-function rangeToRead({ source: { range, windows }, above }: RowsPlan): TimeRange {
-  const joins = above.some((step) => step.kind === "compute" && step.items.some((item) => joinsRows(item.expression)));
+function rangeToRead({ source: { range, windows }, steps }: RowsPlan): TimeRange {
+  const joins = steps.some((step) => step.kind === "compute" && step.items.some((item) => joinsRows(item.expression)));
   if (windows === undefined || joins) return range;
   const grid = windowGrid(windows);
   return intersectRanges(range, { from: grid.first(0), to: grid.last(grid.count - 1) });

@@ -2,7 +2,7 @@ import type { Clock } from "@ringtide/common";
 import { type ExplainStatement, seriesIn } from "@ringtide/sql";
 import { type ColumnBatch, columnFromValues, DataType, type Value } from "@ringtide/tsfile";
 import type { ResultColumn, ResultSet, StepFigures } from "../api.ts";
-import type { Merge, PlannedKey, Rows, RowsPlan, Step, StepBelow } from "../model.ts";
+import type { Merge, PlannedKey, ReplicaStep, Rows, RowsPlan, Step } from "../model.ts";
 import { type QueryRun, showResult } from "./reply.ts";
 
 const { TEXT, INT64, DOUBLE } = DataType;
@@ -34,8 +34,8 @@ export async function explain(
   const { groups, series, bytes, blocks } = run.received;
   await run.close();
   const where = groups === 1 ? "a replica of 1 group" : `replicas of ${groups} groups`;
-  const below = plan.below.map((step): Line => [describeStep(step), where]);
-  const above = steps.figures.map(
+  const ofReplicas = plan.replicaSteps.map((step): Line => [describeStep(step), where]);
+  const ofCoordinator = steps.figures.map(
     ({ name, rows, ms }): Line => [name, "this node", undefined, undefined, undefined, BigInt(rows), undefined, ms],
   );
   const counted = blocks === undefined ? [] : [BigInt(blocks.decoded), BigInt(blocks.inRange - blocks.decoded)];
@@ -43,7 +43,7 @@ export async function explain(
   const scan: Line = ["scan", where, BigInt(series), read, skipped, undefined, BigInt(bytes)];
   const keys = [...new Set(seriesIn(select.tagCondition).map(({ text }) => text))];
   const choice: Line[] = keys.length === 0 ? [] : [[`choose series by the tags ${keys.join(", ")}`, where]];
-  const lines: Line[] = [...choice, scan, ...below, ...above];
+  const lines: Line[] = [...choice, scan, ...ofReplicas, ...ofCoordinator];
   return table(
     analyze ? [...PLAN, ...FIGURES] : PLAN,
     lines.filter(([name]) => name !== undefined),
@@ -125,7 +125,7 @@ class WatchedStep {
  * Returns a step's name for EXPLAIN and tracing, or undefined if it only arranges columns. Programs read these names,
  * so do not reword them.
  */
-function describeStep(step: Step | StepBelow): string | undefined {
+function describeStep(step: Step | ReplicaStep): string | undefined {
   switch (step.kind) {
     case "filter":
       return "filter";

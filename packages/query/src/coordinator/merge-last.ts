@@ -64,7 +64,7 @@ export class LastMerge {
 
   /** Returns undefined if replicas must send rows. Traced queries bypass the cache, for repeatable statistics. */
   static of(query: QueryRun, plan: RowsPlan): LastMerge | undefined {
-    const step = plan.above.find((one) => one.kind === "last");
+    const step = plan.steps.find((one) => one.kind === "last");
     const cache = query.options.lastNames;
     const isPossible = step !== undefined && cache !== undefined && knows(query.cluster, "lastNames");
     return isPossible && !query.countsBlocks ? new LastMerge(query, plan, step, cache) : undefined;
@@ -105,7 +105,7 @@ export class LastMerge {
       return { batches: this.#handOver(mergePaths(sources, this.#query.pacer), sizeBytes, []) };
     }
     const points = takeRows(concatLastPoints(all.map((part) => part.points)), joined.places);
-    const staysApart = this.#query.options.takesPoints === true && this.#plan.above.at(-1) === this.#step;
+    const staysApart = this.#query.options.takesPoints === true && this.#plan.steps.at(-1) === this.#step;
     return { batches: this.#handOver([points], sizeBytes, replies), last: { names: joined.names, staysApart } };
   }
 

@@ -9,8 +9,8 @@ import type { GroupReply, QueryRun } from "./reply.ts";
 
 /** Merges the groups' rows into one row per distinct timestamp, with their columns concatenated in group order. */
 export function mergeTimes({ budget, pacer }: QueryRun, plan: RowsPlan, replies: readonly GroupReply[]): Rows {
-  const { below, descending } = plan;
-  const windows = below.find((step) => step.kind === "windows");
+  const { replicaSteps, descending } = plan;
+  const windows = replicaSteps.find((step) => step.kind === "windows");
   const parts = replies
     .map((reply) => (windows === undefined ? seriesOf(reply, plan) : functionsOf(reply, windows)))
     .filter(({ columns }) => columns.length > 0);
@@ -24,10 +24,10 @@ export function mergeTimes({ budget, pacer }: QueryRun, plan: RowsPlan, replies:
 /** The column that marks the timestamps at which the filter holds. */
 const MARK: RowColumn = { name: "", type: DataType.BOOLEAN, aggregate: undefined, item: WHOLE, key: "" };
 
-function seriesOf(reply: GroupReply, { source, below, above }: RowsPlan): Rows {
-  const marks = below.some(({ kind }) => kind === "mark");
+function seriesOf(reply: GroupReply, { source, replicaSteps, steps }: RowsPlan): Rows {
+  const marks = replicaSteps.some(({ kind }) => kind === "mark");
   // If the coordinator evaluates the filter, it also needs the filter's series.
-  const sendsAll = !marks && above.some(({ kind }) => kind === "filter");
+  const sendsAll = !marks && steps.some(({ kind }) => kind === "filter");
   const sent = sendsAll ? reply.series : reply.series.filter((series) => isSelected(series, source));
   const columns = sent.map((series): RowColumn => {
     const { path, type } = series;

@@ -1,17 +1,10 @@
-/*
- * One sender can give its series another type than the rest of a fleet has. A query that fails on types therefore asks
- * the groups which types its paths have, and runs again without the series that it cannot use. Other queries make no
- * extra request.
- */
-
 import { hasCode, knows } from "@ringtide/common";
 import { type SelectStatement, seriesIn } from "@ringtide/sql";
 import { typeName } from "@ringtide/tsfile";
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type QueryResult } from "../api.ts";
 import { QueryPacer } from "../budget.ts";
 import type { ResolvedSeries } from "../model.ts";
-import { choiceByTags, pathTagsOf } from "../plan/path-tags.ts";
-import { devicesOf, groupsOf, patternsOfPath, readPaths } from "../plan/select.ts";
+import { choiceByTags, devicesOf, groupsOf, pathTagsOf, patternsOfPath, readPaths } from "../plan/select.ts";
 import {
   countOf,
   isTypeError,
@@ -26,6 +19,12 @@ import { ALL_TIMES } from "../ranges.ts";
 import { isExact, skipKey } from "../series.ts";
 import { NO_SERIES, withShortPaths } from "./notes.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
+
+/*
+ * One sender can give its series another type than the rest of a fleet has. A query that fails on types therefore asks
+ * the groups which types its paths have, and runs again without the series that it cannot use. Other queries make no
+ * extra request.
+ */
 
 /** A path of a SELECT with its series. Each entry stands for those of one measurement and type in one group. */
 interface CountedPath extends PathUse {

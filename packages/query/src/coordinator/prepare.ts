@@ -11,7 +11,7 @@ import { MIN_TIME, valueAt } from "@ringtide/tsfile";
 import type { QueryPacer } from "../budget.ts";
 import { isCollected } from "../functions/collectors.ts";
 import type { Plan, ResolvedSeries, Rows } from "../model.ts";
-import { checkColumnOffset } from "../operators/choose-columns.ts";
+import { checkColumnOffset } from "../operators/columns.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { clockRange, clockWindows, minTimeItems } from "../plan/clock.ts";
@@ -21,7 +21,7 @@ import { type SetWindows, setRows, setsPlan } from "../plan/sets.ts";
 import { windowsOf } from "../plan/windows.ts";
 import { ALL_TIMES, earlier, isEmptyRange, NO_TIMES } from "../ranges.ts";
 import { checkFound, findSeries } from "../series.ts";
-import type { RunRows } from "./outside.ts";
+import type { RunPlan } from "./fill.ts";
 import { plainFragment, QueryRun } from "./reply.ts";
 
 /* Some plans depend on the data or the schema. This file runs the preliminary queries, and then calls the planners. */
@@ -32,18 +32,18 @@ interface PreparedSelect {
   readonly plan: Plan;
 }
 
-export async function prepareSelect(run: QueryRun, select: SelectStatement, runRows: RunRows): Promise<PreparedSelect> {
+export async function prepareSelect(run: QueryRun, select: SelectStatement, runPlan: RunPlan): Promise<PreparedSelect> {
   const { alignByTags, columnLimit, columnOffset = 0, groupByClock } = select;
   if (alignByTags === undefined) {
     const chosen = columnLimit === undefined && columnOffset === 0 ? select : await withChosenSeries(run, select);
-    const statement = groupByClock === undefined ? chosen : await withFirstPoint(run, chosen, runRows);
+    const statement = groupByClock === undefined ? chosen : await withFirstPoint(run, chosen, runPlan);
     return { statement, plan: planOf(statement, run.cluster, run.options) };
   }
   const planned = withoutWindowEnds(select);
-  const windows = await windowsOfSets(run, planned, runRows);
+  const windows = await windowsOfSets(run, planned, runPlan);
   const subqueries: Plan[] = [];
   for (const subquery of alignByTags.subqueries?.selects ?? [])
-    subqueries.push((await prepareSelect(run, subquery, runRows)).plan);
+    subqueries.push((await prepareSelect(run, subquery, runPlan)).plan);
   // Planning a wide statement takes long, and it may have many subqueries.
   if (run.pacer.isDue) await run.pacer.pace();
   return { statement: select, plan: setsPlan(planned, windows, subqueries, run) };
@@ -136,7 +136,7 @@ function ofOneSeries({ expression, alias }: SelectItem, { path }: ResolvedSeries
  * Decides where the windows of GROUP BY time() start. If WHERE has no lower bound, this first queries the time of the
  * first point. If there is none, or the range is empty, the statement returns its columns without rows.
  */
-async function withFirstPoint(run: QueryRun, statement: SelectStatement, runRows: RunRows): Promise<SelectStatement> {
+async function withFirstPoint(run: QueryRun, statement: SelectStatement, runPlan: RunPlan): Promise<SelectStatement> {
   const { groupByClock: clock, where } = statement;
   if (clock === undefined) return statement;
   const { now } = run.options;
@@ -144,7 +144,7 @@ async function withFirstPoint(run: QueryRun, statement: SelectStatement, runRows
   const withoutRows = { ...statement, offset: 0, limit: 0 };
   if (isEmptyRange(range)) return withoutRows;
   if (range.from !== MIN_TIME) return statement;
-  const firstPoint = await firstTime(run, firstTimesOf(statement), runRows);
+  const firstPoint = await firstTime(run, firstTimesOf(statement), runPlan);
   if (firstPoint === undefined || firstPoint > range.to) return withoutRows;
   return { ...statement, groupByClock: { ...clock, firstPoint } };
 }
@@ -160,12 +160,12 @@ function firstTimesOf(statement: SelectStatement): SelectStatement {
 async function firstTime(
   { cluster, options, signal }: QueryRun,
   statement: SelectStatement,
-  runRows: RunRows,
+  runPlan: RunPlan,
 ): Promise<bigint | undefined> {
   const run = new QueryRun(cluster, { ...options, signal });
   try {
     const plan = planOf(statement, cluster, options);
-    const rows = await runRows(run, { ...plan, above: plan.above.filter(({ kind }) => kind !== "notes") });
+    const rows = await runPlan(run, { ...plan, steps: plan.steps.filter(({ kind }) => kind !== "notes") });
     return await earliestValue(rows, run.pacer);
   } finally {
     await run.close();
@@ -186,7 +186,7 @@ async function earliestValue({ batches }: Rows, pacer: QueryPacer): Promise<bigi
 }
 
 /** Plans the windows. If GROUP BY time() has no lower bound, it first asks for the time of the first point. */
-async function windowsOfSets(run: QueryRun, statement: SelectStatement, runRows: RunRows): Promise<SetWindows> {
+async function windowsOfSets(run: QueryRun, statement: SelectStatement, runPlan: RunPlan): Promise<SetWindows> {
   const { groupBy, groupByClock, where, alignByTags } = statement;
   const { now } = run.options;
   const options = { ...run.options, calendarDays: knows(run.cluster, "calendarDays") };
@@ -194,7 +194,7 @@ async function windowsOfSets(run: QueryRun, statement: SelectStatement, runRows:
   const range = clockRange(alignByTags?.windowRange ?? timeRangeOf(where, now), now);
   const isOpen = range.from === MIN_TIME;
   const first =
-    isOpen || alignByTags?.subqueries !== undefined ? await firstInputTime(run, statement, runRows) : range.from;
+    isOpen || alignByTags?.subqueries !== undefined ? await firstInputTime(run, statement, runPlan) : range.from;
   const from = isOpen || first === undefined ? first : earlier(first, range.from);
   const covered = from === undefined || isEmptyRange(range) ? NO_TIMES : { from, to: range.to };
   return { windows: clockWindows(groupByClock, covered, options).spec, range };
@@ -204,29 +204,29 @@ async function windowsOfSets(run: QueryRun, statement: SelectStatement, runRows:
 async function firstInputTime(
   run: QueryRun,
   statement: SelectStatement,
-  runRows: RunRows,
+  runPlan: RunPlan,
 ): Promise<bigint | undefined> {
   const selects = statement.alignByTags?.subqueries?.selects;
   if (selects === undefined) {
     const { from } = timeRangeOf(statement.where, run.options.now);
-    return from === MIN_TIME ? await firstPoint(run, statement, runRows) : from;
+    return from === MIN_TIME ? await firstPoint(run, statement, runPlan) : from;
   }
   let first: bigint | undefined;
   for (const select of selects) {
-    const time = await firstRow(run, select, runRows);
+    const time = await firstRow(run, select, runPlan);
     if (time !== undefined) first = earlier(first ?? time, time);
   }
   return first;
 }
 
-async function firstRow(run: QueryRun, select: SelectStatement, runRows: RunRows): Promise<bigint | undefined> {
-  const { windows } = await windowsOfSets(run, select, runRows);
-  if (windows === undefined) return await firstInputTime(run, select, runRows);
+async function firstRow(run: QueryRun, select: SelectStatement, runPlan: RunPlan): Promise<bigint | undefined> {
+  const { windows } = await windowsOfSets(run, select, runPlan);
+  if (windows === undefined) return await firstInputTime(run, select, runPlan);
   const grid = windowGrid(windows);
   return grid.count === 0 ? undefined : grid.label(0);
 }
 
-async function firstPoint(run: QueryRun, statement: SelectStatement, runRows: RunRows): Promise<bigint | undefined> {
+async function firstPoint(run: QueryRun, statement: SelectStatement, runPlan: RunPlan): Promise<bigint | undefined> {
   const paths = statement.items.flatMap(({ expression }) => seriesIn(expression)).filter(({ isTag }) => isTag !== true);
   const items = minTimeItems(paths);
   const read = {
@@ -238,5 +238,5 @@ async function firstPoint(run: QueryRun, statement: SelectStatement, runRows: Ru
     mostRows: undefined,
     reversesSets: false,
   };
-  return await earliestValue(await runRows(run, setRows(read, run)), run.pacer);
+  return await earliestValue(await runPlan(run, setRows(read, run)), run.pacer);
 }

@@ -1,21 +1,33 @@
 import { findPrefix, knows, PathPattern, splitPath } from "@ringtide/common";
 import { type SummaryStatement, seriesIn } from "@ringtide/sql";
-import { type ColumnBatch, concatBatches, DataType, takeRows, type Value } from "@ringtide/tsfile";
+import {
+  type Column,
+  type ColumnBatch,
+  columnAt,
+  columnFromValues,
+  concatBatches,
+  DataType,
+  emptyColumn,
+  takeRows,
+  type Value,
+  valuesIn,
+} from "@ringtide/tsfile";
 import type { QueryStatement, ResultSet, SeriesOrder } from "../api.ts";
+import { textColumn } from "../columns.ts";
 import { limitRows } from "../operators/limit.ts";
-import { childPath, semantic } from "../plan/select.ts";
+import { sortRows } from "../operators/sort.ts";
+import { childPath, devicesBelow, semantic } from "../plan/select.ts";
+import { ALL_TIMES } from "../ranges.ts";
 import { comparePaths, isExact } from "../series.ts";
 import { browse, hasRows } from "./browse.ts";
-import { DEVICE_DETAILS, SERIES_COLUMNS, SERIES_DETAILS, seriesRows } from "./described.ts";
 import { batchRows, type KeyedRow, limitKeys, mergeByKey, rowsOf } from "./keyed-rows.ts";
-import { latestFirst } from "./latest.ts";
 import { mergePaths } from "./merge-paths.ts";
 import { noteUnknownKey } from "./notes.ts";
-import { closingBatches, type GroupReply, type QueryRun, showResult } from "./reply.ts";
+import { closingBatches, type GroupReply, plainFragment, type QueryRun, showResult } from "./reply.ts";
 import { summary } from "./summary.ts";
 import { openTagLists } from "./tag-lists.ts";
 
-export type ShowStatement = Exclude<QueryStatement, { kind: "select" | "explain" | "summary" }>;
+type ShowStatement = Exclude<QueryStatement, { kind: "select" | "explain" | "summary" }>;
 
 const { TEXT, INT32 } = DataType;
 type Row = readonly (Value | null)[];
@@ -357,4 +369,109 @@ async function* oneCount(sums: AsyncIterable<readonly (readonly [string, number]
   let total = 0;
   for await (const some of sums) for (const [, count] of some) total += count;
   yield [[total]];
+}
+
+const SERIES_COLUMNS = [
+  "timeseries",
+  "alias",
+  "storage group",
+  "dataType",
+  "encoding",
+  "compression",
+  "tags",
+  "attributes",
+];
+
+/** Shown only with DETAILS, because existing clients read columns by position, and some read all of them. */
+const SERIES_DETAILS = ["deadband", "deadband parameters", "max point number"];
+const DEVICE_DETAILS = ["isAligned", "template"];
+
+/** Converts a replica's rows to those of SHOW TIMESERIES. Replicas of earlier releases send no properties. */
+export function seriesRows(
+  { rows, columns: listed }: ColumnBatch,
+  storageGroupOf: (path: string) => string | null,
+  isDetailed: boolean,
+): ColumnBatch {
+  const none = emptyColumn(DataType.TEXT, rows);
+  const [paths = none, types, encodings, compressions, , aliases, tags, attributes, settings = none] = listed;
+  const groups = textColumn(valuesIn(paths).map((path) => storageGroupOf(String(path)) ?? undefined));
+  const columns = [paths, aliases, groups, types, encodings, compressions, tags, attributes].map((one) => one ?? none);
+  return { rows, times: undefined, columns: isDetailed ? [...columns, ...detailColumns(settings)] : columns };
+}
+
+function detailColumns(settings: Column): Column[] {
+  const details = valuesIn(settings).map((text) => (typeof text === "string" ? detailsOf(text) : undefined));
+  return SERIES_DETAILS.map((_, at) => textColumn(details.map((row) => row?.[at])));
+}
+
+function detailsOf(settings: string): readonly (string | undefined)[] {
+  const { LOSS, MAX_POINT_NUMBER, ...others } = JSON.parse(settings) as Readonly<Record<string, string>>;
+  const parameters = Object.entries(others).map(([key, value]) => [key.toLowerCase(), value]);
+  const text = parameters.length === 0 ? undefined : JSON.stringify(Object.fromEntries(parameters));
+  return [LOSS?.toUpperCase(), text, MAX_POINT_NUMBER];
+}
+
+/** The memory per listed series, excluding its texts. */
+const SERIES_BYTES = 256;
+/** The series per sort batch, which bounds how long the event loop is blocked. */
+const BATCH_ROWS = 1024;
+/** Up to this many series are requested by name, because a search may match only a few series below its path. */
+const MAX_NAMED = 1024;
+/** The columns of the path and the timestamp in a replica's last points. */
+const PATH = 0;
+const TIME = 3;
+
+/** Sorts series for SHOW LATEST TIMESERIES: most recent last point first, and series without points last. */
+async function* latestFirst<Row extends readonly [path: string, ...rest: unknown[]]>(
+  run: QueryRun,
+  path: string,
+  series: AsyncIterable<readonly Row[]>,
+): AsyncGenerator<readonly Row[]> {
+  const held: Row[] = [];
+  for await (const some of series) {
+    for (const row of some) run.budget.reserve(SERIES_BYTES + 2 * (row[0].length + row.join("").length));
+    held.push(...some);
+  }
+  const times = await lastTimes(run, path, held.length > MAX_NAMED ? undefined : held.map(([name]) => name));
+  const { budget, pacer } = run;
+  const keys = [{ column: 0, descending: true, nullsFirst: false }];
+  for await (const sorted of sortRows(timesOf(held, times), { keys, mostRows: undefined, budget, pacer }))
+    yield valuesIn(columnAt(sorted, 1)).map((place) => held[Number(place)] as Row);
+}
+
+/** Yields the last timestamp of each series, with its index in the list. */
+async function* timesOf(
+  series: readonly (readonly [path: string, ...rest: unknown[]])[],
+  times: ReadonlyMap<string, bigint>,
+): AsyncGenerator<ColumnBatch> {
+  for (let from = 0; from < series.length; from += BATCH_ROWS) {
+    const some = series.slice(from, from + BATCH_ROWS);
+    const ends = columnFromValues(
+      DataType.INT64,
+      some.map(([name]) => times.get(name)),
+    );
+    const places = columnFromValues(
+      DataType.INT32,
+      some.map((_, at) => from + at),
+    );
+    yield { rows: some.length, times: undefined, columns: [ends, places] };
+  }
+}
+
+async function lastTimes(
+  run: QueryRun,
+  text: string,
+  named: readonly string[] | undefined,
+): Promise<ReadonlyMap<string, bigint>> {
+  const { path, hasFixedDepth } = new PathPattern(text);
+  const patterns = named ?? (hasFixedDepth ? [path] : [path, `${path}.**`]);
+  const fragment = plainFragment(run, { patterns, range: ALL_TIMES }, { kind: "last" });
+  const groups = new Set(run.cluster.groupsOf(devicesBelow(path)));
+  const times = new Map<string, bigint>();
+  for (const reply of await run.openSelect(new Map(Array.from(groups, (group) => [group, fragment]))))
+    for (let rows = await reply.nextRows(); rows !== undefined; rows = await reply.nextRows()) {
+      const [names = [], ends = []] = [PATH, TIME].map((at) => valuesIn(columnAt(rows.batch, at)));
+      for (const [row, name] of names.entries()) times.set(String(name), ends[row] as bigint);
+    }
+  return times;
 }

@@ -4,7 +4,7 @@ import { type ColumnBatch, DataType } from "@ringtide/tsfile";
 import type { ResultSet } from "../api.ts";
 import { textColumn } from "../columns.ts";
 import { mergeSorted } from "../operators/merge.ts";
-import { choiceByTags } from "../plan/path-tags.ts";
+import { choiceByTags } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { listedName, nodesListedAs, packed } from "../summary-rows.ts";
 import { type KeyedRow, mergeByKey } from "./keyed-rows.ts";

@@ -1,8 +1,7 @@
 import { PathPattern } from "@ringtide/common";
 import type { Expression } from "@ringtide/sql";
 import { valuesIn } from "@ringtide/tsfile";
-import { choiceByTags } from "../plan/path-tags.ts";
-import { devicesBelow } from "../plan/select.ts";
+import { choiceByTags, devicesBelow } from "../plan/select.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { type GroupReply, plainFragment, type QueryRun } from "./reply.ts";
 

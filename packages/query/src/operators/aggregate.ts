@@ -1,5 +1,3 @@
-/* The coordinator's aggregate operator, for whatever the replicas cannot aggregate. */
-
 import { RingtideError, splitPath } from "@ringtide/common";
 import { entryOf, type RowWindows, resultTypeOf } from "@ringtide/sql";
 import {
@@ -16,33 +14,35 @@ import { type NameStyle, nameOf } from "../expressions/name.ts";
 import { Accumulators, type AggregateCall } from "../functions/accumulators.ts";
 import { needsCoordinator, spansWindows } from "../functions/aggregate-functions.ts";
 import { gathersTogether } from "../functions/aggregates.ts";
-import type {
-  AggregateColumn,
-  AggregateItem,
-  AggregateLevelsStep,
-  AggregateOfComputed,
-  AggregateStep,
-  OperandColumn,
-  PartSeries,
-  ResolvedSeries,
-  RowColumn,
-  Rows,
-  Source,
-  WindowsStep,
+import {
+  type AggregateColumn,
+  type AggregateItem,
+  type AggregateLevelsStep,
+  type AggregateOfComputed,
+  type AggregateStep,
+  type OperandColumn,
+  type PartSeries,
+  type ResolvedSeries,
+  type RowColumn,
+  type Rows,
+  type Source,
+  WHOLE,
+  type WindowsStep,
 } from "../model.ts";
-import { WHOLE } from "../model.ts";
 import { filterPartitions, type PartitionedBatch, startOf } from "../partitions.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import { sourceOfColumn } from "../series.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import { aggregateColumns, aggregateTypeOf, columnKey, levelKey, seriesKey } from "./aggregate-columns.ts";
-import type { AskedRun } from "./asked-run.ts";
-import { inOrderOfPrefixes } from "./computed-columns.ts";
+import { inOrderOfPrefixes } from "./compute.ts";
+import type { StepContext } from "./context.ts";
 import { foldAggregates, nameAtLevel } from "./level.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { DataDrivenWindows, placeOfDecider } from "./row-windows.ts";
 import { type CompleteCells, TimeWindows, type Windowing, windowedBatches } from "./time-windows.ts";
 import { wholeRange, windowGrid } from "./window-grid.ts";
+
+/* The coordinator's aggregate operator, for whatever the replicas cannot aggregate. */
 
 /** A result column, and the call that computes it. */
 interface Output {
@@ -62,7 +62,7 @@ type Windows = Pick<AggregateStep, "windows" | "descending" | "isSparse"> & Part
 const MAX_BATCH_VALUES = 65_536;
 
 /** Aggregates computed columns, separately in each partition. */
-export function aggregateRows(rows: Rows, step: AggregateStep | AggregateLevelsStep, run: AskedRun): Rows {
+export function aggregateRows(rows: Rows, step: AggregateStep | AggregateLevelsStep, run: StepContext): Rows {
   if ("levels" in step) return aggregateLevels(rows, step, run);
   const ofItems = step.items.map((aggregate) => argumentsOf(aggregate, rows.columns));
   const outputs = step.items.flatMap(({ name, called, parameters }, item) =>
@@ -90,14 +90,14 @@ export function aggregateRows(rows: Rows, step: AggregateStep | AggregateLevelsS
 }
 
 /** Aggregates series that are aligned by time into the columns that replicas would send for the step. */
-export function windowsOfRows(rows: Rows, step: WindowsStep, run: AskedRun): Rows {
+export function windowsOfRows(rows: Rows, step: WindowsStep, run: StepContext): Rows {
   const read = rows.columns.flatMap(({ series }, at) =>
     series === undefined ? [] : [{ series, key: seriesKey(series, step.levels), inputs: [at] }],
   );
   return computeOutputs(rows, seriesOutputs(step.items, read, step.levels !== undefined, run.source), step, run);
 }
 
-function computeOutputs(rows: Rows, outputs: readonly Output[], windows: Windows, run: AskedRun): Rows {
+function computeOutputs(rows: Rows, outputs: readonly Output[], windows: Windows, run: StepContext): Rows {
   const columns = outputs.map(({ column }) => column);
   const calls = outputs.map(({ call }) => call);
   const types = rows.columns.map(({ type }) => type);
@@ -120,7 +120,7 @@ function windowingOf(
   calls: readonly AggregateCall[],
   inputs: readonly RowColumn[],
   { windows, decider, descending, isSparse = false }: Windows,
-  { budget, source }: AskedRun,
+  { budget, source }: StepContext,
 ): Windowing {
   const maxRows = rowsPerBatch(calls.length, MAX_BATCH_VALUES);
   if (isDataDriven(windows)) {
@@ -280,7 +280,7 @@ function seriesOutputs(
 }
 
 /** Aggregates each computed column, and merges the results that have the same level name. */
-function aggregateLevels(rows: Rows, step: AggregateLevelsStep, run: AskedRun): Rows {
+function aggregateLevels(rows: Rows, step: AggregateLevelsStep, run: StepContext): Rows {
   const { items, levels } = step;
   const ofAll = items.find(({ name }) => name === "count_time");
   if (ofAll !== undefined)

@@ -1,15 +1,25 @@
 import { type BrokenRule, PathPattern, RingtideError } from "@ringtide/common";
 import { type AggregateName, entryOf } from "@ringtide/sql";
 import { areAllColumns, type ColumnBatch, columnAt, DataType, emptyColumn, SeriesType } from "@ringtide/tsfile";
-import { type PlannedItem, type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
-import { mapBatches, withColumns } from "../partitions.ts";
+import {
+  type PlannedColumn,
+  type PlannedItem,
+  type PlannedKey,
+  type RowColumn,
+  type Rows,
+  type Step,
+  WHOLE,
+} from "../model.ts";
+import { filterPartitions, mapBatches, partitioned, withColumns } from "../partitions.ts";
 import { isExact } from "../series.ts";
 import { seriesKey } from "./aggregate-columns.ts";
-import type { AskedRun } from "./asked-run.ts";
+import type { StepContext } from "./context.ts";
+import { rowsWithValues } from "./filter.ts";
 import { nameAtLevel, orderedLevels } from "./level.ts";
+import type { SortKey } from "./sort.ts";
 
 /** Arranges the result columns by item, then FROM prefix, then series. */
-export function arrangeColumns(rows: Rows, { levels }: Extract<Step, { kind: "columns" }>, run: AskedRun): Rows {
+export function arrangeColumns(rows: Rows, { levels }: Extract<Step, { kind: "columns" }>, run: StepContext): Rows {
   const places = new ColumnPlaces(rows.columns);
   const columns: RowColumn[] = [];
   const picked: number[] = [];
@@ -68,7 +78,11 @@ interface Place {
 }
 
 /** Lists the columns of an item. With GROUP BY LEVEL, each level name appears once. */
-function placesIn({ source, found }: AskedRun, item: number, levels: readonly number[] | undefined): readonly Place[] {
+function placesIn(
+  { source, found }: StepContext,
+  item: number,
+  levels: readonly number[] | undefined,
+): readonly Place[] {
   const places: Place[] = [];
   const names = new Set<string>();
   const { patterns = [] } = source.items[item] ?? {};
@@ -122,7 +136,7 @@ class ColumnPlaces {
 }
 
 /** Keeps these of the `count` columns, in this order. */
-export function projectBatches(
+function projectBatches(
   batches: AsyncGenerator<ColumnBatch>,
   places: readonly number[],
   count: number,
@@ -134,4 +148,104 @@ export function projectBatches(
       places.map((at) => columnAt(batch, at)),
     ),
   );
+}
+
+/** Applies SLIMIT and SOFFSET to the result columns. */
+export function chooseColumns(
+  { columns, batches, ...rows }: Rows,
+  { offset, limit, needsValue, sortedBy }: Extract<Step, { kind: "choose" }>,
+): Rows {
+  const isValue = ({ item, isHidden }: RowColumn) => item !== WHOLE && isHidden !== true;
+  const values = columns.flatMap((column, at) => (isValue(column) ? [at] : []));
+  checkColumnOffset(offset, values.length);
+  const chosen = new Set(values.slice(offset, limit === undefined ? undefined : offset + limit));
+  const left = columns.flatMap((column, at) =>
+    chosen.has(at) || !isValue(column) || sortedBy.includes(column.item) ? [at] : [],
+  );
+  const some = projectBatches(batches, left, columns.length);
+  const places = left.flatMap((at, place) => (chosen.has(at) ? [place] : []));
+  return {
+    ...rows,
+    columns: left.map((at) => {
+      const column = columns[at] as RowColumn;
+      return chosen.has(at) || !isValue(column) ? column : { ...column, isHidden: true };
+    }),
+    batches: needsValue ? rowsWithoutNull(some, places, "all") : some,
+  };
+}
+
+/** Throws SQL_SEMANTIC if SOFFSET skips all columns. */
+export function checkColumnOffset(offset: number, columns: number): void {
+  if (offset < columns) return;
+  throw new RingtideError("SQL_SEMANTIC", `SOFFSET ${offset} is past the last column: the result has ${columns}`, {
+    details: { rule: "columnOffsetRange", skipped: offset, columns } satisfies BrokenRule,
+  });
+}
+
+/** Returns the indexes of an item's columns, or of the column with that name. */
+function placesOf(columns: readonly RowColumn[], { item, text }: PlannedColumn): readonly number[] {
+  return columns.flatMap((column, at) => ((item === WHOLE ? column.key === text : column.item === item) ? [at] : []));
+}
+
+/** Returns the columns that WITHOUT NULL checks. Throws SQL_SEMANTIC for one that is not in the result. */
+export function nullablePlaces(
+  columns: readonly RowColumn[],
+  named: readonly PlannedColumn[] | undefined,
+): readonly number[] {
+  if (named === undefined)
+    return columns.flatMap(({ item, isHidden }, at) => (item === WHOLE || isHidden === true ? [] : [at]));
+  const shown = new Set(columns.flatMap(({ key, isHidden }) => (isHidden === true ? [] : [key])));
+  return named.flatMap((column) => {
+    const places = placesOf(columns, column);
+    if (places.length > 0 && places.every((at) => shown.has(columns[at]?.key ?? ""))) return places;
+    throw new RingtideError("SQL_SEMANTIC", `WITHOUT NULL: ${column.text} is not a column of the result`, {
+      details: { rule: "withoutNullColumn" } satisfies BrokenRule,
+    });
+  });
+}
+
+/** Resolves the ORDER BY keys to columns. Throws SQL_SEMANTIC if a key matches no column or several. */
+export function sortKeys(columns: readonly RowColumn[], keys: readonly PlannedKey[]): readonly SortKey[] {
+  return keys.flatMap(({ by, ...order }): SortKey[] => {
+    if (by === "time") return [{ ...order, column: undefined }];
+    const places = "name" in by ? placesNamed(columns, by.name) : placesOf(columns, by);
+    const text = "name" in by ? by.name : by.text;
+    if (places.length === 0) throw new RingtideError("SQL_SEMANTIC", `ORDER BY: there is no column ${text}`);
+    if (!("name" in by) && places.length > 1) {
+      throw new RingtideError(
+        "SQL_SEMANTIC",
+        `ORDER BY needs one column per key, but ${text} matches ${places.length}: use ALIGN BY DEVICE, or name one series`,
+      );
+    }
+    return places.map((column) => ({ ...order, column }));
+  });
+}
+
+/** Hidden columns come first, because they hold the sortable numbers for values that are displayed as text. */
+function placesNamed(columns: readonly RowColumn[], name: string): readonly number[] {
+  const places = columns.flatMap(({ item, key }, at) =>
+    item === WHOLE && key.toLowerCase() === name.toLowerCase() ? [at] : [],
+  );
+  return places.toSorted((a, b) => Number(columns[b]?.isHidden === true) - Number(columns[a]?.isHidden === true));
+}
+
+/** Drops the rows in which `any` or `all` of the columns are null. */
+export function rowsWithoutNull(
+  batches: AsyncIterable<ColumnBatch>,
+  columns: readonly number[],
+  quantifier: "any" | "all",
+): AsyncGenerator<ColumnBatch> {
+  return mapBatches(batches, (batch) => {
+    const mask = quantifier === "all" ? rowsWithValues(batch, columns) : fullRows(batch, columns);
+    return filterPartitions(partitioned(batch), mask);
+  });
+}
+
+function fullRows(batch: ColumnBatch, columns: readonly number[]): Uint8Array {
+  const mask = new Uint8Array(batch.rows).fill(1);
+  for (const at of columns) {
+    const filled = rowsWithValues(batch, [at]);
+    for (let row = 0; row < mask.length; row++) mask[row] = (mask[row] as number) & (filled[row] as number);
+  }
+  return mask;
 }

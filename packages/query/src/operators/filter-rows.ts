@@ -2,13 +2,13 @@ import type { ColumnBatch } from "@ringtide/tsfile";
 import { keepRows, projectColumns } from "../columns.ts";
 import type { Rows } from "../model.ts";
 import { isSelected } from "../series.ts";
-import type { AskedRun } from "./asked-run.ts";
+import type { StepContext } from "./context.ts";
 import { countMask, rowsWithValues } from "./filter.ts";
 import { type Judge, judgeOf } from "./judge.ts";
 import { mergeMask } from "./row-mask.ts";
 
 /** Keeps the rows that satisfy the predicate, projected to the selected series. */
-export function filterRows(rows: Rows, run: AskedRun): Rows {
+export function filterRows(rows: Rows, run: StepContext): Rows {
   const selected = [...rows.columns.entries()].filter(
     ([, { series }]) => series !== undefined && isSelected(series, run.source),
   );
@@ -22,7 +22,7 @@ export function filterRows(rows: Rows, run: AskedRun): Rows {
   };
 }
 
-function judgeOfRows({ columns }: Rows, { source, found, pacer }: AskedRun): Judge | undefined {
+function judgeOfRows({ columns }: Rows, { source, found, pacer }: StepContext): Judge | undefined {
   // A column without a series marks the timestamps at which the filter holds.
   const mark = columns.findIndex(({ series }) => series === undefined);
   if (mark >= 0) return (batch) => rowsWithValues(batch, [mark]);

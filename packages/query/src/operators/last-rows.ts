@@ -18,9 +18,8 @@ import type { SeriesOrder } from "../api.ts";
 import { batchBytes, textBytes, textColumn } from "../columns.ts";
 import { LastBatch } from "../last-points.ts";
 import { type RowColumn, type Rows, type Source, type Step, WHOLE } from "../model.ts";
-import type { AskedRun } from "./asked-run.ts";
 import { noRows } from "./columns.ts";
-import { withAliases } from "./last-names.ts";
+import type { StepContext } from "./context.ts";
 
 /** Replicas send path, value, type and time, followed on request by the series number. */
 const VALUE = 1;
@@ -29,7 +28,7 @@ const TIME = 3;
 const NUMBER = 4;
 
 /** Produces the rows of SELECT LAST: one per series, with the timestamp of its last point. */
-export async function lastRows(rows: Rows, step: Extract<Step, { kind: "last" }>, run: AskedRun): Promise<Rows> {
+export async function lastRows(rows: Rows, step: Extract<Step, { kind: "last" }>, run: StepContext): Promise<Rows> {
   const { answers } = run.source;
   const columns = step.names.map((name): RowColumn => {
     return { name, type: DataType.TEXT, aggregate: undefined, item: WHOLE, key: name };
@@ -46,7 +45,7 @@ export async function lastRows(rows: Rows, step: Extract<Step, { kind: "last" }>
 async function arranged(
   batches: AsyncIterable<ColumnBatch>,
   { until, ordersNames }: Extract<Step, { kind: "last" }>,
-  run: AskedRun,
+  run: StepContext,
 ): Promise<AsyncIterable<ColumnBatch>> {
   const { items, answers } = run.source;
   const inTime = until === undefined ? batches : upTo(until, batches);
@@ -98,7 +97,7 @@ const MAX_ORDERED = 100_000;
 
 async function* inOrderOf(
   batches: AsyncIterable<ColumnBatch>,
-  { source, budget, inOrder }: AskedRun,
+  { source, budget, inOrder }: StepContext,
 ): AsyncGenerator<ColumnBatch> {
   const held: ColumnBatch[] = [];
   let rows = 0;
@@ -146,4 +145,55 @@ async function* withTimes(
     if (!(times instanceof BigInt64Array)) continue;
     yield* withTimesOf(times, [...batch.columns.slice(0, TIME), ...added.map((make) => make(batch))]);
   }
+}
+
+/** A SELECT item, and the number of series that it matches. */
+interface NamedItem {
+  readonly alias: string | undefined;
+  readonly patterns: readonly PathPattern[];
+  series: number;
+}
+
+/** Renames SELECT LAST rows to their item's alias, if that item matches one series. A series has one row per name. */
+export async function withAliases(
+  batches: AsyncIterable<ColumnBatch>,
+  { source, budget, pacer, notes }: StepContext,
+): Promise<AsyncGenerator<ColumnBatch>> {
+  const items = source.items.map(({ alias, patterns }): NamedItem => {
+    return { alias, patterns: patterns.map((at) => new PathPattern(source.patterns[at] ?? "root")), series: 0 };
+  });
+  const held: { readonly batch: ColumnBatch; readonly itemsOf: readonly (readonly NamedItem[])[] }[] = [];
+  for await (const batch of batches) {
+    budget.reserve(batchBytes(batch));
+    const itemsOf: (readonly NamedItem[])[] = [];
+    for (const path of valuesIn(columnAt(batch, 0))) {
+      if (pacer.isDue) await pacer.pace();
+      const nodes = splitPath(String(path));
+      const ofSeries = items.filter(({ patterns }) => patterns.some((pattern) => pattern.matches(nodes)));
+      for (const item of ofSeries) item.series++;
+      itemsOf.push(ofSeries);
+    }
+    held.push({ batch, itemsOf });
+  }
+  for (const { alias, series } of items)
+    if (alias !== undefined && series > 1)
+      notes.push(`alias ${alias} matches ${series} series, so they keep their paths`);
+  return (async function* () {
+    for (const { batch, itemsOf } of held) yield renamed(batch, itemsOf);
+  })();
+}
+
+function renamed(batch: ColumnBatch, itemsOf: readonly (readonly NamedItem[])[]): ColumnBatch {
+  const rows: number[] = [];
+  const names: string[] = [];
+  for (const [row, path] of valuesIn(columnAt(batch, 0)).entries()) {
+    const ofSeries = itemsOf[row] ?? [];
+    const own = ofSeries.map(({ alias, series }) => (series === 1 ? alias : undefined) ?? String(path));
+    for (const name of new Set(own)) {
+      rows.push(row);
+      names.push(name);
+    }
+  }
+  const repeated = takeRows(batch, Uint32Array.from(rows));
+  return { ...repeated, columns: [textColumn(names), ...repeated.columns.slice(1)] };
 }

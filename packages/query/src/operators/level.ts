@@ -7,8 +7,8 @@ import { partsOf } from "../functions/aggregates.ts";
 import type { KeyedColumn, PlannedItem, RowColumn, Rows, Source } from "../model.ts";
 import { comparePaths } from "../series.ts";
 import { columnKey } from "./aggregate-columns.ts";
-import type { AskedRun } from "./asked-run.ts";
 import { commonType } from "./common-type.ts";
+import type { StepContext } from "./context.ts";
 
 /** A column that is folded from partial results of several series, or of several groups. */
 export interface LevelColumn extends KeyedColumn {
@@ -82,7 +82,7 @@ interface LevelFunction extends RowColumn {
 }
 
 /** Folds the partial aggregates of all groups, and computes the final aggregates from them. */
-export function foldLevels(rows: Rows, { source }: AskedRun): Rows {
+export function foldLevels(rows: Rows, { source }: StepContext): Rows {
   const columns = rows.columns.map((column) => ({ ...column, key: nameAtLevel(source, column.item, column.key) }));
   return foldAggregates(
     { ...rows, columns },

@@ -26,9 +26,9 @@ import {
 import { type PartitionedBatch, PartitionList } from "../partitions.ts";
 import { isExact } from "../series.ts";
 import { aggregateColumns, SentColumns } from "./aggregate-columns.ts";
-import type { AskedRun } from "./asked-run.ts";
 import { checkAlias, noRows, typeOfMissing } from "./columns.ts";
 import { commonType } from "./common-type.ts";
+import type { StepContext } from "./context.ts";
 import { joinRuns, MAX_ROWS } from "./merge.ts";
 
 type MeasurementsStep = Extract<Step, { kind: "measurements" }>;
@@ -40,7 +40,7 @@ const TEXT_AS_NAME = /^"'.*'"$/s;
 type MeasurementColumn = RowColumn & { readonly constant?: string };
 
 /** Implements ALIGN BY DEVICE: a partition for each device, with a column per measurement of each item. */
-export async function alignMeasurements(rows: Rows, step: MeasurementsStep, run: AskedRun): Promise<Rows> {
+export async function alignMeasurements(rows: Rows, step: MeasurementsStep, run: StepContext): Promise<Rows> {
   const { devices: found = [] } = rows;
   const devices = step.ordersByFrom ? inOrderOfFrom(run.source.items, found) : found;
   if (devices.length === 0 && !run.source.answers.keepsColumns) return noRows();
@@ -65,7 +65,7 @@ function inOrderOfFrom(items: readonly PlannedItem[], devices: readonly DeviceRo
  * types in different devices that cannot share a column.
  */
 async function columnsOf(
-  { source, pacer, inOrder }: AskedRun,
+  { source, pacer, inOrder }: StepContext,
   devices: readonly DeviceRows[],
 ): Promise<readonly MeasurementColumn[]> {
   const columns: MeasurementColumn[] = [];
@@ -123,7 +123,10 @@ function typeOfFunction(item: PlannedItem, series: ResolvedSeries): SeriesType {
 }
 
 /** Presents the rows of devices that were all named in advance as runs. */
-async function* listedRuns({ pacer }: AskedRun, devices: readonly DeviceRows[]): AsyncGenerator<readonly MergedRun[]> {
+async function* listedRuns(
+  { pacer }: StepContext,
+  devices: readonly DeviceRows[],
+): AsyncGenerator<readonly MergedRun[]> {
   for (const one of devices) {
     if (pacer.isDue) await pacer.pace();
     const { group, device, series } = one;

@@ -25,13 +25,13 @@ import type { Rows, Step } from "../model.ts";
 import { type PartitionedBatch, PartitionList, startOf } from "../partitions.ts";
 import { ALL_TIMES } from "../ranges.ts";
 import type { CellStore } from "./aggregation.ts";
-import type { SetRun } from "./asked-run.ts";
+import type { StepResources } from "./context.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { type CompleteCells, TimeWindows, windowedBatches } from "./time-windows.ts";
 import { wholeRange, windowGrid } from "./window-grid.ts";
 
 /** Keeps the rows that `pick` describes. The rows must ascend in time. */
-export function pickRows(rows: Rows, step: Extract<Step, { kind: "pick" }>, run: SetRun): Rows {
+export function pickRows(rows: Rows, step: Extract<Step, { kind: "pick" }>, run: StepResources): Rows {
   const { pick } = step;
   const hasWindows = step.windows !== undefined;
   const grid = hasWindows ? windowGrid(step.windows) : wholeRange(ALL_TIMES);

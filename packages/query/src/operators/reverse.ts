@@ -11,14 +11,14 @@ import {
   splitBatch,
   startOf,
 } from "../partitions.ts";
-import type { AskedRun } from "./asked-run.ts";
+import type { StepContext } from "./context.ts";
 import { MAX_ROWS } from "./merge.ts";
 
 /** Reverses the time order of each partition. It buffers only the partition that may continue in the next batch. */
 export async function* reverseRows(
   batches: AsyncIterable<ColumnBatch>,
   { maxRows = Number.POSITIVE_INFINITY }: ReverseStep,
-  { budget, pacer }: Pick<AskedRun, "budget" | "pacer">,
+  { budget, pacer }: Pick<StepContext, "budget" | "pacer">,
 ): AsyncGenerator<PartitionedBatch> {
   if (maxRows === 0) return;
   const buffer = new ReversedPartition(maxRows, budget);

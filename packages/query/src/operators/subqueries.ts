@@ -15,10 +15,10 @@ import { spreadColumn } from "../columns.ts";
 import type { RowColumn, Rows, RowsPlan, SubqueriesMerge } from "../model.ts";
 import { mapPartitions, type PartitionedBatch, PartitionList, partitioned } from "../partitions.ts";
 import { type TagSet, tagSetOf, valuesOfSet } from "../set-batch.ts";
-import type { SetRun } from "./asked-run.ts";
+import type { StepResources } from "./context.ts";
 import { rowsPerBatch } from "./merge.ts";
 import { withKeyColumns } from "./partition-columns.ts";
-import { sortRows } from "./sort-rows.ts";
+import { sortRows } from "./sort.ts";
 
 /** The rows of a subquery, the tag keys of its partitions, and its direction. */
 export interface SubqueryRows extends Rows {
@@ -29,7 +29,7 @@ export interface SubqueryRows extends Rows {
 type SubqueryRead = SubqueriesMerge & Pick<RowsPlan, "descending">;
 
 /** Merges the rows of subqueries. A name that none of them has gets a column with `isMissing`. */
-export function readSubqueries(subqueries: readonly SubqueryRows[], read: SubqueryRead, run: SetRun): Rows {
+export function readSubqueries(subqueries: readonly SubqueryRows[], read: SubqueryRead, run: StepResources): Rows {
   const paths = read.items.map(({ expression }) => {
     assert(expression.kind === "series", "only columns and tags are read from subqueries");
     return expression.path;
@@ -68,7 +68,7 @@ function sourceOf(
   paths: readonly PathText[],
   columns: readonly RowColumn[],
   { keys, descending, keepsOrder }: SubqueryRead,
-  run: SetRun,
+  run: StepResources,
 ): MergedSource {
   const tagKeys: number[] = [];
   /** Positions among the subquery's columns, which are followed by those of `tagKeys`. */
@@ -128,7 +128,7 @@ interface Cursor extends MergedSource {
 async function* mergeSubqueries(
   sources: readonly MergedSource[],
   options: MergeOptions,
-  { pacer }: SetRun,
+  { pacer }: StepResources,
 ): AsyncGenerator<PartitionedBatch> {
   const refilled = async (source: MergedSource): Promise<Cursor[]> => {
     const next = await source.batches.next();

@@ -5,9 +5,9 @@ import { textColumn } from "../columns.ts";
 import { type RowColumn, type Rows, type Step, WHOLE } from "../model.ts";
 import { comparePaths } from "../series.ts";
 import { seriesKey } from "./aggregate-columns.ts";
-import type { AskedRun } from "./asked-run.ts";
 import { checkAlias } from "./columns.ts";
 import { commonType, widened } from "./common-type.ts";
+import type { StepContext } from "./context.ts";
 import { rowsPerBatch } from "./merge.ts";
 
 type TagsStep = Extract<Step, { kind: "tags" }>;
@@ -32,7 +32,7 @@ interface TagColumn {
  * Implements GROUP BY TAGS. The input has a column per aggregate, measurement and tag group. Each input row becomes one
  * row per tag group, with the tag values in the first columns.
  */
-export async function rowsOfTags(rows: Rows, { keys, aliases }: TagsStep, run: AskedRun): Promise<Rows> {
+export async function rowsOfTags(rows: Rows, { keys, aliases }: TagsStep, run: StepContext): Promise<Rows> {
   const { source, found, pacer } = run;
   if (source.pathTags !== undefined && source.compared.length > 0 && source.answers.hasNotes)
     run.notes.push(JOINT_FILTER);
@@ -88,7 +88,7 @@ interface Shape {
 async function* turned(
   batches: AsyncIterable<ColumnBatch>,
   shape: Shape,
-  { pacer }: AskedRun,
+  { pacer }: StepContext,
 ): AsyncGenerator<ColumnBatch> {
   const most = rowsPerBatch(shape.keys.length + shape.results.length);
   for await (const batch of batches) {

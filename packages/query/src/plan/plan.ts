@@ -13,20 +13,18 @@ import type {
   Merge,
   Plan,
   PlannedKey,
+  ReplicaStep,
   RowsPlan,
   Source,
   Step,
-  StepBelow,
 } from "../model.ts";
 import type { ColumnFill } from "../operators/fill-column.ts";
 import { withoutWindowEnds } from "../operators/window-ends.ts";
 import { filtersEachDevice } from "../series.ts";
-import { filtersDevicesAbove, isDoneAbove } from "./above.ts";
-import { clauseSteps, limited, needsAllRows, rowClauses } from "./clauses.ts";
-import { fillRulesAt } from "./fill-rules.ts";
+import { clauseSteps, fillRulesAt, limited, needsAllRows, rowClauses } from "./clauses.ts";
 import { PlannedItems, type Stages } from "./items.ts";
 import { checkRowByRow } from "./range.ts";
-import { aggregateItems, semantic, sourceOf } from "./select.ts";
+import { aggregateItems, filtersDevicesOnCoordinator, runsOnCoordinator, semantic, sourceOf } from "./select.ts";
 import { tagPlan } from "./tags.ts";
 
 /**
@@ -37,8 +35,8 @@ import { tagPlan } from "./tags.ts";
  * - `later`: on the coordinator, over the aligned rows.
  */
 function filterPlace(source: Source): "here" | "mark" | "later" {
-  const { filterGroup, compared, groups, isDoneAbove, predicate } = source;
-  if (isDoneAbove && !filtersEachDevice(source)) return "later";
+  const { filterGroup, compared, groups, runsOnCoordinator, predicate } = source;
+  if (runsOnCoordinator && !filtersEachDevice(source)) return "later";
   if (compared.length === 0 || groups.length === 1) return "here";
   return filterGroup === undefined || (predicate !== undefined && !needsSeries(predicate)) ? "later" : "mark";
 }
@@ -66,16 +64,16 @@ function plainPlan(statement: SelectStatement, cluster: QueryCluster, options: Q
   const answer = { hasTime, descending } as const;
   const computed = compute === undefined ? [] : [compute];
   const ofWindows =
-    ofRows === undefined ? computed : [ofRows.compute, gathered(ofRows, statement, source), ...computed];
+    ofRows === undefined ? computed : [ofRows.compute, aggregateStep(ofRows, statement, source), ...computed];
   // Functions over several rows would restart outside the range, and give different values.
   const isRepeatable = !ofWindows.some(joinsWindows);
   const result = { source, hasTime, isPlain: !aggregates, ofWindows: isRepeatable ? ofWindows : undefined };
   // LIMIT cannot be pushed down if input rows may be dropped or reordered.
-  const isLimitedAbove = compute !== undefined || needsAllRows(statement, clauses, result);
+  const limitsOnCoordinator = compute !== undefined || needsAllRows(statement, clauses, result);
   const cutsBack = descending && canCutBackwards(statement, source);
   const cutsForwards = groupByRows !== undefined && !cutsBack;
   const reverses = compute !== undefined && descending && (cutsForwards || needsAscending(compute));
-  const reads = isLimitedAbove
+  const reads = limitsOnCoordinator
     ? { ...statement, items: read, offset: 0, limit: undefined, descending: descending && !reverses }
     : statement;
   const steps = computed.map((step): Step => ({ ...step, hasTime, descending: hasTime && reads.descending }));
@@ -127,8 +125,8 @@ function stagesOf(
 ): Stages {
   const { where, alignByDevice, groupByRows, having } = statement;
   const { answers = OWN_ANSWERS, now } = options;
-  const readsRows = alignByDevice && isDoneAbove(statement, cluster, options);
-  const filters = filtersDevicesAbove(statement, readsRows);
+  const readsRows = alignByDevice && runsOnCoordinator(statement, cluster, options);
+  const filters = filtersDevicesOnCoordinator(statement, readsRows);
   if (filters && where !== undefined) {
     checkRowByRow(where);
     if (options.computesHere !== true) refuseDeepDevices(statement, answers);
@@ -167,14 +165,14 @@ function aggregatedRows(
   const { compute } = ofRows;
   const readsBack = cutsBack && !needsAscending(compute);
   const rows = seriesRows(source, { ...statement, descending: readsBack, fill: [] });
-  const above: Step[] = [...rows.above.map(listingSeries), { ...compute, descending: readsBack }];
-  if (cutsBack && !readsBack) above.push({ kind: "reverse" });
-  above.push(gathered(ofRows, statement, source));
-  if (cutsBack && !descending) above.push({ kind: "reverse" });
-  return { ...rows, above };
+  const steps: Step[] = [...rows.steps.map(listingSeries), { ...compute, descending: readsBack }];
+  if (cutsBack && !readsBack) steps.push({ kind: "reverse" });
+  steps.push(aggregateStep(ofRows, statement, source));
+  if (cutsBack && !descending) steps.push({ kind: "reverse" });
+  return { ...rows, steps };
 }
 
-function gathered(
+function aggregateStep(
   { compute, aggregates, decider }: OfRows,
   { groupByRows, groupByLevels: levels, descending }: SelectStatement,
   { windows }: Source,
@@ -188,12 +186,12 @@ function gathered(
 export function windowRows(source: Source, steps: readonly Step[]): RowsPlan {
   if (!steps.some(({ kind }) => kind === "aggregate")) {
     const rows = functionRows(source, false);
-    return { ...rows, above: [...rows.above, ...steps] };
+    return { ...rows, steps: [...rows.steps, ...steps] };
   }
   const { windows } = source;
   const rows = rawRows(source, false, ALL_ROWS);
   const again = steps.map((step) => (step.kind === "aggregate" ? { ...step, windows, descending: false } : step));
-  return { ...rows, above: [...rows.above, listingSeries(arranged(source, [])), ...again] };
+  return { ...rows, steps: [...rows.steps, listingSeries(arranged(source, [])), ...again] };
 }
 
 /** Completes a plan with the steps that produce the final result. */
@@ -203,15 +201,15 @@ function finished(rows: RowsPlan, steps: readonly Step[], answer: Omit<Plan["ans
       (step.kind === "compute" && step.items.some(({ isHidden }) => isHidden)) ||
       (step.kind === "choose" && step.sortedBy.length > 0),
   );
-  const above: readonly Step[] = [...rows.above, ...steps, ...(hides ? [{ kind: "hide" } as const] : [])];
+  const all: readonly Step[] = [...rows.steps, ...steps, ...(hides ? [{ kind: "hide" } as const] : [])];
   const timesOrdered = steps.every(({ kind }) => kind !== "sort");
   const partitionKey = rows.source.byDevice && timesOrdered ? "device" : undefined;
-  return { ...rows, above: above.map(reversedForLimit), partitionKey, answer: { ...answer, timesOrdered } };
+  return { ...rows, steps: all.map(reversedForLimit), partitionKey, answer: { ...answer, timesOrdered } };
 }
 
 /** Lets a `reverse` step that is directly followed by a limit buffer only the rows that the limit needs. */
-function reversedForLimit(step: Step, at: number, above: readonly Step[]): Step {
-  const next = above[at + 1];
+function reversedForLimit(step: Step, at: number, steps: readonly Step[]): Step {
+  const next = steps[at + 1];
   if (step.kind !== "reverse" || next?.kind !== "limit" || next.limit === undefined) return step;
   return { ...step, maxRows: next.offset + next.limit };
 }
@@ -224,10 +222,10 @@ function seriesRows(source: Source, statement: SelectStatement): RowsPlan {
   const mostRows = limit === undefined || looksAhead ? undefined : offset + limit;
   // Push the limit down, unless devices are ordered by FROM path: replicas know only path order.
   const sendsAll = looksAhead || source.ordersByFrom;
-  const most = sendsAll ? ALL_ROWS : source.byDevice ? { offset, limit } : { offset: 0, limit: mostRows };
-  const rows = rawRows(source, descending, most);
+  const pushedLimit = sendsAll ? ALL_ROWS : source.byDevice ? { offset, limit } : { offset: 0, limit: mostRows };
+  const rows = rawRows(source, descending, pushedLimit);
   const first = fill.length > 0 && mostRows !== undefined ? limited(0, mostRows) : [];
-  return { ...rows, above: [...rows.above, { kind: "notes" }, arranged(source, []), ...first] };
+  return { ...rows, steps: [...rows.steps, { kind: "notes" }, arranged(source, []), ...first] };
 }
 
 const ALL_ROWS = { offset: 0, limit: undefined };
@@ -246,20 +244,21 @@ function mergeOf({ byDevice }: Source): Merge {
   return { by: byDevice ? "device" : "time" };
 }
 
-function filteredBelow({ predicate }: Source): readonly StepBelow[] {
+function replicaFilter({ predicate }: Source): readonly ReplicaStep[] {
   return predicate === undefined ? [] : [{ kind: "filter" }];
 }
 
 function rawRows(
   source: Source,
   descending: boolean,
-  most: { readonly offset: number; readonly limit: number | undefined },
+  pushedLimit: { readonly offset: number; readonly limit: number | undefined },
 ): RowsPlan {
   const place = filterPlace(source);
-  const below = place === "here" ? [...filteredBelow(source), ...limited(most.offset, most.limit)] : [];
+  const replicaSteps =
+    place === "here" ? [...replicaFilter(source), ...limited(pushedLimit.offset, pushedLimit.limit)] : [];
   const rows = { source, merge: mergeOf(source), descending };
-  if (place === "here") return { ...rows, below, above: [] };
-  return { ...rows, below: place === "mark" ? [{ kind: "mark" }] : [], above: [{ kind: "filter" }] };
+  if (place === "here") return { ...rows, replicaSteps, steps: [] };
+  return { ...rows, replicaSteps: place === "mark" ? [{ kind: "mark" }] : [], steps: [{ kind: "filter" }] };
 }
 
 /** Plans aggregates of series. If the filter spans several groups, only the coordinator can aggregate the rows. */
@@ -267,14 +266,14 @@ function functionRows(source: Source, descending: boolean): RowsPlan {
   const { windows, levels, byDevice } = source;
   const items = aggregateItems(source);
   const columns = arranged(source, items);
-  const gathered = { kind: "windows", items, windows, levels, descending } as const;
-  const below = [...filteredBelow(source), gathered];
-  const above: Step[] = byDevice ? [{ kind: "notes" }, columns] : [columns, { kind: "notes" }];
-  if (levels !== undefined) above.unshift({ kind: "level" });
-  const isBelow = filterPlace(source) === "here" && (byDevice || !source.isDoneAbove);
-  if (isBelow) return { source, below, merge: mergeOf(source), descending, above };
+  const aggregate = { kind: "windows", items, windows, levels, descending } as const;
+  const replicaSteps = [...replicaFilter(source), aggregate];
+  const steps: Step[] = byDevice ? [{ kind: "notes" }, columns] : [columns, { kind: "notes" }];
+  if (levels !== undefined) steps.unshift({ kind: "level" });
+  const isOnReplicas = filterPlace(source) === "here" && (byDevice || !source.runsOnCoordinator);
+  if (isOnReplicas) return { source, replicaSteps, merge: mergeOf(source), descending, steps };
   const rows = rawRows(source, false, ALL_ROWS);
-  return { ...rows, above: [...rows.above, gathered, ...above] };
+  return { ...rows, steps: [...rows.steps, aggregate, ...steps] };
 }
 
 /** Plans FILL at a single timestamp: one row, in which nulls are filled from the surrounding points. */
@@ -288,7 +287,7 @@ function oneTimeRows(
   if (source.range.to !== time || source.predicate !== undefined) {
     throw semantic("FILL at a single timestamp requires WHERE time = TIMESTAMP and no other condition");
   }
-  const rules = fillRulesAt(time, statement.fill, cluster, options).map(ruleBelow);
+  const rules = fillRulesAt(time, statement.fill, cluster, options).map(replicaRule);
   const isNew = source.byDevice || rules.some(({ method }) => method === "untilLast");
   if (isNew && !knows(cluster, "newFills")) {
     const what = source.byDevice ? "FILL with ALIGN BY DEVICE" : "FILL(previousUntilLast)";
@@ -301,15 +300,15 @@ function oneTimeRows(
     rules.push({ type: undefined, method: "previous", before: undefined, after: undefined });
   return {
     source,
-    below: [{ kind: "fillAt", time, rules }],
+    replicaSteps: [{ kind: "fillAt", time, rules }],
     merge: mergeOf(source),
     descending: false,
-    above: [{ kind: "notes" }, arranged(source, [])],
+    steps: [{ kind: "notes" }, arranged(source, [])],
   };
 }
 
 /** The coordinator fills in constants, so replicas look only for a value at the timestamp itself. */
-function ruleBelow({ method, ...rule }: ColumnFill): FillRule {
+function replicaRule({ method, ...rule }: ColumnFill): FillRule {
   return method === "value"
     ? { type: rule.type, method: "previous", before: 0n, after: undefined }
     : { ...rule, method };
@@ -320,8 +319,8 @@ function lastPlan(source: Source, statement: SelectStatement, cluster: QueryClus
   const { offset, limit, orderBy = [] } = statement;
   const { answers, range, predicate } = source;
   // Some clients expect a series to be omitted if its last point is after the range.
-  const isEndAbove = answers.lastHasEnd && predicate === undefined;
-  const isPassing = predicate !== undefined || (range.to !== MAX_TIME && !isEndAbove);
+  const checksEndOnCoordinator = answers.lastHasEnd && predicate === undefined;
+  const isPassing = predicate !== undefined || (range.to !== MAX_TIME && !checksEndOnCoordinator);
   if (isPassing && !knows(cluster, "lastPassing"))
     throw semantic("SELECT LAST supports only WHERE time > or time >= until all nodes have this version");
   const keys = orderBy.map(({ expression, ...order }): PlannedKey => {
@@ -331,17 +330,17 @@ function lastPlan(source: Source, statement: SelectStatement, cluster: QueryClus
   const sorts = keys.length > 0;
   const mostRows = limit === undefined ? undefined : offset + limit;
   return {
-    source: isEndAbove ? { ...source, range: { ...range, to: MAX_TIME } } : source,
-    below: [...filteredBelow(source), { kind: "lastPoints" }],
+    source: checksEndOnCoordinator ? { ...source, range: { ...range, to: MAX_TIME } } : source,
+    replicaSteps: [...replicaFilter(source), { kind: "lastPoints" }],
     merge: { by: "path" },
     partitionKey: undefined,
     descending: false,
-    above: [
+    steps: [
       { kind: "notes" },
       {
         kind: "last",
         names: answers.lastColumns,
-        until: isEndAbove ? range.to : undefined,
+        until: checksEndOnCoordinator ? range.to : undefined,
         ordersNames: answers.order !== undefined && knows(cluster, "numberedSeries"),
         numbersValues: sorts,
       },

@@ -9,6 +9,7 @@ import {
   isAggregate,
   isChoice,
   isComparison,
+  type Literal,
   literalIn,
   seriesIn,
   timeIn,
@@ -17,7 +18,6 @@ import { MAX_TIME, MIN_TIME } from "@ringtide/tsfile";
 import { isTime, withFixedTimes } from "../expressions/operands.ts";
 import type { Predicate } from "../model.ts";
 import { ALL_TIMES, hullOf, intersectRanges, NO_TIMES } from "../ranges.ts";
-import { joinTests } from "./joined-tests.ts";
 
 const INVERSE: Readonly<Record<Comparison, Comparison>> = {
   "<": ">=",
@@ -28,7 +28,7 @@ const INVERSE: Readonly<Record<Comparison, Comparison>> = {
   "!=": "=",
 };
 
-export interface ConditionContext {
+interface ConditionContext {
   readonly now: bigint;
   /** Expands a series of the WHERE clause to full paths, which may have wildcards. */
   readonly expand: (series: string) => readonly string[];
@@ -190,4 +190,37 @@ function splitAnd(operands: readonly Predicate[]): SplitPredicate {
     range: parts.map((part) => part.range).reduce(intersectRanges, ALL_TIMES),
     rest: rest.length > 1 ? { kind: "and", operands: rest } : only,
   };
+}
+
+/** With fewer comparisons, a list is no faster. */
+const LEAST_JOINED = 16;
+
+/** Rewrites `s = 1 OR s = 2 …` to `s IN (…)` and `s != 1 AND s != 2 …` to `s NOT IN (…)`, which use binary search. */
+function joinTests(kind: "and" | "or", operands: readonly Predicate[]): Predicate {
+  if (operands.length < LEAST_JOINED) return { kind, operands };
+  const joined = kind === "or" ? "=" : "!=";
+  const negated = kind === "and";
+  const rest: Predicate[] = [];
+  const times: bigint[] = [];
+  const literals = new Map<string, Literal[]>();
+  for (const operand of operands) {
+    const { kind: test } = operand;
+    if (test === "time" && operand.comparison === joined) times.push(operand.time);
+    else if (test === "value" && operand.comparison === joined && isOneSeries(operand.series)) {
+      const [series = ""] = operand.series;
+      const known = literals.get(series);
+      if (known === undefined) literals.set(series, [operand.literal]);
+      else known.push(operand.literal);
+    } else rest.push(operand);
+  }
+  if (times.length > 0) rest.push({ kind: "timeIn", times, negated });
+  for (const [series, ofSeries] of literals)
+    rest.push({ kind: "valueIn", series: [series], quantifier: "every", literals: ofSeries, negated });
+  const [only] = rest;
+  return only !== undefined && rest.length === 1 ? only : { kind, operands: rest };
+}
+
+/** The rewrite is valid for one series only: with several, all would have to equal the same list member. */
+function isOneSeries(series: readonly string[]): boolean {
+  return series.length === 1 && series[0]?.includes("*") === false;
 }

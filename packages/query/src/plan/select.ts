@@ -9,24 +9,28 @@ import {
 } from "@ringtide/common";
 import type { TimeRange } from "@ringtide/engine";
 import {
+  type AggregateName,
   calledName,
   type Expression,
+  entryOf,
   isAggregate,
   isDevice,
+  nodesOfTarget,
   type SelectItem,
   type SelectStatement,
   selectedSeries,
   seriesIn,
 } from "@ringtide/sql";
-import { MIN_TIME } from "@ringtide/tsfile";
+import { MIN_TIME, seriesTypeNamed } from "@ringtide/tsfile";
 import { type AnswerStyle, OWN_ANSWERS, type QueryCluster, type QueryOptions } from "../api.ts";
-import type { AggregateItem, Source } from "../model.ts";
+import { operandsIn } from "../expressions/operands.ts";
+import { gathersTogether } from "../functions/aggregates.ts";
+import { isCollected } from "../functions/collectors.ts";
+import type { AggregateItem, PathTags, Source } from "../model.ts";
 import { ALL_TIMES, isEmptyRange } from "../ranges.ts";
 import { filtersEachDevice } from "../series.ts";
-import { filtersDevicesAbove, isDoneAbove } from "./above.ts";
 import { clockRange, clockWindows } from "./clock.ts";
-import { pathTagsOf } from "./path-tags.ts";
-import { leafSeries, predicateOf, type SplitPredicate, splitByTime } from "./range.ts";
+import { isTest, leafSeries, predicateOf, type SplitPredicate, splitByTime } from "./range.ts";
 import { type WindowOptions, windowsOf } from "./windows.ts";
 
 /**
@@ -93,7 +97,7 @@ function checkByDevice(statement: SelectStatement): void {
 
 export function sourceOf(statement: SelectStatement, cluster: QueryCluster, options: QueryOptions): Source {
   const { answers = OWN_ANSWERS } = options;
-  const isAbove = isDoneAbove(statement, cluster, options);
+  const isOnCoordinator = runsOnCoordinator(statement, cluster, options);
   if (statement.alignByDevice) checkByDevice(statement);
   const prefixes = prefixesOf(statement, answers);
   const patternsOf = (path: string) => seriesPatterns(path, statement, options);
@@ -126,8 +130,8 @@ export function sourceOf(statement: SelectStatement, cluster: QueryCluster, opti
     filterPatterns,
     ...timesOf(statement, range, { ...options, calendarDays: knows(cluster, "calendarDays") }),
     // In this case, the compute step applies the filter.
-    predicate: filtersDevicesAbove(statement, isAbove) ? undefined : rest,
-    isDoneAbove: isAbove,
+    predicate: filtersDevicesOnCoordinator(statement, isOnCoordinator) ? undefined : rest,
+    runsOnCoordinator: isOnCoordinator,
     compared,
     groups: groupsOf(cluster, [...selected, ...filterPatterns]),
     filterGroup: oneGroup(cluster, named),
@@ -275,4 +279,97 @@ export function aggregateItems({ items }: Source): AggregateItem[] {
 
 export function semantic(message: string, broken?: BrokenRule): RingtideError {
   return new RingtideError("SQL_SEMANTIC", message, { details: { ...broken } });
+}
+
+/** Describes how replicas choose series by a condition on tags, or by none. Throws if some nodes cannot. */
+export function choiceByTags(
+  condition: Expression | undefined,
+  cluster: QueryCluster,
+  { wildcardTypes, skipped }: Pick<SelectStatement, "wildcardTypes" | "skipped"> = {},
+): PathTags {
+  if (!knows(cluster, "pathTags"))
+    throw new RingtideError("UNSUPPORTED", "queries by tag are not supported until all nodes have this version");
+  return {
+    condition: condition && predicateOf(condition, { now: 0n, expand: (key) => [key] }),
+    fullPatterns: [],
+    filtersDevices: false,
+    ...(wildcardTypes && { wildcardTypes: wildcardTypes.map(seriesTypeNamed) }),
+    ...(skipped && { skipped }),
+  };
+}
+
+/**
+ * Returns undefined if a SELECT does not need the tags in paths. While some nodes do not know them, GROUP BY TAGS keeps
+ * its earlier meaning in all groups: it sees only stored tags, and a filter must hold for all devices at once.
+ */
+export function pathTagsOf(statement: SelectStatement, cluster: QueryCluster): PathTags | undefined {
+  const { items, where, tagCondition, groupByTags, wildcardTypes, skipped } = statement;
+  const isGrouped = groupByTags !== undefined && knows(cluster, "pathTags");
+  if (tagCondition === undefined && !isGrouped && wildcardTypes === undefined && skipped === undefined)
+    return undefined;
+  // With deeper paths, the device's own series would not be those that the statement names and has privileges for.
+  const namesMeasurements = () =>
+    seriesIn(where).every(({ text }) => isOneNode(text) && !hasWildcard(text)) &&
+    items.every(({ expression }) => seriesIn(expression).every(({ text }) => isOneNode(text)));
+  return { ...choiceByTags(tagCondition, cluster, statement), filtersDevices: isGrouped && namesMeasurements() };
+}
+
+function isOneNode(path: string): boolean {
+  return path !== "root" && nodesOfTarget(path).length === 1;
+}
+
+/**
+ * True if replicas must send raw rows for the coordinator to filter and aggregate, because some replicas do not support
+ * the statement or because it needs the points of all groups on one node.
+ */
+export function runsOnCoordinator(
+  { items, where, groupByLevels, having, withoutNull, orderBy = [] }: SelectStatement,
+  cluster: QueryCluster,
+  { computesHere }: QueryOptions,
+): boolean {
+  if (computesHere === true || (!knows(cluster, "computedFilters") && where !== undefined && isComputed(where)))
+    return true;
+  const knowsAll = knows(cluster, "laterAggregates");
+  if (knowsAll && groupByLevels === undefined) return false;
+  const columns = [...items, ...(withoutNull?.columns ?? []), ...orderBy].map(({ expression }) => expression);
+  const aggregates = [...columns, ...(having === undefined ? [] : [having])].flatMap(operandsIn).flatMap(aggregateIn);
+  if (groupByLevels !== undefined && aggregates.some((name) => !isCollected(name) && gathersTogether(name)))
+    return true;
+  if (groupByLevels !== undefined && groupByLevels.length > 1 && !knowsAll) return true;
+  return !knowsAll && !aggregates.every(isKnownToAll);
+}
+
+/**
+ * True if the coordinator filters the rows of ALIGN BY DEVICE. It then selects the filter's series, which a condition on
+ * tags might leave out. Replicas that support such a condition support every filter, so they apply it instead.
+ */
+export function filtersDevicesOnCoordinator(
+  { alignByDevice, tagCondition }: SelectStatement,
+  isOnCoordinator: boolean,
+): boolean {
+  return isOnCoordinator && alignByDevice && tagCondition === undefined;
+}
+
+function aggregateIn(operand: Expression): readonly AggregateName[] {
+  return operand.kind === "call" && isAggregate(operand.function) ? [operand.function] : [];
+}
+
+/** Replicas below cluster version 3 support only the aggregates from `count` to `last_value`. */
+function isKnownToAll(name: AggregateName): boolean {
+  return entryOf(name).number <= entryOf("last_value").number;
+}
+
+/** True if any part of the condition is more than a comparison of the time or one series with constants. */
+function isComputed(condition: Expression): boolean {
+  if (condition.kind !== "call") return true;
+  const { function: name, inputs } = condition;
+  return name === "and" || name === "or" || name === "not"
+    ? inputs.some(isComputed)
+    : !isTest(condition) || inputs.some(isLaterConstant);
+}
+
+/** True for constant types that replicas without computed filters cannot decode. */
+function isLaterConstant(input: Expression): boolean {
+  if (input.kind !== "constant") return false;
+  return input.value.kind === "blob" || (input.value.kind === "text" && input.value.ticks !== undefined);
 }

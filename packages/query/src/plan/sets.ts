@@ -13,16 +13,15 @@ import {
 import { OWN_ANSWERS, type QueryCluster, type QueryOptions, type ResultSet } from "../api.ts";
 import { isTime, joinsRows, operandsIn } from "../expressions/operands.ts";
 import { gathersTogether } from "../functions/aggregates.ts";
-import type { ComputeStep, Plan, RowsPlan, SetsOperation, Step, StepBelow } from "../model.ts";
+import type { ComputeStep, Plan, ReplicaStep, RowsPlan, SetsOperation, Step } from "../model.ts";
 import { windowGrid } from "../operators/window-grid.ts";
 import { intersectRanges, NO_TIMES } from "../ranges.ts";
 import { tagOperand } from "../set-batch.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import { isCount } from "./clauses.ts";
 import { PlannedItems, type Stages } from "./items.ts";
-import { choiceByTags } from "./path-tags.ts";
 import { predicateOf, splitByTime } from "./range.ts";
-import { aggregateItems, semantic, sourceOfDevices } from "./select.ts";
+import { aggregateItems, choiceByTags, semantic, sourceOfDevices } from "./select.ts";
 
 /** The windows of a query with ALIGN BY TAGS. */
 export interface SetWindows {
@@ -127,7 +126,7 @@ class SetPlanner {
     return {
       ...input,
       source: { ...input.source, windows },
-      above: steps,
+      steps,
       partitionKey: keys,
       answer: { hasTime, descending, timesOrdered: false, operation },
     };
@@ -175,10 +174,10 @@ class SetPlanner {
     const { joins, keepsOrder = false } = subqueries;
     return {
       source: sourceOfDevices({ from: [], items: [] }, this.#context.cluster, this.#context.options),
-      below: [],
+      replicaSteps: [],
       merge: { by: "subquery", plans, items, keys, joins, keepsOrder, reversesSets },
       descending,
-      above: [],
+      steps: [],
     };
   }
 
@@ -240,7 +239,7 @@ class SetPlanner {
       items: fill,
       unfilled,
       descending: false,
-      above: undefined,
+      windowSteps: undefined,
       definesMissing: true,
     });
   }
@@ -309,19 +308,20 @@ export function setRows(read: SetRead, { cluster, options }: PlanContext): RowsP
     where && predicateOf(withNamedTags(where), { now: options.now, expand: (name) => [name] }),
   );
   const pathTags = { ...choiceByTags(read.tagCondition, cluster, read), filtersDevices: true };
-  const below: StepBelow[] = filtered.length > 0 ? [{ kind: "filter" }] : [];
+  const replicaSteps: ReplicaStep[] = filtered.length > 0 ? [{ kind: "filter" }] : [];
   const aggregates = aggregateItems(source);
-  if (aggregates.length > 0) below.push({ kind: "windows", items: aggregates, windows, levels: undefined, descending });
+  if (aggregates.length > 0)
+    replicaSteps.push({ kind: "windows", items: aggregates, windows, levels: undefined, descending });
   return {
     source: { ...source, range, predicate, pathTags },
-    below,
+    replicaSteps,
     merge: {
       by: "tag set",
       items: read.items,
       operation: { kind: "sets", keys, items, tags, windows, mostRows, reversesSets, keepsEmptySets: false },
     },
     descending,
-    above: [],
+    steps: [],
   };
 }
 
@@ -346,10 +346,10 @@ function allSets(
   };
   return {
     source: { ...source, pathTags: { ...choiceByTags(tagCondition, cluster), filtersDevices: true } },
-    below: [],
+    replicaSteps: [],
     merge: { by: "tag set", items: [], operation },
     descending: false,
-    above: [],
+    steps: [],
   };
 }
 

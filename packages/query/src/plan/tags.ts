@@ -42,7 +42,7 @@ export function tagPlan(
   });
   return {
     ...plan,
-    above: [...plan.above, { kind: "tags", keys, aliases: items.map(({ alias }) => alias) }, ...limited(offset, limit)],
+    steps: [...plan.steps, { kind: "tags", keys, aliases: items.map(({ alias }) => alias) }, ...limited(offset, limit)],
     answer: { ...plan.answer, timesOrdered: false },
   };
 }

@@ -4,7 +4,7 @@ import { commonEncoderVersion, type EncoderVersion, seriesTypeNamed, typeName } 
 import type { AskedProperties } from "../asked-properties.ts";
 import { seriesTypeFrom } from "../columns.ts";
 import type { FillRule } from "../fill-rule.ts";
-import type { Fragment, Operation, PathTags, RowsPlan, SetsOperation, StepBelow } from "../model.ts";
+import type { Fragment, Operation, PathTags, ReplicaStep, RowsPlan, SetsOperation } from "../model.ts";
 import type { Resumed } from "../resumed.ts";
 import type { WindowSpec } from "../window-spec.ts";
 import { choiceFrom, readList, readOptional, writeChoice, writeList, writeOptional } from "./lists.ts";
@@ -15,22 +15,22 @@ type Condition = Pick<Fragment, "filterPatterns" | "predicate">;
 
 /** Converts a group's steps to the wire form that all releases understand: a condition and one operation. */
 export function operationFor(
-  { source, below, above }: RowsPlan,
+  { source, replicaSteps, steps }: RowsPlan,
   group: GroupNumber,
 ): Condition & { readonly operation: Operation } {
-  const marks = below.some(({ kind }) => kind === "mark");
+  const marks = replicaSteps.some(({ kind }) => kind === "mark");
   if (marks && group !== source.filterGroup)
     return { filterPatterns: [], predicate: undefined, operation: operationOf(undefined, "here") };
-  const filters = marks || below.some(({ kind }) => kind === "filter");
-  const filtersAbove = above.some(({ kind }) => kind === "filter");
+  const filters = marks || replicaSteps.some(({ kind }) => kind === "filter");
+  const filtersOnCoordinator = steps.some(({ kind }) => kind === "filter");
   return {
     filterPatterns: source.filterPatterns,
     predicate: filters ? source.predicate : undefined,
-    operation: operationOf(below.at(-1), marks ? "mark" : filtersAbove ? "later" : "here"),
+    operation: operationOf(replicaSteps.at(-1), marks ? "mark" : filtersOnCoordinator ? "later" : "here"),
   };
 }
 
-function operationOf(last: StepBelow | undefined, filter: "here" | "mark" | "later"): Operation {
+function operationOf(last: ReplicaStep | undefined, filter: "here" | "mark" | "later"): Operation {
   switch (last?.kind) {
     case "windows":
       return { kind: "aggregate", items: last.items, windows: last.windows, levels: last.levels };

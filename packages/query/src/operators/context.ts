@@ -3,7 +3,7 @@ import type { MemoryBudget, QueryPacer } from "../budget.ts";
 import type { ResolvedSeries, Source } from "../model.ts";
 
 /** The context of the coordinator's steps. */
-export interface AskedRun {
+export interface StepContext {
   readonly source: Source;
   /** The matching series of each pattern in all groups: first the selected patterns, then the filter patterns. */
   readonly found: readonly (readonly ResolvedSeries[])[];
@@ -15,4 +15,4 @@ export interface AskedRun {
   readonly notes: string[];
 }
 
-export type SetRun = Pick<AskedRun, "budget" | "pacer">;
+export type StepResources = Pick<StepContext, "budget" | "pacer">;
