@@ -44,7 +44,14 @@ export interface ClusterFront {
   /** Changes that state, or brings this node's copy up to date. */
   readonly coordinator: Pick<
     Coordinator,
-    "writeMeta" | "writeDeadline" | "retryCause" | "catchUpMeta" | "catchUpMetaForWrite" | "isAlive" | "usage"
+    | "writeMeta"
+    | "writeDeadline"
+    | "retryCause"
+    | "catchUpMeta"
+    | "catchUpMetaForWrite"
+    | "hasCurrentMeta"
+    | "isAlive"
+    | "usage"
   >;
   readonly metaFreshness: Pick<MetaFreshness, "pending" | "hearsMajority">;
   readonly time: Pick<ClusterTime, "nowTicks" | "known" | "agreedMs" | "isSure">;

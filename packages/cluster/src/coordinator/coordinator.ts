@@ -278,6 +278,11 @@ export class Coordinator {
     return this.#metaReader.catchUp(consistency, deadline, signal, onServed);
   }
 
+  /** True if this node's meta state is known to be up to date without asking another node. */
+  get hasCurrentMeta(): boolean {
+    return this.#metaReader.isCurrent;
+  }
+
   /** Brings this node's meta state up to date. Rejects if no majority confirms it. */
   async confirmMeta(): Promise<void> {
     const { ports, readTimeoutMs } = this.#parts.options;

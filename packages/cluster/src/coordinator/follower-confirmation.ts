@@ -26,6 +26,12 @@ export function isConfirmedByFollower(raft: RaftGroup, confirmation: FollowerCon
   return raft.stopped === undefined && !raft.isSuspended && confirms(confirmation, raft.status());
 }
 
+/** True if this replica leads as the only voter, and has applied all committed entries. It needs no confirmation. */
+export function isConfirmedAlone(raft: RaftGroup): boolean {
+  const { self, term } = raft.status();
+  return isConfirmedByFollower(raft, { node: self, term });
+}
+
 /** Like `isConfirmedByFollower`, given the status of a running replica. */
 export function confirms(confirmation: FollowerConfirmation, status: RaftStatus): boolean {
   const { self, term, leaderReady, applied, commit, configuration } = status;

@@ -23,10 +23,15 @@ import type { MetaState } from "../meta/state.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { AppliedIndexes } from "./applied-indexes.ts";
 import { asClientError } from "./client-error.ts";
-import { confirmedTerm, type FollowerConfirmation, isConfirmedByFollower } from "./follower-confirmation.ts";
+import {
+  confirmedTerm,
+  type FollowerConfirmation,
+  isConfirmedAlone,
+  isConfirmedByFollower,
+} from "./follower-confirmation.ts";
 import type { LeaderCall } from "./leader-call.ts";
 import type { Leaders } from "./leaders.ts";
-import { readConfirmed, withTaken } from "./read-confirmed.ts";
+import { type Messages, Prefetched, readConfirmed } from "./read-confirmed.ts";
 
 export type Consistency = "strong" | "mid" | "weak";
 
@@ -149,13 +154,13 @@ export class GroupReader {
   }
 
   /** Returns undefined if the read is `weak`, or is `mid` and no leader has confirmed in time. */
-  async #readConfirmed(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): Promise<Begun | undefined> {
-    const { epoch } = options;
+  #readConfirmed(group: GroupNumber, fragment: Uint8Array, options: FragmentOptions): Promise<Begun | undefined> {
+    const { epoch, deadline, signal, damage } = options;
     const consistency = this.#parts.leaders.levelFor(group, options.consistency);
-    if (consistency === "weak") return undefined;
-    return this.#parts.leaderCall.ask(group, { ...options, consistency }, async (node, withinMs) => {
+    if (consistency === "weak") return Promise.resolve(undefined);
+    return this.#parts.leaderCall.ask(group, { consistency, deadline, signal, damage }, (node, withinMs) => {
       const asked = { group, epoch, fragment, confirmWithinMs: withinMs, beginWithinMs: withinMs };
-      return { node, isLeader: true, messages: await this.#begin(node, asked, options) };
+      return this.#begin(node, asked, options);
     });
   }
 
@@ -191,7 +196,7 @@ export class GroupReader {
       try {
         const asked = { group, epoch, fragment, confirmWithinMs: 0, beginWithinMs };
         const fallback = indexes && { group, applied: appliedAt(node) };
-        return { node, isLeader: false, fallback, messages: await this.#begin(node, asked, options) };
+        return { ...(await this.#begin(node, asked, options)), fallback };
       } catch (error) {
         last = asRingtideError(error);
         if (signal.aborted || !last.spec.retryable || last.code === "SLOT_NOT_OWNED") throw asClientError(last);
@@ -203,12 +208,18 @@ export class GroupReader {
   }
 
   /** Resolves when the result starts. After an error before that, another replica can be tried. */
-  async #begin(node: NodeId, asked: Fragment, options: FragmentOptions): Promise<AsyncIterable<Uint8Array>> {
+  async #begin(node: NodeId, asked: Fragment, options: FragmentOptions): Promise<Begun> {
+    const { group, epoch, fragment, confirmWithinMs } = asked;
+    const { signal, query = 0 } = options;
     try {
-      if (node !== this.#parts.self) return await afterFirstMessage(this.#readAt(node, asked, options));
-      return await afterFirstMessage(
-        await this.#readHere({ ...asked, node, query: options.query ?? 0 }, options.signal),
-      );
+      const opened =
+        node === this.#parts.self
+          ? this.#readHere({ group, epoch, fragment, confirmWithinMs, node, query }, signal)
+          : this.#readAt(node, asked, options);
+      const messages = opened instanceof Promise ? await opened : opened;
+      const first = messages.next();
+      await first;
+      return { node, isLeader: confirmWithinMs > 0, messages: new Prefetched([first], messages) };
     } catch (error) {
       throw hasCode(error, "DISK_CORRUPT") ? metAt(node, error) : error;
     }
@@ -220,7 +231,11 @@ export class GroupReader {
     const { readTimeoutMs, ports } = this.#parts.options;
     const { metaState, replicas } = this.#parts;
     const request = encodeMessage(ReadRequest, {
-      ...{ group, epoch, fragment, query, confirmWithinMs: wholeMs(confirmWithinMs) },
+      group,
+      epoch,
+      fragment,
+      query,
+      confirmWithinMs: wholeMs(confirmWithinMs),
       witnessedTerm: knows(metaState, "followerConfirmedReads") ? confirmedTerm(replicas.get(group)?.raft) : 0,
     });
     const reads = this.#parts.transport.remoteReads(node);
@@ -290,12 +305,13 @@ export class GroupReader {
   }
 
   /** Runs a fragment on this node's replica, with a leadership confirmation if requested. */
-  async #readHere(asked: LocalFragment, signal: AbortSignal): Promise<AsyncGenerator<Uint8Array>> {
+  #readHere(asked: LocalFragment, signal: AbortSignal): Messages | Promise<Messages> {
     const { group, confirmWithinMs: timeoutMs } = asked;
     if (timeoutMs === 0) return this.#run(asked, signal);
     const { raft } = this.#parts.replicas.require(group);
+    if (isConfirmedAlone(raft)) return this.#run(asked, signal);
     const { clock } = this.#parts.options.ports;
-    return await readConfirmed({ raft, clock, timeoutMs, signal }, (ended) => this.#run(asked, ended));
+    return readConfirmed({ raft, clock, timeoutMs, signal }, (ended) => this.#run(asked, ended));
   }
 
   async *#run({ group, epoch, fragment, node, query }: LocalFragment, signal: AbortSignal): AsyncGenerator<Uint8Array> {
@@ -339,13 +355,6 @@ interface Begun {
 function metAt(node: NodeId, error: unknown): unknown {
   if (!(error instanceof RingtideError)) return error;
   return new RingtideError(error.code, error.message, { details: { ...error.details, node }, cause: error });
-}
-
-/** Waits for the first message, then passes on all of them. */
-async function afterFirstMessage(messages: AsyncGenerator<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
-  const first = messages.next();
-  await first;
-  return withTaken([first], messages);
 }
 
 function queryTimeout(deadline: Deadline, last: RingtideError): RingtideError {

@@ -13,6 +13,7 @@ import type { RaftGroup } from "../group/raft-group.ts";
 import { appliedWithin } from "../group/read-barrier.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { AppliedIndexes } from "./applied-indexes.ts";
+import { isConfirmedAlone } from "./follower-confirmation.ts";
 import type { Consistency, OnServed, Served } from "./group-reader.ts";
 import { type LeaderCall, type LeaderCallOptions, MID_SHARE, STRONG_SHARE } from "./leader-call.ts";
 import type { Leaders } from "./leaders.ts";
@@ -50,6 +51,7 @@ export class MetaReader {
   async catchUp(asked: Consistency, deadline: Deadline, signal: AbortSignal, onServed: OnServed): Promise<void> {
     const { leaders, metaRaft, fallbacks } = this.#parts;
     const consistency = leaders.levelFor(META_GROUP, asked);
+    if (consistency !== "weak" && this.isCurrent) return onServed("leader");
     const index = consistency === "weak" ? undefined : await this.#confirmedIndex({ consistency, deadline, signal });
     if (index !== undefined) {
       if (consistency === "strong") await this.#applied(index, deadline.leftMs * STRONG_SHARE, signal);
@@ -65,6 +67,11 @@ export class MetaReader {
       if (other > applied) throw this.#behind(`has no leader and is behind node ${node}`);
     fallbacks.add(1);
     onServed("local", { group: META_GROUP, applied });
+  }
+
+  /** True if this node is the only voter and has applied everything, so that there is nothing to catch up with. */
+  get isCurrent(): boolean {
+    return isConfirmedAlone(this.#parts.metaRaft);
   }
 
   /** Tries to catch up for a limited time. Returns "leader" when the state is up to date, else "local". */

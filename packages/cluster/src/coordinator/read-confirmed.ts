@@ -2,6 +2,11 @@ import { type Clock, yieldTurn } from "@ringtide/common";
 import type { RaftGroup } from "../group/raft-group.ts";
 import { confirmHere } from "../group/read-barrier.ts";
 
+/** The messages of a read. `return` ends the read, even if no message was ever taken. */
+export interface Messages extends AsyncIterableIterator<Uint8Array> {
+  return(value: undefined): Promise<IteratorResult<Uint8Array>>;
+}
+
 interface Confirmation {
   readonly raft: RaftGroup;
   readonly clock: Clock;
@@ -17,8 +22,8 @@ interface Confirmation {
  */
 export async function readConfirmed(
   { raft, clock, timeoutMs, signal }: Confirmation,
-  read: (signal: AbortSignal) => AsyncGenerator<Uint8Array>,
-): Promise<AsyncGenerator<Uint8Array>> {
+  read: (signal: AbortSignal) => Messages,
+): Promise<Messages> {
   const confirmed = confirmHere(raft, clock, timeoutMs, signal);
   confirmed.catch(() => undefined); // awaited below
   // The confirmation request is written at the end of this event loop iteration, and sent in the next one.
@@ -39,36 +44,32 @@ export async function readConfirmed(
     messages.return(undefined).catch(() => undefined);
     throw error;
   }
-  return withTaken(first, messages);
+  return new Prefetched(first, messages);
 }
 
 /** The number of messages to prefetch: the series names and the first rows. */
 const FIRST_MESSAGES = 2;
 
-/** Yields the prefetched messages, and then the rest. */
-export async function withTaken(
-  taken: readonly Promise<IteratorResult<Uint8Array>>[],
-  messages: AsyncGenerator<Uint8Array>,
-): Promise<AsyncGenerator<Uint8Array>> {
-  const all = inOrder(taken, messages);
-  await all.next(); // from here on, `return` ends the read, even if no message is ever taken
-  return all;
-}
+/** Returns the prefetched messages, and then the rest. A generator would add several promises to each message. */
+export class Prefetched implements Messages {
+  readonly #first: Promise<IteratorResult<Uint8Array>>[];
+  readonly #rest: Messages;
 
-/** Starts with an empty message, which `withTaken` discards. */
-async function* inOrder(
-  taken: readonly Promise<IteratorResult<Uint8Array>>[],
-  messages: AsyncGenerator<Uint8Array>,
-): AsyncGenerator<Uint8Array> {
-  try {
-    yield new Uint8Array(0);
-    for (const message of taken) {
-      const { done, value } = await message;
-      if (done === true) return;
-      yield value;
-    }
-    yield* messages;
-  } finally {
-    await messages.return(undefined);
+  constructor(first: Promise<IteratorResult<Uint8Array>>[], rest: Messages) {
+    this.#first = first;
+    this.#rest = rest;
+  }
+
+  next(): Promise<IteratorResult<Uint8Array>> {
+    return this.#first.shift() ?? this.#rest.next();
+  }
+
+  return(): Promise<IteratorResult<Uint8Array>> {
+    this.#first.length = 0;
+    return this.#rest.return(undefined);
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
   }
 }

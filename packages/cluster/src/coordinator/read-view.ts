@@ -67,7 +67,9 @@ export class ReadView {
   ): AsyncIterable<Uint8Array> {
     const { consistency, onServed, query = 0 } = this.#how;
     const epoch = this.#table.plan(group)?.epoch ?? 0;
-    return this.#parts.reader.read(group, fragment, { ...options, consistency, onServed, epoch, query });
+    const { deadline, signal, damage, resumes } = options;
+    const how = { deadline, signal, damage, resumes, consistency, onServed, epoch, query };
+    return this.#parts.reader.read(group, fragment, how);
   }
 
   /** For reads that a query makes after it has started: `ask` gets a current view. */

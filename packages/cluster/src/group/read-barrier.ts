@@ -12,6 +12,7 @@ export async function appliedWithin(
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<void> {
+  if (raft.stopped === undefined && raft.status().applied >= index) return;
   const late = new AbortController();
   const timer = clock.setTimer(timeoutMs, () => {
     const { applied } = raft.status();
