@@ -11,12 +11,14 @@ const LEVEL = constants.Z_BEST_SPEED;
 const GZIP_HEADER = Uint8Array.of(0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff);
 const EMPTY_LAST_BLOCK = Uint8Array.of(3, 0);
 
-type Chunks = AsyncIterable<string | Uint8Array> | Iterable<Uint8Array>;
+export type Chunks = AsyncIterable<string | Uint8Array> | Iterable<Uint8Array>;
 
 /** True if the client names gzip, and does not prefer an uncompressed body. */
 export function acceptsGzip(request: HttpRequest): boolean {
+  const header = request.header("accept-encoding");
+  if (header === undefined || header === "gzip") return header === "gzip";
   const weights = new Map<string, number>();
-  for (const coding of (request.header("accept-encoding") ?? "").toLowerCase().split(",")) {
+  for (const coding of header.toLowerCase().split(",")) {
     const [name = "", weight = "q=1"] = coding.split(";").map((part) => part.trim());
     weights.set(name, Number(weight.slice("q=".length)));
   }
@@ -60,7 +62,7 @@ async function* gzipped(chunks: Chunks, clock: Clock): AsyncGenerator<Uint8Array
       length += piece.length;
       yield Buffer.concat([header, deflateRawSync(piece, { level: LEVEL, finishFlush: constants.Z_SYNC_FLUSH })]);
       header = new Uint8Array(0);
-      await pacer.pace();
+      if (pacer.isDue) await pacer.pace();
     }
   }
   const trailer = Buffer.alloc(8);

@@ -1,6 +1,6 @@
 import type { ServerResponse } from "node:http";
 import type { Clock } from "@ringtide/common";
-import { compressed } from "./compression.ts";
+import { type Chunks, compressed } from "./compression.ts";
 import { isFromConsole } from "./credentials.ts";
 import { RETRY_AFTER_SECONDS, STALL_MS } from "./limits.ts";
 import type { IncomingRequest } from "./request.ts";
@@ -9,6 +9,7 @@ import { ClientWait } from "./wait.ts";
 
 /** A large body is written in pieces, so that a slow reader can be told from a stalled one. */
 const PIECE_BYTES = 64 * 1024;
+const NOTHING_READ = "the client has read nothing";
 
 export function textResponse(status: number, text: string, headers?: HttpResponse["headers"]): HttpResponse {
   return { status, headers: { "content-type": "text/plain; charset=utf-8", ...headers }, body: `${text}\n` };
@@ -28,16 +29,13 @@ export class ResponseWriter {
     this.#wait = new ClientWait(clock);
     this.#clock = clock;
     this.#unreadMs = unreadMs;
-    const { signal } = request;
-    if (signal.aborted) this.#wait.fail(signal.reason);
-    else signal.addEventListener("abort", () => this.#wait.fail(signal.reason));
   }
 
   /**
-   * Sends everything but the end. Throws if the body throws, or if the client stalls or disconnects. Calls `onHead` when
-   * the head is composed, but not yet sent.
+   * Sends the response, possibly without its end. Returns undefined if the socket has taken all of it at once. Fails if
+   * the body throws, or if the client stalls or disconnects. Calls `onHead` when the head is composed, but not yet sent.
    */
-  async send(answer: HttpResponse, added: HttpResponse["headers"], onHead: () => void): Promise<void> {
+  send(answer: HttpResponse, added: HttpResponse["headers"], onHead: () => void): Promise<void> | undefined {
     // A body that is complete in memory must not wait as long as a stream, even if compression turns it into one.
     const limitMs = typeof answer.body === "string" || answer.body instanceof Uint8Array ? STALL_MS : this.#unreadMs;
     const plain = { ...answer, headers: { ...answer.headers, ...added } };
@@ -59,13 +57,27 @@ export class ResponseWriter {
     onHead();
     if (isHead || status === 204 || (isWhole && content.length === 0)) {
       response.flushHeaders();
-      if (!isWhole) await this.#drop(content);
-    } else if (isWhole) await this.#write(content, limitMs);
-    else {
-      for await (const chunk of content)
-        await this.#write(typeof chunk === "string" ? Buffer.from(chunk) : chunk, limitMs);
-      if (trailers !== undefined) response.addTrailers(trailers());
+      return isWhole ? undefined : this.#drop(content);
     }
+    if (!isWhole || content.length > PIECE_BYTES || this.#request.isIncomplete)
+      return this.#stream(isWhole ? [content] : content, trailers, limitMs);
+    response.end(content, this.#wait.wake);
+    if (response.writableLength === 0) return undefined;
+    this.#watchRequest();
+    return this.#wait.next(limitMs, NOTHING_READ);
+  }
+
+  async #stream(chunks: Chunks, trailers: HttpResponse["trailers"], limitMs: number): Promise<void> {
+    this.#watchRequest();
+    for await (const chunk of chunks)
+      await this.#write(typeof chunk === "string" ? Buffer.from(chunk) : chunk, limitMs);
+    if (trailers !== undefined) this.#response.addTrailers(trailers());
+  }
+
+  #watchRequest(): void {
+    const { signal } = this.#request;
+    if (signal.aborted) this.#wait.fail(signal.reason);
+    else signal.addEventListener("abort", () => this.#wait.fail(signal.reason));
   }
 
   /** InfluxDB's JavaScript client takes the seconds for milliseconds. Given a date, it uses its own backoff. */
@@ -84,7 +96,7 @@ export class ResponseWriter {
     for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
       // After an error the connection closes, which ends the wait.
       this.#response.write(bytes.subarray(at, at + PIECE_BYTES), (error) => error ?? this.#wait.wake());
-      await this.#wait.next(limitMs, "the client has read nothing");
+      await this.#wait.next(limitMs, NOTHING_READ);
     }
   }
 }

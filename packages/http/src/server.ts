@@ -160,7 +160,7 @@ export class HttpServer<Caller> {
     const { clock, limits } = this.#options;
     this.#connections.setIdle(connection);
     try {
-      const answer = await this.#answer(exchange).finally(() => request.release());
+      const answer = await this.#answer(exchange);
       // A small body may have arrived without being parsed yet. The connection then stays usable.
       if (request.isIncomplete) await yieldTurn(clock);
       const { isIncomplete } = request;
@@ -168,13 +168,15 @@ export class HttpServer<Caller> {
       const headers = { ...this.#access.corsHeaders(request), ...(isLast && { connection: "close" }) };
       connection.isResponding = true;
       connection.needsReset = response.req.httpVersion === "1.0";
-      await new ResponseWriter(response, request, clock, limits.unreadMs).send(answer, headers, () => probe.trimHead());
+      const writer = new ResponseWriter(response, request, clock, limits.unreadMs);
+      const sending = writer.send(answer, headers, () => probe.trimHead());
+      if (sending !== undefined) await sending;
       // Closing a socket with unread bytes resets it, and the client would lose the response.
       if (isIncomplete && request.method === "POST") {
         this.#dismiss(exchange);
         await request.discard();
       }
-      response.end();
+      if (!response.writableEnded) response.end();
       connection.isResponding = false;
     } catch (error) {
       this.#logBug(request, asRingtideError(error));
@@ -210,6 +212,8 @@ export class HttpServer<Caller> {
       const error = asRingtideError(thrown);
       this.#logBug(request, error);
       return route.errorResponse(error, statusOf(error), request);
+    } finally {
+      request.release();
     }
   }
 
