@@ -1,4 +1,4 @@
-import type { Precision } from "@ringtide/common";
+import type { Pacer, Precision } from "@ringtide/common";
 import type { PartitionedBatch, QueryStatement, ResultSet } from "@ringtide/query";
 import type { TypeName } from "@ringtide/sql";
 import type { ColumnBatch } from "@ringtide/tsfile";
@@ -15,8 +15,8 @@ export interface Context {
   readonly names: Names;
   /** Runs a query as the request's user. The result of ALIGN BY TAGS has `PartitionedBatch`es. */
   query(statement: QueryStatement): Promise<ResultSet>;
-  /** Yields to the event loop if that is due. Throws if the statement was killed or has timed out. */
-  pace(): Promise<void>;
+  /** Its `pace` throws if the statement was killed or has timed out. */
+  readonly pacer: Pick<Pacer, "isDue" | "pace">;
 }
 
 export interface FieldSeries {
@@ -42,6 +42,8 @@ export interface Names {
    * policy does not exist.
    */
   measurements(source: MeasurementSource, expected?: readonly string[]): Promise<readonly Measurement[]>;
+  /** Returns the measurement if `measurements` would reuse it. */
+  cached(source: MeasurementSource, expected: readonly string[] | undefined): Measurement | undefined;
   /** Returns the names that a pattern matches. It yields to the event loop, because a pattern may be slow. */
   matching(pattern: Pattern, names: Iterable<string>): Promise<ReadonlySet<string>>;
 }

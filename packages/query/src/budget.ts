@@ -16,7 +16,7 @@ export class QueryPacer extends Pacer {
   }
 
   override async pace(): Promise<void> {
-    await super.pace();
+    if (this.isDue) await super.pace();
     throwIfAborted(this.#signal);
   }
 }

@@ -1,5 +1,14 @@
 import { type Consistency, requireFeature } from "@ringtide/cluster";
-import { type ByteCache, type Clock, Deadline, hasCode, msText, RingtideError, type Timer } from "@ringtide/common";
+import {
+  type ByteCache,
+  type Clock,
+  Deadline,
+  hasCode,
+  knows,
+  msText,
+  RingtideError,
+  type Timer,
+} from "@ringtide/common";
 import {
   batchBytes,
   executeQuery,
@@ -38,6 +47,10 @@ export class QueryTime {
   readonly deadline: Deadline;
   readonly #limits: QueryTimeLimits;
   #timer: Timer | undefined;
+  #timerDueMs = Number.POSITIVE_INFINITY;
+  /** The limit of the current phase, and what happens when it is reached. */
+  #dueMs = 0;
+  #onDue: (() => void) | undefined;
   #isOver = false;
 
   constructor(limits: QueryTimeLimits) {
@@ -79,11 +92,24 @@ export class QueryTime {
     });
   }
 
-  #in(delayMs: number, act: () => void): void {
-    this.#timer?.cancel();
+  /** The phase changes twice for each batch. The limit rarely moves closer, so the timer is left to fire early. */
+  #in(delayMs: number, onDue: () => void): void {
     // Rows in flight may arrive after the query was abandoned.
     if (this.#isOver) return;
-    this.#timer = this.#limits.clock.setTimer(delayMs, act);
+    this.#dueMs = this.#limits.clock.monotonicMs() + delayMs;
+    this.#onDue = onDue;
+    if (this.#dueMs <= this.#timerDueMs - 1) this.#setTimer(delayMs);
+  }
+
+  #setTimer(delayMs: number): void {
+    const { clock } = this.#limits;
+    this.#timer?.cancel();
+    this.#timerDueMs = this.#dueMs;
+    this.#timer = clock.setTimer(delayMs, () => {
+      if (this.#dueMs > this.#timerDueMs) return this.#setTimer(Math.max(0, this.#dueMs - clock.monotonicMs()));
+      this.#timerDueMs = Number.POSITIVE_INFINITY;
+      this.#onDue?.();
+    });
   }
 
   over(): void {
@@ -130,7 +156,8 @@ export function readInTurns(rows: QueryResult, turns: Turns): AsyncIterable<Colu
     next: async () => {
       unread.cancel();
       try {
-        await gate.resume(place, signal);
+        signal.throwIfAborted();
+        if (!gate.tryResume(place)) await gate.resume(place, signal);
         time.work(); // the wait for a slot does not count
         const step = await batches.next();
         check();
@@ -319,12 +346,10 @@ export class Queries {
       session.end(request.statementId);
     };
     try {
-      // A client's timeout includes the wait for admission; the node's default timeout does not.
-      if (request.timeoutMs === 0) time.queue();
-      place = await this.#gate.enter(session, request.sql, abort.signal);
-      time.work();
+      place = this.#gate.tryEnter(session) ?? (await this.#waitForSlot(asked, time, abort.signal));
       const [what, feature] = newerPartOf(statement) ?? [];
-      if (feature !== undefined) await requireFeature(this.#options.cluster, feature, `${what} can be used`);
+      if (feature !== undefined && !knows(this.#options.cluster.metaState, feature))
+        await requireFeature(this.#options.cluster, feature, `${what} can be used`);
       if (this.#mayMissTtl(asked, consistency)) await this.#catchUpWith(session);
       if (this.#needsMeta(statement)) {
         await this.#options.cluster.coordinator.catchUpMeta(consistency, deadline, abort.signal, onServed);
@@ -347,6 +372,14 @@ export class Queries {
       finish(error);
       throw places.explain(endOf(error, abort.signal, deadline));
     }
+  }
+
+  async #waitForSlot({ session, request }: AskedQuery, time: QueryTime, signal: AbortSignal): Promise<QueryPlace> {
+    // A client's timeout includes the wait for admission; the node's default timeout does not.
+    if (request.timeoutMs === 0) time.queue();
+    const place = await this.#gate.enter(session, request.sql, signal);
+    time.work();
+    return place;
   }
 
   /** Adds the query to the list of running queries, as a statement of its own or as part of one. */
@@ -390,7 +423,8 @@ export class Queries {
    * itself have set the first TTL.
    */
   #mayMissTtl({ session, statement }: AskedQuery, consistency: Consistency): boolean {
-    return session.mayBeAhead && consistency !== "weak" && readsRows(statement) && !this.#needsMeta(statement);
+    if (!session.mayBeAhead || this.#options.cluster.coordinator.hasCurrentMeta) return false;
+    return consistency !== "weak" && readsRows(statement) && !this.#needsMeta(statement);
   }
 
   /** Rows do not otherwise depend on the meta group, so the query continues even if that has no leader. */

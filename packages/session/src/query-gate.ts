@@ -137,6 +137,24 @@ export class QueryGate {
     return place;
   }
 
+  /** Like `enter` if a slot is free. Otherwise returns undefined. */
+  tryEnter(owner: QueryOwner): QueryPlace | undefined {
+    if (!this.#hasFreeSlot) return undefined;
+    this.#refuseWhenFull(owner, 0);
+    this.#working++;
+    return { owner, state: "works", heldBytes: 0 };
+  }
+
+  /** Like `resume`, but returns false if the query would have to wait. */
+  tryResume(place: QueryPlace): boolean {
+    if (place.state === "rests" && this.#hasFreeSlot) this.#begin(place);
+    return place.state !== "rests";
+  }
+
+  get #hasFreeSlot(): boolean {
+    return this.#new.length + this.#begun.length === 0 && this.#working < this.#mostWorking;
+  }
+
   #refuseWhenFull(owner: QueryOwner, bytes: number): void {
     const { allMemoryBytes } = this.#limits;
     if (this.#restingBytes >= allMemoryBytes)
@@ -169,17 +187,13 @@ export class QueryGate {
   }
 
   /** Resolves when a resting query has a slot again, or rejects with the signal's reason. */
-  async resume(place: QueryPlace, signal: AbortSignal): Promise<void> {
-    await this.#turn(place, this.#begun, signal);
+  resume(place: QueryPlace, signal: AbortSignal): Promise<void> {
+    return this.#turn(place, this.#begun, signal);
   }
 
   async #turn(place: QueryPlace, line: FairLine<Waiter>, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
-    if (place.state !== "rests") return;
-    if (this.#new.length + this.#begun.length === 0 && this.#working < this.#mostWorking) {
-      this.#begin(place);
-      return;
-    }
+    if (this.tryResume(place)) return;
     if (this.#new.length === 0) this.#lastTurnMs = this.#limits.clock.monotonicMs();
     await new Promise<void>((resolve, reject) => {
       const onAbort = () => {
@@ -209,7 +223,7 @@ export class QueryGate {
   }
 
   #admit(): void {
-    while (this.#working < this.#mostWorking) {
+    while (this.#new.length + this.#begun.length > 0 && this.#working < this.#mostWorking) {
       const waiter = this.#next();
       if (waiter === undefined) return;
       if (waiter.signal.aborted) continue; // its own listener is about to reject it

@@ -213,9 +213,10 @@ export class SessionService {
     const { clock, cluster } = this.#options;
     const now = cluster.time.nowTicks();
     const pacer = new Pacer(clock);
-    await this.#guard.requireFor(session, statement, request.sql);
+    const permitted = this.#guard.requireFor(session, statement, request.sql);
+    if (permitted !== undefined) await permitted;
     // Yield if necessary: checking the many paths of a long statement takes time.
-    await pacer.pace();
+    if (pacer.isDue) await pacer.pace();
     return execute(statement, { ...this.#executors, session, request, now });
   }
 

@@ -35,7 +35,7 @@ it("a query whose user loses access releases its resources, even if its client d
   })();
   const turns = {
     clock: systemClock,
-    gate: { resume: async () => undefined, rest: () => undefined },
+    gate: { tryResume: () => true, rest: () => undefined },
     time: { work: () => undefined, rest: () => undefined },
     signal: new AbortController().signal,
     finish: () => ended.push("query"),

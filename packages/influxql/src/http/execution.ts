@@ -1,5 +1,5 @@
 import { requireFeature } from "@ringtide/cluster";
-import { asRingtideError, Pacer, RingtideError } from "@ringtide/common";
+import { asRingtideError, knows, Pacer, RingtideError } from "@ringtide/common";
 import { statusOf } from "@ringtide/http";
 import type { Caller, DoorHost } from "@ringtide/session";
 import type { Select, Show, Statement } from "../ast.ts";
@@ -50,13 +50,21 @@ export class Execution {
    * first piece one with a status of its own, and later one in the middle of a result.
    */
   async *pieces(statements: readonly Statement[]): AsyncGenerator<Uint8Array, Uint8Array> {
+    const { host, caller, signal } = this.#parts;
     const writer = this.#writer;
     for (const [at, statement] of statements.entries()) {
       if (writer.isFull) yield this.#piece();
-      await this.#pacer.pace();
+      if (this.#pacer.isDue) await this.#pacer.pace();
       writer.beginStatement();
       try {
-        writer.endStatement(yield* this.#run(statement));
+        const sinceMs = host.calls.nowMs;
+        signal.throwIfAborted();
+        if (statement.kind === "refused")
+          throw new RingtideError("UNSUPPORTED", statement.message, { details: { offset: statement.place.offset } });
+        const isWrite = statement.kind === "createDatabase";
+        const warnings = isWrite ? await createDatabase(statement, host, caller, signal) : yield* this.#read(statement);
+        host.calls.done(isWrite ? "write" : "query", sinceMs);
+        writer.endStatement(warnings);
       } catch (error) {
         this.#fail(asRingtideError(error), at < statements.length - 1);
         break;
@@ -83,31 +91,34 @@ export class Execution {
   }
 
   /** Returns the warnings of the statement. */
-  async *#run(statement: Statement): AsyncGenerator<Uint8Array, readonly string[]> {
-    const { host, caller, signal } = this.#parts;
-    const sinceMs = host.calls.nowMs;
-    signal.throwIfAborted();
-    if (statement.kind === "refused")
-      throw new RingtideError("UNSUPPORTED", statement.message, { details: { offset: statement.place.offset } });
-    const isWrite = statement.kind === "createDatabase";
-    const warnings = isWrite ? await createDatabase(statement, host, caller, signal) : yield* this.#read(statement);
-    host.calls.done(isWrite ? "write" : "query", sinceMs);
-    return warnings;
-  }
-
   async *#read(statement: Select | Show): AsyncGenerator<Uint8Array, readonly string[]> {
     const { host, caller, asked, signal } = this.#parts;
     const { sessions, cluster } = caller.node;
-    if (statement.kind === "select" || statement.what !== "databases") {
+    if (!knows(cluster.metaState, "tagSets") && (statement.kind === "select" || statement.what !== "databases")) {
       const name = statement.kind === "select" ? "SELECT" : `SHOW ${statement.what.toUpperCase()}`;
       await requireFeature(cluster, "tagSets", `${name} in InfluxQL can be used`);
     }
     const { offset, length } = statement.place;
     const session = sessions.requestSession({ session: 0, principal: caller.principal, zone: "UTC" });
     const text = asked.text.slice(offset, offset + length);
-    const run = new StatementRun(text, { clock: host.clock, sessions, session, signal });
+    const run = new StatementRun(text, { clock: host.clock, pacer: this.#pacer, sessions, session, signal });
     try {
-      yield* this.#print(statement, run);
+      const writer = this.#writer;
+      const context = this.#contextFor(run);
+      const tables = statement.kind === "select" ? runSelect(statement, context) : runShow(statement, context);
+      for await (const table of tables) {
+        writer.beginTable(table);
+        for await (const batch of table.batches)
+          for (const _ of writer.write(batch)) {
+            run.rest();
+            yield this.#piece();
+            run.work();
+            if (run.isDue) await run.pace();
+          }
+        writer.endTable(table);
+        if (run.isDue) await run.pace();
+      }
+      run.check();
       return statement.kind === "show" ? [...showWarnings(statement), ...run.notes] : run.notes;
     } catch (error) {
       throw run.reason ?? error;
@@ -116,36 +127,13 @@ export class Execution {
     }
   }
 
-  async *#print(statement: Select | Show, run: StatementRun): AsyncGenerator<Uint8Array> {
-    const writer = this.#writer;
-    const context = this.#contextFor(run);
-    const tables = statement.kind === "select" ? runSelect(statement, context) : runShow(statement, context);
-    for await (const table of tables) {
-      writer.beginTable(table);
-      for await (const batch of table.batches)
-        for (const _ of writer.write(batch)) {
-          run.rest();
-          yield this.#piece();
-          run.work();
-          await context.pace();
-        }
-      writer.endTable(table);
-      await context.pace();
-    }
-    run.check();
-  }
-
   #contextFor(run: StatementRun): Context {
     const { names, caller, asked } = this.#parts;
     const { metaState, record } = caller.node.cluster;
     const query: Context["query"] = (statement) => run.query(statement);
-    const scope = { database: asked.database, policy: asked.policy, query };
+    const { database, policy } = asked;
     const accessChanges = () => metaState.access.changes;
-    const visible = names.namesFor({ ...scope, user: caller.principal.name, accessChanges });
-    const pace = async () => {
-      await this.#pacer.pace();
-      run.check();
-    };
-    return { ...scope, precision: record.precision, now: this.#now, names: visible, pace };
+    const visible = names.namesFor({ database, policy, query, user: caller.principal.name, accessChanges });
+    return { database, policy, query, precision: record.precision, now: this.#now, names: visible, pacer: run };
   }
 }

@@ -37,8 +37,10 @@ export interface QueryRequest {
   readonly isPretty: boolean;
 }
 
-export async function readRequest(request: HttpRequest): Promise<QueryRequest> {
-  const form = request.method === "POST" ? await formOf(request) : undefined;
+type Form = Pick<URLSearchParams, "get">;
+
+/** `form` is the body of a POST request. */
+export function readRequest(request: HttpRequest, form: Form | undefined): QueryRequest {
   const get = (name: string): string => form?.get(name) ?? request.query.get(name) ?? "";
   // Some editors begin a file with a byte order mark.
   const text = get("q").replace(/^\ufeff/, "");
@@ -61,7 +63,7 @@ export async function readRequest(request: HttpRequest): Promise<QueryRequest> {
   };
 }
 
-async function formOf(request: HttpRequest): Promise<Pick<URLSearchParams, "get">> {
+export async function formOf(request: HttpRequest): Promise<Form> {
   const type = request.header("content-type") ?? "";
   if (/^application\/vnd\.flux/i.test(type)) throw new RingtideError("UNSUPPORTED", NO_FLUX);
   const body = await request.text(MAX_BODY_BYTES);

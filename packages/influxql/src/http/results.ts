@@ -3,7 +3,16 @@
 import type { Precision } from "@ringtide/common";
 import { type PartitionedBatch, type TagSet, valuesOfSet } from "@ringtide/query";
 import type { TypeName } from "@ringtide/sql";
-import { blobText, bytesAt, type Column, type ColumnBatch, DataType, dateText, hasBit } from "@ringtide/tsfile";
+import {
+  blobText,
+  bytesAt,
+  type Column,
+  type ColumnBatch,
+  DataType,
+  dateText,
+  hasBit,
+  type TextVector,
+} from "@ringtide/tsfile";
 import type { Table } from "../context.ts";
 import { JsonBytes } from "./json-bytes.ts";
 import type { QueryRequest } from "./request.ts";
@@ -90,6 +99,8 @@ export class ResultWriter {
     const { partitions: sets, ends } =
       "partitions" in batch && keys.length > 0 ? batch : { partitions: [""], ends: [batch.rows] };
     if (batch.times !== undefined) this.#times.setBase(batch.times.base);
+    const columns = batch.columns.map((column, at) => new ColumnWriter(column, types[at]));
+    const times = batch.times?.offsets;
     let row = 0;
     for (let at = 0; at < sets.length; at++) {
       const set = sets[at] as TagSet;
@@ -100,7 +111,7 @@ export class ResultWriter {
           json.ascii(',"values":[');
         }
         this.#seriesRows++;
-        this.#writeRow(batch, row, types);
+        this.#writeRow(times, columns, row);
         if (json.length >= PIECE_BYTES) yield;
       }
     }
@@ -128,35 +139,61 @@ export class ResultWriter {
     this.#json.text(members + (this.#chunkRows === undefined ? "}" : "}]}\n"));
   }
 
-  #writeRow({ times, columns }: ColumnBatch, row: number, types: readonly TypeName[]): void {
+  #writeRow(times: Float64Array | undefined, columns: readonly ColumnWriter[], row: number): void {
     const json = this.#json;
     json.byte(OPEN);
-    if (times !== undefined) this.#times.write(times.offsets[row] as number);
+    if (times !== undefined) this.#times.write(times[row] as number);
     for (let at = 0; at < columns.length; at++) {
-      const column = columns[at] as Column;
       if (at > 0 || times !== undefined) json.byte(COMMA);
-      if (hasBit(column.present, row)) this.#writeValue(column, row, types[at]);
-      else json.ascii("null");
+      (columns[at] as ColumnWriter).write(json, row);
     }
     json.byte(CLOSE);
   }
+}
 
-  #writeValue({ type, values }: Column, row: number, typeName: TypeName | undefined): void {
-    const json = this.#json;
-    if (type === DataType.DOUBLE || type === DataType.FLOAT) json.number(type, values[row] as number);
-    else if (type === DataType.INT64) this.#writeInt64(values[row] as bigint);
-    else if (type === DataType.TEXT)
-      json.quoted(values.bytes, values.offsets[row] as number, values.offsets[row + 1] as number);
-    else if (type === DataType.BOOLEAN) json.ascii(values[row] === 1 ? "true" : "false");
-    else if (type === DataType.BLOB) json.ascii(`"${blobText(bytesAt(values, row))}"`);
-    else if (typeName === "DATE") json.ascii(`"${dateText(values[row] as number)}"`);
-    else json.number(type, values[row] as number);
+/** Writes the values of a column. Columns come in many object shapes, so the common types get fields of their own. */
+class ColumnWriter {
+  readonly #column: Column;
+  readonly #isDate: boolean;
+  readonly #present: Uint8Array | undefined;
+  readonly #doubles: Float64Array | undefined;
+  /** The low and high half of each INT64, which can be read without creating a bigint. */
+  readonly #words: Int32Array | undefined;
+  readonly #texts: TextVector | undefined;
+
+  constructor(column: Column, typeName: TypeName | undefined) {
+    const { type, values, present } = column;
+    this.#column = column;
+    this.#isDate = typeName === "DATE";
+    this.#present = present;
+    if (type === DataType.DOUBLE) this.#doubles = values;
+    if (type === DataType.INT64) this.#words = new Int32Array(values.buffer, values.byteOffset, 2 * values.length);
+    if (type === DataType.TEXT) this.#texts = { offsets: values.offsets, bytes: values.bytes };
   }
 
-  #writeInt64(value: bigint): void {
-    const number = Number(value);
-    if (Number.isSafeInteger(number)) this.#json.integer(number);
-    else this.#json.ascii(String(value));
+  write(json: JsonBytes, row: number): void {
+    const words = this.#words;
+    const texts = this.#texts;
+    if (this.#present !== undefined && !hasBit(this.#present, row)) json.ascii("null");
+    else if (words !== undefined && words[2 * row + 1] === (words[2 * row] as number) >> 31)
+      json.int32(words[2 * row] as number);
+    else if (texts !== undefined)
+      json.quoted(texts.bytes, texts.offsets[row] as number, texts.offsets[row + 1] as number);
+    else if (this.#doubles !== undefined) json.number(DataType.DOUBLE, this.#doubles[row] as number);
+    else this.#writeOther(json, row);
+  }
+
+  #writeOther(json: JsonBytes, row: number): void {
+    const { type, values } = this.#column;
+    if (type === DataType.INT64) {
+      const number = Number(values[row]);
+      if (Number.isSafeInteger(number)) json.integer(number);
+      else json.ascii(String(values[row]));
+    } else if (type === DataType.BOOLEAN) json.ascii(values[row] === 1 ? "true" : "false");
+    else if (type === DataType.BLOB) json.ascii(`"${blobText(bytesAt(values, row))}"`);
+    else if (type === DataType.INT32 && this.#isDate) json.ascii(`"${dateText(values[row] as number)}"`);
+    else if (type === DataType.INT32) json.int32(values[row] as number);
+    else if (type === DataType.FLOAT) json.number(type, values[row] as number);
   }
 }
 

@@ -7,7 +7,7 @@ import { NO_FLUX } from "../syntax/refusals.ts";
 import { mayCreate } from "./create-database.ts";
 import { countFailure, Execution } from "./execution.ts";
 import { indenter } from "./json-bytes.ts";
-import { readRequest } from "./request.ts";
+import { formOf, readRequest } from "./request.ts";
 
 const HEADERS = { ...INFLUX_HEADERS, "content-type": "application/json" } as const;
 /** The tree of a query is up to a hundred times as large as its text, so longer ones are parsed one at a time. */
@@ -49,10 +49,10 @@ async function answer(
   request: HttpRequest,
   caller: Caller,
 ): Promise<HttpResponse> {
-  const asked = await readRequest(request);
+  const asked = readRequest(request, request.method === "POST" ? await formOf(request) : undefined);
   const parse = () => inTurns(host.clock, parseQuery(asked.text, asked.parameters));
   const statements = await (asked.text.length > LONG_QUERY ? longQueries.run(parse) : parse());
-  if (!mayCreate(request) && statements.some(({ kind }) => kind === "createDatabase"))
+  if (statements.some(({ kind }) => kind === "createDatabase") && !mayCreate(request))
     throw new RingtideError("REQUEST_INVALID", "CREATE DATABASE needs a POST request if it comes from a browser");
   const pieces = new Execution({ host, names, caller, asked, signal: request.signal }).pieces(statements);
   const format = asked.isPretty ? indenter() : (piece: Uint8Array) => piece;

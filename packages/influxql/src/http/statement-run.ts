@@ -1,4 +1,4 @@
-import { type Clock, Deadline, msText, RingtideError, type Timer } from "@ringtide/common";
+import { type Clock, Deadline, msText, type Pacer, RingtideError, type Timer } from "@ringtide/common";
 import { NO_SERIES, type QueryStatement, type ResultSet } from "@ringtide/query";
 import type { ListedStatement, Session, SessionService } from "@ringtide/session";
 
@@ -8,6 +8,7 @@ const ENDED = new RingtideError("QUERY_CANCELLED", "the statement has ended");
 
 interface StatementParts {
   readonly clock: Clock;
+  readonly pacer: Pacer;
   readonly sessions: SessionService;
   readonly session: Session;
   /** Aborted when the client disconnects. */
@@ -33,16 +34,29 @@ export class StatementRun {
     this.#parts = parts;
     this.#listed = sessions.list(session, text, this.#abort);
     this.#deadline = new Deadline(clock, sessions.queryTimeoutMs);
-    const onGone = () => this.#abort.abort(new RingtideError("QUERY_CANCELLED", "the client disconnected"));
-    signal.addEventListener("abort", onGone);
+    signal.addEventListener("abort", this.#onGone);
     // A client that is not reading does not fetch the error either, so the abort itself releases everything.
-    this.#abort.signal.addEventListener("abort", () => {
-      signal.removeEventListener("abort", onGone);
-      this.#timer?.cancel();
-      this.#listed.end(this.reason === ENDED ? undefined : this.reason);
-    });
+    this.#abort.signal.addEventListener("abort", () => this.#release());
     this.work();
-    if (signal.aborted) onGone();
+    if (signal.aborted) this.#onGone();
+  }
+
+  readonly #onGone = (): void => this.#abort.abort(new RingtideError("QUERY_CANCELLED", "the client disconnected"));
+
+  #release(): void {
+    this.#parts.signal.removeEventListener("abort", this.#onGone);
+    this.#timer?.cancel();
+    this.#listed.end(this.reason === ENDED ? undefined : this.reason);
+  }
+
+  get isDue(): boolean {
+    return this.#abort.signal.aborted || this.#parts.pacer.isDue;
+  }
+
+  /** Yields to the event loop if that is due, and then calls `check`. */
+  async pace(): Promise<void> {
+    await this.#parts.pacer.pace();
+    this.check();
   }
 
   /** Why the result may lack rows. */
@@ -65,9 +79,16 @@ export class StatementRun {
     const { sessions, session } = this.#parts;
     const { signal } = this.#abort;
     this.check();
-    const how = { numbering: undefined, timeoutMs: 0, consistency: undefined, takesSets: true, partOf: this.#listed };
-    const request = { ...how, sql: this.#text, statementId: ++this.#queries, signal };
-    const result = await sessions.perform(session, statement, request);
+    const result = await sessions.perform(session, statement, {
+      sql: this.#text,
+      statementId: ++this.#queries,
+      signal,
+      numbering: undefined,
+      timeoutMs: 0,
+      consistency: undefined,
+      takesSets: true,
+      partOf: this.#listed,
+    });
     if (result.kind !== "rows") throw new RingtideError("INTERNAL", `a ${statement.kind} statement returned no rows`);
     const { rows, served } = result;
     // The query misses an abort that came before it began.
@@ -98,6 +119,8 @@ export class StatementRun {
 
   /** Also ends the queries that were not read to their end. */
   end(): void {
-    this.#abort.abort(ENDED);
+    // Dispatching an abort event is slow, and usually no query is left to receive it.
+    if (this.#parts.session.running > 0) this.#abort.abort(ENDED);
+    else this.#release();
   }
 }

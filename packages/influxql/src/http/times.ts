@@ -1,12 +1,21 @@
 import { type Precision, TICKS_PER_MS } from "@ringtide/common";
 import { formatTimestamp, type OffsetAt, offsetsOf } from "@ringtide/sql";
+import { writeDigits } from "@ringtide/tsfile";
 import type { JsonBytes } from "./json-bytes.ts";
 
 const DAY_SECONDS = 86_400;
 /** The years 1 to 9998, which have four digits in every zone. */
 const [FIRST_SECOND, LAST_SECOND] = [-62_135_596_800, 253_370_764_799];
 const MAX_CACHED_DAYS = 10_000;
-const [COLON, POINT] = [0x3a, 0x2e];
+/** The longest text of a time, with its quotes. */
+const TEXT_BYTES = 40;
+const COLON = 0x3a;
+const POINT = 0x2e;
+const QUOTE = 0x22;
+const PLUS = 0x2b;
+const MINUS = 0x2d;
+const UTC = 0x5a;
+const ZERO = 0x30;
 
 /** Writes times in RFC 3339 or as numbers. It splits them into seconds and nanoseconds, which doubles hold exactly. */
 export class TimeWriter {
@@ -19,6 +28,8 @@ export class TimeWriter {
   /** The zone's offset on each day, or NaN if it changes on that day. Asking the zone takes microseconds. */
   readonly #dayOffsets = new Map<number, number>();
   readonly #dates = new Map<number, string>();
+  #day = Number.NaN;
+  #date = "";
   #base = 0n;
   #baseSeconds = 0;
   #baseTicks = 0;
@@ -72,29 +83,27 @@ export class TimeWriter {
 
   #writeText(seconds: number, nanoseconds: number): void {
     const json = this.#json;
-    const offsetMinutes = this.#offsetMinutes(seconds);
+    const offsetMinutes = this.#offsetAt === undefined ? 0 : this.#offsetMinutes(this.#offsetAt, seconds);
     const local = seconds + offsetMinutes * 60;
     const day = Math.floor(local / DAY_SECONDS);
     const second = (local - day * DAY_SECONDS) | 0;
-    json.ascii(this.#dateOf(day));
-    this.#writeClock(Math.floor(second / 60));
-    json.byte(COLON);
-    json.digits(second % 60, 2);
+    if (day !== this.#day) this.#date = this.#dateOf(day);
+    this.#day = day;
+    json.ascii(this.#date);
+    const bytes = json.reserve(TEXT_BYTES);
+    let at = writeClock(bytes, json.length, (second / 60) | 0);
+    bytes[at++] = COLON;
+    bytes[at++] = ZERO + (((second % 60) / 10) | 0);
+    bytes[at++] = ZERO + (second % 10);
     if (nanoseconds > 0) {
-      let [fraction, digits] = [nanoseconds | 0, 9];
-      for (; fraction % 10 === 0; digits--) fraction = (fraction / 10) | 0;
-      json.byte(POINT);
-      json.digits(fraction, digits);
+      bytes[at] = POINT;
+      at = writeDigits(bytes, at + 1, nanoseconds | 0, 9);
+      while (bytes[at - 1] === ZERO) at--;
     }
-    json.ascii(offsetMinutes === 0 ? "Z" : offsetMinutes < 0 ? "-" : "+");
-    if (offsetMinutes !== 0) this.#writeClock(Math.abs(offsetMinutes));
-    json.ascii('"');
-  }
-
-  #writeClock(minutes: number): void {
-    this.#json.digits(Math.floor(minutes / 60), 2);
-    this.#json.byte(COLON);
-    this.#json.digits(minutes % 60, 2);
+    bytes[at++] = offsetMinutes === 0 ? UTC : offsetMinutes < 0 ? MINUS : PLUS;
+    if (offsetMinutes !== 0) at = writeClock(bytes, at, Math.abs(offsetMinutes));
+    bytes[at] = QUOTE;
+    json.length = at + 1;
   }
 
   #dateOf(day: number): string {
@@ -108,9 +117,7 @@ export class TimeWriter {
   }
 
   /** RFC 3339 has no seconds in offsets, which some zones had a century ago. The text still means the same instant. */
-  #offsetMinutes(seconds: number): number {
-    const offsetAt = this.#offsetAt;
-    if (offsetAt === undefined) return 0;
+  #offsetMinutes(offsetAt: OffsetAt, seconds: number): number {
     const day = Math.floor(seconds / DAY_SECONDS);
     let offset = this.#dayOffsets.get(day);
     if (offset === undefined) {
@@ -121,4 +128,14 @@ export class TimeWriter {
     }
     return Math.trunc((Number.isNaN(offset) ? offsetAt(seconds * 1000) : offset) / 60);
   }
+}
+
+/** Writes `hh:mm`, and returns the end offset. */
+function writeClock(bytes: Uint8Array, at: number, minutes: number): number {
+  bytes[at] = ZERO + ((minutes / 600) | 0);
+  bytes[at + 1] = ZERO + (((minutes / 60) | 0) % 10);
+  bytes[at + 2] = COLON;
+  bytes[at + 3] = ZERO + (((minutes % 60) / 10) | 0);
+  bytes[at + 4] = ZERO + (minutes % 10);
+  return at + 5;
 }

@@ -3,7 +3,7 @@ import { DEVICE_TAG } from "@ringtide/sql";
 import type { MeasurementSource, Pattern } from "../ast.ts";
 import type { Context, Measurement, Names } from "../context.ts";
 import { matcherOf } from "../syntax/patterns.ts";
-import { pathsOf, policyName } from "./databases.ts";
+import { type PolicyName, pathsOf, policyName } from "./databases.ts";
 import { byMeasurement, MeasurementReader, summaryRows } from "./summary.ts";
 
 /** Returns the key that stands for an InfluxQL tag in a query. */
@@ -61,18 +61,32 @@ class RequestNames implements Names {
     this.#pacer = new Pacer(clock);
   }
 
-  async measurements(source: MeasurementSource, expected?: readonly string[]): Promise<readonly Measurement[]> {
-    const { user, accessChanges, query, database, policy } = this.#request;
-    const name = policyName(source.database || database, source.policy || policy);
-    const policyKey = JSON.stringify([user, accessChanges(), name]);
-    const key = typeof source.name === "string" ? policyKey + JSON.stringify(source.name) : undefined;
-    const askedAtMs = this.#clock.monotonicMs();
-    const recent = (key: string) => [this.#kept.get(key)].find((kept) => kept && askedAtMs - kept.askedAtMs < KEEP_MS);
+  cached(source: MeasurementSource, expected: readonly string[] | undefined): Measurement | undefined {
+    const { key } = this.#keysOf(source);
+    const known = key === undefined ? undefined : this.#recent(key)?.measurement;
+    return known && expected?.every((one) => known.tags.has(one) || known.fields.has(one)) ? known : undefined;
+  }
 
-    const known = key === undefined ? undefined : recent(key)?.measurement;
-    if (known && expected?.every((one) => known.tags.has(one) || known.fields.has(one))) return [known];
+  #keysOf(source: MeasurementSource): { name: PolicyName; policyKey: string; key: string | undefined } {
+    const { user, accessChanges, database, policy } = this.#request;
+    const name = policyName(source.database || database, source.policy || policy);
+    const policyKey = JSON.stringify([user, accessChanges(), name.database, name.policy]);
+    return { name, policyKey, key: typeof source.name === "string" ? `${policyKey} ${source.name}` : undefined };
+  }
+
+  #recent(key: string): Kept | undefined {
+    const kept = this.#kept.get(key);
+    return kept !== undefined && this.#clock.monotonicMs() - kept.askedAtMs < KEEP_MS ? kept : undefined;
+  }
+
+  async measurements(source: MeasurementSource, expected?: readonly string[]): Promise<readonly Measurement[]> {
+    const known = this.cached(source, expected);
+    if (known !== undefined) return [known];
+    const { query } = this.#request;
+    const { name, policyKey, key } = this.#keysOf(source);
+    const askedAtMs = this.#clock.monotonicMs();
     // Listing the databases takes a round trip to the meta leader, so it is repeated only to explain an empty answer.
-    let paths = recent(policyKey)?.paths ?? [];
+    let paths = this.#recent(policyKey)?.paths ?? [];
     let found = await this.#read(paths, source.name);
     if (found.length === 0) {
       const before = paths;

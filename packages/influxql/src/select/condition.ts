@@ -92,6 +92,7 @@ function matching({ operator }: Binary, pattern: Pattern, subject: Typed): Condi
 }
 
 export function joined(operator: "and" | "or", conditions: readonly Condition[]): Condition {
+  if (conditions.length === 1) return conditions[0] as Condition;
   const decisive = operator === "or";
   if (conditions.includes(decisive)) return decisive;
   const open = withLists(
@@ -104,6 +105,8 @@ export function joined(operator: "and" | "or", conditions: readonly Condition[])
 /** Turns `a = 'x' OR a = 'y'` into IN, and `a != 'x' AND a != 'y'` into NOT IN. */
 function withLists(operator: "and" | "or", conditions: readonly Sql[]): readonly Sql[] {
   const [test, list] = operator === "or" ? (["=", "in"] as const) : (["!=", "not in"] as const);
+  if (!conditions.some((one) => one.kind === "call" && (one.function === test || one.function === list)))
+    return conditions;
   const groups = Map.groupBy(conditions, (one) => {
     const [subject, value] = one.kind === "call" && (one.function === test || one.function === list) ? one.inputs : [];
     const isListed = subject?.kind === "series" && value?.kind === "constant" && value.value.kind === "text";

@@ -1,7 +1,6 @@
 /* The selected expressions: their wildcards and patterns, and the names of their columns. */
 
 import type { Call, Expression, Field, Name, Pattern } from "../ast.ts";
-import type { Context } from "../context.ts";
 import { innermost, namesOfTop, signatureOf } from "./calls.ts";
 import { invalid } from "./errors.ts";
 import { isNumeric, MATH, type ValueType } from "./values.ts";
@@ -25,19 +24,21 @@ export function subjectOf(expression: Expression): Expression | undefined {
 /** Bounds the columns of a result, which wildcards multiply. */
 const MAX_COLUMNS = 10_000;
 
-/** Replaces wildcards and patterns with names, and adds the tags of `top` and `bottom` as fields of their own. */
-export async function expandedFields(
+/**
+ * Replaces wildcards and patterns with names, and adds the tags of `top` and `bottom` as fields of their own. It pauses
+ * before each wildcard.
+ */
+export function* expandedFields(
   fields: readonly Field[],
   candidates: readonly Candidate[],
   matches: Matches,
-  context: Pick<Context, "pace">,
-): Promise<readonly Field[]> {
+): Generator<void, readonly Field[]> {
   const all: Field[] = [];
   for (const field of fields) {
     const { expression } = field;
     const subject = subjectOf(expression);
     if (subject?.kind === "wildcard" || subject?.kind === "pattern") {
-      await context.pace();
+      yield;
       for (const one of expanded(field, subject, candidates, matches)) all.push(one);
     } else
       for (const one of [expression, ...namesOfTop(expression)]) all.push(one === expression ? field : unnamed(one));

@@ -43,7 +43,9 @@ export function measurementInput(
   readable: Range,
   clock: Clock,
 ): Input {
-  const measurement = { ...(found[0] as Measurement), fields: new Map(found.flatMap(({ fields }) => [...fields])) };
+  const first = found[0] as Measurement;
+  const measurement =
+    found.length === 1 ? first : { ...first, fields: new Map(found.flatMap(({ fields }) => [...fields])) };
   const from = [...new Set(found.flatMap(({ devices }) => devices))].map((text) => ({
     text,
     place: query.select.place,
@@ -69,7 +71,10 @@ export function measurementInput(
       condition === false
         ? undefined
         : treeOf(order, {
-            ...{ ...parts, ...seriesLimits(query), ...(tagCondition && { tagCondition }), from },
+            ...parts,
+            ...seriesLimits(query),
+            ...(tagCondition && { tagCondition }),
+            from,
             where: allOf([...timeConditions(inBoth(range, readable), clock), ...rows]),
             byTags: { ...parts.byTags, countsEmptySets: true },
           }),
@@ -108,7 +113,8 @@ export function subqueryInput(
       if (selects.length === 0) return undefined;
       const hasValue = driving?.map((one) => callOf("not", [callOf("is null", [one])])) ?? [true];
       return treeOf(order, {
-        ...{ ...parts, ...seriesLimits(query) },
+        ...parts,
+        ...seriesLimits(query),
         where: allOf([condition, joined("or", hasValue)]),
         byTags: { ...parts.byTags, subqueries: { selects, joins: false, keepsOrder } },
       });

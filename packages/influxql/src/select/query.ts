@@ -51,18 +51,36 @@ export async function queryOf(select: Select, context: Context, outer?: Outer): 
   const expressions = written.map(({ expression }) => expression);
   checkFields(select, expressions, windowing);
   const expected = namesToKnow([...expressions, ...(where === undefined ? [] : [where])], select.dimensions);
-  const sources = await sourcesOf(select, expected, context, { descending, hasWindows: windowing !== "none" });
-  await context.pace();
-  const known = new KnownNames(sources);
+  const sources =
+    cachedSource(select, expected, context) ??
+    (await sourcesOf(select, expected, context, { descending, hasWindows: windowing !== "none" }));
+  const { pacer, names } = context;
+  if (pacer.isDue) await pacer.pace();
+  const { known } = sources;
   const typeOf = (name: Name) => typeOfName(name, known.typeOf(name.name));
   conditionOf(where, (name) => ({ sql: NULL, type: typeOf(name) }));
-  const matches = await matchesOf([...expressions.map(subjectOf), ...select.dimensions], known, context);
+  const matched = new Map<Pattern, ReadonlySet<string>>();
+  for (const one of [...expressions.map(subjectOf), ...select.dimensions])
+    if (one?.kind === "pattern") matched.set(one, await names.matching(one, known.all));
+  const matches: Matches = (pattern, name) => matched.get(pattern)?.has(name) === true;
   const candidates = expected === undefined ? known.candidates(select.dimensions) : [];
-  const fields = await expandedFields(written, candidates, matches, context);
+  const expansion = expandedFields(written, candidates, matches);
+  let step = expansion.next();
+  for (; step.done !== true; step = expansion.next()) if (pacer.isDue) await pacer.pace();
   return {
-    ...{ select, interval, range, where, typeOf, ...sources },
+    select,
+    interval,
+    range,
+    where,
+    typeOf,
+    measurements: sources.measurements,
+    subqueries: sources.subqueries,
     timeColumn: times.findLast(({ alias }) => alias !== undefined)?.alias ?? "time",
-    fields: fields.map((field) => ({ ...field, type: typeOfExpression(field.expression, typeOf) })),
+    fields: step.value.map(({ expression, alias }) => ({
+      expression,
+      alias,
+      type: typeOfExpression(expression, typeOf),
+    })),
     keys: keysOf(select, known.tags, matches),
   };
 }
@@ -96,17 +114,26 @@ function namesToKnow(expressions: readonly Expression[], dimensions: readonly Ex
   return [...names];
 }
 
-async function matchesOf(
-  expressions: readonly (Expression | undefined)[],
-  known: KnownNames,
-  { names }: Context,
-): Promise<Matches> {
-  const matched = new Map<Pattern, ReadonlySet<string>>();
-  for (const one of expressions) if (one?.kind === "pattern") matched.set(one, await names.matching(one, known.all));
-  return (pattern, name) => matched.get(pattern)?.has(name) === true;
+interface Sources extends Pick<Query, "measurements" | "subqueries"> {
+  readonly known: KnownNames;
 }
 
-type Sources = Pick<Query, "measurements" | "subqueries">;
+/** An entry lives as long as the cache of names keeps its measurement. */
+const SINGLE_SOURCES = new WeakMap<Measurement, Sources>();
+
+/** Most statements read one measurement whose names are cached. */
+function cachedSource({ sources }: Select, expected: string[] | undefined, { names }: Context): Sources | undefined {
+  const source = sources.length === 1 ? sources[0] : undefined;
+  const measurement = source?.kind === "measurement" ? names.cached(source, expected) : undefined;
+  if (measurement === undefined) return undefined;
+  if (!SINGLE_SOURCES.has(measurement)) SINGLE_SOURCES.set(measurement, withNames([measurement], []));
+  return SINGLE_SOURCES.get(measurement);
+}
+
+function withNames(found: Iterable<Measurement>, subqueries: readonly Query[]): Sources {
+  const measurements = Map.groupBy(found, ({ name }) => name);
+  return { measurements, subqueries, known: new KnownNames({ measurements, subqueries }) };
+}
 
 async function sourcesOf(
   select: Select,
@@ -124,7 +151,7 @@ async function sourcesOf(
         found.set(JSON.stringify(measurement.devices), measurement);
     else subqueries.push(await queryOf(asSubquery(source), context, outer));
   }
-  return { measurements: Map.groupBy(found.values(), ({ name }) => name), subqueries };
+  return withNames(found.values(), subqueries);
 }
 
 /** Beside subqueries, a measurement is read as `SELECT *::field FROM measurement GROUP BY *`. */
@@ -132,17 +159,19 @@ function asSubquery(source: Source): Select {
   if (source.kind === "select") return source;
   const { place } = source;
   return {
-    ...{ kind: "select", place, sources: [source], dimensions: [{ kind: "wildcard", place }], fill: "null" },
+    kind: "select",
+    place,
+    sources: [source],
+    dimensions: [{ kind: "wildcard", place }],
+    fill: "null",
     fields: [{ expression: { kind: "wildcard", cast: "field", place }, alias: undefined }],
-    ...{
-      where: undefined,
-      descending: undefined,
-      zone: undefined,
-      limit: 0,
-      offset: 0,
-      seriesLimit: 0,
-      seriesOffset: 0,
-    },
+    where: undefined,
+    descending: undefined,
+    zone: undefined,
+    limit: 0,
+    offset: 0,
+    seriesLimit: 0,
+    seriesOffset: 0,
   };
 }
 
@@ -153,7 +182,7 @@ class KnownNames {
   /** The names inside `top` and `bottom` of a subquery can be selected, but not with a wildcard. */
   readonly #unlisted = new Set<string>();
 
-  constructor({ measurements, subqueries }: Sources) {
+  constructor({ measurements, subqueries }: Omit<Sources, "known">) {
     const add = (name: string, type: ValueType) =>
       this.#fields.set(name, commonType([type, this.#fields.get(name) ?? "unknown"]));
     for (const measurement of [...measurements.values()].flat()) {

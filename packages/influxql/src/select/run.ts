@@ -11,7 +11,7 @@ export async function* runSelect(select: Select, context: Context): AsyncGenerat
   const names = measurementNames(query);
   const columns = [query.timeColumn, ...columnNames(query.fields, query.timeColumn)];
   for (const name of select.descending === true ? names.toReversed() : names) {
-    await context.pace();
+    if (context.pacer.isDue) await context.pacer.pace();
     const tree = query.fields.length === 0 ? undefined : translate(query, name, context);
     if (tree === undefined) continue;
     const { columns: typed, batches } = await context.query(tree);

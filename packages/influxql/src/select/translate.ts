@@ -64,8 +64,10 @@ class Translation {
     if (level === undefined) return undefined;
     this.#countColumns(query);
     const operands = new Map<string, Operand>();
+    const keys = new Map<Call | Name, string>();
     const operandOf = (of: Call | Name): Operand => {
-      const key = keyOf(of, query);
+      const key = keys.get(of) ?? keyOf(of, query);
+      keys.set(of, key);
       const operand = operands.get(key) ?? { id: `#${operands.size}`, of };
       operands.set(key, operand);
       return operand;

@@ -19,8 +19,17 @@ export interface Parts extends Partial<Omit<SelectStatement, "alignByTags">> {
 export function treeOf({ keys, descending }: Order, { byTags, ...parts }: Parts): SelectStatement {
   const turned = descending && ({ followsRowOrder: true, reversesSets: true } as const);
   return {
-    ...{ kind: "select", last: false, from: [], where: undefined, groupBy: undefined, groupByLevels: undefined },
-    ...{ fill: [], alignByDevice: false, descending, limit: undefined, offset: 0 },
+    kind: "select",
+    last: false,
+    from: [],
+    where: undefined,
+    groupBy: undefined,
+    groupByLevels: undefined,
+    fill: [],
+    alignByDevice: false,
+    descending,
+    limit: undefined,
+    offset: 0,
     ...parts,
     alignByTags: { keys: keys.map(tagKeyOf), ...turned, ...byTags },
   };

@@ -63,7 +63,8 @@ export class GroupStream {
     this.#ahead = this.#pull();
   }
 
-  async next(): Promise<SeriesMessage | DataMessage | undefined> {
+  /** Returns the next message, or undefined at the end. Throws FRAME_MALFORMED if it is of another kind. */
+  async next<Kind extends Message["kind"]>(kind: Kind): Promise<Extract<Message, { kind: Kind }> | undefined> {
     const { options, budget, pacer } = this.#run;
     for (;;) {
       throwIfAborted(options.signal);
@@ -79,7 +80,9 @@ export class GroupStream {
         this.#request.hasBegun = true;
         this.#ahead = this.#pull();
         const message = this.#take(decodeMessage(step.bytes));
-        if (message !== undefined) return message;
+        if (message?.kind === kind) return message as Extract<Message, { kind: Kind }>;
+        if (message !== undefined)
+          throw new RingtideError("FRAME_MALFORMED", `group ${this.#group} sent ${message.kind} instead of ${kind}`);
         if (pacer.isDue) await pacer.pace();
       }
     }
@@ -178,7 +181,10 @@ export class GroupStream {
   #askNext(resumes?: Resumption): void {
     const next = this.#waiting.shift();
     if (next !== undefined) this.#request = this.#ask(next, resumes);
-    else [this.#isEnded, this.isRead] = [true, true];
+    else {
+      this.#isEnded = true;
+      this.isRead = true;
+    }
   }
 
   #ask(continuation: Continuation, resumes?: Resumption): Request {
@@ -189,16 +195,21 @@ export class GroupStream {
   }
 
   /** Never rejects: an error is stored until the message is requested. */
-  async #pull(): Promise<Step> {
+  #pull(): Promise<Step> {
+    return this.#request.messages.next().then(
+      (next) => (next.done === true ? { bytes: undefined } : this.#charge(next.value)),
+      (error: unknown) => ({ error }),
+    );
+  }
+
+  #charge(bytes: Uint8Array): Step {
     try {
-      const next = await this.#request.messages.next();
-      if (next.done === true) return { bytes: undefined };
-      this.#run.budget.reserve(next.value.length);
-      this.receivedBytes += next.value.length;
-      return { bytes: next.value };
+      this.#run.budget.reserve(bytes.length);
     } catch (error) {
       return { error };
     }
+    this.receivedBytes += bytes.length;
+    return { bytes };
   }
 }
 

@@ -29,7 +29,8 @@ export function closingBatches(run: QueryRun, batches: AsyncGenerator<ColumnBatc
       try {
         throwIfAborted(run.options.signal);
         const step = await batches.next();
-        if (step.done === true) await run.close();
+        if (step.done === true && run.isRead) run.release();
+        else if (step.done === true) await run.close();
         else if (run.options.progress !== undefined) run.options.progress.rows += step.value.rows;
         return step;
       } catch (error) {
@@ -113,7 +114,8 @@ export class QueryRun {
   /** Starts the fragments in their groups, and resolves when every group has listed its series. */
   async openSelect(fragments: ReadonlyMap<GroupNumber, Asked>): Promise<GroupReply[]> {
     const replies = this.open(fragments);
-    await Promise.all(replies.map((reply) => reply.readSeries()));
+    const listings = replies.map((reply) => reply.readSeries());
+    await (listings.length === 1 ? listings[0] : Promise.all(listings));
     return replies;
   }
 
@@ -167,14 +169,23 @@ export class QueryRun {
     };
   }
 
+  /** True once all replies were read to their ends. They then hold nothing on the replicas. */
+  get isRead(): boolean {
+    return this.#replies.every((reply) => reply.isRead);
+  }
+
+  /** Ends a query that `isRead`. */
+  release(): void {
+    this.#leaveCaller();
+  }
+
   /** Resolves when the replies are released, or after CLOSE_LIMIT_MS, so that a hung disk cannot block the caller. */
   async close(): Promise<void> {
-    this.#leaveCaller();
-    const isRead = this.#replies.every((reply) => reply.isRead);
-    if (!isRead) this.#over.abort(CLOSED);
+    this.release();
+    if (this.isRead) return;
+    this.#over.abort(CLOSED);
     const closed = Promise.all(this.#replies.map((reply) => reply.close()));
-    if (isRead) await closed;
-    else await within(closed, this.options.deadline.clock, CLOSE_LIMIT_MS, () => CLOSED).catch(unlessClosed);
+    await within(closed, this.options.deadline.clock, CLOSE_LIMIT_MS, () => CLOSED).catch(unlessClosed);
   }
 }
 
@@ -227,8 +238,8 @@ export class GroupReply {
 
   async readSeries(): Promise<void> {
     for (;;) {
-      const message = await this.#stream.next();
-      if (message?.kind !== "series") {
+      const message = await this.#stream.next("series");
+      if (message === undefined) {
         throw new RingtideError(
           "FRAME_MALFORMED",
           `group ${this.group} responded to a query without listing its series`,
@@ -249,11 +260,8 @@ export class GroupReply {
   /** Returns the rows that nextRows will return. */
   async peekRows(): Promise<RowsMessage | undefined> {
     if (this.#peeked !== undefined) return this.#peeked;
-    const message = await this.#stream.next();
+    const message = await this.#stream.next("rows");
     if (message === undefined) return undefined;
-    if (message.kind !== "rows") {
-      throw new RingtideError("FRAME_MALFORMED", `group ${this.group} sent a series list where rows were due`);
-    }
     if (this.#namesColumns && message.columns === undefined && message.device !== this.#device) {
       throw new RingtideError("FRAME_MALFORMED", `group ${this.group} responded to a query without naming its columns`);
     }
@@ -263,19 +271,15 @@ export class GroupReply {
   }
 
   async nextDevices(): Promise<DevicesMessage | undefined> {
-    const message = await this.#stream.next();
+    const message = await this.#stream.next("devices");
     if (message === undefined) return undefined;
-    if (message.kind !== "devices")
-      throw new RingtideError("FRAME_MALFORMED", `group ${this.group} sent ${message.kind} instead of devices`);
     if (this.#namesColumns && message.parts.some(({ columns }) => columns === undefined))
       throw new RingtideError("FRAME_MALFORMED", `group ${this.group} responded to a query without naming its columns`);
     return message;
   }
 
-  async nextSets(): Promise<SetsMessage | undefined> {
-    const message = await this.#stream.next();
-    if (message === undefined || message.kind === "sets") return message;
-    throw new RingtideError("FRAME_MALFORMED", `group ${this.group} sent ${message.kind} instead of tag sets`);
+  nextSets(): Promise<SetsMessage | undefined> {
+    return this.#stream.next("sets");
   }
 
   async *batches(): AsyncGenerator<ColumnBatch> {

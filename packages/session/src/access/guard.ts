@@ -82,12 +82,13 @@ export class Guard {
     await this.rights.require(principal, () => this.rights.missing(principal.name, needs), what);
   }
 
-  async requireFor({ principal, dialect }: Session, statement: Statement, sql: string): Promise<void> {
+  /** Like `require`, for a statement. Returns undefined if this node already knows that the user may run it. */
+  requireFor({ principal, dialect }: Session, statement: Statement, sql: string): Promise<void> | undefined {
     const needs = needsOf(statement, principal.name);
     const { clusterVersion } = this.#options.cluster.metaState;
     requireKnownNames(clusterVersion, () => needs.flatMap(({ path = [] }) => path));
-    if (this.rights.missing(principal.name, needs) === undefined) return;
-    await this.require(principal, needs, withoutPasswords(sql, dialect.syntax));
+    if (this.rights.missing(principal.name, needs) === undefined) return undefined;
+    return this.require(principal, needs, withoutPasswords(sql, dialect.syntax));
   }
 
   /** Returns the series that the statement may show to the user, or undefined if nothing is hidden. */

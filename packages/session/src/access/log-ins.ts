@@ -73,7 +73,8 @@ export class LogIns {
     const request = { ...given, user: given.user.normalize("NFC") };
     const { metaState, metaFreshness, coordinator } = this.#options.cluster;
     const catchUp = metaFreshness.pending();
-    await (catchUp && request.hasDeadline ? within(catchUp, this.#options.clock, SHORT_WAIT_MS, stillBehind) : catchUp);
+    if (catchUp !== undefined)
+      await (request.hasDeadline ? within(catchUp, this.#options.clock, SHORT_WAIT_MS, stillBehind) : catchUp);
     const { access } = metaState;
     if (countsAsRoot(request, access)) {
       // A node that was down may not know yet that the cluster requires passwords.
