@@ -1,7 +1,9 @@
 import type { Precision } from "@ringtide/common";
 import type { PartitionedBatch } from "@ringtide/query";
 import type { TypeName } from "@ringtide/sql";
+import { amount } from "@ringtide/testkit/testing";
 import { columnFromValues, SeriesType, timesFromBigints, type Value } from "@ringtide/tsfile";
+import fc from "fast-check";
 import { expect, it } from "vitest";
 import type { Table } from "../src/context.ts";
 import { indenter } from "../src/http/json-bytes.ts";
@@ -61,6 +63,38 @@ it.each<[TypeName, readonly (Value | null)[], string]>([
   const batch = { ...batchOf({ "": values.map(() => 0n) }), columns: [columnFromValues(SeriesType[type], values)] };
   const rows = valuesIn(print([{ ...TIMES, types: [type], batches: [batch] }], { epochNs: undefined }));
   expect(rows?.replaceAll('["1970-01-01T00:00:00Z",', "").replaceAll("]", "")).toBe(json);
+});
+
+it("prints random rows as JSON.stringify does", () => {
+  const text = fc.string({ unit: fc.constantFrom(...'abcdefgh !#[]\x7f\x1f\0\\"é€🌡'), maxLength: 70 });
+  const average = fc.tuple(fc.integer(), fc.integer({ min: 1, max: 1e6 })).map(([sum, count]) => sum / count);
+  const double = fc.oneof(average, fc.double({ min: 1e-6, max: 1e17 }), fc.float({ min: 1, max: 2 ** 30 }));
+  const integer = fc.oneof(fc.integer(), fc.integer({ min: -101, max: 101 }), fc.maxSafeInteger());
+  const row = fc.tuple(
+    fc.option(fc.oneof(text, fc.string({ minLength: 52, maxLength: 60 }))),
+    fc.option(integer),
+    double,
+  );
+  const property = fc.property(fc.array(row, { minLength: 50, maxLength: 100 }), (rows) => {
+    const columns = [
+      columnFromValues(
+        SeriesType.TEXT,
+        rows.map(([value]) => value),
+      ),
+      columnFromValues(
+        SeriesType.INT64,
+        rows.map(([, value]) => (value === null ? null : BigInt(value))),
+      ),
+      columnFromValues(
+        SeriesType.DOUBLE,
+        rows.map(([, , value]) => value),
+      ),
+    ];
+    const batches = [{ ...batchOf({ "": rows.map(() => 0n) }), columns }];
+    const printed = valuesIn(print([{ ...TIMES, batches }], { epochNs: 1 }));
+    expect(`[${printed}]`).toBe(JSON.stringify(rows.map((values) => [0, ...values])));
+  });
+  fc.assert(property, { numRuns: amount(50, 10_000) });
 });
 
 it.each<[Precision, bigint, string | undefined, string]>([

@@ -69,6 +69,8 @@ export function writeNumber(bytes: Uint8Array, start: number, type: SeriesType, 
   const millionths = Math.round(size * MILLION);
   const isShort = size < SHORT_BELOW && millionths / MILLION === size;
   if (!isShort || type === DataType.BOOLEAN || type === SeriesType.DATE) {
+    const end = type === DataType.DOUBLE ? writeLongFraction(bytes, start, number) : start;
+    if (end > start) return end;
     const text = isWhole ? String(number) : valueText(type, type === DataType.BOOLEAN ? number === 1 : number);
     for (let i = 0; i < text.length; i++) bytes[start + i] = text.charCodeAt(i);
     return start + text.length;
@@ -84,6 +86,67 @@ export function writeNumber(bytes: Uint8Array, start: number, type: SeriesType, 
   at = writeDigits(bytes, at + 1, (millionths - whole * MILLION) | 0, 6);
   while (bytes[at - 1] === ZERO && bytes[at - 2] !== POINT) at--;
   return at;
+}
+
+/** All of these are exact. */
+const POWERS_OF_TEN = Float64Array.from({ length: 22 }, (_, exponent) => Number(`1e${exponent}`));
+/** Far above the rounding error in `writeLongFraction`, which is about 1e-8 of the last digit. */
+const TIE_MARGIN = 1e-6;
+const BITS = new DataView(new ArrayBuffer(8));
+
+/**
+ * Writes a fraction such as an average exactly as `String` does, without creating a string. Returns the end offset, or
+ * `start` for the numbers that it leaves to `String`: very large or small ones, and those too close to a tie to decide.
+ *
+ * It scales the number to 17 digits without losing precision. The result is the nearest decimal of 15, 16 or 17 digits
+ * that is less than halfway to the neighboring doubles.
+ */
+function writeLongFraction(bytes: Uint8Array, start: number, number: number): number {
+  const size = Math.abs(number);
+  if (!(size > 1e-4 && size < 1e15) || Number.isInteger(size)) return start;
+  let decimals = 20;
+  while (size * (POWERS_OF_TEN[decimals] as number) >= 1e17) decimals--;
+  const scale = POWERS_OF_TEN[decimals] as number;
+  BITS.setFloat64(0, size);
+  BITS.setUint32(0, BITS.getUint32(0) & 0x7ff00000);
+  BITS.setUint32(4, 0);
+  const powerOfTwo = BITS.getFloat64(0);
+  // The neighbors of a power of two are at different distances.
+  if (powerOfTwo === size) return start;
+  const halfway = powerOfTwo * (Number.EPSILON / 2) * scale;
+  const high = Math.floor((size * scale) / 1e8);
+  const low = size * scale - high * 1e8 + productError(size, scale);
+  for (let unit = 100; unit >= 1; unit /= 10) {
+    const rounded = Math.floor(low / unit + 0.5) * unit;
+    const distance = Math.abs(rounded - low);
+    if (distance > halfway + TIE_MARGIN) continue;
+    if (distance > Math.min(halfway, unit / 2) - TIE_MARGIN) break;
+    if (rounded < 0 || rounded >= 1e8 || high < 1e8 || high >= 1e9) break;
+    if (number < 0) bytes[start] = MINUS;
+    return writeDecimal(bytes, number < 0 ? start + 1 : start, high | 0, rounded | 0, decimals);
+  }
+  return start;
+}
+
+/** Returns the exact difference between the product and its rounded value (Dekker's algorithm). */
+function productError(a: number, b: number): number {
+  const splitter = 2 ** 27 + 1;
+  const aHigh = splitter * a - (splitter * a - a);
+  const bHigh = splitter * b - (splitter * b - b);
+  const aLow = a - aHigh;
+  const bLow = b - bHigh;
+  return aHigh * bHigh - a * b + aHigh * bLow + aLow * bHigh + aLow * bLow;
+}
+
+/** Writes the 9 digits of `high` and the 8 of `low`, with a point before the last `decimals`, and no trailing zeros. */
+function writeDecimal(bytes: Uint8Array, start: number, high: number, low: number, decimals: number): number {
+  let end = writeDigits(bytes, start + 1, high, Math.max(9, decimals - 7));
+  end = writeDigits(bytes, end, low, 8);
+  const point = end - decimals - 1;
+  for (let at = start; at < point; at++) bytes[at] = bytes[at + 1] as number;
+  bytes[point] = POINT;
+  while (bytes[end - 1] === ZERO) end--;
+  return end;
 }
 
 /** Returns the only decimal of up to six digits that rounds to this FLOAT, or NaN if none is found. */

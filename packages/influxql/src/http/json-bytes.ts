@@ -1,7 +1,7 @@
 import { SeriesType, writeDigits, writeNumber } from "@ringtide/tsfile";
 
 /** Room for any number or time, with the punctuation around it. */
-const VALUE_BYTES = 64;
+export const VALUE_BYTES = 64;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const MINUS = 0x2d;
@@ -12,12 +12,15 @@ const SPARE_BYTES = 2048;
 /** A larger buffer is allocated only when it is needed. */
 const MAX_EXPECTED_BYTES = 128 * 1024;
 const NO_BYTES = new Uint8Array(0);
+const NO_VIEW = new DataView(NO_BYTES.buffer);
 const ENCODER = new TextEncoder();
 
 /** JSON text that is written straight into bytes, so that a value needs no string. */
 export class JsonBytes {
   #bytes = NO_BYTES;
   #expectedBytes = 0;
+  /** A view of the buffer that `reserve` has returned last. */
+  view = NO_VIEW;
   /** Lower it to take text back. */
   length = 0;
 
@@ -50,23 +53,14 @@ export class JsonBytes {
     this.length += ENCODER.encodeInto(text, this.#bytes.subarray(this.length)).written;
   }
 
-  /** Appends a range of UTF-8 as a string. */
-  quoted(utf8: Uint8Array, from: number, to: number): void {
-    const bytes = this.reserve(to - from + 2);
-    let at = this.length;
-    bytes[at++] = QUOTE;
-    let next = from;
-    for (; next < to; next++) {
-      const code = utf8[next] as number;
-      if (code < 0x20 || code === QUOTE || code === BACKSLASH) break;
-      bytes[at++] = code;
-    }
-    if (next === to) bytes[at++] = QUOTE;
-    this.length = at;
-    if (next < to) this.#endEscaped(utf8, next, to);
+  raw(bytes: Uint8Array): void {
+    this.reserve(bytes.length).set(bytes, this.length);
+    this.length += bytes.length;
   }
 
-  #endEscaped(utf8: Uint8Array, from: number, to: number): void {
+  /** Appends a range of UTF-8 as a string. */
+  quoted(utf8: Uint8Array, from: number, to: number): void {
+    this.byte(QUOTE);
     for (let i = from; i < to; i++) {
       const code = utf8[i] as number;
       if (code >= 0x20 && code !== QUOTE && code !== BACKSLASH) this.byte(code);
@@ -79,18 +73,8 @@ export class JsonBytes {
   integer(value: number): void {
     const billions = Math.floor(value / 1e9);
     if (value < 0) this.number(SeriesType.INT64, value);
-    else this.int32((billions > 0 ? billions : value) | 0);
+    else this.length = writeInt32(this.reserve(VALUE_BYTES), this.length, (billions > 0 ? billions : value) | 0);
     if (billions > 0) this.digits(value - billions * 1e9, 9);
-  }
-
-  int32(value: number): void {
-    const bytes = this.reserve(VALUE_BYTES);
-    let at = this.length;
-    if (value < 0) bytes[at++] = MINUS;
-    const size = Math.abs(value);
-    let digits = 1;
-    for (let limit = 10; limit <= size; limit *= 10) digits++;
-    this.length = writeDigits(bytes, at, size, digits);
   }
 
   /** Appends the shortest decimal that identifies the value in its type. JSON has no NaN and no infinities. */
@@ -123,7 +107,47 @@ export class JsonBytes {
     );
     larger.set(this.#bytes.subarray(0, this.length));
     this.#bytes = larger;
+    this.view = new DataView(larger.buffer);
   }
+}
+
+/** Returns the end offset. */
+export function writeInt32(bytes: Uint8Array, start: number, value: number): number {
+  let at = start;
+  if (value < 0) bytes[at++] = MINUS;
+  const size = Math.abs(value);
+  if (size < 100) {
+    const tens = (size / 10) | 0;
+    if (tens > 0) bytes[at++] = ZERO + tens;
+    bytes[at] = ZERO + size - 10 * tens;
+    return at + 1;
+  }
+  let digits = 3;
+  for (let limit = 1000; limit <= size; limit *= 10) digits++;
+  return writeDigits(bytes, at, size, digits);
+}
+
+/** The longest text that `writeShortText` writes. */
+const SHORT_TEXT_BYTES = 56;
+
+/**
+ * Writes a range of UTF-8 as a string, four bytes at a time, in at most VALUE_BYTES. Returns the end offset, or `start` if
+ * the text is long, or if it or the three bytes after it need escaping. `source` must have those bytes.
+ */
+export function writeShortText(target: DataView, start: number, source: DataView, from: number, to: number): number {
+  const length = to - from;
+  if (length > SHORT_TEXT_BYTES) return start;
+  let special = 0;
+  for (let at = 0; at < length; at += 4) {
+    const word = source.getInt32(from + at, true);
+    // The high bit of some byte is set if and only if a byte is below 0x20, a quote or a backslash.
+    special |= ((word - 0x20202020) | ((word ^ 0x22222222) - 0x01010101) | ((word ^ 0x5c5c5c5c) - 0x01010101)) & ~word;
+    target.setInt32(start + 1 + at, word, true);
+  }
+  if ((special & 0x80808080) !== 0) return start;
+  target.setUint8(start, QUOTE);
+  target.setUint8(start + 1 + length, QUOTE);
+  return start + length + 2;
 }
 
 /** Returns a function that indents JSON piece by piece, for `pretty=true`. */

@@ -1,20 +1,11 @@
 /* InfluxDB's JSON form of results: one object, or with `chunked` a line for each chunk of a series. */
 
-import type { Precision } from "@ringtide/common";
+import { type Precision, utf8Bytes } from "@ringtide/common";
 import { type PartitionedBatch, type TagSet, valuesOfSet } from "@ringtide/query";
 import type { TypeName } from "@ringtide/sql";
-import {
-  blobText,
-  bytesAt,
-  type Column,
-  type ColumnBatch,
-  DataType,
-  dateText,
-  hasBit,
-  type TextVector,
-} from "@ringtide/tsfile";
+import { blobText, bytesAt, type Column, type ColumnBatch, DataType, dateText, hasBit } from "@ringtide/tsfile";
 import type { Table } from "../context.ts";
-import { JsonBytes } from "./json-bytes.ts";
+import { JsonBytes, VALUE_BYTES, writeInt32, writeShortText } from "./json-bytes.ts";
 import type { QueryRequest } from "./request.ts";
 import { TimeWriter } from "./times.ts";
 
@@ -36,6 +27,7 @@ export class ResultWriter {
   /** The tag set of the open series, or undefined if that series is of another table. */
   #set: TagSet | undefined;
   #seriesRows = 0;
+  #afterBytes: Uint8Array | undefined;
 
   constructor(precision: Precision, { epochNs, chunkRows }: Pick<QueryRequest, "epochNs" | "chunkRows">) {
     this.#times = new TimeWriter(this.#json, precision, epochNs);
@@ -82,6 +74,7 @@ export class ResultWriter {
 
   beginTable(table: Table): void {
     this.#table = textOf(table);
+    this.#afterBytes = undefined;
     this.#set = undefined;
     this.#times.setZone(table.zone);
   }
@@ -99,7 +92,7 @@ export class ResultWriter {
     const { partitions: sets, ends } =
       "partitions" in batch && keys.length > 0 ? batch : { partitions: [""], ends: [batch.rows] };
     if (batch.times !== undefined) this.#times.setBase(batch.times.base);
-    const columns = batch.columns.map((column, at) => new ColumnWriter(column, types[at]));
+    const columns = batch.columns.map((column, at) => viewOf(column, types[at]));
     const times = batch.times?.offsets;
     let row = 0;
     for (let at = 0; at < sets.length; at++) {
@@ -124,7 +117,13 @@ export class ResultWriter {
     let head = (isAppended ? `${this.#seriesEnd},` : ',"series":[') + before;
     const values = keys.length > 1 || set.includes("\u0001") ? valuesOfSet(set) : [set];
     for (let at = 0; at < keys.length; at++) head += keys[at] + JSON.stringify(values[at] ?? "");
-    this.#json.text(head + after);
+    // The columns are most of the text, and a fleet repeats them for every series.
+    if (this.#set === undefined) this.#json.text(head + after);
+    else {
+      this.#json.text(head);
+      this.#afterBytes ??= utf8Bytes(after);
+      this.#json.raw(this.#afterBytes);
+    }
     this.#seriesEnd = "]}";
     this.#set = set;
     this.#seriesRows = 0;
@@ -139,62 +138,76 @@ export class ResultWriter {
     this.#json.text(members + (this.#chunkRows === undefined ? "}" : "}]}\n"));
   }
 
-  #writeRow(times: Float64Array | undefined, columns: readonly ColumnWriter[], row: number): void {
+  /** Small integers and short texts make up most of a large response, so they are written without leaving this loop. */
+  #writeRow(times: Float64Array | undefined, columns: readonly ColumnView[], row: number): void {
     const json = this.#json;
     json.byte(OPEN);
     if (times !== undefined) this.#times.write(times[row] as number);
+    let bytes = json.reserve(columns.length * VALUE_BYTES + 1);
+    let end = json.length;
     for (let at = 0; at < columns.length; at++) {
-      if (at > 0 || times !== undefined) json.byte(COMMA);
-      (columns[at] as ColumnWriter).write(json, row);
+      const column = columns[at] as ColumnView;
+      const { present, words, texts } = column;
+      if (at > 0 || times !== undefined) bytes[end++] = COMMA;
+      const start = end;
+      const hasValue = present === undefined || hasBit(present, row);
+      if (hasValue && words !== undefined) {
+        const low = words[2 * row] as number;
+        if (words[2 * row + 1] === low >> 31) end = writeInt32(bytes, start, low);
+      } else if (hasValue && texts !== undefined) {
+        const to = texts.offsets[row + 1] as number;
+        if (to <= texts.maxEnd) end = writeShortText(json.view, start, texts.view, texts.offsets[row] as number, to);
+      }
+      if (end > start) continue;
+      json.length = start;
+      if (hasValue) this.#writeValue(column, row);
+      else json.ascii("null");
+      bytes = json.reserve((columns.length - at) * VALUE_BYTES);
+      end = json.length;
     }
-    json.byte(CLOSE);
+    bytes[end] = CLOSE;
+    json.length = end + 1;
+  }
+
+  #writeValue({ column, typeName }: ColumnView, row: number): void {
+    const json = this.#json;
+    const { type, values } = column;
+    if (type === DataType.DOUBLE || type === DataType.FLOAT) json.number(type, values[row] as number);
+    else if (type === DataType.INT64) this.#writeInt64(values[row] as bigint);
+    else if (type === DataType.TEXT)
+      json.quoted(values.bytes, values.offsets[row] as number, values.offsets[row + 1] as number);
+    else if (type === DataType.BOOLEAN) json.ascii(values[row] === 1 ? "true" : "false");
+    else if (type === DataType.BLOB) json.ascii(`"${blobText(bytesAt(values, row))}"`);
+    else if (typeName === "DATE") json.ascii(`"${dateText(values[row] as number)}"`);
+    else json.number(type, values[row] as number);
+  }
+
+  #writeInt64(value: bigint): void {
+    const number = Number(value);
+    if (Number.isSafeInteger(number)) this.#json.integer(number);
+    else this.#json.ascii(String(value));
   }
 }
 
-/** Writes the values of a column. Columns come in many object shapes, so the common types get fields of their own. */
-class ColumnWriter {
-  readonly #column: Column;
-  readonly #isDate: boolean;
-  readonly #present: Uint8Array | undefined;
-  readonly #doubles: Float64Array | undefined;
+/** A column with the same object shape for all types, which keeps the loop over a row fast. */
+interface ColumnView {
+  readonly column: Column;
+  readonly typeName: TypeName | undefined;
+  readonly present: Uint8Array | undefined;
   /** The low and high half of each INT64, which can be read without creating a bigint. */
-  readonly #words: Int32Array | undefined;
-  readonly #texts: TextVector | undefined;
+  readonly words: Int32Array | undefined;
+  /** A text that ends by `maxEnd` can be read in whole words. */
+  readonly texts: { readonly offsets: Uint32Array; readonly view: DataView; readonly maxEnd: number } | undefined;
+}
 
-  constructor(column: Column, typeName: TypeName | undefined) {
-    const { type, values, present } = column;
-    this.#column = column;
-    this.#isDate = typeName === "DATE";
-    this.#present = present;
-    if (type === DataType.DOUBLE) this.#doubles = values;
-    if (type === DataType.INT64) this.#words = new Int32Array(values.buffer, values.byteOffset, 2 * values.length);
-    if (type === DataType.TEXT) this.#texts = { offsets: values.offsets, bytes: values.bytes };
-  }
-
-  write(json: JsonBytes, row: number): void {
-    const words = this.#words;
-    const texts = this.#texts;
-    if (this.#present !== undefined && !hasBit(this.#present, row)) json.ascii("null");
-    else if (words !== undefined && words[2 * row + 1] === (words[2 * row] as number) >> 31)
-      json.int32(words[2 * row] as number);
-    else if (texts !== undefined)
-      json.quoted(texts.bytes, texts.offsets[row] as number, texts.offsets[row + 1] as number);
-    else if (this.#doubles !== undefined) json.number(DataType.DOUBLE, this.#doubles[row] as number);
-    else this.#writeOther(json, row);
-  }
-
-  #writeOther(json: JsonBytes, row: number): void {
-    const { type, values } = this.#column;
-    if (type === DataType.INT64) {
-      const number = Number(values[row]);
-      if (Number.isSafeInteger(number)) json.integer(number);
-      else json.ascii(String(values[row]));
-    } else if (type === DataType.BOOLEAN) json.ascii(values[row] === 1 ? "true" : "false");
-    else if (type === DataType.BLOB) json.ascii(`"${blobText(bytesAt(values, row))}"`);
-    else if (type === DataType.INT32 && this.#isDate) json.ascii(`"${dateText(values[row] as number)}"`);
-    else if (type === DataType.INT32) json.int32(values[row] as number);
-    else if (type === DataType.FLOAT) json.number(type, values[row] as number);
-  }
+function viewOf(column: Column, typeName: TypeName | undefined): ColumnView {
+  const { type, values, present } = column;
+  const words =
+    type === DataType.INT64 ? new Int32Array(values.buffer, values.byteOffset, 2 * values.length) : undefined;
+  if (type !== DataType.TEXT) return { column, typeName, present, words, texts: undefined };
+  const { offsets, bytes } = values;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  return { column, typeName, present, words, texts: { offsets, view, maxEnd: bytes.length - 3 } };
 }
 
 /** What the series of a table have in common. A series is `before`, each key with its value, and `after`. */
